@@ -54,7 +54,7 @@ spec:
             app.kubernetes.io/name: raftlookupd
       containers:
       - name: raftlookupd
-        image: ghcr.io/raftlookupd/raftlookupd:0.2.0
+        image: ghcr.io/raftlookupd/raftlookupd:0.4.0
         imagePullPolicy: IfNotPresent
         args:
         - -data-path=/data

@@ -7,7 +7,7 @@ import (
 )
 
 // Binary is the version of raftlookupd and lookupctl, as semver without a leading v.
-const Binary = "0.2.0"
+const Binary = "0.4.0"
 
 // NSQLookupd is the version of nsqlookupd whose protocols raftlookupd speaks. /info and the answer to IDENTIFY contain
 // it, because clients choose routes by it. For example, nsqadmin up to 0.3.8 sends a version below 0.2.29 requests for
