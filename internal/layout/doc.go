@@ -3,7 +3,7 @@
 //	edges_test.go      which package may import which
 //	picture_test.go    the graph in DESIGN.md shows real imports
 //	purity_test.go     fsm has no side effects, and no loop over a map whose order matters
-//	source_test.go     lengths, and forbidden calls such as time.Sleep in a test
+//	source_test.go     forbidden calls such as time.Sleep in a test
 //	clock_test.go      a clock that is set back decides nothing
 //	workflows_test.go  workflows call targets of the Makefile, and have the steps of .ci/run
 //
