@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,19 +13,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/elections"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/report"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire/intake"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
 
 // Open starts the replica of cfg.DataPath. It may block for seconds, because it reads the whole log and the newest
@@ -56,48 +50,6 @@ func Open(cfg Config) (*Replica, error) {
 	return r, nil
 }
 
-// openData opens the data path and the stores of Raft, and repairs what a crash may have left in them.
-func (r *Replica) openData() (err error) {
-	if r.disk.data, err = storage.OpenDataPath(r.cfg.DataPath, r.cfg.Name, r.cfg.NameGiven); err != nil {
-		return err
-	}
-	data := r.disk.data
-	r.lifecycle.atRelease(func() error { data.Close(); return nil })
-	if r.network.keys, err = keys.Open(data); err != nil {
-		return err
-	}
-	if _, err = r.network.keys.ReadFile(r.cfg.GossipKeyFile, r.log); err != nil {
-		return err
-	}
-	if r.network.book, err = peers.LoadBook(data, data.Identity().Cluster); err != nil {
-		r.log.Warn("cannot read what was known of the other replicas", "file", storage.BookFile, "error", err)
-	}
-	r.network.book.RaftTimeout, r.network.book.Paused = r.cfg.RaftTimeout, r.cfg.paused
-	if err := r.cfg.checkPorts(seeds(r.cfg, data)); err != nil {
-		return err
-	}
-	r.cfg.findAddress(seeds(r.cfg, data), r.network.book.Names.LookUpOwn)
-	stores, err := storage.OpenStores(data, newHCLog(r.log))
-	if err != nil {
-		return err
-	}
-	r.disk.stores = stores
-	r.lifecycle.atRelease(r.closeStores)
-	r.disk.full = &fullDiskWatch{data: data, stores: stores, log: r.log, trySpace: stores.TrySpace}
-	if r.cfg.hooks.trySpace != nil {
-		r.disk.full.trySpace = r.cfg.hooks.trySpace
-	}
-	if err := closeGap(data, stores, r.log); err != nil {
-		return err
-	}
-	r.disk.votes.Go(stores.Stable.Prepare) // beside the other steps that write, because some disks are slow
-	if last, err := stores.Log.LastIndex(); err != nil || last == 0 || data.Identity().Phase != storage.Forming {
-		return err
-	}
-	// This replica crashed after it had written the first entry of a new cluster. No other one is part of that yet.
-	return data.Enter(storage.Member, func(*storage.Identity) {})
-}
-
 // begin creates what belongs to this start: its incarnation, its journal, and an empty registry.
 func (r *Replica) begin() error {
 	began := time.Now()
@@ -119,28 +71,6 @@ func (r *Replica) begin() error {
 	// Once this first change is applied, so is everything that was committed before it.
 	_, err = r.journal.Append(fsm.OpenReplica(r.disk.data.Name), nil)
 	return err
-}
-
-// newOverlay returns nil unless the configuration wants an Overlay.
-func newOverlay(r *Replica) *overlay.Overlay {
-	if !r.cfg.Limits.Overlay {
-		return nil
-	}
-	return &overlay.Overlay{Log: r.log, Replica: r.disk.data.ID, Journal: r.journal, Registry: r.dispatcher.registry,
-		// A full disk is no lack of a majority.
-		Connected: func() bool { return r.disk.stores.Space.Full() != nil || r.reads.ConnectedToLeader() }}
-}
-
-// newSessions returns the list of sessions, which stays empty until Open returns.
-func newSessions(r *Replica) *journal.Sessions {
-	cfg := r.cfg.sessions()
-	cfg.ReadsPending = r.overlay.On
-	if l := r.cfg.Limits; l.Topics+l.ChannelsPerTopic+l.Registrations > 0 { // else each REGISTER would pay for it
-		cfg.CheckLimits = func(c fsm.Change, registrations int) error {
-			return l.check(r.dispatcher.registry.State(), c, registrations)
-		}
-	}
-	return journal.NewSessions(cfg, r.journal, r.disk.stores.Space, func() fsm.Kind { return journal.EndOf(r.endFacts()) })
 }
 
 // openPort opens the cluster port. Other replicas get answers to their greetings from now on, and Raft, batches and calls
@@ -169,28 +99,6 @@ func (r *Replica) openPort() error {
 	}
 	r.lifecycle.atRelease(r.closePort)
 	port.Serve()
-	return nil
-}
-
-// startGossip may block on a DNS lookup.
-func (r *Replica) startGossip() error {
-	cfg, port := r.cfg.Gossip, r.network.port
-	cfg.Deaf = r.cfg.hooks.deaf // in a copy, because greetings read r.cfg already
-	g, err := gossip.Start(cfg, gossip.Callbacks{
-		Describe: r.announcer.meta, Learn: port.Book.LearnGossip,
-		Known: func(id string) string { return port.Book.Get(id).Gossip }, Diagnose: port.WrongPorts,
-		Servers: r.network.servers.ServerIDs, Keys: port.Keys,
-		FetchKeys: func(ctx context.Context, addresses []string) (bool, string) {
-			return r.membership.FetchKeys(ctx, addresses)
-		},
-	}, r.announcer.members, r.log)
-	if err != nil {
-		return err
-	}
-	r.lifecycle.atRelease(g.Close)
-	g.AddSeeds(seeds(r.cfg, r.disk.data)...)
-	r.network.gossip = g
-	r.announcer.gossip.Store(g)
 	return nil
 }
 
@@ -224,15 +132,4 @@ func (r *Replica) createParts() error {
 	r.log.Info("replica started", "name", r.disk.data.Name, "id", r.disk.data.ID, "incarnation", r.journal.Incarnation(),
 		"data_path", r.disk.data.Dir, "cluster_address", r.cfg.Listener.Addr(), "gossip_address", n.gossip.Address)
 	return nil
-}
-
-func newMembership(r *Replica) *membership.Membership {
-	m := &membership.Membership{
-		View: r.view, JoinAddresses: r.cfg.Gossip.Join, Meta: r.announcer.meta, Left: &r.announcer.left, Journal: r.journal, Leader: r.leader,
-		Restarts: make(chan struct{}), Predecessors: membership.Predecessors{Find: r.cfg.Clients.Predecessors, Copy: func(ctx context.Context, from []string) {
-			predecessor.Copy(ctx, from, func(ctx context.Context, topic, channel string) error { return create(ctx, r, topic, channel) }, r.log)
-		}},
-	}
-	m.Waiting.Store(new(membership.WaitReason))
-	return m
 }

@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
+	"github.com/raftlookupd/raftlookupd/internal/predecessor"
+)
+
+// startGossip may block on a DNS lookup.
+func (r *Replica) startGossip() error {
+	cfg, port := r.cfg.Gossip, r.network.port
+	cfg.Deaf = r.cfg.hooks.deaf // in a copy, because greetings read r.cfg already
+	g, err := gossip.Start(cfg, gossip.Callbacks{
+		Describe: r.announcer.meta, Learn: port.Book.LearnGossip,
+		Known: func(id string) string { return port.Book.Get(id).Gossip }, Diagnose: port.WrongPorts,
+		Servers: r.network.servers.ServerIDs, Keys: port.Keys,
+		FetchKeys: func(ctx context.Context, addresses []string) (bool, string) {
+			return r.membership.FetchKeys(ctx, addresses)
+		},
+	}, r.announcer.members, r.log)
+	if err != nil {
+		return err
+	}
+	r.lifecycle.atRelease(g.Close)
+	g.AddSeeds(seeds(r.cfg, r.disk.data)...)
+	r.network.gossip = g
+	r.announcer.gossip.Store(g)
+	return nil
+}
+
+func newMembership(r *Replica) *membership.Membership {
+	m := &membership.Membership{
+		View: r.view, JoinAddresses: r.cfg.Gossip.Join, Meta: r.announcer.meta, Left: &r.announcer.left, Journal: r.journal, Leader: r.leader,
+		Restarts: make(chan struct{}), Predecessors: membership.Predecessors{Find: r.cfg.Clients.Predecessors, Copy: func(ctx context.Context, from []string) {
+			predecessor.Copy(ctx, from, func(ctx context.Context, topic, channel string) error { return create(ctx, r, topic, channel) }, r.log)
+		}},
+	}
+	m.Waiting.Store(new(membership.WaitReason))
+	return m
+}
