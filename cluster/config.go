@@ -11,6 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // Config holds the settings of a replica. Validate lists the limits of the values.
@@ -36,6 +37,9 @@ type Config struct {
 	TombstoneLifetime time.Duration // how long a tombstone hides a producer
 
 	Logger *slog.Logger
+	// Conditions collects the faults that only this replica can observe, and reports them to the
+	// other replicas as findings. nil discards them.
+	Conditions *findings.Conditions
 	// Paused reports whether this process was suspended at some time since then. nil means that it never was.
 	Paused func(since time.Time) bool
 

@@ -240,6 +240,7 @@ func statsOf(r *Replica) peers.Stats {
 	}
 	s.Report = r.reporter.Report()
 	s.Report.Fault = fault
+	s.Report.Conditions = r.cfg.Conditions.Active()
 	s.RaftTimeoutMS, s.RoundTripsMS = r.cfg.RaftTimeout.Milliseconds(), make(map[string]int64)
 	if time.Since(r.reads.Started) < busyStart {
 		return s

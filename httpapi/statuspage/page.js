@@ -123,7 +123,7 @@ function linked(m, status) {
 }
 
 function memberRow(m, status) {
-  const found = status.findings.find((f) => f.where.includes(m.name)); // the worst
+  const found = status.findings.find((f) => f.severity !== "note" && f.where.includes(m.name)); // the worst
   const isHealthy = m.health === "healthy";
   const until = Date.parse(m.cluster_tls.not_after);
   const tls = !m.cluster_tls.mode || m.cluster_tls.mode === "off" ? "no TLS" : `TLS${until > 0 ? ` until ${day(new Date(until))}` : ""}`;

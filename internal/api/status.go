@@ -81,7 +81,7 @@ type Progress struct {
 
 // Finding is something that is wrong, or will be. Those in the status are the same at every replica. Package findings makes them.
 type Finding struct {
-	Severity string    `json:"severity"`        // problem or warning
+	Severity string    `json:"severity"`        // problem, warning or note
 	Check    string    `json:"check,omitempty"` // the check of lookupctl doctor that has found it; the status has none
 	Kind     string    `json:"kind"`            // such as slow_disk
 	Where    []string  `json:"where"`           // names of the replicas

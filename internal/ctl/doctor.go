@@ -90,7 +90,11 @@ func (p *program) writeReport(pg *page, r doctor.Report) {
 		p.writeFinding(pg, f)
 		pg.line("")
 	}
-	pg.line("%s, %s. Checked: %s.", findings.Count(r.Problems, "problem"), findings.Count(r.Warnings, "warning"), strings.Join(r.Checks, ", "))
+	counts := findings.Count(r.Problems, "problem") + ", " + findings.Count(r.Warnings, "warning")
+	if r.Notes > 0 {
+		counts += ", " + findings.Count(r.Notes, "note")
+	}
+	pg.line("%s. Checked: %s.", counts, strings.Join(r.Checks, ", "))
 	for _, why := range r.NotChecked {
 		pg.line("Not checked: %s.", why)
 	}
@@ -98,8 +102,11 @@ func (p *program) writeReport(pg *page, r doctor.Report) {
 
 func (p *program) writeFinding(pg *page, f api.Finding) {
 	look := bold
-	if f.Severity == doctor.Problem {
+	switch f.Severity {
+	case doctor.Problem:
 		look = bad
+	case doctor.Note:
+		look = plain
 	}
 	pg.fact(strings.ToUpper(f.Severity), look, "%s", f.What)
 	pg.fact("why", plain, "%s", f.Why)

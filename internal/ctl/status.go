@@ -258,9 +258,11 @@ func writeTLSStatus(pg *page, t TLSStatus) {
 	}
 }
 
-// findingsAbout returns the findings that name a member.
+// findingsAbout returns the problems and warnings that name a member.
 func findingsAbout(s *api.Status, m api.Member) []api.Finding {
-	return slices.DeleteFunc(slices.Clone(s.Findings), func(f api.Finding) bool { return !slices.Contains(f.Where, m.Name) })
+	return slices.DeleteFunc(findings.WithoutNotes(s.Findings), func(f api.Finding) bool {
+		return !slices.Contains(f.Where, m.Name)
+	})
 }
 
 func memberRow(m api.Member, about []api.Finding) []cell {
@@ -327,7 +329,7 @@ func notInCluster(s *api.Status) string {
 
 // whyNot returns why a cluster takes no changes, and what to do. It returns "" if it takes them.
 func whyNot(s *api.Status) string {
-	if s.Leader != "" || len(s.Findings) == 0 {
+	if s.Leader != "" || len(findings.WithoutNotes(s.Findings)) == 0 {
 		return ""
 	}
 	f := s.Findings[0]

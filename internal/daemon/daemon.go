@@ -25,6 +25,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/channelcheck"
 	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
@@ -57,6 +58,9 @@ type Daemon struct {
 	reload    chan struct{} // has a token when Reload was called
 	counters  counters.Set
 	metrics   *prometheus.Registry // of this start of the replica
+
+	// conditions holds the faults that this replica reports to the cluster as findings.
+	conditions findings.Conditions
 
 	listeners
 	replica  *cluster.Replica
@@ -258,6 +262,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		InactiveTimeout:   d.cfg.Nsqds.InactiveTimeout,
 		TombstoneLifetime: d.cfg.TombstoneLifetime,
 		Logger:            d.log,
+		Conditions:        &d.conditions,
 		Paused:            d.pauses.Since,
 	}
 }

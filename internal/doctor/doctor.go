@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,6 +20,7 @@ import (
 const (
 	Problem = findings.Problem
 	Warning = findings.Warning
+	Note    = findings.Note
 )
 
 // Finding describes a problem, and what to do about it.
@@ -30,6 +30,7 @@ type Finding = api.Finding
 type Report struct {
 	Problems int       `json:"problems"`
 	Warnings int       `json:"warnings"`
+	Notes    int       `json:"notes,omitempty"`
 	Findings []Finding `json:"findings"` // problems first
 	Checks   []string  `json:"checks"`   // that were made
 
@@ -59,14 +60,17 @@ func Examine(ctx context.Context, limit time.Duration, checks []Check) Report {
 			f.Check, f.Kind, f.Where = c.Name, cmp.Or(f.Kind, c.Name), append([]string{}, f.Where...)
 			f.Topics = append([]string{}, f.Topics...)
 			r.Findings = append(r.Findings, f)
-			if f.Severity == Problem {
+			switch f.Severity {
+			case Problem:
 				r.Problems++
-			} else {
+			case Note:
+				r.Notes++
+			default:
 				r.Warnings++
 			}
 		}
 	}
-	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return strings.Compare(a.Severity, b.Severity) })
+	findings.Sort(r.Findings)
 	return r
 }
 

@@ -68,7 +68,7 @@ func (d *Diary) Due(now time.Time, concerns func(api.Finding) bool) (due, over [
 			if !e.logged.IsZero() {
 				over = append(over, e.finding)
 			}
-		case now.Sub(e.logged) >= repeat && concerns(e.finding):
+		case e.finding.Severity != Note && now.Sub(e.logged) >= repeat && concerns(e.finding):
 			e.logged = now
 			due = append(due, e.finding)
 		}

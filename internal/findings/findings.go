@@ -9,12 +9,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// The severities of a finding.
-const (
-	Problem = "problem" // something does not work, or will not
-	Warning = "warning" // it works, but less well or safely than it could
-)
-
 // The kinds of findings.
 const (
 	Down         = "replica_down"
@@ -45,6 +39,12 @@ const (
 	NotEnrolled  = "not_enrolled"
 	TopicIdle    = "topic_without_nsqd"
 	TopicDeleted = "deleted_topic"
+
+	// Components raise these kinds as a Condition.
+	ReplicationStalled = "replication_stalled"
+	CopyFailed         = "copy_failed"
+	TLSHandshakes      = "tls_handshakes_failing"
+	NsqdRedirected     = "nsqd_redirected"
 )
 
 // OfAnother is the health of a living replica of another cluster.
@@ -52,9 +52,12 @@ const OfAnother = "of another cluster"
 
 // Kinds returns all kinds.
 func Kinds() []string {
-	return []string{Down, NotReady, NoLeader, NoCluster, CutLink, WrongClock, Certificate, OtherKeys, DiskFull, SlowDisk, Differs, Behind, FewFiles,
-		SilentNames, Stuck, Overlay, Voters, Versions, Address, ShortTimeout, Forgets, ClosedPorts, NsqdGone, NsqdAddress, NsqdChannels, NotEnrolled,
-		TopicIdle, TopicDeleted}
+	return []string{
+		Down, NotReady, NoLeader, NoCluster, CutLink, WrongClock, Certificate, OtherKeys, DiskFull, SlowDisk,
+		Differs, Behind, FewFiles, SilentNames, Stuck, Overlay, Voters, Versions, Address, ShortTimeout, Forgets,
+		ClosedPorts, NsqdGone, NsqdAddress, NsqdChannels, NotEnrolled, TopicIdle, TopicDeleted,
+		ReplicationStalled, CopyFailed, TLSHandshakes, NsqdRedirected,
+	}
 }
 
 // Facts are what a replica knows of its cluster. Only Status and Now are required.
@@ -85,20 +88,23 @@ type judge struct {
 func Of(f Facts) []api.Finding {
 	f.Status.Voting = VotingOf(f)
 	j := &judge{Facts: f, members: membersOf(&f.Status), leader: leaderOf(&f.Status), voting: f.Status.Voting, known: make(map[string]bool), found: []api.Finding{}}
+	// A cause is checked before the symptoms that it explains.
+	checks := []func(){
+		j.clocks, j.certificates, j.strangers, j.keys, j.fullDisks, j.registries, j.files, j.checkConditions,
+		j.recovered, j.down, j.links, j.unready, j.leaderless, j.stuck, j.slowDisks, j.behind, j.voters,
+		j.versions, j.addresses, j.shortTimeout, j.outsiders,
+	}
 	if f.Status.Role == "none" {
-		j.noCluster()
-		j.shortTimeout() // which may be why
-	} else {
-		// A cause comes before what it may explain.
-		for _, look := range []func(){j.clocks, j.certificates, j.strangers, j.keys, j.fullDisks, j.registries, j.files, j.recovered, j.down, j.links, j.unready, j.leaderless,
-			j.stuck, j.slowDisks, j.behind, j.voters, j.versions, j.addresses, j.shortTimeout, j.outsiders} {
-			look()
-		}
+		checks = []func(){j.noCluster, j.shortTimeout, j.checkConditions}
 	}
-	for _, look := range []func(){j.names, j.forgetful, j.closedPorts, j.goneNsqds, j.idleTopics, j.deletedTopics, j.nsqdAddresses, j.channels, j.notEnrolled} {
-		look()
+	checks = append(checks,
+		j.names, j.forgetful, j.closedPorts, j.goneNsqds, j.idleTopics, j.deletedTopics, j.nsqdAddresses,
+		j.channels, j.notEnrolled,
+	)
+	for _, check := range checks {
+		check()
 	}
-	slices.SortStableFunc(j.found, func(a, b api.Finding) int { return strings.Compare(a.Severity, b.Severity) })
+	Sort(j.found)
 	return j.found
 }
 

@@ -20,6 +20,8 @@ type Report struct {
 
 	Refused map[string]string `json:"refused,omitempty"` // by id: why it cannot connect to other replicas; a kind of finding, or one of the reasons below
 	Deleted []Deleted         `json:"deleted,omitempty"`
+
+	Conditions []Condition `json:"conditions,omitempty"`
 }
 
 // Reasons in Report.Refused that are no kinds of findings, because more than one replica must tell what is wrong.

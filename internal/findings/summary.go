@@ -15,7 +15,7 @@ import (
 func Summarize(s *api.Status) api.Summary {
 	v, leader := s.Voting, leaderOf(s)
 	sum := api.Summary{Title: "All is well", Text: fmt.Sprintf("%d of %d voters %s healthy", v.Able, v.Voters, are(v.Able))}
-	if len(s.Findings) > 0 {
+	if len(s.Findings) > 0 && s.Findings[0].Severity != Note {
 		sum.Severity = s.Findings[0].Severity
 	}
 	switch {

@@ -94,7 +94,8 @@ func showFindings(own string, found []api.Finding, show metrics.Show) {
 			where = []string{""} // it concerns no replica
 		}
 		for _, name := range where {
-			values[[2]string{f.Kind, name}] = max(values[[2]string{f.Kind, name}], map[string]float64{findings.Warning: 1, findings.Problem: 2}[f.Severity])
+			labels := [2]string{f.Kind, name}
+			values[labels] = max(values[labels], float64(findings.Level(f.Severity)))
 		}
 	}
 	for labels, value := range values {

@@ -1,0 +1,160 @@
+package findings
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// Replica stands for the name of the reporting replica in the text of a Condition.
+const Replica = "{replica}"
+
+const (
+	// maxConditionText is the length in bytes to which each text of a condition is truncated.
+	maxConditionText = 600
+	// maxConditionsSize bounds the JSON of one replica's conditions. A response between replicas
+	// holds 64 KiB, and may relay the reports of all other replicas.
+	maxConditionsSize = 4 << 10
+)
+
+// Condition is a fault that only one replica can observe. It travels in that replica's Report and
+// becomes a finding on every replica. It carries its own text, so a replica can show a kind that
+// its version does not know. Every client that may read the status sees the text, so it must not
+// contain secrets or topic names.
+type Condition struct {
+	Kind     string `json:"kind"`
+	Severity string `json:"severity"`
+	// Subject distinguishes conditions of one kind on one replica, for example by file. It may be
+	// empty.
+	Subject string `json:"subject,omitempty"`
+
+	// What, Why and Do are the text of the finding, and may contain Replica. What names the fault
+	// in a few words; details follow after a colon.
+	What string `json:"what"`
+	Why  string `json:"why"`
+	Do   string `json:"do"`
+
+	// RootCause suppresses the generic findings that the replica is not ready, is behind or cannot
+	// commit.
+	RootCause bool `json:"root_cause,omitempty"`
+}
+
+// Conditions holds the active conditions of one replica. The zero value is empty, and a nil
+// *Conditions discards everything. It is safe for concurrent use and never blocks on I/O.
+type Conditions struct {
+	mu     sync.Mutex
+	active map[conditionKey]activeCondition
+}
+
+type conditionKey struct{ kind, subject string }
+
+type activeCondition struct {
+	Condition
+	// expires is zero for a condition that lasts until it is cleared.
+	expires time.Time
+}
+
+// Set raises a condition until Clear is called. It replaces one with the same kind and subject.
+func (c *Conditions) Set(condition Condition) { c.put(condition, time.Time{}) }
+
+// SetFor raises a condition that expires after ttl unless it is set again.
+func (c *Conditions) SetFor(condition Condition, ttl time.Duration) {
+	c.put(condition, time.Now().Add(ttl))
+}
+
+func (c *Conditions) put(condition Condition, expires time.Time) {
+	if c == nil {
+		return
+	}
+	for _, text := range []*string{&condition.What, &condition.Why, &condition.Do} {
+		*text = truncate(*text, maxConditionText)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.active == nil {
+		c.active = make(map[conditionKey]activeCondition)
+	}
+	c.active[conditionKey{condition.Kind, condition.Subject}] = activeCondition{condition, expires}
+}
+
+// Clear removes a condition, if it is active.
+func (c *Conditions) Clear(kind, subject string) {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.active, conditionKey{kind, subject})
+}
+
+// Active returns the active conditions, the most severe first, as far as they fit in a Report.
+func (c *Conditions) Active() []Condition {
+	if c == nil {
+		return nil
+	}
+	all := c.unexpired(time.Now())
+	slices.SortFunc(all, func(a, b Condition) int {
+		return cmp.Or(
+			cmp.Compare(Level(b.Severity), Level(a.Severity)),
+			strings.Compare(a.Kind, b.Kind),
+			strings.Compare(a.Subject, b.Subject),
+		)
+	})
+	var fitting []Condition
+	room := maxConditionsSize
+	for _, condition := range all {
+		encoded, _ := json.Marshal(condition) // Strings and booleans always encode.
+		if len(encoded) <= room {
+			room -= len(encoded)
+			fitting = append(fitting, condition)
+		}
+	}
+	return fitting
+}
+
+func (c *Conditions) unexpired(now time.Time) []Condition {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.active, func(_ conditionKey, a activeCondition) bool {
+		return !a.expires.IsZero() && !now.Before(a.expires)
+	})
+	var all []Condition
+	for _, a := range c.active {
+		all = append(all, a.Condition)
+	}
+	return all
+}
+
+// truncate shortens text to about limit bytes without splitting a character.
+func truncate(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit], "") + "…"
+}
+
+// checkConditions turns the conditions that replicas report into findings.
+func (j *judge) checkConditions() {
+	for _, m := range j.Status.Members {
+		if m.Health == OfAnother {
+			continue
+		}
+		for _, c := range j.Reports[m.ID].Conditions {
+			j.known[m.ID] = j.known[m.ID] || c.RootCause
+			j.add(api.Finding{
+				Severity: c.Severity,
+				Kind:     c.Kind,
+				Where:    []string{m.Name},
+				What:     strings.ReplaceAll(c.What, Replica, m.Name),
+				Why:      strings.ReplaceAll(c.Why, Replica, m.Name),
+				Do:       strings.ReplaceAll(c.Do, Replica, Quote(m.Name)),
+			})
+		}
+	}
+}
