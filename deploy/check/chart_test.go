@@ -224,3 +224,15 @@ func TestNotes(t *testing.T) {
 		}
 	}
 }
+
+func TestNotesWarnWithoutPersistence(t *testing.T) {
+	for _, enabled := range []bool{true, false} {
+		files, err := render(set("nsqlookupd.persistence.enabled", enabled))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if notes := files["NOTES.txt"]; strings.Contains(notes, "WARNING: nsqlookupd.persistence") == enabled {
+			t.Errorf("persistence.enabled=%v: want a warning only without persistence, got\n%s", enabled, notes)
+		}
+	}
+}

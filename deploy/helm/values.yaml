@@ -27,7 +27,12 @@ nsqlookupd:
   extraArgs: []
 
   persistence:
-    # Without it, a pod that restarts begins as a new replica, and a restart of all loses topics and channels that no nsqd has.
+    # WARNING: set this to false only for a throwaway cluster. Without a volume, a pod that is
+    # deleted, evicted or rescheduled returns as a new, empty replica. If that happens to two of
+    # three pods at once, the cluster loses quorum permanently: neither waiting nor restarting
+    # helps, only `raftlookupd recover` or a reinstall. If it happens to all of them, every topic
+    # and channel that no nsqd holds is lost. See
+    # https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#when-the-majority-is-lost-for-good
     enabled: true
     size: 1Gi
     # "-" is the default of your cluster.
