@@ -1,0 +1,45 @@
+package api
+
+// ClientTLS describes how a replica's clients use TLS. It is the zero value for a replica without
+// -tls-cert, and for releases before 0.4.0.
+type ClientTLS struct {
+	// Enabled reports that the client ports accept TLS.
+	Enabled bool `json:"enabled"`
+	// Required reports that plain HTTP requests are redirected to HTTPS.
+	Required bool `json:"required"`
+	// CertificateRequired reports that -tls-client-auth-policy rejects clients without a certificate.
+	CertificateRequired bool `json:"certificate_required"`
+	// ObservedMS is how long the replica has been recording its clients.
+	ObservedMS int64 `json:"observed_ms"`
+	// Plain lists the clients that were last served over plain HTTP, most recent first.
+	Plain []PlainClient `json:"plain_clients,omitempty"`
+	// Failed lists the clients with the most failed handshakes in the last minutes.
+	Failed []FailedHandshakes `json:"failed_handshakes,omitempty"`
+}
+
+// PlainClient is a client that was served over plain HTTP.
+type PlainClient struct {
+	Address   string `json:"address"` // IP address
+	UserAgent string `json:"user_agent"`
+	Path      string `json:"path"`   // of its last request
+	AgoMS     int64  `json:"ago_ms"` // since its last request
+}
+
+// FailedHandshakes counts the recent TLS handshakes of one client that failed for the same cause.
+type FailedHandshakes struct {
+	Address string `json:"address"` // IP address
+	// Cause is the reason label of raftlookupd_tls_handshake_failures_total, such as distrusted.
+	Cause string `json:"cause"`
+	Count int    `json:"count"`
+}
+
+// WithoutAddresses returns a copy for callers who may not see the addresses of other clients.
+func (c ClientTLS) WithoutAddresses() ClientTLS {
+	plain := c.Plain
+	c.Plain = nil
+	c.Failed = nil
+	for _, client := range plain {
+		c.Plain = append(c.Plain, PlainClient{AgoMS: client.AgoMS})
+	}
+	return c
+}

@@ -1,0 +1,162 @@
+package tlsclients
+
+import (
+	"cmp"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+const (
+	// PlainRetention is how long a plain client is reported after its last request.
+	PlainRetention = 24 * time.Hour
+
+	// MaxPlain is the number of plain clients in a report. Reports travel between replicas in
+	// messages of limited size.
+	MaxPlain = 10
+
+	// failureRetention is how long failures are reported after the last one. It spans several polls
+	// of a consumer.
+	failureRetention = 5 * time.Minute
+
+	// maxFailing bounds the failing clients that are counted, and maxReportedFailing those in a
+	// report. The first is larger so that repeats are noticed when many clients fail in turn.
+	maxFailing         = 1024
+	maxReportedFailing = 5
+
+	// maxText bounds the strings that a client chooses.
+	maxText = 48
+)
+
+// Tracker records the clients of one replica. The zero value is ready and safe for concurrent use.
+type Tracker struct {
+	mu      sync.Mutex
+	plain   []plainClient // most recent first
+	failing map[failureKey]failures
+}
+
+type plainClient struct {
+	address   netip.Addr
+	userAgent string
+	path      string
+	last      time.Time
+}
+
+type failureKey struct {
+	address netip.Addr
+	cause   string
+}
+
+type failures struct {
+	count int
+	last  time.Time
+}
+
+// RecordPlain records a request that was served without TLS. A client stays recorded when its
+// address later uses TLS, because several programs on one machine may look alike.
+func (t *Tracker) RecordPlain(r *http.Request) {
+	if isExempt(r) {
+		return
+	}
+	client := plainClient{
+		address:   addressOf(r.RemoteAddr),
+		userAgent: sanitize(r.UserAgent()),
+		path:      sanitize(r.URL.Path),
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	client.last = time.Now()
+	t.plain = slices.DeleteFunc(t.plain, func(c plainClient) bool {
+		return c.address == client.address && c.userAgent == client.userAgent
+	})
+	t.plain = slices.Insert(t.plain[:min(len(t.plain), MaxPlain-1)], 0, client)
+}
+
+// isExempt reports whether a plain request says nothing about who still has to move to HTTPS.
+func isExempt(r *http.Request) bool {
+	switch r.URL.Path {
+	case "/channels":
+		// nsqd cannot be given an https address. It always starts in plain and follows the redirect.
+		return strings.HasPrefix(r.UserAgent(), "Go-http-client/")
+	case "/cluster/status", "/cluster/nsqds":
+		// These are the operator's own tls status and can-restart.
+		return strings.HasPrefix(r.UserAgent(), "lookupctl/")
+	}
+	return false
+}
+
+// RecordFailure records a failed handshake. cause is a reason label of counters.Handshakes.
+func (t *Tracker) RecordFailure(client net.Addr, cause string) {
+	key := failureKey{address: addressOf(client.String()), cause: cause}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	f, known := t.failing[key]
+	if !known && len(t.failing) >= maxFailing {
+		return // Recent makes room as entries expire.
+	}
+	if now.Sub(f.last) > failureRetention {
+		f.count = 0
+	}
+	if t.failing == nil {
+		t.failing = make(map[failureKey]failures)
+	}
+	t.failing[key] = failures{count: f.count + 1, last: now}
+}
+
+// Recent returns the most recent plain clients and the clients that failed most often.
+func (t *Tracker) Recent() (plain []api.PlainClient, failed []api.FailedHandshakes) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	for _, c := range t.plain {
+		if ago := now.Sub(c.last); ago <= PlainRetention {
+			plain = append(plain, api.PlainClient{
+				Address:   c.address.String(),
+				UserAgent: c.userAgent,
+				Path:      c.path,
+				AgoMS:     ago.Milliseconds(),
+			})
+		}
+	}
+	for key, f := range t.failing {
+		if now.Sub(f.last) > failureRetention {
+			delete(t.failing, key)
+			continue
+		}
+		failed = append(failed, api.FailedHandshakes{
+			Address: key.address.String(),
+			Cause:   key.cause,
+			Count:   f.count,
+		})
+	}
+	slices.SortFunc(failed, func(a, b api.FailedHandshakes) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Address, b.Address), cmp.Compare(a.Cause, b.Cause))
+	})
+	return plain, failed[:min(len(failed), maxReportedFailing)]
+}
+
+func addressOf(hostPort string) netip.Addr {
+	address, _ := netip.ParseAddrPort(hostPort) // Only in-memory connections have no IP address.
+	return address.Addr().Unmap()
+}
+
+// sanitize returns a short copy of a client's string that is safe to print on a terminal and does
+// not grow when it is encoded as JSON.
+func sanitize(s string) string {
+	b := []byte(s[:min(len(s), maxText)])
+	for i, c := range b {
+		if c < ' ' || c > '~' || c == '<' || c == '>' || c == '&' || c == '"' || c == '\\' {
+			b[i] = '?'
+		}
+	}
+	return string(b)
+}
