@@ -18,6 +18,7 @@ type topic struct {
 	// registered says whether the topic exists. Channels may outlive it: nsqlookupd forgets an
 	// ephemeral topic when its last producer unregisters it, but not the topic's channels.
 	registered bool
+	released   stamp        // see Vacancy
 	modified   uint64       // index of the last entry that modified the topic
 	channels   []channel    // sorted by name
 	oneChannel [1]channel   // memory for the first channel
@@ -38,8 +39,9 @@ type topicAnswers struct {
 
 // channel is a channel and the number of sessions that hold it.
 type channel struct {
-	name    string
-	holders int
+	name     string
+	holders  int32
+	released stamp // see Vacancy
 }
 
 // holder is a session's registration of a topic and of some of its channels. Like a topic it never changes once
@@ -66,6 +68,7 @@ type tombstone struct {
 func (t *topic) clone(index uint64) *topic {
 	c := newTopic(t.name, index)
 	c.registered = t.registered
+	c.released = t.released
 	c.channels = append(c.channels, t.channels...)
 	c.holders = append(c.holders, t.holders...)
 	c.tombstones = slices.Clone(t.tombstones)

@@ -44,6 +44,7 @@ func (r *Registry) createTopic(name string) *topic {
 	if !t.registered {
 		t = r.own(t)
 		t.registered = true
+		t.released = stamp(r.index)
 		r.counts.Topics++
 		r.add(r.hash.topic(t.name))
 		r.listed.topics = r.index
@@ -59,7 +60,7 @@ func (r *Registry) addChannel(t *topic, name string) *topic {
 		return t
 	}
 	t = r.own(t)
-	t.channels = slices.Insert(t.channels, i, channel{name: r.keepChannel(name)})
+	t.channels = slices.Insert(t.channels, i, channel{name: r.keepChannel(name), released: stamp(r.index)})
 	r.counts.Channels++
 	r.add(r.hash.channel(t.name, name))
 	r.note(history.ChannelCreated, t.name, t.channels[i].name)
@@ -260,6 +261,7 @@ func (r *Registry) releaseChannel(t *topic, i int, name string) {
 	h := t.ownHolder(i, r.visible)
 	c, _ := t.findChannel(name)
 	t.channels[c].holders--
+	t.channels[c].released = stamp(r.index)
 	h.drop(name)
 	r.remove(r.hash.channelRegistration(h.session.serial, t.name, name))
 }
@@ -270,9 +272,11 @@ func (r *Registry) dropHolder(t *topic, i int) {
 	for _, name := range h.channels {
 		c, _ := t.findChannel(name)
 		t.channels[c].holders--
+		t.channels[c].released = stamp(r.index)
 		r.remove(r.hash.channelRegistration(h.session.serial, t.name, name))
 	}
 	t.holders = slices.Delete(t.holders, i, i+1)
+	t.released = stamp(r.index)
 	r.sessions[h.session.key].held--
 	r.remove(r.hash.topicRegistration(h.session.serial, t.name))
 	r.listed.nodes = r.index

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -17,6 +19,18 @@ const (
 	// chunkBytes is how much of a snapshot is sent within one WriteTimeout, or received within one BodyTimeout.
 	chunkBytes = 64 << 10
 )
+
+// Backups saves and restores the whole registry.
+type Backups interface {
+	// Backup returns the registry's index and a function that writes the registry as of that index.
+	// It blocks for at most 250 ms; write blocks as long as its writer does.
+	Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error)
+	// RestoreBackup replaces the registry's topics and channels with those of a backup. With foreign
+	// it accepts a backup of another cluster. It reads all of body before it changes anything, and
+	// its error wraps any error of body. It blocks until the restore is complete or ctx is canceled.
+	// The history attributes the changes to by.
+	RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.Restored, error)
+}
 
 func backupEntries() []entry {
 	return []entry{
