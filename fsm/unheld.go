@@ -1,0 +1,54 @@
+package fsm
+
+// Name identifies a channel of a topic, or the topic itself if Channel is empty.
+type Name struct {
+	Topic   string
+	Channel string
+}
+
+// stamp identifies the log entry that created a topic or channel, or last removed one of its
+// holders. It is the low half of the entry's index, which fits into the padding of both structs.
+// Stamps are neither hashed nor stored in snapshots, so they are 0 after a Restore.
+type stamp uint32
+
+// Vacancy is one uninterrupted period in which no session holds an ephemeral topic or channel.
+// A name that was held again between two states of a Registry has a different Vacancy in each.
+type Vacancy struct {
+	Name
+	since stamp
+}
+
+// Vacancies calls yield for every ephemeral topic and channel that no session holds, sorted by
+// name. Orphans and inactive sessions count as holders. An ephemeral topic that was unregistered is
+// included as long as it has leftover channels. Vacancies reads all topics.
+func (s *State) Vacancies(yield func(Vacancy) bool) {
+	s.topics.Scan(func(name string, t *topic) bool {
+		if len(t.holders) == 0 && IsEphemeral(name) && !yield(Vacancy{Name{Topic: name}, t.released}) {
+			return false
+		}
+		for _, c := range t.channels {
+			if c.holders == 0 && IsEphemeral(c.name) && !yield(Vacancy{Name{name, c.name}, c.released}) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// UnheldChannels calls yield for every durable channel that no nsqd holds although some nsqd holds
+// its topic, sorted by name. Such a channel was deleted at the nsqds, or declared after they had
+// created the topic. Every nsqd that creates the topic from now on also creates the channel.
+// Orphans and inactive sessions count as holders. UnheldChannels reads all topics.
+func (s *State) UnheldChannels(yield func(Name) bool) {
+	s.topics.Scan(func(name string, t *topic) bool {
+		if len(t.holders) == 0 {
+			return true
+		}
+		for _, c := range t.channels {
+			if c.holders == 0 && !IsEphemeral(c.name) && !yield(Name{name, c.name}) {
+				return false
+			}
+		}
+		return true
+	})
+}
