@@ -121,6 +121,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		AppliedIndex: seen.Stats.AppliedIndex, LastContactMS: -1, Version: known.Version, EntryFormat: known.Format, LogLevel: known.Format,
 		Addresses: known.LastKnown(), LedMS: seen.Stats.LedMS, ClusterTLS: seen.Stats.TLS, Key: seen.Stats.Key,
 		Fitness: api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.view.Port.Book.RoundTrip(id))}}
+	s.ClientTLS = seen.Stats.Report.ClientTLS
 	if s.AppliedIndex > 0 {
 		s.LastContactMS, s.Divergences = seen.Stats.LastContactMS, seen.Stats.Divergences
 	}

@@ -152,6 +152,7 @@ type Member struct {
 
 	LedMS      int64      `json:"led_ms"` // for how long it has been the leader, 0 for others
 	ClusterTLS ClusterTLS `json:"cluster_tls"`
+	ClientTLS  ClientTLS  `json:"client_tls,omitzero"`
 	Key        string     `json:"key"` // fingerprint of the key with which it proves to be part of the cluster, "" without one
 	Fitness
 }

@@ -32,6 +32,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/networks"
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 	"github.com/raftlookupd/raftlookupd/internal/platform/pause"
+	"github.com/raftlookupd/raftlookupd/internal/tlsclients"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 	"github.com/raftlookupd/raftlookupd/tcpproto"
 )
@@ -61,6 +62,8 @@ type Daemon struct {
 
 	// conditions holds the faults that this replica reports to the cluster as findings.
 	conditions findings.Conditions
+	// tlsClients remembers the clients that use plain HTTP or fail the TLS handshake.
+	tlsClients tlsclients.Tracker
 
 	listeners
 	replica  *cluster.Replica

@@ -1,6 +1,10 @@
 package findings
 
-import "time"
+import (
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
 
 // Report is what a replica says of itself, besides what api.Member has. Other replicas get it, so fields are only added.
 type Report struct {
@@ -21,7 +25,8 @@ type Report struct {
 	Refused map[string]string `json:"refused,omitempty"` // by id: why it cannot connect to other replicas; a kind of finding, or one of the reasons below
 	Deleted []Deleted         `json:"deleted,omitempty"`
 
-	Conditions []Condition `json:"conditions,omitempty"`
+	ClientTLS  api.ClientTLS `json:"client_tls,omitzero"`
+	Conditions []Condition   `json:"conditions,omitempty"`
 }
 
 // Reasons in Report.Refused that are no kinds of findings, because more than one replica must tell what is wrong.
