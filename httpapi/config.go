@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -46,6 +47,8 @@ type Config struct {
 	Channels *channelcheck.Check
 	// TLSRequired redirects requests that did not come over TLS, except those of health checks.
 	TLSRequired bool
+	// OnPlainRequest, if not nil, is called for each request that TLSRequired would have redirected.
+	OnPlainRequest func(*http.Request)
 
 	// Consistency is the level of reads that do not pass ?consistency=. /channels first tries for half a second to be
 	// linearizable.

@@ -60,6 +60,8 @@ func New(cfg Config) *Server {
 	s.handler = s.newRouter()
 	if cfg.TLSRequired {
 		s.handler = requireTLS(s.handler, cfg.Channels)
+	} else if cfg.OnPlainRequest != nil {
+		s.handler = reportPlain(s.handler, cfg.OnPlainRequest)
 	}
 	s.handler = s.guard(s.handler) // around everything, because redirected requests have bodies too
 	s.http = &http.Server{

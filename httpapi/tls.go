@@ -39,3 +39,13 @@ func requireTLS(next http.Handler, channels *channelcheck.Check) http.Handler {
 		a.forClient(r).write(w)
 	})
 }
+
+// reportPlain calls report for each request that requireTLS would redirect, and then serves it.
+func reportPlain(next http.Handler, report func(*http.Request)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.TLS == nil && !openToAll[r.URL.Path] {
+			report(r)
+		}
+		next.ServeHTTP(w, r)
+	})
+}
