@@ -4,6 +4,8 @@
 #   docker-compose --profile nsq up -d    adds an nsqd, and nsqadmin at http://127.0.0.1:4190
 # NSQ_IMAGE names the image of nsqd and nsqadmin. `make image-nsq` builds raftlookupd-nsq for machines without access to a
 # registry.
+#
+# This is the recommended deployment: the nsqd lists all replicas, and they run with -without-quorum=overlay.
 x-replica: &replica
   image: raftlookupd:${RAFTLOOKUPD_TAG:-latest}
   restart: unless-stopped
@@ -14,19 +16,19 @@ services:
   r1:
     <<: *replica
     hostname: r1
-    command: [-name=r1, -broadcast-address=r1, "-join=r1,r2,r3", -bootstrap-expect=3]
+    command: [-name=r1, -broadcast-address=r1, "-join=r1,r2,r3", -bootstrap-expect=3, -without-quorum=overlay]
     ports: ["4160:4160", "4161:4161"]
     volumes: [r1:/data]
   r2:
     <<: *replica
     hostname: r2
-    command: [-name=r2, -broadcast-address=r2, "-join=r1,r2,r3", -bootstrap-expect=3]
+    command: [-name=r2, -broadcast-address=r2, "-join=r1,r2,r3", -bootstrap-expect=3, -without-quorum=overlay]
     ports: ["4170:4160", "4171:4161"]
     volumes: [r2:/data]
   r3:
     <<: *replica
     hostname: r3
-    command: [-name=r3, -broadcast-address=r3, "-join=r1,r2,r3", -bootstrap-expect=3]
+    command: [-name=r3, -broadcast-address=r3, "-join=r1,r2,r3", -bootstrap-expect=3, -without-quorum=overlay]
     ports: ["4180:4160", "4181:4161"]
     volumes: [r3:/data]
 

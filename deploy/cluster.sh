@@ -18,7 +18,7 @@ for i in 1 2 3; do
 	bin/raftlookupd -name "r$i" -log-prefix "[r$i] " -data-path "$data/r$i" -broadcast-address 127.0.0.1 \
 		-tcp-address "127.0.0.1:$port" -http-address "127.0.0.1:$((port + 1))" \
 		-cluster-address "127.0.0.1:$((port + 2))" -gossip-address "127.0.0.1:$((port + 3))" \
-		-join "$join" -bootstrap-expect 3 "${@//REPLICA/r$i}" &
+		-join "$join" -bootstrap-expect 3 -without-quorum overlay "${@//REPLICA/r$i}" &
 	pids+=($!)
 done
 wait

@@ -185,6 +185,7 @@ func TestChartRefusesWhatCannotWork(t *testing.T) {
 		{"nsqlookupd.replicas", 5, "replicas"},
 		{"nsqlookupd.podManagementPolicy", "OrderedReady", "remove it from your values"},
 		{"nsqlookupd.replicaCount", 0, "replicaCount"},
+		{"nsqlookupd.nsqdsConnectTo", "Service", "nsqdsConnectTo"},
 	} {
 		if _, err := render(set(c.path, c.value)); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s=%v: %v; want %q", c.path, c.value, err, c.want)
@@ -205,7 +206,7 @@ func TestAddingReplicasRestartsNone(t *testing.T) {
 	}
 }
 
-// TestNotes holds that the notes contain the addresses of the Services.
+// TestNotes checks that the notes give nsqds the addresses that the pods are configured for.
 func TestNotes(t *testing.T) {
 	for name, values := range valuesFiles(t) {
 		files, err := render(values)
@@ -213,11 +214,20 @@ func TestNotes(t *testing.T) {
 		if err := errors.Join(err, manifestsErr); err != nil {
 			t.Fatal(err)
 		}
-		for _, s := range m.services {
-			address := fmt.Sprintf("nsqd -lookupd-tcp-address=%s.nsq:4160\n", s.Name)
-			if clients := s.Name != m.set.Spec.ServiceName; clients != strings.Contains(files["NOTES.txt"], address) {
-				t.Errorf("%s: want %q: %v, in\n%s", name, address, clients, files["NOTES.txt"])
+		var want, got []string
+		for i := range *m.set.Spec.Replicas {
+			want = append(want, fmt.Sprintf("%s-%d.%s.nsq.svc:4160", m.set.Name, i, m.set.Spec.ServiceName))
+		}
+		if name == "service-name-values" {
+			want = []string{m.set.Name + ".nsq:4160"}
+		}
+		for word := range strings.FieldsSeq(files["NOTES.txt"]) {
+			if address, ok := strings.CutPrefix(word, "-lookupd-tcp-address="); ok {
+				got = append(got, address)
 			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: the notes give nsqds the addresses %q, want %q", name, got, want)
 		}
 		if pod := cmp.Or(m.set.Name, "?") + "-0 -- /lookupctl members\n"; !strings.Contains(files["NOTES.txt"], pod) {
 			t.Errorf("%s: the notes lack %q", name, pod)

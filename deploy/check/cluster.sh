@@ -54,7 +54,13 @@ spec:
   - name: nsqd
     image: raftlookupd-nsq:latest
     imagePullPolicy: Never
-    command: [/nsqd, -lookupd-tcp-address=raftlookupd:4160, -broadcast-address=nsqd, -data-path=/data]
+    command:
+    - /nsqd
+    - -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160
+    - -lookupd-tcp-address=raftlookupd-1.raftlookupd-peers:4160
+    - -lookupd-tcp-address=raftlookupd-2.raftlookupd-peers:4160
+    - -broadcast-address=nsqd
+    - -data-path=/data
     securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
     volumeMounts: [{name: data, mountPath: /data}]
   volumes: [{name: data, emptyDir: {}}]

@@ -81,6 +81,10 @@ func (m manifests) checkFormation(program config.Config) error {
 	if replicas == 1 {
 		seeds = nil // because a replica that looks for others waits for them
 	}
+	announced := names[0] + ".nsq.svc"
+	if !overlays(program) {
+		announced = m.set.Name + ".nsq.svc"
+	}
 	var err error
 	if m.budget != nil && replicas > 2 {
 		gone, scaleErr := intstr.GetScaledValueFromIntOrPercent(m.budget.Spec.MaxUnavailable, replicas, true)
@@ -90,7 +94,8 @@ func (m manifests) checkFormation(program config.Config) error {
 	return errors.Join(err,
 		unless(program.BootstrapExpect == replicas, "-bootstrap-expect is %d, but there are %d replicas", program.BootstrapExpect, replicas),
 		unless(slices.Equal(program.Join, seeds), "-join is %q, but the first replicas are %q", program.Join, seeds),
-		unless(program.BroadcastAddress == names[0]+".nsq.svc", "-broadcast-address is %s, but the replica is %s", program.BroadcastAddress, names[0]),
+		unless(program.BroadcastAddress == announced, "-broadcast-address is %s, but with -without-quorum=%s it must be %s",
+			program.BroadcastAddress, program.Reads.WithoutQuorum, announced),
 		unless(program.ClusterAdvertiseAddress == "127.0.0.1" && program.GossipAdvertiseAddress == "127.0.0.1", "a replica does not advertise its pod's address"))
 }
 

@@ -22,6 +22,13 @@ nsqlookupd:
   # with. Then the running ones are not restarted.
   bootstrapExpect: 0
 
+  # What nsqds have in -lookupd-tcp-address. Consumers and nsqadmin use the Service either way.
+  #   replicas  Recommended. Every nsqd lists all pods, which run with -without-quorum=overlay.
+  #   service   Every nsqd has only the name of the Service. The pods announce that name, so that an
+  #             nsqd still finds the channels of a new topic while its own replica restarts.
+  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#connecting-clients
+  nsqdsConnectTo: replicas
+
   # Flags of raftlookupd, such as -tombstone-lifetime=1m: see
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/reference/flags.md
   extraArgs: []

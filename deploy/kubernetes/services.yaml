@@ -1,6 +1,6 @@
 # From deploy/helm, by `make manifests`: change it there.
-# The address for clients: nsqd uses -lookupd-tcp-address=raftlookupd:4160, consumers and nsqadmin use
-# raftlookupd:4161. It leads to ready replicas only.
+# Consumers and nsqadmin use raftlookupd:4161, which leads to ready replicas only.
+# nsqds list every replica instead: -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,7 +20,7 @@ spec:
     targetPort: http
 ---
 # This service gives each replica a DNS name of its own. It includes replicas that are not ready, because
-# replicas find each other by these names before they are ready. nsqd also asks its replica by this name.
+# replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
 apiVersion: v1
 kind: Service
 metadata:

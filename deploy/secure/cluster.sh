@@ -36,7 +36,8 @@ Three replicas start now. Talk to them from another terminal, in $PWD:
   bin/lookupctl topic create events
 
   curl --cacert $DATA/certs/ca.pem -H "Authorization: Bearer \$(cat $DATA/token)" https://127.0.0.1:4161/topics
-  SSL_CERT_FILE=$DATA/certs/ca.pem nsqd -lookupd-tcp-address=127.0.0.1:4160 -broadcast-address=127.0.0.1
+  SSL_CERT_FILE=$DATA/certs/ca.pem nsqd -broadcast-address=127.0.0.1 -lookupd-tcp-address=127.0.0.1:4160 \\
+    -lookupd-tcp-address=127.0.0.1:4170 -lookupd-tcp-address=127.0.0.1:4180
 
 END
 exec bash deploy/cluster.sh "${secured[@]}"

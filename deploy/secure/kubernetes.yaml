@@ -137,8 +137,8 @@ spec:
     matchLabels:
       app.kubernetes.io/name: raftlookupd
 ---
-# The address for clients: nsqd uses -lookupd-tcp-address=raftlookupd:4160, consumers and nsqadmin use
-# raftlookupd:4161. It leads to ready replicas only.
+# Consumers and nsqadmin use raftlookupd:4161, which leads to ready replicas only.
+# nsqds list every replica instead: -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
 apiVersion: v1
 kind: Service
 metadata:
@@ -158,7 +158,7 @@ spec:
     targetPort: http
 ---
 # This service gives each replica a DNS name of its own. It includes replicas that are not ready, because
-# replicas find each other by these names before they are ready. nsqd also asks its replica by this name.
+# replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
 apiVersion: v1
 kind: Service
 metadata:
@@ -254,6 +254,9 @@ spec:
         - -join=raftlookupd-0.raftlookupd-peers,raftlookupd-1.raftlookupd-peers,raftlookupd-2.raftlookupd-peers
         # Used at the first start only. Leave it as it is when you add replicas.
         - -bootstrap-expect=3
+        # Every nsqd must list all pods. If nsqds have only the name of the Service, see
+        # https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#connecting-clients
+        - -without-quorum=overlay
         # nsqd asks this address for channels. It is a name, because the pod's IP address may change.
         - -broadcast-address=$(POD_NAME).raftlookupd-peers.$(POD_NAMESPACE).svc
         # Replicas advertise IP addresses to each other, because a cached name may still resolve to the old

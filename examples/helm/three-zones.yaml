@@ -1,5 +1,6 @@
 # One replica in each of three zones, so that two of three are left when a zone fails:
 #   helm install raftlookupd deploy/helm -n nsq --create-namespace -f examples/helm/three-zones.yaml
+# Give every nsqd the addresses of all three replicas, which `helm install` prints.
 nsqlookupd:
   # A replica never starts in a zone that has one already.
   topologySpreadConstraints:

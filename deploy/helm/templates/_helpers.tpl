@@ -19,6 +19,11 @@ app.kubernetes.io/name: {{ include "raftlookupd.fullname" . }}
 {{- end -}}
 {{- end }}
 
+{{- /* "true" if nsqds have only the name of the Service. `helm upgrade --reuse-values` may leave the value unset. */}}
+{{- define "raftlookupd.oneName" -}}
+{{- if eq (.Values.nsqlookupd.nsqdsConnectTo | default "replicas") "service" }}true{{ end -}}
+{{- end }}
+
 {{- define "raftlookupd.certificates" -}}
 {{- .Values.nsqlookupd.tls.existingSecret | default (printf "%s-tls" (include "raftlookupd.fullname" .)) -}}
 {{- end }}

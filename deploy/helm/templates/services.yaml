@@ -1,6 +1,10 @@
 {{- $name := include "raftlookupd.fullname" . -}}
-# The address for clients: nsqd uses -lookupd-tcp-address={{ $name }}:4160, consumers and nsqadmin use
-# {{ $name }}:4161. It leads to ready replicas only.
+# Consumers and nsqadmin use {{ $name }}:4161, which leads to ready replicas only.
+{{- if include "raftlookupd.oneName" . }}
+# nsqds use -lookupd-tcp-address={{ $name }}:4160.
+{{- else }}
+# nsqds list every replica instead: -lookupd-tcp-address={{ $name }}-0.{{ include "raftlookupd.peers" . }}:4160, and so on.
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -24,7 +28,7 @@ spec:
     targetPort: http
 ---
 # This service gives each replica a DNS name of its own. It includes replicas that are not ready, because
-# replicas find each other by these names before they are ready. nsqd also asks its replica by this name.
+# replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
 apiVersion: v1
 kind: Service
 metadata:

@@ -77,8 +77,16 @@ spec:
         {{- end }}
         # Used at the first start only. Leave it as it is when you add replicas.
         - -bootstrap-expect={{ $v.bootstrapExpect | default $v.replicaCount | int }}
+        {{- if include "raftlookupd.oneName" . }}
+        # nsqd asks this address for a new topic's channels, so it must work while this pod is down.
+        - -broadcast-address={{ include "raftlookupd.fullname" . }}.$(POD_NAMESPACE).svc
+        {{- else }}
+        # Every nsqd must list all pods. If nsqds have only the name of the Service, see
+        # https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#connecting-clients
+        - -without-quorum=overlay
         # nsqd asks this address for channels. It is a name, because the pod's IP address may change.
         - -broadcast-address=$(POD_NAME).{{ include "raftlookupd.peers" . }}.$(POD_NAMESPACE).svc
+        {{- end }}
         # Replicas advertise IP addresses to each other, because a cached name may still resolve to the old
         # address of a restarted pod.
         - -cluster-advertise-address=$(POD_IP)

@@ -1,0 +1,3 @@
+# For nsqds that have only the name of the Service.
+nsqlookupd:
+  nsqdsConnectTo: service
