@@ -28,10 +28,7 @@ func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req 
 	for rest := *req; ; {
 		piece := rest
 		piece.Entries = rest.Entries[:entriesThatFit(rest.Entries)]
-		if len(piece.Entries) < len(rest.Entries) {
-			// The follower may have entries of another leader behind these, which it must not take for committed.
-			piece.LeaderCommitIndex = ackedBy(&piece)
-		}
+		capCommitIndex(&piece)
 		if err := t.appendHeld(id, to, &piece, resp); err != nil {
 			return err
 		}
@@ -42,6 +39,13 @@ func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req 
 		rest.PrevLogEntry, rest.PrevLogTerm = last.Index, last.Term
 		rest.Entries = rest.Entries[len(piece.Entries):]
 	}
+}
+
+// capCommitIndex lowers the commit index of a request to the last entry that the request proves to
+// match the leader's log, as the Raft paper prescribes. hashicorp/raft lets a follower commit up to
+// the end of its own log instead, which may hold uncommitted entries of a deposed leader.
+func capCommitIndex(req *raft.AppendEntriesRequest) {
+	req.LeaderCommitIndex = ackedBy(req)
 }
 
 // entriesThatFit returns how many of the entries fit into one request, at least one if there is any.

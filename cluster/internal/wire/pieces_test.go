@@ -37,11 +37,11 @@ func TestLargeEntriesGoInPieces(t *testing.T) {
 		}
 		last := r.Entries[len(r.Entries)-1]
 		prev = storage.Entry{Index: last.Index, Term: last.Term}
-		if want := last.Index; i < len(got)-1 && r.LeaderCommitIndex != want {
+		if want := last.Index; r.LeaderCommitIndex != want {
 			t.Errorf("request %d tells %d as committed, want %d", i, r.LeaderCommitIndex, want)
 		}
 	}
-	if want := []int{2, 2, 2, 1, 1, 1}; len(sizes) != len(want) || prev.Index != 13 || got[len(got)-1].LeaderCommitIndex != 20 {
+	if want := []int{2, 2, 2, 1, 1, 1}; len(sizes) != len(want) || prev.Index != 13 {
 		t.Errorf("requests of %v entries, want %v", sizes, want)
 	}
 	if len(req.Entries) != len(entries) || req.PrevLogEntry != 4 {

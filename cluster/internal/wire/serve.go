@@ -64,6 +64,9 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 	if snapshot, is := request.(*raft.InstallSnapshotRequest); is {
 		return t.receive(snapshot, c.ID, c.Snapshot(snapshot.Size, t.Incoming.stall))
 	}
+	if entries, is := request.(*raft.AppendEntriesRequest); is {
+		capCommitIndex(entries) // Leaders up to release 0.3.0 do not cap it.
+	}
 	return t.deliver(request, nil)
 }
 
