@@ -24,7 +24,7 @@ var script string
 type page struct {
 	plain, compressed []byte
 	policy            string // Content-Security-Policy
-	tag               string // ETag
+	tag               string // ETag; weak, because the plain and the gzip encoding share it (RFC 9110, 8.8.1)
 }
 
 // Handler returns a handler that answers a browser's GET / with the page, and passes every other request on to next. A
@@ -52,7 +52,7 @@ func build() page {
 		compressed: b.Bytes(),
 		policy: "default-src 'none'; connect-src 'self'; img-src data:; style-src " + hash(style) + "; script-src " + hash(script) +
 			"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-		tag: `"` + hash(html)[len("'sha256-"):][:16] + `"`,
+		tag: `W/"` + hash(html)[len("'sha256-"):][:16] + `"`,
 	}
 }
 
@@ -71,15 +71,32 @@ func (p *page) serve(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Vary", "Accept, Accept-Encoding")
 	h.Set("X-Content-Type-Options", "nosniff")
-	if r.Header.Get("If-None-Match") == p.tag {
+	if p.matches(strings.Join(r.Header["If-None-Match"], ",")) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
 	body := p.plain
-	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+	if acceptsGzip(strings.Join(r.Header["Accept-Encoding"], ",")) {
 		h.Set("Content-Encoding", "gzip")
 		body = p.compressed
 	}
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	_, _ = w.Write(body) // an error means that the client has left; net/http drops the body after HEAD
+}
+
+// matches evaluates If-None-Match with the weak comparison (RFC 9110, 13.1.2).
+func (p *page) matches(header string) bool {
+	return header == "*" || strings.Contains(header, strings.TrimPrefix(p.tag, "W/"))
+}
+
+// acceptsGzip reports whether Accept-Encoding lists gzip with a weight above 0 (RFC 9110, 12.5.3).
+func acceptsGzip(header string) bool {
+	for item := range strings.SplitSeq(strings.ToLower(header), ",") {
+		coding, parameter, _ := strings.Cut(item, ";")
+		if strings.TrimSpace(coding) == "gzip" {
+			weight, err := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(parameter), "q="), 64)
+			return err != nil || weight > 0
+		}
+	}
+	return false
 }

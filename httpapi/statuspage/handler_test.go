@@ -90,3 +90,30 @@ func TestPageIsCompressedAndCached(t *testing.T) {
 		t.Errorf("a page that the browser has is answered %d", got)
 	}
 }
+
+func TestEncodingsShareNoStrongETag(t *testing.T) {
+	plain := ask(t, "GET", "/", "Accept", browser).Header.Get("Etag")
+	compressed := ask(t, "GET", "/", "Accept", browser, "Accept-Encoding", "gzip").Header.Get("Etag")
+	if plain == compressed && !strings.HasPrefix(plain, "W/") {
+		t.Errorf("both encodings have the strong ETag %s", plain)
+	}
+	for header, want := range map[string]int{
+		`"other", ` + plain:             http.StatusNotModified,
+		strings.TrimPrefix(plain, "W/"): http.StatusNotModified,
+		"*":                             http.StatusNotModified,
+		`"other"`:                       http.StatusOK,
+	} {
+		if got := ask(t, "GET", "/", "Accept", browser, "If-None-Match", header).StatusCode; got != want {
+			t.Errorf("If-None-Match %s: status %d, want %d", header, got, want)
+		}
+	}
+}
+
+func TestAcceptEncodingWeights(t *testing.T) {
+	for header, want := range map[string]string{"br, GZIP;q=0.5": "gzip", "gzip; q=0": "", "identity": ""} {
+		response := ask(t, "GET", "/", "Accept", browser, "Accept-Encoding", header)
+		if got := response.Header.Get("Content-Encoding"); got != want {
+			t.Errorf("Accept-Encoding %q: Content-Encoding %q, want %q", header, got, want)
+		}
+	}
+}
