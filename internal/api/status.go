@@ -44,6 +44,9 @@ type Status struct {
 	Addresses   Addresses      `json:"addresses"`
 	Registry    RegistryStatus `json:"registry"`
 	Members     []Member       `json:"members"`
+	// Replaces lists the HTTP addresses of the nsqlookupds that this replica has seen on -join
+	// machines that have not joined the cluster yet.
+	Replaces []string `json:"replaces,omitempty"`
 	Verdict
 }
 

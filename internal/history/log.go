@@ -32,7 +32,22 @@ type Record struct {
 	Replica  string    `json:"replica"`  // name of the replica that the nsqd or the client was connected to
 	Address  string    `json:"address"`  // of the nsqd or the client, as that replica saw it
 	Caller   string    `json:"caller"`   // entry of the auth file that matched the client
+
+	// Nsqd is set in NsqdDisconnected and NsqdExpired records.
+	Nsqd NsqdDetails `json:"-"`
 }
+
+// NsqdDetails identifies an nsqd beyond its Producer, after it has left the registry.
+type NsqdDetails struct {
+	Hostname string
+	HTTPPort int
+}
+
+// Departure reports whether the record is about the end of an nsqd's session.
+func (r *Record) Departure() bool { return r.Kind == NsqdDisconnected || r.Kind == NsqdExpired }
+
+// Node returns broadcast_address:http_port of the nsqd in a departure record.
+func (r *Record) Node() string { return r.Producer.Address + ":" + strconv.Itoa(r.Nsqd.HTTPPort) }
 
 // Producer is the broadcast address and the TCP port of an nsqd. It is a struct, because most producers in a Log are never
 // written.
@@ -108,7 +123,7 @@ func (l *Log) add(r *Record) {
 	if !r.Kind.known() {
 		return
 	}
-	for _, text := range [...]*string{&r.Producer.Address, &r.Address, &r.Caller, &r.Replica} {
+	for _, text := range [...]*string{&r.Producer.Address, &r.Address, &r.Caller, &r.Replica, &r.Nsqd.Hostname} {
 		if len(*text) > maxText {
 			*text = strings.Clone((*text)[:maxText])
 		}
