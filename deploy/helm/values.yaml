@@ -82,6 +82,7 @@ nsqlookupd:
     existingConfigMap: ""
 
   # There is no CPU limit, because throttling for longer than -raft-timeout costs an election.
+  # A replica reads the memory limit from its control group at startup, and keeps its heap below it.
   resources:
     requests:
       cpu: 100m

@@ -85,8 +85,6 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        # 85 % of the memory limit in bytes. Otherwise Go's heap grows to twice what is in use, and beyond the limit.
-        - {name: GOMEMLIMIT, value: "456340275"}
         ports:
         - name: tcp
           containerPort: 4160

@@ -282,8 +282,6 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        # 85 % of the memory limit in bytes. Otherwise Go's heap grows to twice what is in use, and beyond the limit.
-        - {name: GOMEMLIMIT, value: "456340275"}
         # HTTP and nsqds, 4160 and 4161. The probes need no TLS.
         - {name: RAFTLOOKUPD_TLS_CERT, value: /certs/tls.crt}
         - {name: RAFTLOOKUPD_TLS_KEY, value: /certs/tls.key}

@@ -33,16 +33,6 @@ app.kubernetes.io/name: {{ include "raftlookupd.fullname" . }}
 {{- if and .Values.nsqlookupd.tls.enabled .Values.nsqlookupd.tls.required }}true{{ end -}}
 {{- end }}
 
-{{- /* 85 % of the memory limit in bytes, or "" if there is none, or one in a rare unit. The program then finds it by itself. */}}
-{{- define "raftlookupd.heap" -}}
-{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
-{{- with ((.Values.nsqlookupd.resources).limits).memory -}}
-{{- $limit := toString . -}}
-{{- $unit := regexFind "[A-Za-z]*$" $limit -}}
-{{- if hasKey $units $unit }}{{ mulf (trimSuffix $unit $limit | float64) (get $units $unit) 0.85 | int64 }}{{ end -}}
-{{- end -}}
-{{- end }}
-
 {{- define "raftlookupd.volumes" -}}
 {{- $v := .Values.nsqlookupd -}}
 {{- $name := include "raftlookupd.fullname" . -}}

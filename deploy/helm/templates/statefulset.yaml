@@ -107,10 +107,6 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        {{- with include "raftlookupd.heap" . }}
-        # 85 % of the memory limit in bytes. Otherwise Go's heap grows to twice what is in use, and beyond the limit.
-        - {name: GOMEMLIMIT, value: {{ . | quote }}}
-        {{- end }}
         {{- if $v.tls.enabled }}
         # HTTP and nsqds, 4160 and 4161. The probes need no TLS.
         - {name: RAFTLOOKUPD_TLS_CERT, value: /certs/tls.crt}
