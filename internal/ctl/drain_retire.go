@@ -1,0 +1,78 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/history"
+)
+
+// retire acknowledges that an nsqd which is neither connected nor drained was stopped on purpose.
+// It returns notFound if the history has no nsqd of that name.
+func (p *program) retire(ctx context.Context, name string, wait bool, notFound error) error {
+	candidates := matchDeparted(p.client.departed(ctx), name)
+	switch {
+	case len(candidates) == 0:
+		return notFound
+	case len(candidates) > 1:
+		return fmt.Errorf("%s means several stopped nsqds; give one of them: %s", name, abbreviate(candidates, 10))
+	case wait:
+		return fmt.Errorf("%s is not connected, so --wait cannot tell whether it has messages left: "+
+			"start it again, or retire it without --wait", name)
+	}
+	node := candidates[0]
+	if err := p.client.do(ctx, http.MethodPost, drainPath, params("node", node), nil); err != nil {
+		return err
+	}
+	return p.show(Draining{Node: node, Drained: true}, func(pg *page) {
+		pg.line("retired %s, which is not connected; messages on its disk are not delivered", node)
+	})
+}
+
+// departed returns the nsqds whose sessions have ended, as far as the history remembers them.
+func (c *client) departed(ctx context.Context) []history.Producer {
+	var producers []history.Producer
+	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
+		var answer api.History
+		query := params("kind", kind.String(), "limit", strconv.Itoa(history.Kept), "consistency", linearizable)
+		if c.get(ctx, historyPath, query, &answer) != nil {
+			return nil
+		}
+		for _, record := range answer.Records {
+			producers = append(producers, record.Producer)
+		}
+	}
+	return producers
+}
+
+// matchDeparted returns the nodes that name can mean. name is a URL, host:port or host. The history
+// lists only TCP ports, so the replica decides whether another port is the HTTP port of an nsqd.
+func matchDeparted(departed []history.Producer, name string) []string {
+	if _, rest, found := strings.Cut(name, "://"); found {
+		name, _, _ = strings.Cut(rest, "/")
+	}
+	host, port, err := net.SplitHostPort(name)
+	if err != nil {
+		host, port = strings.Trim(name, "[]"), ""
+	}
+	var nodes []string
+	for _, producer := range departed {
+		switch {
+		case producer.String() == name: // An IPv6 address has no brackets in findings.
+			return []string{name}
+		case !sameHost(host, producer.Address):
+		case port == "":
+			nodes = append(nodes, producer.String())
+		default:
+			nodes = append(nodes, producer.Address+":"+port)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
