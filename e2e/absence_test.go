@@ -31,7 +31,7 @@ func TestLongAbsence(t *testing.T) {
 	stay, away := c.replicas[:3], c.replicas[3:]
 	older, newer := away[0], away[1]
 	for _, r := range c.replicas {
-		r.bin = release(t, lastRelease) // the first release takes part only with this one
+		r.bin = release(t, secondRelease) // the first release takes part only with this one
 	}
 	older.bin = release(t, firstRelease)
 	for _, r := range c.replicas {

@@ -4,12 +4,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
 // A backup that an earlier release has saved can be restored today.
 func TestBackupsOfEarlierReleases(t *testing.T) {
 	t.Parallel()
-	for _, tag := range []string{firstRelease, lastRelease} {
+	for _, tag := range releases.All() {
 		t.Run(tag, func(t *testing.T) {
 			t.Parallel()
 			backup := filepath.Join(t.TempDir(), "backup")

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/e2e/releases"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
@@ -34,7 +35,7 @@ var sameText = []string{"version", "topics", "channels", "export", "topic", "cha
 // code, and prints every field of that time.
 func TestOldLookupctl(t *testing.T) {
 	t.Parallel()
-	for _, tag := range []string{firstRelease, lastRelease} {
+	for _, tag := range releases.All() {
 		t.Run(tag, func(t *testing.T) {
 			t.Parallel()
 			bin := release(t, tag)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -11,7 +12,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
-const firstRelease, lastRelease = releases.First, releases.Last
+const (
+	firstRelease  = releases.First
+	secondRelease = releases.Second
+	lastRelease   = releases.Last
+)
+
+// mixableReleases can share a cluster with this version, and run on a data path that it has written.
+var mixableReleases = releases.All()[1:]
 
 // releasesFile lists tags with their commits.
 const releasesFile = "../releases"
@@ -33,6 +41,29 @@ func release(t testing.TB, tag string) string {
 		t.Fatalf("%v: raftlookupd %s: %v", errRelease, tag, err)
 	}
 	return bin
+}
+
+// TestReleasesAreAllTested fails when the releases file gains a release that the tests do not know.
+func TestReleasesAreAllTested(t *testing.T) {
+	var listed []string
+	for line := range strings.Lines(readText(t, releasesFile)) {
+		if tag, _, _ := strings.Cut(line, " "); strings.HasPrefix(tag, "v") {
+			listed = append(listed, tag)
+		}
+	}
+	if !slices.Equal(listed, releases.All()) {
+		t.Errorf("%s lists %v, but package releases has %v", releasesFile, listed, releases.All())
+	}
+}
+
+// forReleases runs a parallel subtest for each release.
+func forReleases(t *testing.T, tags []string, test func(t *testing.T, tag string)) {
+	for _, tag := range tags {
+		t.Run(tag, func(t *testing.T) {
+			t.Parallel()
+			test(t, tag)
+		})
+	}
 }
 
 // TestRelease builds the first release into an empty cache, and uses the cache the second time. Without the history,

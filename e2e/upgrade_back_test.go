@@ -40,12 +40,16 @@ func TestUpgradeWayBack(t *testing.T) {
 	}
 }
 
-// TestUpgradeBackAfterKill starts the last release on a data path of this version, after kill -9 and after a clean stop. It must go
-// on in a later term, because it knows none of the votes of this version.
+// TestUpgradeBackAfterKill starts earlier releases on a data path of this version, after kill -9 and
+// after a clean stop. Each must continue in a later term, also 0.2.0, which does not read the votes file.
 func TestUpgradeBackAfterKill(t *testing.T) {
 	t.Parallel()
+	forReleases(t, mixableReleases, rollBackAfterKill)
+}
+
+func rollBackAfterKill(t *testing.T, tag string) {
 	r := newReplica(t, "r1", defaultTimes...)
-	older := release(t, lastRelease)
+	older := release(t, tag)
 	var term uint64
 	creates := func(topic string) {
 		t.Helper()
@@ -78,16 +82,20 @@ func TestUpgradeBackAfterKill(t *testing.T) {
 	}
 }
 
-// TestUpgradeBackBeforeForming starts the last release on the data path of a replica that was never part of a cluster. It must form
-// one there.
+// TestUpgradeBackBeforeForming starts earlier releases on the data path of a replica that was never
+// part of a cluster. Each must form one there.
 func TestUpgradeBackBeforeForming(t *testing.T) {
 	t.Parallel()
+	forReleases(t, mixableReleases, rollBackBeforeForming)
+}
+
+func rollBackBeforeForming(t *testing.T, tag string) {
 	r := newReplica(t, "r1", defaultTimes...)
 	alone := r.args
 	r.args = append(slices.Clone(alone), "-bootstrap-expect", "2")
 	r.launch(t)
 	eventually(t, patience, func() error { return r.says("1 of 2 seen") })
 	r.stop(t, syscall.SIGTERM)
-	r.bin, r.args = release(t, lastRelease), alone
+	r.bin, r.args = release(t, tag), alone
 	r.start(t)
 }

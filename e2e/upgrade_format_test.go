@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// TestUpgradeOverTwoReleases upgrades a cluster of the first release by way of the last one. The first release is refused
+// TestUpgradeOverTwoReleases upgrades a cluster of the first release by way of the second one. The first release is refused
 // afterwards.
 func TestUpgradeOverTwoReleases(t *testing.T) {
 	t.Parallel()
@@ -39,12 +39,12 @@ func TestUpgradeOverTwoReleases(t *testing.T) {
 	}
 }
 
-// leavesFirst replaces the first release by the last one. That may take its own data path for an older copy at its first start, and
+// leavesFirst replaces the first release by the second one. That may take its own data path for an older copy at its first start, and
 // exit. Then it is started again, as a service manager does.
 func (c *cluster) leavesFirst(t *testing.T, r *replica) {
 	t.Helper()
 	c.stopAll(t, r)
-	r.bin = release(t, lastRelease)
+	r.bin = release(t, secondRelease)
 	r.launch(t)
 	eventually(t, clusterPatience, func() error {
 		if r.HasExited() {

@@ -3,6 +3,7 @@ package e2e
 import (
 	"errors"
 	"fmt"
+	"os"
 	"syscall"
 	"testing"
 	"time"
@@ -16,7 +17,35 @@ const newCommands = 50
 // each step no consumer may miss a producer, no acknowledged change may be lost, and all fingerprints must agree.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	c := newClusterOf(t, lastRelease)
+	forReleases(t, mixableReleases, func(t *testing.T, tag string) {
+		if tag == lastRelease || os.Getenv("E2E_LONG") == "1" {
+			upgradeAndRollBack(t, tag)
+		} else {
+			upgradeAndRollBackOnce(t, tag)
+		}
+	})
+}
+
+// upgradeAndRollBackOnce is the short form for releases before the last: one rolling upgrade, in which
+// each version leads the other, and one rolling rollback.
+func upgradeAndRollBackOnce(t *testing.T, tag string) {
+	c := newClusterOf(t, tag)
+	r1, r2, r3 := c.replicas[0], c.replicas[1], c.replicas[2]
+	w := startTraffic(t, c)
+	w.replace(t, r1, programs.raftlookupd)
+	w.leads(t, r1)
+	w.goesOn(t, "a new leader above two old followers")
+	w.replace(t, r2, programs.raftlookupd)
+	w.leads(t, r3)
+	w.goesOn(t, "an old leader above two new followers")
+	w.replace(t, r3, programs.raftlookupd)
+	w.goesOn(t, "all are new")
+	w.replaceAll(t, release(t, tag), "back again")
+	w.ends(t)
+}
+
+func upgradeAndRollBack(t *testing.T, tag string) {
+	c := newClusterOf(t, tag)
 	older := c.replicas[0].bin
 	w := startTraffic(t, c)
 	w.goesOn(t, "all are old")

@@ -15,9 +15,14 @@ import (
 const (
 	// First is the release whose greeting and gossip have no version.
 	First = "v0.1.0"
-	// Last is the newest release.
-	Last = "v0.2.0"
+	// Second is the only release that can share a cluster with First.
+	Second = "v0.2.0"
+	// Last is the newest release. Its programs report their version as 0.2.0.
+	Last = "v0.3.0"
 )
+
+// All returns the tags of all releases, oldest first.
+func All() []string { return []string{First, Second, Last} }
 
 // ErrNoHistory means that the repository has no history.
 var ErrNoHistory = errors.New("the repository's history is not here: clone with git, whole (in a shallow clone: git fetch --unshallow)")

@@ -50,10 +50,10 @@ func TestGivenHostnameIsLoopback(t *testing.T) {
 	}
 }
 
-// TestUpgradeBehindNAT upgrades three replicas one by one from the last release to this one, while nsqds register topics. Each
-// replica is behind a 1:1 NAT and joins the others by their hostnames. The last release needs flags to announce the hostname.
+// TestUpgradeBehindNAT upgrades three replicas one by one from release 0.2.0 to this one, while nsqds register topics. Each
+// replica is behind a 1:1 NAT and joins the others by their hostnames. Release 0.2.0 needs flags to announce the hostname.
 func TestUpgradeBehindNAT(t *testing.T) {
-	program, err := releases.Build("../../releases", "../..", releases.Cache(os.TempDir()), releases.Last)
+	program, err := releases.Build("../../releases", "../..", releases.Cache(os.TempDir()), releases.Second)
 	labtest.Needs(t, err)
 	f := labtest.New(t, 3)
 	must := func(err error) {
