@@ -142,6 +142,7 @@ func ClearTombstone(topic string, producer ProducerKey, id uint64) Change {
 func Prune(topic string) Change { return Change{Kind: KindPrune, Topic: topic} }
 
 // PruneChannel removes a channel if no session has registered it. Otherwise the result is ErrHeld.
+// With an empty channel it is Prune.
 func PruneChannel(topic, channel string) Change {
 	return Change{Kind: KindPrune, Topic: topic, Channel: channel}
 }

@@ -92,6 +92,9 @@ func (s *State) Holds(topic string, k ProducerKey) bool {
 	return t != nil && slices.ContainsFunc(t.holders, func(h *holder) bool { return h.session.producer == k })
 }
 
+// HasSession reports whether an nsqd has a session. Orphans and inactive sessions count.
+func (s *State) HasSession(k ProducerKey) bool { return s.producer(k) != nil }
+
 func (s *State) producer(k ProducerKey) *producer {
 	p, _ := s.producers.Get(&producer{key: k})
 	return p

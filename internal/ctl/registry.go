@@ -289,7 +289,9 @@ func requester(r history.Record) string {
 	if r.Producer.Address != "" && r.Topic != "" && r.Kind != history.Tombstoned {
 		by = "nsqd " + r.Producer.String()
 	}
-	if r.Caller != "" {
+	if by == "" {
+		by = r.Caller
+	} else if r.Caller != "" {
 		by += " (" + r.Caller + ")"
 	}
 	if by != "" {

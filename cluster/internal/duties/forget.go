@@ -1,0 +1,137 @@
+package duties
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/history"
+)
+
+const (
+	// scansPerGrace is how often the registry is scanned within one grace period. A scan reads all
+	// topics, so it is much less frequent than the check for orphans.
+	scansPerGrace = 20
+
+	// drainKept is how long a drain outlives its nsqd. It covers maintenance, and is no shorter than
+	// the time for which an undrained nsqd would be reported as gone.
+	drainKept = 24 * time.Hour
+)
+
+// expiryRequester is what the history shows as the origin of the changes in this file.
+var expiryRequester = fsm.Requester{Caller: "expiry"}
+
+// ForgetUnused removes ephemeral topics and channels that no nsqd has held for the grace period,
+// and the drains of nsqds that are long gone. Every replica measures the ages, so that a new leader
+// continues where the previous one stopped. It runs until the context is canceled.
+//
+// The changes go through the leader's own journal, as kinds that earlier releases know. The
+// registry rejects a Prune of a name that is held when the entry is applied, so a concurrent
+// registration is never lost.
+func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
+	var vacancies vacancyAges
+	period := max(l.cfg.ReplicaGrace/scansPerGrace, time.Millisecond)
+	await.Tick(ctx, period, func(step time.Duration) {
+		term, state := l.view.Term(), l.view.Registry.State()
+		if !term.HasLeader() {
+			step = 0 // No nsqd can register a name without a leader.
+		}
+		vacancies.advance(state, step)
+		if term.Own {
+			changes := append(vacancies.due(l.cfg.ReplicaGrace), abandonedDrains(state, time.Now())...)
+			l.commitWhileLeading(ctx, j, changes)
+		}
+	})
+	return nil
+}
+
+// commitWhileLeading commits changes one batch at a time, so that they never crowd the changes of
+// nsqds out of the journal. Whatever remains after an error is due again at the next scan.
+func (l *Leader) commitWhileLeading(ctx context.Context, j *journal.Journal, changes []fsm.Change) {
+	for batch := range slices.Chunk(changes, journal.MaxBatchChanges) {
+		for _, c := range batch {
+			if _, err := j.Append(c.AskedBy(expiryRequester), nil); err != nil {
+				return
+			}
+		}
+		if j.Wait(ctx, j.Newest()) != nil || !l.view.Term().Own {
+			return
+		}
+	}
+}
+
+// vacancyAges tracks how long each ephemeral name has been without a holder. The zero value is
+// ready for use.
+type vacancyAges struct {
+	// elapsed is the sum of all steps.
+	elapsed time.Duration
+	// index is the index of the state from which vacancies were read.
+	index     uint64
+	vacancies []fsm.Vacancy
+	// firstSeen is the value of elapsed when each of the vacancies first appeared.
+	firstSeen map[fsm.Vacancy]time.Duration
+}
+
+// advance adds step to the ages, and starts the vacancies that are new in state at age 0.
+func (a *vacancyAges) advance(state *fsm.State, step time.Duration) {
+	a.elapsed += step
+	if state.Index() == a.index {
+		return
+	}
+	a.index = state.Index()
+	a.vacancies = slices.Collect(state.Vacancies)
+	firstSeen := make(map[fsm.Vacancy]time.Duration, len(a.vacancies))
+	for _, v := range a.vacancies {
+		seen, known := a.firstSeen[v]
+		if !known {
+			seen = a.elapsed
+		}
+		firstSeen[v] = seen
+	}
+	a.firstSeen = firstSeen
+}
+
+// due returns the changes that remove the names that have been vacant for the grace period. They
+// are in reverse order, because a topic's channels are a sorted slice that shrinks fastest at its end.
+func (a *vacancyAges) due(grace time.Duration) []fsm.Change {
+	var changes []fsm.Change
+	for _, v := range slices.Backward(a.vacancies) {
+		if a.elapsed-a.firstSeen[v] >= grace {
+			changes = append(changes, fsm.PruneChannel(v.Topic, v.Channel))
+		}
+	}
+	return changes
+}
+
+// abandonedDrains returns the changes that end the drains of nsqds that are not connected and have
+// no record in the history from the last drainKept. Unlike a timer, the history survives the restart
+// and replacement of replicas. It is also bounded, which bounds the drains of a fleet that replaces
+// its nsqds quickly.
+func abandonedDrains(state *fsm.State, now time.Time) []fsm.Change {
+	if len(state.Drained()) == 0 {
+		return nil
+	}
+	recent := make(map[fsm.ProducerKey]bool)
+	for _, kind := range []history.Kind{history.NsqdDrained, history.NsqdDisconnected, history.NsqdExpired} {
+		for _, r := range state.History(history.Filter{Kind: kind}) {
+			if now.Sub(r.Time) < drainKept {
+				recent[fsm.ProducerKey(r.Producer)] = true
+			}
+		}
+	}
+	// Undrain selects by HTTP address, which several drains share if an nsqd changed its TCP port.
+	needed := make(map[string]bool)
+	for _, d := range state.Drained() {
+		needed[d.Node] = needed[d.Node] || recent[d.Producer] || state.HasSession(d.Producer)
+	}
+	var changes []fsm.Change
+	for node, isNeeded := range needed {
+		if !isNeeded {
+			changes = append(changes, fsm.Undrain(node))
+		}
+	}
+	return changes
+}

@@ -1,0 +1,104 @@
+package duties
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// scriptedRegistry applies changes to a registry as the journal of one replica would.
+type scriptedRegistry struct {
+	*fsm.Registry
+	t    *testing.T
+	now  time.Time
+	last uint64
+}
+
+func newScriptedRegistry(t *testing.T) *scriptedRegistry {
+	r := &scriptedRegistry{Registry: fsm.New(), t: t, now: time.Now()}
+	r.apply(fsm.EncodeCommands(fsm.RaiseFormat(fsm.MaxFormat)))
+	r.send(fsm.OpenReplica("r1"))
+	return r
+}
+
+func (r *scriptedRegistry) apply(entry []byte) {
+	r.t.Helper()
+	if o, err := r.ApplyAt(r.now.UnixMilli(), r.Head().Index()+1, entry); err != nil || o.Err != nil {
+		r.t.Fatal(err, o)
+	}
+}
+
+// send applies the changes and returns the number of the last one.
+func (r *scriptedRegistry) send(changes ...fsm.Change) uint64 {
+	r.t.Helper()
+	for _, c := range changes {
+		r.last++
+		r.apply(fsm.Header{Replica: "r1", Incarnation: 1, First: r.last}.AppendEntry(nil, 1, fsm.AppendChange(nil, &c)))
+	}
+	return r.last
+}
+
+func (r *scriptedRegistry) connect(host string, tcpPort int) uint64 {
+	return r.send(fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: host, TCPPort: tcpPort, HTTPPort: 4151}))
+}
+
+func TestVacantNamesAreDueAfterTheGrace(t *testing.T) {
+	const grace = time.Minute
+	r := newScriptedRegistry(t)
+	var ages vacancyAges
+	after := func(step time.Duration, want ...fsm.Change) {
+		t.Helper()
+		ages.advance(r.State(), step)
+		if got := ages.due(grace); !slices.Equal(got, want) {
+			t.Fatalf("due: %+v, want %+v", got, want)
+		}
+	}
+	s := r.connect("a", 4150)
+	r.send(fsm.Register(s, "e#ephemeral", "c"), fsm.Register(s, "t", "x#ephemeral"), fsm.Register(s, "t", "c"))
+	after(time.Hour)
+	r.send(fsm.CloseSession(s))
+	after(time.Hour) // The time before a vacancy is first seen does not count.
+	after(grace - time.Second)
+
+	// An nsqd holds the channel briefly between two scans, which restarts its grace only.
+	s = r.connect("b", 4150)
+	r.send(fsm.Register(s, "t", "x#ephemeral"), fsm.CloseSession(s))
+	after(time.Second, fsm.Prune("e#ephemeral"))
+	after(grace, fsm.PruneChannel("t", "x#ephemeral"), fsm.Prune("e#ephemeral"))
+
+	// An nsqd registers the channel after the decision, but before the changes are applied.
+	s = r.connect("c", 4150)
+	r.send(fsm.Register(s, "t", "x#ephemeral"))
+	r.send(ages.due(grace)...)
+	after(time.Hour)
+	if counts := r.Head().Counts(); counts.Topics != 1 || counts.Channels != 2 || len(ages.firstSeen) != 0 {
+		t.Errorf("registry has %+v, ages has %v; want only topic t with both channels", counts, ages.firstSeen)
+	}
+}
+
+func TestDrainsOfAbsentNsqdsExpire(t *testing.T) {
+	r := newScriptedRegistry(t)
+	after := func(step time.Duration, want ...fsm.Change) {
+		t.Helper()
+		r.now = r.now.Add(step)
+		got := abandonedDrains(r.State(), r.now)
+		if !slices.Equal(got, want) {
+			t.Fatalf("due: %+v, want %+v", got, want)
+		}
+		r.send(got...)
+	}
+	gone, moved := r.connect("gone", 4150), r.connect("moved", 4150)
+	r.connect("moved", 5150)
+	r.connect("stays", 4150)
+	r.send(fsm.Drain("gone:4151", ""), fsm.Drain("moved:4151", ""), fsm.Drain("stays:4151", ""))
+	after(10 * drainKept)
+	r.send(fsm.CloseSession(gone), fsm.CloseSession(moved))
+	after(drainKept - time.Second)
+	after(time.Second, fsm.Undrain("gone:4151"))
+	after(10 * drainKept)
+	if drained := r.Head().Drained(); len(drained) != 3 {
+		t.Errorf("drained: %+v, want moved (twice) and stays", drained)
+	}
+}
