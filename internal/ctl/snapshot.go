@@ -39,17 +39,26 @@ and channels from it. Every command checks the whole file. A snapshot may take a
 
 func (p *program) snapshotSave() *cobra.Command {
 	var force bool
+	var keep int
 	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Save the registry to a file",
 		Long: `save writes the registry to FILE, or to standard output if FILE is -. FILE appears only when it is
-complete, checked and on disk. An existing file is overwritten only with --force.`,
+complete, checked and on disk. An existing file is overwritten only with --force.
+
+With --keep N, FILE is a directory. The snapshot is saved there as registry-<UTC time>.snap, and then
+all but the newest N files with such a name are deleted. A failed save deletes nothing.`,
 		Example: `  lookupctl snapshot save registry.snap
+  lookupctl snapshot save --keep 168 /var/backups/nsq   # hourly, this keeps a week
   lookupctl snapshot save - | ssh backup 'cat > registry.snap'   # without a local file`,
-		RunE: p.online(func(ctx context.Context, args []string) error {
-			return p.save(ctx, args[0], force)
-		}),
 	}
+	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
+		if cmd.Flags().Changed("keep") {
+			return p.saveAndPrune(ctx, args[0], keep, force)
+		}
+		return p.save(ctx, args[0], force)
+	})
+	cmd.Flags().IntVar(&keep, "keep", 0, "save into the directory FILE, and keep only the newest `N` snapshots there")
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite an existing file")
 	return cmd
 }
