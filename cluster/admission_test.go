@@ -23,7 +23,7 @@ func TestKilledAndRemovedStaysOut(t *testing.T) {
 	c.awaitDead(gone.ID())
 	leading := c.leader()
 	eventually.True(t, eventually.Soon, "it is removed", func() error { // a loaded machine is slow to refuse a connection
-		_, err := leading.leader.Remove(t.Context(), gone.Name(), "", false)
+		_, err := leading.leader.Remove(t.Context(), gone.Name(), "")
 		return err
 	})
 	leading.view.Members.Put(listed)

@@ -30,7 +30,7 @@ type Config struct {
 	Limits            Limits        // for clients
 	CommitTimeout     time.Duration // longest wait of a REGISTER or UNREGISTER
 	ReplicaGrace      time.Duration // how long the nsqds of a lost or restarted replica stay listed
-	DeadAfter         time.Duration // how long a voter must be dead before a new replica replaces it
+	DeadAfter         time.Duration // how long a voter must be dead before it is replaced; 0 for no fixed wait
 	IsolationTimeout  time.Duration // how long a replica without a leader keeps its nsqds
 	RaftTimeout       time.Duration // Raft's heartbeat, election and leader lease timeout
 	InactiveTimeout   time.Duration // how long an nsqd stays active after its last PING
@@ -55,7 +55,8 @@ func (c Config) sessions() journal.Config {
 // leader returns the settings that matter to a leader.
 func (c Config) leader() duties.Config {
 	return duties.Config{RaftTimeout: c.RaftTimeout, IsolationTimeout: c.IsolationTimeout, ReplicaGrace: c.ReplicaGrace,
-		DeadAfter: c.DeadAfter, TombstoneLifetime: c.TombstoneLifetime, KnownFormat: c.knownFormat}
+		DeadAfter: c.DeadAfter, BootstrapExpect: c.BootstrapExpect,
+		TombstoneLifetime: c.TombstoneLifetime, KnownFormat: c.knownFormat}
 }
 
 // knownFormat returns the newest format of log entries that this replica says it knows.
@@ -85,7 +86,7 @@ func (c Config) Validate() error {
 	}{
 		{"commit timeout", c.CommitTimeout}, {"replica grace", c.ReplicaGrace},
 		{"isolation timeout", c.IsolationTimeout}, {"raft timeout", c.RaftTimeout},
-		{"inactive timeout", c.InactiveTimeout}, {"dead after", c.DeadAfter},
+		{"inactive timeout", c.InactiveTimeout},
 	} {
 		if f.value <= 0 {
 			errs = append(errs, fmt.Errorf("%s is %s, must be positive", f.what, f.value))
@@ -96,6 +97,9 @@ func (c Config) Validate() error {
 	}
 	if c.TombstoneLifetime < 0 {
 		errs = append(errs, fmt.Errorf("tombstone lifetime is %s, must not be negative", c.TombstoneLifetime))
+	}
+	if c.DeadAfter < 0 {
+		errs = append(errs, fmt.Errorf("dead after is %s, must not be negative", c.DeadAfter))
 	}
 	if c.BootstrapExpect < 0 {
 		errs = append(errs, fmt.Errorf("bootstrap expect is %d, must not be negative", c.BootstrapExpect))

@@ -124,10 +124,10 @@ func (r *Replica) Join(ctx context.Context, address string) (member bool, err er
 func (r *Replica) Leave(ctx context.Context, force bool) error { return r.membership.Leave(ctx, force) }
 
 // Remove removes a dead replica from the cluster, and returns its id. id may be "" if only one replica has the name.
-// With force it also removes other dead replicas, if too few would remain otherwise. Remove may block until the context
-// ends. If its error is a refusal (api.AsRefusal), nothing was changed.
-func (r *Replica) Remove(ctx context.Context, name, id string, force bool) (removed string, err error) {
-	return r.leader.Remove(ctx, name, id, force)
+// The last argument, force, has no effect, because a dead replica can always be removed on its own. Remove may block
+// until the context is canceled. If its error is a refusal (api.AsRefusal), nothing was changed.
+func (r *Replica) Remove(ctx context.Context, name, id string, _ bool) (removed string, err error) {
+	return r.leader.Remove(ctx, name, id)
 }
 
 // Transfer transfers leadership to the replica with the given name, or to the one with the longest log if name is "".

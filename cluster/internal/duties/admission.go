@@ -2,6 +2,8 @@ package duties
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -50,23 +52,20 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 	if add, waits := afterProbe(seen.Stats.ID == m.ID, seen.State); !add {
 		return waits
 	}
-	for id := range servers {
-		if l.view.NameOf(id) != m.Name {
-			continue
-		}
-		if waits := l.takeName(ctx, id, m); waits != (Admission{}) {
-			return waits
-		}
+	namesakes, waits := l.deadNamesakes(ctx, m)
+	if waits != (Admission{}) {
+		return waits
 	}
 	if why := l.newcomers.waits(time.Now()); why != "" {
 		return Admission{Delayed: why}
 	}
+	// Accepting the keys is how a replica consents to joining. Nothing may change before that.
 	added, err := l.keys.Admit(ctx, m.ID)
 	defer added()
 	if err != nil {
 		return Admission{Delayed: "it does not take the keys of the cluster: " + err.Error()}
 	}
-	if err := l.reconfigure(nil, func() raft.IndexFuture {
+	if err := l.reconfigure(func() error { return l.prepareAdmission(ctx, m, namesakes) }, func() raft.IndexFuture {
 		return l.view.Raft.AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, configWait)
 	}); err != nil {
 		return Admission{Delayed: err.Error()}
@@ -74,6 +73,25 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 	l.newcomers.add(m.ID, time.Now())
 	l.view.Log.Info("added a replica to the cluster", "name", m.Name, "id", m.ID)
 	return Admission{}
+}
+
+// prepareAdmission removes the dead servers whose name a new replica takes. It returns an error if the
+// replica must not be added now. The caller holds l.reconfiguring.
+func (l *Leader) prepareAdmission(ctx context.Context, m gossip.Member, namesakes []string) error {
+	if me, _ := l.view.Members.Get(l.view.Data.ID); me.Left {
+		return errors.New("the leader is leaving the cluster")
+	}
+	for _, id := range namesakes {
+		err := l.view.CheckDead(ctx, id)
+		if err == nil {
+			err = l.removeLocked(id)
+		}
+		if err != nil {
+			return fmt.Errorf("the dead replica %.8s… of its name is not removed yet: %w", id, err)
+		}
+		l.view.Log.Warn("a new replica replaces a dead one of its name", "name", m.Name, "dead", id, "new", m.ID)
+	}
+	return nil
 }
 
 // candidate is a member that gossip reports.

@@ -106,9 +106,9 @@ func TestCheckTarget(t *testing.T) {
 	}
 }
 
-func TestIsReplaced(t *testing.T) {
+func TestExplicitDeadAfterRemovesFromEvenCountsOnly(t *testing.T) {
 	for voters, want := range map[int]bool{2: true, 3: false, 4: true, 5: false} {
-		if got := isReplaced(voters); got != want {
+		if _, got := (Config{DeadAfter: time.Minute}).deadVoterLimit(voters, 2); got != want {
 			t.Errorf("%d voters: %v", voters, got)
 		}
 	}

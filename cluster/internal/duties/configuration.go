@@ -26,14 +26,24 @@ func (l *Leader) reconfigure(check func() error, change func() raft.IndexFuture)
 			return err
 		}
 	}
+	return awaitCommit(change())
+}
+
+// awaitCommit waits for a configuration change to be committed.
+func awaitCommit(change raft.IndexFuture) error {
 	ctx, cancel := context.WithTimeout(context.Background(), configWait)
 	defer cancel()
-	return await.Future(ctx, change())
+	return await.Future(ctx, change)
 }
 
 // removeServer removes a server from Raft's configuration, unless check returns an error.
 func (l *Leader) removeServer(id string, check func() error) error {
 	return l.reconfigure(check, func() raft.IndexFuture { return l.view.Raft.RemoveServer(raft.ServerID(id), 0, configWait) })
+}
+
+// removeLocked removes a server as one step of a larger change. The caller holds l.reconfiguring.
+func (l *Leader) removeLocked(id string) error {
+	return awaitCommit(l.view.Raft.RemoveServer(raft.ServerID(id), 0, configWait))
 }
 
 // pilotRaft checks autopilot's decisions again, because they rest on a state that is up to a second old. Promoting a
@@ -70,7 +80,10 @@ func (p pilotRaft) AddVoter(id raft.ServerID, address raft.ServerAddress, _ uint
 		if !answering[string(id)] {
 			return api.Refuse(api.ErrRefused, "replica %s does not answer", p.leader.view.NameOf(string(id)))
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return p.leader.makeRoomFor(context.Background(), string(id), answering)
 	}, func() raft.IndexFuture { return p.Raft.AddVoter(id, address, 0, timeout) })
 	if errors.Is(err, errNotNonvoter) {
 		err = nil

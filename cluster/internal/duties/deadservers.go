@@ -3,10 +3,28 @@ package duties
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+const (
+	// cleanupPeriod is how often dead servers are looked for when Config.DeadAfter is 0.
+	cleanupPeriod = 500 * time.Millisecond
+	// shrinkAfter is how long an odd number of voters keeps two dead ones. It outlasts a restart,
+	// because the smaller cluster tolerates fewer failures until both are back.
+	shrinkAfter = 30 * time.Second
+	// nonvoterDeadAfter is how long a dead reader, or a replica that died before its promotion, stays
+	// a member. It does not affect the quorum, but it holds back key rotations and format upgrades.
+	nonvoterDeadAfter = time.Hour
+	// minVoters is the smallest cluster that tolerates a failure.
+	minVoters = 3
+	// resignTimeout bounds how long GiveUpSurplusVote delays a shutdown.
+	resignTimeout = 2 * time.Second
 )
 
 // deadAges holds, by id, how long each dead voter has been dead, as this replica has seen it. Every replica measures
@@ -56,47 +74,144 @@ func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader 
 	return oldest
 }
 
-// CleanUpDeadServers measures how long voters have been dead, until the context ends. While this replica is the leader,
-// it removes those that have been dead for Config.DeadAfter, if another replica votes in their place.
+// deadVoterLimit returns how long a voter must have been dead before it is removed, or false if
+// dead voters must stay.
+//
+// An even number of voters tolerates as many failures as the odd number below it, so removing one
+// costs nothing. Removing one of an odd number would, so it stays until a replacement arrives. Two
+// dead voters of an oversized cluster go together: that is what remains after several machines were
+// replaced at once.
+func (c Config) deadVoterLimit(voters, dead int) (limit time.Duration, removable bool) {
+	switch {
+	case voters%2 == 0:
+		return c.DeadAfter, true
+	case c.DeadAfter == 0 && dead >= 2 && voters-2 >= max(minVoters, c.BootstrapExpect):
+		return shrinkAfter, true
+	}
+	return 0, false
+}
+
+// CleanUpDeadServers measures how long servers have been dead, until the context is canceled. While
+// this replica leads, it removes them as deadVoterLimit and nonvoterDeadAfter allow. A removed
+// replica is added again when it comes back.
 func (l *Leader) CleanUpDeadServers(ctx context.Context) error {
-	var watch deadServerCleanup
-	await.Tick(ctx, await.Period(l.cfg.DeadAfter), func(step time.Duration) {
-		var dead []string
-		for id := range l.view.Voters() {
-			if l.view.LivenessOf(id).State != peers.Alive && l.view.CheckDead(ctx, id) == nil {
-				dead = append(dead, id)
-			}
-		}
+	period := cleanupPeriod
+	if l.cfg.DeadAfter > 0 {
+		period = await.Period(l.cfg.DeadAfter)
+	}
+	var voters, nonvoters deadServerCleanup
+	await.Tick(ctx, period, func(step time.Duration) {
+		dead := l.deadVoters(ctx)
 		term := l.view.Term()
-		if oldest := watch.step(step, l.cfg.DeadAfter, term.HasLeader(), term.Own, dead); oldest != "" {
-			l.RemoveDeadServer(ctx, oldest)
+		limit, removable := l.cfg.deadVoterLimit(len(l.view.Voters()), len(dead))
+		if id := voters.step(step, limit, term.HasLeader(), term.Own, dead); id != "" && removable {
+			l.RemoveDeadServer(ctx, id)
+		}
+		limit = max(nonvoterDeadAfter, l.cfg.DeadAfter)
+		if id := nonvoters.step(step, limit, term.HasLeader(), term.Own, l.deadNonvoters()); id != "" {
+			l.RemoveDeadServer(ctx, id)
 		}
 	})
 	return nil
 }
 
-// RemoveDeadServer removes the voter with the given id if it is still dead and isReplaced allows it.
-func (l *Leader) RemoveDeadServer(ctx context.Context, dead string) {
-	err := l.removeServer(dead, func() error {
-		if !isReplaced(len(l.view.Voters())) {
-			return errNoReplacement
-		}
-		if err := l.view.CheckDead(ctx, dead); err != nil {
-			return err
-		}
-		return l.view.CheckQuorumWithout(ctx, dead)
+// deadVoters returns the sorted ids of the dead voters. It probes those that are not known to be alive.
+func (l *Leader) deadVoters(ctx context.Context) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.view.Voters())), func(id string) bool {
+		return l.view.LivenessOf(id).State == peers.Alive || l.view.CheckDead(ctx, id) != nil
 	})
-	if err == nil {
-		l.view.Log.Warn("removed a dead replica, because another votes in its place", "name", l.view.NameOf(dead), "id", dead,
-			"dead_after", l.cfg.DeadAfter)
-	} else {
-		l.view.Log.Debug("a dead replica is not replaced yet", "name", l.view.NameOf(dead), "error", err)
-	}
 }
 
-// isReplaced reports whether a cluster with so many voters may lose a dead one. With an even number it can bear the
-// loss of as many voters afterwards as before. With an odd number it could bear fewer, so the dead voter stays until a
-// new one is added.
-func isReplaced(voters int) bool { return voters%2 == 0 }
+// deadNonvoters returns the ids of the non-voters that are known to be dead.
+func (l *Leader) deadNonvoters() []string {
+	voters := l.view.Voters()
+	return slices.DeleteFunc(l.view.OtherServers(), func(id string) bool {
+		return voters[id] || l.view.LivenessOf(id).State != peers.Dead
+	})
+}
+
+// RemoveDeadServer removes a server if it is still dead and the cluster can do without it.
+func (l *Leader) RemoveDeadServer(ctx context.Context, id string) {
+	err := l.removeServer(id, func() error {
+		if voters := l.view.Voters(); voters[id] {
+			if _, removable := l.cfg.deadVoterLimit(len(voters), len(l.deadVoters(ctx))); !removable {
+				return errNoReplacement
+			}
+		}
+		if err := l.view.CheckDead(ctx, id); err != nil {
+			return err
+		}
+		return l.view.CheckQuorumWithout(ctx, id)
+	})
+	if err != nil {
+		l.view.Log.Debug("a dead replica is not removed yet", "name", l.view.NameOf(id), "error", err)
+		return
+	}
+	l.view.Log.Warn("removed a dead replica; it rejoins if it comes back", "name", l.view.NameOf(id), "id", id)
+}
 
 var errNoReplacement = errors.New("no other replica votes in its place")
+
+// makeRoomFor removes one unresponsive voter, if there is any, before the replica with the given id
+// is promoted. The promotion then raises fault tolerance instead of the size of the quorum, so the
+// next machine may stop as soon as the new one votes. An explicit Config.DeadAfter turns this off.
+//
+// answering holds the voters that have just responded. The caller holds l.reconfiguring.
+func (l *Leader) makeRoomFor(ctx context.Context, id string, answering map[string]bool) error {
+	if l.cfg.DeadAfter > 0 {
+		return nil
+	}
+	var oldest string
+	var since time.Time
+	for _, voter := range slices.Sorted(maps.Keys(l.view.Voters())) {
+		if answering[voter] {
+			continue
+		}
+		// Ask again, so that one late response does not cost a voter its place.
+		if seen := l.view.Probe(ctx, voter); seen.Stats.ID == "" && (oldest == "" || seen.Since.Before(since)) {
+			oldest = voter
+			since = seen.Since
+		}
+	}
+	if oldest == "" {
+		return nil
+	}
+	if err := l.removeLocked(oldest); err != nil {
+		return err
+	}
+	l.view.Log.Warn("replaced an unresponsive voter; it rejoins if it comes back",
+		"name", l.view.NameOf(oldest), "id", oldest, "replacement", l.view.NameOf(id))
+	return nil
+}
+
+// GiveUpSurplusVote asks the leader to remove this replica before it shuts down, if it is one of an
+// even number of voters. The leader would remove it within a second anyway, but a second machine
+// that stops during that second would cost the quorum.
+func (l *Leader) GiveUpSurplusVote() {
+	if !l.isSurplusVoter(l.view.Data.ID) || l.view.Term().Own {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), resignTimeout)
+	defer cancel()
+	if _, err := l.forwardToLeader(ctx, Request{Verb: verbResign, ID: l.view.Data.ID}); err != nil {
+		l.view.Log.Debug("stopping without giving up the vote", "error", err)
+		return
+	}
+	l.view.Log.Info("gave up a surplus vote before stopping; this replica rejoins at its next start")
+}
+
+// resign carries out GiveUpSurplusVote on the leader.
+func (l *Leader) resign(ctx context.Context, id string) error {
+	return l.removeDeparting(id, func() error {
+		if !l.isSurplusVoter(id) {
+			return api.Refuse(api.ErrRefused, "replica %s keeps its vote", l.view.NameOf(id))
+		}
+		return l.view.CheckQuorumWithout(ctx, id)
+	})
+}
+
+// isSurplusVoter reports whether id votes, and the cluster tolerates as many failures without it.
+func (l *Leader) isSurplusVoter(id string) bool {
+	voters := l.view.Voters()
+	return l.cfg.DeadAfter == 0 && voters[id] && len(voters)%2 == 0 && len(voters) > minVoters
+}

@@ -14,7 +14,13 @@ import (
 
 // Config has the fields of a replica's Config that matter to a leader.
 type Config struct {
-	RaftTimeout, IsolationTimeout, ReplicaGrace, DeadAfter, TombstoneLifetime time.Duration
+	RaftTimeout, IsolationTimeout, ReplicaGrace, TombstoneLifetime time.Duration
+
+	// DeadAfter is how long a voter must have been dead before it is replaced. With 0, a voter is
+	// removed as soon as that cannot lower the cluster's fault tolerance.
+	DeadAfter time.Duration
+	// BootstrapExpect is the size that the cluster was configured to have.
+	BootstrapExpect int
 
 	KnownFormat func() uint64 // returns the newest format of log entries that this replica knows
 }

@@ -3,15 +3,20 @@ package duties
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Remove removes a dead replica from the cluster and returns its id. name or id may be "". With force, other dead
-// voters are removed first if too few would remain otherwise. Remove blocks until the leader has done it, for
-// requestTimeout at most. If its error is a refusal (api.AsRefusal), nothing was changed.
-func (l *Leader) Remove(ctx context.Context, name, id string, force bool) (removed string, err error) {
+// Remove removes a dead replica from the cluster and returns its id. name or id may be "". It blocks
+// until the leader has responded, for requestTimeout at most. If its error is a refusal
+// (api.AsRefusal), nothing was changed.
+//
+// It never removes a second replica: the voters that respond are a quorum with the dead one, so they
+// are also a quorum without it.
+func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, err error) {
 	if id != "" {
 		_, in := l.view.Servers()[id]
 		if err := checkTarget(name, id, in, l.view.NameOf(id)); err != nil {
@@ -20,7 +25,7 @@ func (l *Leader) Remove(ctx context.Context, name, id string, force bool) (remov
 	} else { // from here on by id, because a removed server has no name when the request is repeated
 		id, _ = l.view.IDOf(name)
 	}
-	return l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: id, Name: name, Force: force})
+	return l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: id, Name: name})
 }
 
 // checkTarget returns a refusal unless the id is that of a server, and belongs to the given name. name may be "".
@@ -35,38 +40,83 @@ func checkTarget(name, id string, in bool, actual string) error {
 	return nil
 }
 
-// RemoveReplica carries out a remove request on the leader.
+// RemoveReplica carries out a remove request on the leader. It decides on all removals before it
+// makes the first, so a rejected request changes nothing.
+//
+// A repeated request writes the configuration again. The replica may be missing from the latest one
+// only because of an entry that is not committed yet, and success must mean that it is gone for good.
 func (l *Leader) RemoveReplica(ctx context.Context, r Request) error {
-	if _, in := l.view.Servers()[r.ID]; !in {
-		return nil // a request that is repeated, because its answer was lost
+	prepare := func() error {
+		first, err := l.planRemoval(ctx, r)
+		if err != nil {
+			return err
+		}
+		for _, id := range first {
+			if err := l.removeLocked(id); err != nil {
+				return err
+			}
+			l.view.Log.Warn("removed a dead replica by force", "name", l.view.NameOf(id), "id", id)
+		}
+		return nil
 	}
-	if r.Leaving { // so that it is not added again before gossip reports that it leaves
-		m, _ := l.view.Members.Get(r.ID)
-		l.Leaving.Store(r.ID, m.Incarnation)
+	remove := l.removeServer
+	if r.Leaving {
+		remove = l.removeDeparting
 	}
-	if r.Force {
-		l.RemoveDeadVoters(ctx, r.ID)
-	}
-	err := l.removeServer(r.ID, func() error { return l.removable(ctx, r) })
-	if err != nil {
-		l.Leaving.Delete(r.ID)
+	if err := remove(r.ID, prepare); err != nil {
 		return fmt.Errorf("remove replica %s: %w", l.view.NameOf(r.ID), err)
 	}
 	l.view.Log.Warn("removed a replica from the cluster", "name", l.view.NameOf(r.ID), "id", r.ID, "leaving", r.Leaving)
 	return nil
 }
 
-// removable returns an error if the replica must not be removed.
-func (l *Leader) removable(ctx context.Context, r Request) error {
+// removeDeparting removes a running replica at its own request, unless check returns an error. The
+// leader does not add the replica again until it has restarted.
+func (l *Leader) removeDeparting(id string, check func() error) error {
+	m, _ := l.view.Members.Get(id)
+	l.Leaving.Store(id, m.Incarnation)
+	err := l.removeServer(id, check)
+	if err != nil {
+		l.Leaving.Delete(id)
+	}
+	return err
+}
+
+// CheckLeave returns the error with which a leader would reject RemoveSelf. It changes nothing.
+func (l *Leader) CheckLeave(ctx context.Context, force bool) error {
+	_, err := l.planRemoval(ctx, Request{ID: l.view.Data.ID, Leaving: true, Force: force})
+	return err
+}
+
+// planRemoval returns the dead voters that must be removed before the replica that r names, or an
+// error if that replica must stay.
+func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, err error) {
+	if _, in := l.view.Servers()[r.ID]; !in {
+		return nil, nil
+	}
 	voters := l.view.Voters()
 	facts := removal{name: l.view.NameOf(r.ID), votes: voters[r.ID], voters: len(voters)}
 	if !r.Leaving {
 		facts.keeps = l.view.Probe(ctx, r.ID).Keeps(time.Now())
 	}
 	if err := facts.check(); err != nil || !facts.votes {
-		return err
+		return nil, err
 	}
-	return l.view.CheckQuorumWithout(ctx, r.ID)
+	delete(voters, r.ID)
+	answering, noQuorum := l.view.CheckMajority(ctx, voters)
+	if noQuorum == nil || !r.Leaving || !r.Force {
+		return nil, noQuorum
+	}
+	for _, id := range slices.Sorted(maps.Keys(voters)) {
+		if answering[id] || l.view.CheckDead(ctx, id) != nil {
+			continue
+		}
+		first = append(first, id)
+		if remaining := len(voters) - len(first); len(answering) > remaining/2 {
+			return first, nil
+		}
+	}
+	return nil, noQuorum
 }
 
 // removal has the values that decide whether a replica may be removed. The others must keep a majority besides.
@@ -86,23 +136,4 @@ func (r removal) check() error {
 		return api.Refuse(api.ErrRefused, "replica %s is the only one that votes, and the cluster cannot go on without it", r.name)
 	}
 	return nil
-}
-
-// RemoveDeadVoters removes dead voters until the cluster has a majority without the voter with the given id. That is
-// what force means. Each removal needs a majority too, or it could not be committed.
-func (l *Leader) RemoveDeadVoters(ctx context.Context, without string) {
-	for id := range l.view.Voters() {
-		if id == without || id == l.view.Data.ID || l.view.CheckQuorumWithout(ctx, without) == nil {
-			continue
-		}
-		err := l.removeServer(id, func() error {
-			if err := l.view.CheckDead(ctx, id); err != nil {
-				return err
-			}
-			return l.view.CheckQuorumWithout(ctx, id)
-		})
-		if err == nil {
-			l.view.Log.Warn("removed a dead replica by force", "name", l.view.NameOf(id), "id", id)
-		}
-	}
 }

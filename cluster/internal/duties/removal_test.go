@@ -44,7 +44,18 @@ func TestRemove(t *testing.T) {
 		"the same, by force":              {[]string{"y", "z"}, dead("y"), Request{ID: "z", Leaving: true, Force: true}, "[]", ""},
 		"by force, beside a paused one":   {[]string{"y", "z"}, paused("y"), Request{ID: "z", Leaving: true, Force: true}, "[y z]", "2 replicas would vote"},
 		"by force, and enough would stay": {all, dead("y"), Request{ID: "z", Leaving: true, Force: true}, "[w x y]", ""},
-		"the only one that votes":         {nil, nil, Request{ID: "me", Leaving: true}, "[]", "the only one that votes"},
+		"one that is alive, by force":     {[]string{"y", "z"}, dead("y"), Request{ID: "z", Force: true}, "[y z]", "replica z is alive"},
+		"by force, and the dead one is not enough": {
+			[]string{"u", "v", "w", "x", "y", "z"},
+			func(t *testing.T, l *leading) {
+				l.kills(t, "y")
+				for _, id := range []string{"v", "w", "x"} {
+					delete(l.others, id) // Raft still reaches it
+				}
+			},
+			Request{ID: "z", Leaving: true, Force: true}, "[u v w x y z]", "6 replicas would vote",
+		},
+		"the only one that votes": {nil, nil, Request{ID: "me", Leaving: true}, "[]", "the only one that votes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -65,6 +76,23 @@ func TestRemove(t *testing.T) {
 	}
 }
 
+// A removal that is not committed may still be undone by the next leader, so repeating it must not
+// report success.
+func TestRepeatedRemovalWaitsForCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "y", "z")
+		l.cuts("y")
+		l.view.Raft.RemoveServer("z", 0, 0)
+		synctest.Wait()
+		if _, in := l.view.Servers()["z"]; in {
+			t.Fatal("the first removal is not in the log")
+		}
+		if err := l.RemoveReplica(t.Context(), Request{ID: "z", Leaving: true}); err == nil {
+			t.Error("the removal succeeded without a quorum")
+		}
+	})
+}
+
 // People name a replica by its name, its id, or both.
 func TestRemoveByNameOrID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -74,7 +102,7 @@ func TestRemoveByNameOrID(t *testing.T) {
 			name, id string
 			err      error
 		}{{"y", "z", api.ErrNoSuchReplica}, {"", "?", api.ErrNoSuchReplica}, {"?", "", api.ErrNoSuchReplica}, {"y", "", api.ErrRefused}, {"z", "z", nil}} {
-			removed, err := l.Remove(t.Context(), c.name, c.id, false)
+			removed, err := l.Remove(t.Context(), c.name, c.id)
 			if !errors.Is(err, c.err) || err == nil && removed != "z" {
 				t.Errorf("name %q, id %q: removed %q, error %v; want %v", c.name, c.id, removed, err, c.err)
 			}

@@ -18,18 +18,20 @@ import (
 
 // Request asks the leader to change the cluster. Any replica accepts one from its clients and passes it to the leader.
 type Request struct {
-	Verb    string `json:"verb"`    // verbRemove, verbTransfer or verbKeyring
+	Verb    string `json:"verb"`    // one of the verbs below
 	ID      string `json:"id"`      // of the replica to remove, or to transfer leadership to
 	Name    string `json:"name"`    // of the same replica, if its id is not known; the leader chooses one if both are ""
 	From    string `json:"from"`    // for a transfer: the id of the leader that is to be replaced
 	Leaving bool   `json:"leaving"` // for a removal: the replica has asked for it itself
-	Force   bool   `json:"force"`   // for a removal: remove other dead voters first if too few would remain
+	Force   bool   `json:"force"`   // for a replica that leaves: remove dead voters first if too few would remain
 	Action  string `json:"action"`  // on the keys, see Leader.Keyring
 	Key     string `json:"key"`     // its fingerprint
 }
 
 const (
 	verbRemove = "remove"
+	// verbResign asks for the removal of a surplus voter that is shutting down.
+	verbResign = "resign"
 	// verbTransfer asks for a transfer of leadership.
 	verbTransfer = "transfer"
 	// verbKeyring changes or describes the keys of the cluster.
@@ -131,6 +133,8 @@ func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 	switch r.Verb {
 	case verbRemove:
 		return r.ID, l.RemoveReplica(ctx, r)
+	case verbResign:
+		return r.ID, l.resign(ctx, r.ID)
 	case verbTransfer:
 		if r.isTransferred(l.view.Data.ID) {
 			return l.view.Data.ID, nil

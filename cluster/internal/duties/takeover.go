@@ -19,20 +19,22 @@ func judgeNameHolder(holder peers.Liveness, now time.Time) (given, refused bool)
 	return holder.State == peers.Dead && now.Sub(holder.Since) >= takeoverAfter, holder.State == peers.Alive
 }
 
-// takeName removes the server that has the name of a new replica, if it is dead. Otherwise it returns why the new one
-// has to wait.
-func (l *Leader) takeName(ctx context.Context, id string, newcomer gossip.Member) Admission {
-	holder := l.view.Probe(ctx, id)
-	switch given, refused := judgeNameHolder(holder.Liveness, time.Now()); {
-	case refused:
-		return Admission{refused: nameTaken(newcomer.Name, id, l.view.Port.Book.Get(id).LastKnown())}
-	case !given:
-		return Admission{Delayed: fmt.Sprintf("replica %.8s… of that name does not answer: the new one replaces it when it has been dead for %s",
-			id, takeoverAfter)}
+// deadNamesakes returns the dead servers that have the name of a new replica. If a server of that name
+// may still be alive, it returns why the new replica has to wait instead.
+func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]string, Admission) {
+	var dead []string
+	for id := range l.view.Servers() {
+		if l.view.NameOf(id) != newcomer.Name {
+			continue
+		}
+		switch given, refused := judgeNameHolder(l.view.Probe(ctx, id).Liveness, time.Now()); {
+		case refused:
+			return nil, Admission{refused: nameTaken(newcomer.Name, id, l.view.Port.Book.Get(id).LastKnown())}
+		case !given:
+			const why = "replica %.8s… of that name does not answer: the new one replaces it when it has been dead for %s"
+			return nil, Admission{Delayed: fmt.Sprintf(why, id, takeoverAfter)}
+		}
+		dead = append(dead, id)
 	}
-	l.view.Log.Warn("a new replica replaces a dead one of its name", "name", newcomer.Name, "dead", id, "new", newcomer.ID)
-	if err := l.removeServer(id, func() error { return l.view.CheckDead(ctx, id) }); err != nil {
-		return Admission{Delayed: fmt.Sprintf("the dead replica %.8s… of its name is not removed yet: %v", id, err)}
-	}
-	return Admission{}
+	return dead, Admission{}
 }

@@ -119,8 +119,11 @@ func (k *Keeper) firstForGossip() Ring {
 // Admit gives the keys to a newcomer. Until done is called, the cluster takes no step that would lock it out.
 func (k *Keeper) Admit(ctx context.Context, id string) (done func(), err error) {
 	k.stepping.Lock()
-	if now := k.store.Get(k.cluster.ClusterID()); now.Cluster != "" {
-		err = k.give(ctx, id, now)
+	if cluster := k.cluster.ClusterID(); cluster != "" {
+		err = errors.New("the cluster has not created its keys yet")
+		if now := k.store.Get(cluster); now.Cluster != "" {
+			err = k.give(ctx, id, now)
+		}
 	}
 	return k.stepping.Unlock, err
 }

@@ -127,6 +127,7 @@ type fakes struct {
 
 	mu       sync.Mutex
 	did      []string     // the calls of Leader, and to other replicas
+	check    error        // the result of CheckLeave
 	transfer error        // the result of TransferAway
 	removal  func() error // plays RemoveSelf; nil for success
 }
@@ -150,6 +151,11 @@ func (*fakes) CurrentTerm() uint64 { return 1 }
 
 func (f *fakes) LeaderWithID() (raft.ServerAddress, raft.ServerID) {
 	return "", raft.ServerID(f.leader)
+}
+
+func (f *fakes) CheckLeave(_ context.Context, force bool) error {
+	f.note(fmt.Sprintf("check %v", force))
+	return f.check
 }
 
 func (f *fakes) TransferAway(context.Context) error {

@@ -111,6 +111,9 @@ func (h holdings) check() error {
 	case h.servers > 1:
 		return api.Refuse(api.ErrRefused, "replica %s is part of cluster %.8s… of %d replicas: let it leave first (lookupctl leave)",
 			h.name, h.cluster, h.servers)
+	case h.servers == 0 && h.cluster != "":
+		return api.Refuse(api.ErrRefused, "replica %s was added to cluster %.8s…, and has not received its log yet: "+
+			"let it leave first (lookupctl leave), or stop it and move its data path away", h.name, h.cluster)
 	case h.topics > 0 || h.producers > 0 || h.sessions > 0 || h.unapplied:
 		return api.Refuse(api.ErrRefused, "replica %s has a registry of its own, with %d topics and %d producers, that it would lose: "+
 			"save it with lookupctl snapshot save, then stop it, move its data path away, and start it again with -join",

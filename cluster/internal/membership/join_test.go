@@ -33,13 +33,14 @@ func TestHoldings(t *testing.T) {
 		holdings holdings
 		want     string // "" if nothing is lost
 	}{
-		"alone and empty":     {holdings{servers: 1}, ""},
-		"part of nothing":     {holdings{}, ""},
-		"others are in":       {holdings{servers: 2}, "let it leave first"},
-		"a topic":             {holdings{servers: 1, topics: 1}, "1 topics and 0 producers"},
-		"a producer":          {holdings{servers: 1, producers: 1}, "0 topics and 1 producers"},
-		"a session":           {holdings{servers: 1, sessions: 1}, "registry of its own"},
-		"a change on its way": {holdings{servers: 1, unapplied: true}, "registry of its own"},
+		"alone and empty":        {holdings{servers: 1}, ""},
+		"part of nothing":        {holdings{}, ""},
+		"added, with no log yet": {holdings{cluster: "c"}, "has not received its log"},
+		"others are in":          {holdings{servers: 2}, "let it leave first"},
+		"a topic":                {holdings{servers: 1, topics: 1}, "1 topics and 0 producers"},
+		"a producer":             {holdings{servers: 1, producers: 1}, "0 topics and 1 producers"},
+		"a session":              {holdings{servers: 1, sessions: 1}, "registry of its own"},
+		"a change on its way":    {holdings{servers: 1, unapplied: true}, "registry of its own"},
 	} {
 		err := c.holdings.check()
 		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), c.want)) {

@@ -27,7 +27,9 @@ func (m *Membership) Leave(ctx context.Context, force bool) error {
 	if err := d.check(); err != nil {
 		return err
 	}
-	if !in {
+	// This replica's log may lag behind, or be empty, so only a leader can confirm that it is out. A
+	// replica that has seen its own removal and has lost touch with the cluster since needs no confirmation.
+	if m.View.Removed() && !m.View.Term().HasLeader() {
 		return m.RestartBlank(nil)
 	}
 	if m.Left.Swap(true) {
@@ -67,10 +69,9 @@ func (d departure) check() error {
 
 func (m *Membership) removeSelf(ctx context.Context, force bool) error {
 	if m.View.Term().Own {
-		if !force { // what the next leader will ask: a refused leader goes on leading
-			if err := m.View.CheckQuorumWithout(ctx, m.View.Data.ID); err != nil {
-				return err
-			}
+		// Check first, so that a rejected request does not move leadership.
+		if err := m.Leader.CheckLeave(ctx, force); err != nil {
+			return err
 		}
 		if err := m.Leader.TransferAway(ctx); err != nil {
 			return err

@@ -11,9 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
@@ -21,33 +19,47 @@ import (
 // too few voters would remain. After a failure the replica stays.
 func TestLeave(t *testing.T) {
 	errNo := errors.New("no")
+	both := func() []raft.ServerID { return []raft.ServerID{own, "z"} }
 	for name, c := range map[string]struct {
-		voters       []raft.ServerID
-		leads, alone bool // it is the leader; the other voter does not answer
-		left, force  bool
-		transfer     error
-		removal      error
-		did          string
-		err          string // "" if it leaves
+		voters      []raft.ServerID
+		leads       bool
+		leaderless  bool
+		emptyLog    bool
+		check       error
+		left, force bool
+		transfer    error
+		removal     error
+		did         string
+		err         string // "" if it leaves
 	}{
-		"a follower":                    {voters: []raft.ServerID{own, "z"}, did: "remove false"},
-		"the leader":                    {voters: []raft.ServerID{own, "z"}, leads: true, did: "z" + wire.StatsPath + ", transfer, remove false"},
-		"the leader of one that is off": {voters: []raft.ServerID{own, "z"}, leads: true, alone: true, did: "z" + wire.StatsPath, err: "only 0 answer"},
-		"the same, by force":            {voters: []raft.ServerID{own, "z"}, leads: true, alone: true, force: true, did: "transfer, remove true"},
-		"the leader refuses":            {voters: []raft.ServerID{own, "z"}, removal: errNo, did: "remove false", err: "no"},
-		"no other can lead":             {voters: []raft.ServerID{own, "z"}, leads: true, transfer: errNo, did: "z" + wire.StatsPath + ", transfer", err: "no"},
-		"removed already":               {voters: []raft.ServerID{"y", "z"}},
-		"the only voter":                {voters: []raft.ServerID{own}, err: "the only one that votes"},
-		"leaving already":               {voters: []raft.ServerID{own, "z"}, left: true, err: "is leaving already"},
+		"a follower":            {voters: both(), did: "remove false"},
+		"the leader":            {voters: both(), leads: true, did: "check false, transfer, remove false"},
+		"the leader, by force":  {voters: both(), leads: true, force: true, did: "check true, transfer, remove true"},
+		"too few would remain":  {voters: both(), leads: true, check: errNo, did: "check false", err: "no"},
+		"the same, by force":    {voters: both(), leads: true, check: errNo, force: true, did: "check true", err: "no"},
+		"the leader refuses":    {voters: both(), removal: errNo, did: "remove false", err: "no"},
+		"no other can lead":     {voters: both(), leads: true, transfer: errNo, did: "check false, transfer", err: "no"},
+		"removed already":       {voters: []raft.ServerID{"y", "z"}, did: "remove false"},
+		"removed, and cut off":  {voters: []raft.ServerID{"y", "z"}, leaderless: true},
+		"an empty log":          {emptyLog: true, did: "remove false"},
+		"an empty log, cut off": {emptyLog: true, leaderless: true, removal: errNo, did: "remove false", err: "no"},
+		"the only voter":        {voters: []raft.ServerID{own}, err: "the only one that votes"},
+		"leaving already":       {voters: []raft.ServerID{own, "z"}, left: true, err: "is leaving already"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReplica(t, nil, c.voters...)
-			if !c.alone {
-				r.answers["z"+wire.StatsPath] = peers.Stats{}
+			if c.emptyLog {
+				if err := r.BecomeMember("mine", storage.Admitted); err != nil {
+					t.Fatal(err)
+				}
 			}
-			if r.leader = "z"; c.leads {
+			switch {
+			case c.leads:
 				r.leader = r.View.Data.ID
+			case !c.leaderless:
+				r.leader = "z"
 			}
+			r.check = c.check
 			r.transfer = c.transfer
 			r.Left.Store(c.left)
 			number, err := r.Journal.Append(fsm.OpenReplica("r1"), nil)
