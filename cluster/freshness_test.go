@@ -29,6 +29,7 @@ func TestReadiness(t *testing.T) {
 		"has left its cluster, and is part of none":    func(f *readiness) { f.left, f.caughtUp = true, false },
 		"is refused by the cluster that it is to join": func(f *readiness) { f.refused, f.caughtUp = true, false },
 		"its registry differs from the leader's":       func(f *readiness) { f.diverges = true },
+		api.AwaitsPromotion:                            func(f *readiness) { f.joining = true },
 		"is stopping":                                  func(f *readiness) { f.stopped = true },
 		"has not caught up with the leader for 34s":    func(f *readiness) { f.age = 34567 * time.Millisecond },
 		" ":  func(f *readiness) { f.age = 30 * time.Second },

@@ -24,7 +24,8 @@ func readinessOf(r *Replica) (ok bool, fault, reason string) {
 		caughtUp: r.journal.Applied.Load() > 0, left: r.announcer.left.Load() && r.view.Data.Cluster() == "",
 		refused: r.membership.Refused(), removed: r.view.Removed(), refusal: r.refusesNsqds(),
 		diverges: r.dispatcher.diverges.Load(), stopped: r.view.Raft.State() == raft.Shutdown, overlay: r.overlay.On(),
-		age: r.reads.Age(), isolation: r.cfg.IsolationTimeout,
+		joining: r.view.Role(r.view.Data.ID) == "joining",
+		age:     r.reads.Age(), isolation: r.cfg.IsolationTimeout,
 	}
 	if _, err := r.network.access.Closed(); err != nil && !r.network.router.isConnected() {
 		f.closed = err
@@ -46,6 +47,7 @@ type readiness struct {
 	left      bool          // it has left its cluster, and is blank
 	refused   bool          // the cluster that it is to join does not add it
 	removed   bool          // it is not part of its cluster any more
+	joining   bool          // it is to vote, and has not been promoted yet
 	refusal   error         // why it accepts no nsqds; nil if it does
 	diverges  bool          // its registry differs from the leader's
 	stopped   bool          // Raft has stopped
@@ -80,6 +82,9 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 		return false, findings.NotReady, "is stopping"
 	case f.age > f.isolation && !f.overlay:
 		return false, findings.NoLeader, fmt.Sprintf("has not caught up with the leader for %s", f.age.Truncate(min(time.Second, f.isolation)))
+	case f.joining:
+		// Whatever replaces machines stops the next one when this one is ready.
+		return false, findings.NotReady, api.AwaitsPromotion
 	}
 	return true, "", ""
 }

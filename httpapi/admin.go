@@ -2,7 +2,9 @@ package httpapi
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -44,8 +46,35 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) answer {
 	if !ok {
 		return answerInvalidForce
 	}
+	var before []api.Member
+	if force {
+		before = s.cfg.Replica.Status(r.Context()).Members
+	}
 	err := s.cfg.Replica.Leave(r.Context(), force)
-	return s.adminAnswer(w, r, "LEAVE_REFUSED", err, map[string]string{"message": "LEFT"})
+	left := api.Left{Message: "LEFT"}
+	if force {
+		// Force removes a dead voter only when the quorum depends on this replica. So each such removal
+		// is in this replica's log, even if the leader's response was lost.
+		left.Removed = removedSince(before, s.cfg.Replica.Status(r.Context()))
+	}
+	if err != nil && len(left.Removed) > 0 {
+		s.renewWrite(w)
+		reason := fmt.Sprintf("the replica has not left, but %v had been removed by then: %v", left.Removed, err)
+		return refusal(api.ErrNotCommitted.Code, api.ErrNotCommitted.Message, reason)
+	}
+	return s.adminAnswer(w, r, "LEAVE_REFUSED", err, left)
+}
+
+// removedSince returns the other replicas that were members before and are not any more.
+func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
+	var removed []api.RemovedReplica
+	for _, old := range before {
+		stays := slices.ContainsFunc(now.Members, func(m api.Member) bool { return m.ID == old.ID && m.Role != "none" })
+		if old.Role != "none" && old.ID != now.ID && !stays {
+			removed = append(removed, api.RemovedReplica{Name: old.Name, ID: old.ID})
+		}
+	}
+	return removed
 }
 
 func (s *Server) remove(w http.ResponseWriter, r *http.Request, q query) answer {

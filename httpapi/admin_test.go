@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -20,6 +21,7 @@ type fakeAdmin struct {
 func withOperations(t *testing.T, o Operations) *fakeReplica {
 	f := newFakeReplica(t)
 	f.Operations = o
+	f.status = func(context.Context) api.Status { return api.Status{} }
 	return f
 }
 
@@ -74,6 +76,41 @@ func TestAdministration(t *testing.T) {
 	}
 	expectAnswer(t, s, "GET /cluster/keyring?action=use", "200", keyringOf("", ""))
 	expectAnswer(t, s, "GET /cluster/leave", "405", `{"message":"METHOD_NOT_ALLOWED"}`)
+}
+
+// forcingAdmin removes the voter r3 when it leaves.
+type forcingAdmin struct {
+	fakeAdmin
+	removed *atomic.Bool
+}
+
+func (f forcingAdmin) Leave(context.Context, bool) error {
+	f.removed.Store(true)
+	return f.err
+}
+
+func TestForcedLeaveReportsRemovals(t *testing.T) {
+	const failed = `503 {"message":"NOT_COMMITTED","reason":"the replica has not left, but [r3 (id c)] had been removed by then: no"}`
+	for want, err := range map[string]error{
+		`200 {"message":"LEFT","removed":[{"name":"r3","id":"c"}]}`: nil,
+		failed: api.Refuse(api.ErrRefused, "no"),
+	} {
+		admin := forcingAdmin{fakeAdmin{err: err}, new(atomic.Bool)}
+		replica := withOperations(t, admin)
+		replica.status = func(context.Context) api.Status {
+			members := []api.Member{
+				{Name: "r1", ID: "a", Role: "leader"},
+				{Name: "r2", ID: "b", Role: "voter"},
+				{Name: "r3", ID: "c", Role: "voter"},
+			}
+			if admin.removed.Load() {
+				members = members[:1]
+			}
+			return api.Status{ID: "b", Members: members}
+		}
+		code, body, _ := strings.Cut(want, " ")
+		expectAnswer(t, start(t, Config{Replica: replica}), "POST /cluster/leave?force=true", code, body)
+	}
 }
 
 func keyringOf(action, key string) string {

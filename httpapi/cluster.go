@@ -25,21 +25,41 @@ import (
 )
 
 var (
-	answerInvalidKind  = message(http.StatusBadRequest, "INVALID_ARG_KIND")
-	answerInvalidLimit = message(http.StatusBadRequest, "INVALID_ARG_LIMIT")
+	answerInvalidKind     = message(http.StatusBadRequest, "INVALID_ARG_KIND")
+	answerInvalidTolerate = message(http.StatusBadRequest, "INVALID_ARG_TOLERATE")
+	answerInvalidLimit    = message(http.StatusBadRequest, "INVALID_ARG_LIMIT")
 )
 
 func (s *Server) live(http.ResponseWriter, *http.Request) answer { return answerOK }
 
 func (s *Server) ready(_ http.ResponseWriter, r *http.Request) answer {
 	ok, reason := s.cfg.Replica.Ready()
-	if _, verbose := lenientQuery(r).get("verbose"); verbose {
+	q := lenientQuery(r)
+	if text, given := q.get("tolerate"); given {
+		failures, err := strconv.Atoi(text)
+		if err != nil || failures < 0 {
+			return answerInvalidTolerate
+		}
+		if ok {
+			ok, reason = tolerates(s.currentStatus(r).Voting, failures)
+		}
+	}
+	if _, verbose := q.get("verbose"); verbose {
 		return s.verboseReady(ok, reason)
 	}
 	if !ok {
 		return message(http.StatusServiceUnavailable, reason)
 	}
 	return answerOK
+}
+
+// tolerates reports whether the cluster keeps its quorum whichever voters fail, up to the given number.
+func tolerates(v api.Voting, failures int) (ok bool, reason string) {
+	if v.Able >= v.Needed && v.MayFail >= failures {
+		return true, ""
+	}
+	return false, fmt.Sprintf("%d of %d voters are healthy, so the cluster tolerates %s",
+		v.Able, v.Voters, findings.Count(v.MayFail, "more failure"))
 }
 
 // verboseReady returns what readiness depends on as text for people, one fact per line.
@@ -88,6 +108,9 @@ func (s *Server) currentStatus(r *http.Request) api.Status {
 			return findings.NamesNsqds(f) && len(f.Topics) == 0 || slices.ContainsFunc(f.Topics, func(topic string) bool { return !visible(topic) })
 		})
 		status.Summary = findings.Summarize(&status)
+		for i := range status.Members {
+			status.Members[i].ClientTLS = status.Members[i].ClientTLS.WithoutAddresses()
+		}
 	}
 	return status
 }

@@ -27,6 +27,8 @@ type adminAnswer struct {
 	Message string `json:"message"`
 	ID      string `json:"id"`
 	Leader  string `json:"leader"`
+
+	Removed []api.RemovedReplica `json:"removed"`
 }
 
 // status returns the status of the first replica that answers, with its members by name and id.

@@ -45,6 +45,8 @@ type Left struct {
 	ID      string       `json:"id"`       // id that it had in the cluster
 	Remain  []api.Member `json:"remain"`   // by name and id
 	SeenOut bool         `json:"seen_out"` // a remaining replica confirms that it has left
+
+	Removed []api.RemovedReplica `json:"removed,omitempty"` // dead voters that --force removed first
 }
 
 // Removed is what `remove` prints.

@@ -40,19 +40,18 @@ well, but the replica keeps trying.`,
 }
 
 // move tells the replica at --addr to join or leave a cluster, as verb says. It returns the replica's status before that,
-// and the message of its answer.
-func (p *program) move(ctx context.Context, verb string, query url.Values) (before *api.Status, message string, err error) {
+// and its response.
+func (p *program) move(ctx context.Context, verb string, query url.Values) (before *api.Status, answer adminAnswer, err error) {
 	// With several addresses it would be whichever replica answers first.
 	if n := len(p.client.addrs); n > 1 {
-		return nil, "", usagef("%s is about one replica, but %d are given: name it with --addr", verb, n)
+		return nil, answer, usagef("%s is about one replica, but %d are given: name it with --addr", verb, n)
 	}
 	if before, err = p.client.status(ctx); err != nil {
-		return nil, "", err
+		return nil, answer, err
 	}
-	var answer adminAnswer
 	c := p.client.forReplicas(p.flags.longTimeout, p.client.serving())
 	err = c.do(ctx, http.MethodPost, "/cluster/"+verb, query, &answer)
-	return before, answer.Message, err
+	return before, answer, err
 }
 
 // pollUntil asks the replica for its status until lacks returns "" for it, or an error. lacks returns what the replica still
@@ -80,11 +79,11 @@ func (p *program) pollUntil(ctx context.Context, done string, before *api.Status
 func (p *program) join(ctx context.Context, args []string) error {
 	ctx, cancel := context.WithTimeout(ctx, p.flags.longTimeout)
 	defer cancel()
-	before, message, err := p.move(ctx, "join", params("address", args[0]))
+	before, answer, err := p.move(ctx, "join", params("address", args[0]))
 	if err != nil {
 		return err
 	}
-	j := &joinRun{program: p, before: before, already: message == "MEMBER", said: map[string]bool{}, accepted: time.Now()}
+	j := &joinRun{program: p, before: before, already: answer.Message == "MEMBER", said: map[string]bool{}, accepted: time.Now()}
 	if j.already {
 		p.note("%s is a member already", before.Name)
 	} else {
@@ -147,7 +146,7 @@ func (j *joinRun) lacks(s *api.Status) (string, error) {
 		return why, nil
 	}
 	j.noteOnce("added as non-voter")
-	if s.Ready && s.AppliedIndex >= newest {
+	if (s.Ready || s.Reason == api.AwaitsPromotion) && s.AppliedIndex >= newest {
 		j.noteOnce("caught up: " + far)
 		return "it has caught up, but has no vote yet", nil
 	}

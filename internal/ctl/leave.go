@@ -23,7 +23,7 @@ leadership. Its nsqds move to the other replicas. leave waits until the replica 
 the remaining ones. The replica is then empty: stop it, or make it join a cluster again.
 
 The replica refuses to leave if the remaining replicas would have no majority. With --force it first
-removes dead replicas.`,
+removes dead voters, and prints each one. A leave that is rejected changes nothing.`,
 		Example: `  lookupctl --addr lookup2 leave   # lookup2 leaves its cluster`,
 		RunE: p.online(func(ctx context.Context, _ []string) error {
 			return p.leave(ctx, force)
@@ -36,9 +36,12 @@ removes dead replicas.`,
 func (p *program) leave(ctx context.Context, force bool) error {
 	ctx, cancel := context.WithTimeout(ctx, p.flags.longTimeout)
 	defer cancel()
-	before, _, err := p.move(ctx, "leave", params("force", forced(force)))
+	before, answer, err := p.move(ctx, "leave", params("force", forced(force)))
 	if err != nil {
 		return err
+	}
+	for _, removed := range answer.Removed {
+		p.note("removed the dead replica %s", removed)
 	}
 	p.note("%s is leaving", before.Name)
 	// The replica restarts without its cluster.
@@ -51,7 +54,7 @@ func (p *program) leave(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	left := Left{Name: before.Name, ID: before.ID}
+	left := Left{Name: before.Name, ID: before.ID, Removed: answer.Removed}
 	left.Remain, left.SeenOut = p.remainingMembers(ctx, before)
 	return p.show(left, func(pg *page) {
 		pg.line("%s has left cluster %s", left.Name, orDash(before.ClusterID))
@@ -117,14 +120,14 @@ with two of five voters dead, losing another one stops the cluster. When the dea
 the remaining three can lose one.
 
 A replica that is alive is not removed: use 'lookupctl leave'. To replace a dead machine you need no
-remove: start the new replica with the same name.`,
+remove: the new replica takes the dead one's place. remove never removes a second replica.`,
 		Example: `  lookupctl remove lookup3
   lookupctl remove --id 3f9c2a7d5e81b604   # if two replicas have the same name`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			return p.remove(ctx, strings.Join(args, ""), id, force)
 		}),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "also remove other dead replicas, if too few would remain")
+	cmd.Flags().BoolVar(&force, "force", false, "has no effect: a dead replica can always be removed on its own")
 	cmd.Flags().StringVar(&id, "id", "", "remove the replica with this `id`")
 	return cmd
 }
