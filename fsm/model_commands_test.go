@@ -32,7 +32,10 @@ func (m *model) drain(c Change) error {
 			m.setDrained(s.producer(), c)
 		}
 	}
-	if !known {
+	retired := c.Kind == KindDrain && slices.ContainsFunc(m.departed, func(s *modelSession) bool {
+		return s.info.node() == c.Name && len(m.of(s.producer())) == 0
+	})
+	if !known && !retired {
 		return ErrNodeUnknown
 	}
 	return nil
@@ -54,8 +57,12 @@ func (m *model) rule(changes []Change) modelOutcome {
 	if m.tooEarly(changes) {
 		return modelOutcome{refused: errMalformed}
 	}
+	hadHistory := m.format > 0
 	for _, c := range changes {
 		m.decide(c)
+	}
+	if !hadHistory {
+		m.departed = nil
 	}
 	return modelOutcome{first: 1}
 }
@@ -78,12 +85,14 @@ func (m *model) decide(c Change) {
 		for _, s := range m.bySerial() {
 			if s.orphan && s.key.Replica == c.Replica && s.key.Incarnation <= c.Incarnation {
 				m.drop(s)
+				m.departed = append(m.departed, s)
 			}
 		}
 	case KindExpireOrphans:
 		for _, s := range m.bySerial() {
 			if s.orphan && s.key.Replica == c.Replica && s.key.Incarnation == c.Incarnation && s.since == c.ID {
 				m.drop(s)
+				m.departed = append(m.departed, s)
 			}
 		}
 	case KindRaiseFormat:

@@ -26,6 +26,7 @@ type model struct {
 	stones        map[stoneKey]uint64
 	replicas      map[string]*Replica
 	drained       map[ProducerKey]Drained
+	departed      []*modelSession        // sessions in the history of departures
 	points        map[uint64]Fingerprint // fingerprints of the registry, by index
 	events        []Event
 }
@@ -176,6 +177,7 @@ func (m *model) change(key SessionKey, c Change) error {
 		s.settled = true
 	case KindCloseSession:
 		m.close(s)
+		m.departed = append(m.departed, s)
 	case KindDetach:
 		if !s.detached {
 			m.makeOrphan(s)

@@ -81,6 +81,9 @@ func (r *Registry) noteSession(kind history.Kind, s *session) {
 	if i, known := r.findReplica(s.key.Replica); known {
 		record.Replica = r.replicas[i].Name
 	}
+	if record.Departure() {
+		record.Nsqd = history.NsqdDetails{Hostname: s.info.Hostname, HTTPPort: s.info.HTTPPort}
+	}
 	p := r.producer(s.producer)
 	record.Unlisted = p == nil || !p.active()
 }
@@ -120,6 +123,7 @@ func (s *State) History(f history.Filter) []history.Record {
 
 // appendRecords appends the history to a snapshot. It has a checksum, because the fingerprint does not cover it.
 func appendRecords(b []byte, records []history.Record) []byte {
+	records = withDetails(records)
 	b = binary.AppendUvarint(b, uint64(len(records)))
 	for i := range records {
 		r := &records[i]
@@ -150,5 +154,5 @@ func (d *decoder) records() ([]history.Record, error) {
 		}
 		records = append(records, r)
 	}
-	return records, nil
+	return foldDetails(records), nil
 }

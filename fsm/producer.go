@@ -120,6 +120,9 @@ func (r *Registry) drain(c *Change) error {
 		return true
 	})
 	if len(found) == 0 {
+		if c.Kind == KindDrain && r.retire(c.Name) {
+			return nil
+		}
 		return ErrNodeUnknown
 	}
 	for _, k := range found {

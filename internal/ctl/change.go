@@ -259,6 +259,9 @@ topics, also later ones, and lasts until --undo, whatever restarts.
 With --wait it asks the nsqd itself how many messages are left, shows them, and returns when the nsqd
 may be stopped. Programs that send to a fixed address do not ask /publishers: change them first.
 
+An nsqd that has already stopped is retired instead: the cluster stops reporting it as offline. If an
+nsqd starts at that address again, it is not drained.
+
 NODE names the nsqd as 'lookupctl nodes' shows it. You may also give its host, host:port with its HTTP
 or TCP port, or its URL.`,
 		Example: `  lookupctl drain nsqd1:4151 --reason reboot --wait   # returns when you may stop it
@@ -278,6 +281,9 @@ or TCP port, or its URL.`,
 
 func (p *program) drain(ctx context.Context, name, reason string, wait, undo bool) error {
 	node, err := p.resolveDrained(ctx, name)
+	if errors.As(err, new(absentError)) && !undo {
+		return p.retire(ctx, name, wait, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -321,9 +327,9 @@ func (p *program) resolveDrained(ctx context.Context, name string) (string, erro
 	case node != "" || err != nil:
 		return node, err
 	case len(nodes) == 0:
-		return "", errors.New("there are no nsqds")
+		return "", absentf("there are no nsqds")
 	}
-	return "", fmt.Errorf("there is no nsqd %s; nsqds: %s", name, abbreviate(nodeNames(nodes), 10))
+	return "", absentf("there is no nsqd %s; nsqds: %s", name, abbreviate(nodeNames(nodes), 10))
 }
 
 // awaitEmpty returns when the nsqd may be stopped. It says what is left whenever that changes. It gives up after the timeout

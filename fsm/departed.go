@@ -1,0 +1,67 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/internal/history"
+)
+
+// retire records that an nsqd which has left the registry was stopped on purpose, and reports
+// whether the history knows such an nsqd. name is its broadcast address with its HTTP or TCP port.
+//
+// Only the history changes. So the fingerprint stays the same as on replicas that reject this
+// change, nothing needs cleaning up, and a later nsqd at that address is not drained.
+func (r *Registry) retire(name string) bool {
+	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
+		for _, record := range slices.Backward(r.notes.log.Find(history.Filter{Kind: kind, After: r.notes.from})) {
+			named := record.Producer.String() == name || (record.Departure() && record.Node() == name)
+			if named && r.producer(ProducerKey(record.Producer)) == nil {
+				r.note(history.NsqdDrained, "", "").Producer = record.Producer
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// detailsKind marks a record in a snapshot that holds the history.NsqdDetails of the record before
+// it, as its Producer. Releases that do not know this kind skip the record.
+const detailsKind history.Kind = 255
+
+// usualDetails returns the details that a snapshot omits: those of an nsqd with default settings.
+func usualDetails(p history.Producer) history.NsqdDetails {
+	return history.NsqdDetails{Hostname: p.Address, HTTPPort: p.Port + 1}
+}
+
+// withDetails returns the records as a snapshot stores them.
+func withDetails(records []history.Record) []history.Record {
+	stored := make([]history.Record, 0, len(records))
+	for _, r := range records {
+		stored = append(stored, r)
+		if r.Departure() && r.Nsqd != usualDetails(r.Producer) {
+			stored = append(stored, history.Record{
+				Index:    r.Index,
+				Time:     r.Time,
+				Kind:     detailsKind,
+				Producer: history.Producer{Address: r.Nsqd.Hostname, Port: r.Nsqd.HTTPPort},
+			})
+		}
+	}
+	return stored
+}
+
+// foldDetails reverses withDetails. It reuses the memory of stored.
+func foldDetails(stored []history.Record) []history.Record {
+	records := stored[:0]
+	for _, r := range stored {
+		if r.Departure() {
+			r.Nsqd = usualDetails(r.Producer)
+		}
+		if r.Kind != detailsKind {
+			records = append(records, r)
+		} else if last := len(records) - 1; last >= 0 && records[last].Departure() {
+			records[last].Nsqd = history.NsqdDetails{Hostname: r.Producer.Address, HTTPPort: r.Producer.Port}
+		}
+	}
+	return records
+}
