@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -24,8 +26,10 @@ type Consumer interface {
 
 // Config configures a Discovery. A zero duration means the default.
 type Config struct {
-	// Addresses are the HTTP addresses of the replicas, or of stock nsqlookupds, as http://host:4161,
-	// https://host:4161 or host:4161. The last one means https if TLS is set, and else http. The address of a load balancer in front of several replicas is enough.
+	// Addresses are the HTTP addresses of the replicas, or of stock nsqlookupds, as host, host:port
+	// or a URL. Without a scheme, an address means https if TLS is set and http otherwise, and its
+	// port defaults to 4161. A URL without a port means port 80 or 443. The address of a load
+	// balancer in front of several replicas is enough.
 	Addresses []string
 	// Topic is the consumer's topic. For Publishers it may be "".
 	Topic string
@@ -43,8 +47,11 @@ type Config struct {
 	Client *http.Client
 	Logger *slog.Logger // nil: no logging
 
-	// Linger is how long a producer must be missing before the consumer disconnects from it. The default is 60 s,
-	// which is four times the interval at which an nsqd that has lost its lookupd registers again.
+	// Linger is how long after a producer was last listed the consumer disconnects from it. The
+	// default is 45 s. A shorter time cuts healthy connections, because an nsqd that has lost its
+	// lookupd needs up to 30 s to register again. Linger must be well below the consumer's
+	// LookupdPollInterval (60 s by default): after that time go-nsq reconnects by itself, which
+	// recreates a deleted topic.
 	Linger time.Duration
 	// Silence is the time without data after which a stream is given up for another replica. The default is
 	// 2.5 s. The replica is asked for a heartbeat every two fifths of it. For replicas of release 0.1.0 it is at
@@ -54,6 +61,9 @@ type Config struct {
 	// default is 15 s. It varies by a tenth, so that consumers do not poll all at once.
 	PollInterval time.Duration
 }
+
+// defaultPort is the default HTTP port of raftlookupd and nsqlookupd.
+const defaultPort = "4161"
 
 // requestTimeout is the longest wait for the header of a stream, and for a whole answer to /lookup.
 const requestTimeout = 5 * time.Second
@@ -103,7 +113,7 @@ func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 	if len(errs) > 0 {
 		return nil, fmt.Errorf("discovery: %w", errors.Join(errs...))
 	}
-	d.cfg.Linger = cmp.Or(cfg.Linger, 60*time.Second)
+	d.cfg.Linger = cmp.Or(cfg.Linger, 45*time.Second)
 	d.cfg.Silence = cmp.Or(cfg.Silence, 2500*time.Millisecond)
 	d.cfg.PollInterval = cmp.Or(cfg.PollInterval, 15*time.Second)
 	if d.log == nil {
@@ -115,7 +125,11 @@ func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 
 // baseURL returns the URL of an address. secure says that one without a scheme means https.
 func baseURL(address string, secure bool) (string, error) {
-	if !strings.Contains(address, "://") {
+	hasScheme := strings.Contains(address, "://")
+	if !hasScheme {
+		if ip, err := netip.ParseAddr(address); err == nil && ip.Is6() {
+			address = "[" + address + "]"
+		}
 		scheme := "http://"
 		if secure {
 			scheme = "https://"
@@ -128,6 +142,9 @@ func baseURL(address string, secure bool) (string, error) {
 	}
 	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
 		return "", fmt.Errorf("address %q is not like http://host:4161", address)
+	}
+	if !hasScheme && u.Port() == "" {
+		u.Host = net.JoinHostPort(u.Hostname(), defaultPort)
 	}
 	return strings.TrimSuffix(u.String(), "/"), nil
 }

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -17,23 +18,29 @@ const (
 
 // view is a list of the topic's producers at one moment.
 type view struct {
-	producers []string // addresses, host:port
-	// complete says that producers which are not listed are missing. Otherwise their state is unknown.
+	// producers holds the addresses, as host:port, in the response that has just arrived.
+	producers []string
+	// listedEarlier holds the addresses in the last responses of the other polled servers. They are
+	// not missing, but connecting to them could recreate a topic that was deleted since.
+	listedEarlier []string
+	// complete reports that a producer in neither list is missing. Otherwise its state is unknown.
 	complete bool
-	// partial says that some addresses have not answered yet. Producers that were missing before are still
-	// missing.
-	partial bool
+	// since is the earliest time at which a newly missing producer may have been unlisted: the
+	// previous poll. It is zero for a stream, which reports changes as they happen.
+	since time.Time
 }
 
 // producer is the state of one address that the consumer is connected to, or must be.
 type producer struct {
-	missing    time.Time // when a complete view first left it out; zero while it is listed
+	expires    time.Time // when to disconnect it; zero while it is listed
 	queued     bool      // it is in connector.queue
 	connecting bool      // ConnectToNSQD is in progress
 	failed     bool      // the last attempt has failed
 	delay      time.Duration
 	next       time.Time // earliest time of the next attempt
 }
+
+func (p *producer) missing() bool { return !p.expires.IsZero() }
 
 // outcome is the result of a ConnectToNSQD.
 type outcome struct {
@@ -51,6 +58,14 @@ type connector struct {
 	outcomes   chan outcome
 	retry      *time.Timer
 	retryAt    time.Time // when retry fires; zero if no attempt has failed
+
+	// expiry fires when the next missing producer is due to be disconnected.
+	expiry *time.Timer
+	// pausedAt is when views stopped being complete, or zero while they are. Linger does not
+	// elapse in between.
+	pausedAt time.Time
+	// resumedAt is when views last became complete.
+	resumedAt time.Time
 }
 
 func newConnector(d *Discovery, consumer Consumer) *connector {
@@ -61,11 +76,16 @@ func newConnector(d *Discovery, consumer Consumer) *connector {
 func (c *connector) run(ctx context.Context, views <-chan view) {
 	c.retry = time.NewTimer(0)
 	defer c.retry.Stop()
+	c.expiry = time.NewTimer(0)
+	defer c.expiry.Stop()
 	for {
 		c.connect()
 		select {
 		case v := <-views:
 			c.update(v, time.Now())
+			c.expire(time.Now())
+		case <-c.expiry.C:
+			c.expire(time.Now())
 		case o := <-c.outcomes:
 			c.connected(o, time.Now())
 		case <-c.retry.C:
@@ -79,32 +99,73 @@ func (c *connector) run(ctx context.Context, views <-chan view) {
 	}
 }
 
-// update connects the producers that a view lists. It does so also for connected ones, because a connection may have
-// been lost without notice. It disconnects producers that have been missing for Linger.
+// update connects the producers that a view lists, including connected ones, because a connection
+// may have been lost without notice. It starts Linger for the producers that are newly missing.
 func (c *connector) update(v view, now time.Time) {
+	c.setPaused(!v.complete, now)
 	listed := make(map[string]bool, len(v.producers))
+	for _, address := range v.listedEarlier {
+		listed[address] = true
+	}
 	for _, address := range v.producers {
 		listed[address] = true
 		p := c.producers[address]
-		if p == nil || !p.missing.IsZero() && !p.connecting && !p.queued {
+		if p == nil || (p.missing() && !p.connecting && !p.queued) {
 			p = &producer{} // earlier failures do not count after it was missing
 			c.producers[address] = p
 		}
-		p.missing = time.Time{}
+		p.expires = time.Time{}
 		if !now.Before(p.next) {
 			c.enqueue(address, p)
 		}
 	}
+	if !v.complete {
+		return
+	}
+	// However long PollInterval is, a producer gets half of Linger to be listed again.
+	unlisted := latest(cmp.Or(v.since, now), now.Add(-c.d.cfg.Linger/2))
+	unlisted = latest(unlisted, c.resumedAt)
+	for address, p := range c.producers {
+		if !listed[address] && !p.missing() {
+			p.expires = unlisted.Add(c.d.cfg.Linger)
+		}
+	}
+}
+
+// setPaused stops or resumes Linger. Restarting it instead would let an ordinary failover push the
+// disconnect past go-nsq's own reconnect.
+func (c *connector) setPaused(paused bool, now time.Time) {
+	switch wasPaused := !c.pausedAt.IsZero(); {
+	case paused && !wasPaused:
+		c.pausedAt = now
+	case !paused && wasPaused:
+		for _, p := range c.producers {
+			if p.missing() {
+				p.expires = p.expires.Add(now.Sub(c.pausedAt))
+			}
+		}
+		c.pausedAt = time.Time{}
+		c.resumedAt = now
+	}
+}
+
+// expire disconnects the producers whose Linger has elapsed, and sets the timer for the next one.
+func (c *connector) expire(now time.Time) {
+	if !c.pausedAt.IsZero() {
+		return
+	}
+	var next time.Time
 	for address, p := range c.producers {
 		switch {
-		case listed[address], v.partial:
-		case !v.complete:
-			p.missing = time.Time{}
-		case p.missing.IsZero():
-			p.missing = now
-		case now.Sub(p.missing) >= c.d.cfg.Linger && !p.connecting:
+		case !p.missing() || p.connecting:
+		case !now.Before(p.expires):
 			c.disconnect(address)
+		case next.IsZero() || p.expires.Before(next):
+			next = p.expires
 		}
+	}
+	if !next.IsZero() {
+		c.expiry.Reset(next.Sub(now))
 	}
 }
 
@@ -136,7 +197,7 @@ func (c *connector) connect() {
 			continue // disconnected since, and perhaps listed and queued again
 		}
 		p.queued = false
-		if !p.missing.IsZero() {
+		if p.missing() {
 			continue
 		}
 		p.connecting = true
@@ -150,6 +211,9 @@ func (c *connector) connected(o outcome, now time.Time) {
 	c.connecting--
 	p := c.producers[o.address]
 	p.connecting = false
+	if p.missing() {
+		defer c.expire(now) // It may have become due during the attempt.
+	}
 	already := c.d.cfg.AlreadyConnected
 	if o.err == nil || already != nil && errors.Is(o.err, already) {
 		if o.err == nil {
@@ -180,7 +244,7 @@ func (c *connector) retryAll(now time.Time) {
 	c.retryAt = time.Time{}
 	for address, p := range c.producers {
 		switch {
-		case !p.failed || !p.missing.IsZero():
+		case !p.failed || p.missing():
 		case now.Before(p.next): // at least firstRetry from now, so that many failures share one call
 			c.retryBy(latest(p.next, now.Add(firstRetry)), now)
 		default:

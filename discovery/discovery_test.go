@@ -56,28 +56,32 @@ func TestDisconnectsWhatIsGoneForGood(t *testing.T) {
 		consumer, _ := net.begin(t, nil)
 		consumer.expect("+"+a, "+"+b)
 		net.lists(a)
-		time.Sleep(50 * time.Second)
+		time.Sleep(44 * time.Second)
 		net.lists(a, b) // missing for a short time only
 		time.Sleep(50 * time.Second)
 		consumer.expect()
 		net.lists() // the topic is deleted
-		time.Sleep(59 * time.Second)
+		time.Sleep(44 * time.Second)
 		consumer.expect()
-		time.Sleep(12 * time.Second) // the next view comes with a heartbeat
+		time.Sleep(time.Second)
 		consumer.expect("-"+a, "-"+b)
 		net.lists(b)
 		consumer.expect("+" + b)
 	})
 }
 
-// A lost replica restarts the time for which a producer is missing, because the next replica may know fewer producers.
+// A producer that the next replica does not list gets the whole Linger to register again.
 func TestALostReplicaDisconnectsNoNsqd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2", "r3")
 		net.lists(a, b)
 		consumer, _ := net.begin(t, nil)
 		first := net.followed()
-		net.lists(a)
+		for name := range net.replicas {
+			if name != first {
+				net.set(name, func(r *fakeReplica) { r.producers = []string{a} })
+			}
+		}
 		time.Sleep(55 * time.Second)
 		net.set(first, func(r *fakeReplica) { r.down = true })
 		time.Sleep(time.Second)
@@ -86,9 +90,9 @@ func TestALostReplicaDisconnectsNoNsqd(t *testing.T) {
 			t.Fatalf("%s is lost, %q is followed", first, second)
 		}
 		consumer.expect("+"+a, "+"+b)
-		time.Sleep(50 * time.Second)
+		time.Sleep(43 * time.Second)
 		consumer.expect()
-		time.Sleep(20 * time.Second)
+		time.Sleep(2 * time.Second)
 		consumer.expect("-" + b)
 		net.lists(a, c) // checks that the second replica is followed
 		consumer.expect("+" + c)
@@ -193,14 +197,13 @@ func TestStockLookupds(t *testing.T) {
 		net.set("l2", func(r *fakeReplica) { r.producers = nil })
 		time.Sleep(17 * time.Second)
 		consumer.expect("+" + c)
-		time.Sleep(30 * time.Second)
 		net.set("l2", func(r *fakeReplica) { r.status = 500 }) // it may list b
 		time.Sleep(10 * time.Minute)
 		consumer.expect()
 		net.set("l2", func(r *fakeReplica) { r.status = 0 })
-		time.Sleep(50 * time.Second)
+		time.Sleep(10 * time.Second) // at most 34 s of Linger had elapsed before the errors
 		consumer.expect()
-		time.Sleep(45 * time.Second)
+		time.Sleep(55 * time.Second)
 		consumer.expect("-" + b)
 		net.takeRequests()
 		time.Sleep(time.Hour)
@@ -360,5 +363,24 @@ func TestConfig(t *testing.T) {
 				t.Errorf("%v lacks %q", err, want)
 			}
 		}
+	}
+}
+
+func TestDefaultPort(t *testing.T) {
+	for address, want := range map[string]string{
+		"lookup1":         "http://lookup1:4161",
+		"lookup1/prefix/": "http://lookup1:4161/prefix",
+		"lookup1:80":      "http://lookup1:80",
+		"[::1]":           "http://[::1]:4161",
+		"fd00::1":         "http://[fd00::1]:4161",
+		"http://lookup1":  "http://lookup1",
+		"https://lookup1": "https://lookup1",
+	} {
+		if got, err := baseURL(address, false); got != want || err != nil {
+			t.Errorf("baseURL(%q) = %q, %v; want %q", address, got, err, want)
+		}
+	}
+	if got, _ := baseURL("lookup1", true); got != "https://lookup1:4161" {
+		t.Errorf("with TLS: %q", got)
 	}
 }

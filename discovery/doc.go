@@ -16,9 +16,11 @@
 //
 //   - The consumer is told to connect to each producer that a replica lists, at once and again every few seconds. So
 //     a lost connection is restored.
-//   - The consumer is told to disconnect from a producer only if no answer has listed it for Linger. That time
-//     restarts whenever replicas do not answer. So neither the restart of a replica, nor the loss of all
-//     replicas, nor an nsqd that registers again ends a connection.
+//   - The consumer is told to disconnect from a producer once no response has listed it for Linger.
+//     Time during which replicas do not respond is not counted. So neither the restart of a replica,
+//     nor the loss of all replicas, nor an nsqd that registers again closes a connection.
+//   - A topic that is deleted or tombstoned in nsqadmin stays gone, provided that Linger elapses
+//     before the consumer's LookupdPollInterval, as it does with the defaults.
 //   - The methods of the consumer are never called concurrently for one address.
 //   - An answer may have 16 MiB, about 60,000 producers. A longer one is an error and is not kept in memory.
 package discovery

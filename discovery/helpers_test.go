@@ -36,11 +36,14 @@ type fakeConsumer struct {
 	hangs     map[string]chan struct{} // nsqds that answer when this is closed
 	attempts  map[string]int           // including those to connected nsqds
 	calls     []string                 // that changed the connections
+
+	// remembered holds the addresses that go-nsq would reconnect to by itself.
+	remembered map[string]bool
 }
 
 func newFakeConsumer(t *testing.T) *fakeConsumer {
 	return &fakeConsumer{t: t, connected: map[string]bool{}, busy: map[string]bool{}, refuses: map[string]bool{},
-		hangs: map[string]chan struct{}{}, attempts: map[string]int{}}
+		hangs: map[string]chan struct{}{}, attempts: map[string]int{}, remembered: map[string]bool{}}
 }
 
 func (c *fakeConsumer) enter(address string) (hang chan struct{}) {
@@ -61,6 +64,7 @@ func (c *fakeConsumer) ConnectToNSQD(address string) error {
 	defer c.mu.Unlock()
 	delete(c.busy, address)
 	c.attempts[address]++
+	c.remembered[address] = true
 	switch {
 	case c.refuses[address]:
 		return fmt.Errorf("dial: %w", errRefused)
@@ -77,6 +81,7 @@ func (c *fakeConsumer) DisconnectFromNSQD(address string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.busy, address)
+	delete(c.remembered, address)
 	if !c.connected[address] {
 		return errUnknown
 	}

@@ -120,7 +120,7 @@ func (s *source) find(ctx context.Context) *stream {
 	defer all.Wait()
 	defer stop()
 	results := make(chan result)
-	known := pollResults{make(map[*server]view), make(map[*server]bool)}
+	known := pollResults{}
 	turn := time.NewTimer(0)
 	defer turn.Stop()
 	for started := 0; ; {
@@ -135,7 +135,7 @@ func (s *source) find(ctx context.Context) *stream {
 			if r.stream != nil {
 				return r.stream
 			}
-			s.send(ctx, known.add(r.from, r.answer, len(s.order)))
+			s.send(ctx, known.add(r.from, r.answer, len(s.order), time.Now()))
 			if started < len(s.order) {
 				turn.Reset(0)
 			}
@@ -145,23 +145,26 @@ func (s *source) find(ctx context.Context) *stream {
 	}
 }
 
-// pollResults holds the last answers of the servers to /lookup. A producer exists if any answer lists it. It is missing
-// only after all servers have answered again without it, because stock nsqlookupds do not know each other's producers.
-type pollResults struct {
-	answers  map[*server]view
-	answered map[*server]bool // since the last view that was not partial
+// pollResults holds each server's last response to /lookup. A producer is missing only if none of
+// them lists it, because stock nsqlookupds do not know each other's producers.
+type pollResults map[*server]pollResult
+
+type pollResult struct {
+	view
+	received time.Time
 }
 
-// add stores an answer, and returns the view of all answers. servers is the number of servers.
-func (r *pollResults) add(from *server, a view, servers int) view {
-	r.answers[from], r.answered[from] = a, true
-	v := view{complete: true, partial: len(r.answered) < servers}
-	for _, a := range r.answers { // order does not matter to the connector
-		v.producers = append(v.producers, a.producers...)
-		v.complete = v.complete && a.complete
-	}
-	if !v.partial {
-		clear(r.answered)
+// add stores a response and returns the view of all responses. servers is the number of servers.
+func (r pollResults) add(from *server, response view, servers int, now time.Time) view {
+	v := response
+	v.since = r[from].received
+	r[from] = pollResult{view: response, received: now}
+	v.complete = v.complete && len(r) == servers
+	for srv, other := range r {
+		if srv != from {
+			v.listedEarlier = append(v.listedEarlier, other.producers...)
+			v.complete = v.complete && other.complete
+		}
 	}
 	return v
 }
