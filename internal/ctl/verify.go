@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
 // The verdicts of verify. Any other verdict is the reason for which a replica did not answer.
@@ -29,7 +32,8 @@ func (p *program) verifyCommand() *cobra.Command {
 		Short: "Check that all replicas hold the same registry",
 		Long: `verify compares the registries of all replicas at the same index of the log. It fails if one of them
 differs, does not answer, or is not alive. It asks each replica at the HTTP address that 'lookupctl
-members' shows, so run it where these addresses can be reached.`,
+members' shows, so run it where these addresses can be reached. If replicas share that address, as
+behind a load balancer, it connects to the host of each one's cluster address instead.`,
 		Example: `  lookupctl verify
   lookupctl -o json verify | jq '.replicas[] | select(.verdict != "same")'`,
 		RunE: p.online(p.verify),
@@ -89,21 +93,28 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 	return v, nil
 }
 
-// fingerprintOf asks one member. It asks the replica that gave the status s at the address that already worked.
+// fingerprintOf asks one member. It asks the replica that gave the status s at the address that
+// already worked, unless that may be a load balancer's.
 func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) Fingerprint {
 	f := Fingerprint{Name: m.Name, ID: m.ID, HTTP: m.Addresses.HTTP}
-	base := schemeOf(p.client.serving()) + "://" + m.Addresses.HTTP
-	if m.ID == s.ID {
-		base = p.client.serving()
-	} else if !m.Alive {
+	if m.ID != s.ID && !m.Alive {
 		f.Verdict = cmp.Or(m.Health, "gone") // as 'members' says
 		return f
+	}
+	base := schemeOf(p.client.serving()) + "://" + m.Addresses.HTTP
+	shared := s.SharesHTTPAddress(m.ID) && m.Addresses.Cluster != ""
+	if m.ID == s.ID && !shared {
+		base = p.client.serving()
+	}
+	c := p.client.forReplicas(p.client.timeout, base)
+	if shared {
+		c.http = dialingHost(c.http, hostaddr.HostOf(m.Addresses.Cluster))
 	}
 	var got struct {
 		Index       uint64 `json:"index"`
 		Fingerprint string `json:"fingerprint"`
 	}
-	err := p.client.forReplicas(p.client.timeout, base).get(ctx, "/cluster/fingerprint", params("index", strconv.FormatUint(s.Registry.Index, 10)), &got)
+	err := c.get(ctx, "/cluster/fingerprint", params("index", strconv.FormatUint(s.Registry.Index, 10)), &got)
 	var none *noAnswer
 	switch {
 	case errors.As(err, &none) && !none.sent: // although the other replicas can reach it
@@ -116,6 +127,25 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 		f.Index, f.Fingerprint = got.Index, got.Fingerprint
 	}
 	return f
+}
+
+// dialingHost returns a copy of a client from newClient that connects to host, whatever host a URL
+// names. Certificates are still verified against the URL.
+func dialingHost(original *http.Client, host string) *http.Client {
+	auth := *original.Transport.(*authorizer)
+	dial := auth.DialContext
+	auth.Transport = auth.Clone()
+	auth.DisableKeepAlives = true
+	auth.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		_, port, err := net.SplitHostPort(address)
+		if err != nil {
+			return nil, err
+		}
+		return dial(ctx, network, net.JoinHostPort(host, port))
+	}
+	pinned := *original
+	pinned.Transport = &auth
+	return &pinned
 }
 
 func writeVerified(pg *page, v Verified) {

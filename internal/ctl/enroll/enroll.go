@@ -59,6 +59,9 @@ type Nsqd struct {
 // in time, it keeps its old addresses too, and Enroll returns an error.
 func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	n := Nsqd{Node: node, Before: []string{}, After: []string{}}
+	if err := c.checkDistinct(); err != nil {
+		return n, err
+	}
 	info, err := c.Nsqds.Info(ctx, node)
 	if err != nil {
 		return n, err
@@ -80,6 +83,23 @@ func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 		}
 	}
 	return n, nil
+}
+
+// checkDistinct returns an error if live replicas share an address, because an nsqd opens only one
+// connection per address.
+func (c Cluster) checkDistinct() error {
+	names := make(map[string]string)
+	for _, r := range c.Replicas {
+		if !r.Alive {
+			continue
+		}
+		if other, taken := names[r.TCP]; taken {
+			return fmt.Errorf("%s and %s both announce %s, as behind a load balancer, so an nsqd cannot list each replica: "+
+				"start it with -lookupd-tcp-address=%[3]s", other, r.Name, r.TCP)
+		}
+		names[r.TCP] = r.Name
+	}
+	return nil
 }
 
 // lists returns the addresses for the time until the nsqd is connected, and those for afterwards.

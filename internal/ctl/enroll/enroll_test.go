@@ -78,6 +78,21 @@ func TestEnroll(t *testing.T) {
 	}
 }
 
+func TestSharedAddressChangesNothing(t *testing.T) {
+	f := &fakeNsqd{addresses: []string{"old"}}
+	server := httptest.NewServer(f)
+	defer server.Close()
+	c := Cluster{
+		Replicas:  []Replica{{"r1", "lb", true}, {"r2", "lb", true}},
+		Nsqds:     nsqdapi.Client{HTTP: server.Client()},
+		Connected: f.connected,
+	}
+	_, err := c.Enroll(t.Context(), strings.TrimPrefix(server.URL, "http://"))
+	if err == nil || !strings.Contains(err.Error(), "-lookupd-tcp-address=lb") || len(f.lists) > 0 {
+		t.Errorf("the nsqd was given %q: %v", f.lists, err)
+	}
+}
+
 func TestUnknownConnections(t *testing.T) {
 	f := &fakeNsqd{addresses: []string{"r1"}}
 	server := httptest.NewServer(f)

@@ -1,0 +1,15 @@
+package api
+
+import "slices"
+
+// SharesHTTPAddress reports whether another member announces the same HTTP address as the member
+// with this ID. Replicas behind a load balancer do, so the address may lead to any of them.
+func (s *Status) SharesHTTPAddress(id string) bool {
+	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.ID == id })
+	if i < 0 || s.Members[i].Addresses.HTTP == "" {
+		return false
+	}
+	return slices.ContainsFunc(s.Members, func(m Member) bool {
+		return m.ID != id && m.Role != "none" && m.Addresses.HTTP == s.Members[i].Addresses.HTTP
+	})
+}
