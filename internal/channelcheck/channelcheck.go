@@ -26,12 +26,15 @@ const (
 	maxAsked = 10_000
 )
 
-// Config configures a Check. All fields but Registry and TLS are required.
+// Config configures a Check. All fields but SharedName, Registry and TLS are required.
 type Config struct {
 	// Nsqds returns the names of the nsqds that have identified, by IP address. It may take some milliseconds.
 	Nsqds    func() map[netip.Addr]string
 	Logger   *slog.Logger
 	Counters *counters.Set
+
+	// SharedName reports whether other replicas announce the same address as this one. It may block.
+	SharedName func() bool
 
 	// Registry returns the channels of any topic, as of now or later. nil: no channels are created at nsqds.
 	Registry func(context.Context) (channels func(topic string) []string, err error)
@@ -59,8 +62,10 @@ type asked struct {
 type problem struct{ counter, text string }
 
 var (
-	notFollowed = &problem{"tls", "it was redirected to HTTPS and did not follow: start it with SSL_CERT_FILE set to the CA of this replica's certificate"}
-	refused     = &problem{"permission", "the auth file does not allow it: give its network, or the entry anonymous, the permission read"}
+	notFollowed = &problem{"tls", "it was redirected to HTTPS and did not follow: " +
+		"start it with SSL_CERT_FILE set to the CA of this replica's certificate; " +
+		"if -tls-client-auth-policy requires a certificate, set -tls-required=false, because nsqd cannot present one"}
+	refused = &problem{"permission", "the auth file does not allow it: give its network, or the entry anonymous, the permission read"}
 )
 
 // New returns a Check. Call Run.
@@ -114,6 +119,10 @@ func (c *Check) Run(ctx context.Context) error {
 
 func (c *Check) check(now time.Time) {
 	due := c.takeDue(now)
+	if len(due) > 0 && c.cfg.SharedName != nil && c.cfg.SharedName() {
+		// The load balancer may have sent the redirected request to another replica.
+		maps.DeleteFunc(due, func(_ netip.Addr, a asked) bool { return a.problem == notFollowed })
+	}
 	if len(due)+c.Lacking() == 0 {
 		return
 	}

@@ -61,6 +61,27 @@ func TestCheck(t *testing.T) {
 	})
 }
 
+func TestRedirectToASharedNameIsNotReported(t *testing.T) {
+	var log bytes.Buffer
+	c := New(Config{
+		Nsqds: func() map[netip.Addr]string {
+			return map[netip.Addr]string{
+				netip.MustParseAddr("10.0.0.1"): "redirected:4151",
+				netip.MustParseAddr("10.0.0.2"): "rejected:4151",
+			}
+		},
+		Logger:     slog.New(slog.NewTextHandler(&log, nil)),
+		Counters:   new(counters.Set),
+		SharedName: func() bool { return true },
+	})
+	c.Redirected("10.0.0.1:1")
+	c.Refused("10.0.0.2:1")
+	c.check(time.Now().Add(followTime))
+	if c.Lacking() != 1 || !strings.Contains(log.String(), "rejected:4151") {
+		t.Errorf("want only the rejected nsqd to be reported:\n%s", log.String())
+	}
+}
+
 func TestNoCheck(t *testing.T) {
 	var c *Check
 	c.Served("10.0.0.1:1")
