@@ -34,6 +34,9 @@ var (
 		NoTLS: "start it with -cluster-tls=prefer"}
 )
 
+// CauseInterrupted is the cause that Explain returns when the client hung up or timed out.
+const CauseInterrupted = "interrupted"
+
 // Explain returns why the handshake of a listener with a client failed, and what to do, on one line. cause is one of a few words
 // for that, for counting.
 func (w Wording) Explain(err error) (cause, reason string) {
@@ -51,7 +54,7 @@ func (w Wording) Explain(err error) (cause, reason string) {
 	case strings.Contains(text, "unsupported versions"):
 		return "version", "the client speaks only older versions of TLS than " + w.MinVersion + " allows"
 	case isInterrupted(err):
-		return "interrupted", "the client ended the handshake, or did not finish it in time"
+		return CauseInterrupted, "the client ended the handshake, or did not finish it in time"
 	default:
 		return "other", text
 	}

@@ -58,6 +58,11 @@ type Security struct {
 	MaxWatches               int // streams of /watch and reads that wait
 }
 
+// RequiresClientCertificate reports whether TLS clients without a certificate are rejected.
+func (s Security) RequiresClientCertificate() bool {
+	return s.ClientAuth == "require" || s.ClientAuth == "require-verify"
+}
+
 // Log holds the settings of the log. Level and format are in lower case.
 type Log struct {
 	Level  string // debug, info, warn, error, fatal
@@ -164,7 +169,7 @@ func (c *Config) complete(given given) {
 		c.GossipAdvertiseAddress = c.BroadcastAddress
 		delete(given, "gossip-advertise-address")
 	}
-	if demands := c.Security.ClientAuth == "require" || c.Security.ClientAuth == "require-verify"; demands && c.Security.Cert != "" && !given.Given("tls-required") {
+	if c.Security.RequiresClientCertificate() && c.Security.Cert != "" && !given.Given("tls-required") {
 		c.Security.Required = "true" // as in nsqd: a client without TLS shows no certificate
 	}
 	if !given.Given("bootstrap-expect") && len(c.Join) == 0 {

@@ -7,11 +7,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
 	"strconv"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
@@ -121,6 +123,7 @@ func (d *Daemon) withTLS(l net.Listener, c dualport.Config) net.Listener {
 	c.Wording.TLSOnly = "-tls-required=" + d.cfg.Security.Required + " refuses that, though nsqd speaks no TLS here by itself: run a TLS client beside it, " +
 		"or set -tls-required=true, which only redirects HTTP"
 	c.Counters = &d.counters
+	c.OnFailure = d.tlsClients.RecordFailure
 	return dualport.New(l, c)
 }
 
@@ -243,7 +246,25 @@ func (d *Daemon) describe(s *findings.Report) {
 	s.Lacking = d.channels.Load().Lacking()
 	if d.certs != nil {
 		s.HTTPUntil = d.certs.Leaf().NotAfter
+		plain, failed := d.tlsClients.Recent()
+		s.ClientTLS = api.ClientTLS{
+			Enabled:             true,
+			Required:            d.cfg.Security.Required != "false",
+			CertificateRequired: d.cfg.Security.RequiresClientCertificate(),
+			ObservedMS:          s.UptimeMS,
+			Plain:               plain,
+			Failed:              failed,
+		}
 	}
+}
+
+// plainRequestRecorder returns the function that records plain HTTP clients. It is nil without a
+// certificate, when every client is plain and recording them would only slow down lookups.
+func (d *Daemon) plainRequestRecorder() func(*http.Request) {
+	if d.certs == nil {
+		return nil
+	}
+	return d.tlsClients.RecordPlain
 }
 
 // registerMetrics adds the metrics of the replica and of the certificates to the registry. The servers add their own.

@@ -81,6 +81,9 @@ func (t *Tracker) RecordPlain(r *http.Request) {
 
 // isExempt reports whether a plain request says nothing about who still has to move to HTTPS.
 func isExempt(r *http.Request) bool {
+	if r.UserAgent() == "raftlookupd-migration" {
+		return true // A starting replica probes its -join machines for nsqlookupds.
+	}
 	switch r.URL.Path {
 	case "/channels":
 		// nsqd cannot be given an https address. It always starts in plain and follows the redirect.

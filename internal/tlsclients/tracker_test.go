@@ -32,6 +32,7 @@ func TestPlainClients(t *testing.T) {
 		tracker.RecordPlain(request("::ffff:10.0.0.1", "Go-http-client/1.1", "/nodes"))
 		tracker.RecordPlain(request("10.0.0.2", "Go-http-client/1.1", "/channels"))
 		tracker.RecordPlain(request("10.0.0.3", "lookupctl/0.4.0", "/cluster/status"))
+		tracker.RecordPlain(request("10.0.0.4", "raftlookupd-migration", "/info"))
 
 		want := []api.PlainClient{
 			{Address: "10.0.0.1", UserAgent: "Go-http-client/1.1", Path: "/nodes"},

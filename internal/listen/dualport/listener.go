@@ -32,6 +32,9 @@ type Config struct {
 	// ProxyFrom has the networks of proxies. A connection from there must begin with a header of the PROXY protocol, and has
 	// the client's address as its remote one.
 	ProxyFrom gate.Networks
+	// OnFailure, if not nil, is called when a client fails the handshake or lacks required TLS. It is
+	// not called for clients that just hang up, as port scans and health checks do.
+	OnFailure func(client net.Addr, cause string)
 }
 
 // Listener returns plain connections, and *tls.Conn after a successful handshake.
@@ -146,6 +149,7 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 	c.unread = true
 	if c.first[0] != handshake || l.cfg.TLS == nil {
 		if l.cfg.TLSOnly {
+			l.reportFailure(c, "no_tls")
 			l.refuse(c, "no_tls", "it does not speak TLS, and "+l.cfg.Wording.TLSOnly)
 			return nil
 		}
@@ -158,6 +162,7 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 		return nil
 	} else if err != nil {
 		cause, reason := l.cfg.Wording.Explain(err)
+		l.reportFailure(c, cause)
 		l.refuse(c, cause, reason)
 		return nil
 	}
@@ -178,6 +183,12 @@ func countedBelow(proxied *proxyproto.Conn) *gate.Conn {
 	}
 	counted, _ := proxied.Raw().(*gate.Conn)
 	return counted
+}
+
+func (l *Listener) reportFailure(c net.Conn, cause string) {
+	if l.cfg.OnFailure != nil && cause != certs.CauseInterrupted {
+		l.cfg.OnFailure(c.RemoteAddr(), cause)
+	}
 }
 
 // refuse logs the reason and closes a connection. rule names it for the counters.
