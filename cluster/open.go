@@ -30,10 +30,35 @@ func Open(cfg Config) (*Replica, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("configure replica: %w", err)
 	}
+	r := newReplica(cfg)
+	if err := r.start(r.startSteps()); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// newReplica returns a replica that owns cfg.Listener and has not started anything.
+func newReplica(cfg Config) *Replica {
 	r := &Replica{cfg: cfg, log: cfg.Logger, measures: measure.New()}
 	r.lifecycle.failure = make(chan error, 1)
 	r.lifecycle.atRelease(func() error { _ = cfg.Listener.Close(); return nil }) // the port has closed it if there is one
-	for _, step := range []func() error{
+	return r
+}
+
+// start runs the steps in order. If one fails, start releases what the earlier ones acquired and
+// returns the step's error, even if the release hangs, for example on a dead disk.
+func (r *Replica) start(steps []func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return errors.Join(err, runWithin(closeWait, r.lifecycle.release))
+		}
+	}
+	return nil
+}
+
+// startSteps returns the steps of Open.
+func (r *Replica) startSteps() []func() error {
+	return []func() error{
 		r.openData, // first, because it tells whether this start continues a log
 		r.begin,    // before any message, because each has the incarnation
 		r.openPort, // before the announcement, because the other replicas may call back
@@ -42,12 +67,7 @@ func Open(cfg Config) (*Replica, error) {
 		r.startGossip,
 		r.createParts, // those that use all of the above
 		r.startTasks,
-	} {
-		if err := step(); err != nil {
-			return nil, errors.Join(err, r.lifecycle.release())
-		}
 	}
-	return r, nil
 }
 
 // begin creates what belongs to this start: its incarnation, its journal, and an empty registry.

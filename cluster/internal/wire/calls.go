@@ -274,6 +274,8 @@ func (p *Port) listen(kind byte, addr net.Addr) *sublistener {
 		case s.conns <- c:
 		case <-s.ended:
 			_ = c.Close()
+		case <-p.running.Done(): // After a failed start nobody accepts the connection.
+			_ = c.Close()
 		}
 	}
 	return s
