@@ -22,8 +22,8 @@ const termsAhead = 1024
 //
 // hashicorp/raft writes the term, the term of the vote and the candidate one after another. VoteStore keeps the first two
 // in memory and writes all three with the candidate. So no crash combines the new term with the old candidate (issue 661 of
-// the library, see TestPlainVoteGoesToAStaleCandidate in package librarybugs). A term without a vote is not written at all. DESIGN.md
-// says why that is safe.
+// the library, see TestPlainVoteGoesToAStaleCandidate in package librarybugs). A term
+// without a vote is written only by SaveTerm. DESIGN.md explains why that is safe.
 //
 // LogFile has a term too, the ceiling. It is greater than each term in VotesFile. If that file is missing, damaged or older
 // than LogFile, the ceiling becomes the current term: this replica has voted in no term from there on. So an older program,
@@ -39,6 +39,7 @@ type VoteStore struct {
 
 	mu      sync.Mutex    // guards what follows
 	now     ballot        // what Raft has stored
+	saved   uint64        // term of the newest record on disk
 	next    uint64        // term of the vote whose candidate comes next, 0 for none
 	failed  uint64        // term of the newest vote that could not be written
 	settled chan struct{} // closed when a vote was written, or could not be
@@ -75,9 +76,11 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 		v.now.votedIn, v.now.candidate = max(older.ceiling, 1)-1, ""
 	case b.ceiling == older.ceiling:
 		v.now, v.sequence = b, sequence
+		v.saved = b.term
 		v.now.term = max(b.term, log.newestTerm())
 	}
 	if d.current.Phase != Member && log.Empty() && v.now.votedIn == 0 {
+		v.saved = 0
 		v.now.term = 0 // a crash may have ended a bootstrap before the first entry, and with a term there is no other
 	}
 	return v, nil
@@ -194,6 +197,21 @@ func (v *VoteStore) cover(term uint64) error {
 	return v.write(func(b *ballot) { b.term = max(b.term, term) })
 }
 
+// SaveTerm ensures that this replica does not restart in an older term than the given one. It
+// writes at most once per term, and not at all if the replica has voted in that term.
+func (v *VoteStore) SaveTerm(term uint64) error {
+	if v == nil {
+		return nil
+	}
+	v.mu.Lock()
+	saved := term <= v.saved
+	v.mu.Unlock()
+	if saved {
+		return nil
+	}
+	return v.write(func(b *ballot) { b.term = max(b.term, term) })
+}
+
 // errNoVote means that a candidate could not write its own vote.
 var errNoVote = errors.New("not sent: this replica could not store its own vote")
 
@@ -227,6 +245,7 @@ func (v *VoteStore) write(change func(*ballot)) error {
 	defer v.writing.Unlock()
 	v.mu.Lock()
 	next := v.now
+	next.term = max(next.term, v.saved) // SaveTerm may be ahead of Raft.
 	v.mu.Unlock()
 	change(&next)
 	if next.term >= next.ceiling {
@@ -240,6 +259,7 @@ func (v *VoteStore) write(change func(*ballot)) error {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	v.saved = next.term
 	next.term = v.now.term // Raft may have changed it meanwhile
 	v.now = next
 	return nil

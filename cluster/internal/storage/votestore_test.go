@@ -347,3 +347,28 @@ func TestVoteStoreRefusesOtherKeys(t *testing.T) {
 		}
 	})
 }
+
+// SaveTerm runs before Raft enters the term, so a vote in an older term may follow it.
+func TestSavedTermIsWrittenOnceAndKept(t *testing.T) {
+	dir := t.TempDir()
+	voting(t, dir, func(s *Stores) {
+		vote(t, s.Stable, 2, "r1")
+		syncs := 0
+		really := s.Stable.sync
+		s.Stable.sync = func(f *os.File) error { syncs++; return really(f) }
+		for _, term := range []uint64{1, 2, 5, 5, 4} {
+			if err := s.Stable.SaveTerm(term); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if syncs != 1 {
+			t.Errorf("%d syncs, want 1", syncs)
+		}
+		vote(t, s.Stable, 3, "r2")
+	})
+	voting(t, dir, func(s *Stores) {
+		if got, want := remembered(t, s.Stable), (ballot{term: 5, votedIn: 3, candidate: "r2"}); got != want {
+			t.Errorf("after a crash: %+v, want %+v", got, want)
+		}
+	})
+}

@@ -66,8 +66,23 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 	}
 	if entries, is := request.(*raft.AppendEntriesRequest); is {
 		capCommitIndex(entries) // Leaders up to release 0.3.0 do not cap it.
+		if commitsOutsideTerm(entries) {
+			if err := t.Votes.SaveTerm(entries.Term); err != nil {
+				return raft.RPCResponse{Error: err}
+			}
+		}
 	}
 	return t.deliver(request, nil)
+}
+
+// commitsOutsideTerm reports whether a request commits entries without leaving an entry of the
+// leader's term in the log, from which a restart would recover the term. See storage/DESIGN.md.
+func commitsOutsideTerm(req *raft.AppendEntriesRequest) bool {
+	lastTerm := req.PrevLogTerm
+	if n := len(req.Entries); n > 0 {
+		lastTerm = req.Entries[n-1].Term
+	}
+	return req.LeaderCommitIndex > 0 && lastTerm < req.Term
 }
 
 // check returns an error, and logs it, for a request that no sound replica sends. from is the id of the sender.
