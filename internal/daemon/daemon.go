@@ -293,7 +293,14 @@ func (d *Daemon) build(hostname string) {
 		},
 		Logger: d.log,
 	})
-	d.channels.Store(channelcheck.New(channelcheck.Config{Nsqds: d.nsqds, Registry: d.channelsOf(), TLS: d.files(), Logger: d.log, Counters: &d.counters}))
+	d.channels.Store(channelcheck.New(channelcheck.Config{
+		Nsqds:      d.nsqds,
+		Registry:   d.channelsOf(),
+		TLS:        d.files(),
+		SharedName: d.sharesName,
+		Logger:     d.log,
+		Counters:   &d.counters,
+	}))
 	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // it has been validated
 	d.http = httpapi.New(httpapi.Config{
 		Consistency: level,
@@ -306,7 +313,8 @@ func (d *Daemon) build(hostname string) {
 		Replica:     d.replica,
 		Info: httpapi.Info{Version: version.NSQLookupd, Raftlookupd: version.Binary,
 			Name: d.replica.Name(), ID: d.replica.ID(), PID: os.Getpid()},
-		Logger: d.log,
+		OnPlainRequest: d.plainRequestRecorder(),
+		Logger:         d.log,
 	})
 	d.http.Networks = d.networks
 	d.showCA()

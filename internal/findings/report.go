@@ -25,6 +25,9 @@ type Report struct {
 	Refused map[string]string `json:"refused,omitempty"` // by id: why it cannot connect to other replicas; a kind of finding, or one of the reasons below
 	Deleted []Deleted         `json:"deleted,omitempty"`
 
+	// HTTPFrom is when its certificate for clients became valid.
+	HTTPFrom time.Time `json:"http_from,omitzero"`
+
 	ClientTLS  api.ClientTLS `json:"client_tls,omitzero"`
 	Conditions []Condition   `json:"conditions,omitempty"`
 }
