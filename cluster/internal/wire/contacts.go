@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -30,6 +31,9 @@ func (c *Contacts) answered(id string, term uint64, sent time.Time) {
 	}
 	if c.newest == nil {
 		c.newest = make(map[string]contact)
+	}
+	if was == (contact{}) { // A new replica often replaces one that will never respond again.
+		maps.DeleteFunc(c.newest, func(_ string, old contact) bool { return sent.Sub(old.sent) > time.Hour })
 	}
 	c.newest[id] = contact{term, sent}
 }

@@ -220,3 +220,13 @@ func signs(b *peers.Book, stop <-chan struct{}) {
 		}
 	}
 }
+
+func TestContactsForgetReplacedReplicas(t *testing.T) {
+	var c Contacts
+	now := time.Now()
+	c.answered("old", 1, now)
+	c.answered("new", 1, now.Add(2*time.Hour))
+	if got := c.In(1, []string{"old", "new"}); !got[0].IsZero() || got[1].IsZero() {
+		t.Errorf("contacts %v", got)
+	}
+}
