@@ -83,6 +83,7 @@ func (r *Replica) startTasks() error {
 		func(ctx context.Context) error {
 			return r.watcher.Run(ctx, func(ctx context.Context) { r.reporter.Look(ctx); r.Status(ctx) }, r.log)
 		},
+		func(ctx context.Context) error { return r.leader.ForgetUnused(ctx, r.journal) },
 		r.leader.WatchOrphans,       // measures their ages, on every replica
 		r.leader.CleanUpDeadServers, // likewise
 		r.leader.Run,                // while this replica is the leader

@@ -11,14 +11,15 @@
 //	connected.go      transfers leadership to a voter that reaches more of the others, or commits much faster (quickest.go)
 //	deadservers.go    replaces voters that have been dead for long
 //	expiry.go         expires orphans after the grace
+//	forget.go         removes unheld ephemeral names and abandoned drains
 //	requests.go       carries out what other replicas ask the leader for: removal.go, transfer.go
 //	transferwatch.go  closes the replica if a transfer of leadership never ends
 //	configuration.go  changes Raft's configuration, one change at a time
 //	commands.go       proposes log entries
 //
-// Package cluster creates a Leader and runs Run, WatchOrphans and CleanUpDeadServers as tasks on every replica. The
-// last two measure ages on followers too, so that a new leader goes on where the old one was. Only the leader acts on
-// them.
+// Package cluster creates a Leader and runs Run, WatchOrphans, ForgetUnused and CleanUpDeadServers as tasks on every
+// replica. The last three measure ages on followers too, so that a new leader goes on where the old one was. Only the
+// leader acts on them.
 //
 // Some terms of this package:
 //
