@@ -2,16 +2,15 @@ package cluster
 
 import (
 	"errors"
-	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -36,7 +35,7 @@ type Server struct {
 }
 
 // Recover makes the replica of a data path the only member of a new cluster with the same registry. It returns what the
-// data path holds. It is for a cluster that has lost the majority of its voters for good. With dry it changes nothing.
+// data path holds. It is for a cluster that has lost the majority of its voters for good. With dry it writes nothing.
 // The replica must not be running.
 //
 // All entries in the log count as committed then. Entries that this replica has not received are lost. The new cluster
@@ -44,40 +43,57 @@ type Server struct {
 //
 // Recover reads the whole log, and may block for seconds. An ErrData says what is wrong with the data path.
 func Recover(dir string, dry bool, log *slog.Logger) (*Survivor, error) {
-	if _, err := os.Stat(filepath.Join(dir, storage.IdentityFile)); errors.Is(err, fs.ErrNotExist) {
-		return nil, storage.DataError(dir, "holds no replica: give the -data-path of one that survived")
+	survivor, err := inspect(dir)
+	if err != nil || dry {
+		return survivor, err
 	}
-	data, err := storage.OpenUnchanged(dir, "", false)
+	data, err := storage.OpenDataPath(dir, "", false)
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close()
-	if data.Identity().Phase == storage.Leaving {
-		return nil, storage.DataError(dir, "belongs to a replica that has left its cluster, or was about to join another, and is blank after its "+
-			"next start: to recover what it held before, take \"reset\" out of %s first", storage.IdentityFile)
-	}
 	stores, err := storage.OpenStores(data, logging.HCLog(log, "raft"))
 	if err != nil {
 		return nil, err
 	}
-	s, err := readSurvivor(data, stores)
-	if err == nil && !dry {
-		err = writeNewCluster(data, stores, log)
-	}
-	return s, errors.Join(err, stores.Close())
+	return survivor, errors.Join(writeNewCluster(data, stores, log), stores.Close())
 }
 
-// readSurvivor reads the newest snapshot and the whole log.
-func readSurvivor(d *storage.DataPath, stores *storage.Stores) (*Survivor, error) {
-	if d.Identity().Cluster == "" || d.Identity().Phase != storage.Member && stores.Found.Empty() {
-		return nil, storage.DataError(d.Dir, "belongs to a replica that was never part of a cluster: there is nothing to recover")
+// inspect reads the newest snapshot and the whole log of a data path. It writes nothing.
+func inspect(dir string) (*Survivor, error) {
+	d, err := storage.OpenUnchanged(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, storage.DataError(dir, "holds no replica: give the -data-path of one that survived")
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	if d.Identity().Phase == storage.Leaving {
+		return nil, storage.DataError(dir, "belongs to a replica that has left its cluster, or was about to join "+
+			"another, and is blank after its next start: to recover what it held before, take \"reset\" out of %s "+
+			"first, and \"checksum\" too", storage.IdentityFile)
+	}
+	contents, err := d.Verify()
+	if err != nil {
+		return nil, err
+	}
+	if d.Identity().Cluster == "" || (d.Identity().Phase != storage.Member && contents.Empty()) {
+		return nil, storage.DataError(dir,
+			"belongs to a replica that was never part of a cluster: there is nothing to recover")
 	}
 	r := replay{registry: fsm.New()}
-	if err := r.read(stores); err != nil {
+	if err := contents.Replay(r.restore, r.apply); err != nil {
 		return nil, d.Damaged("the log or the newest snapshot", err)
 	}
-	s := &Survivor{Name: d.Name, ID: d.ID, Cluster: d.Identity().Cluster, LastIndex: r.index, LastTerm: r.term,
-		Registry: registryStatus(r.registry.State())}
+	s := &Survivor{
+		Name:      d.Name,
+		ID:        d.ID,
+		Cluster:   d.Identity().Cluster,
+		LastIndex: r.index,
+		LastTerm:  r.term,
+		Registry:  registryStatus(r.registry.State()),
+	}
 	for _, server := range r.configuration.Servers {
 		known, _ := r.registry.State().Replica(string(server.ID))
 		s.Servers = append(s.Servers, Server{Name: known.Name, ID: string(server.ID), Votes: server.Suffrage == raft.Voter})
@@ -93,36 +109,11 @@ type replay struct {
 	index, term   uint64 // of the last entry
 }
 
-// read applies the newest snapshot and all entries after it.
-func (r *replay) read(stores *storage.Stores) error {
-	list, err := stores.Snapshots.List()
-	if err != nil {
-		return err
-	}
-	if len(list) > 0 { // the first one is the newest
-		meta, source, err := stores.Snapshots.Open(list[0].ID)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(r.registry.Restore(source), source.Close()); err != nil {
-			return err
-		}
-		r.configuration, r.index, r.term = meta.Configuration, meta.Index, meta.Term
-	}
-	last, err := stores.Log.LastIndex()
-	if err != nil {
-		return err
-	}
-	for i := max(r.index, stores.Found.Obsolete()) + 1; i <= last; i++ {
-		var entry raft.Log
-		if err := stores.Log.GetLog(i, &entry); err != nil {
-			return fmt.Errorf("entry %d: %w", i, err)
-		}
-		if err := r.apply(&entry); err != nil {
-			return fmt.Errorf("entry %d: %w", i, err)
-		}
-	}
-	return nil
+func (r *replay) restore(meta raft.SnapshotMeta, state io.Reader) error {
+	r.configuration = meta.Configuration
+	r.index = meta.Index
+	r.term = meta.Term
+	return r.registry.Restore(state)
 }
 
 func (r *replay) apply(entry *raft.Log) (err error) {
@@ -139,7 +130,16 @@ func (r *replay) apply(entry *raft.Log) (err error) {
 // writeNewCluster writes the id of the new cluster, and then its configuration. After a crash in between Recover can
 // run again, and the replicas of the old cluster already refuse this one.
 func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
-	err := d.Enter(storage.Member, func(me *storage.Identity) { me.Cluster, me.Peers = storage.RandomID(), nil })
+	former := slices.Clone(d.Identity().Former)        // They remain if Recover runs twice.
+	book, _ := peers.LoadBook(d, d.Identity().Cluster) // A damaged file gives an empty book.
+	for _, peer := range book.All() {
+		former = append(former, storage.FormerPeer{ID: peer.ID, Name: peer.Name, Addresses: peer.Where()})
+	}
+	err := d.Enter(storage.Member, func(me *storage.Identity) {
+		me.Cluster = storage.RandomID()
+		me.Peers = nil
+		me.Former = former
+	})
 	if err != nil {
 		return err
 	}

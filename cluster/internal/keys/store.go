@@ -1,10 +1,8 @@
 package keys
 
 import (
-	"encoding/json"
 	"errors"
 	"io/fs"
-	"os"
 	"sync"
 	"sync/atomic"
 
@@ -29,16 +27,17 @@ type Store struct {
 // Open reads the keys of a data path. There are none yet in that of a new replica, or of one that was upgraded.
 func Open(data *storage.DataPath) (*Store, error) {
 	s := &Store{data: data}
-	raw, err := os.ReadFile(data.Path(storage.KeysFile))
+	var k Keys
+	hasChecksum, err := data.ReadJSON(storage.KeysFile, &k)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}
 	if err != nil {
-		return nil, storage.DataError(data.Dir, "cannot read %s: %w: %s", storage.KeysFile, err, storage.CheckDisk)
+		return nil, err
 	}
-	var k Keys
-	if err := json.Unmarshal(raw, &k); err != nil {
-		return nil, data.Damaged(storage.KeysFile, err)
+	if !hasChecksum {
+		// The keys may not change for years, so the checksum is added now, or else at the next start.
+		_ = s.save(k)
 	}
 	s.current.Store(&k)
 	return s, nil
@@ -108,9 +107,5 @@ func (s *Store) save(k Keys) error {
 	if s.data == nil {
 		return nil
 	}
-	raw, err := json.Marshal(k)
-	if err != nil {
-		return err
-	}
-	return s.data.Replace(storage.KeysFile, append(raw, '\n'))
+	return s.data.WriteJSON(storage.KeysFile, k)
 }

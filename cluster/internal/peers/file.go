@@ -3,12 +3,9 @@ package peers
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/netip"
-	"os"
 	"slices"
 	"time"
 
@@ -19,8 +16,6 @@ import (
 
 const (
 	bookFormat = 1
-	// maxBookBytes is the size beyond which the file is not read.
-	maxBookBytes = 1 << 20
 	// saveEvery is how often acknowledged indexes are saved.
 	saveEvery = 3 * time.Second
 )
@@ -39,22 +34,12 @@ type bookContent struct {
 func LoadBook(d *storage.DataPath, cluster string) (*Book, error) {
 	b := NewBook()
 	b.data, b.cluster = d, cluster
-	info, err := os.Stat(d.Path(storage.BookFile))
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return b, nil
-	case err == nil && info.Size() > maxBookBytes:
-		err = fmt.Errorf("it has %d bytes", info.Size())
-	}
-	if err != nil {
-		return b, err
-	}
-	raw, err := os.ReadFile(d.Path(storage.BookFile))
-	if err != nil {
-		return b, err
-	}
 	var c bookContent
-	if err := json.Unmarshal(raw, &c); err != nil {
+	_, err := d.ReadJSON(storage.BookFile, &c)
+	if errors.Is(err, fs.ErrNotExist) {
+		return b, nil
+	}
+	if err != nil {
 		return b, err
 	}
 	if c.Cluster != cluster || cluster == "" || c.Format > bookFormat {
@@ -141,11 +126,7 @@ func (b *Book) save() error {
 	if nothing {
 		return nil
 	}
-	raw, err := json.MarshalIndent(b.content(b.data.ID), "", "  ")
-	if err != nil {
-		return fmt.Errorf("encode %s: %w", storage.BookFile, err)
-	}
-	if err := b.data.Replace(storage.BookFile, append(raw, '\n')); err != nil {
+	if err := b.data.WriteJSON(storage.BookFile, b.content(b.data.ID)); err != nil {
 		b.mu.Lock()
 		b.dirty = true
 		b.mu.Unlock()

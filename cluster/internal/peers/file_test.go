@@ -77,14 +77,22 @@ func TestBookFileKeepsTheOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newer := strings.Replace(string(whole), `"format": 1`, `"format": 2`, 1)
-	if err := os.WriteFile(path, []byte(newer), 0o644); err != nil {
+	flipped := strings.Replace(string(whole), `"id": "a"`, `"id": "e"`, 1)
+	if err := os.WriteFile(path, []byte(flipped), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := LoadBook(d, cluster); err != nil || len(b.All()) > 0 || newer == string(whole) {
+	if b, err := LoadBook(d, cluster); err == nil || len(b.All()) > 0 {
+		t.Errorf("with a flipped bit: error %v, %v", err, b.All())
+	}
+	newer := b.content(d.ID)
+	newer.Format++
+	if err := d.WriteJSON(storage.BookFile, newer); err != nil {
+		t.Fatal(err)
+	}
+	if b, err := LoadBook(d, cluster); err != nil || len(b.All()) > 0 {
 		t.Errorf("of a newer version: error %v, %v", err, b.All())
 	}
-	if err := os.WriteFile(path, append(whole, make([]byte, maxBookBytes)...), 0o644); err != nil {
+	if err := os.WriteFile(path, append(whole, make([]byte, 1<<20)...), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := LoadBook(d, cluster); err == nil || len(b.All()) > 0 || !strings.Contains(err.Error(), "bytes") {

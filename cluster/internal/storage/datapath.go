@@ -64,71 +64,69 @@ func DataError(dir, format string, args ...any) error {
 // given name. If nameGiven, a folder of another name is refused, unless its replica has been part of no cluster:
 // then the replica is renamed. It also carries out the Reset of a replica that is Leaving. Errors wrap ErrData.
 func OpenDataPath(dir, name string, nameGiven bool) (*DataPath, error) {
-	d, err := OpenUnchanged(dir, name, nameGiven)
-	if err != nil || d.current.Phase != Leaving {
-		return d, err
-	}
-	if err := d.reset(); err != nil {
-		d.Close()
-		return nil, err
-	}
-	return d, nil
-}
-
-// OpenUnchanged opens a data path as OpenDataPath does, but does not Reset a replica that is Leaving.
-func OpenUnchanged(dir, name string, nameGiven bool) (*DataPath, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, DataError(dir, "cannot be made: %w: choose another -data-path", err)
 	}
-	lock, err := lockDataPath(dir)
+	d := &DataPath{Dir: dir, fsync: platform.Sync}
+	lock, err := os.OpenFile(d.Path(LockFile), os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
+		return nil, DataError(dir, "is not writable: %w: give this user the right to write, or choose another -data-path",
+			err)
+	}
+	d.adopt(d.Path(LockFile))
+	if err := d.takeLock(lock); err != nil {
 		return nil, err
 	}
-	d := &DataPath{Dir: dir, lock: lock, fsync: platform.Sync}
-	if err := d.load(name, nameGiven); err != nil {
+	err = d.load(name, nameGiven)
+	if err == nil && d.current.Phase == Leaving {
+		err = d.reset()
+	}
+	if err != nil {
 		d.Close()
 		return nil, err
 	}
 	return d, nil
 }
 
-func lockDataPath(dir string) (*os.File, error) {
-	f, err := os.OpenFile(filepath.Join(dir, LockFile), os.O_RDWR|os.O_CREATE, 0o644)
+// OpenUnchanged locks an existing data path and reads its Identity, without writing or creating
+// anything. It works on a read-only file system. Errors wrap ErrData, and also fs.ErrNotExist if
+// dir holds no replica.
+func OpenUnchanged(dir string) (*DataPath, error) {
+	d := &DataPath{Dir: dir, fsync: platform.Sync}
+	lock, err := os.OpenFile(d.Path(LockFile), os.O_RDWR, 0) // NFS locks only files that are open for writing.
 	if err != nil {
-		return nil, DataError(dir, "is not writable: %w: give this user the right to write, or choose another -data-path", err)
+		lock, err = os.Open(d.Path(LockFile))
 	}
-	err = platform.Lock(f)
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // No process uses the data path.
+	case err != nil:
+		return nil, DataError(dir, "cannot be locked: %w: %s", err, CheckDisk)
+	default:
+		if err := d.takeLock(lock); err != nil {
+			return nil, err
+		}
+	}
+	if d.current, err = d.readIdentity(); err != nil {
+		d.Close()
+		return nil, err
+	}
+	d.ID = d.current.ID
+	d.Name = d.current.Name
+	return d, nil
+}
+
+// takeLock locks the open LockFile until Close. It closes the file if it fails.
+func (d *DataPath) takeLock(f *os.File) error {
+	err := platform.Lock(f)
 	if err == nil {
-		return f, nil
+		d.lock = f
+		return nil
 	}
 	_ = f.Close()
 	if errors.Is(err, platform.ErrLocked) {
-		return nil, DataError(dir, "is in use by another process: stop that one, or choose another -data-path")
+		return DataError(d.Dir, "is in use by another process: stop that one, or choose another -data-path")
 	}
-	return nil, DataError(dir, "cannot be locked: %w: choose a -data-path on a local file system", err)
-}
-
-// writeSynced creates or truncates the file at path, writes data and syncs it. Only this user may read a new file, because
-// some hold secrets.
-func (d *DataPath) writeSynced(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	return errors.Join(err, d.fsync(f), f.Close())
-}
-
-// sync makes the names of the files in the folder durable.
-func (d *DataPath) sync() error {
-	f, err := os.Open(d.Dir)
-	if err != nil {
-		return DataError(d.Dir, "cannot be opened: %w: %s", err, CheckDisk)
-	}
-	if err := errors.Join(d.fsync(f), f.Close()); err != nil {
-		return DataError(d.Dir, "cannot be synced: %w: %s", err, CheckDisk)
-	}
-	return nil
+	return DataError(d.Dir, "cannot be locked: %w: choose a -data-path on a local file system", err)
 }
 
 // RemoveLeftovers deletes unfinished snapshots and the remains of removed ones, because hashicorp/raft never does.
@@ -149,7 +147,7 @@ func (d *DataPath) RemoveLeftovers() error {
 	}
 	for _, name := range folders {
 		path := filepath.Join(d.Path(SnapshotDir), name)
-		if strings.HasSuffix(name, ".tmp") || isRemains(path) {
+		if strings.HasSuffix(name, tempSuffix) || isRemains(path) {
 			if err := os.RemoveAll(path); err != nil {
 				return DataError(d.Dir, "cannot remove an unfinished snapshot: %w: %s", err, CheckDisk)
 			}

@@ -2,7 +2,8 @@
 //
 // A DataPath is the locked folder of one replica. It holds the Identity (replica.json) and the numbers of the
 // replica's starts (lives.json), and replaces small files durably. OpenStores verifies the log and the newest
-// snapshot, and opens them as Stores. Nothing is written before both are found sound.
+// snapshot, and opens them as Stores. Nothing is written before both are found sound. OpenUnchanged and
+// Verify read a data path without writing to it.
 //
 // An entry that Raft writes passes these stores, from the outside in:
 //
@@ -12,6 +13,7 @@
 //	AnchoredLog     keeps the log without holes, and answers for the last entry of a snapshot
 //	coveredLog      keeps the terms that LogFile has in order, see VoteStore
 //	CountedLog      counts the bytes of the log, and keeps the newest entries in memory
+//	checksummedLog  adds a checksum to each entry, and verifies it
 //	bbolt           raft.db
 //
 // The term and the votes pass WatchedStable and VoteStore into a file of their own. Snapshots pass SnapshotStore into

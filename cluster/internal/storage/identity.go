@@ -3,13 +3,9 @@ package storage
 import (
 	"crypto/rand"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
-
-	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
 // identityFormat is the newest format of IdentityFile that this version reads, and the one that it writes.
@@ -28,8 +24,19 @@ type Identity struct {
 	// Peers holds the gossip addresses (host:port) of the replicas of its cluster. After a restart the replica looks
 	// for others there and at Given, besides -join.
 	Peers []string `json:"peers,omitempty"`
+	// Former lists the other replicas of the cluster that this one was recovered from. The replica
+	// probes them, and reports a split brain if one of them still runs with its old data.
+	Former []FormerPeer `json:"former,omitempty"`
 	// Phase is where the replica is in its life. Only DataPath.Enter changes it.
 	Phase Phase `json:"-"`
+}
+
+// FormerPeer is a replica of the cluster that a data path belonged to before it was recovered.
+type FormerPeer struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	// Addresses are the host:port addresses of its cluster port.
+	Addresses []string `json:"addresses"`
 }
 
 // isBlank reports whether the replica belongs to no cluster, or is about to forget its cluster.
@@ -47,24 +54,27 @@ func (i Identity) Expects(expect int) int {
 	return expect
 }
 
+// readIdentity reads and verifies IdentityFile. The error wraps fs.ErrNotExist if there is none.
+func (d *DataPath) readIdentity() (Identity, error) {
+	var is Identity
+	_, err := readJSON(d.Path(IdentityFile), &is)
+	if is.Format > identityFormat { // whatever else has changed in it
+		return is, d.tooNew(IdentityFile, err)
+	}
+	if err == nil && (is.Format < 1 || is.ID == "" || is.Name == "") {
+		err = errors.New("a field is missing")
+	}
+	return is, d.unusable(IdentityFile, err)
+}
+
 // load reads the identity, or creates that of a new data path. See OpenDataPath for the arguments.
-func (d *DataPath) load(name string, nameGiven bool) error {
-	raw, err := os.ReadFile(d.Path(IdentityFile))
+func (d *DataPath) load(name string, nameGiven bool) (err error) {
+	d.current, err = d.readIdentity()
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.create(name)
 	}
 	if err != nil {
-		return DataError(d.Dir, "cannot read %s: %w: %s", IdentityFile, err, CheckDisk)
-	}
-	err = json.Unmarshal(raw, &d.current)
-	if d.current.Format > identityFormat { // whatever else has changed in it
-		return DataError(d.Dir, "was written by a newer version of raftlookupd: upgrade this one")
-	}
-	if err == nil && (d.current.Format < 1 || d.current.ID == "" || d.current.Name == "") {
-		err = errors.New("a field is missing")
-	}
-	if err != nil {
-		return DataError(d.Dir, "%s is corrupt (%w): %s", IdentityFile, err, moveAway)
+		return err
 	}
 	if nameGiven && d.current.Name != name && d.current.isBlank() { // as after a refusal because the name was taken
 		d.current.Name = name
@@ -94,11 +104,11 @@ func (d *DataPath) create(name string) error {
 // and gives the data path a new id. After a crash the next OpenDataPath does it again.
 func (d *DataPath) reset() error {
 	for _, file := range []string{LogFile, VotesFile, SnapshotDir, BookFile, StartsFile, KeysFile} {
-		if err := os.RemoveAll(d.Path(file)); err != nil {
+		if err := d.erase(file); err != nil {
 			return DataError(d.Dir, "cannot be made blank: %w: %s", err, CheckDisk)
 		}
 	}
-	if err := d.sync(); err != nil { // the new id must never be seen beside the old log
+	if err := d.sync(d.Dir); err != nil { // the new id must never be seen beside the old log
 		return err
 	}
 	return d.assign(Identity{Format: identityFormat, ID: RandomID(), Name: d.current.Name, Phase: Joining, Given: d.current.Given, Peers: d.current.Peers})
@@ -168,22 +178,4 @@ func (d *DataPath) update(change func(*Identity) error) error {
 }
 
 // save writes an identity durably.
-func (d *DataPath) save(is Identity) error {
-	raw, err := json.MarshalIndent(is, "", "  ")
-	if err != nil {
-		return fmt.Errorf("encode %s: %w", IdentityFile, err)
-	}
-	return d.Replace(IdentityFile, append(raw, '\n'))
-}
-
-// Replace writes a file of the data path durably. After a crash the file has its old or its new content, whole.
-func (d *DataPath) Replace(file string, content []byte) error {
-	path := d.Path(file)
-	if err := d.writeSynced(path+".tmp", content); err != nil {
-		return DataError(d.Dir, "cannot write %s: %w: %s", file, err, CheckDisk)
-	}
-	if err := platform.Rename(path+".tmp", path); err != nil {
-		return DataError(d.Dir, "cannot write %s: %w: %s", file, err, CheckDisk)
-	}
-	return d.sync()
-}
+func (d *DataPath) save(is Identity) error { return d.WriteJSON(IdentityFile, is) }

@@ -84,7 +84,8 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 		t.Errorf("it is of cluster %q, on disk %q", d.Identity().Cluster, on)
 	}
 	d.fsync = func(*os.File) error { return nil }
-	if err := d.writeSynced("/dev/full", []byte("x")); err == nil {
+	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
+	if err == nil && d.writeSynced(full, []byte("x")) == nil {
 		t.Error("a full disk has taken a file")
 	}
 }

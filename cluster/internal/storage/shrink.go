@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"go.etcd.io/bbolt"
 
@@ -13,24 +14,37 @@ import (
 // isLoose reports whether LogFile has so many free pages that a start writes it anew.
 func isLoose(size int64, entries int) bool { return size >= 32<<20 && size >= 4*int64(entries) }
 
-// shrink writes LogFile anew if most of it is free pages, because bbolt reuses these but never gives them back. The file has
-// the given bytes of entries. After an error or a crash the old file is still there.
-func (d *DataPath) shrink(entries int) (err error) {
-	path, smaller := d.Path(LogFile), d.Path(LogFile+".tmp")
-	if err := os.RemoveAll(smaller); err != nil { // a crash may have left it
+// shrink compacts LogFile if most of it is free pages, because bbolt reuses these but never gives
+// them back. entries is the size of its entries in bytes. The file keeps its owner, permissions and
+// location, or stays as it is. After an error or a crash the old file is still there.
+func (d *DataPath) shrink(entries int) error {
+	path, err := platform.FollowLinks(d.Path(LogFile))
+	if err != nil {
+		return err
+	}
+	smaller := path + tempSuffix
+	if err := os.RemoveAll(smaller); err != nil { // A crash may have left it.
 		return err
 	}
 	info, err := os.Stat(path)
 	if err != nil || !isLoose(info.Size(), entries) {
-		return nil // the file may not exist yet
+		return nil // The file may not exist yet.
 	}
-	if err := copyLog(path, smaller); err != nil {
-		return errors.Join(err, os.RemoveAll(smaller))
-	}
-	if err := platform.Rename(smaller, path); err != nil {
+	f, err := d.createReplacement(path)
+	if err != nil {
 		return err
 	}
-	return d.sync()
+	err = errors.Join(platform.CopyOwnerAndMode(f, path), f.Close())
+	if err == nil {
+		err = copyLog(path, smaller)
+	}
+	if err == nil {
+		err = platform.Rename(smaller, path)
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(smaller))
+	}
+	return d.sync(filepath.Dir(path))
 }
 
 // copyLog writes what the log at one path has to a new file.

@@ -214,7 +214,8 @@ func TestListMissesTheNewestSnapshot(t *testing.T) {
 	}
 }
 
-// meta.json has no checksum, but its index decides which entries are obsolete. So it must match the state.
+// The index in meta.json decides which entries are obsolete, and earlier releases give that file no
+// checksum. So it must match the name of the snapshot.
 func TestSnapshotWhoseMetaIsAltered(t *testing.T) {
 	base, folders := twoSnapshots(t)
 	for name, change := range map[string][2]string{

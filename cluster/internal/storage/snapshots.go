@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,8 +19,9 @@ import (
 // panic, or lose acknowledged entries. TestRaftTakesNoOlderSnapshot in package cluster tests the workaround.
 type SnapshotStore struct {
 	raft.SnapshotStore
-	dir   string                  // the folder of the snapshots
-	cover func(term uint64) error // VoteStore.cover, nil for none
+	dir    string                  // the folder of the snapshots
+	cover  func(term uint64) error // VoteStore.cover, nil for none
+	finish func(id string) error   // DataPath.finishSnapshot, nil for none
 
 	mu   sync.Mutex
 	last Entry // the last entry of the newest whole snapshot
@@ -54,6 +56,17 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 		return nil, fmt.Errorf("the snapshot that ends at entry %d cannot be read", newest.Index)
 	}
 	return list[:1], nil
+}
+
+// Open implements raft.SnapshotStore. The library verifies only the state, but a leader also sends
+// the configuration in the metadata to its followers.
+func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	if files, err := readSnapshotMeta(filepath.Join(s.dir, id)); err == nil { // Otherwise the library fails.
+		if err := files.verifyMeta(); err != nil {
+			return nil, nil, fmt.Errorf("snapshot %s: %w", id, err)
+		}
+	}
+	return s.SnapshotStore.Open(id)
 }
 
 // Create implements raft.SnapshotStore. It refuses a snapshot that is older than the newest one, because it would take
@@ -103,6 +116,11 @@ func (s *snapshotSink) finish() error {
 	}
 	if err := syncFolder(filepath.Join(s.store.dir, s.ID())); err != nil {
 		return errors.Join(deleted, fmt.Errorf("sync snapshot: %w", err))
+	}
+	if s.store.finish != nil {
+		if err := s.store.finish(s.ID()); err != nil {
+			return fmt.Errorf("add a checksum to the snapshot: %w", err)
+		}
 	}
 	s.store.removeRemains()
 	s.store.mu.Lock()

@@ -3,11 +3,8 @@ package storage
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 )
 
@@ -73,23 +70,19 @@ type startsContent struct {
 // to another replica.
 func (d *DataPath) CountStart() (Starts, error) {
 	var known startsContent
-	raw, err := os.ReadFile(d.Path(StartsFile))
-	if err == nil {
-		err = json.Unmarshal(raw, &known)
-	}
+	_, err := readJSON(d.Path(StartsFile), &known)
 	switch {
 	case errors.Is(err, fs.ErrNotExist): // new, or of release 0.1.0
 	case known.Format > startsFormat:
-		return Starts{}, DataError(d.Dir, "was written by a newer version of raftlookupd: upgrade this one")
-	case err != nil || known.Format < 1 || len(known.Nonces) == 0:
-		return Starts{}, DataError(d.Dir, "%s is corrupt (%v): %s", StartsFile, err, moveAway)
+		return Starts{}, d.tooNew(StartsFile, err)
+	case err != nil:
+		return Starts{}, d.unusable(StartsFile, err)
+	case known.Format < 1 || len(known.Nonces) == 0:
+		return Starts{}, d.unusable(StartsFile, errors.New("a field is missing"))
 	}
 	if known.ID != d.ID { // written before a Reset gave the data path a new id
 		known = startsContent{}
 	}
 	now := startsContent{Format: startsFormat, ID: d.ID, Starts: known.Next()}
-	if raw, err = json.Marshal(now); err != nil {
-		return Starts{}, fmt.Errorf("encode %s: %w", StartsFile, err)
-	}
-	return now.Starts, d.Replace(StartsFile, append(raw, '\n'))
+	return now.Starts, d.WriteJSON(StartsFile, now)
 }

@@ -3,7 +3,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"os"
 	"syscall"
 
 	"github.com/hashicorp/go-hclog"
@@ -25,30 +24,36 @@ type Stores struct {
 	Space     *Space        // tells whether the disk is full
 	Found     LogState      // state of the data path when it was opened
 	RaftLog   raft.LogStore // Log with the DiskWatch that Raft writes through; the owner sets it when it starts Raft
+
+	restart *restartCheck
 }
 
 // OpenStores verifies the log and the newest snapshot of a data path, and opens them. It reads all of both, so it may take
 // seconds. Before both are found sound it changes nothing. The caller must call Close. Errors about the content wrap ErrData and end with advice.
 func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
-	_, missing := os.Stat(d.Path(SnapshotDir))
+	contents, err := d.Verify()
+	if err != nil {
+		return nil, err
+	}
+	found := contents.LogState
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(d.Dir, RetainSnapshots, logger)
 	if err != nil {
 		return nil, DataError(d.Dir, "cannot keep snapshots: %w: %s", err, CheckDisk)
 	}
-	found, err := d.verify(snapshots)
-	if err != nil {
-		if missing != nil {
-			_ = os.Remove(d.Path(SnapshotDir)) // the library has made it just now
-		}
-		return nil, err
+	s := &Stores{
+		Found:     found,
+		Space:     NewSpace(),
+		Snapshots: newSnapshotStore(snapshots, d.Path(SnapshotDir), found.Snapshot),
 	}
-	s := &Stores{Found: found, Space: NewSpace(), Snapshots: newSnapshotStore(snapshots, d.Path(SnapshotDir), found.Snapshot)}
+	s.Snapshots.finish = d.finishSnapshot
 	if err := d.shrink(found.Sizes.Total); err != nil {
-		logger.Warn("the log's file stays as large as it is", "error", err)
+		logger.Warn("skipping the compaction of "+LogFile, "error", err)
 	}
 	if err := s.openLog(d); err != nil {
 		return nil, err
 	}
+	d.adopt(d.Path(SnapshotDir), d.Path(LogFile))
+	s.restart = newRestartCheck(d)
 	return s, nil
 }
 
@@ -79,10 +84,12 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 		}
 		return DataError(d.Dir, "cannot open %s: %w: %s", LogFile, err, advice)
 	}
-	if s.Stable, err = openVotes(d, bolt, s.Found); err != nil {
+	if s.Stable, err = openVotes(d, checksummedNumbers{bolt}, s.Found); err != nil {
 		return errors.Join(err, bolt.Close())
 	}
-	s.Bolt, s.Counted, s.Snapshots.cover = bolt, newCountedLog(bolt, s.Found.Sizes), s.Stable.cover
+	s.Bolt = bolt
+	s.Counted = newCountedLog(checksummedLog{bolt}, s.Found.Sizes)
+	s.Snapshots.cover = s.Stable.cover
 	s.Log = &AnchoredLog{&coveredLog{s.Counted, s.Stable}, s.Snapshots.Newest}
 	return nil
 }

@@ -1,13 +1,13 @@
 package storage
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,29 +19,33 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// verify reads the whole log and the newest snapshot, and returns their state. It changes nothing. It runs before
-// anything is opened for writing, because the libraries would panic on damaged files or go on without a part of them.
-func (d *DataPath) verify(snapshots raft.SnapshotStore) (LogState, error) {
-	newest, err := d.verifySnapshots(snapshots)
+// Verify reads the whole log and the newest snapshot. It writes nothing. It runs before anything is
+// opened for writing, because the libraries would panic on damaged files or continue without a part
+// of them. Errors wrap ErrData.
+func (d *DataPath) Verify() (*Contents, error) {
+	snapshot, err := d.verifySnapshots()
 	if err != nil {
-		return LogState{}, err
+		return nil, err
 	}
 	state, err := d.verifyLog()
 	if errors.Is(err, fsm.ErrTooNew) {
-		return LogState{}, DataError(d.Dir, "%s: %w", LogFile, err)
-	}
-	if err == nil {
-		state.Snapshot, state.bootstrapped = newest, d.current.Phase == Member
-		err = state.check()
+		return nil, DataError(d.Dir, "%s: %w", LogFile, err)
 	}
 	if err != nil {
-		return LogState{}, d.Damaged(LogFile, err)
+		return nil, d.Damaged(LogFile, err)
 	}
-	return state, nil
+	state.bootstrapped = d.current.Phase == Member
+	if snapshot != nil {
+		state.Snapshot = Entry{Index: snapshot.Index, Term: snapshot.Term}
+	}
+	if err := state.check(); err != nil {
+		return nil, d.Damaged(LogFile, err)
+	}
+	return &Contents{LogState: state, data: d, snapshot: snapshot}, nil
 }
 
-// verifyLog reads every entry and the term. bbolt maps the file into memory, so a missing page is a memory fault, which
-// verifyLog turns into an error.
+// verifyLog reads every entry, the term and the vote. bbolt maps the file into memory, so an I/O
+// error is a memory fault, which verifyLog turns into an error.
 func (d *DataPath) verifyLog() (state LogState, err error) {
 	path := d.Path(LogFile)
 	info, err := os.Stat(path)
@@ -61,20 +65,28 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 		}
 	}()
 	pages, err := verifyPages(path, info.Size())
-	if err != nil || pages.buckets == 0 && d.current.Phase != Member { // the first start was cut short
+	if err != nil || (len(pages.buckets) == 0 && d.current.Phase != Member) { // the first start was cut short
 		return LogState{}, err
+	}
+	if !slices.Equal(pages.buckets, []string{confBucket, logsBucket}) {
+		return LogState{}, fmt.Errorf("it has the buckets %.20q", pages.buckets[:min(len(pages.buckets), 3)])
 	}
 	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: readOnly()})
 	if err != nil {
 		return LogState{}, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	if err := state.readEntries(store, pages.entries); err != nil {
+	if err := state.readEntries(checksummedLog{store}, pages.entries); err != nil {
 		return LogState{}, err
 	}
-	if state.term, err = store.GetUint64([]byte(termKey)); err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
-		return LogState{}, fmt.Errorf("read the term: %w", err)
+	vote, err := readOlderBallot(checksummedNumbers{store})
+	if err != nil {
+		return LogState{}, err
 	}
+	if vote.votedIn > vote.term && vote.term > 0 { // LogState.check reports a lost term.
+		return LogState{}, fmt.Errorf("the last vote is in term %d, but the term is %d", vote.votedIn, vote.term)
+	}
+	state.term = vote.term
 	return state, nil
 }
 
@@ -97,47 +109,42 @@ func unreachable(err error) bool {
 	return false
 }
 
-// readOnly returns the options with which verify opens LogFile.
+// readOnly returns the options with which Verify opens LogFile.
 func readOnly() *bbolt.Options { return &bbolt.Options{ReadOnly: true, Timeout: lockTimeout} }
 
 // lockTimeout bounds the wait for bbolt's own file lock. No other process of ours holds it, because the data path is
 // locked.
 const lockTimeout = time.Second
 
-// verifyPages compares the length of the file with its meta page, and reads every page. A damaged page is an error here;
-// later it would end the process, in a goroutine of the library.
+// verifyPages verifies the structure of the file, before bbolt gets to see it.
 func verifyPages(path string, size int64) (found pages, err error) {
 	if size == 0 {
-		return found, errors.New("it is empty") // bbolt would try to write its first pages
+		return found, errors.New("it is empty")
 	}
-	db, err := bbolt.Open(path, 0o600, readOnly())
+	file, err := os.Open(path)
 	if err != nil {
 		return found, err
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	err = db.View(func(tx *bbolt.Tx) error {
-		if tx.Size() > size {
-			return fmt.Errorf("%d bytes are missing at its end", tx.Size()-size)
+	defer func() { _ = file.Close() }()
+	buckets, err := walkBoltFile(file, size, func(bucket string, key []byte) error {
+		if bucket != logsBucket {
+			return nil
 		}
-		return tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
-			found.buckets++
-			return verifyKeys(b, func(key []byte) error {
-				if string(name) != logsBucket {
-					return nil
-				}
-				return found.add(key)
-			})
-		})
+		return found.add(key)
 	})
+	found.buckets = buckets
 	return found, err
 }
 
-// logsBucket is the bucket in which raft-boltdb keeps the entries. Its keys are their indexes.
-const logsBucket = "logs"
+// The buckets of raft-boltdb.
+const (
+	confBucket = "conf" // the term and the vote
+	logsBucket = "logs" // the entries, by index
+)
 
 // pages is the result of verifyPages.
 type pages struct {
-	buckets int
+	buckets []string
 	entries []span // indexes of the entries, without terms
 }
 
@@ -155,20 +162,8 @@ func (p *pages) add(key []byte) error {
 	return nil
 }
 
-// verifyKeys calls each for every key of a bucket, and returns an error unless they are in ascending order.
-func verifyKeys(b *bbolt.Bucket, each func(key []byte) error) error {
-	var last []byte
-	return b.ForEach(func(k, _ []byte) error {
-		if last != nil && bytes.Compare(k, last) <= 0 {
-			return errors.New("keys are out of order")
-		}
-		last = k
-		return each(k)
-	})
-}
-
 // readEntries reads and verifies the entries with the given indexes, and adds them to s.
-func (s *LogState) readEntries(store *raftboltdb.BoltStore, indexes []span) error {
+func (s *LogState) readEntries(store raft.LogStore, indexes []span) error {
 	for _, found := range indexes {
 		for i := found.First; i <= found.Last; i++ {
 			var entry raft.Log

@@ -5,54 +5,67 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// verifySnapshots checks the checksum and the content of the newest snapshot, and returns the last entry that it covers.
-func (d *DataPath) verifySnapshots(store raft.SnapshotStore) (Entry, error) {
-	list, err := store.List()
-	if err != nil {
-		return Entry{}, DataError(d.Dir, "cannot list snapshots: %w: %s", err, CheckDisk)
+// verifySnapshots verifies the checksums and the content of the newest snapshot, and returns it. It
+// returns nil if there is none.
+func (d *DataPath) verifySnapshots() (*snapshotFiles, error) {
+	newest, err := d.newestSnapshot()
+	if err != nil || newest == nil {
+		return nil, err
 	}
+	err = newest.readState(func(state io.Reader) error { return CheckSnapshot(state, newest.Index) })
+	if errors.Is(err, fsm.ErrTooNew) {
+		return nil, DataError(d.Dir, "snapshot %s: %w", newest.ID, err)
+	}
+	if err = cmp.Or(err, newest.verifyMeta()); err != nil {
+		return nil, d.Damaged("snapshot "+newest.ID, err)
+	}
+	return newest, nil
+}
+
+// newestSnapshot returns the snapshot that the library will restore, or nil if there is none. It
+// returns an error if damaged metadata would make the library choose the wrong one.
+func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
+	folders, err := d.snapshotFolders()
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var newest *snapshotFiles
+	var newestName snapshotName
 	var known []string
-	for _, meta := range list {
-		known = append(known, meta.ID)
-		if !strings.HasPrefix(meta.ID, fmt.Sprintf("%d-%d-", meta.Term, meta.Index)) { // meta.json has no checksum
-			return Entry{}, d.Damaged("snapshot "+meta.ID, errors.New("its meta.json does not fit its name"))
+	for _, folder := range folders {
+		s, err := readSnapshotMeta(filepath.Join(d.Path(SnapshotDir), folder))
+		if err != nil || strings.HasSuffix(folder, tempSuffix) {
+			continue // The library skips it too.
+		}
+		name, ok := parseSnapshotName(s.ID)
+		if !ok || name.term != s.Term || name.index != s.Index {
+			return nil, d.Damaged("snapshot "+folder, errors.New("its meta.json does not fit its name"))
+		}
+		known = append(known, s.ID)
+		if newest == nil || name.compare(newestName) > 0 {
+			newest, newestName = s, name
+			s.dir = filepath.Join(d.Path(SnapshotDir), s.ID) // The library opens a snapshot by its ID.
 		}
 	}
-	folders, err := d.snapshotFolders()
-	if err != nil {
-		return Entry{}, err
-	}
-	if newest := hiddenSnapshot(folders, known); newest != "" {
-		if _, err = os.ReadFile(filepath.Join(d.Path(SnapshotDir), newest, snapshotMeta)); !unreachable(err) {
+	if hidden := hiddenSnapshot(folders, known); hidden != "" {
+		if _, err = readSnapshotMeta(filepath.Join(d.Path(SnapshotDir), hidden)); !unreachable(err) {
 			err = errors.New("its meta.json cannot be read")
 		}
-		return Entry{}, d.Damaged("snapshot "+newest, err)
+		return nil, d.Damaged("snapshot "+hidden, err)
 	}
-	if len(list) == 0 {
-		return Entry{}, nil
-	}
-	_, source, err := store.Open(list[0].ID) // verifies the checksum
-	if err != nil {
-		return Entry{}, d.Damaged("snapshot "+list[0].ID, err)
-	}
-	err = errors.Join(CheckSnapshot(source, list[0].Index), source.Close())
-	switch {
-	case errors.Is(err, fsm.ErrTooNew):
-		return Entry{}, DataError(d.Dir, "snapshot %s: %w", list[0].ID, err)
-	case err != nil:
-		return Entry{}, d.Damaged("snapshot "+list[0].ID, err)
-	}
-	return Entry{list[0].Index, list[0].Term}, nil
+	return newest, nil
 }
 
 // CheckSnapshot reads a snapshot to its end, and returns an error unless the registry can be restored from it. end is the
@@ -67,9 +80,6 @@ func CheckSnapshot(from io.Reader, end uint64) error {
 	}
 	return nil
 }
-
-// snapshotMeta is the file that makes a folder a snapshot. The name is hashicorp/raft's.
-const snapshotMeta = "meta.json"
 
 // snapshotFolders returns the names of the folders in SnapshotDir, finished snapshots or not.
 func (d *DataPath) snapshotFolders() ([]string, error) {

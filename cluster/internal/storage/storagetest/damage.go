@@ -62,7 +62,7 @@ func Store(t testing.TB, dir string, entry raft.Log) {
 	})
 }
 
-// Entries returns the whole log of a closed data path.
+// Entries returns the whole log of a closed data path, without the checksums.
 func Entries(t testing.TB, dir string) []raft.Log {
 	t.Helper()
 	var all []raft.Log
@@ -74,6 +74,7 @@ func Entries(t testing.TB, dir string) []raft.Log {
 			if err := store.GetLog(i, &entry); err != nil {
 				t.Fatalf("entry %d: %v", i, err)
 			}
+			entry.Extensions = nil
 			all = append(all, entry)
 		}
 	})

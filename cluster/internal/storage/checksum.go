@@ -1,0 +1,120 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"regexp"
+
+	"github.com/hashicorp/raft"
+)
+
+// Each checksum in this file is stored where earlier releases ignore it, and is optional when read,
+// because those releases write none. DESIGN.md has the table.
+
+// errChecksum means that data differs from what was written.
+var errChecksum = errors.New("checksum mismatch")
+
+// jsonChecksum matches the last member of a compact JSON object, if that is its checksum.
+var jsonChecksum = regexp.MustCompile(`,"checksum":"([^"]*)"}$`)
+
+// addJSONChecksum appends the member "checksum" to a compact JSON object that is not empty. The
+// checksum covers the other members, and stays valid if the result is indented.
+func addJSONChecksum(object []byte) []byte {
+	members := bytes.TrimSuffix(bytes.TrimSpace(object), []byte("}"))
+	return fmt.Appendf(nil, `%s,"checksum":%q}`+"\n", members, hexChecksum(members))
+}
+
+// verifyJSON returns an error unless raw is valid JSON whose checksum, if it has one, matches.
+func verifyJSON(raw []byte) (hasChecksum bool, err error) {
+	var compact bytes.Buffer
+	if err := json.Compact(&compact, raw); err != nil {
+		return false, err
+	}
+	object := compact.Bytes()
+	at := jsonChecksum.FindSubmatchIndex(object)
+	if at == nil {
+		return false, nil
+	}
+	if string(object[at[2]:at[3]]) != hexChecksum(object[:at[0]]) {
+		return true, errChecksum
+	}
+	return true, nil
+}
+
+func hexChecksum(data []byte) string { return fmt.Sprintf("%08x", crc32.Checksum(data, castagnoli)) }
+
+// checksummedLog stores a checksum in the Extensions of each entry, and hides it from Raft. Without
+// it a damaged term or configuration would be replicated to healthy replicas.
+//
+// An earlier release that leads after a rollback sends the checksums along. They are valid on any
+// replica, because they cover only the fields that Raft keeps identical.
+type checksummedLog struct{ raft.LogStore }
+
+func entryChecksum(entry *raft.Log) []byte {
+	header := make([]byte, 0, 17)
+	header = binary.BigEndian.AppendUint64(header, entry.Index)
+	header = binary.BigEndian.AppendUint64(header, entry.Term)
+	header = append(header, byte(entry.Type))
+	sum := crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, entry.Data)
+	return binary.BigEndian.AppendUint32(nil, sum)
+}
+
+// GetLog implements raft.LogStore.
+func (l checksummedLog) GetLog(index uint64, entry *raft.Log) error {
+	*entry = raft.Log{} // The decoder keeps the fields that the stored entry lacks.
+	if err := l.LogStore.GetLog(index, entry); err != nil {
+		return err
+	}
+	if len(entry.Extensions) > 0 && !bytes.Equal(entry.Extensions, entryChecksum(entry)) {
+		return errChecksum
+	}
+	entry.Extensions = nil
+	return nil
+}
+
+// StoreLog implements raft.LogStore.
+func (l checksummedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
+
+// StoreLogs implements raft.LogStore. It copies the entries, because Raft shares them.
+func (l checksummedLog) StoreLogs(entries []*raft.Log) error {
+	copies := make([]raft.Log, len(entries))
+	stored := make([]*raft.Log, len(entries))
+	for i, entry := range entries {
+		copies[i] = *entry
+		copies[i].Extensions = entryChecksum(entry)
+		stored[i] = &copies[i]
+	}
+	return l.LogStore.StoreLogs(stored)
+}
+
+// checksummedNumbers stores a checksum after each number, which protects the term. raft-boltdb
+// reads only the first 8 bytes of such a value.
+type checksummedNumbers struct{ raft.StableStore }
+
+func encodeNumber(n uint64) []byte {
+	raw := binary.BigEndian.AppendUint64(nil, n)
+	return binary.BigEndian.AppendUint32(raw, crc32.Checksum(raw, castagnoli))
+}
+
+// SetUint64 implements raft.StableStore.
+func (s checksummedNumbers) SetUint64(key []byte, n uint64) error { return s.Set(key, encodeNumber(n)) }
+
+// GetUint64 implements raft.StableStore.
+func (s checksummedNumbers) GetUint64(key []byte) (uint64, error) {
+	raw, err := s.Get(key)
+	if err != nil {
+		return 0, err
+	}
+	if len(raw) < 8 {
+		return 0, fmt.Errorf("a number has %d bytes", len(raw))
+	}
+	n := binary.BigEndian.Uint64(raw)
+	if len(raw) > 8 && !bytes.Equal(raw, encodeNumber(n)) {
+		return 0, errChecksum
+	}
+	return n, nil
+}

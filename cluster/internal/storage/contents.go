@@ -1,0 +1,46 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+)
+
+// Contents is the verified log and newest snapshot of a data path. Reading it writes nothing.
+type Contents struct {
+	LogState
+
+	data     *DataPath
+	snapshot *snapshotFiles // nil if there is none
+}
+
+// Replay passes the newest snapshot, if there is one, to restore, and each entry after it to apply.
+func (c *Contents) Replay(restore func(raft.SnapshotMeta, io.Reader) error, apply func(*raft.Log) error) (err error) {
+	if s := c.snapshot; s != nil {
+		if err := s.readState(func(state io.Reader) error { return restore(s.SnapshotMeta, state) }); err != nil {
+			return err
+		}
+	}
+	if len(c.Spans) == 0 {
+		return nil
+	}
+	store, err := raftboltdb.New(raftboltdb.Options{Path: c.data.Path(LogFile), BoltOptions: readOnly()})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	for i := max(c.Snapshot.Index, c.Obsolete()) + 1; i <= c.Spans[len(c.Spans)-1].Last; i++ {
+		var entry raft.Log
+		err := checksummedLog{store}.GetLog(i, &entry)
+		if err == nil {
+			err = apply(&entry)
+		}
+		if err != nil {
+			return fmt.Errorf("entry %d: %w", i, err)
+		}
+	}
+	return nil
+}
