@@ -49,3 +49,31 @@ func (l Limits) refuse(c fsm.Change, flag, reason string, args ...any) error {
 	l.Counters.Add(counters.Limits, listener, flag)
 	return api.Refuse(api.ErrLimit, reason, args...)
 }
+
+// limitFlag names a limit by its flag.
+type limitFlag string
+
+const (
+	withinLimits        limitFlag = ""
+	maxTopics           limitFlag = "max-topics"
+	maxChannelsPerTopic limitFlag = "max-channels-per-topic"
+	maxRegistrations    limitFlag = "max-registrations-per-nsqd"
+)
+
+func exceeds(count, limit int) bool { return limit > 0 && count > limit }
+
+// limiter holds the state with which a replica enforces Limits.
+//
+// The registry cannot enforce them: they are flags of each replica, so applying an entry must not
+// depend on them. A name is therefore reserved before its change is queued, first in this replica's
+// ledger and then, if the name is new, in the leader's, which sees the new names of all replicas.
+type limiter struct {
+	ledger limitLedger
+}
+
+// position is the dispatcher's ledgerSource. It reads the journal first, because the registry
+// publishes a state before the journal learns that its changes are applied.
+func (d *dispatcher) position() (applied uint64, state *fsm.State) {
+	applied = d.journal.Applied.Load()
+	return applied, d.registry.State()
+}
