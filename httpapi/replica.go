@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"io"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -66,11 +65,6 @@ type Operations interface {
 	Transfer(ctx context.Context, name string) (leader string, err error)
 	// Keyring changes the keys that the replicas share, as action says, or nothing for "". It returns what there is then.
 	Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error)
-	// Backup returns the registry's index and a function that writes the registry as it is at that index. It blocks for
-	// 250 ms at most; write blocks as its writer does.
-	Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error)
-	// RestoreBackup replaces the registry's topics and channels by those of a backup. With foreign it accepts a backup of
-	// another cluster. It reads body to the end before it changes anything, and returns body's errors as they are, or
-	// wrapped. It blocks until the restore is complete or ctx ends. by is for the history.
-	RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.Restored, error)
+
+	Backups
 }
