@@ -230,8 +230,14 @@ type Certificate struct {
 
 // TLSStatus is what `tls status` prints.
 type TLSStatus struct {
-	Safe     bool         `json:"safe"`     // -cluster-tls=require cuts no replica off
-	Replicas []ReplicaTLS `json:"replicas"` // by name and id
+	// Safe reports that -cluster-tls=require cuts off no replica, and that -tls-required cuts off no
+	// known client. Clients count only if a replica has -tls-cert.
+	Safe bool `json:"safe"`
+	// ClusterSafe reports that -cluster-tls=require cuts off no replica.
+	ClusterSafe bool         `json:"cluster_safe"`
+	Replicas    []ReplicaTLS `json:"replicas"` // by name and id
+	// PlainClients lists the clients that used plain HTTP within --since, most recent first.
+	PlainClients []api.PlainClient `json:"plain_clients"`
 }
 
 // ReplicaTLS is one of the replicas of TLSStatus.
@@ -239,6 +245,8 @@ type ReplicaTLS struct {
 	Name string `json:"name"`
 	ID   string `json:"id"`
 	api.ClusterTLS
+	// HTTPS is off, optional or required. It is off without -tls-cert, and for releases before 0.4.0.
+	HTTPS string `json:"https"`
 	Lacks string `json:"lacks"` // what to do before TLS may be required; "" for nothing
 }
 
