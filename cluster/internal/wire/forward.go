@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/wire/intake"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
@@ -31,11 +32,11 @@ const (
 
 	// maxForwarded bounds the unanswered batches on one connection.
 	maxForwarded = 8
-	// forwardTimeout bounds each write.
+	// forwardTimeout is how long a write, or a batch on its way to the leader, may go without progress.
 	forwardTimeout = 2 * time.Second
 	// outcomeTimeout bounds the leader's wait for the outcome of a batch. The sender gives up earlier unless commits are slow.
 	outcomeTimeout = 10 * time.Second
-	// batchTime bounds the time in which a batch arrives. The sender gives up after forwardTimeout.
+	// batchTime bounds the silence within a batch. The sender gives up after forwardTimeout.
 	batchTime = 5 * time.Second
 )
 
@@ -93,7 +94,7 @@ type Forwarder struct {
 	Leader string        // id of the leader
 	Ended  chan struct{} // closed when the connection is
 
-	conn  net.Conn
+	conn  *progressConn
 	mu    sync.Mutex      // held during a write, so that queue has the order of the batches
 	queue chan chan error // one for each unanswered batch
 }
@@ -111,11 +112,17 @@ func (p *Port) DialLeader(ctx context.Context, id string) (*Forwarder, error) {
 
 // NewForwarder returns a Forwarder over a connection. The caller must run Read.
 func NewForwarder(leader string, c net.Conn) *Forwarder {
-	return &Forwarder{Leader: leader, conn: c, queue: make(chan chan error, maxForwarded), Ended: make(chan struct{})}
+	return &Forwarder{
+		Leader: leader,
+		Ended:  make(chan struct{}),
+		conn:   &progressConn{Conn: c},
+		queue:  make(chan chan error, maxForwarded),
+	}
 }
 
 // Propose sends an entry. It blocks while too many are unanswered. The returned function blocks until the outcome is known or
-// the context ends, which closes the connection.
+// the context is canceled, which closes the connection. The context's deadline does not apply while
+// batches are still moving towards the leader, because sending them again would take as long.
 func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
 	answer := make(chan error, 1)
 	f.mu.Lock()
@@ -126,22 +133,52 @@ func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
 		return Failed(errForward)
 	}
 	frame := append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(entry)), uint32(len(entry))), entry...)
-	_ = f.conn.SetWriteDeadline(time.Now().Add(forwardTimeout))
-	if _, err := f.conn.Write(frame); err != nil {
-		_ = f.conn.Close()
+	if err := f.write(frame); err != nil {
+		f.abort()
 		return Failed(fmt.Errorf("send batch: %w", err))
 	}
-	return func(ctx context.Context) error {
+	return func(ctx context.Context) error { return f.await(ctx, answer) }
+}
+
+// write sends a frame. It fails when no data has moved for forwardTimeout.
+func (f *Forwarder) write(frame []byte) error {
+	due := time.Now().Add(forwardTimeout)
+	_ = f.conn.SetWriteDeadline(due)
+	defer f.conn.watch(func(p progress) {
+		if later := p.movedAt.Add(forwardTimeout); later.After(due) {
+			_ = f.conn.SetWriteDeadline(later)
+		}
+	})()
+	_, err := f.conn.Write(frame)
+	return err
+}
+
+// await returns the outcome of a batch: see Propose.
+func (f *Forwarder) await(ctx context.Context, answer <-chan error) error {
+	poll := time.NewTicker(progressPoll)
+	defer poll.Stop()
+	for done := ctx.Done(); ; {
 		select {
 		case err := <-answer:
 			return err
 		case <-f.Ended:
 			return errForward
-		case <-ctx.Done():
-			_ = f.conn.Close() // the leader does not answer
-			return ctx.Err()
+		case <-done:
+			done = nil
+		case <-poll.C:
+		}
+		moving := time.Since(f.conn.poll().movedAt) < forwardTimeout
+		if err := ctx.Err(); errors.Is(err, context.Canceled) || (err != nil && !moving) {
+			f.abort()
+			return err
 		}
 	}
+}
+
+// abort closes a connection on which the leader does not respond.
+func (f *Forwarder) abort() {
+	f.conn.discardUnsent()
+	f.Close()
 }
 
 // Failed returns a function that returns err, for a batch that was not sent.
@@ -190,17 +227,18 @@ func ServeJournal(c net.Conn, from Peer, propose func(fsm.Header, []byte) func(c
 	defer wg.Wait()
 	defer func() { _ = c.Close() }()
 	defer close(waits)
-	r := bufio.NewReader(c)
+	paced := intake.NewPacedReader(c)
+	r := bufio.NewReader(paced)
 	for {
 		if _, err := r.Peek(1); err != nil { // may take for ever
 			return
 		}
-		_ = c.SetReadDeadline(time.Now().Add(batchTime)) // fails only when the connection is closed
+		paced.Begin(batchTime)
 		entry, err := readBatch(r)
 		if err != nil {
 			return
 		}
-		_ = c.SetReadDeadline(time.Time{})
+		paced.End()
 		h, err := fsm.CheckBatch(entry)
 		if err != nil || h.Replica != from.ID {
 			waits <- Failed(ErrRefused)

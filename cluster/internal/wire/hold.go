@@ -64,6 +64,8 @@ type Holder struct {
 
 	mu   sync.Mutex
 	held map[string]int // by id: number of calls that are held, or that may take long
+	// failures holds the last error of each held AppendEntries, by id.
+	failures map[string]error
 }
 
 // hold records that a call to a replica may take long, until release is called.
@@ -81,6 +83,38 @@ func (h *Holder) hold(id string) (release func()) {
 			delete(h.held, id)
 		}
 	}
+}
+
+// holdAfter is like hold for a call that only counts as long once it has lasted for d.
+func (h *Holder) holdAfter(id string, d time.Duration) (release func()) {
+	held := make(chan func(), 1)
+	timer := time.AfterFunc(d, func() { held <- h.hold(id) })
+	return func() {
+		if !timer.Stop() {
+			(<-held)()
+		}
+	}
+}
+
+// Failure returns the last error of the AppendEntries that is being retried for a replica, or nil.
+func (h *Holder) Failure(id string) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.failures[id]
+}
+
+// setFailure sets the result of Failure.
+func (h *Holder) setFailure(id string, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err == nil {
+		delete(h.failures, id)
+		return
+	}
+	if h.failures == nil {
+		h.failures = make(map[string]error)
+	}
+	h.failures[id] = err
 }
 
 // Holds reports whether a call to a replica is held, or takes long because it sends a snapshot or many entries.
@@ -194,13 +228,15 @@ func (t *Transport) Close() error {
 	return err
 }
 
-// appendHeld sends a request until it is answered, or is not valid any more.
+// appendHeld sends a request until it is answered, or is not valid any more. It may shorten req:
+// see shorten.
 func (t *Transport) appendHeld(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	w := heldCall{h: &t.Holder, id: string(id), start: time.Now()}
 	for {
 		alive := t.Holder.Book.NextAnswer(string(id)) // before the attempt, so that none is missed
 		var answer raft.AppendEntriesResponse
+		sent := time.Now()
 		err := t.AppendOnce(id, to, req, &answer)
 		if err == nil && rejected(req, &answer) {
 			err = errRejected
@@ -215,8 +251,13 @@ func (t *Transport) appendHeld(id raft.ServerID, to raft.ServerAddress, req *raf
 		}
 		if w.attempts == 0 {
 			defer t.Holder.hold(string(id))()
+			defer t.Holder.setFailure(string(id), nil)
 		}
+		t.Holder.setFailure(string(id), err)
 		w.failed(err)
+		if time.Since(sent) >= shortenAfter {
+			shorten(req)
+		}
 		wait := holdFor(err)
 		if errors.Is(err, errRejected) { // its disk may be full for hours, while each heartbeat is a sign of life
 			alive, wait = nil, min(time.Duration(w.attempts)*wait, holdRefused)

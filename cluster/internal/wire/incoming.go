@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// snapshotStall is how long a snapshot may arrive without a byte.
-	snapshotStall = 3 * time.Second
+	// snapshotStall is how long a snapshot may arrive without a byte. It outlasts several TCP
+	// retransmissions, because the next attempt starts from the beginning.
+	snapshotStall = 10 * time.Second
 	// maxIncoming is the number of snapshots that may arrive at once. One leader sends one at a time.
 	maxIncoming = 3
 )

@@ -2,15 +2,21 @@ package wire
 
 import (
 	"errors"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// pieceBytes bounds the entries of one AppendEntries, in bytes. The library counts entries only, up to 256 of half a MiB. The
-// call must be answered within a second, so a follower that lacks large entries would never catch up.
-const pieceBytes = 1 << 20
+const (
+	// pieceBytes bounds the entries of one AppendEntries, in bytes. The library counts entries only, up
+	// to 256 of half a MiB, and the receiver holds a whole request in memory.
+	pieceBytes = 1 << 20
+	// shortenAfter is how long a failed attempt must have lasted for the next one to carry fewer
+	// entries. A follower of release 0.3.0 drops a request that has not arrived whole after 5 s.
+	shortenAfter = 4 * time.Second
+)
 
 // errRemoved refuses a request whose entries a compaction has removed.
 var errRemoved = errors.New("the entries were removed from the log while they were read")
@@ -25,12 +31,18 @@ func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req 
 	if entriesThatFit(req.Entries) < len(req.Entries) { // a transfer of leadership would wait for all of them
 		defer t.Holder.hold(string(id))()
 	}
+	defer t.Holder.holdAfter(string(id), t.timeout)()
+	most := len(req.Entries)
 	for rest := *req; ; {
+		count := min(most, entriesThatFit(rest.Entries))
 		piece := rest
-		piece.Entries = rest.Entries[:entriesThatFit(rest.Entries)]
+		piece.Entries = rest.Entries[:count]
 		capCommitIndex(&piece)
 		if err := t.appendHeld(id, to, &piece, resp); err != nil {
 			return err
+		}
+		if len(piece.Entries) < count {
+			most = len(piece.Entries)
 		}
 		if !resp.Success || len(piece.Entries) == len(rest.Entries) {
 			return nil
@@ -39,6 +51,12 @@ func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req 
 		rest.PrevLogEntry, rest.PrevLogTerm = last.Index, last.Term
 		rest.Entries = rest.Entries[len(piece.Entries):]
 	}
+}
+
+// shorten drops all but the first quarter of a request's entries, rounded up.
+func shorten(req *raft.AppendEntriesRequest) {
+	req.Entries = req.Entries[:(len(req.Entries)+3)/4]
+	capCommitIndex(req)
 }
 
 // capCommitIndex lowers the commit index of a request to the last entry that the request proves to

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"strings"
 	"sync"
@@ -20,8 +21,8 @@ import (
 )
 
 const (
-	// TransportTimeout bounds each call of Raft, apart from the transfer of a snapshot. It is short, because a leader that
-	// transfers leadership to a hanging replica commits nothing for as long.
+	// TransportTimeout is how long a call of Raft may go without progress: see raftConn. It is short,
+	// because a leader that transfers leadership to a hanging replica commits nothing for as long.
 	TransportTimeout = peers.HeartbeatTimeout
 	// maxIdleConns is the number of idle connections that Raft keeps to one replica.
 	maxIdleConns = 4
@@ -36,6 +37,7 @@ const (
 type Transport struct {
 	*raft.NetworkTransport
 	stream   raft.StreamLayer
+	timeout  time.Duration
 	log      hclog.Logger
 	refusals logging.Repeats // by the id of the sender
 	Accepted intake.Limiter  // accepted connections
@@ -49,6 +51,9 @@ type Transport struct {
 	Fault func(to string, heartbeat bool) error
 	// Ended is called when a connection that another replica has opened ends. It must not block.
 	Ended func(id string)
+
+	// abstainUntil is the end of the last call of Abstain, or nil.
+	abstainUntil atomic.Pointer[time.Time]
 }
 
 // NewTransport returns a Transport over s. The caller must call Close.
@@ -68,8 +73,16 @@ func newTransport(s raft.StreamLayer, logger hclog.Logger, timeout time.Duration
 		Timeout:         timeout,
 		Logger:          logger,
 	})
-	t := &Transport{NetworkTransport: network, stream: s, log: logger, Holder: newHolder(), Incoming: newIncoming(),
-		refusals: logging.Repeats{Every: logging.RepeatEvery}, Ended: func(string) {}}
+	t := &Transport{
+		NetworkTransport: network,
+		stream:           s,
+		timeout:          timeout,
+		log:              logger,
+		refusals:         logging.Repeats{Every: logging.RepeatEvery},
+		Holder:           newHolder(),
+		Incoming:         newIncoming(),
+		Ended:            func(string) {},
+	}
 	t.Accepted.Max, t.Accepted.Known = maxRaftConns, t.IsServer
 	go t.listen() // until the transport closes
 	return t
@@ -96,8 +109,41 @@ func (t *Transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req 
 	if t.Disk.DiskFull() != nil { // as leader it could not write entries
 		return storage.ErrDiskFull
 	}
+	if until := t.abstainUntil.Load(); until != nil && time.Now().Before(*until) {
+		return errAbstaining
+	}
 	err := t.Call(id, func() error { return t.NetworkTransport.RequestPreVote(id, to, req, resp) })
 	return cmp.Or(err, t.checkAnswer(id, resp.Term))
+}
+
+var errAbstaining = errors.New("not sent: this replica has just stepped aside as leader")
+
+// Abstain keeps this replica from starting an election for the duration d. It still votes, and it
+// still campaigns if a leader transfers leadership to it.
+func (t *Transport) Abstain(d time.Duration) {
+	until := time.Now().Add(d)
+	t.abstainUntil.Store(&until)
+}
+
+// TimeoutNow implements raft.Transport. Like every call, it skips idle connections that Call has closed.
+func (t *Transport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest,
+	resp *raft.TimeoutNowResponse) error {
+	return t.Call(id, func() error { return t.NetworkTransport.TimeoutNow(id, to, req, resp) })
+}
+
+// Delivered returns how many bytes of entries and snapshots have reached a replica, including those
+// of a request that is still in flight. The count may restart at zero while there is no connection.
+func (t *Transport) Delivered(id string) int64 {
+	s, ok := t.stream.(*Stream)
+	if !ok {
+		return 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := s.links[id]; l != nil {
+		return l.delivered.Load()
+	}
+	return 0
 }
 
 // AppendOnce sends an AppendEntries without holding the call, and records the answer.
@@ -173,6 +219,7 @@ type Stream struct {
 
 	mu    sync.Mutex
 	conns map[*raftConn]struct{} // dialled and not closed
+	links map[string]*link       // by id
 }
 
 // NewStream returns the Stream of the replica with this id. It must be called before p.Serve.
@@ -202,7 +249,12 @@ func (s *Stream) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, e
 
 // track adds a connection to a replica to those that dropIdle may close. It is busy, because its first call comes now.
 func (s *Stream) track(raw net.Conn, id string) *raftConn {
-	c := &raftConn{Conn: raw, stream: s, id: id}
+	c := &raftConn{
+		progressConn: progressConn{Conn: raw},
+		stream:       s,
+		id:           id,
+		link:         s.link(id),
+	}
 	c.busy.Store(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -211,6 +263,30 @@ func (s *Stream) track(raw net.Conn, id string) *raftConn {
 	}
 	s.conns[c] = struct{}{}
 	return c
+}
+
+// link returns the state of the bulk requests to a replica.
+func (s *Stream) link(id string) *link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.links == nil {
+		s.links = make(map[string]*link)
+	}
+	if s.links[id] == nil {
+		s.pruneLinks()
+		s.links[id] = new(link)
+	}
+	return s.links[id]
+}
+
+// pruneLinks forgets the replicas without a connection, so that replaced ones do not accumulate. The
+// caller holds the lock.
+func (s *Stream) pruneLinks() {
+	connected := make(map[string]bool)
+	for c := range s.conns {
+		connected[c.id] = true
+	}
+	maps.DeleteFunc(s.links, func(id string, _ *link) bool { return !connected[id] })
 }
 
 // dropIdle closes the connections to a replica that are not busy.
@@ -226,48 +302,6 @@ func (s *Stream) dropIdle(id string) {
 	for _, c := range idle {
 		_ = c.Close()
 	}
-}
-
-// raftConn is a connection that Raft keeps for further calls.
-type raftConn struct {
-	net.Conn
-	stream *Stream
-	id     string
-	busy   atomic.Bool  // a request was written, and no answer read
-	read   atomic.Int64 // bytes since the last write
-}
-
-// maxReply bounds the answer to a request of Raft in bytes, because the library would read one of any length. Today's have a
-// few hundred.
-const maxReply = 64 << 10
-
-var errAnswer = errors.New("the answer is too long")
-
-// Write implements net.Conn.
-func (c *raftConn) Write(b []byte) (int, error) {
-	c.busy.Store(true)
-	c.read.Store(0)
-	return c.Conn.Write(b)
-}
-
-// Read implements net.Conn.
-func (c *raftConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if n > 0 {
-		c.busy.Store(false)
-	}
-	if c.read.Add(int64(n)) > maxReply {
-		return 0, errAnswer
-	}
-	return n, err
-}
-
-// Close implements net.Conn.
-func (c *raftConn) Close() error {
-	c.stream.mu.Lock()
-	delete(c.stream.conns, c)
-	c.stream.mu.Unlock()
-	return c.Conn.Close()
 }
 
 // idAddress is the id of a replica as a net.Addr.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"time"
 
@@ -14,8 +13,7 @@ import (
 )
 
 const (
-	// messageTime bounds the time from the first byte of a request to the last, and the time to write an answer. The sender
-	// waits for a second.
+	// messageTime bounds the silence within a request, and the time to write a response.
 	messageTime = 5 * time.Second
 	// keptBuffer is the largest buffer that a connection keeps between two requests.
 	keptBuffer = usualMessage
@@ -52,6 +50,7 @@ func newRequest(kind byte) any {
 // no limits.
 type Conn struct {
 	*LimitedConn
+	paced   *PacedReader
 	in      *bufio.Reader
 	message msgpackReader
 	decoder *codec.Decoder
@@ -61,10 +60,17 @@ type Conn struct {
 
 // NewConn returns a Conn over a connection. Only one goroutine may use it, apart from Close of the LimitedConn.
 func NewConn(g *LimitedConn) *Conn {
-	in, out := bufio.NewReaderSize(g, readStep), bufio.NewWriter(g)
-	return &Conn{LimitedConn: g, in: in, out: out, decoder: codec.NewDecoderBytes(nil, &codec.MsgpackHandle{}),
-		message: msgpackReader{from: in, large: g.beginLarge},
-		encoder: codec.NewEncoder(out, msgpack())}
+	paced := NewPacedReader(g)
+	in, out := bufio.NewReaderSize(paced, readStep), bufio.NewWriter(g)
+	return &Conn{
+		LimitedConn: g,
+		paced:       paced,
+		in:          in,
+		message:     msgpackReader{from: in, large: g.beginLarge},
+		decoder:     codec.NewDecoderBytes(nil, &codec.MsgpackHandle{}),
+		out:         out,
+		encoder:     codec.NewEncoder(out, msgpack()),
+	}
 }
 
 // msgpack returns the encoding of the library.
@@ -86,9 +92,7 @@ func (c *Conn) Next() (request any, err error) {
 	if request == nil {
 		return nil, fmt.Errorf("%w: kind %d", errMessage, kind)
 	}
-	if err := c.SetReadDeadline(time.Now().Add(messageTime)); err != nil {
-		return nil, err
-	}
+	c.paced.Begin(messageTime)
 	if err := c.message.value(); err != nil {
 		return nil, err
 	}
@@ -99,7 +103,7 @@ func (c *Conn) Next() (request any, err error) {
 	if cap(c.message.buf) > keptBuffer {
 		c.message.buf = nil
 	}
-	_ = c.SetReadDeadline(time.Time{}) // fails only when the connection is closed, as the next read will
+	c.paced.End()
 	return request, nil
 }
 
@@ -138,31 +142,6 @@ func (c *Conn) Answer(a raft.RPCResponse) error {
 // Snapshot returns the bytes of the snapshot that follows an InstallSnapshotRequest. A read fails when the snapshot stands
 // still for stall, or arrives at less than minRate.
 func (c *Conn) Snapshot(size int64, stall time.Duration) io.Reader {
-	return &steadyReader{from: io.LimitReader(c.in, size), conn: c.LimitedConn, stall: stall, begun: time.Now()}
-}
-
-// minRate is the least rate of a snapshot in bytes per second. The sender gives up at a quarter of a mebibyte.
-const minRate = 64 << 10
-
-// steadyReader reads from a connection that must not stand still.
-type steadyReader struct {
-	from     io.Reader
-	conn     net.Conn
-	stall    time.Duration
-	begun    time.Time
-	received int64
-}
-
-// Read implements io.Reader.
-func (s *steadyReader) Read(b []byte) (int, error) {
-	due := s.begun.Add(2*s.stall + time.Duration(s.received)*time.Second/minRate)
-	if silent := time.Now().Add(s.stall); silent.Before(due) {
-		due = silent
-	}
-	if err := s.conn.SetReadDeadline(due); err != nil {
-		return 0, err
-	}
-	n, err := s.from.Read(b)
-	s.received += int64(n)
-	return n, err
+	c.paced.Begin(stall)
+	return io.LimitReader(c.in, size)
 }

@@ -173,7 +173,12 @@ func TestRateOfASnapshot(t *testing.T) {
 		bytes int // each time
 		every time.Duration
 		whole bool
-	}{"slow": {minRate, time.Second, true}, "5 kB/s": {5000, time.Second, false}, "pauses": {10 * minRate, stall + 1, false}} {
+	}{
+		"slow":   {minRate, time.Second, true},
+		"5 kB/s": {5000, time.Second, true},
+		"drip":   {minRate / 12, time.Second, false},
+		"pauses": {10 * minRate, stall + 1, false},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			conn := NewConn((&Limiter{Max: 1}).Admit(near, "a"))

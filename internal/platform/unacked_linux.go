@@ -1,0 +1,5 @@
+package platform
+
+import "golang.org/x/sys/unix"
+
+func sendQueue(fd uintptr) (int, error) { return unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) }
