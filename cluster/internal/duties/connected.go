@@ -2,13 +2,9 @@ package duties
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -20,11 +16,6 @@ import (
 )
 
 const (
-	// ReachPath is the path of ServeReach.
-	ReachPath = "/reach"
-	// reachAskWait limits the requests that ServeReach makes. It is shorter than wire.CallTimeout, so that the answer
-	// comes in time.
-	reachAskWait = 300 * time.Millisecond
 	// SilentTimeouts is after how many Raft timeouts without an answer a voter counts as unreachable.
 	SilentTimeouts = 10
 	// slowCheck is how often the leader looks whether its disk has become slow.
@@ -34,14 +25,6 @@ const (
 	transferPauseMin = 10 * time.Second
 	transferPauseMax = 10 * time.Minute
 )
-
-// reachAnswer has the voters that a replica reaches, out of those that a leader has asked for.
-type reachAnswer struct {
-	Reached   []string         `json:"reached"`    // ids
-	LastIndex uint64           `json:"last_index"` // of the replica's log
-	WriteMS   int64            `json:"write_ms"`   // storage.DiskWatch.WriteTime
-	TripsMS   map[string]int64 `json:"trips_ms"`   // round trips to those reached, by id; nil from an older release
-}
 
 // bestConnected returns the id of the voter that should lead instead of the leader. That is the one that reaches the
 // most voters, and of several the one with the longest log. It has to reach more voters than the leader does, and to be
@@ -217,35 +200,3 @@ func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Dura
 	return "", ""
 }
 
-// ownReach returns the reachAnswer of this replica, which reaches the voters given.
-func ownReach(v *view.View, reached []string) reachAnswer {
-	a := reachAnswer{Reached: reached, LastIndex: v.Raft.LastIndex(), WriteMS: v.Transport.Disk.WriteTime().Milliseconds(),
-		TripsMS: make(map[string]int64)}
-	for _, id := range reached {
-		a.TripsMS[id] = v.Port.Book.RoundTrip(id).Milliseconds()
-	}
-	return a
-}
-
-// AskReach asks the replicas with the given ids, all at the same time, which of the voters they reach. The result has
-// the ids of those that have answered.
-func (l *Leader) AskReach(ctx context.Context, ids, voters []string) map[string]reachAnswer {
-	return wire.GetEach[reachAnswer](ctx, l.view.Caller, ids, ReachPath+"?ids="+url.QueryEscape(strings.Join(voters, ",")))
-}
-
-// ServeReach answers a leader's request for a reachAnswer. The ids of the voters to try are in the query. It blocks for
-// reachAskWait at most.
-func (l *Leader) ServeReach(w http.ResponseWriter, req *http.Request) {
-	ctx, cancel := context.WithTimeout(req.Context(), l.view.Port.Book.Wait(reachAskWait))
-	defer cancel()
-	servers := l.view.Servers()
-	var ids []string
-	for _, id := range strings.Split(req.URL.Query().Get("ids"), ",") {
-		if s, in := servers[id]; in && s.Suffrage == raft.Voter && id != l.view.Data.ID && !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
-	}
-	a := ownReach(l.view, slices.AppendSeq([]string{}, maps.Keys(l.view.StatsOf(ctx, ids))))
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(a)
-}

@@ -1,0 +1,171 @@
+package duties
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+const (
+	// linkCheck is how often the leader decides which links to probe.
+	linkCheck = 500 * time.Millisecond
+	// probeEvery is how often a link without symptoms is probed, so that a fault is found before a large
+	// change needs the link.
+	probeEvery = time.Minute
+	// probeWait is how long a probe may take. It grows with -raft-timeout.
+	probeWait = 2 * time.Second
+	// lostProbesReported is how many consecutive probes must be lost for a finding.
+	lostProbesReported = 3
+)
+
+// linkState is what the leader knows about large packets to and from one replica.
+type linkState struct {
+	probed  time.Time
+	probing bool
+	// suspect is set when the replica has connected to forward batches. It does that in each new term,
+	// and again whenever a batch has timed out.
+	suspect bool
+	// lost counts the consecutive probes that timed out although heartbeats were answered.
+	lost int
+}
+
+// due reports whether to probe the link. failing means that replication over it is being retried, and
+// busy that a large transfer is using it.
+func (s *linkState) due(now time.Time, failing, busy bool) bool {
+	routine := !busy && now.Sub(s.probed) >= probeEvery
+	return !s.probing && (failing || s.suspect || s.lost > 0 || routine)
+}
+
+// watchLinks probes the links to the other replicas until the context is canceled.
+func (w *progressWatch) watchLinks(ctx context.Context) {
+	term := w.view.Term().Led()
+	var probes sync.WaitGroup
+	defer w.keepLinks(nil)
+	defer probes.Wait()
+	await.Tick(ctx, linkCheck, func(time.Duration) {
+		var responsive []string
+		for id := range w.view.Servers() {
+			if id != w.view.Data.ID && w.answersHeartbeats(term, id) {
+				responsive = append(responsive, id)
+			}
+		}
+		w.keepLinks(responsive)
+		for _, id := range responsive {
+			if w.beginProbe(id) {
+				probes.Go(func() { w.endProbe(id, w.losesProbe(ctx, term, id)) })
+			}
+		}
+	})
+}
+
+// answersHeartbeats reports whether small packets get to a replica and back.
+func (w *progressWatch) answersHeartbeats(term uint64, id string) bool {
+	last := w.view.Transport.Contacts.In(term, []string{id})[0]
+	return time.Since(last) < w.view.Port.Book.Wait(wire.TransportTimeout)
+}
+
+// keepLinks makes links hold exactly the given replicas.
+func (w *progressWatch) keepLinks(ids []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for id := range w.links {
+		if !slices.Contains(ids, id) {
+			delete(w.links, id)
+			w.conditions.Clear(findings.ReplicationStalled, id)
+		}
+	}
+	for _, id := range ids {
+		if w.links[id] == nil {
+			w.links[id] = new(linkState)
+		}
+	}
+}
+
+// beginProbe reports whether a probe of a replica is due. If so, the caller must call endProbe.
+func (w *progressWatch) beginProbe(id string) bool {
+	holder := &w.view.Transport.Holder
+	failing, busy := holder.Failure(id) != nil, holder.Holds(id)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	link := w.links[id]
+	if !link.due(time.Now(), failing, busy) {
+		return false
+	}
+	link.probed = time.Now()
+	link.probing = true
+	link.suspect = false
+	return true
+}
+
+// losesProbe reports whether a probe of a replica times out while its heartbeats get through.
+func (w *progressWatch) losesProbe(ctx context.Context, term uint64, id string) bool {
+	begun := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, w.view.Port.Book.Wait(probeWait))
+	defer cancel()
+	var failure net.Error
+	timedOut := errors.As(w.view.Caller.Probe(ctx, id, wire.MinProbe), &failure) && failure.Timeout()
+	return timedOut && w.answersHeartbeats(term, id) && !w.view.Paused(begun)
+}
+
+// endProbe records the result of a probe.
+func (w *progressWatch) endProbe(id string, lost bool) {
+	condition := blackHoleCondition(id, w.view.NameOf(id), w.view.Port.Book.Get(id).LastKnown().Cluster)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	link := w.links[id]
+	if link == nil {
+		return
+	}
+	link.probing = false
+	if !lost {
+		link.lost = 0
+		w.conditions.Clear(findings.ReplicationStalled, id)
+		return
+	}
+	if link.lost++; link.lost >= lostProbesReported {
+		w.conditions.Set(condition)
+	}
+}
+
+// dropsLargePackets reports whether the last probe of a replica was lost.
+func (w *progressWatch) dropsLargePackets(id string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.links[id] != nil && w.links[id].lost > 0
+}
+
+// suspect makes the leader probe the link to a replica soon.
+func (w *progressWatch) suspect(id string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if link := w.links[id]; link != nil {
+		link.suspect = true
+	}
+}
+
+// blackHoleCondition describes a link that carries heartbeats but loses probes. address is the
+// replica's cluster address.
+func blackHoleCondition(id, name, address string) findings.Condition {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		host = name
+	}
+	return findings.Condition{
+		Kind:     findings.ReplicationStalled,
+		Severity: findings.Problem,
+		Subject:  id,
+		What: fmt.Sprintf("large packets are lost between %s and %s: heartbeats arrive, so suspect the MTU",
+			findings.Replica, name),
+		Why: fmt.Sprintf("%s cannot receive log entries or cannot forward the changes of its nsqds", name),
+		Do: fmt.Sprintf("lower the MTU of both machines to what the path carries, or let ICMP through; on %s: `tracepath %s`",
+			findings.Replica, findings.Quote(host)),
+	}
+}

@@ -1,0 +1,115 @@
+package duties
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+const (
+	// ReachPath is the path of ServeReach.
+	ReachPath = "/reach"
+	// reachAskWait limits the requests that ServeReach makes. It is shorter than wire.CallTimeout, so
+	// that the response comes in time.
+	reachAskWait = 300 * time.Millisecond
+)
+
+// reachAnswer lists the voters that a replica reaches, out of those that a leader has asked about. It
+// must stay small enough for one packet, because it has to pass a link that drops large ones.
+type reachAnswer struct {
+	Reached   []string         `json:"reached"`    // ids
+	LastIndex uint64           `json:"last_index"` // of the replica's log
+	WriteMS   int64            `json:"write_ms"`   // storage.DiskWatch.WriteTime
+	TripsMS   map[string]int64 `json:"trips_ms"`   // round trips to those reached, by id; nil from an older release
+
+	// Release 0.3.0 does not send the remaining fields.
+	LastTerm uint64 `json:"last_term,omitempty"`
+	DiskFull bool   `json:"disk_full,omitempty"`
+	// Probed is true if Reached lists only the voters that passed the requested probe.
+	Probed bool `json:"probed,omitempty"`
+}
+
+// compareLog compares the logs of two voters as an election does.
+func (a reachAnswer) compareLog(b reachAnswer) int {
+	byIndex := cmp.Compare(a.LastIndex, b.LastIndex)
+	if a.LastTerm == 0 || b.LastTerm == 0 {
+		return byIndex
+	}
+	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), byIndex)
+}
+
+// ownReach returns the reachAnswer of this replica, which reaches the voters given.
+func ownReach(v *view.View, reached []string) reachAnswer {
+	own := v.Own.Stats()
+	a := reachAnswer{
+		Reached:   reached,
+		LastIndex: own.LastIndex,
+		WriteMS:   own.WriteMS,
+		TripsMS:   make(map[string]int64),
+		LastTerm:  own.LastTerm,
+		DiskFull:  v.Transport.Disk.DiskFull() != nil,
+	}
+	for _, id := range reached {
+		a.TripsMS[id] = v.Port.Book.RoundTrip(id).Milliseconds()
+	}
+	return a
+}
+
+// AskReach asks the replicas with the given ids, all at the same time, which of the voters they reach.
+// The result holds those that responded.
+func (l *Leader) AskReach(ctx context.Context, ids, voters []string) map[string]reachAnswer {
+	return askReach(ctx, l.view, ids, voters, 0)
+}
+
+// askReach is AskReach. If probe is positive, a voter counts as reached only if it passes a probe of
+// that many bytes.
+func askReach(ctx context.Context, v *view.View, ids, voters []string, probe int) map[string]reachAnswer {
+	query := url.Values{"ids": {strings.Join(voters, ",")}}
+	if probe > 0 {
+		query.Set("probe", strconv.Itoa(probe))
+	}
+	return wire.GetEach[reachAnswer](ctx, v.Caller, ids, ReachPath+"?"+query.Encode())
+}
+
+// ServeReach responds to askReach. It blocks for reachAskWait at most.
+func (l *Leader) ServeReach(w http.ResponseWriter, req *http.Request) {
+	query := req.URL.Query()
+	probe, err := strconv.Atoi(cmp.Or(query.Get("probe"), "0"))
+	if err != nil || probe < 0 || probe > wire.MaxProbe {
+		http.Error(w, "invalid probe size", http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(req.Context(), l.view.Port.Book.Wait(reachAskWait))
+	defer cancel()
+	servers := l.view.Servers()
+	var ids []string
+	for _, id := range strings.Split(query.Get("ids"), ",") {
+		if s, in := servers[id]; in && s.Suffrage == raft.Voter && id != l.view.Data.ID && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	reached := await.AnswersOf(ids, func(id string) (struct{}, error) {
+		if probe > 0 {
+			return struct{}{}, l.view.Caller.Probe(ctx, id, probe)
+		}
+		_, err := l.view.Caller.Stats(ctx, id)
+		return struct{}{}, err
+	})
+	a := ownReach(l.view, slices.AppendSeq([]string{}, maps.Keys(reached)))
+	a.Probed = probe > 0
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(a)
+}

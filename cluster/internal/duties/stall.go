@@ -1,0 +1,210 @@
+package duties
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// These times grow with -raft-timeout: see peers.Book.Wait.
+const (
+	// stallCheck is how often the leader looks at its commit index.
+	stallCheck = 250 * time.Millisecond
+	// stallRound is the time between two searches for a successor. The first round of a stall only
+	// measures, and two more must agree, so a leader steps aside after three.
+	stallRound = time.Second
+	// stallReported is how long a stall lasts before it is a finding.
+	stallReported = 10 * time.Second
+	// abstention is how long a leader that has stepped aside starts no election. Its log is the longest,
+	// so it would win if the successor's first attempt failed.
+	abstention = 5 * time.Second
+)
+
+// stallClock measures how long a leader has had entries to commit without committing any.
+type stallClock struct {
+	committed uint64
+	pending   bool
+	lasted    time.Duration
+}
+
+// advance takes the leader's commit index and last index, a step after the previous call, and returns
+// how long the stall has lasted.
+func (c *stallClock) advance(committed, last uint64, step time.Duration) time.Duration {
+	if c.pending && committed == c.committed {
+		c.lasted += step
+	} else {
+		c.lasted = 0
+	}
+	c.committed = committed
+	c.pending = last > committed
+	return c.lasted
+}
+
+// stall is the state of the search for a successor during one stall.
+type stall struct {
+	rounds int
+	// choice is the successor that the previous round found, or "".
+	choice string
+	// delivered holds wire.Transport.Delivered for each voter at the time measured.
+	delivered map[string]int64
+	measured  time.Time
+}
+
+// watchCommits makes this leader step aside if its entries do not commit and another voter proves
+// that it would do better. It runs until the context is canceled.
+func (w *progressWatch) watchCommits(ctx context.Context) {
+	defer w.stalled.Store(false)
+	defer w.conditions.Clear(findings.ReplicationStalled, "")
+	var clock stallClock
+	var current stall
+	scale := w.view.Port.Book.Wait
+	await.Tick(ctx, stallCheck, func(step time.Duration) {
+		committed := w.view.Raft.CommitIndex()
+		lasted := clock.advance(committed, w.view.Raft.LastIndex(), step)
+		w.stalled.Store(lasted > 0)
+		if lasted == 0 {
+			current = stall{}
+			w.conditions.Clear(findings.ReplicationStalled, "")
+			return
+		}
+		if lasted < time.Duration(current.rounds+1)*scale(stallRound) {
+			return
+		}
+		current.rounds++
+		rate := w.measureRate(&current)
+		if current.rounds == 1 {
+			return
+		}
+		choice, diskFull := w.findSuccessor(ctx, rate, lasted)
+		if w.view.Raft.CommitIndex() != committed {
+			return
+		}
+		if lasted >= scale(stallReported) && !diskFull { // A full disk is a finding of its own.
+			w.conditions.Set(stallCondition(lasted))
+		}
+		if choice == "" || choice != current.choice {
+			current.choice = choice
+			return
+		}
+		current.choice = ""
+		w.view.Log.Warn("handing leadership over: entries do not commit although heartbeats arrive; check the MTU",
+			"to", w.view.NameOf(choice), "for", lasted.Round(stallCheck))
+		if err := w.stepAside(ctx, choice); err != nil {
+			w.view.Log.Warn("leadership was not transferred", "error", err)
+		}
+	})
+}
+
+// measureRate returns how many bytes per second this leader has delivered to the voters since the
+// previous call. Requests that a voter receives and rejects do not count.
+func (w *progressWatch) measureRate(s *stall) int {
+	delivered := make(map[string]int64)
+	var sum int64
+	for _, id := range w.view.OtherVoters() {
+		delivered[id] = w.view.Transport.Delivered(id)
+		if err := w.view.Transport.Holder.Failure(id); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			sum += max(0, delivered[id]-s.delivered[id])
+		}
+	}
+	rate := float64(sum) / max(time.Since(s.measured), stallCheck).Seconds()
+	s.delivered = delivered
+	s.measured = time.Now()
+	return int(rate)
+}
+
+// findSuccessor returns the voter that should replace this stalled leader, or "". It also reports
+// whether a voter's disk is full.
+//
+// A successor has reachAskWait to deliver what this leader delivers in a second. Leadership therefore
+// stays put when all links are equally narrow or broken, or when all replicas are overloaded.
+func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
+	if rate > wire.MaxProbe {
+		return "", false
+	}
+	others := w.view.OtherVoters()
+	answers := askReach(ctx, w.view, others, others, max(rate, wire.MinProbe))
+	for _, a := range answers {
+		diskFull = diskFull || a.DiskFull
+	}
+	if rate > wire.MinProbe { // Release 0.3.0 cannot show that it is faster than a leader that is moving.
+		maps.DeleteFunc(answers, func(_ string, a reachAnswer) bool { return !a.Probed })
+	}
+	if able := ableToLead(others, answers, lasted/muchQuicker); len(able) > 0 {
+		return able[0], diskFull
+	}
+	return "", diskFull
+}
+
+// ableToLead returns the voters that could win an election and commit within the limit, both without
+// the leader, whose log is too long to vote for them. others holds all voters but the leader.
+//
+// The voter with the shortest log comes first. One that kept up with the leader while the majority
+// did not is likely to be on the leader's side of the fault.
+func ableToLead(others []string, answers map[string]reachAnswer, limit time.Duration) []string {
+	var able []string
+	for _, id := range slices.Sorted(slices.Values(others)) {
+		candidate, answered := answers[id]
+		if !answered || candidate.DiskFull {
+			continue
+		}
+		// There is one slot for each voter but the candidate. An empty one never responds.
+		supporters := make([]string, len(others))
+		for i, other := range others {
+			if a, ok := answers[other]; ok && other != id && !a.DiskFull && a.compareLog(candidate) <= 0 {
+				supporters[i] = other
+			}
+		}
+		if candidate.commits(supporters, answers) < limit {
+			able = append(able, id)
+		}
+	}
+	slices.SortStableFunc(able, func(a, b string) int { return answers[a].compareLog(answers[b]) })
+	return able
+}
+
+// successorOnRequest returns the voter to which a stalled leader can hand over on an operator's
+// request: wanted, or the best one if wanted is "". ok is false if this leader is not stalled, or if
+// that voter could not win.
+func (w *progressWatch) successorOnRequest(ctx context.Context, wanted string) (id string, ok bool) {
+	others := w.view.OtherVoters()
+	failing := func(id string) bool { return w.view.Transport.Holder.Failure(id) != nil }
+	if !w.stalled.Load() || !slices.ContainsFunc(others, failing) {
+		return "", false
+	}
+	for _, id := range ableToLead(others, askReach(ctx, w.view, others, others, wire.MinProbe), never) {
+		if wanted == "" || wanted == id {
+			return id, true
+		}
+	}
+	return "", false
+}
+
+// stepAside hands leadership to a voter that lacks this leader's newest entries. None of those is
+// committed, and the journals that they came from send them again.
+func (w *progressWatch) stepAside(ctx context.Context, to string) error {
+	scale := w.view.Port.Book.Wait
+	w.view.Transport.Abstain(scale(abstention))
+	ctx, cancel := context.WithTimeout(ctx, scale(2*wire.TransportTimeout))
+	defer cancel()
+	return standAside(ctx, w.view, to)
+}
+
+// stallCondition describes a stall that no other voter can resolve.
+func stallCondition(lasted time.Duration) findings.Condition {
+	return findings.Condition{
+		Kind:     findings.ReplicationStalled,
+		Severity: findings.Problem,
+		What: fmt.Sprintf("the leader %s has committed nothing for %s: heartbeats arrive, but log entries do not",
+			findings.Replica, lasted.Round(time.Second)),
+		Why: "changes wait, and no other voter can reach a majority any faster",
+		Do:  "check the MTU and the bandwidth between the replicas; on " + findings.Replica + ": `ip link`",
+	}
+}
