@@ -89,6 +89,14 @@ func TestManifestsComeFromTheChart(t *testing.T) {
 		documents = append(documents, secured[name])
 	}
 	want["secure/kubernetes.yaml"] = strings.Join(documents, "---\n")
+	// The CronJobs are optional, so no kustomization lists them.
+	for dir, values := range map[string]chartutil.Values{"kubernetes": {}, "secure": values} {
+		files, err := render(chartutil.CoalesceTables(set("nsqlookupd.backup.enabled", true), values))
+		if err != nil {
+			t.Fatal(err)
+		}
+		want[dir+"/backup.yaml"] = files["backup.yaml"]
+	}
 	for name, text := range want {
 		text = "# From deploy/helm, by `make manifests`: change it there.\n" + text
 		file := filepath.Join(deploy, name)
@@ -185,6 +193,12 @@ func TestChartRefusesWhatCannotWork(t *testing.T) {
 		{"nsqlookupd.replicas", 5, "replicas"},
 		{"nsqlookupd.podManagementPolicy", "OrderedReady", "remove it from your values"},
 		{"nsqlookupd.replicaCount", 0, "replicaCount"},
+		{"nsqlookupd.backup.keep", 0, "keep"},
+		{"nsqlookupd.backup", map[string]any{"enabled": true, "certificateSecret": "client"}, "tls.enabled"},
+		{"nsqlookupd", map[string]any{
+			"backup": map[string]any{"enabled": true},
+			"auth":   map[string]any{"existingSecret": "auth"},
+		}, "backup.tokenSecret"},
 		{"nsqlookupd.nsqdsConnectTo", "Service", "nsqdsConnectTo"},
 	} {
 		if _, err := render(set(c.path, c.value)); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -41,15 +41,21 @@ func (m manifests) check(stops time.Duration) error {
 	if err != nil {
 		return err
 	}
+	return errors.Join(m.checkFormation(program), m.checkPorts(program), m.checkSelectors(), m.checkEnds(stops), m.checkFiles(env), m.checkMonitor(),
+		checkRestricted(pod), m.checkBackup(),
+		unless(slices.ContainsFunc(c.VolumeMounts, func(v corev1.VolumeMount) bool { return v.MountPath == program.DataPath }),
+			"-data-path is %s, where no volume is mounted", program.DataPath))
+}
+
+// checkRestricted returns an error unless the pod meets the Pod Security level "restricted".
+func checkRestricted(pod corev1.PodTemplateSpec) error {
 	checks, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
 	if err != nil {
 		return err
 	}
-	security := policy.AggregateCheckResults(checks.EvaluatePod(api.LevelVersion{Level: api.LevelRestricted, Version: api.LatestVersion()}, &pod.ObjectMeta, &pod.Spec))
-	return errors.Join(m.checkFormation(program), m.checkPorts(program), m.checkSelectors(), m.checkEnds(stops), m.checkFiles(env), m.checkMonitor(),
-		unless(security.Allowed, "not allowed where pods are restricted: %s", security.ForbiddenDetail()),
-		unless(slices.ContainsFunc(c.VolumeMounts, func(v corev1.VolumeMount) bool { return v.MountPath == program.DataPath }),
-			"-data-path is %s, where no volume is mounted", program.DataPath))
+	level := api.LevelVersion{Level: api.LevelRestricted, Version: api.LatestVersion()}
+	result := policy.AggregateCheckResults(checks.EvaluatePod(level, &pod.ObjectMeta, &pod.Spec))
+	return unless(result.Allowed, "not allowed where pods are restricted: %s", result.ForbiddenDetail())
 }
 
 // commandLine returns flags and environment of the pod with that number, as the kubelet fills them in.

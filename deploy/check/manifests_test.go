@@ -11,6 +11,7 @@ import (
 	certmanager "github.com/cert-manager/cert-manager/pkg/apis/certmanager/v1"
 	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -27,6 +28,8 @@ type manifests struct {
 	budget   *policyv1.PodDisruptionBudget
 	network  *networkingv1.NetworkPolicy
 	monitor  *monitoring.ServiceMonitor
+	backup   *batchv1.CronJob
+	claim    *corev1.PersistentVolumeClaim
 	files    map[string]string // of Secrets and ConfigMaps
 	certs    []*certmanager.Certificate
 }
@@ -49,7 +52,8 @@ func readManifests(dir string) (manifests, error) {
 // addAll adds the documents of a file.
 func (m *manifests) addAll(file string, text []byte) (err error) {
 	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{appsv1.AddToScheme, corev1.AddToScheme, networkingv1.AddToScheme, policyv1.AddToScheme, certmanager.AddToScheme, monitoring.AddToScheme} {
+	for _, add := range []func(*runtime.Scheme) error{appsv1.AddToScheme, batchv1.AddToScheme, corev1.AddToScheme, networkingv1.AddToScheme,
+		policyv1.AddToScheme, certmanager.AddToScheme, monitoring.AddToScheme} {
 		err = errors.Join(err, add(scheme))
 	}
 	decoder := serializer.NewCodecFactory(scheme, serializer.EnableStrict).UniversalDeserializer()
@@ -75,6 +79,10 @@ func (m *manifests) add(object runtime.Object) {
 		m.network = o
 	case *monitoring.ServiceMonitor:
 		m.monitor = o
+	case *batchv1.CronJob:
+		m.backup = o
+	case *corev1.PersistentVolumeClaim:
+		m.claim = o
 	case *corev1.Secret:
 		m.addFiles(o.StringData)
 	case *corev1.ConfigMap:

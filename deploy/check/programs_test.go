@@ -24,8 +24,8 @@ const (
 	deploy = ".."
 )
 
-// raftlookupd is the path of the program that TestMain has built.
-var raftlookupd string
+// The paths of the programs that TestMain has built.
+var raftlookupd, lookupctl string
 
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
@@ -37,10 +37,11 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	raftlookupd = filepath.Join(dir, "raftlookupd")
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", raftlookupd, "./cmd/raftlookupd")
+	lookupctl = filepath.Join(dir, "lookupctl")
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", dir, "./cmd/raftlookupd", "./cmd/lookupctl")
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build raftlookupd: %v\n%s", err, out)
+		fmt.Fprintf(os.Stderr, "build the programs: %v\n%s", err, out)
 		return 1
 	}
 	return m.Run()

@@ -15,7 +15,7 @@ import (
 // unit holds the values of a unit file by key, in order.
 type unit map[string][]string
 
-func readUnit(path string) (unit, error) {
+func parseUnit(path string) (unit, error) {
 	text, err := os.ReadFile(path)
 	u := unit{}
 	for line := range strings.Lines(string(text)) {
@@ -23,6 +23,12 @@ func readUnit(path string) (unit, error) {
 			u[key] = append(u[key], value)
 		}
 	}
+	return u, err
+}
+
+// readUnit parses the unit of a replica, and checks that it has the keys that tests rely on.
+func readUnit(path string) (unit, error) {
+	u, err := parseUnit(path)
 	for _, key := range []string{"ExecStart", "StateDirectory", "User", "TimeoutStopSec", "RestartPreventExitStatus"} {
 		err = errors.Join(err, unless(len(u[key]) == 1, "%s: %s is there %d times, want once", path, key, len(u[key])))
 	}

@@ -46,6 +46,25 @@ nsqlookupd:
     storageClass: "-"
     accessModes: [ReadWriteOnce]
 
+  # A CronJob that saves snapshots of the registry to a volume of its own. See
+  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#scheduled-backups
+  backup:
+    enabled: false
+    schedule: "17 * * * *"
+    # How many snapshots to keep. With the hourly schedule, 168 are a week.
+    keep: 168
+    persistence:
+      size: 1Gi
+      # "-" is the default of your cluster.
+      storageClass: "-"
+      # A PersistentVolumeClaim to use instead of a new one.
+      existingClaim: ""
+    # With an auth file, the job needs the permission admin. Name a Secret with the key token, or one
+    # with tls.crt and tls.key. Default: the certificate "admin", if cert-manager issues the chart's
+    # certificates.
+    tokenSecret: ""
+    certificateSecret: ""
+
   # The Service for clients. It leads to ready replicas only.
   service:
     type: ClusterIP

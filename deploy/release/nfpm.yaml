@@ -21,6 +21,14 @@ contents:
   - {src: "${PROGRAMS}/raftlookupd", dst: /usr/bin/raftlookupd, expand: true, file_info: {mode: 0755}}
   - {src: "${PROGRAMS}/lookupctl", dst: /usr/bin/lookupctl, expand: true, file_info: {mode: 0755}}
   - {src: "${WORK}/packaged/raftlookupd.service", dst: /usr/lib/systemd/system/raftlookupd.service, expand: true, file_info: {mode: 0644}}
+  - src: "${WORK}/packaged/raftlookupd-backup.service"
+    dst: /usr/lib/systemd/system/raftlookupd-backup.service
+    expand: true
+    file_info: {mode: 0644}
+  - src: "${WORK}/linux/systemd/raftlookupd-backup.timer"
+    dst: /usr/lib/systemd/system/raftlookupd-backup.timer
+    expand: true
+    file_info: {mode: 0644}
   - {src: "${WORK}/linux/systemd/raftlookupd.sysusers", dst: /usr/lib/sysusers.d/raftlookupd.conf, expand: true, file_info: {mode: 0644}}
   - {src: "${WORK}/linux/systemd/raftlookupd.default", dst: /etc/default/raftlookupd, expand: true, type: "config|noreplace", file_info: {mode: 0644}}
   - {src: "${WORK}/common/man/raftlookupd.8", dst: /usr/share/man/man8/raftlookupd.8, expand: true, file_info: {mode: 0644}}

@@ -2,7 +2,7 @@
 # What an operator does, as root of a Debian that has booted. packages_test.go runs it with "deb" and with "rpm".
 # /now and /next have the packages of this version and of a later one. /v0.1.0 is a checkout of that release after `make build`.
 set +h -euxo pipefail # +h: programs move
-settings=/etc/default/raftlookupd data=/var/lib/raftlookupd
+settings=/etc/default/raftlookupd data=/var/lib/raftlookupd backups=/var/lib/raftlookupd-backup
 
 case $1 in
 deb)
@@ -44,6 +44,19 @@ start_with_settings
 serves /usr/bin/raftlookupd
 systemctl reload raftlookupd
 
+: Backups, of which only the newest are kept
+echo BACKUP_KEEP=2 >>$settings
+systemctl enable --now raftlookupd-backup.timer
+for _ in 1 2 3; do
+	systemctl start raftlookupd-backup
+	sleep 1 # the file names have a resolution of one second
+done
+saved=($backups/*)
+test ${#saved[@]} = 2
+lookupctl topic delete kept
+lookupctl snapshot restore "${saved[1]}"
+serves /usr/bin/raftlookupd
+
 : A crash, and a raft.db that is cut under the running program
 restarts() { systemctl show -P NRestarts raftlookupd; }
 restarted() { until test "$(restarts)" -gt "$1"; do sleep 0.2; done; }
@@ -79,12 +92,15 @@ serves /usr/bin/raftlookupd
 remove
 test "$(systemctl is-active raftlookupd)" = inactive
 test ! -L /etc/systemd/system/multi-user.target.wants/raftlookupd.service
+test ! -L /etc/systemd/system/timers.target.wants/raftlookupd-backup.timer
 test ! -e /usr/bin/raftlookupd
 test -s $settings
 test -s $data/raft.db
 purge
 test ! -e $settings
 test ! -e $data
+test -s "${saved[1]}"
+rm -r $backups
 
 : Release 0.1.0, as its docs/deploying.md says
 cd /v0.1.0

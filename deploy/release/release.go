@@ -99,7 +99,13 @@ func (r Release) stage(work string) error {
 		"common/man/lookupctl.1":   "docs/man/lookupctl.1",
 		"common/LICENSE":           "LICENSE",
 	}
-	for _, file := range []string{"raftlookupd.service", "raftlookupd.sysusers", "raftlookupd.default"} {
+	for _, file := range []string{
+		"raftlookupd.service",
+		"raftlookupd.sysusers",
+		"raftlookupd.default",
+		"raftlookupd-backup.service",
+		"raftlookupd-backup.timer",
+	} {
 		files["linux/systemd/"+file] = "deploy/systemd/" + file
 	}
 	for to, from := range files {
@@ -109,7 +115,7 @@ func (r Release) stage(work string) error {
 		}
 		if filepath.Ext(from) == ".service" {
 			text = bytes.ReplaceAll(text, []byte("/usr/local/bin/"), []byte("/usr/bin/")) // where packages may write
-			if err := write(filepath.Join(work, "packaged/raftlookupd.service"), text); err != nil {
+			if err := write(filepath.Join(work, "packaged", filepath.Base(from)), text); err != nil {
 				return err
 			}
 		}

@@ -71,7 +71,8 @@ func checkArchives(t *testing.T, dir string) {
 		"monitoring/rules.yaml", "raftlookupd.example.toml", "secure/auth.toml"}
 	for name, want := range map[string][]string{
 		top + ".linux-amd64.tar.gz": append([]string{"lookupctl", "raftlookupd", "secure/systemd.conf", "systemd/raftlookupd.default",
-			"systemd/raftlookupd.service", "systemd/raftlookupd.sysusers"}, common...),
+			"systemd/raftlookupd.service", "systemd/raftlookupd.sysusers",
+			"systemd/raftlookupd-backup.service", "systemd/raftlookupd-backup.timer"}, common...),
 		top + ".windows-amd64.zip": append([]string{"lookupctl.exe", "raftlookupd.exe"}, common...),
 	} {
 		files, err := readArchive(filepath.Join(dir, name))
@@ -103,7 +104,14 @@ func checkArchives(t *testing.T, dir string) {
 func TestInstall(t *testing.T) {
 	from, to := checkout(t), t.TempDir()
 	run(t, "make", "-C", from, "install", "PREFIX=/usr", "DESTDIR="+to)
-	for _, file := range []string{"bin/raftlookupd", "share/man/man1/lookupctl.1", "share/doc/raftlookupd/operations.md", "lib/systemd/system/raftlookupd.service"} {
+	for _, file := range []string{
+		"bin/raftlookupd",
+		"share/man/man1/lookupctl.1",
+		"share/doc/raftlookupd/operations.md",
+		"lib/systemd/system/raftlookupd.service",
+		"lib/systemd/system/raftlookupd-backup.service",
+		"lib/systemd/system/raftlookupd-backup.timer",
+	} {
 		if info, err := os.Stat(filepath.Join(to, "usr", file)); err != nil || info.Size() == 0 {
 			t.Errorf("%s is missing or empty: %v", file, err)
 		}

@@ -12,6 +12,9 @@ nsqlookupd:
   persistence:
     storageClass: "-"
 
+  backup:
+    enabled: true
+
   # Consumers with the address raftlookupd.nsq:4161/?nearest=1 read from the nsqds of their zone. List the networks of
   # each zone's pods. If your pods have none of their own for each zone, remove this, and let consumers name their zone. See
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/zones.md

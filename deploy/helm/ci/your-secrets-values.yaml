@@ -8,6 +8,11 @@ nsqlookupd:
     existingConfigMap: lookup-networks
   persistence:
     storageClass: fast
+  backup:
+    enabled: true
+    tokenSecret: lookup-backup-token
+    persistence:
+      existingClaim: lookup-backups
   extraVolumes:
   - name: spare
     emptyDir: {}
