@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -105,20 +106,76 @@ func TestNginx(t *testing.T) {
 	t.Parallel()
 	ready, unready := readyAndNot(t)
 	config, _, http := balancerOf(t, "nginx", ready, unready)
-	dir := t.TempDir()
-	text := "daemon off; master_process off; pid nginx.pid; error_log stderr;\nevents {}\nhttp {\naccess_log off;\n"
-	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
-		text += kind + "_temp_path " + dir + ";\n"
-	}
-	file := filepath.Join(dir, "nginx.conf")
-	if err := os.WriteFile(file, []byte(text+config+"}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	startProcess(t, "nginx", "nginx", "-p", dir, "-e", "stderr", "-c", file)
-	balanced := &lookupd{http: http, client: newHTTPClient()}
-	t.Cleanup(balanced.client.CloseIdleConnections)
-	eventually(t, patience, func() error { return balanced.get("/ping", nil) })
+	balanced := startBalancer(t, "nginx", config, http)
 	if err := servesAll(balanced); err != nil {
 		t.Error(err)
+	}
+}
+
+// startBalancer starts nginx or HAProxy, and returns once it forwards requests at address.
+func startBalancer(t *testing.T, program, config, address string) *lookupd {
+	t.Helper()
+	dir := t.TempDir()
+	file := filepath.Join(dir, program+".conf")
+	args := []string{"-db", "-f", file}
+	if program == "nginx" {
+		head := "daemon off; master_process off; pid nginx.pid; error_log stderr;\nevents {}\nhttp {\naccess_log off;\n"
+		for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+			head += kind + "_temp_path " + dir + ";\n"
+		}
+		config = head + config + "}\n"
+		args = []string{"-p", dir, "-e", "stderr", "-c", file}
+	}
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	startProcess(t, program, program, args...)
+	balanced := &lookupd{http: address, client: newHTTPClient()}
+	t.Cleanup(balanced.client.CloseIdleConnections)
+	eventually(t, patience, func() error { return balanced.get("/ping", nil) })
+	return balanced
+}
+
+// A 503 for one client's max_stale must not take replicas out of rotation for other clients.
+func TestBalancersIsolateStaleReads(t *testing.T) {
+	t.Parallel()
+	follower := newCluster(t, 3).follower(t)
+	for _, program := range []string{"nginx", "haproxy"} {
+		t.Run(program, func(t *testing.T) {
+			config, _, address := balancerOf(t, program, follower, follower)
+			balanced := startBalancer(t, program, config, address)
+			rejected := 0
+			eventually(t, patience, func() error {
+				if balanced.get("/topics?max_stale=1ms", nil) != nil {
+					rejected++
+				}
+				if rejected < 3 {
+					return fmt.Errorf("%d reads were rejected as stale, want one for each upstream server", rejected)
+				}
+				return nil
+			})
+			if err := servesAll(balanced); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// Requests must succeed before any health check has noticed that a replica stopped or is not ready.
+// nsqd asks for a new topic's channels only once, so a single failure loses messages.
+func TestBalancersRetryAtAnotherReplica(t *testing.T) {
+	t.Parallel()
+	ready, unready := readyAndNot(t)
+	stopped := newReplica(t, "r3")
+	for _, program := range []string{"nginx", "haproxy"} {
+		for name, failing := range map[string]*replica{"not ready": unready, "stopped": stopped} {
+			t.Run(program+"/"+name, func(t *testing.T) {
+				config, _, address := balancerOf(t, program, ready, failing)
+				withoutChecks := regexp.MustCompile(`(?m) check( port \d+)?$`).ReplaceAllString(config, "")
+				if err := servesAll(startBalancer(t, program, withoutChecks, address)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
 	}
 }
