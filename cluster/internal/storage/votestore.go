@@ -78,6 +78,9 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 		v.now, v.sequence = b, sequence
 		v.saved = b.term
 		v.now.term = max(b.term, log.newestTerm())
+	default: // LogFile has the term, but only VotesFile protects the vote with a checksum.
+		v.now.votedIn = b.votedIn
+		v.now.candidate = b.candidate
 	}
 	if d.current.Phase != Member && log.Empty() && v.now.votedIn == 0 {
 		v.saved = 0

@@ -372,3 +372,22 @@ func TestSavedTermIsWrittenOnceAndKept(t *testing.T) {
 		}
 	})
 }
+
+// The copy of the vote that a clean stop leaves in LogFile has no checksum.
+func TestDamagedCopyOfTheVoteIsIgnored(t *testing.T) {
+	dir := t.TempDir()
+	voting(t, dir, func(s *Stores) {
+		vote(t, s.Stable, 7, "r1")
+		if err := s.Stable.Retire(); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Bolt.Set(voteKey, append(binary.BigEndian.AppendUint64(nil, 6), "r1"...)); err != nil {
+			t.Fatal(err)
+		}
+	})
+	voting(t, dir, func(s *Stores) {
+		if got, want := remembered(t, s.Stable), (ballot{term: 7, votedIn: 7, candidate: "r1"}); got != want {
+			t.Errorf("%+v, want %+v", got, want)
+		}
+	})
+}
