@@ -144,6 +144,7 @@ func (r *Replica) shutdown() error {
 	if !r.view.Removed() && !r.view.Port.IsClosed() && !failedLeader {
 		r.journal.Flush(r.log)
 		r.leader.HandOver()
+		r.leader.GiveUpSurplusVote()
 	}
 	r.lifecycle.stop()
 	_ = r.network.calls.Close()

@@ -199,4 +199,3 @@ func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Dura
 	}
 	return "", ""
 }
-

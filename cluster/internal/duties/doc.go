@@ -9,7 +9,7 @@
 //	checkpoint.go     commits the registry's fingerprint, so that replicas notice if theirs differs
 //	tombstones.go     ends tombstones after their lifetime
 //	connected.go      transfers leadership to a voter that reaches more of the others, or commits much faster (quickest.go)
-//	deadservers.go    replaces voters that have been dead for long
+//	deadservers.go    removes dead voters and non-voters
 //	expiry.go         expires orphans after the grace
 //	forget.go         removes unheld ephemeral names and abandoned drains
 //	requests.go       carries out what other replicas ask the leader for: removal.go, transfer.go
