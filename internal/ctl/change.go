@@ -38,7 +38,8 @@ func (p *program) topicCommand() *cobra.Command {
 		Short: "Delete a topic and its channels",
 		Long: `delete deletes a topic, its channels, and the registrations of nsqds for them. An nsqd that has the
 topic keeps it, and registers it again when it reconnects. So delete the topic at the nsqd too;
-nsqadmin does both. If there is no such topic, it only warns.`,
+nsqadmin does both. The command warns if an nsqd has the topic, or if there is no such topic; the
+exit code is 0 in both cases.`,
 		Example: "  lookupctl topic delete greetings",
 	}), p.changeCommand("/topic/tombstone", &cobra.Command{
 		Use:   "tombstone TOPIC NODE",
@@ -73,7 +74,7 @@ already.`,
 		Short: "Delete a channel",
 		Long: `delete deletes a channel, and the registrations of nsqds for it. An nsqd that has the channel keeps
 it, and registers it again when it reconnects. So delete the channel at the nsqd too; nsqadmin does
-both.`,
+both. The command warns if an nsqd has the channel; the exit code is still 0.`,
 		Example: "  lookupctl channel delete greetings archive",
 	}))
 	return cmd
@@ -108,8 +109,15 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 		if err != nil {
 			return err
 		}
+		var warning []string
+		if cmd.Name() == "delete" {
+			warning = p.liveWarning(ctx, c.Topic, c.Channel)
+		}
 		if err := p.client.do(ctx, http.MethodPost, path, params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
 			return err
+		}
+		for _, line := range warning {
+			p.note("%s", line)
 		}
 		return p.show(c, func(pg *page) {
 			switch {
@@ -165,9 +173,10 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 	if err != nil {
 		return name, nil
 	}
-	having := slices.DeleteFunc(nodes, func(n Node) bool {
-		return topic != "*" && !slices.ContainsFunc(n.Topics, func(t NodeTopic) bool { return t.Name == topic })
-	})
+	having := nodes
+	if topic != "*" {
+		having = withTopic(nodes, topic)
+	}
 	node, err := onlyNode(having, name)
 	switch {
 	case node != "" || err != nil:
