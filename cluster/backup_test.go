@@ -47,7 +47,8 @@ func header(t testing.TB, file []byte) snapfile.Header {
 var restorer = fsm.Requester{Address: "192.0.2.7", Caller: "operator"}
 
 func restore(r *Replica, file []byte, foreign bool) (api.Restored, error) {
-	return r.RestoreBackup(context.Background(), restorer, bytes.NewReader(file), foreign)
+	report, err := r.RestoreBackup(context.Background(), restorer, bytes.NewReader(file), foreign)
+	return report.Restored, err
 }
 
 func mustRestore(t testing.TB, r *Replica, file []byte, foreign bool) api.Restored {

@@ -53,6 +53,8 @@ func (d *dispatcher) dispatch(e fsm.Event) {
 		if d.journal.Owns(e.Session.Replica, e.Session.Incarnation) {
 			d.sessions.Reopen(e.Session.Number)
 		}
+	case fsm.ResyncRequested:
+		d.sessions.Resync(d.registry.State())
 	case fsm.ReplicaLost:
 		d.book.SetLost(e.Replica, true)
 		if d.journal.Owns(e.Replica, e.Incarnation) {
@@ -101,6 +103,7 @@ func (d *dispatcher) catchUp(s *fsm.State) {
 	if !ok || !d.journal.Owns(me.ID, me.Incarnation) {
 		return
 	}
+	d.sessions.Resync(s) // The snapshot may cover a restore.
 	held := s.SessionsOf(me.ID, me.Incarnation)
 	for _, mine := range d.sessions.All() {
 		if n := mine.Number(); n <= me.Last && !held[n] {

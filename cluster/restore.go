@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
 const (
@@ -27,9 +28,12 @@ const (
 // RestoreBackup replaces the registry's topics and channels by those of a file that Backup has written. Its changes go
 // through the log like any others.
 //
-// Topics and channels of living nsqds stay, even if the file lacks them. The sessions, producers and tombstones in the
-// file are ignored, because living nsqds register by themselves. An ephemeral topic or channel is not created, because
-// no nsqd has it.
+// Topics and channels that nsqds hold stay, even if the file lacks them. The sessions, producers and
+// tombstones in the file are ignored, and so are its ephemeral names. Instead, every replica registers
+// again what its connected nsqds hold of the restored topics; see journal.Sessions.Resync.
+//
+// Limits do not apply, because a recovery must not stop halfway. The report names those that the
+// result exceeds.
 //
 // RestoreBackup first reads and checks the whole file. Until then nothing is changed, and it returns one of these
 // errors of package api, or the error of body:
@@ -41,33 +45,74 @@ const (
 //
 // RestoreBackup blocks until all changes are applied here. After any other error some of them may be applied. The
 // caller may then repeat the restore. The history shows that the changes were asked for by the given requester.
-func (r *Replica) RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.Restored, error) {
+func (r *Replica) RestoreBackup(
+	ctx context.Context, by fsm.Requester, body io.Reader, foreign bool,
+) (api.RestoreReport, error) {
 	if !r.lifecycle.restoring.CompareAndSwap(false, true) {
-		return api.Restored{}, api.ErrRestoring
+		return api.RestoreReport{}, api.ErrRestoring
 	}
 	defer r.lifecycle.restoring.Store(false)
-	if r.journal.Applied.Load() == 0 || r.announcer.left.Load() {
-		return api.Restored{}, api.ErrNotReady
-	}
-	header, wanted, err := readBackup(body)
+	header, wanted, err := r.acceptBackup(body, foreign)
 	if err != nil {
-		return api.Restored{}, err
+		return api.RestoreReport{}, err
 	}
-	if cluster := r.view.Data.Cluster(); cluster != header.ClusterID && !foreign {
-		return api.Restored{}, fmt.Errorf("%w: it is of %.8s…, this replica of %.8s…", api.ErrForeignBackup, header.ClusterID, cluster)
-	}
-	// This change does nothing, because no topic has an empty name. Once it is applied here, so is everything that was
-	// committed before, and everything that an interrupted restore has left in the journal.
+	// This change does nothing, because no topic has an empty name. Once it is applied here, so is
+	// everything that was committed before, and whatever an interrupted restore left in the journal.
 	if err := r.Change(ctx, fsm.Prune("")); err != nil {
-		return api.Restored{}, err
+		return api.RestoreReport{}, err
 	}
 	p := restoration{by: by, view: r.view, journal: r.journal, results: make(chan restoredChange, restoreWindow)}
-	if err := p.run(ctx, changesTo(contentsOf(r.view.Registry.State()), wanted)); err != nil {
+	err = p.run(ctx, changesTo(contentsOf(r.view.Registry.State()), wanted))
+	if err == nil {
+		err = r.Change(ctx, fsm.Resync())
+	}
+	if err == nil {
+		err = p.awaitJournal(ctx)
+	}
+	if err != nil {
 		return p.done, fmt.Errorf("restore is not complete, repeat it: %w", err)
 	}
+	state := r.view.Registry.State()
+	p.done.Index = state.Index()
+	p.done.OverLimits = exceededLimits(r.cfg.Limits, state)
 	r.log.Info("restored the registry from a file", "file_cluster_id", header.ClusterID, "file_index", header.Index,
-		"taken_at", header.TakenAt, "taken_by", header.TakenBy, "result", fmt.Sprintf("%+v", p.done))
+		"taken_at", header.TakenAt, "taken_by", header.TakenBy, "result", fmt.Sprintf("%+v", p.done.Restored))
 	return p.done, nil
+}
+
+// acceptBackup reads a backup, and checks that this replica may restore it.
+func (r *Replica) acceptBackup(body io.Reader, foreign bool) (snapfile.Header, []topicContents, error) {
+	if r.journal.Applied.Load() == 0 || r.announcer.left.Load() {
+		return snapfile.Header{}, nil, api.ErrNotReady
+	}
+	header, wanted, err := readBackup(body)
+	if cluster := r.view.Data.Cluster(); err == nil && cluster != header.ClusterID && !foreign {
+		err = fmt.Errorf("%w: it is of %.8s…, this replica of %.8s…", api.ErrForeignBackup, header.ClusterID, cluster)
+	}
+	return header, wanted, err
+}
+
+// exceededLimits describes the limits that a state exceeds.
+func exceededLimits(limits Limits, state *fsm.State) []string {
+	var exceeded []string
+	if topics := state.Counts().Topics; limits.Topics > 0 && topics > limits.Topics {
+		exceeded = append(exceeded, fmt.Sprintf("%d topics exceed -max-topics %d", topics, limits.Topics))
+	}
+	if limits.ChannelsPerTopic == 0 {
+		return exceeded
+	}
+	largest, most := "", limits.ChannelsPerTopic
+	state.Sizes(func(topic string, channels, _ int) bool {
+		if channels > most {
+			largest, most = topic, channels
+		}
+		return true
+	})
+	if largest != "" {
+		exceeded = append(exceeded, fmt.Sprintf("%d channels of topic %s exceed -max-channels-per-topic %d",
+			most, largest, limits.ChannelsPerTopic))
+	}
+	return exceeded
 }
 
 // restoration commits the changes of one restore.
@@ -77,7 +122,7 @@ type restoration struct {
 	journal  *journal.Journal
 	results  chan restoredChange // has room for all changes in flight
 	inFlight int
-	done     api.Restored
+	done     api.RestoreReport
 }
 
 // restoredChange is a change and the registry's error for it.
@@ -113,7 +158,20 @@ func (p *restoration) run(ctx context.Context, changes iter.Seq[fsm.Change]) err
 			return err
 		}
 	}
-	p.done.Index = p.view.Registry.Head().Index()
+	return nil
+}
+
+// awaitJournal blocks until the changes that are in the journal now are applied. After a Resync, they
+// include the registrations of this replica's nsqds. It waits for at most restoreWait without progress.
+func (p *restoration) awaitJournal(ctx context.Context) error {
+	for last := p.journal.Newest(); p.journal.Applied.Load() < last; {
+		ctx, cancel := context.WithTimeout(ctx, restoreWait)
+		err := p.journal.Wait(ctx, min(last, p.journal.Applied.Load()+1))
+		cancel()
+		if err != nil {
+			return p.stalled()
+		}
+	}
 	return nil
 }
 
@@ -126,11 +184,16 @@ func (p *restoration) awaitNext(ctx context.Context) error {
 		p.inFlight--
 		return p.count(result)
 	case <-ctx.Done():
-		if !p.view.Term().HasLeader() {
-			return api.ErrNoLeader
-		}
-		return api.ErrNotCommitted
+		return p.stalled()
 	}
+}
+
+// stalled returns the error for a change that was not applied in time.
+func (p *restoration) stalled() error {
+	if !p.view.Term().HasLeader() {
+		return api.ErrNoLeader
+	}
+	return api.ErrNotCommitted
 }
 
 // count adds a change to the result of the restore.
@@ -143,6 +206,8 @@ func (p *restoration) count(result restoredChange) error {
 		return result.err
 	case result.change.Kind != fsm.KindPrune:
 		topics, channels = &p.done.TopicsCreated, &p.done.ChannelsCreated
+	default:
+		p.done.Removed = append(p.done.Removed, api.RegistryName{Topic: result.change.Topic, Channel: result.change.Channel})
 	}
 	if result.change.Channel == "" {
 		*topics++

@@ -316,7 +316,7 @@ func TestRestoreStopsAtAnError(t *testing.T) {
 	p := restoration{view: r.view, journal: r.journal, results: make(chan restoredChange, 1), inFlight: 1}
 	p.results <- restoredChange{fsm.CreateTopic("topic"), api.ErrClosed}
 	none := func(func(fsm.Change) bool) {}
-	if err := p.run(t.Context(), none); !errors.Is(err, api.ErrClosed) || p.done != (api.Restored{}) {
+	if err := p.run(t.Context(), none); !errors.Is(err, api.ErrClosed) || p.done.Restored != (api.Restored{}) {
 		t.Errorf("error %v, done %+v", err, p.done)
 	}
 	over, cancel := context.WithCancel(t.Context())
@@ -343,7 +343,7 @@ func TestRestoreCounts(t *testing.T) {
 		}
 	}
 	want := api.Restored{TopicsCreated: 1, ChannelsCreated: 2, TopicsRemoved: 3, ChannelsRemoved: 1, TopicsKept: 1, ChannelsKept: 2}
-	if p.done != want {
+	if p.done.Restored != want {
 		t.Errorf("done %+v, want %+v", p.done, want)
 	}
 }

@@ -147,6 +147,14 @@ func PruneChannel(topic, channel string) Change {
 	return Change{Kind: KindPrune, Topic: topic, Channel: channel}
 }
 
+// resyncMarker is the channel of the Prune that Resync returns.
+const resyncMarker = "resync"
+
+// Resync asks every replica, through the event ResyncRequested, to register again what its nsqds
+// hold. It does not change the registry. It is encoded as a Prune in a topic that cannot exist, so
+// releases that do not know it ignore it, and it needs no new format.
+func Resync() Change { return PruneChannel("", resyncMarker) }
+
 // LoseReplica records that a replica is unreachable. Its sessions become orphans.
 func LoseReplica(id string, incarnation uint64) Change {
 	return Change{Kind: KindLoseReplica, Replica: id, Incarnation: incarnation}

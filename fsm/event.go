@@ -5,14 +5,15 @@ type EventKind uint8
 
 // The kinds of events.
 const (
-	TombstoneSet   EventKind = 1 + iota // ID, Topic, Producer
-	TombstoneGone                       // ID, Topic, Producer
-	SessionDropped                      // Session; its replica has not closed it
-	ReplicaOpened                       // Replica, Incarnation
-	ReplicaLost                         // Replica, Incarnation
-	ReplicaFound                        // Replica, Incarnation
-	Diverged                            // ID is an index; Have is the fingerprint here, Want the leader's
-	FormatRaised                        // ID is the format now in force
+	TombstoneSet    EventKind = 1 + iota // ID, Topic, Producer
+	TombstoneGone                        // ID, Topic, Producer
+	SessionDropped                       // Session; its replica has not closed it
+	ReplicaOpened                        // Replica, Incarnation
+	ReplicaLost                          // Replica, Incarnation
+	ReplicaFound                         // Replica, Incarnation
+	Diverged                             // ID is an index; Have is the fingerprint here, Want the leader's
+	FormatRaised                         // ID is the format now in force
+	ResyncRequested                      // no fields; see Resync
 )
 
 // Event is one effect of an entry.

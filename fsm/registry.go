@@ -280,6 +280,9 @@ func (r *Registry) applyChange(rep *Replica, number uint64, c *Change) error {
 	case KindTombstone:
 		r.setTombstone(c.Topic, c.Name)
 	case KindPrune:
+		if c.Topic == "" && c.Channel == resyncMarker {
+			r.event(Event{Kind: ResyncRequested})
+		}
 		return r.prune(c.Topic, c.Channel)
 	case KindDrain, KindUndrain:
 		return r.drain(c)

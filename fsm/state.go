@@ -92,6 +92,22 @@ func (s *State) Holds(topic string, k ProducerKey) bool {
 	return t != nil && slices.ContainsFunc(t.holders, func(h *holder) bool { return h.session.producer == k })
 }
 
+// Registered reports whether a session of an nsqd has registered a topic, and the channel unless it is "".
+func (s *State) Registered(k ProducerKey, key SessionKey, topic, channel string) bool {
+	p := s.producer(k)
+	t, _ := s.topics.Get(topic)
+	if p == nil || t == nil {
+		return false
+	}
+	for _, o := range p.sessions {
+		if o.key == key {
+			i, holds := t.findHolder(o.identity)
+			return holds && (channel == "" || t.holders[i].has(channel))
+		}
+	}
+	return false
+}
+
 // HasSession reports whether an nsqd has a session. Orphans and inactive sessions count.
 func (s *State) HasSession(k ProducerKey) bool { return s.producer(k) != nil }
 

@@ -16,6 +16,9 @@ import (
 const (
 	snapshotPath = "/cluster/snapshot"
 	restorePath  = "/cluster/restore"
+	// previewPath is a route and not a parameter of restorePath, because a replica of an earlier
+	// release would ignore the parameter and restore the file.
+	previewPath = "/cluster/restore/preview"
 	// chunkBytes is how much of a snapshot is sent within one WriteTimeout, or received within one BodyTimeout.
 	chunkBytes = 64 << 10
 )
@@ -29,7 +32,9 @@ type Backups interface {
 	// it accepts a backup of another cluster. It reads all of body before it changes anything, and
 	// its error wraps any error of body. It blocks until the restore is complete or ctx is canceled.
 	// The history attributes the changes to by.
-	RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.Restored, error)
+	RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.RestoreReport, error)
+	// PreviewRestore reports what RestoreBackup would do, and changes nothing.
+	PreviewRestore(ctx context.Context, body io.Reader, foreign bool) (api.RestoreReport, error)
 }
 
 func backupEntries() []entry {
@@ -37,6 +42,8 @@ func backupEntries() []entry {
 		onGet(Admin, snapshotPath, "The registry as a file, for /cluster/restore.", withQuery((*Server).snapshot)),
 		onPost(Admin, restorePath, "Replaces the topics and channels by those of the file in the body, except what connected nsqds have. "+
 			"400 BAD_SNAPSHOT if the file is damaged; 409 FOREIGN_SNAPSHOT if it is of another cluster, without `force`.", (*Server).restore),
+		onPost(Admin, previewPath, "Reports what /cluster/restore would do with the file in the body, and changes nothing.",
+			(*Server).restore),
 	}
 }
 
@@ -73,6 +80,7 @@ func (c chunkWriter) Write(b []byte) (written int, err error) {
 	return written, err
 }
 
+// restore serves restorePath and previewPath.
 func (s *Server) restore(w http.ResponseWriter, r *http.Request) answer {
 	q, err := parseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -83,11 +91,18 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) answer {
 		return answerInvalidForce
 	}
 	body := &chunkReader{body: r.Body, control: http.NewResponseController(w), time: s.cfg.BodyTimeout, left: chunkBytes}
-	done, err := s.cfg.Replica.RestoreBackup(r.Context(), requesterOf(r), body, force)
+	var done api.RestoreReport
+	word := "RESTORED"
+	if r.URL.Path == previewPath {
+		word = "PREVIEWED"
+		done, err = s.cfg.Replica.PreviewRestore(r.Context(), body, force)
+	} else {
+		done, err = s.cfg.Replica.RestoreBackup(r.Context(), requesterOf(r), body, force)
+	}
 	return s.adminAnswer(w, r, "", bodyError(err), struct {
 		Message string `json:"message"`
-		api.Restored
-	}{"RESTORED", done})
+		api.RestoreReport
+	}{word, done})
 }
 
 // chunkReader reads a body, and renews the read deadline for each chunk; guard has set that of the first. After the end
@@ -116,7 +131,7 @@ func (c *chunkReader) Read(b []byte) (n int, err error) {
 // bodyLimit returns the highest size of the body of a request, in bytes.
 func (s *Server) bodyLimit(r *http.Request) int64 {
 	switch {
-	case r.Method == http.MethodPost && r.URL.Path == restorePath:
+	case r.Method == http.MethodPost && (r.URL.Path == restorePath || r.URL.Path == previewPath):
 		return s.cfg.MaxSnapshotBytes
 	case r.Method == http.MethodPost && r.URL.Path == applyPath:
 		return maxApplyBytes

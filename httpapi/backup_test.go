@@ -43,27 +43,41 @@ func (f *fakeBackups) Backup(context.Context) (uint64, func(io.Writer) error, er
 	}, f.backupErr
 }
 
-func (f *fakeBackups) RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.Restored, error) {
+func (f *fakeBackups) RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.RestoreReport, error) {
 	if f.restoreErr != nil {
-		return api.Restored{}, f.restoreErr
+		return api.RestoreReport{}, f.restoreErr
 	}
 	b, err := io.ReadAll(body)
 	if err != nil {
-		return api.Restored{}, fmt.Errorf("read backup: %w", err)
+		return api.RestoreReport{}, fmt.Errorf("read backup: %w", err)
 	}
 	if n, err := body.Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
-		return api.Restored{}, fmt.Errorf("after the end: %d %w", n, err)
+		return api.RestoreReport{}, fmt.Errorf("after the end: %d %w", n, err)
 	}
 	if f.lasts > 0 {
 		select {
 		case <-ctx.Done():
-			return api.Restored{}, ctx.Err()
+			return api.RestoreReport{}, ctx.Err()
 		case <-time.After(f.lasts):
 		}
 	}
 	f.foreign = foreign
 	f.got <- string(b)
-	return api.Restored{TopicsCreated: 1, ChannelsCreated: 2, TopicsRemoved: 3, ChannelsRemoved: 4, TopicsKept: 5, ChannelsKept: 6, Index: 7}, nil
+	return api.RestoreReport{Restored: api.Restored{
+		TopicsCreated:   1,
+		ChannelsCreated: 2,
+		TopicsRemoved:   3,
+		ChannelsRemoved: 4,
+		TopicsKept:      5,
+		ChannelsKept:    6,
+		Index:           7,
+	}}, nil
+}
+
+func (f *fakeBackups) PreviewRestore(_ context.Context, body io.Reader, foreign bool) (api.RestoreReport, error) {
+	b, err := io.ReadAll(body)
+	name := api.RegistryName{Topic: fmt.Sprint(len(b)), Channel: fmt.Sprint(foreign)}
+	return api.RestoreReport{DryRun: true, Removed: []api.RegistryName{name}}, err
 }
 
 func startBackups(t *testing.T, f *fakeBackups, alter func(*Config)) *running {
@@ -328,5 +342,16 @@ func TestPieceReader(t *testing.T) {
 				t.Fatalf("at the end: read %d, %v, %d deadlines, want %d", n, err, d.set, want)
 			}
 		}
+	}
+}
+
+// A preview accepts a body as large as a restore does, and does not restore it.
+func TestRestorePreview(t *testing.T) {
+	f := newFakeBackups()
+	s := startBackups(t, f, func(c *Config) { c.MaxBodyBytes = 10 })
+	got := exchange(t, s.addr, "POST /cluster/restore/preview?force=true", chunked(strings.Repeat("x", 1000)))
+	want := `"dry_run":true,"removed":[{"topic":"1000","channel":"true"}]`
+	if !strings.Contains(got, `"PREVIEWED"`) || !strings.Contains(got, want) || len(f.got) > 0 {
+		t.Errorf("%d restores, response %s", len(f.got), got)
 	}
 }

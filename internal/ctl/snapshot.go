@@ -22,6 +22,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
+const (
+	restorePath = "/cluster/restore"
+	previewPath = "/cluster/restore/preview"
+)
+
 func (p *program) snapshotCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "snapshot",
@@ -196,27 +201,30 @@ func (p *program) inspectFile(path string) (Saved, error) {
 }
 
 func (p *program) snapshotRestore() *cobra.Command {
-	var force bool
+	var force, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore topics and channels from a snapshot file",
 		Long: `restore gives the cluster the topics and channels of a snapshot. It creates the missing ones, and
-deletes those that are not in the file, except those that live nsqds have registered. It does not
-restore nsqds, because they register by themselves.
+removes and lists those that are not in the file, unless an nsqd holds them. Connected nsqds that
+still have a restored topic appear in its lookups again, without a restart.
 
-The whole file is checked before anything is sent, and again by the replica. A snapshot of another
-cluster is restored only with --force.`,
-		Example: `  lookupctl snapshot restore registry.snap
+A restore is not bound by -max-topics and -max-channels-per-topic; it warns if the result exceeds
+them. The whole file is checked before anything is sent, and again by the replica. A snapshot of
+another cluster is restored only with --force.`,
+		Example: `  lookupctl snapshot restore --dry-run registry.snap                   # shows what would change
+  lookupctl snapshot restore registry.snap
   lookupctl --addr newcluster snapshot restore --force registry.snap   # into another cluster`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
-			return p.restore(ctx, args[0], force)
+			return p.restore(ctx, args[0], force, dryRun)
 		}),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "accept a snapshot of another cluster")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what a restore would do, and change nothing")
 	return cmd
 }
 
-func (p *program) restore(ctx context.Context, path string, force bool) error {
+func (p *program) restore(ctx context.Context, path string, force, dryRun bool) error {
 	if path == "-" {
 		return usagef("snapshot restore reads its file twice, so it cannot be the input")
 	}
@@ -224,32 +232,55 @@ func (p *program) restore(ctx context.Context, path string, force bool) error {
 	if err != nil {
 		return err
 	}
+	route, waiting := restorePath, "sent, waiting until it is in the log"
+	if dryRun {
+		route, waiting = previewPath, "sent, waiting for the comparison"
+	}
 	var sent atomic.Int64
 	stop := p.progress(func() string {
 		if sent.Load() >= found.Bytes {
-			return "sent, waiting until it is in the log"
+			return waiting
 		}
 		return fmt.Sprintf("sent %s of %s", humanBytes(sent.Load()), humanBytes(found.Bytes))
 	})
-	var done api.Restored
+	var done api.RestoreReport
 	c := p.client.forReplicas(p.flags.longTimeout, p.client.addrs...)
-	err = c.upload(ctx, "/cluster/restore", params("force", forced(force)), path, &sent, &done)
+	err = c.upload(ctx, route, params("force", forced(force)), path, &sent, &done)
 	stop()
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
-	return p.show(done, func(pg *page) {
-		pg.line("restored %s, taken %s by %s; the registry is at index %d", path,
-			found.Snapshot.TakenAt.Format(time.RFC3339), orDash(found.Snapshot.TakenBy), done.Index)
-		pg.table([][]cell{
-			head("", "CREATED", "REMOVED", "KEPT"),
-			cells("topics", strconv.Itoa(done.TopicsCreated), strconv.Itoa(done.TopicsRemoved), strconv.Itoa(done.TopicsKept)),
-			cells("channels", strconv.Itoa(done.ChannelsCreated), strconv.Itoa(done.ChannelsRemoved), strconv.Itoa(done.ChannelsKept)),
-		})
-		if done.TopicsKept+done.ChannelsKept > 0 {
-			pg.line("kept: not in the file, but held by live nsqds")
+	for _, limit := range done.OverLimits {
+		p.note("lookupctl: warning: %s; new ones are rejected until you raise the limit or delete some", limit)
+	}
+	return p.show(done, func(pg *page) { showRestore(pg, found, done) })
+}
+
+func showRestore(pg *page, file Saved, done api.RestoreReport) {
+	for _, name := range done.Removed {
+		if name.Channel == "" {
+			pg.line("- topic %s", name.Topic)
+		} else {
+			pg.line("- channel %s of topic %s", name.Channel, name.Topic)
 		}
+	}
+	taken := fmt.Sprintf("taken %s by %s", file.Snapshot.TakenAt.Format(time.RFC3339), orDash(file.Snapshot.TakenBy))
+	if done.DryRun {
+		pg.line("dry run of %s, %s; nothing was changed", file.File, taken)
+	} else {
+		pg.line("restored %s, %s; the registry is at index %d", file.File, taken, done.Index)
+	}
+	row := func(what string, created, removed, kept int) []cell {
+		return cells(what, strconv.Itoa(created), strconv.Itoa(removed), strconv.Itoa(kept))
+	}
+	pg.table([][]cell{
+		head("", "CREATED", "REMOVED", "KEPT"),
+		row("topics", done.TopicsCreated, done.TopicsRemoved, done.TopicsKept),
+		row("channels", done.ChannelsCreated, done.ChannelsRemoved, done.ChannelsKept),
 	})
+	if done.TopicsKept+done.ChannelsKept > 0 {
+		pg.line("kept: not in the file, but held by live nsqds")
+	}
 }
 
 // Snapshots have any size, so only the time without progress is limited.

@@ -281,6 +281,28 @@ kept: not in the file, but held by live nsqds
 	}
 }
 
+func TestRestoreDryRun(t *testing.T) {
+	path := snapshotFile(t)
+	a := serve(t, routes{"POST /cluster/restore": ok(restoredJSON)})
+	// A replica of an earlier release has no preview, and must not restore the file instead.
+	if r := lookupctl(t, a, "snapshot", "restore", "--dry-run", path); r.code != 1 {
+		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+	}
+	a.set("POST /cluster/restore/preview", ok(`{"message":"PREVIEWED","topics_removed":1,"channels_removed":1,`+
+		`"dry_run":true,"removed":[{"topic":"t","channel":"c"},{"topic":"t"}],"over_limits":["4 topics exceed -max-topics 3"]}`))
+	r := &run{names: []string{path, "FILE"}}
+	r.do(t, "--addr", a.URL, "snapshot", "restore", "--dry-run", path).want(t, 0, `- channel c of topic t
+- topic t
+dry run of FILE, taken 2024-02-28T10:30:00Z by r1; nothing was changed
+          CREATED  REMOVED  KEPT
+topics    0        1        0
+channels  0        1        0
+`, "lookupctl: warning: 4 topics exceed -max-topics 3; new ones are rejected until you raise the limit or delete some\n")
+	if calls := strings.Join(a.asked("POST"), " "); calls != "/cluster/restore/preview /cluster/restore/preview" {
+		t.Errorf("posted %s", calls)
+	}
+}
+
 func TestRestoreThatFails(t *testing.T) {
 	path := snapshotFile(t)
 	a := serve(t, routes{"POST /cluster/restore": reply(409, `{"message":"FOREIGN_SNAPSHOT","reason":"it is of cluster c1: force it if you mean it"}`)})

@@ -35,7 +35,7 @@ const surfaceHead = `# What programs, scripts and files may rely on, one thing o
 // printed has a value of each type that lookupctl prints with -o json.
 var printed = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channels{}, ctl.Lookup{}, ctl.Nodes{}, ctl.Event{}, history.Record{},
 	ctl.Changed{}, ctl.Draining{}, ctl.Imported{}, ctl.Topology{}, ctl.Applied{}, ctl.Enrolled{}, ctl.Shadowed{}, ctl.Joined{}, ctl.Left{},
-	ctl.Removed{}, ctl.Transferred{}, ctl.Saved{}, api.Restored{}, ctl.Certificates{}, ctl.TLSStatus{}, api.Keyring{}, ctl.Token{},
+	ctl.Removed{}, ctl.Transferred{}, ctl.Saved{}, api.RestoreReport{}, ctl.Certificates{}, ctl.TLSStatus{}, api.Keyring{}, ctl.Token{},
 	ctl.Entries{}, ctl.Version{}, doctor.Report{}, doctor.Restart{}, conformance.Verdict{}}
 
 // surface returns the lines for what there is. pages has the generated pages. The other pages are read below root; tests compare

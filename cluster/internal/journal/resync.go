@@ -1,0 +1,54 @@
+package journal
+
+import "github.com/raftlookupd/raftlookupd/fsm"
+
+// Resync registers again what the connected nsqds hold but state does not list for them. That is
+// the case after a topic or channel was deleted in the registry only, because an nsqd registers each
+// name once per connection. Resync does not wait for the changes to be committed.
+//
+// A durable name that does not exist in state stays deleted. The exceptions are the channels of a
+// topic that the nsqd rejoins: they were deleted with the topic, and may be newer than any backup.
+func (ss *Sessions) Resync(state *fsm.State) {
+	incarnation := ss.journal.Incarnation()
+	known := state.SessionsOf(ss.journal.id, incarnation)
+	for _, s := range ss.All() {
+		if !known[s.Number()] {
+			continue // All of its registrations are still to come.
+		}
+		if err := s.resync(state, incarnation); err != nil {
+			s.evict() // The nsqd registers everything when it reconnects.
+		}
+	}
+}
+
+func (s *Session) resync(state *fsm.State, incarnation uint64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return nil
+	}
+	key := fsm.SessionKey{Replica: s.sessions.journal.id, Incarnation: incarnation, Number: s.number}
+	registered := func(topic, channel string) bool { return state.Registered(s.info.Producer(), key, topic, channel) }
+	var err error
+	register := func(topic, channel string) {
+		if err == nil {
+			err = s.appendAcked(fsm.Register(0, topic, channel))
+		}
+	}
+	for topic, channels := range s.topics {
+		rejoins := !registered(topic, "")
+		if rejoins {
+			if exists, _, _ := state.Size(topic, ""); !exists && !fsm.IsEphemeral(topic) {
+				continue
+			}
+			register(topic, "")
+		}
+		for _, channel := range channels {
+			_, exists, _ := state.Size(topic, channel)
+			if (rejoins || exists || fsm.IsEphemeral(channel)) && !registered(topic, channel) {
+				register(topic, channel)
+			}
+		}
+	}
+	return err
+}

@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+)
+
+// PreviewRestore reports what RestoreBackup would do now, and changes nothing. It rejects the same
+// files, and counts as a restore in progress because it needs as much memory.
+func (r *Replica) PreviewRestore(ctx context.Context, body io.Reader, foreign bool) (api.RestoreReport, error) {
+	if !r.lifecycle.restoring.CompareAndSwap(false, true) {
+		return api.RestoreReport{}, api.ErrRestoring
+	}
+	defer r.lifecycle.restoring.Store(false)
+	_, wanted, err := r.acceptBackup(body, foreign)
+	if err != nil {
+		return api.RestoreReport{}, err
+	}
+	state, err := r.ReadFresh(ctx, consistency.Linearizable, "")
+	if err != nil {
+		return api.RestoreReport{}, err
+	}
+	var p restoration
+	after, err := simulate(state, changesTo(contentsOf(state), wanted), p.count)
+	if err != nil {
+		return api.RestoreReport{}, fmt.Errorf("preview restore: %w", err)
+	}
+	p.done.DryRun = true
+	p.done.Index = state.Index()
+	p.done.OverLimits = exceededLimits(r.cfg.Limits, after)
+	return p.done, nil
+}
+
+// simulate applies changes to a private copy of state, passes each result to count, and returns
+// the final state of the copy.
+func simulate(state *fsm.State, changes iter.Seq[fsm.Change], count func(restoredChange) error) (*fsm.State, error) {
+	var snapshot bytes.Buffer
+	if _, err := state.WriteTo(&snapshot); err != nil {
+		return nil, err
+	}
+	scratch := fsm.New()
+	if err := scratch.Restore(&snapshot); err != nil {
+		return nil, err
+	}
+	header := fsm.Header{Replica: "preview", Incarnation: 1, First: 1}
+	apply := func(batch ...fsm.Change) (*fsm.Outcome, error) {
+		var encoded []byte
+		for i := range batch {
+			encoded = fsm.AppendChange(encoded, &batch[i])
+		}
+		outcome, err := scratch.Apply(scratch.Head().Index()+1, header.AppendEntry(nil, len(batch), encoded))
+		if err != nil {
+			return nil, err
+		}
+		header.First += uint64(len(batch))
+		return outcome, outcome.Err
+	}
+	if _, err := apply(fsm.OpenReplica(header.Replica)); err != nil {
+		return nil, err
+	}
+	for batch := range slices.Chunk(slices.Collect(changes), journal.MaxBatchChanges) {
+		outcome, err := apply(batch...)
+		if err != nil {
+			return nil, err
+		}
+		for i, c := range batch {
+			err = errors.Join(err, count(restoredChange{c, outcome.Result(outcome.First + uint64(i))}))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return scratch.State(), nil
+}

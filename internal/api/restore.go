@@ -1,0 +1,21 @@
+package api
+
+// RestoreReport is the result of a restore, or of its preview. Replicas before 0.4.0 report only
+// the counts.
+type RestoreReport struct {
+	Restored
+	// DryRun reports that nothing was changed. The other fields describe what a restore would do,
+	// and Index is that of the registry with which the file was compared.
+	DryRun bool `json:"dry_run,omitempty"`
+	// Removed lists the topics and channels that the restore removed, sorted by topic. The channels
+	// of a removed topic precede it.
+	Removed []RegistryName `json:"removed,omitempty"`
+	// OverLimits describes each limit of the replica that the restored registry exceeds.
+	OverLimits []string `json:"over_limits,omitempty"`
+}
+
+// RegistryName identifies a channel of a topic, or the topic itself if Channel is empty.
+type RegistryName struct {
+	Topic   string `json:"topic"`
+	Channel string `json:"channel"`
+}
