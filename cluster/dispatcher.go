@@ -30,6 +30,7 @@ type dispatcher struct {
 	divergences atomic.Int64   // number of checkpoints since the start that the registry did not match
 
 	deletions deletions
+	limiter   limiter
 	diverges  atomic.Bool // the registry differs from the leader's; false again after a snapshot
 }
 
@@ -39,6 +40,7 @@ func (d *dispatcher) applied(o *fsm.Outcome) {
 		d.dispatch(e)
 	}
 	d.deletions.observe(o, d.data.ID, time.Now())
+	d.limiter.ledger.observe(d.position)
 	// The journal comes after the events, because it wakes goroutines that wait for their effects.
 	if o.Err == nil && o.Replica != "" && d.journal.Owns(o.Replica, o.Incarnation) {
 		d.journal.Observe(o.Last, o.Result)

@@ -52,10 +52,12 @@ func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	if s.sessions.space.Full() != nil {
 		return false, api.ErrDiskFull
 	}
-	if err := s.checkLimits(c); err != nil {
+	queued, err := s.admit(c)
+	if err != nil {
 		return false, err
 	}
 	number, err := s.append(c)
+	queued(number)
 	if err != nil {
 		return false, err
 	}
@@ -91,20 +93,28 @@ func (s *Session) appendLocked(c *fsm.Change, asked bool) (uint64, error) {
 	return number, nil
 }
 
-// checkLimits returns an error if a registration must not be queued. Those that the session has already do not count again.
-func (s *Session) checkLimits(c *fsm.Change) error {
-	if s.sessions.cfg.CheckLimits == nil || c.Kind != fsm.KindRegister {
-		return nil
+// admit passes a REGISTER to Config.Admit. It does so even for a name that the session has already,
+// because the registry may have deleted that name since.
+func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
+	if s.sessions.cfg.Admit == nil || c.Kind != fsm.KindRegister {
+		return func(uint64) {}, nil
 	}
 	s.mu.Lock()
 	channels, known := s.topics[c.Topic]
 	_, has := slices.BinarySearch(channels, c.Channel)
-	registrations := s.registrations
+	before := s.registrations
 	s.mu.Unlock()
-	if known && (has || c.Channel == "") {
-		return nil
+	after := before
+	if !known {
+		after++
 	}
-	return s.sessions.cfg.CheckLimits(*c, registrations)
+	if c.Channel != "" && !has {
+		after++
+	}
+	if after == before {
+		after = 0
+	}
+	return s.sessions.cfg.Admit(*c, after)
 }
 
 // note adds a topic, and a channel unless it is "", to topics.

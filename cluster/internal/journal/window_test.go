@@ -101,19 +101,19 @@ func TestRegisterWithAFullDisk(t *testing.T) {
 	register(t, s, "topic", "")
 }
 
-// The limits are asked with the number of topics and channels that a session has registered. A change that takes no more of
-// them is not asked for.
+// Admit learns how many registrations a session would have, or 0 if a REGISTER adds none.
 func TestLimitsOfASession(t *testing.T) {
 	const unasked = -1
 	errLimit := errors.New("too many")
 	asked := unasked
 	cfg := testConfig()
-	cfg.CheckLimits = func(_ fsm.Change, registrations int) error {
+	var queued uint64
+	cfg.Admit = func(_ fsm.Change, registrations int) (func(uint64), error) {
 		asked = registrations
-		if registrations >= 5 {
-			return errLimit
+		if registrations > 5 {
+			return nil, errLimit
 		}
-		return nil
+		return func(number uint64) { queued = number }, nil
 	}
 	s, j := loneSession(t, cfg, func() {})
 	for i, c := range []struct {
@@ -121,18 +121,21 @@ func TestLimitsOfASession(t *testing.T) {
 		topic, channel string
 		asked          int
 	}{
-		{s.Register, "a", "", 0}, {s.Register, "a", "", unasked},
-		{s.Register, "a", "y", 1}, {s.Register, "a", "x", 2}, {s.Register, "a", "y", unasked}, {s.Register, "a", "", unasked},
-		{s.Register, "b", "x", 3}, // a topic and a channel
-		{s.Register, "c", "", 5},
-		{s.Unregister, "a", "none", unasked}, {s.Unregister, "none", "", unasked}, {s.Register, "c", "", 5},
-		{s.Unregister, "a", "x", unasked}, {s.Register, "a", "x", 4},
-		{s.Unregister, "a", "", unasked}, {s.Register, "a", "", 2},
+		{s.Register, "a", "", 1}, {s.Register, "a", "", 0},
+		{s.Register, "a", "y", 2}, {s.Register, "a", "x", 3}, {s.Register, "a", "y", 0}, {s.Register, "a", "", 0},
+		{s.Register, "b", "x", 5}, // a topic and a channel
+		{s.Register, "c", "", 6},
+		{s.Unregister, "a", "none", unasked}, {s.Unregister, "none", "", unasked}, {s.Register, "c", "", 6},
+		{s.Unregister, "a", "x", unasked}, {s.Register, "c", "x", 6}, {s.Register, "a", "x", 5},
+		{s.Unregister, "a", "", unasked}, {s.Register, "a", "", 3},
 	} {
 		asked = unasked
 		before := j.Length()
 		_, err := c.do(c.topic, c.channel)
-		refused := c.asked >= 5
+		refused := c.asked > 5
+		if asked != unasked && !refused && queued != j.Newest() {
+			t.Errorf("step %d: queued was called with %d, want %d", i, queued, j.Newest())
+		}
 		if asked != c.asked || errors.Is(err, errLimit) != refused || (j.Length() == before) != refused {
 			t.Errorf("step %d: asked with %d, want %d; error %v, %d changes queued", i, asked, c.asked, err, j.Length()-before)
 		}
