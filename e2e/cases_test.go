@@ -47,6 +47,8 @@ func setupsThatServe() []setup {
 		{name: "the program's name twice", args: append([]string{"/nsqlookupd"}, flags()...), warns: `["/nsqlookupd"]`, oursOnly: true},
 		{name: "quotes of an env file", args: flags(), env: []string{`RAFTLOOKUPD_TOMBSTONE_LIFETIME="30s"`}, warns: "RAFTLOOKUPD_TOMBSTONE_LIFETIME: the quotes"},
 		{name: "a link of Docker", args: flags(), env: []string{"RAFTLOOKUPD_NAME=/web/raftlookupd", "RAFTLOOKUPD_PORT_4160_TCP=tcp://172.17.0.2:4160", "RAFTLOOKUPD_ENV_PATH=/bin"}},
+		{name: "a URL", args: flags("-broadcast-address=http://127.0.0.1:4161"), warns: "is taken as 127.0.0.1"},
+		{name: "a port", args: flags("-broadcast-address=127.0.0.1:4160"), warns: "is taken as 127.0.0.1"},
 		{name: "a short timeout", args: flags("-inactive-producer-timeout=20s"), warns: "nsqds send a PING every 15 seconds"},
 	}
 }
@@ -126,8 +128,8 @@ func TestSetupsThatAreRefused(t *testing.T) {
 		{name: "a variable of a shell", env: []string{"RAFTLOOKUPD_DATA_PATH=$HOME/x", "HOME=/home/me"}, warns: "RAFTLOOKUPD_DATA_PATH: $HOME is not expanded here: write /home/me/x"},
 		{name: "a blank", args: []string{"-data-path=x "}, warns: `-data-path: there is a blank at an end of "x ": write x`},
 		{name: "a command", args: []string{"-broadcast-address=$(hostname)"}, warns: "-broadcast-address: $(hostname) is not expanded here: write "},
-		{name: "a URL", args: []string{"-broadcast-address=http://lookup7:4161"}, warns: "write lookup7"},
-		{name: "a port", file: "broadcast_address = \"lookup7:4160\"", warns: "line 1: broadcast_address: must be a host alone, not \"lookup7:4160\": write lookup7"},
+		{name: "a protection in other words", file: "auth_path = \"a\"", warns: "did you mean auth_file?"},
+		{name: "an en dash", args: []string{"–auth-file", "a"}, warns: "did you mean -auth-file?"},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			const free = "127.0.0.1:0"

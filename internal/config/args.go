@@ -17,7 +17,8 @@ func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, erro
 	if len(args) > 0 && args[0] != "" && args[0][0] != '-' {
 		// Some images have the program as their entrypoint, and are told its name once more.
 		if name := path.Base(args[0]); name != program && name != "nsqlookupd" {
-			return nil, unknownCommand(args[0])
+			p.checkStrayWords(args[:1])
+			return nil, errors.Join(append(p.problems, unknownCommand(args[0]))...)
 		}
 	}
 	line, words, err := p.readFlags(args)
@@ -36,6 +37,7 @@ func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, erro
 		}
 		return nil, ErrVersion
 	}
+	p.checkStrayWords(words)
 	if len(words) > 0 {
 		p.warn("ignored on the command line, because they are neither flags nor values: %q", words)
 	}
@@ -71,6 +73,9 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 				return line, nil, err
 			}
 		}
+		if (value == "" || value == "=") && startsWithWord(args) && !o.nsqlookupds() && !p.takesArgument {
+			return line, nil, fmt.Errorf("%s: a space separates it from its value: did you mean %[1]s=%s?", dashed, args[0])
+		}
 		if err := o.checkFlag(dashed, value, args); err != nil {
 			return line, nil, err
 		}
@@ -82,12 +87,17 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 	return line, words, nil
 }
 
+// startsWithWord reports whether the first argument is neither empty nor a flag.
+func startsWithWord(args []string) bool {
+	return len(args) > 0 && args[0] != "" && !strings.HasPrefix(args[0], "-")
+}
+
 // checkFlag refuses a switch that is neither on nor off, and a list that goes on in the rest of the command line.
 func (o option) checkFlag(dashed, value string, rest []string) error {
 	if _, err := parseBool(value); o.arg == "" && value != "" && err != nil {
 		return fmt.Errorf("%s: %w", dashed, err)
 	}
-	if _, list := o.field.(listField); list && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") && rest[0] != "" {
+	if _, list := o.field.(listField); list && startsWithWord(rest) {
 		return fmt.Errorf("%s: the list ends before %q: write it in one word, like %[1]s=a,b", dashed, rest[0])
 	}
 	return nil
@@ -97,7 +107,18 @@ func (p *parser) unknownFlag(dashed, name string) error {
 	if o, ok := p.meantBy(name); ok {
 		return fmt.Errorf("%s: no such flag: did you mean -%s?", dashed, o.name)
 	}
+	if like := p.paraphrasedBy(name); len(like) > 0 {
+		return fmt.Errorf("%s: no such flag: did you mean -%s?", dashed, like[0].name)
+	}
 	return fmt.Errorf("%s: no such flag", dashed)
+}
+
+// isOwnFlag reports whether an argument is a flag that nsqlookupd does not have.
+func (p *parser) isOwnFlag(arg string) bool {
+	dashed, _, _ := strings.Cut(arg, "=")
+	return slices.ContainsFunc(p.options, func(o option) bool {
+		return !o.nsqlookupds() && (dashed == "-"+o.name || dashed == "--"+o.name)
+	})
 }
 
 // next returns the value of a flag that has none behind a =, and the arguments that remain.
@@ -106,9 +127,16 @@ func (p *parser) next(o option, dashed string, args []string) (value string, res
 		if len(args) == 0 {
 			return "", nil, fmt.Errorf("%s: needs a value", dashed)
 		}
+		if p.isOwnFlag(args[0]) {
+			return "", nil, fmt.Errorf("%s: needs a value, and would swallow the flag %s", dashed, args[0])
+		}
 		return args[0], args[1:], nil
 	}
-	if len(args) == 0 || !slices.Contains([]string{"true", "false", "tcp-https"}, strings.ToLower(args[0])) {
+	values := []string{"true", "false"}
+	if o.name == "tls-required" {
+		values = append(values, "all", "tcp-https")
+	}
+	if len(args) == 0 || !slices.Contains(values, strings.ToLower(args[0])) {
 		return "true", args, nil
 	}
 	p.warn("%s: write %[1]s=%s, because nsqlookupd ignores the word behind a switch, and all flags after it", dashed, args[0])

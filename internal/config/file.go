@@ -103,6 +103,8 @@ func (p *parser) addForeign(foreign []string, at place, value any) []string {
 	o, near := p.meantBy(at.name)
 	if _, table := value.(map[string]any); table {
 		near = false // see checkTable
+	} else if !near {
+		p.noteSlip(at, p.paraphrasedBy(at.name))
 	}
 	switch {
 	case near && !o.nsqlookupds():
@@ -120,6 +122,12 @@ func (p *parser) addForeign(foreign []string, at place, value any) []string {
 	return append(foreign, name)
 }
 
+// noteSlip records a key that may have been meant as one of the candidates.
+func (p *parser) noteSlip(at place, candidates []option) {
+	candidates = slices.DeleteFunc(candidates, func(o option) bool { return !o.inFile() })
+	p.slips = append(p.slips, slip{at: at, candidates: candidates, spell: option.key})
+}
+
 // checkTable refuses a setting in a table, where it has no effect. Those that nsqlookupd and nsqd have too may belong to them.
 func (p *parser) checkTable(f settingsFile, key toml.Key) {
 	last := strings.ReplaceAll(key[len(key)-1], "-", "_")
@@ -127,7 +135,23 @@ func (p *parser) checkTable(f settingsFile, key toml.Key) {
 		ours := !o.nsqlookupds() && !o.nsqds() && strings.Contains(last, "_")
 		if o.inFile() && last == o.key() && (ours || key[0] == program) || strings.Join(key, "_") == o.key() && !o.nsqlookupds() {
 			p.fail("%s: has no effect in the table [%s]: write %s = … above the first table", f.place(key[len(key)-1]), key[0], o.key())
+			return
 		}
+	}
+
+	at := f.place(key[len(key)-1])
+	at.name = key.String()
+	switch table := strings.ToLower(key[0]); {
+	case table == "entry" && last == "may":
+		p.noteSlip(at, []option{p.option("auth-file")}) // The contents of an auth file.
+	case strings.Contains(table, "nsq") && !strings.Contains(table, "lookupd"):
+		// The table belongs to another of NSQ's programs.
+	default:
+		candidates := p.paraphrasedBy(strings.TrimPrefix(at.name, "nsqlookupd."))
+		if len(candidates) == 0 {
+			candidates = p.renamedBy(last)
+		}
+		p.noteSlip(at, slices.DeleteFunc(candidates, func(o option) bool { return !o.protects() }))
 	}
 }
 

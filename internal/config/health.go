@@ -25,6 +25,7 @@ type Health struct {
 // settings are ignored, so that the flags of the daemon may be repeated. After -help the error is flag.ErrHelp.
 func ParseHealth(args, environ []string) (h Health, err error) {
 	p := newParser()
+	p.takesArgument = true
 	p.options = append(p.options, option{name: "token-file", arg: "FILE", field: ignored{}, flagOnly: true})
 	line, rest, err := p.readFlags(args)
 	switch {

@@ -41,6 +41,26 @@ func (p *parser) meant(o option, text string, at place) (string, error) {
 	return inner, nil
 }
 
+// broadcastHost returns the host of a broadcast address that has a scheme, a port or a path, or "" if
+// it has only a port. Validate rejects what is still no host.
+func (p *parser) broadcastHost(text string, at place) string {
+	address := text
+	if !strings.Contains(address, "://") {
+		address, _, _ = strings.Cut(address, "/")
+	}
+	host, port := split(address)
+	switch {
+	case host == strings.Trim(text, "[]"):
+		return text
+	case host == "" && port != "":
+		return ""
+	case validHost(host):
+		p.warn("%s: must be a host alone, so %q is taken as %s", at, text, host)
+		return host
+	}
+	return text
+}
+
 // isSecret reports whether the value of an option is a private key or a key for gossip.
 func isSecret(o option, text string) bool {
 	if o.name != "gossip-key-file" || strings.HasPrefix(text, "/") { // a path may look like base64

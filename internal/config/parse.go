@@ -38,10 +38,12 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 	if path, err := p.fileNamed(line, env); err != nil {
 		p.problems = append(p.problems, err)
 	} else if path != "" {
+		p.given["config"] = place{name: "-config"}
 		p.apply(p.applyFile(path))
 	}
 	p.apply(env)
 	p.apply(line)
+	p.rejectSlips()
 	p.config.complete(p.given)
 	if len(p.problems) == 0 { // else a value that cannot be parsed would be reported twice
 		p.problems = append(p.problems, p.asTyped(p.config.Validate()))
@@ -80,6 +82,10 @@ type parser struct {
 	given    given
 	problems []error
 	warnings []string
+	slips    []slip
+
+	// takesArgument is set for a command that expects a word after its flags.
+	takesArgument bool
 }
 
 func (p *parser) fail(format string, args ...any) {
@@ -118,10 +124,12 @@ func (p *parser) environment(environ []string) map[string]typed {
 }
 
 func (p *parser) unknownVariable(key string) {
-	if o, ok := p.meantBy(strings.TrimPrefix(key, envPrefix)); ok {
+	name := strings.TrimPrefix(key, envPrefix)
+	if o, ok := p.meantBy(name); ok {
 		p.fail("%s: no such setting in the environment: did you mean %s?", key, o.env())
 		return
 	}
+	p.slips = append(p.slips, slip{at: place{name: key}, candidates: p.paraphrasedBy(name), spell: option.env})
 	p.warn("%s: ignored, because raftlookupd has no such setting", key)
 }
 
@@ -147,6 +155,9 @@ func (p *parser) set(o option, t typed) {
 		if err != nil {
 			p.fail("%s: %w", t.at, err)
 			return
+		}
+		if o.name == "broadcast-address" {
+			text = p.broadcastHost(text, t.at)
 		}
 		if text == "" && o.needsValue() {
 			p.warn("%s: is empty, and does not count", t.at)

@@ -1,0 +1,85 @@
+package config
+
+import (
+	"os"
+	"slices"
+	"strings"
+)
+
+// slip is a name that is no setting, but was probably meant as one that nsqlookupd does not have.
+// Ignoring it could leave a replica open to everyone.
+type slip struct {
+	at         place
+	candidates []option
+	spell      func(option) string // writes a candidate the way at is written
+}
+
+// rejectSlips fails for each slip whose setting is missing. If the setting was given as well, the
+// name belongs to something else, such as a variable that a wrapper script passes on as a flag.
+func (p *parser) rejectSlips() {
+	for _, s := range p.slips {
+		missing := slices.IndexFunc(s.candidates, func(o option) bool { return !p.given.Given(o.name) })
+		if missing >= 0 {
+			p.fail("%s: no such setting: did you mean %s?", s.at, s.spell(s.candidates[missing]))
+		}
+	}
+}
+
+// checkStrayWords rejects words on the command line that were meant to set one of our own settings.
+// Others are ignored, as nsqlookupd does. A slip here is reported even if the setting is given
+// elsewhere, because the command line would have overridden it.
+func (p *parser) checkStrayWords(words []string) {
+	for _, word := range words {
+		for _, field := range strings.Fields(word) {
+			name, value, _ := strings.Cut(strings.TrimLeftFunc(field, isDecoration), "=")
+			if o, ok := p.ownSettingLike(name); ok {
+				p.fail("%q is not a flag: did you mean -%s? Write one ASCII hyphen before the name", word, o.name)
+				return
+			}
+			if path := firstFile(field, value); path != "" && p.hasOwnSettings(path) {
+				p.fail("%q is neither a flag nor a value: did you mean -config=%s?", word, path)
+				return
+			}
+		}
+	}
+}
+
+// isDecoration reports whether r may precede a flag's name after a copy from a formatted page or a
+// quoting mistake: any kind of dash, quote, backslash or invisible character.
+func isDecoration(r rune) bool { return r > '~' || strings.ContainsRune(`-\'"`+"`", r) }
+
+// ownSettingLike returns the setting that a stray word names, unless nsqlookupd has it too.
+func (p *parser) ownSettingLike(name string) (option, bool) {
+	name = strings.TrimPrefix(strings.TrimRight(name, `:"'`), envPrefix)
+	if strings.ContainsAny(name, "/.") {
+		return option{}, false // A path or a host.
+	}
+	if o, ok := p.meantBy(name); ok {
+		return o, !o.nsqlookupds()
+	}
+	for _, o := range p.paraphrasedBy(name) {
+		if !o.nsqlookupds() {
+			return o, true
+		}
+	}
+	return option{}, false
+}
+
+// firstFile returns the first of the paths that is a regular file, or "".
+func firstFile(paths ...string) string {
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			return path
+		}
+	}
+	return ""
+}
+
+// hasOwnSettings reports whether path is a configuration file with a setting that is ours alone.
+func (p *parser) hasOwnSettings(path string) bool {
+	f, err := readFile(path)
+	return err == nil && slices.ContainsFunc(p.options, func(o option) bool {
+		_, set := f.values[o.key()]
+		return set && !o.nsqlookupds()
+	})
+}

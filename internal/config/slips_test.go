@@ -1,0 +1,118 @@
+package config
+
+import (
+	"io"
+	"strings"
+	"testing"
+)
+
+// TestSlipsInNames gives each name as a key and as a variable.
+func TestSlipsInNames(t *testing.T) {
+	for name, want := range map[string]string{
+		"auth_path":           "auth_file",
+		"authpath":            "auth_file",
+		"authentication_file": "auth_file",
+		"auth_enabled":        "auth_file",
+		"acl_file":            "auth_file",
+		"allowed_nsqds":       "allow_nsqd",
+		"nsqd_allowlist":      "allow_nsqd",
+		"allowed_networks":    "allow_nsqd",
+		"ssl_certificate":     "tls_cert",
+		"cert_file":           "tls_cert",
+		"enable_tls":          "tls_cert",
+		"ca_file":             "tls_root_ca_file",
+		"require_tls":         "tls_required",
+		"tls_client_auth":     "tls_client_auth_policy",
+		"cluster_ssl":         "cluster_tls",
+		"gossip_secret":       "gossip_key_file",
+		"connection_limit":    "max_connections",
+		"max_channels":        "max_channels_per_topic",
+		"proxy_protocol":      "proxy_protocol_from",
+		"data_dir":            "data_path",
+		"join_addresses":      "join",
+	} {
+		_, err := Parse([]string{"-config", file(t, name+` = "x"`)}, nil, io.Discard)
+		if err == nil || !strings.HasSuffix(err.Error(), "did you mean "+want+"?") {
+			t.Errorf("key %s: got %v, want the suggestion %s", name, err, want)
+		}
+		variable := envPrefix + strings.ToUpper(name)
+		_, err = Parse(nil, []string{variable + "=x"}, io.Discard)
+		if err == nil || !strings.HasSuffix(err.Error(), "did you mean "+envPrefix+strings.ToUpper(want)+"?") {
+			t.Errorf("%s: got %v, want the suggestion %s", variable, err, want)
+		}
+	}
+}
+
+func TestSlipsInForm(t *testing.T) {
+	protected := file(t, `auth_file = "a"`)
+	for _, c := range []struct{ args, env, file, want string }{
+		{args: "-auth-file= a", want: "did you mean -auth-file=a?"},
+		{args: "-auth-file = a", want: "did you mean -auth-file=a?"},
+		{args: "-cluster-tls= require", want: "did you mean -cluster-tls=require?"},
+		{args: "–auth-file a", want: "did you mean -auth-file?"},
+		{args: "-verbose —tls-required", want: "did you mean -tls-required?"},
+		{args: "-verbose auth-file=a", want: "did you mean -auth-file?"},
+		{args: "-verbose '-allow-nsqd=10.0.0.0/8'", want: "did you mean -allow-nsqd?"},
+		{args: "-verbose RAFTLOOKUPD_AUTH_PATH=a", want: "did you mean -auth-file?"},
+		{args: "-broadcast-address -auth-file a", want: "would swallow the flag -auth-file"},
+		{args: "-auth-path a", want: "did you mean -auth-file?"},
+		{args: "-config= " + protected, want: "did you mean -config=" + protected},
+		{args: "-verbose config=" + protected, want: "did you mean -config=" + protected},
+		{env: "RAFTLOOKUPD_CONFIG_FILE=a", want: "did you mean RAFTLOOKUPD_CONFIG?"},
+		{file: "authPath = 'a'", want: "did you mean auth_file?"},
+		{file: "[auth]\npath = 'a'", want: "line 2: auth.path: no such setting: did you mean auth_file?"},
+		{file: "[security]\ntls_cert = 'a'", want: "did you mean tls_cert?"},
+		{file: "[nsqlookupd]\nssl = true", want: "did you mean tls_cert?"},
+		{file: "[[entry]]\nname = 'anonymous'\nmay = ['read']", want: "did you mean auth_file?"},
+	} {
+		args := strings.Fields(c.args)
+		if c.file != "" {
+			args = append(args, "-config", file(t, c.file))
+		}
+		if _, err := Parse(args, []string{c.env}, io.Discard); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s%s%s: got %v, want %s", c.args, c.env, c.file, err, c.want)
+		}
+	}
+}
+
+func TestForeignNamesAreNoSlips(t *testing.T) {
+	foreign := file(t, `auth_http_addresses = []
+http_client_tls_cert = "a"
+allow_config_from_cidr = "a"
+acl_http_header = "a"
+max_channel_consumers = 1
+db_ssl_mode = "a"
+author = "a"
+cluster_name = "a"
+config = "a"
+[database]
+ssl = true
+[nsqadmin]
+tls_cert = "a"
+`)
+	environ := []string{
+		"RAFTLOOKUPD_AUTH_PATH=a", // A wrapper script passes it on as the flag below.
+		"RAFTLOOKUPD_CONFIG_FILE=" + foreign,
+		"RAFTLOOKUPD_OPTS=-verbose",
+		"RAFTLOOKUPD_TLS_SERVICE_HOST=10.0.0.1",
+		"RAFTLOOKUPD_TLS_PORT=tcp://10.0.0.1:4161",
+		"RAFTLOOKUPD_ENV_AUTH_PATH=a",
+	}
+	for _, args := range [][]string{
+		{"-config", foreign, "-auth-file=a", "start", "/etc/auth", "–verbose", "–http-address=:1", file(t, "verbose = true")},
+		{"-config", file(t, `auth_path = "b"`), "-auth-file=a"},
+	} {
+		if _, err := Parse(args, environ, io.Discard); err != nil {
+			t.Errorf("%q: %v", args, err)
+		}
+	}
+	if _, err := Parse([]string{"-config", foreign}, nil, io.Discard); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestHealthcheckTakesAnAddressAfterAnEmptyFlag(t *testing.T) {
+	if h, err := ParseHealth([]string{"-token-file=", "lookup1:4161"}, nil); err != nil || !h.Given {
+		t.Errorf("%+v, %v", h, err)
+	}
+}
