@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -18,6 +19,17 @@ type Files struct {
 	Cert string // the certificate, and the intermediate ones that others need to check it
 	Key  string // of Cert
 	CA   string // certificates that those of the other side are checked against; "" for none
+}
+
+// Warnings describes the parts of the certificate and CA files that cannot be used.
+func (f Files) Warnings() []string {
+	var warnings []string
+	for _, path := range slices.Compact([]string{f.Cert, f.CA}) {
+		if warning := pemfile.Warning(path); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
 }
 
 // Server holds the TLS settings of a listener. Its methods may be called from any goroutine.

@@ -1,3 +1,4 @@
-// Package pemfile reads certificates and keys from PEM files, whole or not at all. Go's own functions skip what they cannot read,
-// so a CA could be missing without a word. It starts no goroutine, and imports only textfile and the standard library.
+// Package pemfile reads certificates and keys from PEM files. Like crypto/tls, it uses what it can and
+// fails only if nothing usable is left. Unlike crypto/tls, it can report what it skipped, so that a CA
+// does not go missing silently. It starts no goroutine, and imports only textfile and the standard library.
 package pemfile

@@ -6,6 +6,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
@@ -16,11 +17,11 @@ type File struct{ Path, Text string }
 
 // Read reads a file.
 func Read(path string) (File, error) {
-	text, err := textfile.Read(path, textfile.Limit)
+	text, err := textfile.Read(path, textfile.Large) // Bundles with revocation lists can be large.
 	return File{path, text}, err
 }
 
-// Pool returns the certificates of the file as CAs.
+// Pool returns the usable certificates of the file as CAs.
 func (f File) Pool() (*x509.CertPool, error) {
 	all, err := Certificates(f.Text)
 	if err != nil {
@@ -33,7 +34,7 @@ func (f File) Pool() (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// ReadPool returns the certificates of a file as CAs.
+// ReadPool returns the usable certificates of a file as CAs.
 func ReadPool(path string) (*x509.CertPool, error) {
 	f, err := Read(path)
 	if err != nil {
@@ -44,26 +45,30 @@ func ReadPool(path string) (*x509.CertPool, error) {
 
 // Pair returns the certificates of one file with the private key of another. Both may be the same.
 func Pair(cert, key File) (tls.Certificate, error) {
-	certs, err := Certificates(cert.Text)
-	if err != nil {
+	if _, err := Certificates(cert.Text); err != nil {
 		return tls.Certificate{}, fmt.Errorf("use certificate %s: %w", cert.Path, err)
 	}
-	keys, err := blocks(key.Text)
-	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("use key %s: %w", key.Path, err)
-	}
-	var certText, keyText []byte
-	for _, c := range certs {
-		certText = append(certText, pem.EncodeToMemory(&pem.Block{Type: certificate, Bytes: c.Raw})...)
-	}
-	for _, b := range keys {
-		keyText = append(keyText, pem.EncodeToMemory(b.Block)...)
-	}
+	certText, certDamage := normalize(cert)
+	keyText, keyDamage := normalize(key)
 	pair, err := tls.X509KeyPair(certText, keyText)
 	if err != nil {
-		return pair, fmt.Errorf("use certificate %s with key %s: %w", cert.Path, key.Path, err)
+		causes := slices.Concat([]string{err.Error()}, certDamage, keyDamage)
+		return pair, fmt.Errorf("use certificate %s with key %s: %s", cert.Path, key.Path, summarize(causes))
 	}
 	return pair, nil
+}
+
+// normalize returns the intact blocks of a file in the form that crypto/tls reads, and describes the
+// damaged ones.
+func normalize(f File) (text []byte, damage []string) {
+	found, damage := blocks(f.Text)
+	for _, b := range found {
+		text = append(text, pem.EncodeToMemory(b.Block)...)
+	}
+	for i := range damage {
+		damage[i] = f.Path + ": " + damage[i]
+	}
+	return text, damage
 }
 
 // ReadPair returns the certificates of one file with the private key of another.
@@ -76,30 +81,57 @@ func ReadPair(cert, key string) (tls.Certificate, error) {
 	return Pair(c, k)
 }
 
-// Certificates returns the certificates of a PEM text, which may have keys too. The error names the first block that is neither,
-// or that cannot be read.
+// Certificates returns the usable certificates of a PEM text, which may contain keys too. It fails
+// only if there is none.
 func Certificates(text string) ([]*x509.Certificate, error) {
-	found, err := blocks(text)
-	if err != nil {
-		return nil, err
+	all, skipped := parse(text)
+	if len(all) == 0 {
+		return nil, errors.New(summarize(slices.Insert(skipped, 0, "it has no certificate in PEM form")))
 	}
-	var all []*x509.Certificate
+	return all, nil
+}
+
+// Warning describes the parts of a certificate or CA file that cannot be used. It returns "" if there
+// are none, and for a file that cannot be used at all, which Pool and Pair report as an error.
+func Warning(path string) string {
+	f, err := Read(path)
+	if err != nil {
+		return ""
+	}
+	all, skipped := parse(f.Text)
+	if len(all) == 0 || len(skipped) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s is only partly usable: %s", path, summarize(skipped))
+}
+
+// parse returns the certificates of a text, and describes each block that is neither one nor a key.
+func parse(text string) (all []*x509.Certificate, skipped []string) {
+	found, skipped := blocks(text)
 	for _, b := range found {
 		switch {
 		case b.Type == certificate:
-			c, err := x509.ParseCertificate(b.Bytes)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", b.name, err)
+			if c, err := x509.ParseCertificate(b.Bytes); err != nil {
+				skipped = append(skipped, fmt.Sprintf("%s: %v", b.name, err))
+			} else {
+				all = append(all, c)
 			}
-			all = append(all, c)
-		case !strings.HasSuffix(b.Type, "PRIVATE KEY") && !strings.HasSuffix(b.Type, "PARAMETERS"): // some keep all in one file
-			return nil, fmt.Errorf("%s is neither a CERTIFICATE nor a key: remove or convert it", b.name)
+		case b.Type == "X509 CRL":
+			skipped = append(skipped, b.name+" is ignored, because revocation is not checked")
+		case !strings.HasSuffix(b.Type, "PRIVATE KEY") && !strings.HasSuffix(b.Type, "PARAMETERS"):
+			skipped = append(skipped, b.name+" is neither a CERTIFICATE nor a key: remove or convert it")
 		}
 	}
-	if len(all) == 0 {
-		return nil, errors.New("it has no certificate in PEM form")
+	return all, skipped
+}
+
+// summarize joins the first few problems into one line.
+func summarize(problems []string) string {
+	const most = 5
+	if len(problems) > most {
+		return fmt.Sprintf("%s; and %d more", strings.Join(problems[:most], "; "), len(problems)-most)
 	}
-	return all, nil
+	return strings.Join(problems, "; ")
 }
 
 type block struct {
@@ -113,9 +145,9 @@ const (
 	certificate = "CERTIFICATE"
 )
 
-// blocks returns the blocks of a text. It finds each beginning, also behind the end of another block on the same line, which is what
-// files look like that were joined without a newline.
-func blocks(text string) ([]block, error) {
+// blocks returns the intact blocks of a text, and describes the damaged ones. A block may begin on the
+// line where another ends, as in files that were joined without a newline.
+func blocks(text string) (all []block, damage []string) {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		if lines[i] = strings.TrimSpace(line); strings.HasPrefix(lines[i], "#") {
@@ -125,18 +157,21 @@ func blocks(text string) ([]block, error) {
 	parts := strings.Split(strings.Join(lines, "\n"), begin)
 	line := 1 + strings.Count(parts[0], "\n")
 	if strings.Contains(parts[0], end) {
-		return nil, errors.New("the beginning of its first block is missing")
+		damage = append(damage, "the beginning of its first block is missing")
 	}
-	var all []block
 	for i, part := range parts[1:] {
 		kind, _, _ := strings.Cut(part, "\n")
 		kind, _, _ = strings.Cut(kind, "-") // without a newline, a secret may follow
 		b := block{name: fmt.Sprintf("block %d (%s, line %d)", i+1, strings.TrimSpace(kind), line)}
-		if b.Block, _ = pem.Decode([]byte(begin + part)); b.Block == nil || strings.Count(part, end) > 1 {
-			return nil, fmt.Errorf("%s is cut off or damaged", b.name)
+		if b.Block, _ = pem.Decode([]byte(begin + part)); b.Block == nil {
+			damage = append(damage, b.name+" is cut off or damaged")
+		} else {
+			all = append(all, b)
 		}
-		all = append(all, b)
+		if strings.Count(part, end) > 1 {
+			damage = append(damage, "the beginning of the block after "+b.name+" is missing")
+		}
 		line += strings.Count(part, "\n")
 	}
-	return all, nil
+	return all, damage
 }
