@@ -5,9 +5,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/doctor"
 )
 
@@ -41,7 +43,7 @@ func showConfig(args, environ []string, out, stderr io.Writer) error {
 		return err
 	}
 	errs, expiring := doctor.Files(cfg)
-	warnings := cfg.Log.Warnings
+	warnings := slices.Concat(cfg.Log.Warnings, daemon.FileWarnings(cfg))
 	for _, f := range expiring {
 		warnings = append(warnings, f.What)
 	}

@@ -181,8 +181,6 @@ func TestBadFiles(t *testing.T) {
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\n[[entry]]\nname=\"anonymous\"": "two entries are named",
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"admin\"]\ntopics=[\"a\"]":               "topics limits only read and write",
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\"[\"]":                "which is no pattern",
-		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\"{ci,ab}-*\"]":        `line 2: entry "anonymous": topics has "{ci", but no topic has a {`,
-		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\" \"]":                "topics has no pattern",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
@@ -254,4 +252,20 @@ func FuzzParse(f *testing.F) {
 			_ = caller.May(Read, "topic")
 		}
 	})
+}
+
+func TestPatternsThatMatchNothingWarnAndGrantNothing(t *testing.T) {
+	for _, pattern := range []string{"{a,b,c}-*", "(a|b), b", "^b$", " ", "", ","} {
+		entries, err := Parse(fmt.Sprintf("[[entry]]\nname = 'anonymous'\nmay = ['read']\ntopics = [%q]", pattern))
+		if err != nil {
+			t.Errorf("%q: %v", pattern, err)
+			continue
+		}
+		if warnings := entries[0].Warnings(); len(warnings) != 1 {
+			t.Errorf("%q: warnings %q", pattern, warnings)
+		}
+		if err := (Caller{entries: []*Entry{&entries[0]}}).May(Read, "b"); err == nil {
+			t.Errorf("%q grants topic b", pattern)
+		}
+	}
 }

@@ -94,10 +94,10 @@ func Parse(text string) ([]Entry, error) {
 		e := &file.Entries[i]
 		written := e.Name
 		problems := e.prepare()
-		if names[e.Name] {
+		if names[written] {
 			found.Add([]string{written}, "two entries are named %q", e.Name)
 		}
-		names[e.Name] = true
+		names[written] = true
 		label := fmt.Sprintf("entry %q", e.Name)
 		if e.Name == "" {
 			label = fmt.Sprintf("entry %d", i+1)
@@ -134,11 +134,8 @@ func (e *Entry) prepare() (problems []string) {
 	for _, text := range []*string{&e.Name, &e.TokenSHA256, &e.Certificate, &e.Network} {
 		*text = strings.TrimSpace(*text)
 	}
-	topics := e.Topics
-	e.May, e.Topics = items(e.May), items(e.Topics)
-	if len(topics) > 0 && len(e.Topics) == 0 {
-		problems = append(problems, "topics has no pattern; leave it out for all topics")
-	}
+	e.May = items(e.May)
+	e.Topics = patterns(e.Topics)
 	if e.Name == "" || strings.ContainsAny(e.Name, "\"\n") {
 		problems = append(problems, "it needs a name, without quotes")
 	}
@@ -175,9 +172,51 @@ func (e *Entry) prepare() (problems []string) {
 	for _, pattern := range e.Topics {
 		if _, err := path.Match(pattern, ""); err != nil {
 			problems = append(problems, fmt.Sprintf("topics has %q, which is no pattern", pattern))
-		} else if i := strings.IndexAny(pattern, "{}|()$%/"); i >= 0 && !strings.Contains(pattern, "[") {
-			problems = append(problems, fmt.Sprintf("topics has %q, but no topic has a %c; * stands for any characters, and more patterns are more items", pattern, pattern[i]))
 		}
 	}
 	return problems
+}
+
+// patterns splits the items of topics that are lists themselves. An item that can match nothing stays
+// as it is: splitting "{a,b,c}-*" would grant topic b, and dropping "" could leave an empty list,
+// which grants all topics.
+func patterns(topics []string) []string {
+	var all []string
+	for _, text := range topics {
+		parts := item.FindAllString(text, -1)
+		if len(parts) == 0 || slices.ContainsFunc(parts, hasForeignSyntax) {
+			parts = []string{text}
+		}
+		all = append(all, parts...)
+	}
+	return all
+}
+
+// hasForeignSyntax reports whether a pattern uses the syntax of a shell or a regular expression, which
+// no topic name contains. Inside a character class such characters are harmless.
+func hasForeignSyntax(pattern string) bool {
+	return strings.ContainsAny(pattern, "{}|()$%/") && !strings.Contains(pattern, "[")
+}
+
+// Warnings describes the patterns of the entry that can match no topic.
+func (e *Entry) Warnings() []string {
+	var warnings []string
+	for _, pattern := range e.Topics {
+		if parts := item.FindAllString(pattern, -1); len(parts) != 1 || hasForeignSyntax(pattern) {
+			warnings = append(warnings, fmt.Sprintf("entry %q: topics has %q, which matches no topic: "+
+				"use * for any characters, and one list item for each pattern", e.Name, pattern))
+		}
+	}
+	return warnings
+}
+
+// Warnings describes what is accepted in the file but probably not meant.
+func (f *File) Warnings() []string {
+	var warnings []string
+	for _, e := range *f.Current() {
+		for _, warning := range e.Warnings() {
+			warnings = append(warnings, fmt.Sprintf("auth file %s: %s", f.Path, warning))
+		}
+	}
+	return warnings
 }

@@ -69,6 +69,7 @@ func (p *program) access() (a access, err error) {
 		}
 		a.tls.Certificates = []tls.Certificate{pair}
 	}
+	p.warn(a.files.Warnings()...)
 	if f.tokenFile != "" {
 		text, err := textfile.Read(f.tokenFile, textfile.Limit)
 		if err != nil {
@@ -79,6 +80,13 @@ func (p *program) access() (a access, err error) {
 		}
 	}
 	return a, nil
+}
+
+// warn prints warnings about input files on stderr.
+func (p *program) warn(warnings ...string) {
+	for _, warning := range warnings {
+		p.note("lookupctl: warning: %s", warning)
+	}
 }
 
 // authorizer adds a token to each request.

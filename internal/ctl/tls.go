@@ -136,6 +136,7 @@ func (p *program) tlsInspect() *cobra.Command {
 				if err != nil {
 					return err
 				}
+				p.warn(certs.Files{Cert: file}.Warnings()...)
 				all = append(all, found...)
 			}
 			return p.showCertificateList(all)

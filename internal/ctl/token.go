@@ -44,6 +44,7 @@ by themselves within five seconds. The token is shown only once.`,
 			if err := e.Check(); err != nil {
 				return usageError{err.Error()}
 			}
+			p.warn(e.Warnings()...)
 			entry := fmt.Sprintf("[[entry]]\nname = %q\ntoken_sha256 = %q\nmay = %s\n", e.Name, e.TokenSHA256, tomlList(e.May))
 			if len(e.Topics) > 0 {
 				entry += "topics = " + tomlList(e.Topics) + "\n"
@@ -83,6 +84,7 @@ func (p *program) tokenList() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			p.warn(file.Warnings()...)
 			all := []AuthEntry{}
 			rows := [][]cell{{{"NAME", bold}, {"KIND", bold}, {"MAY", bold}, {"TOPICS", bold}, {"UNTIL", bold}}}
 			for _, e := range *file.Current() {

@@ -22,7 +22,7 @@ func TestTokenForListsOfPatterns(t *testing.T) {
 			t.Errorf("exit code %d, %s\n%s, want %s", r.code, r.stderr.String(), r.stdout.String(), want)
 		}
 	}
-	if r := today().do(t, "token", "create", "ci", "--topics", "{ci,ab}-*"); r.code != exitUsage || !strings.Contains(r.stderr.String(), `lookupctl: entry "ci": topics has "{ci", but no topic has a {`) {
+	if r := today().do(t, "token", "create", "ci", "--topics", "{ci,ab}-*"); r.code != 0 || !strings.Contains(r.stderr.String(), `which matches no topic`) {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }

@@ -300,5 +300,5 @@ func (d *Daemon) watchFiles(ctx context.Context) error {
 	if d.cfg.Security.NetworksFile != "" {
 		sources = append(sources, reload.Source{What: "networks file", Reload: d.networks.Reload})
 	}
-	return reload.Watch(ctx, d.log, d.reload, sources...)
+	return reload.Watch(ctx, d.log, d.reload, d.withFileWarnings(sources)...)
 }

@@ -3,6 +3,7 @@ package networks
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"net/netip"
@@ -25,6 +26,9 @@ type Network struct {
 
 	prefix netip.Prefix
 	reach  map[endpoint]endpoint // Addresses, parsed
+
+	// ignored describes the entries that repeat this network or one of its addresses in another spelling.
+	ignored []string
 }
 
 // endpoint is a host and one of its ports, or 0 for all.
@@ -54,6 +58,21 @@ func Open(path string) (*File, error) {
 	return f, err
 }
 
+// Warnings describes what is accepted in the file but has no effect.
+func (f *File) Warnings() []string {
+	all := f.Current()
+	if all == nil {
+		return nil
+	}
+	var warnings []string
+	for _, n := range *all {
+		for _, ignored := range n.ignored {
+			warnings = append(warnings, fmt.Sprintf("networks file %s: %s", f.Path, ignored))
+		}
+	}
+	return warnings
+}
+
 // Parse returns the networks of a networks file, the smallest first. The error lists what is wrong, with the numbers of the
 // lines.
 func Parse(text string) ([]Network, error) {
@@ -67,21 +86,23 @@ func Parse(text string) ([]Network, error) {
 		found.Add(key, "there is no key %s: a network has zone, region and addresses", key[len(key)-1])
 	}
 	networks := make([]Network, 0, len(tables))
-	names := make(map[netip.Prefix]string, len(tables))
+	positions := make(map[netip.Prefix]int, len(tables))
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		n := tables[name]
 		prefix, err := netip.ParsePrefix(strings.TrimSpace(name))
 		n.prefix = hostaddr.Unmap(prefix)
-		other, twice := names[n.prefix]
+		first, twice := positions[n.prefix]
 		switch {
 		case err != nil || n.prefix.Addr().Is4In6():
 			found.Add([]string{name}, "%q is no network: write it like 10.0.0.0/8 or 10.1.2.3/32", name)
 		case n.prefix != n.prefix.Masked():
 			found.Add([]string{name}, "%s is an address in a network: write %s", name, n.prefix.Masked())
 		case twice:
-			found.Add([]string{name}, "%q is the same network as %q", name, other)
+			warning := fmt.Sprintf("%q is ignored, because it is another spelling of %s", name, n.prefix)
+			networks[first].ignored = append(networks[first].ignored, warning)
+			continue
 		}
-		names[n.prefix] = name
+		positions[n.prefix] = len(networks)
 		n.Zone, n.Region = strings.TrimSpace(n.Zone), strings.TrimSpace(n.Region)
 		n.parseAddresses(func(from, format string, args ...any) { found.Add([]string{name, from}, format, args...) })
 		networks = append(networks, n)
@@ -105,10 +126,11 @@ func (n *Network) parseAddresses(bad func(from, format string, args ...any)) {
 		switch host, leads := leadsTo[from.host]; {
 		case !fromOK || !toOK || (from.port == 0) != (to.port == 0):
 			bad(announced, `write "host:port" = "host:port", or "host" = "host" if the ports stay the same, not %q = %q`, announced, n.Addresses[announced])
+		case known:
+			n.ignored = append(n.ignored, fmt.Sprintf("%s in %s is ignored, because it is listed twice", announced, n.prefix))
+			continue
 		case leads && host != to.host:
 			bad(announced, "%s leads to %s and to %s, but an nsqd has one host for both of its ports", from.host, host, to.host)
-		case known:
-			bad(announced, "%s is there twice", announced)
 		case twice:
 			bad(announced, "%s and %s both lead to %s", former, announced, n.Addresses[announced])
 		}

@@ -51,25 +51,22 @@ func open(t *testing.T, text string) (*File, string) {
 
 func TestErrorsNameTheLine(t *testing.T) {
 	for text, want := range map[string]string{
-		"\n[\"10.0.0.0\"]":                                        `line 2: "10.0.0.0" is no network: write it like 10.0.0.0/8 or 10.1.2.3/32`,
-		"# \"10.0.0.1/8\"\n[\"10.0.0.1/8\"]":                      "line 2: 10.0.0.1/8 is an address in a network: write 10.0.0.0/8",
-		"[\"::ffff:10.0.0.0/95\"]":                                `line 1: "::ffff:10.0.0.0/95" is no network`,
-		"[\"10.0.0.0/8\"]\n[\"::ffff:10.0.0.0/104\"]":             `line 2: "::ffff:10.0.0.0/104" is the same network as "10.0.0.0/8"`,
-		"[\"10.0.0.0/8\"]\n[\"10.0.0.0/8 \"]":                     `line 2: "10.0.0.0/8 " is the same network`,
-		"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"A.:1\"=\"b:2\"": "line 2: a:1 is there twice",
-		"[\"10.0.0.0/8\"]\nzone = \"a\"\nzones = \"b\"":           "line 3: there is no key zones: a network has zone, region and addresses",
-		"[\"10.0.0.0/8\"]\nzone = 1":                              "line 2",
-		"[\"10.0.0.0/8\"]\n[\"10.0.0.0/8\"]":                      "line 2",
-		"zone = \"a\"":                                            "line 1",
-		"[\"::/0\".addresses]\n\"a:1\" = \"b\"":                   `line 2: write "host:port" = "host:port", or "host" = "host" if the ports stay the same, not "a:1" = "b"`,
-		"[\"::/0\".addresses]\n\"a\" = \"b:1\"":                   "line 2: write",
-		"[\"::/0\".addresses]\n\"a:0\" = \"b:1\"":                 "line 2: write",
-		"[\"::/0\".addresses]\n\"a:1\" = \"b:65536\"":             "line 2: write",
-		"[\"::/0\".addresses]\n\"a\" = \"http://b\"":              "line 2: write",
-		"[\"::/0\".addresses]\n\"a\" = \"\"":                      "line 2: write",
-		"[\"::/0\"]\naddresses = {\"a:1\" = \"b:c:1\"}":           "line 2: write",
-		"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"a:2\"=\"c:1\"":  "line 3: a leads to b and to c, but an nsqd has one host for both of its ports",
-		"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"c:1\"=\"b:1\"":  "line 3: a:1 and c:1 both lead to b:1",
+		"\n[\"10.0.0.0\"]":                                       `line 2: "10.0.0.0" is no network: write it like 10.0.0.0/8 or 10.1.2.3/32`,
+		"# \"10.0.0.1/8\"\n[\"10.0.0.1/8\"]":                     "line 2: 10.0.0.1/8 is an address in a network: write 10.0.0.0/8",
+		"[\"::ffff:10.0.0.0/95\"]":                               `line 1: "::ffff:10.0.0.0/95" is no network`,
+		"[\"10.0.0.0/8\"]\nzone = \"a\"\nzones = \"b\"":          "line 3: there is no key zones: a network has zone, region and addresses",
+		"[\"10.0.0.0/8\"]\nzone = 1":                             "line 2",
+		"[\"10.0.0.0/8\"]\n[\"10.0.0.0/8\"]":                     "line 2",
+		"zone = \"a\"":                                           "line 1",
+		"[\"::/0\".addresses]\n\"a:1\" = \"b\"":                  `line 2: write "host:port" = "host:port", or "host" = "host" if the ports stay the same, not "a:1" = "b"`,
+		"[\"::/0\".addresses]\n\"a\" = \"b:1\"":                  "line 2: write",
+		"[\"::/0\".addresses]\n\"a:0\" = \"b:1\"":                "line 2: write",
+		"[\"::/0\".addresses]\n\"a:1\" = \"b:65536\"":            "line 2: write",
+		"[\"::/0\".addresses]\n\"a\" = \"http://b\"":             "line 2: write",
+		"[\"::/0\".addresses]\n\"a\" = \"\"":                     "line 2: write",
+		"[\"::/0\"]\naddresses = {\"a:1\" = \"b:c:1\"}":          "line 2: write",
+		"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"a:2\"=\"c:1\"": "line 3: a leads to b and to c, but an nsqd has one host for both of its ports",
+		"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"c:1\"=\"b:1\"": "line 3: a:1 and c:1 both lead to b:1",
 	} {
 		if networks, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\n%v, %v; want %s", text, networks, err, want)
@@ -158,4 +155,17 @@ func TestSmallestNetwork(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestRepeatedEntriesAreWarnings(t *testing.T) {
+	for text, want := range map[string]string{
+		"['10.0.0.0/8']\n['::ffff:10.0.0.0/104']":           `"::ffff:10.0.0.0/104" is ignored`,
+		"['10.0.0.0/8']\n['10.0.0.0/8 ']":                   `"10.0.0.0/8 " is ignored`,
+		"['::/0'.addresses]\n'a:1' = 'b:1'\n'A.:1' = 'b:2'": "a:1 in ::/0 is ignored",
+	} {
+		f, _ := open(t, text)
+		if got := f.Warnings(); len(*f.Current()) != 1 || len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("%s\n%d networks, warnings %q, want %s", text, len(*f.Current()), got, want)
+		}
+	}
 }

@@ -1,0 +1,66 @@
+package daemon
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/files/reload"
+)
+
+// maxFileWarnings bounds the log lines for a generated file that repeats one mistake.
+const maxFileWarnings = 20
+
+// FileWarnings returns what a start would warn about in the files that the settings name. It returns
+// nothing if they cannot be loaded.
+func FileWarnings(cfg config.Config) []string {
+	d := New(cfg, slog.New(slog.DiscardHandler))
+	if d.loadFiles() != nil {
+		return nil
+	}
+	return d.fileWarnings()
+}
+
+// fileWarnings describes the parts of the loaded files that have no effect.
+func (d *Daemon) fileWarnings() []string {
+	peerFiles := certs.Files{Cert: d.cfg.ClusterTLS.Cert, CA: d.cfg.ClusterTLS.CA}
+	warnings := slices.Concat(d.files().Warnings(), peerFiles.Warnings(), d.networks.Warnings())
+	if d.auth != nil {
+		warnings = append(warnings, d.auth.Warnings()...)
+	}
+	slices.Sort(warnings)
+	warnings = slices.Compact(warnings)
+	if more := len(warnings) - maxFileWarnings; more > 0 {
+		warnings = append(warnings[:maxFileWarnings], fmt.Sprintf("%d more warnings about these files", more))
+	}
+	return warnings
+}
+
+// withFileWarnings logs the current warnings, and returns sources that log new ones after a change.
+func (d *Daemon) withFileWarnings(sources []reload.Source) []reload.Source {
+	var logged []string
+	logNew := func() {
+		current := d.fileWarnings()
+		for _, warning := range current {
+			if !slices.Contains(logged, warning) {
+				d.log.Warn(warning)
+			}
+		}
+		logged = current
+	}
+	logNew()
+
+	wrapped := slices.Clone(sources)
+	for i, source := range sources {
+		wrapped[i].Reload = func() (bool, error) {
+			changed, err := source.Reload()
+			if changed {
+				logNew()
+			}
+			return changed, err
+		}
+	}
+	return wrapped
+}

@@ -1,0 +1,37 @@
+package daemon
+
+import (
+	"bytes"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/files/reload"
+)
+
+func TestFileWarningsAreLoggedOnce(t *testing.T) {
+	c := testConfig(t, "r1")
+	c.Security.AuthFile = filepath.Join(t.TempDir(), "auth.toml")
+	write := func(topics string) {
+		text := "[[entry]]\nname = 'anonymous'\nmay = ['read']\ntopics = [" + topics + "]"
+		if err := os.WriteFile(c.Security.AuthFile, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("'{first}'")
+	var log bytes.Buffer
+	d := New(c, slog.New(slog.NewTextHandler(&log, nil)))
+	if err := d.loadFiles(); err != nil {
+		t.Fatal(err)
+	}
+	sources := d.withFileWarnings([]reload.Source{{Reload: d.auth.Reload}})
+	write("'{first}', '{second}'")
+	if _, err := sources[0].Reload(); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Count(log.String(), "{first}") != 1 || strings.Count(log.String(), "{second}") != 1 {
+		t.Errorf("want one warning for each pattern:\n%s", log.String())
+	}
+}
