@@ -28,7 +28,7 @@ func (n *Network) findAddress(seeds []string, lookUp func(context.Context, strin
 	if usable && n.ClusterAdvertise != "" {
 		return
 	}
-	facts := hostaddr.GatherFacts(seeds, hostaddr.FamilyOf(n.Gossip.Bind), lookUp)
+	facts := hostaddr.GatherFacts(seeds, n.Gossip.Bind, lookUp)
 	found := facts.Choose().String()
 	if !usable {
 		n.Gossip.Advertise = withPort(found, port)

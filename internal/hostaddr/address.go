@@ -14,6 +14,8 @@ import (
 const (
 	// resolveWait is how long anything waits for name servers. A start then uses the addresses that it knows.
 	resolveWait = 2 * time.Second
+	// standaloneResolveWait applies to a replica that names no others, which must start within a second.
+	standaloneResolveWait = 400 * time.Millisecond
 	// unusedIPv4 and unusedIPv6 are reserved for documentation (RFC 5737, RFC 3849). A UDP socket that is connected to
 	// them has the local address of the default route. Nothing is sent.
 	unusedIPv4, unusedIPv6 = "192.0.2.1:9", "[2001:db8::1]:9"
@@ -27,6 +29,7 @@ type AddressFacts struct {
 	Hostname []netip.Addr // addresses of the hostname, as resolved on this machine
 	Outer    []netip.Addr // those of Hostname that this machine does not have, because a NAT translates them
 	Routed   []netip.Addr // this machine's address on the default route, then its other addresses
+	Gateway  bool         // this machine has a default route
 }
 
 // Choose returns the first address that other machines can reach. It returns a loopback address if all replicas are on
@@ -58,12 +61,61 @@ func (f AddressFacts) Translated() bool { return len(f.Outer) > 0 && !f.OneHost 
 // Reachable reports whether other machines can reach this one at such an address.
 func Reachable(ip netip.Addr) bool { return ip.IsGlobalUnicast() }
 
-// GatherFacts returns the addresses of this machine. seeds are the addresses of -join, and family comes from FamilyOf. lookUp
-// returns the addresses of the hostname, as LookUp does. GatherFacts may wait for name servers, for resolveWait at most.
-func GatherFacts(seeds []string, family string, lookUp func(context.Context, string) []netip.Addr) AddressFacts {
-	f := AddressFacts{OneHost: len(seeds) > 0}
-	ctx, cancel := context.WithTimeout(context.Background(), resolveWait)
+// GatherFacts returns the addresses of this machine at which a listener on bind (host:port) can be
+// reached. seeds are the addresses of -join. lookUp returns the addresses of the hostname, as LookUp
+// does. GatherFacts may wait for DNS, for resolveWait at most.
+//
+// Go listens on both IPv4 and IPv6 when it is given 0.0.0.0. That address stands for a preference:
+// IPv6 is used only if it is better connected.
+func GatherFacts(seeds []string, bind string, lookUp func(context.Context, string) []netip.Addr) AddressFacts {
+	limit := resolveWait
+	if len(seeds) == 0 {
+		limit = standaloneResolveWait
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	ip, err := netip.ParseAddr(HostOf(bind))
+	switch {
+	case err != nil || !ip.Is4():
+		return gatherFacts(ctx, seeds, "udp", lookUp)
+	case !ip.IsUnspecified():
+		return gatherFacts(ctx, seeds, "udp4", lookUp)
+	}
+	ipv6 := make(chan AddressFacts, 1)
+	go func() { ipv6 <- gatherFacts(ctx, seeds, "udp6", lookUp) }()
+	ipv4 := gatherFacts(ctx, seeds, "udp4", lookUp)
+	if ipv4.OneHost || slices.ContainsFunc(ipv4.ToOthers, Reachable) {
+		cancel() // IPv6 cannot be better, so do not wait for DNS.
+	}
+	return preferIPv4(ipv4, <-ipv6)
+}
+
+// preferIPv4 returns the facts about IPv4 unless those about IPv6 are strictly better. An IPv6-only
+// host often has an IPv4 address that leads nowhere, such as that of a container bridge.
+func preferIPv4(ipv4, ipv6 AddressFacts) AddressFacts {
+	if ipv6.connectivity() > ipv4.connectivity() {
+		return ipv6
+	}
+	return ipv4
+}
+
+// connectivity ranks the evidence that other replicas can reach the address that Choose returns.
+func (f AddressFacts) connectivity() int {
+	switch {
+	case slices.ContainsFunc(f.ToOthers, Reachable):
+		return 3
+	case f.Gateway:
+		return 2
+	case Reachable(f.Choose()):
+		return 1
+	}
+	return 0
+}
+
+// gatherFacts is GatherFacts for one network: "udp4", "udp6", or "udp" for both.
+func gatherFacts(ctx context.Context, seeds []string, family string,
+	lookUp func(context.Context, string) []netip.Addr) AddressFacts {
+	f := AddressFacts{OneHost: len(seeds) > 0}
 	naming, enough := context.WithCancel(ctx)
 	defer enough()
 	named := make(chan []netip.Addr, 1)
@@ -92,8 +144,9 @@ func GatherFacts(seeds []string, family string, lookUp func(context.Context, str
 		return f
 	}
 	for _, unused := range []string{unusedIPv4, unusedIPv6} {
-		f.Routed = append(f.Routed, SourceFor(ctx, family, unused))
+		f.Routed = append(f.Routed, SourceFor(context.WithoutCancel(ctx), family, unused))
 	}
+	f.Gateway = slices.ContainsFunc(f.Routed, Reachable)
 	all, _ := net.InterfaceAddrs() // a service manager may forbid that
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
@@ -126,18 +179,11 @@ func route(ctx context.Context, family, address string) (from, to netip.Addr) {
 	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), c.RemoteAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
-// FamilyOf returns the network ("udp" or "udp4") of sockets that can reach a listener on the address bind. An IPv4
-// address, also 0.0.0.0, accepts IPv4 only.
-func FamilyOf(bind string) string {
-	host, _, err := net.SplitHostPort(bind)
-	if ip, failed := netip.ParseAddr(host); err == nil && failed == nil && ip.Is4() {
-		return "udp4"
-	}
-	return "udp"
-}
-
+// ofFamily returns the addresses that belong to a network. It does not change all.
 func ofFamily(family string, all []netip.Addr) []netip.Addr {
-	return slices.DeleteFunc(all, func(ip netip.Addr) bool { return family == "udp4" && !ip.Is4() })
+	return slices.DeleteFunc(slices.Clone(all), func(ip netip.Addr) bool {
+		return (family == "udp4" && !ip.Is4()) || (family == "udp6" && !ip.Is6())
+	})
 }
 
 // LookUp returns the IP addresses of a host. It returns none if name servers have not answered when the context ends, or after

@@ -1,0 +1,46 @@
+package surroundings
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+)
+
+// TestIPv6Only forms a cluster with the README's flags on machines whose names have only IPv6
+// addresses. Their IPv4 addresses, which the test uses, play the part of a container bridge: the
+// replicas cannot reach each other there.
+func TestIPv6Only(t *testing.T) {
+	f := labtest.New(t, 3)
+	hosts := "127.0.0.1 localhost\n"
+	var names []string
+	for i, r := range f.Replicas {
+		hosts += fmt.Sprintf("fd00::%d %s\n", i+1, r.Name())
+		names = append(names, r.Name())
+	}
+	const script = `ip address add "fd00::$1/64" dev eth0 nodad || exit
+for peer in $2; do ip route add unreachable "$peer"; done
+exec "$0" -data-path "$3" -join "$4" -bootstrap-expect 3 -without-quorum overlay`
+	for i, r := range f.Replicas {
+		var peers []string
+		for _, other := range f.Replicas {
+			if other != r {
+				peers = append(peers, other.IP)
+			}
+		}
+		err := r.Node.SetHosts(hosts)
+		if err == nil {
+			r.Process, err = r.Node.Start("raftlookupd", "sh", "-c", script, f.Programs().Raftlookupd,
+				fmt.Sprint(i+1), strings.Join(peers, " "), r.DataPath(), strings.Join(names, ","))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	soon(t, "all vote", func() error { return f.AllVote(t.Context()) })
+	status, err := f.Replicas[0].Get(t.Context(), "/cluster/status")
+	if err != nil || !strings.Contains(string(status.Body), `"gossip":"[fd00::3]:4163"`) {
+		t.Errorf("status %s, error %v", status.Body, err)
+	}
+}
