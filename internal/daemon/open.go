@@ -26,7 +26,9 @@ func (d *Daemon) open(ctx context.Context) error {
 	}(d.clusterConfig())
 	select {
 	case o := <-done:
-		d.replica = o.replica
+		if d.replica = o.replica; o.err == nil {
+			d.awaitStandalone(ctx)
+		}
 		return o.err
 	case <-ctx.Done():
 	}
@@ -45,4 +47,16 @@ func (d *Daemon) open(ctx context.Context) error {
 	}()
 	return errors.Join(fmt.Errorf("open data path %s: told to stop, and not done %s later: check the disk", d.cfg.DataPath, d.openLimit),
 		d.clusterPort.Close())
+}
+
+// standaloneLimit is how long clients wait for a standalone replica to become ready. After that it
+// responds anyway, so that its status can say what is wrong.
+const standaloneLimit = 5 * time.Second
+
+// awaitStandalone delays the first response of a standalone replica until it is ready. Whatever
+// starts an nsqlookupd expects it to serve as soon as /ping responds.
+func (d *Daemon) awaitStandalone(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, standaloneLimit)
+	defer cancel()
+	d.replica.AwaitStandalone(ctx)
 }

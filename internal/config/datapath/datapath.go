@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-
-	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
 // Variable is the environment variable in which systemd names the folders of a service, see systemd.exec(5).
@@ -27,6 +25,7 @@ type Place struct {
 	Exists   bool
 	Writable bool // this user can write there, or make the folder
 	InUse    bool // another process keeps its data there
+	Claimed  bool // that process is not stopping, see Claim
 }
 
 // Places are the folders in question.
@@ -56,8 +55,16 @@ func (p Places) Choose(alone bool) (path string, temporary bool) {
 	return p.Working.Path, alone
 }
 
-// InUse reports whether another process keeps its data in one of the folders.
-func (p Places) InUse() bool { return p.Working.InUse || p.State.InUse || p.System.InUse }
+// At returns the place with the given path, which is a result of Choose.
+func (p Places) At(path string) Place {
+	switch path {
+	case p.Working.Path:
+		return p.Working
+	case p.State.Path:
+		return p.State
+	}
+	return p.System
+}
 
 // Find looks at the folders. state is the value of Variable.
 func Find(state string) (Places, error) {
@@ -83,10 +90,9 @@ func look(path string) Place {
 	if f, err := os.CreateTemp(parent, ".raftlookupd-*"); err == nil {
 		p.Writable = errors.Join(f.Close(), os.Remove(f.Name())) == nil
 	}
-	if f, err := os.OpenFile(filepath.Join(path, lock), os.O_RDWR, 0); err == nil {
-		p.InUse = errors.Is(platform.Lock(f), platform.ErrLocked)
-		_ = f.Close()
-	}
+	// Testing a lock takes it for a moment, so the lock of a replica that may be starting is left alone.
+	p.Claimed = isLocked(filepath.Join(path, claimFile))
+	p.InUse = p.Claimed || isLocked(filepath.Join(path, lock))
 	return p
 }
 

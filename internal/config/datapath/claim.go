@@ -1,0 +1,41 @@
+package datapath
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/raftlookupd/raftlookupd/internal/platform"
+)
+
+// claimFile is locked by a process that has chosen its directory, until that process begins to stop.
+// The replica's own lock is held longer. Together they tell a second lookupd in the same directory,
+// which must not wait, from a restart, which waits for the previous process to release its data.
+const claimFile = "serving"
+
+// Claim marks a directory as chosen by this process until release is called. It returns false if
+// another process has claimed it. Other failures are ignored, because opening the data path reports
+// them. release may be called more than once.
+func Claim(path string) (release func(), ok bool) {
+	_ = os.MkdirAll(path, 0o755)
+	f, err := os.OpenFile(filepath.Join(path, claimFile), os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return func() {}, true
+	}
+	release = func() { _ = f.Close() }
+	if errors.Is(platform.Lock(f), platform.ErrLocked) {
+		release()
+		return release, false
+	}
+	return release, true
+}
+
+// isLocked reports whether another process holds the lock of a file.
+func isLocked(path string) bool {
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }()
+	return errors.Is(platform.Lock(f), platform.ErrLocked)
+}
