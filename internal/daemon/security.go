@@ -246,6 +246,7 @@ func (d *Daemon) describe(s *findings.Report) {
 	s.Lacking = d.channels.Load().Lacking()
 	if d.certs != nil {
 		s.HTTPUntil = d.certs.Leaf().NotAfter
+		s.HTTPFrom = d.certs.Leaf().NotBefore
 		plain, failed := d.tlsClients.Recent()
 		s.ClientTLS = api.ClientTLS{
 			Enabled:             true,
