@@ -107,7 +107,7 @@ type Timing struct {
 	Reads            Reads
 	CommitTimeout    time.Duration
 	ReplicaGrace     time.Duration
-	DeadAfter        time.Duration
+	DeadAfter        time.Duration // 0 lets the leader decide
 	IsolationTimeout time.Duration
 	RaftTimeout      time.Duration
 }
@@ -151,7 +151,6 @@ func defaults(hostname string) Config {
 			Reads:            Reads{Consistency: consistency.Local.String(), WithoutQuorum: "serve"},
 			CommitTimeout:    700 * time.Millisecond,
 			ReplicaGrace:     60 * time.Second,
-			DeadAfter:        10 * time.Minute,
 			IsolationTimeout: 30 * time.Second,
 			RaftTimeout:      300 * time.Millisecond,
 		},

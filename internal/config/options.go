@@ -250,7 +250,8 @@ func timing() []option {
 		{name: "replica-grace", group: groupTiming, arg: "DURATION", usage: "how long the nsqds of a lost replica stay listed, so that they can connect to another one",
 			field: durationField(func(c *Config) *duration { return &c.ReplicaGrace })},
 		{name: "dead-after", group: groupTiming, arg: "DURATION",
-			usage: "how long a voter must have been dead before a new replica takes its place",
+			usage: "how long a voter must be dead before a new replica replaces it; " +
+				"0 removes it as soon as that cannot lower fault tolerance",
 			field: durationField(func(c *Config) *duration { return &c.DeadAfter })},
 		{name: "isolation-timeout", group: groupTiming, arg: "DURATION",
 			usage: "disconnect nsqds after this long without a leader, so that they use another replica; below -replica-grace",

@@ -250,7 +250,7 @@ func (c *Config) validateTiming(v *violations) {
 	if c.RaftTimeout < 50*time.Millisecond || c.RaftTimeout > 10*time.Second {
 		v.add("-raft-timeout: must be from 50ms to 10s, not %v", c.RaftTimeout)
 	}
-	if c.DeadAfter <= c.RaftTimeout {
+	if c.DeadAfter != 0 && c.DeadAfter <= c.RaftTimeout {
 		v.add("-dead-after: must be above -raft-timeout (%v), not %v", c.RaftTimeout, c.DeadAfter)
 	}
 	switch {
