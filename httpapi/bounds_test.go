@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -47,6 +48,7 @@ func (c *meteredConn) Read(b []byte) (int, error) {
 }
 
 // No route reads more than its limits, or waits for a body for longer than BodyTimeout, whether it needs the body or not.
+// Lingering is off, because it discards input by time and not by size.
 func TestEveryRouteIsBounded(t *testing.T) {
 	const (
 		maxHeader, maxBody = 4 << 10, 64 << 10
@@ -62,7 +64,7 @@ func TestEveryRouteIsBounded(t *testing.T) {
 		}
 		l := &meteredListener{Listener: below}
 		s := &running{Server: New(Config{Replica: f, TLSRequired: required, MaxHeaderBytes: maxHeader, MaxBodyBytes: maxBody, MaxSnapshotBytes: maxBody,
-			BodyTimeout: short}), addr: below.Addr().String()}
+			BodyTimeout: short, LingerTimeout: time.Nanosecond}), addr: below.Addr().String()}
 		go func() { _ = s.Serve(l) }()
 		t.Cleanup(s.shut)
 		check := func(request string) {

@@ -1,17 +1,12 @@
 package httpapi
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"strings"
 	"unicode/utf8"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -61,8 +56,9 @@ func (s *Server) announced(r *http.Request, node string) (announced string, err 
 }
 
 var (
-	answerInvalidReason = message(http.StatusBadRequest, "INVALID_ARG_REASON")
-	answerInvalidUndo   = message(http.StatusBadRequest, "INVALID_ARG_UNDO")
+	answerInvalidReason = refusal(http.StatusBadRequest, "INVALID_ARG_REASON",
+		fmt.Sprintf("the reason must be UTF-8 within the limit of %d bytes", fsm.MaxReason))
+	answerInvalidUndo = message(http.StatusBadRequest, "INVALID_ARG_UNDO")
 )
 
 // drain drains an nsqd, or ends that. It concerns all topics, also those to come, so the client must be allowed to change all.
@@ -153,108 +149,4 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, c fsm.Change) an
 		return s.requestError(r, err)
 	}
 	return answerDone
-}
-
-const (
-	applyPath = "/topics/apply"
-	// maxApplyBytes is the highest size of the body of applyPath: 100,000 changes with the longest names.
-	maxApplyBytes = 32 << 20
-	// applyAtOnce is how many changes of one request wait for their commit at the same time. A commit takes as long for many
-	// as for one.
-	applyAtOnce = 512
-)
-
-// registryChange is one line in the body of applyPath. `lookupctl -o json apply` prints changes in this form.
-type registryChange struct {
-	Action  string `json:"action"` // create or delete
-	Topic   string `json:"topic"`
-	Channel string `json:"channel"` // "" for the topic itself
-}
-
-// of returns the change for the log. If problem is not nil, it is the answer.
-func (c registryChange) of() (change fsm.Change, problem *answer) {
-	switch {
-	case !fsm.ValidName(c.Topic):
-		return change, &answerInvalidTopic
-	case c.Channel != "" && !fsm.ValidName(c.Channel):
-		return change, &answerInvalidChannel
-	}
-	switch {
-	case c.Action == "create" && c.Channel == "":
-		return fsm.CreateTopic(c.Topic), nil
-	case c.Action == "create":
-		return fsm.CreateChannel(c.Topic, c.Channel), nil
-	case c.Action == "delete" && c.Channel == "":
-		return fsm.DeleteTopic(c.Topic), nil
-	case c.Action == "delete":
-		return fsm.DeleteChannel(c.Topic, c.Channel), nil
-	}
-	return change, &answerInvalidAction
-}
-
-var answerInvalidAction = message(http.StatusBadRequest, "INVALID_ARG_ACTION")
-
-// apply makes many changes of topics and channels. It reads them all first, and makes none if one is invalid.
-func (s *Server) apply(w http.ResponseWriter, r *http.Request) answer {
-	body := &chunkReader{body: r.Body, control: http.NewResponseController(w), time: s.cfg.BodyTimeout, left: chunkBytes}
-	changes, problem := readChanges(w, r, body)
-	if problem != nil {
-		return *problem
-	}
-	by := requesterOf(r)
-	g, ctx := errgroup.WithContext(r.Context())
-	g.SetLimit(applyAtOnce)
-	for _, c := range changes {
-		if ctx.Err() != nil {
-			break
-		}
-		g.Go(func() error { return s.applyOne(ctx, c.AskedBy(by)) })
-	}
-	err := g.Wait()
-	s.renewWrite(w)
-	if err != nil {
-		return s.requestError(r, err)
-	}
-	return answer{code: http.StatusOK, form: formJSON, body: encodeKnown(struct {
-		Message string `json:"message"`
-		Changes int    `json:"changes"`
-	}{"APPLIED", len(changes)})}
-}
-
-// applyOne makes one change. A channel to delete may be gone, with its topic or by another request.
-func (s *Server) applyOne(ctx context.Context, c fsm.Change) error {
-	if err := s.cfg.Replica.Change(ctx, c); !errors.Is(err, fsm.ErrChannelNotFound) {
-		return err
-	}
-	return nil
-}
-
-// readChanges returns the changes in a body. If problem is not nil, it is the answer.
-func readChanges(w http.ResponseWriter, r *http.Request, body io.Reader) (changes []fsm.Change, problem *answer) {
-	caller, authorized := r.Context().Value(callerKey{}).(auth.Caller)
-	for lines := json.NewDecoder(body); ; {
-		var line registryChange
-		err := lines.Decode(&line)
-		if errors.Is(err, io.EOF) {
-			return changes, nil
-		}
-		if err != nil {
-			a := answerInvalidRequest
-			if errors.As(err, new(*http.MaxBytesError)) {
-				a = refusal(http.StatusRequestEntityTooLarge, "TOO_LARGE", fmt.Sprintf("nothing was changed: a body may have %d bytes", maxApplyBytes))
-			}
-			return nil, &a
-		}
-		change, problem := line.of()
-		if problem != nil {
-			return nil, problem
-		}
-		if authorized {
-			if err := caller.May(auth.Write, line.Topic); err != nil {
-				a := refusalAnswer(w, credentialsOf(r), err)
-				return nil, &a
-			}
-		}
-		changes = append(changes, change)
-	}
 }

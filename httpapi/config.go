@@ -27,9 +27,9 @@ type Info struct {
 // Config configures a Server. A limit of 0 means the default of DefaultConfig.
 //
 // The limits bound the memory of one connection. It has a goroutine, 8 KiB of buffers, 8 KiB more while a body is read,
-// and the request line and header. An ordinary header takes 1 KiB. One of thousands of tiny lines takes up to 1 MiB
-// once it is parsed, with the default MaxHeaderBytes. Bodies are not kept, and answers from the registry are shared,
-// not copied.
+// and the request line and header. An ordinary header takes 1 KiB. One of thousands of tiny lines takes about 16 times
+// its size once it is parsed. Bodies that are kept in memory share one budget, and responses from the registry are
+// shared, not copied.
 type Config struct {
 	Replica Replica      // required
 	Info    Info         // the answer of /info
@@ -66,10 +66,14 @@ type Config struct {
 	WriteTimeout time.Duration
 	// IdleTimeout is how long a connection may be idle between two requests.
 	IdleTimeout time.Duration
+	// LingerTimeout is how long the rest of a rejected request is discarded before its connection is
+	// closed, so that the client can finish sending and read the response.
+	LingerTimeout time.Duration
 	// StopTimeout is how long Close waits for handlers after it has closed their connections and canceled their
 	// contexts.
 	StopTimeout time.Duration
 	// MaxHeaderBytes is the highest size of a request line and header; net/http allows 4 KiB more.
+	// The default fits a /watch of 1,000 topics with the longest names.
 	MaxHeaderBytes int
 	// MaxBodyBytes is the highest size of a body, except those of /cluster/restore and /topics/apply. No other route uses its
 	// body.
@@ -85,8 +89,9 @@ func DefaultConfig() Config {
 		BodyTimeout:       10 * time.Second,
 		WriteTimeout:      30 * time.Second,
 		IdleTimeout:       120 * time.Second,
+		LingerTimeout:     10 * time.Second,
 		StopTimeout:       5 * time.Second,
-		MaxHeaderBytes:    64 << 10,
+		MaxHeaderBytes:    96 << 10,
 		MaxBodyBytes:      1 << 20,
 		MaxSnapshotBytes:  256 << 20,
 	}
@@ -104,6 +109,7 @@ func (c Config) withDefaults() Config {
 	c.BodyTimeout = cmp.Or(c.BodyTimeout, d.BodyTimeout)
 	c.WriteTimeout = cmp.Or(c.WriteTimeout, d.WriteTimeout)
 	c.IdleTimeout = cmp.Or(c.IdleTimeout, d.IdleTimeout)
+	c.LingerTimeout = cmp.Or(c.LingerTimeout, d.LingerTimeout)
 	c.StopTimeout = cmp.Or(c.StopTimeout, d.StopTimeout)
 	c.MaxHeaderBytes = cmp.Or(c.MaxHeaderBytes, d.MaxHeaderBytes)
 	c.MaxBodyBytes = cmp.Or(c.MaxBodyBytes, d.MaxBodyBytes)

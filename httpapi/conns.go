@@ -15,9 +15,12 @@ import (
 type conns struct {
 	all    connset.Set[net.Conn]
 	unused connset.Set[net.Conn] // those from which no request has been read
+
+	// lingering holds the sockets whose input clientConn.Close is discarding.
+	lingering connset.Set[net.Conn]
 }
 
-// onState is the http.Server's ConnState. net/http calls it with StateNew in the goroutine that accepts, and with
+// onState follows http.Server.ConnState. net/http calls that with StateNew in the goroutine that accepts, and with
 // StateClosed at the end of the connection's own goroutine. A hijacked connection is a longPoll, which removes it.
 func (c *conns) onState(conn net.Conn, state http.ConnState) {
 	switch state {

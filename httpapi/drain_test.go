@@ -101,8 +101,8 @@ func TestDrainRequests(t *testing.T) {
 		{"?node=[::1]:4151", `{"message":"NODE_NOT_FOUND"}`, fsm.Drain("::1:4151", "")},
 		{"", `{"message":"MISSING_ARG_NODE"}`, fsm.Change{}},
 		{"?node=one:4151&undo=perhaps", `{"message":"INVALID_ARG_UNDO"}`, fsm.Change{}},
-		{"?node=one:4151&reason=" + longReason + "r", `{"message":"INVALID_ARG_REASON"}`, fsm.Change{}},
-		{"?node=one:4151&reason=%ff", `{"message":"INVALID_ARG_REASON"}`, fsm.Change{}},
+		{"?node=one:4151&reason=" + longReason + "r", invalidReason, fsm.Change{}},
+		{"?node=one:4151&reason=%ff", invalidReason, fsm.Change{}},
 		{"?node=" + longNode + "n", `{"message":"NODE_NOT_FOUND"}`, fsm.Change{}},
 	} {
 		f.mu.Lock()
@@ -171,3 +171,6 @@ func TestDrainNeedsAllTopics(t *testing.T) {
 		t.Errorf("publishers of another's topic: %s", got)
 	}
 }
+
+const invalidReason = `{"message":"INVALID_ARG_REASON",` +
+	`"reason":"the reason must be UTF-8 within the limit of 1024 bytes"}`

@@ -1,14 +1,22 @@
 package httpapi
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strings"
 )
 
-// maxPlainPairs is well below the number of pairs that url.ParseQuery refuses (10,000 in Go 1.26).
-const maxPlainPairs = 64
+const (
+	// maxPairs is the most parameters that url.ParseQuery accepts.
+	maxPairs = 10_000
+	// maxPlainPairs is the most parameters of a query that is searched instead of parsed.
+	maxPlainPairs = 64
+)
+
+var answerTooManyPairs = refusal(http.StatusBadRequest, "INVALID_REQUEST",
+	fmt.Sprintf("the query exceeds the limit of %d parameters", maxPairs))
 
 // query is a parsed query string. One without escapes, as nearly all are, stays a string that get searches, so that
 // nothing is allocated.
@@ -49,26 +57,31 @@ func (q query) get(key string) (string, bool) {
 }
 
 // params returns the query, and reads the body to its end, as nsqlookupd does for routes with parameters (nsqio/nsq,
-// internal/http_api/req_params.go). If it is not ok, the answer is INVALID_REQUEST.
-func params(r *http.Request) (query, bool) {
+// internal/http_api/req_params.go). If problem is not nil, it is the response.
+func params(r *http.Request) (q query, problem *answer) {
 	q, err := parseQuery(r.URL.RawQuery)
 	if err != nil {
-		return query{}, false
+		if strings.Count(r.URL.RawQuery, "&") >= maxPairs {
+			return query{}, &answerTooManyPairs
+		}
+		return query{}, &answerInvalidRequest
 	}
 	if r.Body == nil || r.Body == http.NoBody {
-		return q, true
+		return q, nil
 	}
 	// At the body's end net/http lifts the deadline that guard has set.
-	_, err = io.Copy(io.Discard, r.Body)
-	return q, err == nil
+	if _, err := io.Copy(io.Discard, r.Body); err != nil {
+		return query{}, bodyAnswer(err)
+	}
+	return q, nil
 }
 
 // withQuery returns a handler that calls h with the query, unless params fails.
 func withQuery(h func(*Server, http.ResponseWriter, *http.Request, query) answer) handlerFunc {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) answer {
-		q, ok := params(r)
-		if !ok {
-			return answerInvalidRequest
+		q, problem := params(r)
+		if problem != nil {
+			return *problem
 		}
 		return h(s, w, r, q)
 	}

@@ -115,7 +115,8 @@ func changeEntries() []entry {
 func clusterEntries() []entry {
 	return []entry{
 		onGet(Read, "/livez", "OK while the process runs.", (*Server).live),
-		onGet(Read, "/readyz", "OK if this replica should get requests, else 503 with the reason; with `verbose` all that this depends on, as text.", (*Server).ready),
+		onGet(Read, "/readyz", "OK if this replica should get requests, else 503 with the reason; with `verbose` all that this depends on, as text. "+
+			"With `tolerate`, the cluster must also survive the loss of that many voters.", (*Server).ready),
 		onGet(Read, "/cluster/status", "This replica, its registry and the members of the cluster.", (*Server).status),
 		onGet(Read, "/metrics", "Metrics of this replica, as text for Prometheus.", (*Server).showMetrics),
 		onGet(Read, "/metrics/topics", "The number of channels and producers of each topic, as text for Prometheus.", (*Server).showTopicMetrics),
@@ -138,8 +139,8 @@ func debugEntries() []entry {
 		onGet(Debug, "/debug", "Every registration with the sessions that hold it.", (*Server).debug),
 		raw(http.MethodGet, "/debug/pprof", "An index of profiles.", http.HandlerFunc(pprof.Index)),
 		raw(http.MethodGet, "/debug/pprof/cmdline", "The command line.", http.HandlerFunc(pprof.Cmdline)),
-		raw(http.MethodGet, "/debug/pprof/symbol", "The functions at the program counters in the query.", http.HandlerFunc(pprof.Symbol)),
-		raw(http.MethodPost, "/debug/pprof/symbol", "The functions at the program counters in the body.", http.HandlerFunc(pprof.Symbol)),
+		raw(http.MethodGet, symbolPath, "The functions at the program counters in the query.", http.HandlerFunc(pprof.Symbol)),
+		raw(http.MethodPost, symbolPath, "The functions at the program counters in the body.", http.HandlerFunc(pprof.Symbol)),
 		raw(http.MethodGet, "/debug/pprof/profile", "A CPU profile of `seconds`, 30 by default.", http.HandlerFunc(pprof.Profile)),
 		raw(http.MethodGet, "/debug/pprof/heap", "A profile of the heap."+seconds, pprof.Handler("heap")),
 		raw(http.MethodGet, "/debug/pprof/goroutine", "The stacks of all goroutines."+seconds, pprof.Handler("goroutine")),

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
@@ -38,6 +40,10 @@ type Server struct {
 	// stopping is closed when Close begins, so that waiting reads and streams end.
 	stopping chan struct{}
 
+	// buffered and applying bound the memory of all large requests together.
+	buffered bodyBudget
+	applying *semaphore.Weighted
+
 	closing  sync.Once
 	closeErr error
 }
@@ -55,6 +61,7 @@ func New(cfg Config) *Server {
 
 		Networks: &networks.File{},
 		stopping: make(chan struct{}),
+		applying: semaphore.NewWeighted(maxApplying),
 	}
 	s.metrics = newMetrics(cfg.Metrics)
 	s.handler = s.newRouter()
@@ -70,11 +77,17 @@ func New(cfg Config) *Server {
 		WriteTimeout:      cfg.WriteTimeout,
 		IdleTimeout:       cfg.IdleTimeout,
 		MaxHeaderBytes:    cfg.MaxHeaderBytes,
-		ConnState:         s.conns.onState,
+		ConnState:         s.onConnState,
+		ConnContext:       withClientConn,
 		BaseContext:       func(net.Listener) context.Context { return base },
 		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelWarn),
 	}
 	return s
+}
+
+func (s *Server) onConnState(conn net.Conn, state http.ConnState) {
+	clientConnOf(conn).onState(state)
+	s.conns.onState(conn, state)
 }
 
 // Serve answers requests on the connections that l accepts. It blocks, and returns nil after Close. It closes l. It may
@@ -82,7 +95,7 @@ func New(cfg Config) *Server {
 func (s *Server) Serve(l net.Listener) error {
 	s.log.Info("HTTP: listening on " + l.Addr().String())
 	defer s.log.Info("HTTP: closing " + l.Addr().String())
-	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+	if err := s.http.Serve(clientListener{Listener: l, server: s}); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve HTTP: %w", err)
 	}
 	return nil
@@ -100,6 +113,7 @@ func (s *Server) Close(ctx context.Context) error {
 
 func (s *Server) stop(ctx context.Context) error {
 	close(s.stopping)
+	s.conns.lingering.Close()
 	s.conns.unused.Close()
 	err := s.http.Shutdown(ctx) // whatever it returns, nothing accepts any more
 	s.conns.finish(ctx)
@@ -114,16 +128,14 @@ func (s *Server) stop(ctx context.Context) error {
 	return nil
 }
 
-// guard bounds the size and the time of the body of every request. That includes bodies that no handler reads, because
-// net/http reads them before it answers.
+// guard applies what holds for every request: the default Cache-Control, and the limits of its body.
 func (s *Server) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Body != nil && r.Body != http.NoBody {
-			// Fails only where there is no connection to bound, as under a recorder in a test.
-			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.cfg.BodyTimeout))
-			r.Body = http.MaxBytesReader(w, r.Body, s.bodyLimit(r))
+		if r.Body == nil || r.Body == http.NoBody {
+			next.ServeHTTP(w, r)
+			return
 		}
-		next.ServeHTTP(w, r)
+		s.serveWithBody(next, w, r)
 	})
 }
 

@@ -44,7 +44,9 @@ func TestSlowHeaderIsClosed(t *testing.T) {
 			}
 		}
 	}()
-	if got := c.receive(); got != "" {
+	got := c.receive()
+	want := "REQUEST_TIMEOUT: the request line and header did not arrive within the limit of 50ms"
+	if !strings.HasPrefix(got, "HTTP/1.1 408 ") || bodyOf(t, got) != want {
 		t.Errorf("got %q", got)
 	}
 	_ = c.Close()
@@ -63,23 +65,32 @@ func TestIdleConnectionIsClosed(t *testing.T) {
 func TestHugeQueryIsRefused(t *testing.T) {
 	s := start(t, Config{Replica: newFakeReplica(t)})
 	get := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic="+strings.Repeat("a", n), "") }
-	if got := get(60 << 10); got != notFound("TOPIC_NOT_FOUND") {
+	if got := get(95 << 10); got != notFound("TOPIC_NOT_FOUND") {
 		t.Errorf("below the limit: got %q", got)
 	}
-	if got := get(80 << 10); !strings.HasPrefix(got, "HTTP/1.1 431 ") {
+	if got := get(101 << 10); !strings.HasPrefix(got, "HTTP/1.1 431 ") || !strings.HasSuffix(got, "96 KiB") {
 		t.Errorf("above the limit: got %q", got)
 	}
-	if got := exchange(t, s.addr, "GET /lookup?topic=t"+strings.Repeat("&a", 12000), ""); got != badRequest("INVALID_REQUEST") {
+	pairs := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic=t"+strings.Repeat("&a", n-1), "") }
+	if got := pairs(maxPairs); got != notFound("TOPIC_NOT_FOUND") {
+		t.Errorf("as many pairs as url.ParseQuery takes: got %q", got)
+	}
+	if got := pairs(maxPairs + 1); got != invalidRequest("the query exceeds the limit of 10000 parameters") {
 		t.Errorf("more pairs than url.ParseQuery takes: got %q", got)
 	}
 }
 
+func invalidRequest(reason string) string {
+	return jsonAnswer("400 Bad Request", `{"message":"INVALID_REQUEST","reason":"`+reason+`"}`)
+}
+
 func TestBodyWithoutEnd(t *testing.T) {
+	tooSlow := invalidRequest("the request body did not arrive within the limit of 50ms")
 	s := start(t, Config{Replica: newFakeReplica(t), BodyTimeout: short})
 	for _, test := range []struct{ line, want string }{
-		{"GET /lookup?topic=t", badRequest("INVALID_REQUEST")},
-		{"GET /cluster/fingerprint", badRequest("INVALID_REQUEST")},
-		{"POST /topic/create?topic=t", badRequest("INVALID_REQUEST")},
+		{"GET /lookup?topic=t", tooSlow},
+		{"GET /cluster/fingerprint", tooSlow},
+		{"POST /topic/create?topic=t", tooSlow},
 		{"GET /ping", plainAnswer("OK")}, // does not read it, but net/http does
 		{"GET /none", notFound("NOT_FOUND")},
 	} {
@@ -96,7 +107,8 @@ func TestHugeBody(t *testing.T) {
 	s := start(t, Config{Replica: replica, MaxBodyBytes: 4})
 	const request = "POST /topic/create?topic=t"
 	got := exchange(t, s.addr, request, "5\r\n12345\r\n0\r\n\r\n")
-	if !strings.HasPrefix(got, "HTTP/1.1 400 ") || bodyOf(t, got) != `{"message":"INVALID_REQUEST"}` {
+	want := `{"message":"INVALID_REQUEST","reason":"the request body exceeds the limit of 4 bytes"}`
+	if !strings.HasPrefix(got, "HTTP/1.1 400 ") || bodyOf(t, got) != want {
 		t.Errorf("above the limit: got %q", got)
 	}
 	if got := replica.takeProposed(); len(got) != 0 {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -49,9 +50,11 @@ const (
 
 var (
 	answerNotReady         = message(http.StatusServiceUnavailable, "NOT_READY")
-	answerTooManyTopics    = message(http.StatusBadRequest, "TOO_MANY_TOPICS")
 	answerInvalidLastSeen  = message(http.StatusBadRequest, "INVALID_LAST_EVENT_ID")
 	answerInvalidHeartbeat = message(http.StatusBadRequest, "INVALID_ARG_HEARTBEAT")
+
+	answerTooManyTopics = refusal(http.StatusBadRequest, "TOO_MANY_TOPICS",
+		fmt.Sprintf("the stream exceeds the limit of %d topics; watch all topics, or use several streams", maxWatched))
 )
 
 func watchEntries() []entry {
@@ -120,8 +123,8 @@ func (q watchQuery) namesCluster() bool { return q.modern || q.last.cluster != "
 
 // parseWatchQuery returns the parameters of a request for /watch. If problem is not nil, it is the answer.
 func (s *Server) parseWatchQuery(r *http.Request) (q watchQuery, problem *answer) {
-	if _, ok := params(r); !ok {
-		return q, &answerInvalidRequest
+	if _, problem := params(r); problem != nil {
+		return q, problem
 	}
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {

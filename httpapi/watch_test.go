@@ -233,12 +233,13 @@ func TestWatchesThatMakeNoSense(t *testing.T) {
 		fmt.Fprintf(&many, "topic=%d&", i)
 	}
 	openWatch(t, s, "?"+many.String()+"topic=1", "") // the same twice counts once
+	get(t, s, "/watch?"+many.String()+"topic=x").expect(t, "one topic too many", 400, `{"message":"TOO_MANY_TOPICS",`+
+		`"reason":"the stream exceeds the limit of 1000 topics; watch all topics, or use several streams"}`)
 	for query, want := range map[string]string{
-		"?" + many.String() + "topic=x": "TOO_MANY_TOPICS",
-		"?topic=":                       "INVALID_ARG_TOPIC",
-		"?topic=*":                      "INVALID_ARG_TOPIC",
-		"?topic=a&topic=b%20":           "INVALID_ARG_TOPIC",
-		"?topic=%":                      "INVALID_REQUEST",
+		"?topic=":             "INVALID_ARG_TOPIC",
+		"?topic=*":            "INVALID_ARG_TOPIC",
+		"?topic=a&topic=b%20": "INVALID_ARG_TOPIC",
+		"?topic=%":            "INVALID_REQUEST",
 	} {
 		get(t, s, "/watch"+query).expect(t, query[:min(20, len(query))], 400, `{"message":"`+want+`"}`)
 	}

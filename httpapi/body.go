@@ -1,0 +1,187 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+const (
+	// bodyChunk is how much of a large body must arrive within one BodyTimeout.
+	bodyChunk = 64 << 10
+	// maxBufferedBytes bounds the bodies that all requests together keep in memory.
+	maxBufferedBytes = 2 * maxApplyBytes
+
+	symbolPath = "/debug/pprof/symbol"
+)
+
+// The kinds of errors that reading a body returns. Their reasons name the limit.
+var (
+	errBadBody      = &api.Error{Code: http.StatusBadRequest, Message: "INVALID_REQUEST"}
+	errBodyTooLarge = &api.Error{Code: http.StatusRequestEntityTooLarge, Message: "TOO_LARGE"}
+)
+
+// bodyRule holds the limits of a route's request body.
+type bodyRule struct {
+	maxBytes int64
+	// large marks a route that expects a large body. Its timeout applies to each bodyChunk instead
+	// of the whole body, and exceeding maxBytes is 413 instead of nsqlookupd's 400.
+	large bool
+	// buffered marks a route whose memory grows with the body. A restore is not charged against
+	// maxBufferedBytes, because only one runs at a time.
+	buffered bool
+}
+
+func (s *Server) bodyRuleFor(r *http.Request) bodyRule {
+	switch post := r.Method == http.MethodPost; {
+	case post && r.URL.Path == applyPath:
+		return bodyRule{maxBytes: maxApplyBytes, large: true, buffered: true}
+	case post && strings.HasPrefix(r.URL.Path, restorePath):
+		return bodyRule{maxBytes: s.cfg.MaxSnapshotBytes, large: true}
+	}
+	return bodyRule{maxBytes: s.cfg.MaxBodyBytes, buffered: r.URL.Path == symbolPath}
+}
+
+// serveWithBody passes a request on with its body limited in size and time. The deadline also covers
+// a body that the handler ignores, because net/http reads that before it responds.
+func (s *Server) serveWithBody(next http.Handler, w http.ResponseWriter, r *http.Request) {
+	rule := s.bodyRuleFor(r)
+	body := &limitedBody{
+		ReadCloser: http.MaxBytesReader(w, r.Body, rule.maxBytes),
+		server:     s,
+		w:          w,
+		rule:       rule,
+		declared:   r.ContentLength,
+	}
+	body.startChunk()
+	defer func() {
+		s.buffered.release(body.charged)
+		if c, ok := r.Context().Value(connKey{}).(*clientConn); ok && !errors.Is(body.err, io.EOF) {
+			c.unread.Store(true)
+		}
+	}()
+
+	// net/http inspects the type of the original request's body to decide how much of it to discard.
+	limited := *r
+	limited.Body = body
+	next.ServeHTTP(w, &limited)
+}
+
+// limitedBody is a request body that enforces a bodyRule. When a limit is exceeded, Read returns an
+// error that wraps an *api.Error.
+type limitedBody struct {
+	io.ReadCloser
+	server   *Server
+	w        http.ResponseWriter
+	rule     bodyRule
+	declared int64 // the Content-Length, or -1
+
+	chunkLeft int
+	charged   int64
+	// err ended the body. No deadline may be set afterwards, because net/http would take its expiry
+	// for a client that has disconnected.
+	err error
+}
+
+// Read implements io.Reader.
+func (b *limitedBody) Read(p []byte) (int, error) {
+	if b.err != nil {
+		return 0, b.err
+	}
+	n, err := b.read(p)
+	if err != nil {
+		b.err = b.explain(err)
+		b.server.renewWrite(b.w) // A slow upload must not use up the time for the response.
+	}
+	return n, b.err
+}
+
+func (b *limitedBody) read(p []byte) (int, error) {
+	if b.declared > b.rule.maxBytes {
+		return 0, &http.MaxBytesError{Limit: b.rule.maxBytes}
+	}
+	if b.rule.large && b.chunkLeft <= 0 {
+		b.startChunk()
+		b.server.renewWrite(b.w)
+	}
+	n, err := b.ReadCloser.Read(p)
+	b.chunkLeft -= n
+	if b.rule.buffered {
+		// Only bytes that have arrived are charged, so a client cannot take the budget with a header.
+		if !b.server.buffered.take(int64(n)) {
+			return 0, api.Refuse(api.ErrOverloaded,
+				"the bodies of concurrent requests exceed the limit of %s; try again", formatBytes(maxBufferedBytes))
+		}
+		b.charged += int64(n)
+	}
+	return n, err
+}
+
+func (b *limitedBody) startChunk() {
+	b.chunkLeft = bodyChunk
+	// This fails only if there is no connection, as with an httptest.ResponseRecorder.
+	_ = http.NewResponseController(b.w).SetReadDeadline(time.Now().Add(b.server.cfg.BodyTimeout))
+}
+
+// explain adds the limit to an error that a limit has caused.
+func (b *limitedBody) explain(err error) error {
+	var rejection error
+	timeout := b.server.cfg.BodyTimeout
+	switch tooLarge, tooSlow := errors.As(err, new(*http.MaxBytesError)), errors.Is(err, os.ErrDeadlineExceeded); {
+	case tooLarge:
+		kind := errBadBody
+		if b.rule.large {
+			kind = errBodyTooLarge
+		}
+		rejection = api.Refuse(kind, "the request body exceeds the limit of %s", formatBytes(b.rule.maxBytes))
+	case tooSlow && b.rule.large:
+		rejection = api.Refuse(errBadBody, "the request body arrived too slowly: the limit is %s for each %s",
+			timeout, formatBytes(bodyChunk))
+	case tooSlow:
+		rejection = api.Refuse(errBadBody, "the request body did not arrive within the limit of %s", timeout)
+	default:
+		return err
+	}
+	return fmt.Errorf("%w: %w", rejection, err)
+}
+
+// bodyAnswer returns the response to a request whose body could not be read or parsed.
+func bodyAnswer(err error) *answer {
+	a := answerInvalidRequest
+	if limit := (*api.Error)(nil); errors.As(err, &limit) {
+		a = refusal(limit.Code, limit.Message, limit.Reason)
+	}
+	return &a
+}
+
+// bodyBudget counts bytes against maxBufferedBytes. It never blocks: requests that each hold a part
+// of the budget could wait for one another forever.
+type bodyBudget struct{ used atomic.Int64 }
+
+func (b *bodyBudget) take(n int64) bool {
+	if b.used.Add(n) > maxBufferedBytes {
+		b.release(n)
+		return false
+	}
+	return true
+}
+
+func (b *bodyBudget) release(n int64) { b.used.Add(-n) }
+
+// formatBytes formats a limit in the unit that the documentation uses.
+func formatBytes(n int64) string {
+	switch {
+	case n%(1<<20) == 0:
+		return fmt.Sprintf("%d MiB", n>>20)
+	case n%(1<<10) == 0:
+		return fmt.Sprintf("%d KiB", n>>10)
+	}
+	return fmt.Sprintf("%d bytes", n)
+}

@@ -1,0 +1,158 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
+)
+
+// stockHeaderTooLarge is what net/http writes, in one call, when a header exceeds MaxHeaderBytes.
+var stockHeaderTooLarge = []byte("HTTP/1.1 431 Request Header Fields Too Large\r\n" +
+	"Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n431 Request Header Fields Too Large")
+
+// clientListener wraps each connection in a clientConn.
+type clientListener struct {
+	net.Listener
+	server *Server
+}
+
+// Accept implements net.Listener.
+func (l clientListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	c := &clientConn{Conn: conn, server: l.server}
+	if secure, ok := conn.(*tls.Conn); ok {
+		return tlsClientConn{clientConn: c, secure: secure}, nil
+	}
+	return c, nil
+}
+
+// connKey is the key of the *clientConn in a request's context.
+type connKey struct{}
+
+func withClientConn(ctx context.Context, conn net.Conn) context.Context {
+	return context.WithValue(ctx, connKey{}, clientConnOf(conn))
+}
+
+// clientConnOf returns the clientConn of a connection that a clientListener has accepted.
+func clientConnOf(conn net.Conn) *clientConn {
+	if secure, ok := conn.(tlsClientConn); ok {
+		return secure.clientConn
+	}
+	c, _ := conn.(*clientConn)
+	return c
+}
+
+// connPhase is how far a connection has come with its current request.
+type connPhase = int32
+
+const (
+	phaseIdle     connPhase = iota // no byte of a request has arrived
+	phaseHeader                    // part of the header has arrived
+	phaseHandling                  // the header is complete
+	phaseRejected                  // clientConn has responded itself
+)
+
+// clientConn makes sure that a client which exceeds a limit learns which one. net/http has no hooks
+// for that: it closes the connection without a response after a header timeout, its 431 does not name
+// the limit, and it resets a connection whose client is still sending.
+type clientConn struct {
+	net.Conn
+	server *Server
+	phase  atomic.Int32
+	// unread is set if the client may still be sending a request that has been responded to.
+	unread atomic.Bool
+}
+
+// onState follows net/http's view of the connection.
+func (c *clientConn) onState(state http.ConnState) {
+	switch state {
+	case http.StateActive:
+		if c.phase.Load() != phaseRejected {
+			c.phase.Store(phaseHandling)
+		}
+	case http.StateIdle:
+		c.phase.Store(phaseIdle)
+		c.unread.Store(false)
+	}
+}
+
+// Read implements net.Conn.
+func (c *clientConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.phase.CompareAndSwap(phaseIdle, phaseHeader)
+	}
+	if err != nil && c.phase.Load() == phaseHeader && errors.Is(err, os.ErrDeadlineExceeded) {
+		c.reject(http.StatusRequestTimeout, "REQUEST_TIMEOUT",
+			"the request line and header did not arrive within the limit of "+c.server.cfg.ReadHeaderTimeout.String())
+	}
+	return n, err
+}
+
+// Write implements net.Conn.
+func (c *clientConn) Write(p []byte) (int, error) {
+	if bytes.Equal(p, stockHeaderTooLarge) {
+		c.reject(http.StatusRequestHeaderFieldsTooLarge, "HEADER_TOO_LARGE",
+			"the request line and header exceed the limit of "+formatBytes(int64(c.server.cfg.MaxHeaderBytes)))
+	}
+	if c.phase.Load() == phaseRejected {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
+}
+
+// reject sends the connection's last response. It is text, because the request may be one for a
+// listing; see answer.forClient.
+func (c *clientConn) reject(code int, message, reason string) {
+	c.phase.Store(phaseRejected)
+	c.unread.Store(true)
+	body := message + ": " + reason
+	_ = c.SetWriteDeadline(time.Now().Add(c.server.cfg.WriteTimeout))
+	_, _ = fmt.Fprintf(c.Conn, "HTTP/1.1 %d %s\r\nContent-Type: text/plain; charset=utf-8\r\n"+
+		"Cache-Control: no-store\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
+		code, http.StatusText(code), len(body), body)
+}
+
+// CloseWrite closes the sending side, so that the client can read the last response.
+func (c *clientConn) CloseWrite() error { return gate.CloseWrite(c.Conn) }
+
+// Close implements net.Conn. If the client may still be sending, Close first discards its input for
+// up to LingerTimeout. Otherwise the kernel would reset the connection, and a client that reads only
+// after it has sent everything would never see the response (RFC 9112, 9.6).
+func (c *clientConn) Close() error {
+	if lingering := &c.server.conns.lingering; c.unread.Swap(false) && lingering.Add(c.Conn) {
+		defer lingering.Remove(c.Conn)
+		_ = c.CloseWrite()
+		_ = c.SetReadDeadline(time.Now().Add(c.server.cfg.LingerTimeout))
+		_, _ = io.Copy(io.Discard, c.Conn)
+	}
+	return c.Conn.Close()
+}
+
+// tlsClientConn is a clientConn from which net/http can fill in Request.TLS.
+type tlsClientConn struct {
+	*clientConn
+	secure *tls.Conn
+}
+
+// ConnectionState completes the handshake, unless the listener has done so, and returns its result.
+// net/http calls it once, before the first Read, which reports a failed handshake.
+func (c tlsClientConn) ConnectionState() tls.ConnectionState {
+	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.ReadHeaderTimeout)
+	defer cancel()
+	_ = c.secure.HandshakeContext(ctx)
+	return c.secure.ConnectionState()
+}
