@@ -49,7 +49,8 @@ func TestKindsOfRoutes(t *testing.T) {
 		Write: {"POST /topic/create", "POST /topic/delete", "POST /topic/tombstone", "POST /producer/drain",
 			"POST /channel/create", "POST /channel/delete", "POST /topics/apply"},
 		Admin: {"POST /cluster/keyring", "POST /cluster/join", "POST /cluster/leave", "POST /cluster/remove", "POST /cluster/transfer",
-			"GET /cluster/snapshot", "POST /cluster/restore"},
+			"GET /cluster/snapshot", "POST /cluster/restore",
+			"POST /cluster/restore/preview"},
 	}
 	kinds := make(map[string]Kind)
 	for kind, routes := range want {
