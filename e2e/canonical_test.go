@@ -29,8 +29,8 @@ var identifyMasked = map[string]bool{
 // leftOut lists fields that only nsqlookupd's master branch has.
 var leftOut = map[string]bool{"topology_zone": true, "topology_region": true}
 
-// ignoredHeaders differ from one answer to the next, or follow from the body's length.
-var ignoredHeaders = []string{"Date", "Content-Length", "Etag"}
+// ignoredHeaders differ from one answer to the next, follow from the body's length, or are for caches.
+var ignoredHeaders = []string{"Date", "Content-Length", "Etag", "Cache-Control"}
 
 // ownHeaders begin the names of raftlookupd's additional headers.
 const ownHeaders = "X-Raftlookup-"

@@ -248,7 +248,7 @@ func (c client) receive() string {
 }
 
 // ownLines are the lines of a header that change from answer to answer, or that nsqlookupd does not send.
-var ownLines = regexp.MustCompile(`(Date|Etag|X-Raftlookup-[A-Za-z-]*): [^\r]*\r\n`)
+var ownLines = regexp.MustCompile(`(Date|Etag|Cache-Control|X-Raftlookup-[A-Za-z-]*): [^\r]*\r\n`)
 
 // exchange sends a request on a new connection, and returns the answer without ownLines. line is the first line of the
 // request without the version.

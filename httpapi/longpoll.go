@@ -90,7 +90,7 @@ func (p *longPoll) answer(over bool) bool {
 	}
 	p.route.Answered(a.code)
 	_ = p.conn.SetWriteDeadline(time.Now().Add(p.s.cfg.WriteTimeout))
-	a.write(&pollWriter{conn: p.conn, header: make(http.Header)})
+	a.write(&pollWriter{conn: p.conn, header: http.Header{headerCacheControl: noStore}})
 	return true
 }
 

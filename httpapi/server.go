@@ -131,6 +131,9 @@ func (s *Server) stop(ctx context.Context) error {
 // guard applies what holds for every request: the default Cache-Control, and the limits of its body.
 func (s *Server) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet || r.Method == http.MethodHead {
+			w.Header()[headerCacheControl] = noStore
+		}
 		if r.Body == nil || r.Body == http.NoBody {
 			next.ServeHTTP(w, r)
 			return

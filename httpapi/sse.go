@@ -21,7 +21,6 @@ type eventWriter struct {
 func (o *eventWriter) begin(heartbeat time.Duration) error {
 	h := o.w.Header()
 	h.Set("Content-Type", "text/event-stream")
-	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no") // asks nginx to pass events on as they come
 	h.Set(headerHeartbeat, strconv.FormatInt(heartbeat.Milliseconds(), 10))
 	o.w.WriteHeader(http.StatusOK)

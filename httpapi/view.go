@@ -198,9 +198,18 @@ const (
 	headerTag         = "Etag"
 	headerUnconfirmed = "X-Raftlookup-Unconfirmed"
 	headerOverlay     = "X-Raftlookup-Overlay"
+
+	headerCacheControl = "Cache-Control"
 )
 
 var headerTrue = []string{"true"}
+
+// Without Cache-Control, a cache may reuse a 200 or a 404 for as long as it sees fit (RFC 9111, 4.2.2).
+// A response with an ETag may be stored, but must be revalidated. No other response may be stored.
+var (
+	noCache = []string{"no-cache"}
+	noStore = []string{"no-store"}
+)
 
 func (f *freshHeader) write(h http.Header) {
 	if f.applied == 0 {
@@ -216,6 +225,9 @@ func (f *freshHeader) write(h http.Header) {
 		if values[i] != "" || name == headerLeader {
 			h[name] = values[i : i+1 : i+1] // one allocation for all of them
 		}
+	}
+	if f.tag != "" {
+		h[headerCacheControl] = noCache
 	}
 	if f.unconfirmed {
 		h[headerUnconfirmed] = headerTrue
