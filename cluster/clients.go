@@ -115,11 +115,13 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 		return api.Refuse(api.ErrRefused, "this needs format %d of log entries, and format %d is in force: upgrade every replica first; "+
 			"'lookupctl members' shows their versions", needed, inForce)
 	}
-	if err := r.cfg.Limits.check(r.view.Registry.State(), c, 0); err != nil {
+	queued, err := r.admit(c, 0)
+	if err != nil {
 		return err
 	}
 	done := make(changeResult, 1)
 	number, err := r.journal.AppendForClient(c, done)
+	queued(number)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ func TestLimits(t *testing.T) {
 	for _, c := range []fsm.Change{fsm.CreateTopic("a"), fsm.CreateChannel("b", "one"), fsm.CreateChannel("b", "two")} {
 		change(t, r, c)
 	}
-	state := read(t, r)
 	all := Limits{Topics: 2, ChannelsPerTopic: 2, Registrations: 5}
 	for name, c := range map[string]struct {
 		limits        Limits
@@ -31,12 +30,16 @@ func TestLimits(t *testing.T) {
 		"another channel of another one":  {all, fsm.CreateChannel("a", "one"), 0, ""},
 		"a channel that exists":           {all, fsm.Register(0, "b", "one"), 0, ""},
 		"an nsqd registers a channel":     {all, fsm.Register(0, "b", "three"), 0, "topic b has 2 channels already"},
-		"an nsqd's last registration":     {all, fsm.Register(0, "a", ""), 4, ""},
-		"an nsqd with many registrations": {all, fsm.Register(0, "a", ""), 5, "this nsqd has 5 registrations already"},
-		"it may always unregister":        {all, fsm.Unregister(0, "a", ""), 5, ""},
+		"an nsqd's last registration":     {all, fsm.Register(0, "a", ""), 5, ""},
+		"an nsqd with many registrations": {all, fsm.Register(0, "a", ""), 6, "more than the 5 registrations"},
+		"it may always unregister":        {all, fsm.Unregister(0, "a", ""), 0, ""},
 		"deleting":                        {all, fsm.DeleteTopic("new"), 0, ""},
 	} {
-		err := c.limits.check(state, c.change, c.registrations)
+		limited := &Replica{cfg: Config{Limits: c.limits}, view: r.view, dispatcher: r.dispatcher}
+		queued, err := limited.admit(c.change, c.registrations)
+		if err == nil {
+			queued(0)
+		}
 		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, api.ErrLimit) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}

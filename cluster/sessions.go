@@ -21,9 +21,7 @@ func newSessions(r *Replica) *journal.Sessions {
 	cfg := r.cfg.sessions()
 	cfg.ReadsPending = r.overlay.On
 	if l := r.cfg.Limits; l.Topics+l.ChannelsPerTopic+l.Registrations > 0 { // else each REGISTER would pay for it
-		cfg.CheckLimits = func(c fsm.Change, registrations int) error {
-			return l.check(r.dispatcher.registry.State(), c, registrations)
-		}
+		cfg.Admit = r.admit
 	}
 	return journal.NewSessions(cfg, r.journal, r.disk.stores.Space, func() fsm.Kind { return journal.EndOf(r.endFacts()) })
 }
