@@ -210,11 +210,13 @@ func params(pairs ...string) url.Values {
 }
 
 // canRetry reports whether the same request may be sent again, to any replica: the first did not answer, or
-// cannot serve now.
+// cannot serve now, or the request stalled on its way there.
 func canRetry(err error) bool {
 	var r *refusal
 	if errors.As(err, &r) {
-		return r.status == http.StatusServiceUnavailable
+		// The body sent to applyPath is always well-formed, so it is invalid only if it arrived too slowly.
+		stalled := r.status == http.StatusRequestTimeout || (r.path == applyPath && r.code == "INVALID_REQUEST")
+		return stalled || r.status == http.StatusServiceUnavailable
 	}
 	var none *noAnswer
 	return errors.As(err, &none)

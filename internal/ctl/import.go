@@ -1,13 +1,9 @@
 package ctl
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -23,7 +19,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
-	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
 func (p *program) importCommand() *cobra.Command {
@@ -86,7 +81,7 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 		if dry {
 			k.counts.Created = len(missing)
 		} else if err := p.create(ctx, k.name, k.path, missing, k.counts); err != nil {
-			return fmt.Errorf("create %s: %w; %s and %s were created before that, and running it again goes on from there",
+			return fmt.Errorf("create %s: %w; at least %s and %s were created before that, and running it again goes on from there",
 				k.name, err, findings.Count(result.Topics.Created, "topic"), findings.Count(result.Channels.Created, "channel"))
 		}
 	}
@@ -170,31 +165,32 @@ func compareKind(kind string, found, here contents) (counts ImportCounts, missin
 	return counts, missing
 }
 
-// create creates entries by posts to path, and counts them. It skips those whose names are refused. Topics and channels go together
-// in one request, if all names are good.
+// create creates entries by posts to path, and counts them. It skips those whose names are refused. Topics and channels go in
+// batches, if all names are good.
 func (p *program) create(ctx context.Context, name, path string, missing []entry, counts *ImportCounts) error {
 	if path != "/topic/tombstone" {
 		var changes []topology.Change
 		for _, e := range missing {
 			changes = append(changes, topology.Change{Action: topology.Create, Topic: e.topic, Channel: e.channel})
 		}
-		if err := p.makeTogether(ctx, changes); !needsEach(err) {
-			if err == nil {
-				counts.Created += len(missing)
-			}
+		made, err := p.makeTogether(ctx, changes)
+		counts.Created += made
+		if rejectsName(err) {
+			p.note("one of the %s has an invalid name: creating the rest one by one, which is slower", name)
+		} else if !lacksApply(err) {
 			return err
 		}
+		missing = missing[made:]
 	}
 	var mu sync.Mutex // guards counts
 	return forEach(ctx, p, "creating "+name, missing, func(ctx context.Context, e entry) error {
 		err := p.post(ctx, path, e)
 		mu.Lock()
 		defer mu.Unlock()
-		var r *refusal
 		switch {
 		case err == nil:
 			counts.Created++
-		case errors.As(err, &r) && r.status == http.StatusBadRequest:
+		case rejectsName(err):
 			counts.Skipped[skipRefused]++
 		default:
 			return err
@@ -232,12 +228,6 @@ func shownSkipped(skipped map[string]int) string {
 	return cmp.Or(strings.Join(shown, ", "), "0")
 }
 
-const (
-	applyPath = "/topics/apply"
-	// maxApplied is the size at which the body of a request ends. A replica takes a little more, 32 MiB.
-	maxApplied = 31 << 20
-)
-
 // channelsOf returns the channels of each topic for which wanted is true. It sends one request if the server can answer that. where says in the progress whose topics they are.
 func (p *program) channelsOf(ctx context.Context, c *client, consistency, where string, wanted func(topic string) bool) (map[string][]string, error) {
 	var all struct {
@@ -263,114 +253,4 @@ func (p *program) channelsOf(ctx context.Context, c *client, consistency, where 
 		topics[topic] = channels
 		return err
 	})
-}
-
-// makeChanges makes the changes that create and delete. A server that does not know applyPath gets a request for each: nsqlookupd,
-// and replicas of earlier releases. makeChanges goes on when a channel cannot be created at an nsqd, and returns the
-// last such failure as missed.
-func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
-	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
-		return c.Action != topology.Create && c.Action != topology.Delete
-	})
-	if err = p.makeTogether(ctx, changes); needsEach(err) {
-		err = p.makeEach(ctx, changes)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w; running it again goes on from there", err)
-	}
-	changes = slices.DeleteFunc(changes, func(c topology.Change) bool { return c.Action != topology.Create || len(c.Nsqds) == 0 })
-	nsqds := p.nsqdAPI()
-	defer nsqds.HTTP.CloseIdleConnections()
-	var mu sync.Mutex // guards missed
-	return missed, forEach(ctx, p, "creating channels at nsqds", changes, func(ctx context.Context, c topology.Change) error {
-		if failure := p.createAt(ctx, nsqds, c); failure != nil {
-			mu.Lock()
-			defer mu.Unlock()
-			missed = failure
-		}
-		return nil
-	})
-}
-
-// needsEach reports whether changes must be sent one by one after makeTogether has returned err: the server does not know applyPath, or
-// one of the names is refused.
-func needsEach(err error) bool {
-	var r *refusal
-	return errors.As(err, &r) && slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed}, r.status)
-}
-
-// createAt creates a channel at the nsqds that lack it. It returns the last failure.
-func (p *program) createAt(ctx context.Context, nsqds nsqdapi.Client, c topology.Change) (missed error) {
-	for _, nsqd := range c.Nsqds {
-		if failure := nsqds.CreateChannel(ctx, nsqd, c.Topic, c.Channel); failure != nil {
-			p.note("channel %s of topic %s: %v", c.Channel, c.Topic, failure)
-			missed = failure
-		}
-	}
-	return missed
-}
-
-// makeTogether makes all changes with one request, or with several if they have many megabytes.
-func (p *program) makeTogether(ctx context.Context, changes []topology.Change) error {
-	c := p.client.forReplicas(p.flags.longTimeout, p.client.addrs...)
-	for len(changes) > 0 {
-		var body bytes.Buffer
-		n, lines := 0, json.NewEncoder(&body)
-		for ; n < len(changes) && body.Len() < maxApplied; n++ {
-			change := changes[n]
-			change.Nsqds = nil // which are this program's part
-			if err := lines.Encode(change); err != nil {
-				return err
-			}
-		}
-		stop := p.progress(func() string { return fmt.Sprintf("waiting until %s are in the log", findings.Count(n, "change")) })
-		err := p.untilLed(ctx, func() error { return c.postBody(ctx, applyPath, body.Bytes()) })
-		stop()
-		if err != nil {
-			return err
-		}
-		changes = changes[n:]
-	}
-	return nil
-}
-
-// postBody posts a body to one replica after another, as tryEach says.
-func (c *client) postBody(ctx context.Context, path string, body []byte) error {
-	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
-		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("no answer within %s", c.timeout))
-		defer cancel()
-		return c.exchange(ctx, http.MethodPost, base, path, nil, func(r *http.Request) {
-			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-			r.Header.Set("Content-Type", "application/json")
-		}, nil)
-	})
-}
-
-// makeEach makes each change with a request of its own.
-func (p *program) makeEach(ctx context.Context, changes []topology.Change) error {
-	for _, step := range []struct {
-		action, doing, path string
-		channels            bool
-	}{
-		{topology.Create, "creating topics", "/topic/create", false},
-		{topology.Create, "creating channels", "/channel/create", true},
-		{topology.Delete, "deleting channels", "/channel/delete", true},
-		{topology.Delete, "deleting topics", "/topic/delete", false},
-	} {
-		chosen := slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
-			return c.Action != step.action || (c.Channel != "") != step.channels
-		})
-		err := forEach(ctx, p, step.doing, chosen, func(ctx context.Context, c topology.Change) error {
-			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
-			var r *refusal
-			if step.action == topology.Delete && errors.As(err, &r) && r.status == http.StatusNotFound {
-				return nil // it was deleted meanwhile
-			}
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w", step.doing, err)
-		}
-	}
-	return nil
 }

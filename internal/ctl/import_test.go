@@ -138,7 +138,7 @@ func TestImportThatFails(t *testing.T) {
 	a.set("POST /channel/create", reply(503, `{"message":"NO_LEADER"}`))
 	lookupctl(t, a, "--timeout", "300ms", "import", "--from", oldLookupd(t).URL).want(t, 1, "",
 		"lookupctl: create channels: http://a answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'; the change may still be made: check with 'lookupctl channels TOPIC' before you try again; "+
-			"1 topic and 0 channels were created before that, and running it again goes on from there\n")
+			"at least 1 topic and 0 channels were created before that, and running it again goes on from there\n")
 	a.set("GET /nodes", reply(503, `{"message":"NOT_READY"}`))
 	lookupctl(t, a, "import", "--from", oldLookupd(t).URL).want(t, 1, "",
 		"lookupctl: read what there is here: http://a answers NOT_READY: it is not ready, see why with 'lookupctl status'; try again, or give another replica with --addr; nothing was changed\n")

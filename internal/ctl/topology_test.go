@@ -89,9 +89,9 @@ func TestApplyInOneRequest(t *testing.T) {
 	})
 	r := lookupctl(t, a, "apply", "-f", file, "--prune")
 	want := `{"action":"delete","topic":"changed","channel":"old","nsqds":null}
+{"action":"delete","topic":"old","channel":"","nsqds":null}
 {"action":"create","topic":"new","channel":"","nsqds":null}
 {"action":"create","topic":"new","channel":"c","nsqds":null}
-{"action":"delete","topic":"old","channel":"","nsqds":null}
 `
 	if !strings.HasSuffix(r.stdout.String(), "2 created, 2 deleted\n") || body != want {
 		t.Errorf("%s%sposted\n%s", r.stdout.String(), r.stderr.String(), body)
