@@ -55,3 +55,24 @@ func TestHeapFollowsTheControlGroup(t *testing.T) {
 		}
 	}
 }
+
+// TestNoBallastUnderASmallLimit checks the live heap of an empty replica, which includes the ballast.
+func TestNoBallastUnderASmallLimit(t *testing.T) {
+	t.Parallel()
+	oursOnly(t)
+	const ballast = 16 << 20
+	for limit, want := range map[string]bool{"32MiB": false, "512MiB": true} {
+		l := newRaftlookupd(t)
+		l.process = startProcessEnv(t, []string{"GOMEMLIMIT=" + limit}, l.name, l.bin, l.args...)
+		eventually(t, patience, l.serves)
+		profile, err := request(l.client, "GET", "http://"+l.http+"/debug/pprof/heap?gc=1&debug=1", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var heap int
+		_, stats, _ := strings.Cut(string(profile.Body), "# HeapAlloc = ")
+		if _, err := fmt.Sscan(stats, &heap); err != nil || (heap > ballast) != want {
+			t.Errorf("GOMEMLIMIT=%s: the heap has %d bytes (%v), want ballast: %t", limit, heap, err, want)
+		}
+	}
+}

@@ -72,7 +72,7 @@ func run(args []string, stderr *logging.Buffer) int {
 		log.Warn(warning)
 	}
 	limitHeap(log)
-	keepBallast(make([]byte, ballastBytes))
+	keepBallast(newBallast())
 	ctx, stop := untilSignal()
 	defer stop()
 	d := daemon.New(cfg, log)

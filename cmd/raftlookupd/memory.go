@@ -30,6 +30,19 @@ func limitHeap(log *slog.Logger) {
 // collects dozens of times a second under many lookups, which takes a tenth of their processor time.
 const ballastBytes = 16 << 20
 
+// minBallastLimit is the smallest memory limit that leaves room for the ballast. Go counts the
+// ballast against its limit although the pages are never touched, so under a smaller limit it would
+// make collections more frequent instead of less.
+const minBallastLimit = 8 * ballastBytes
+
+// newBallast returns the ballast, or nil if GOMEMLIMIT or the cgroup's limit is too small for one.
+func newBallast() []byte {
+	if min(debug.SetMemoryLimit(-1), platform.MemoryLimit()) < minBallastLimit {
+		return nil
+	}
+	return make([]byte, ballastBytes)
+}
+
 // keepBallast keeps memory that nothing uses, until the heap is larger than that. Go collects when the heap has grown by what was
 // alive, so the ballast counts. It takes no real memory, because nothing touches it.
 func keepBallast(ballast []byte) {
