@@ -165,7 +165,7 @@ func TestHTTPPageHasTheFieldsOfStatus(t *testing.T) {
 
 func TestHTTPPageHasTheLimits(t *testing.T) {
 	c := httpapi.DefaultConfig()
-	limits := readHTTPPage(t).section("## Limits")
+	limits := readHTTPPage(t).section("### Requests")
 	for _, row := range []string{
 		fmt.Sprintf("| request line and header | %d KiB, %v to arrive |", c.MaxHeaderBytes>>10, c.ReadHeaderTimeout),
 		fmt.Sprintf("| body | %d MiB, %v to arrive |", c.MaxBodyBytes>>20, c.BodyTimeout),
