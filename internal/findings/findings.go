@@ -44,6 +44,9 @@ const (
 	ReplicationStalled = "replication_stalled"
 	CopyFailed         = "copy_failed"
 	TLSHandshakes      = "tls_handshakes_failing"
+	SplitBrain         = "split_brain"
+	Restarting         = "restart_loop"
+	RepeatedErrors     = "repeated_errors"
 	NsqdRedirected     = "nsqd_redirected"
 )
 

@@ -1,0 +1,174 @@
+package findings
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+const (
+	// An error is repeated once it was logged minErrorCount times over at least minErrorSpan.
+	minErrorCount = 3
+	minErrorSpan  = 10 * time.Second
+	// maxErrorGap is the longest pause within one series of errors. Rate-limited messages are
+	// logged once a minute, and Raft retries a snapshot every two to four minutes.
+	maxErrorGap = 5 * time.Minute
+	// minErrorLinger is how long a series is reported at least after its last error.
+	minErrorLinger = 15 * time.Second
+	// maxErrorSeries bounds the number of distinct messages that are tracked.
+	maxErrorSeries = 64
+	// maxErrorText is the length in bytes to which messages and their causes are truncated.
+	maxErrorText = 200
+)
+
+// digits matches the addresses, ports and counts that vary between lines about the same error.
+var digits = regexp.MustCompile(`[0-9]+`)
+
+// ErrorLog watches a replica's log for errors that repeat, so that a fault is reported even if no
+// check knows about it. The zero value is ready, and a nil *ErrorLog reports nothing. It is safe
+// for concurrent use.
+type ErrorLog struct {
+	mu     sync.Mutex
+	series map[string]*errorSeries
+}
+
+// errorSeries counts the occurrences of one message.
+type errorSeries struct {
+	text        string
+	count       int
+	first, last time.Time
+	longestGap  time.Duration
+}
+
+// repeating reports whether the error has repeated, and is still due to be logged again.
+func (s *errorSeries) repeating(now time.Time) bool {
+	linger := min(max(minErrorLinger, 2*s.longestGap), maxErrorGap)
+	return s.count >= minErrorCount && s.last.Sub(s.first) >= minErrorSpan && now.Sub(s.last) < linger
+}
+
+// Watch returns a logger that writes to log and records its errors, whatever its level is.
+func (l *ErrorLog) Watch(log *slog.Logger) *slog.Logger {
+	return slog.New(errorHandler{next: log.Handler(), errors: l})
+}
+
+func (l *ErrorLog) record(now time.Time, message, cause string) {
+	text := truncate(message, maxErrorText)
+	key := digits.ReplaceAllString(text, "0")
+	if cause != "" {
+		text += ": " + truncate(cause, maxErrorText)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.series, func(_ string, s *errorSeries) bool { return now.Sub(s.last) >= maxErrorGap })
+	s := l.series[key]
+	if s == nil {
+		if len(l.series) >= maxErrorSeries {
+			return
+		}
+		if l.series == nil {
+			l.series = make(map[string]*errorSeries)
+		}
+		s = &errorSeries{first: now, last: now}
+		l.series[key] = s
+	}
+	s.text = text
+	s.count++
+	s.longestGap = max(s.longestGap, now.Sub(s.last))
+	s.last = now
+}
+
+// Discount forgets the errors so far if one of the findings explains them. A replica that is down,
+// for example, makes the others log every failed call.
+func (l *ErrorLog) Discount(found []api.Finding) {
+	if l == nil || !slices.ContainsFunc(found, causesErrors) {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.series)
+}
+
+// causesErrors reports whether replicas log errors as a consequence of a finding.
+func causesErrors(f api.Finding) bool {
+	switch f.Kind {
+	case Down, NotReady, NoLeader, NoCluster, CutLink, OtherKeys, DiskFull, Differs, SplitBrain, Restarting,
+		ReplicationStalled, CopyFailed:
+		return true
+	case WrongClock, Certificate, FewFiles, SlowDisk:
+		return f.Severity == Problem
+	}
+	return false
+}
+
+// Repeated returns a condition about the most frequent error that keeps repeating, if there is one.
+func (l *ErrorLog) Repeated() []Condition {
+	if l == nil {
+		return nil
+	}
+	now := time.Now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var worst *errorSeries
+	for _, key := range slices.Sorted(maps.Keys(l.series)) {
+		if s := l.series[key]; s.repeating(now) && (worst == nil || s.count > worst.count) {
+			worst = s
+		}
+	}
+	if worst == nil {
+		return nil
+	}
+	return []Condition{{
+		Kind:     RepeatedErrors,
+		Severity: Warning,
+		What:     Replica + " keeps logging an error: " + worst.text,
+		Why:      fmt.Sprintf("it was logged %d times in %s", worst.count, lasting(worst.last.Sub(worst.first))),
+		Do:       "read the details on " + Replica + ": `journalctl -u raftlookupd -g ERROR -n 20`",
+	}}
+}
+
+// errorHandler passes records on, and records errors in an ErrorLog.
+type errorHandler struct {
+	next   slog.Handler
+	errors *ErrorLog
+}
+
+// Enabled implements slog.Handler.
+func (h errorHandler) Enabled(ctx context.Context, level slog.Level) bool {
+	return level >= slog.LevelError || h.next.Enabled(ctx, level)
+}
+
+// Handle implements slog.Handler.
+func (h errorHandler) Handle(ctx context.Context, r slog.Record) error {
+	if r.Level < slog.LevelError {
+		return h.next.Handle(ctx, r)
+	}
+	cause := ""
+	for attr := range r.Attrs {
+		if attr.Key == "error" || attr.Key == "reason" {
+			cause = attr.Value.String()
+			break
+		}
+	}
+	h.errors.record(time.Now(), r.Message, cause)
+	if !h.next.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return h.next.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (h errorHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return errorHandler{next: h.next.WithAttrs(attrs), errors: h.errors}
+}
+
+// WithGroup implements slog.Handler.
+func (h errorHandler) WithGroup(name string) slog.Handler {
+	return errorHandler{next: h.next.WithGroup(name), errors: h.errors}
+}

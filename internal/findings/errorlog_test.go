@@ -1,0 +1,52 @@
+package findings
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+func TestRepeatedErrors(t *testing.T) {
+	for name, c := range map[string]struct {
+		level    slog.Level
+		times    int
+		gap      time.Duration
+		found    []api.Finding
+		reported bool
+	}{
+		"every few seconds":     {level: slog.LevelError, times: 4, gap: 4 * time.Second, reported: true},
+		"once a minute":         {level: slog.LevelError, times: 3, gap: time.Minute, reported: true},
+		"a short burst":         {level: slog.LevelError, times: 100, gap: time.Millisecond},
+		"twice":                 {level: slog.LevelError, times: 2, gap: time.Minute},
+		"once an hour":          {level: slog.LevelError, times: 5, gap: time.Hour},
+		"warnings":              {level: slog.LevelWarn, times: 9, gap: time.Minute},
+		"while a peer is down":  {level: slog.LevelError, times: 9, gap: time.Minute, found: []api.Finding{{Kind: Down}}},
+		"while an nsqd is gone": {level: slog.LevelError, times: 9, gap: time.Minute, found: []api.Finding{{Kind: NsqdGone}}, reported: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var errorLog ErrorLog
+				log := errorLog.Watch(slog.New(slog.DiscardHandler)).With("component", "raft")
+				for i := range c.times {
+					time.Sleep(c.gap)
+					errorLog.Discount(c.found)
+					log.Log(t.Context(), c.level, fmt.Sprint("snapshot ", i, " failed"), "error", errors.New("denied"))
+				}
+				got := errorLog.Repeated()
+				if (len(got) > 0) != c.reported || (c.reported && !strings.HasSuffix(got[0].What, " failed: denied")) {
+					t.Errorf("conditions: %+v", got)
+				}
+				time.Sleep(max(minErrorLinger, 2*c.gap))
+				if got := errorLog.Repeated(); len(got) > 0 {
+					t.Errorf("after the errors have stopped: %+v", got)
+				}
+			})
+		})
+	}
+}
