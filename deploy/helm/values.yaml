@@ -39,7 +39,7 @@ nsqlookupd:
     # three pods at once, the cluster loses quorum permanently: neither waiting nor restarting
     # helps, only `raftlookupd recover` or a reinstall. If it happens to all of them, every topic
     # and channel that no nsqd holds is lost. See
-    # https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#when-the-majority-is-lost-for-good
+    # https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#in-kubernetes
     enabled: true
     size: 1Gi
     # "-" is the default of your cluster.
