@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
 )
 
 // Consumer has the methods of *nsq.Consumer that Run calls. Handlers must be added before Run.
@@ -120,6 +122,11 @@ func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 		d.log = slog.New(slog.DiscardHandler)
 	}
 	d.log = d.log.With("topic", cfg.Topic)
+	for _, path := range slices.Compact([]string{cfg.TLS.CA, cfg.TLS.Cert}) {
+		if warning := pemfile.Warning(path); warning != "" {
+			d.log.Warn(warning)
+		}
+	}
 	return d, nil
 }
 

@@ -23,3 +23,21 @@ func TestCutCA(t *testing.T) {
 		}
 	}
 }
+
+func TestCAFileWithACRL(t *testing.T) {
+	server := httptest.NewTLSServer(nil)
+	defer server.Close()
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: []byte("crl")})...)
+	path := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	log, output := logged()
+	if _, err := New(Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{CA: path}, Logger: log}); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Count(output(), "revocation is not checked") != 1 {
+		t.Errorf("log: %s", output())
+	}
+}
