@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -113,13 +113,10 @@ func (b *limitedBody) read(p []byte) (int, error) {
 	}
 	n, err := b.ReadCloser.Read(p)
 	b.chunkLeft -= n
-	if b.rule.buffered {
-		// Only bytes that have arrived are charged, so a client cannot take the budget with a header.
-		if !b.server.buffered.take(int64(n)) {
-			return 0, api.Refuse(api.ErrOverloaded,
-				"the bodies of concurrent requests exceed the limit of %s; try again", formatBytes(maxBufferedBytes))
-		}
-		b.charged += int64(n)
+	// Only bytes that have arrived are charged, so a client cannot take the budget with a header.
+	if b.rule.buffered && !b.server.buffered.grow(&b.charged, int64(n)) {
+		return 0, api.Refuse(api.ErrOverloaded,
+			"the bodies of concurrent requests exceed the limit of %s; try again", formatBytes(maxBufferedBytes))
 	}
 	return n, err
 }
@@ -163,17 +160,30 @@ func bodyAnswer(err error) *answer {
 
 // bodyBudget counts bytes against maxBufferedBytes. It never blocks: requests that each hold a part
 // of the budget could wait for one another forever.
-type bodyBudget struct{ used atomic.Int64 }
-
-func (b *bodyBudget) take(n int64) bool {
-	if b.used.Add(n) > maxBufferedBytes {
-		b.release(n)
-		return false
-	}
-	return true
+type bodyBudget struct {
+	mu   sync.Mutex
+	used int64
 }
 
-func (b *bodyBudget) release(n int64) { b.used.Add(-n) }
+// grow adds n bytes to a request's share. If they do not fit, it releases the whole share in the same
+// step, so that the remaining requests can finish.
+func (b *bodyBudget) grow(share *int64, n int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	fits := b.used+n <= maxBufferedBytes
+	if !fits {
+		n = -*share
+	}
+	b.used += n
+	*share += n
+	return fits
+}
+
+func (b *bodyBudget) release(share int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used -= share
+}
 
 // formatBytes formats a limit in the unit that the documentation uses.
 func formatBytes(n int64) string {

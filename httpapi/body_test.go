@@ -43,7 +43,7 @@ func TestConcurrentBodiesShareABudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeReplica(t)
 		s := New(Config{Replica: f})
-		s.buffered.take(maxBufferedBytes - 1000)
+		s.buffered.used = maxBufferedBytes - 1000
 		upload, uploader := io.Pipe()
 		go recordPost(t.Context(), s, applyPath, upload)
 		_, _ = io.WriteString(uploader, paddedChange(600))
