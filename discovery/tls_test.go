@@ -14,12 +14,14 @@ func TestCutCA(t *testing.T) {
 	defer server.Close()
 	whole := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 	path := filepath.Join(t.TempDir(), "ca.pem")
-	for text, want := range map[string]string{whole + whole: "", whole + whole[:100]: path + ": block 2 (CERTIFICATE"} {
+	for text, want := range map[string]string{whole + whole: "", whole + whole[:100]: "block 2 (CERTIFICATE"} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := (Files{CA: path}).config(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
+		log, output := logged()
+		_, err := New(Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{CA: path}, Logger: log})
+		if err != nil || (output() == "") != (want == "") || !strings.Contains(output(), want) {
+			t.Errorf("error %v, log %q; want the warning %q", err, output(), want)
 		}
 	}
 }
