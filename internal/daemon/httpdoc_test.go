@@ -135,6 +135,7 @@ func TestHTTPPageHasTheReasonsOfReadyz(t *testing.T) {
 }
 
 func TestHTTPPageHasTheFieldsOfStatus(t *testing.T) {
+	documented := found("^\\| `([^`]+)` \\|", readHTTPPage(t).section("### GET /cluster/status"))
 	var fields []string
 	var visit func(t reflect.Type, prefix string)
 	visit = func(t reflect.Type, prefix string) {
@@ -142,7 +143,7 @@ func TestHTTPPageHasTheFieldsOfStatus(t *testing.T) {
 			f := t.Field(i)
 			tag, option, _ := strings.Cut(f.Tag.Get("json"), ",")
 			name := prefix + tag
-			if option == "omitempty" { // the status lacks it
+			if option == "omitempty" && !slices.Contains(documented, name) { // the status may lack it
 				continue
 			}
 			if f.Anonymous {
@@ -160,7 +161,7 @@ func TestHTTPPageHasTheFieldsOfStatus(t *testing.T) {
 		}
 	}
 	visit(reflect.TypeFor[api.Status](), "")
-	same(t, "field", found("^\\| `([^`]+)` \\|", readHTTPPage(t).section("### GET /cluster/status")), fields)
+	same(t, "field", documented, fields)
 }
 
 func TestHTTPPageHasTheLimits(t *testing.T) {
