@@ -13,7 +13,13 @@ import (
 // change, nothing needs cleaning up, and a later nsqd at that address is not drained.
 func (r *Registry) retire(name string) bool {
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
-		for _, record := range slices.Backward(r.notes.log.Find(history.Filter{Kind: kind, After: r.notes.from})) {
+		records := r.notes.log.Find(history.Filter{Kind: kind, After: r.notes.from})
+		for _, record := range r.notes.entry { // The log gets these only after the entry.
+			if record.Kind == kind {
+				records = append(records, record)
+			}
+		}
+		for _, record := range slices.Backward(records) {
 			named := record.Producer.String() == name || (record.Departure() && record.Node() == name)
 			if named && r.producer(ProducerKey(record.Producer)) == nil {
 				r.note(history.NsqdDrained, "", "").Producer = record.Producer

@@ -7,6 +7,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
+func TestDrainRetiresAnNsqdThatLeftInTheSameEntry(t *testing.T) {
+	l := newTape(t)
+	l.decide(RaiseFormat(2))
+	a := l.journal("a")
+	if o := a.send(CloseSession(a.identify(nsqd("h"))), Drain("h:4151", "")); o.Result(o.Last) != nil {
+		t.Error(o.Result(o.Last))
+	}
+}
+
 func TestDrainRetiresADepartedNsqd(t *testing.T) {
 	l := newTape(t)
 	l.decide(RaiseFormat(2))
