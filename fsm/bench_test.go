@@ -134,7 +134,7 @@ func BenchmarkLookup(b *testing.B) {
 // producers: what copying the topic costs.
 func BenchmarkApplyOne(b *testing.B) {
 	r := applyAll(b, storm(1000, 10, true))
-	index, number := r.State().Index(), r.State().replicas[0].Last
+	index, number := r.State().Index(), r.State().Replicas()[0].Last
 	channels := []string{"a", "b"}
 	var worst time.Duration
 	for i := 0; b.Loop(); i++ {

@@ -12,7 +12,8 @@ type Head struct {
 	format      uint64
 	fingerprint Fingerprint
 	counts      Counts
-	replicas    []Replica // sorted by id
+	replicas    []Replica // sorted by id; shared between heads, so Last may be outdated unless Lost
+	live        []Replica // the current records of the replicas that are not lost, sorted by id
 	drained     []Drained // sorted by producer
 }
 
@@ -26,9 +27,37 @@ type Counts struct {
 	Tombstones int
 }
 
+// roster lets heads share the records of lost replicas, of which there is one for every replica that
+// was ever replaced. It is reset whenever a replica is added, lost or found.
+type roster struct {
+	// all is an immutable copy of the registry's records, or nil after a reset.
+	all []Replica
+	// live holds the positions of the replicas that are not lost.
+	live []int
+}
+
 // newHead returns the Head after the last entry.
 func (r *Registry) newHead() *Head {
-	h := &Head{index: r.index, format: r.format, fingerprint: r.sum, counts: r.counts, replicas: slices.Clone(r.replicas), drained: r.drained}
+	if r.roster.all == nil {
+		r.roster.all = slices.Clone(r.replicas)
+		for i, rep := range r.replicas {
+			if !rep.Lost {
+				r.roster.live = append(r.roster.live, i)
+			}
+		}
+	}
+	h := &Head{
+		index:       r.index,
+		format:      r.format,
+		fingerprint: r.sum,
+		counts:      r.counts,
+		replicas:    r.roster.all,
+		live:        make([]Replica, len(r.roster.live)),
+		drained:     r.drained,
+	}
+	for i, at := range r.roster.live {
+		h.live[i] = r.replicas[at]
+	}
 	h.counts.Producers = r.producers.Len()
 	return h
 }
@@ -46,13 +75,23 @@ func (h *Head) Fingerprint() Fingerprint { return h.fingerprint }
 func (h *Head) Counts() Counts { return h.counts }
 
 // Replicas returns the records of all replicas that were ever in the cluster, sorted by id.
-func (h *Head) Replicas() []Replica { return slices.Clone(h.replicas) }
+func (h *Head) Replicas() []Replica {
+	all := slices.Clone(h.replicas)
+	for _, rep := range h.live {
+		i, _ := findReplica(all, rep.ID)
+		all[i] = rep
+	}
+	return all
+}
 
 // Drained returns the drained nsqds, also those that are not connected, sorted by producer. Do not modify the slice.
 func (h *Head) Drained() []Drained { return h.drained }
 
 // Replica returns the record of the replica with that id, or false if there is none.
 func (h *Head) Replica(id string) (Replica, bool) {
+	if i, live := findReplica(h.live, id); live {
+		return h.live[i], true
+	}
 	i, known := findReplica(h.replicas, id)
 	if !known {
 		return Replica{}, false

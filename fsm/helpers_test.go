@@ -264,6 +264,8 @@ func manyNames(n int) iter.Seq[string] {
 // copyOf returns a copy that a test may modify.
 func copyOf(s *State) State {
 	next, head := *s, *s.Head
+	head.replicas = s.Replicas()
+	head.live = nil
 	next.Head = &head
 	return next
 }

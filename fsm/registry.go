@@ -48,6 +48,7 @@ type elements struct {
 	producers *btree.BTreeG[*producer]
 	sessions  map[SessionKey]*liveSession
 	replicas  []Replica // sorted by id
+	roster    roster
 	drained   []Drained // sorted by producer; never modified, because States share it
 	listed    struct {
 		topics uint64 // index of the newest entry that changed the list of topics, 0 for none

@@ -111,6 +111,7 @@ func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	rep := &r.replicas[i]
 	before := rep.Incarnation
 	rep.Name, rep.Incarnation, rep.Last, rep.Lost = keep(name), incarnation, 0, false
+	r.roster = roster{}
 	r.add(r.hash.replica(*rep))
 	r.orphan(r.sessionsOf(id, func(s *liveSession) bool {
 		return !s.orphan || !s.detached && s.key.Incarnation == before
@@ -136,6 +137,7 @@ func (r *Registry) markFound(rep *Replica) {
 		return
 	}
 	rep.Lost = false
+	r.roster = roster{}
 	back := r.sessionsOf(rep.ID, func(s *liveSession) bool {
 		return s.orphan && !s.detached && s.key.Incarnation == rep.Incarnation
 	})
@@ -157,6 +159,7 @@ func (r *Registry) loseReplica(id string, incarnation uint64) {
 	rep := &r.replicas[i]
 	r.remove(r.hash.replica(*rep))
 	rep.Lost = true
+	r.roster = roster{}
 	r.add(r.hash.replica(*rep))
 	r.orphan(r.sessionsOf(id, func(s *liveSession) bool { return !s.orphan }))
 	r.noteReplica(history.ReplicaLost, rep)

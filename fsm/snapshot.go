@@ -95,7 +95,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 	}
 	_ = f.raw(append([]byte(snapshotMagic), h.version())) // Flush returns the first error
 	_ = f.frame(h.append(f.buf[:0]))
-	for _, r := range s.replicas {
+	for _, r := range s.Replicas() {
 		_ = f.frame(appendReplica(f.buf[:0], r))
 	}
 	position := make(map[*identity]uint64, len(sessions))
