@@ -1,6 +1,8 @@
 package peers
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -42,6 +44,15 @@ func (h *heard) note(id string, s Stats, asked []string) Stats {
 	}
 	h.directly[id] = hearsay{s, now}
 	return s
+}
+
+// retain forgets all replicas except those with the given ids.
+func (h *heard) retain(ids []string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	unlisted := func(id string, _ hearsay) bool { return !slices.Contains(ids, id) }
+	maps.DeleteFunc(h.directly, unlisted)
+	maps.DeleteFunc(h.through, unlisted)
 }
 
 // about returns what the replicas with these ids have told this one lately.

@@ -61,3 +61,13 @@ func TestHeardDataPath(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestHeardForgetsReplicasThatAreNoLongerListed(t *testing.T) {
+	var h heard
+	h.note("b", Stats{ID: "b", About: map[string]Stats{"c": {ID: "c"}}}, []string{"c"})
+	h.note("c", Stats{ID: "c"}, nil)
+	h.retain([]string{"b"})
+	if h.last("b").ID != "b" || len(h.directly) != 1 || len(h.through) != 0 {
+		t.Errorf("directly %v, through others %v; want only b", h.directly, h.through)
+	}
+}

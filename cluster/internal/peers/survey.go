@@ -89,7 +89,9 @@ func (l *Lookout) Survey(ctx context.Context) map[string]Seen {
 	ctx, cancel := context.WithTimeout(ctx, l.Book.Wait(surveyWait))
 	defer cancel()
 	all := l.surveys.do(ctx)
-	for _, id := range l.Listed() {
+	listed := l.Listed()
+	l.heard.retain(listed)
+	for _, id := range listed {
 		seen, probed := all[id]
 		if !probed {
 			seen = Seen{Liveness: l.LivenessOf(id)}
