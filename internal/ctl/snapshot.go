@@ -82,11 +82,18 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	if err := checkFileIsNew(path, force); err != nil {
 		return err
 	}
-	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
+	target, err := platform.FollowLinks(path)
+	if err != nil {
+		return fmt.Errorf("save snapshot: %w", err)
+	}
+	temp, err := os.CreateTemp(filepath.Dir(target), "."+filepath.Base(target)+".*")
 	if err != nil {
 		return fmt.Errorf("save snapshot: %w", err)
 	}
 	defer func() { _ = os.Remove(temp.Name()) }() // it is gone when all went well
+	if err := platform.CopyOwnerAndMode(temp, target); err != nil {
+		p.note("lookupctl: warning: %s does not keep its owner or mode: %v", path, err)
+	}
 	saved, err := p.fetch(ctx, path, temp)
 	if err := errors.Join(err, temp.Sync(), temp.Close()); err != nil {
 		return err
@@ -94,10 +101,10 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	if err := checkFileIsNew(path, force); err != nil { // again, because the download may have taken long
 		return err
 	}
-	if err := os.Rename(temp.Name(), path); err != nil {
+	if err := os.Rename(temp.Name(), target); err != nil {
 		return err
 	}
-	if err := syncDir(filepath.Dir(path)); err != nil {
+	if err := syncDir(filepath.Dir(target)); err != nil {
 		return fmt.Errorf("save snapshot: %w", err)
 	}
 	return p.show(saved, func(pg *page) {

@@ -354,3 +354,20 @@ func TestProgress(t *testing.T) {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
+
+func TestSaveOverwritesThroughALink(t *testing.T) {
+	a := saves(t, ok(string(snapshotBytes(t, "body"))))
+	target, link := filepath.Join(t.TempDir(), "x.snap"), filepath.Join(t.TempDir(), "latest.snap")
+	if err := errors.Join(os.WriteFile(target, nil, 0o600), os.Chmod(target, 0o640), os.Symlink(target, link)); err != nil {
+		t.Fatal(err)
+	}
+	if r := lookupctl(t, a, "snapshot", "save", "--force", link); r.code != 0 {
+		t.Fatal(r.stderr.String())
+	}
+	if info, err := os.Stat(target); err != nil || info.Size() == 0 || info.Mode().Perm() != 0o640 {
+		t.Errorf("target of the link: %+v, %v", info, err)
+	}
+	if _, err := os.Readlink(link); err != nil {
+		t.Errorf("the link was replaced: %v", err)
+	}
+}
