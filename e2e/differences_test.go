@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"syscall"
@@ -242,6 +243,12 @@ func testSilence(t *testing.T, l *lookupd, after time.Duration, said string) {
 	start := time.Now()
 	if err := c.send(said); err != nil {
 		t.Fatal(err)
+	}
+	if said != "" {
+		_ = c.SetReadDeadline(start.Add(after + 3*time.Second))
+		if got, _ := io.ReadAll(c); !strings.HasSuffix(string(got), "within "+after.String()+" of connecting") {
+			t.Errorf("response %q does not name the limit", got)
+		}
 	}
 	closed, err := c.isClosed(after + 3*time.Second)
 	if took := time.Since(start); !closed || took < after-time.Second {

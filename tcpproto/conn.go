@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -31,6 +32,12 @@ const (
 )
 
 var errEvicted = errors.New("evicted by the replica")
+
+// The texts of the errors for a client that misses a deadline.
+var (
+	magicLimit    = "a client must send the protocol magic within " + magicTimeout.String() + " of connecting"
+	identifyLimit = "a client must identify within " + identifyTimeout.String() + " of connecting"
+)
 
 // conn is the connection of one client. Only its goroutine may use it, except evicted and nc.Close.
 type conn struct {
@@ -73,7 +80,11 @@ func (c *conn) readMagic() error {
 	c.srv.log.Info("new client", "client", c.remote)
 	_ = c.nc.SetReadDeadline(c.accepted.Add(magicTimeout))
 	var magic [len(magicV1)]byte
-	if _, err := io.ReadFull(c.in, magic[:]); err != nil {
+	if n, err := io.ReadFull(c.in, magic[:]); err != nil {
+		// A client that has sent nothing is usually a health check, and expects no response.
+		if n > 0 && errors.Is(err, os.ErrDeadlineExceeded) {
+			return fatal(codeBadProtocol, magicLimit, err)
+		}
 		return err
 	}
 	if string(magic[:]) != magicV1 {
@@ -90,6 +101,9 @@ func (c *conn) readMagic() error {
 func (c *conn) step() error {
 	line, err := c.line()
 	if err != nil {
+		if c.session == nil && errors.Is(err, os.ErrDeadlineExceeded) {
+			return fatal(codeInvalid, identifyLimit, err)
+		}
 		return err
 	}
 	read := time.Now()

@@ -26,17 +26,20 @@ func endsAfter(t *testing.T, nc net.Conn, since time.Time, want time.Duration) {
 	}
 }
 
+const lateIdentify = ": a client must identify within 15s of connecting"
+
 func TestSilentConnectionsGoAway(t *testing.T) {
+	const silent = "E_INVALID a client must identify within 15s of connecting"
 	for _, tc := range []struct {
 		name, say string
 		answers   []string
 		after     time.Duration
 	}{
 		{"nothing", "", nil, 5 * time.Second},
-		{"half a magic", "  V", nil, 5 * time.Second},
-		{"only magic", "  V1", nil, 15 * time.Second},
-		{"half a line", "  V1PI", nil, 15 * time.Second},
-		{"pings do not help", "  V1PING\nPING\n", []string{"OK", "OK"}, 15 * time.Second},
+		{"half a magic", "  V", []string{"E_BAD_PROTOCOL a client must send the protocol magic within 5s of connecting"}, 5 * time.Second},
+		{"only magic", "  V1", []string{silent}, 15 * time.Second},
+		{"half a line", "  V1PI", []string{silent}, 15 * time.Second},
+		{"pings do not help", "  V1PING\nPING\n", []string{"OK", "OK", silent}, 15 * time.Second},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -60,8 +63,8 @@ func TestSilentConnectionsGoAway(t *testing.T) {
 
 func TestBodyThatDoesNotCome(t *testing.T) {
 	for say, answer := range map[string]string{
-		"IDENTIFY\n\x00\x00":      noSize,
-		sized(100, `{"version":`): noBody,
+		"IDENTIFY\n\x00\x00":      noSize + lateIdentify,
+		sized(100, `{"version":`): noBody + lateIdentify,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newPipeListener()

@@ -14,6 +14,7 @@
 //     connection ends. (nsqlookupd panics at a negative size and allocates any other.) A size of 0 is allowed
 //     and fails as JSON, as in nsqlookupd. Memory for a body grows as its bytes arrive.
 //   - The magic must arrive within 5 s of accept, and IDENTIFY must be complete within 15 s of accept.
+//     A late client gets a fatal error that names the limit, unless it has sent nothing at all.
 //     PING does not extend that. The connection then ends without an answer, or with E_BAD_BODY
 //     in the middle of a body.
 //   - After IDENTIFY there is no read deadline, not within a line either. An idle nsqd costs

@@ -3,9 +3,11 @@ package tcpproto
 import (
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strconv"
 	"time"
 
@@ -104,7 +106,7 @@ func (c *conn) checkAddress(info fsm.ProducerInfo) {
 func (c *conn) readBody() ([]byte, *protocolError) {
 	var head [4]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {
-		return nil, fatal(codeBadBody, "IDENTIFY failed to read body size", err)
+		return nil, readFailure("body size", err)
 	}
 	size := int32(binary.BigEndian.Uint32(head[:]))
 	if size < 0 || size > MaxBody {
@@ -117,7 +119,7 @@ func (c *conn) readBody() ([]byte, *protocolError) {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
-		return nil, fatal(codeBadBody, "IDENTIFY failed to read body", err)
+		return nil, readFailure("body", err)
 	}
 	return body, nil
 }
@@ -139,4 +141,13 @@ func decodeIdentity(body []byte) (fsm.ProducerInfo, *protocolError) {
 		TopologyZone:     string(id.TopologyZone),
 		TopologyRegion:   string(id.TopologyRegion),
 	}, nil
+}
+
+// readFailure returns the error for a part of IDENTIFY that could not be read.
+func readFailure(part string, err error) *protocolError {
+	text := "IDENTIFY failed to read " + part
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		text += ": " + identifyLimit
+	}
+	return fatal(codeBadBody, text, err)
 }
