@@ -40,6 +40,10 @@ type Config struct {
 	// Conditions collects the faults that only this replica can observe, and reports them to the
 	// other replicas as findings. nil discards them.
 	Conditions *findings.Conditions
+	// Errors watches Logger for errors that repeat, which also become findings. It may be nil.
+	Errors *findings.ErrorLog
+	// ReadsNeedLeader tells the status that lookups use a consistency level above local by default.
+	ReadsNeedLeader bool
 	// Paused reports whether this process was suspended at some time since then. nil means that it never was.
 	Paused func(since time.Time) bool
 
