@@ -60,7 +60,7 @@ func (c Config) sessions() journal.Config {
 func (c Config) leader() duties.Config {
 	return duties.Config{RaftTimeout: c.RaftTimeout, IsolationTimeout: c.IsolationTimeout, ReplicaGrace: c.ReplicaGrace,
 		DeadAfter: c.DeadAfter, BootstrapExpect: c.BootstrapExpect,
-		TombstoneLifetime: c.TombstoneLifetime, KnownFormat: c.knownFormat}
+		TombstoneLifetime: c.TombstoneLifetime, KnownFormat: c.knownFormat, Conditions: c.Conditions}
 }
 
 // knownFormat returns the newest format of log entries that this replica says it knows.

@@ -81,6 +81,7 @@ func handleCalls(all *http.ServeMux, r *Replica) {
 	members.HandleFunc("GET "+duties.ReachPath, r.leader.ServeReach)
 	members.HandleFunc("GET "+elections.EndedPath, r.network.succession.Serve)
 	members.HandleFunc("GET "+elections.AccessPath, r.network.access.Serve)
+	members.HandleFunc("POST "+wire.ProbePath, wire.ServeProbe)
 	r.reads.RegisterHandlers(members)
 }
 

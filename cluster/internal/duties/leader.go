@@ -10,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // Config has the fields of a replica's Config that matter to a leader.
@@ -21,6 +22,9 @@ type Config struct {
 	DeadAfter time.Duration
 	// BootstrapExpect is the size that the cluster was configured to have.
 	BootstrapExpect int
+
+	// Conditions receives the faults that only a leader can observe. It may be nil.
+	Conditions *findings.Conditions
 
 	KnownFormat func() uint64 // returns the newest format of log entries that this replica knows
 }
@@ -34,6 +38,7 @@ type Leader struct {
 
 	*Seen
 	transfers *transferWatch
+	progress  *progressWatch
 	limiter   transferLimiter // only watchPlace uses it
 
 	admissions    atomic.Pointer[admissions] // of the replicas that are not added yet; never nil
@@ -61,6 +66,7 @@ func New(v *view.View, cfg Config, seen *Seen, logger hclog.Logger, fail func(er
 		keys: keys.NewKeeper(v.Port.Keys, v, v.Port, v.Port.TLS.Use(), v.Log)}
 	l.transfers = &transferWatch{call: v.Port.Book.Wait(wire.TransportTimeout), failed: fail,
 		election: func() time.Duration { return v.Raft.ReloadableConfig().ElectionTimeout }}
+	l.progress = newProgressWatch(v, cfg.Conditions)
 	l.admissions.Store(new(admissions))
 	return l
 }
