@@ -82,6 +82,7 @@ func handleCalls(all *http.ServeMux, r *Replica) {
 	members.HandleFunc("GET "+elections.EndedPath, r.network.succession.Serve)
 	members.HandleFunc("GET "+elections.AccessPath, r.network.access.Serve)
 	members.HandleFunc("POST "+wire.ProbePath, wire.ServeProbe)
+	members.HandleFunc("POST "+grantsPath, r.serveGrants)
 	r.reads.RegisterHandlers(members)
 }
 
