@@ -178,7 +178,7 @@ docs: ## write what is made from the code: reference, manual pages, and the plot
 
 PREFIX ?= /usr/local
 
-install: build ## programs, manual pages, documents, completions and the systemd unit, below PREFIX (/usr/local) and DESTDIR
+install: build ## programs, manual pages, documents, completions and the systemd units, below PREFIX (/usr/local) and DESTDIR
 	@set -e; umask 022; to=$(DESTDIR)$(PREFIX); \
 	install -d $$to/bin $$to/share/man/man1 $$to/share/man/man8 $$to/share/bash-completion/completions \
 		$$to/share/zsh/site-functions $$to/share/fish/vendor_completions.d $$to/lib/systemd/system $$to/lib/sysusers.d; \
@@ -190,7 +190,8 @@ install: build ## programs, manual pages, documents, completions and the systemd
 	bin/lookupctl completion bash >$$to/share/bash-completion/completions/lookupctl; \
 	bin/lookupctl completion zsh >$$to/share/zsh/site-functions/_lookupctl; \
 	bin/lookupctl completion fish >$$to/share/fish/vendor_completions.d/lookupctl.fish; \
-	sed 's|/usr/local/bin/|$(PREFIX)/bin/|' deploy/systemd/raftlookupd.service >$$to/lib/systemd/system/raftlookupd.service; \
+	for unit in raftlookupd.service raftlookupd-backup.service raftlookupd-backup.timer; do \
+		sed 's|/usr/local/bin/|$(PREFIX)/bin/|' deploy/systemd/$$unit >$$to/lib/systemd/system/$$unit; done; \
 	install -m 644 deploy/systemd/raftlookupd.sysusers $$to/lib/sysusers.d/raftlookupd.conf
 
 .PHONY: dist dist-check publish publish-image
