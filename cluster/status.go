@@ -60,6 +60,7 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 		s.LeaderlessMS = max(1, time.Since(term.Since).Milliseconds())
 	}
 	r.watcher.Judge(&s, state, seen)
+	r.cfg.Errors.Discount(s.Findings)
 	return s
 }
 
@@ -121,6 +122,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		AppliedIndex: seen.Stats.AppliedIndex, LastContactMS: -1, Version: known.Version, EntryFormat: known.Format, LogLevel: known.Format,
 		Addresses: known.LastKnown(), LedMS: seen.Stats.LedMS, ClusterTLS: seen.Stats.TLS, Key: seen.Stats.Key,
 		Fitness: api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.view.Port.Book.RoundTrip(id))}}
+	s.LookupsFail = seen.Stats.Report.LookupsFail
 	s.ClientTLS = seen.Stats.Report.ClientTLS
 	if s.AppliedIndex > 0 {
 		s.LastContactMS, s.Divergences = seen.Stats.LastContactMS, seen.Stats.Divergences
@@ -241,7 +243,11 @@ func statsOf(r *Replica) peers.Stats {
 	}
 	s.Report = r.reporter.Report()
 	s.Report.Fault = fault
-	s.Report.Conditions = r.cfg.Conditions.Active()
+	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)
+	s.Report.LookupsFail = lookupsFail(r)
+	if r.cfg.TLS != nil {
+		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore
+	}
 	s.RaftTimeoutMS, s.RoundTripsMS = r.cfg.RaftTimeout.Milliseconds(), make(map[string]int64)
 	if time.Since(r.reads.Started) < busyStart {
 		return s
@@ -252,6 +258,14 @@ func statsOf(r *Replica) peers.Stats {
 		}
 	}
 	return s
+}
+
+// lookupsFail reports whether the replica rejects lookups at its default consistency level.
+func lookupsFail(r *Replica) bool {
+	if r.cfg.ReadsNeedLeader {
+		return !r.view.Term().HasLeader()
+	}
+	return r.journal.Applied.Load() == 0
 }
 
 // busyStart is how long a replica tells no round trips after its start. A process that starts takes longer to answer than its

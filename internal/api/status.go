@@ -153,6 +153,9 @@ type Member struct {
 	Leaving       bool      `json:"leaving"`               // or it has left, and waits to be told to join
 	Addresses     Addresses `json:"addresses"`
 
+	// LookupsFail reports that the replica rejects lookups at its default consistency level.
+	LookupsFail bool `json:"lookups_fail,omitempty"`
+
 	LedMS      int64      `json:"led_ms"` // for how long it has been the leader, 0 for others
 	ClusterTLS ClusterTLS `json:"cluster_tls"`
 	ClientTLS  ClientTLS  `json:"client_tls,omitzero"`

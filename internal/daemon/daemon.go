@@ -62,6 +62,10 @@ type Daemon struct {
 
 	// conditions holds the faults that this replica reports to the cluster as findings.
 	conditions findings.Conditions
+	errorLog   findings.ErrorLog
+	// rereadConfig parses the configuration again. It is nil without a file, see WatchConfig.
+	rereadConfig       func() (config.Config, error)
+	restartCheckPeriod time.Duration
 	// tlsClients remembers the clients that use plain HTTP or fail the TLS handshake.
 	tlsClients tlsclients.Tracker
 
@@ -80,7 +84,14 @@ type listeners struct {
 
 // New returns a daemon for a valid configuration. It starts nothing.
 func New(cfg config.Config, log *slog.Logger) *Daemon {
-	d := &Daemon{cfg: cfg, log: log, openLimit: openLimit, networks: &networks.File{}, reload: make(chan struct{}, 1)}
+	d := &Daemon{
+		cfg:                cfg,
+		openLimit:          openLimit,
+		networks:           &networks.File{},
+		reload:             make(chan struct{}, 1),
+		restartCheckPeriod: restartCheckPeriod,
+	}
+	d.log = d.errorLog.Watch(log)
 	d.addresses.Store(&api.Addresses{})
 	return d
 }
@@ -245,6 +256,7 @@ func (l listeners) close() error {
 }
 
 func (d *Daemon) clusterConfig() cluster.Config {
+	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // It has been validated.
 	return cluster.Config{
 		Name:      d.cfg.Name,
 		NameGiven: d.cfg.Given("name"),
@@ -266,6 +278,8 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		TombstoneLifetime: d.cfg.TombstoneLifetime,
 		Logger:            d.log,
 		Conditions:        &d.conditions,
+		Errors:            &d.errorLog,
+		ReadsNeedLeader:   level != consistency.Local,
 		Paused:            d.pauses.Since,
 	}
 }
@@ -327,6 +341,8 @@ func (d *Daemon) serve(ctx context.Context) error {
 	g.Go(func() error { return d.tcp.Serve(d.tcpListener()) })
 	g.Go(func() error { return d.http.Serve(d.httpListener()) })
 	g.Go(func() error { return d.watchFiles(ctx) })
+	// The shutdown does not wait for this goroutine, because a hanging disk can block its checks.
+	go d.watchRestartability(ctx, d.restartChecks())
 	g.Go(func() error { return d.channels.Load().Run(ctx) })
 	g.Go(func() error {
 		select {

@@ -145,7 +145,11 @@ func (j *judge) checkConditions() {
 		if m.Health == OfAnother {
 			continue
 		}
+		explained := j.known[m.ID]
 		for _, c := range j.Reports[m.ID].Conditions {
+			if explained && (c.Kind == RestartBlocked || c.Kind == RepeatedErrors) {
+				continue // An expired certificate or a full disk also causes these.
+			}
 			j.known[m.ID] = j.known[m.ID] || c.RootCause
 			j.add(api.Finding{
 				Severity: c.Severity,

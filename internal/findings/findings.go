@@ -11,43 +11,43 @@ import (
 
 // The kinds of findings.
 const (
-	Down         = "replica_down"
-	NotReady     = "not_ready"
-	NoLeader     = "no_leader"
-	NoCluster    = "no_cluster"
-	CutLink      = "cut_link"
-	WrongClock   = "wrong_clock"
-	Certificate  = "certificate"
-	OtherKeys    = "other_keys"
-	DiskFull     = "disk_full"
-	SlowDisk     = "slow_disk"
-	Differs      = "registry_differs"
-	Behind       = "behind"
-	FewFiles     = "few_open_files"
-	SilentNames  = "silent_name_servers"
-	Stuck        = "stuck_changes"
-	Overlay      = "uncommitted_lookups"
-	Voters       = "number_of_voters"
-	Versions     = "different_versions"
-	Address      = "wrong_address"
-	ShortTimeout = "short_raft_timeout"
-	Forgets      = "temporary_data_path"
-	ClosedPorts  = "closed_cluster_ports"
-	NsqdGone     = "nsqd_gone"
-	NsqdAddress  = "nsqd_address"
-	NsqdChannels = "nsqd_without_channels"
-	NotEnrolled  = "not_enrolled"
-	TopicIdle    = "topic_without_nsqd"
-	TopicDeleted = "deleted_topic"
+	Down          = "replica_down"
+	NotReady      = "not_ready"
+	NoLeader      = "no_leader"
+	NoCluster     = "no_cluster"
+	CutLink       = "cut_link"
+	WrongClock    = "wrong_clock"
+	Certificate   = "certificate"
+	OtherKeys     = "other_keys"
+	DiskFull      = "disk_full"
+	SlowDisk      = "slow_disk"
+	Differs       = "registry_differs"
+	Behind        = "behind"
+	FewFiles      = "few_open_files"
+	SilentNames   = "silent_name_servers"
+	Stuck         = "stuck_changes"
+	Overlay       = "uncommitted_lookups"
+	Voters        = "number_of_voters"
+	Versions      = "different_versions"
+	Address       = "wrong_address"
+	ShortTimeout  = "short_raft_timeout"
+	Forgets       = "temporary_data_path"
+	ClosedPorts   = "closed_cluster_ports"
+	NsqdGone      = "nsqd_gone"
+	NsqdAddress   = "nsqd_address"
+	NsqdChannels  = "nsqd_without_channels"
+	NotEnrolled   = "not_enrolled"
+	TopicIdle     = "topic_without_nsqd"
+	TopicDeleted  = "deleted_topic"
+	SplitBrain    = "split_brain"
+	Restarting    = "restart_loop"
+	TLSHandshakes = "tls_handshakes_failing"
 
 	// Components raise these kinds as a Condition.
 	ReplicationStalled = "replication_stalled"
 	CopyFailed         = "copy_failed"
-	TLSHandshakes      = "tls_handshakes_failing"
-	SplitBrain         = "split_brain"
-	Restarting         = "restart_loop"
+	RestartBlocked     = "restart_blocked"
 	RepeatedErrors     = "repeated_errors"
-	NsqdRedirected     = "nsqd_redirected"
 )
 
 // OfAnother is the health of a living replica of another cluster.
@@ -59,7 +59,7 @@ func Kinds() []string {
 		Down, NotReady, NoLeader, NoCluster, CutLink, WrongClock, Certificate, OtherKeys, DiskFull, SlowDisk,
 		Differs, Behind, FewFiles, SilentNames, Stuck, Overlay, Voters, Versions, Address, ShortTimeout, Forgets,
 		ClosedPorts, NsqdGone, NsqdAddress, NsqdChannels, NotEnrolled, TopicIdle, TopicDeleted,
-		ReplicationStalled, CopyFailed, TLSHandshakes, NsqdRedirected,
+		SplitBrain, Restarting, TLSHandshakes, ReplicationStalled, CopyFailed, RestartBlocked, RepeatedErrors,
 	}
 }
 
@@ -72,6 +72,8 @@ type Facts struct {
 	Links     []Link            // between voters
 	Closed    string            // why no other replica can connect to this one, "" if they can
 	Registry  Registry
+	// HasLeader holds, by id, whether a replica that belongs to a cluster knows its leader.
+	HasLeader map[string]bool
 }
 
 // judge collects findings.
@@ -94,15 +96,15 @@ func Of(f Facts) []api.Finding {
 	// A cause is checked before the symptoms that it explains.
 	checks := []func(){
 		j.clocks, j.certificates, j.strangers, j.keys, j.fullDisks, j.registries, j.files, j.checkConditions,
-		j.recovered, j.down, j.links, j.unready, j.leaderless, j.stuck, j.slowDisks, j.behind, j.voters,
-		j.versions, j.addresses, j.shortTimeout, j.outsiders,
+		j.checkSplitBrain, j.checkLostData, j.checkRestartLoops, j.down, j.links, j.unready, j.leaderless, j.stuck,
+		j.slowDisks, j.behind, j.voters, j.versions, j.addresses, j.shortTimeout, j.outsiders,
 	}
 	if f.Status.Role == "none" {
 		checks = []func(){j.noCluster, j.shortTimeout, j.checkConditions}
 	}
 	checks = append(checks,
 		j.names, j.forgetful, j.closedPorts, j.goneNsqds, j.idleTopics, j.deletedTopics, j.nsqdAddresses,
-		j.channels, j.notEnrolled,
+		j.channels, j.notEnrolled, j.checkHandshakes,
 	)
 	for _, check := range checks {
 		check()

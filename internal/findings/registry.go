@@ -48,8 +48,11 @@ type WrongNsqd struct {
 	Fault string
 }
 
-// NamesNsqds reports whether a finding names nsqds. Only clients that may read one of their topics may see it.
-func NamesNsqds(f api.Finding) bool { return f.Kind == NsqdGone || f.Kind == NsqdAddress }
+// NamesNsqds reports whether a finding may name nsqds, clients or files. A client with access to
+// only some topics sees such a finding only if it is about those topics.
+func NamesNsqds(f api.Finding) bool {
+	return slices.Contains([]string{NsqdGone, NsqdAddress, TLSHandshakes, RepeatedErrors, RestartBlocked}, f.Kind)
+}
 
 func (j *judge) goneNsqds() {
 	var names, texts, idle []string
@@ -165,10 +168,25 @@ func (j *judge) nsqdAddresses() {
 
 func (j *judge) channels() {
 	for _, m := range j.members {
-		if n := j.Reports[m.ID].Lacking; n > 0 {
-			j.add(api.Finding{Severity: Problem, Kind: NsqdChannels, Where: []string{m.Name}, What: fmt.Sprintf("%s did not get the channels of a new topic from %s", Count(n, "nsqd"), m.Name),
-				Why: "messages may be lost that consumers of these channels want", Do: fmt.Sprintf("on %s, its log names them, and says why: `journalctl -u raftlookupd | grep channels`", m.Name)})
+		n := j.Reports[m.ID].Lacking
+		if n == 0 {
+			continue
 		}
+		f := api.Finding{
+			Severity: Problem,
+			Kind:     NsqdChannels,
+			Where:    []string{m.Name},
+			What:     fmt.Sprintf("%s did not get the channels of a new topic from %s", Count(n, "nsqd"), m.Name),
+			Why:      "messages may be lost that consumers of these channels want",
+			Do: fmt.Sprintf("on %s, its log names them, and says why: `journalctl -u raftlookupd | grep channels`",
+				m.Name),
+		}
+		if m.ClientTLS.Required && m.ClientTLS.CertificateRequired {
+			f.What += fmt.Sprintf(": %s redirected to HTTPS", verb(n, "it was", "they were"))
+			f.Do = "nsqd cannot present the client certificate that -tls-client-auth-policy requires; " +
+				"use -auth-file instead of the policy, or restart " + m.Name + " with: `-tls-required=false`"
+		}
+		j.add(f)
 	}
 }
 

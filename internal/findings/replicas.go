@@ -2,7 +2,6 @@ package findings
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -38,20 +37,11 @@ func (j *judge) noCluster() {
 	} else if s.Reason != "" {
 		f.What += ": it " + s.Reason
 	}
-	j.add(f)
-}
-
-// recovered is about a cluster without a majority, one of whose replicas goes on in another cluster, as after 'raftlookupd recover'.
-func (j *judge) recovered() {
-	for _, m := range j.members {
-		left := func(now api.Member) bool { return now.Health == OfAnother && now.Name == m.Name }
-		if j.leader != "" || m.Alive || !slices.ContainsFunc(j.Status.Members, left) {
-			continue
-		}
-		j.known[m.ID] = true
-		j.add(api.Finding{Severity: Problem, Kind: NoCluster, Where: []string{j.Status.Name}, What: fmt.Sprintf("%s is part of another cluster now, without %s", m.Name, j.Status.Name),
-			Why: j.effect(), Do: "if it was recovered after the loss of a majority, " + j.anew(api.Member{ID: j.Status.ID, Name: j.Status.Name})})
+	if others := j.leaderlessCluster(); s.ClusterID == "" && len(others) > 0 {
+		f.Why += fmt.Sprintf("; the cluster of %s has no leader that could admit it", listed(others))
+		f.Do = "start that cluster's other voters; if a majority of them lost their data, " + recoverAdvice
 	}
+	j.add(f)
 }
 
 // outsiders is about replicas that this cluster refuses, and about those of another cluster that gossip reports.
@@ -59,7 +49,7 @@ func (j *judge) outsiders() {
 	var foreign []string
 	for _, m := range j.Status.Members {
 		switch {
-		case m.Role != "none":
+		case m.Role != "none" || j.known[m.ID]:
 		case m.Health == OfAnother:
 			foreign = append(foreign, m.Name)
 		case m.Alive && j.Reports[m.ID].Fault == NoCluster:
@@ -68,7 +58,7 @@ func (j *judge) outsiders() {
 		}
 	}
 	switch s := &j.Status; {
-	case len(foreign) == 0 || j.leader == "": // see recovered
+	case len(foreign) == 0 || j.leader == "": // See checkSplitBrain.
 	case s.WaitingFor != "" && s.Leader == s.Name: // it is alone, though -join names others
 		do := "here, with the address of the replica that has your topics: `lookupctl join ADDRESS`"
 		if s.Registry.Topics+s.Registry.Producers > 0 { // it does not join another one then
@@ -79,8 +69,8 @@ func (j *judge) outsiders() {
 	default:
 		j.add(api.Finding{Severity: Warning, Kind: NoCluster, Where: foreign, What: fmt.Sprintf("%s %s part of another cluster, which knows this one", listed(foreign), are(len(foreign))),
 			Why: "a new replica may join the wrong cluster",
-			Do: fmt.Sprintf("if %s to join this one, %s status page says how; otherwise correct -join where it names replicas of both, then stop all replicas of one cluster, and start them again",
-				verb(len(foreign), "it is", "they are"), verb(len(foreign), "its", "their"))})
+			Do: fmt.Sprintf("if %s to join this one, %s status page says how; otherwise remove %s from -join",
+				verb(len(foreign), "it is", "they are"), verb(len(foreign), "its", "their"), verb(len(foreign), "it", "them"))})
 	}
 }
 
@@ -131,7 +121,8 @@ func (j *judge) addDown(severity string, down []api.Member) {
 			do = append(do, fmt.Sprintf("only if %s never comes back: `lookupctl remove %s`", m.Name, Quote(m.Name)))
 		}
 	} else if j.voting.Able < j.voting.Needed {
-		do = append(do, "only if too many disks are lost for good, this says how to go on with one replica that is left: `raftlookupd recover -help`")
+		do = append(do, "if too many disks are lost or came back empty, restarting does not help, "+
+			"and you must recover one surviving replica: `raftlookupd recover -help`")
 	}
 	f.Do = strings.Join(do, "; ")
 	j.add(f)
@@ -156,6 +147,9 @@ func (j *judge) unready() {
 		j.known[m.ID] = true
 		f := api.Finding{Severity: Problem, Kind: NotReady, Where: []string{m.Name}, What: fmt.Sprintf("%s is not ready: it %s", m.Name, m.Health),
 			Why: "it gives no current answers; " + j.effect(), Do: fmt.Sprintf("on %s, its log says more: `journalctl -u raftlookupd -n 50`", m.Name)}
+		if m.LookupsFail {
+			f.Why = "it rejects every lookup; " + j.effect()
+		}
 		if m.Health == "not in gossip" {
 			f.Kind, f.What = CutLink, "gossip does not reach "+m.Name+", though calls do"
 			f.Why = "the others learn late of its faults and of its new addresses"
@@ -180,7 +174,7 @@ func (j *judge) leaderless() {
 		return
 	}
 	f := api.Finding{Severity: Problem, Kind: NoLeader, Where: []string{}, What: "no leader is elected", Since: j.Now.Add(-time.Duration(s.LeaderlessMS) * time.Millisecond).Truncate(time.Second),
-		Why: "changes are stopped, lookups go on; perhaps the replicas do not reach each other's cluster ports",
+		Why: "changes are stopped, " + lookupState(s) + "; perhaps the replicas do not reach each other's cluster ports",
 		Do:  "to see what each replica says: `lookupctl members`; on each of them: `journalctl -u raftlookupd -n 50`"}
 	if s.WaitingFor != "" {
 		f.What += ": " + s.WaitingFor

@@ -25,8 +25,14 @@ type Report struct {
 	Refused map[string]string `json:"refused,omitempty"` // by id: why it cannot connect to other replicas; a kind of finding, or one of the reasons below
 	Deleted []Deleted         `json:"deleted,omitempty"`
 
-	// HTTPFrom is when its certificate for clients became valid.
-	HTTPFrom time.Time `json:"http_from,omitzero"`
+	// LookupsFail reports that the replica rejects lookups at its default consistency level.
+	LookupsFail bool `json:"lookups_fail,omitempty"`
+	// RestartLoops holds the replicas that this one sees restarting, by id.
+	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
+	Strays       []Stray                `json:"strays,omitempty"`
+	// HTTPFrom and ClusterFrom are when its certificates for clients and replicas became valid.
+	HTTPFrom    time.Time `json:"http_from,omitzero"`
+	ClusterFrom time.Time `json:"cluster_from,omitzero"`
 
 	ClientTLS  api.ClientTLS `json:"client_tls,omitzero"`
 	Conditions []Condition   `json:"conditions,omitempty"`

@@ -28,11 +28,21 @@ func Summarize(s *api.Status) api.Summary {
 		}
 		return sum
 	case leader == "" && v.Able >= v.Needed && time.Duration(s.LeaderlessMS)*time.Millisecond < electing:
-		return api.Summary{Severity: Warning, Title: "A new leader is being elected", Text: "Changes wait for it, lookups go on. That takes about a second."}
+		return api.Summary{
+			Severity: Warning,
+			Title:    "A new leader is being elected",
+			Text:     "Changes wait for it, " + lookupState(s) + ". That takes about a second.",
+		}
 	case leader == "" && isShutOut(s): // the others may have one
-		return api.Summary{Severity: sum.Severity, Title: s.Name + " is cut off: " + s.Findings[0].What, Text: s.Name + " makes no changes, but lookups go on. The others may go on without it."}
+		return api.Summary{
+			Severity: sum.Severity,
+			Title:    s.Name + " is cut off: " + s.Findings[0].What,
+			Text:     s.Name + " makes no changes, and " + lookupState(s) + ". The others may go on without it.",
+		}
 	case leader == "":
-		sum.Severity, sum.Title = Problem, "Changes are stopped, lookups go on"
+		sum.Severity, sum.Title = Problem, "Changes are stopped, "+lookupState(s)
+	case len(s.Findings) > 0 && s.Findings[0].Kind == SplitBrain:
+		sum.Title = "Split brain: this cluster has become two"
 	case sum.Severity == Problem:
 		what, _, _ := strings.Cut(s.Findings[0].What, ": ")
 		sum.Title = "It works, but " + what

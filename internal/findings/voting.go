@@ -21,7 +21,8 @@ func VotingOf(f Facts) api.Voting {
 		}
 		v.Voters++
 		waits := leader == "" && f.Reports[m.ID].Fault == NoLeader // it could lead as well as others
-		if CannotLead(m) == "" || waits {
+		_, restarting := restartLoopOf(f, m.ID)
+		if (CannotLead(m) == "" || waits) && !restarting {
 			able = append(able, m)
 		}
 	}
@@ -88,9 +89,9 @@ func (j *judge) effect() string {
 	v := j.voting
 	switch {
 	case j.leader == "" && v.Able < v.Needed && j.mayBeCutOff():
-		return "no changes can be made at " + j.Status.Name + ", lookups go on; the others may go on without it"
+		return "no changes can be made at " + j.Status.Name + ", " + lookupState(&j.Status) + "; the others may go on without it"
 	case j.leader == "" && v.Able < v.Needed:
-		return "changes are stopped, because they need " + Count(v.Needed, "voter") + "; lookups go on"
+		return "changes are stopped, because they need " + Count(v.Needed, "voter") + "; " + lookupState(&j.Status)
 	case v.MayFail == 0:
 		return "the cluster goes on, but changes stop when one more voter fails"
 	}

@@ -31,11 +31,16 @@ type Reporter struct {
 	Overlay   *overlay.Overlay       // nil for none
 	Describe  func(*findings.Report) // adds what only the ports for clients know; nil for nothing
 
+	// restarts is only used by Look.
+	restarts restartTracker
+
 	mu      sync.Mutex
 	silent  time.Time // since name servers do not answer; zero if they do
 	applied uint64    // changes of this replica at the last look
 	pending time.Time // since none of them has been applied though some wait; zero if some are
 	deleted deletedTopics
+	loops   map[string]findings.RestartLoop
+	strays  []findings.Stray
 }
 
 // Report returns what this replica says of itself, without Fault. It does not block.
@@ -52,6 +57,8 @@ func (p *Reporter) Report() findings.Report {
 	}
 	p.mu.Lock()
 	s.SilentFor, s.PendingMS, s.Deleted = lasted(now, p.silent), lasted(now, p.pending), p.deleted.found
+	s.RestartLoops = p.loops
+	s.Strays = p.strays
 	p.mu.Unlock()
 	if p.Describe != nil {
 		p.Describe(&s)
@@ -75,9 +82,12 @@ func lasted(now, since time.Time) int64 {
 	return max(1, now.Sub(since).Milliseconds())
 }
 
-// Look finds out what takes a while, or needs two looks. It blocks for nameWait at most.
+// Look finds out what takes a while, or needs two looks. It blocks for a few seconds at most,
+// and must not be called concurrently.
 func (p *Reporter) Look(ctx context.Context) {
 	silent := p.namesAreSilent(ctx)
+	strays := p.findStrays(ctx)
+	loops := p.findRestartLoops(time.Now())
 	applied, pending := p.Journal.Applied.Load(), p.Journal.Length() > 0
 	now := time.Now()
 	p.mu.Lock()
@@ -90,6 +100,8 @@ func (p *Reporter) Look(ctx context.Context) {
 	p.pending = sinceWhen(p.pending, now, pending && applied == p.applied)
 	p.applied = applied
 	p.deleted = deleted
+	p.loops = loops
+	p.strays = strays
 }
 
 // sinceWhen returns since when something holds, the zero time if it does not. was is the last result.

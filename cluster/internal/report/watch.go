@@ -23,6 +23,8 @@ const (
 	longestPause = 10 * time.Second
 	// enrolledBy is how long a replica may lack nsqds after its start, a pause or a cut. They look for it every 15 s.
 	enrolledBy = time.Minute
+	// leaderSilence is how long a replica may be out of contact before it counts as leaderless.
+	leaderSilence = 3 * time.Second
 )
 
 // Watcher looks for what is wrong in the cluster. Set the exported fields before any call. Its methods may be called from any
@@ -46,7 +48,12 @@ type Watcher struct {
 func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.Seen) {
 	f := findings.Facts{Status: *s, Now: time.Now(), Reports: make(map[string]findings.Report), SlowWrite: storage.SlowWrite, Links: w.links(seen),
 		Closed: w.Closed, Registry: w.registryOf(state)}
+	f.HasLeader = make(map[string]bool)
 	for id, p := range seen {
+		if p.Stats.Cluster != "" {
+			contact := time.Duration(p.Stats.LastContactMS) * time.Millisecond
+			f.HasLeader[id] = contact >= 0 && contact < leaderSilence
+		}
 		if p.Stats.ID != "" {
 			f.Reports[id] = p.Stats.Report
 		}

@@ -1,0 +1,98 @@
+package report
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/history"
+)
+
+const (
+	// A replica is in a restart loop after loopRestarts restarts within loopWindow. That is more
+	// than any documented procedure needs.
+	loopRestarts = 5
+	loopWindow   = 10 * time.Minute
+	// minStableUptime is how long a replica must stay up, at least, to end a restart loop.
+	minStableUptime = 30 * time.Second
+)
+
+// restart is a new start of a replica.
+type restart struct {
+	at time.Time
+	// number counts all starts of the replica.
+	number uint64
+}
+
+// restartLoop reports whether the restarts, oldest first, form a loop that has not ended. A loop
+// ends once the replica has stayed up for twice as long as it did on average.
+func restartLoop(restarts []restart, now time.Time) (findings.RestartLoop, bool) {
+	if len(restarts) < loopRestarts {
+		return findings.RestartLoop{}, false
+	}
+	first, last := restarts[0], restarts[len(restarts)-1]
+	recent := last.at.Sub(restarts[len(restarts)-loopRestarts].at)
+	if recent > loopWindow || now.Sub(last.at) >= max(minStableUptime, 2*recent/(loopRestarts-1)) {
+		return findings.RestartLoop{}, false
+	}
+	return findings.RestartLoop{
+		Starts:   last.number - first.number + 1,
+		WithinMS: last.at.Sub(first.at).Milliseconds(),
+	}, true
+}
+
+// restartTracker watches the start numbers that other replicas present in their handshakes. It
+// therefore also notices a replica that dies before it commits anything.
+type restartTracker struct {
+	numbers  map[string]uint64
+	restarts map[string][]restart
+}
+
+// observe takes the current start number of each replica by id, and returns the restart loops.
+func (t *restartTracker) observe(now time.Time, numbers map[string]uint64) map[string]findings.RestartLoop {
+	restarts := make(map[string][]restart)
+	loops := make(map[string]findings.RestartLoop)
+	for id, number := range numbers {
+		seen := t.restarts[id]
+		if before := t.numbers[id]; before > 0 && number > before {
+			seen = slices.DeleteFunc(seen, func(r restart) bool { return now.Sub(r.at) > loopWindow })
+			seen = append(seen, restart{at: now, number: number})
+		}
+		restarts[id] = seen
+		if loop, ok := restartLoop(seen, now); ok {
+			loops[id] = loop
+		}
+	}
+	t.numbers = maps.Clone(numbers)
+	t.restarts = restarts
+	return loops
+}
+
+// ownRestarts returns the recent restarts of a standalone replica, which no other one observes.
+func ownRestarts(state *fsm.State, name string, now time.Time) []restart {
+	var restarts []restart
+	for i, r := range state.History(history.Filter{Kind: history.ReplicaStarted}) {
+		if r.Replica == name && now.Sub(r.Time) <= loopWindow {
+			restarts = append(restarts, restart{at: r.Time, number: uint64(i)})
+		}
+	}
+	return restarts
+}
+
+// findRestartLoops returns the replicas that keep restarting, by id.
+func (p *Reporter) findRestartLoops(now time.Time) map[string]findings.RestartLoop {
+	v := p.View
+	numbers := make(map[string]uint64)
+	for id := range v.ServerIDs() {
+		numbers[id] = v.Port.Book.Get(id).Start.Number
+	}
+	loops := p.restarts.observe(now, numbers)
+	if v.SoleServer() {
+		if loop, ok := restartLoop(ownRestarts(v.Registry.State(), v.Data.Name, now), now); ok {
+			loops[v.Data.ID] = loop
+		}
+	}
+	return loops
+}

@@ -1,0 +1,106 @@
+package report
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// strayProbeWait bounds the handshakes that look for strays.
+const strayProbeWait = 500 * time.Millisecond
+
+// A rejected handshake carries its reason only as text. Every release uses these words.
+const (
+	otherClusterText = "is of cluster"
+	otherReplicaText = "meant for replica"
+)
+
+// whereabouts is what a probe reveals about a replica.
+type whereabouts int
+
+const (
+	notFound whereabouts = iota
+	inOtherCluster
+	// replaced means that other replicas listen at all of its addresses.
+	replaced
+)
+
+// findStrays probes the replicas that this one was recovered from, and the servers that do not
+// respond, and returns the ones that run in another cluster. It forgets a former peer once its
+// addresses belong to other replicas.
+func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
+	v := p.View
+	if v.Data.Cluster() == "" {
+		return nil
+	}
+	candidates := slices.Clone(v.Data.Identity().Former)
+	former := len(candidates)
+	for id := range v.ServerIDs() {
+		if v.LivenessOf(id).State != peers.Alive {
+			candidates = append(candidates, storage.FormerPeer{
+				ID:        id,
+				Name:      v.NameOf(id),
+				Addresses: v.Port.Book.Addresses(id),
+			})
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, v.Port.Book.Wait(strayProbeWait))
+	defer cancel()
+	results := make([]whereabouts, len(candidates))
+	var probes sync.WaitGroup
+	for i, peer := range candidates {
+		probes.Go(func() { results[i] = p.locate(ctx, peer) })
+	}
+	probes.Wait()
+
+	var strays []findings.Stray
+	var remaining []storage.FormerPeer
+	for i, peer := range candidates {
+		if results[i] == inOtherCluster {
+			strays = append(strays, findings.Stray{ID: peer.ID, Name: peer.Name})
+		}
+		if i < former && results[i] != replaced {
+			remaining = append(remaining, peer)
+		}
+	}
+	if len(remaining) < former {
+		// After an error, the next round tries again.
+		_ = v.Data.Update(func(me *storage.Identity) { me.Former = remaining })
+	}
+	return strays
+}
+
+// locate probes all addresses of a replica at the same time.
+func (p *Reporter) locate(ctx context.Context, peer storage.FormerPeer) whereabouts {
+	rejections := make(chan string, len(peer.Addresses))
+	var probes sync.WaitGroup
+	for _, address := range peer.Addresses {
+		probes.Go(func() {
+			if _, err := p.View.Port.Probe(ctx, peer.ID, address); err != nil {
+				rejections <- err.Error()
+			}
+		})
+	}
+	probes.Wait()
+	close(rejections)
+	taken := 0
+	for reason := range rejections {
+		if strings.Contains(reason, otherClusterText) {
+			return inOtherCluster
+		}
+		if strings.Contains(reason, otherReplicaText) {
+			taken++
+		}
+	}
+	if taken == len(peer.Addresses) {
+		return replaced
+	}
+	return notFound
+}

@@ -1,0 +1,102 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/auth"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+const (
+	// restartCheckPeriod is the time between two checks of whether a restart would succeed.
+	restartCheckPeriod = 5 * time.Second
+	// restartRecheck is the time after which a failed check is repeated before it is reported,
+	// because a certificate and its key are replaced one after the other.
+	restartRecheck = time.Second
+)
+
+// WatchConfig makes the daemon report a finding when its configuration file becomes invalid. args
+// and environ are what config.Parse was given. Call it before Run.
+func (d *Daemon) WatchConfig(args, environ []string) {
+	if config.CanReread(args, environ) {
+		d.rereadConfig = func() (config.Config, error) { return config.Parse(args, environ, io.Discard) }
+	}
+}
+
+// restartCheck tests one thing that the next start of the replica depends on.
+type restartCheck struct {
+	subject string
+	run     func() error
+	do      string
+}
+
+func (d *Daemon) restartChecks() []restartCheck {
+	// The checks outlive a restart within the process, so they must not read fields that it changes.
+	cfg, replica := d.cfg, d.replica
+	return []restartCheck{
+		{
+			subject: "settings",
+			run:     func() error { return d.checkSettings(cfg) },
+			do: "repair the file before " + findings.Replica + " restarts; to check it there, as the replica's user " +
+				"and with its configuration file or flags: `lookupctl doctor FILE`",
+		},
+		{
+			subject: "data path",
+			run:     replica.CheckDataPath,
+			do: "if the owner, the permissions or a read-only mount are the cause, correct them; otherwise, while " +
+				"the other replicas are healthy, stop " + findings.Replica + ", move its data path away and start it",
+		},
+	}
+}
+
+// checkSettings loads the configuration and the files that it names, as a new process would.
+func (d *Daemon) checkSettings(cfg config.Config) error {
+	if d.rereadConfig != nil {
+		var err error
+		if cfg, err = d.rereadConfig(); err != nil {
+			return err
+		}
+	}
+	if err := New(cfg, slog.New(slog.DiscardHandler)).loadFiles(); err != nil {
+		// Every reader of the status sees the error, and a syntax error may quote a token.
+		if file := cfg.Security.AuthFile; file != "" {
+			if _, authErr := auth.Open(file); authErr != nil {
+				return fmt.Errorf("the auth file %s is invalid or unreadable", file)
+			}
+		}
+		return err
+	}
+	return cluster.CheckKeyFile(cfg.ClusterTLS.GossipKeys)
+}
+
+// watchRestartability reports what would keep the replica from starting again, until ctx is canceled.
+func (d *Daemon) watchRestartability(ctx context.Context, checks []restartCheck) {
+	for await.Sleep(ctx, d.restartCheckPeriod) {
+		for _, check := range checks {
+			err := check.run()
+			if err != nil && await.Sleep(ctx, restartRecheck) {
+				err = check.run()
+			}
+			if err == nil || ctx.Err() != nil {
+				d.conditions.Clear(findings.RestartBlocked, check.subject)
+				continue
+			}
+			d.conditions.Set(findings.Condition{
+				Kind:     findings.RestartBlocked,
+				Severity: findings.Problem,
+				Subject:  check.subject,
+				What:     findings.Replica + " would not start again: " + api.OneLine(err),
+				Why:      "it keeps running with what it has already loaded, but its next start would fail",
+				Do:       check.do,
+			})
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package findings
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// wantFindings checks the findings of f in order. Each want lists parts of one finding's severity,
+// kind, replicas and text, separated by |.
+func wantFindings(t *testing.T, f Facts, want ...string) api.Status {
+	t.Helper()
+	s := f.Status
+	s.Findings = Of(f)
+	s.Voting = VotingOf(f)
+	s.Summary = Summarize(&s)
+	if len(s.Findings) != len(want) {
+		t.Fatalf("findings %+v, want %q", s.Findings, want)
+	}
+	for i, got := range s.Findings {
+		text := strings.Join([]string{got.Severity, got.Kind, strings.Join(got.Where, ","), got.What, got.Why, got.Do}, " ")
+		for part := range strings.SplitSeq(want[i], "|") {
+			if !strings.Contains(text, part) {
+				t.Errorf("%q lacks %q", text, part)
+			}
+		}
+		if headline, _, _ := strings.Cut(got.What, ": "); len(headline) >= 80 {
+			t.Errorf("headline is too long: %s", headline)
+		}
+	}
+	return s
+}
+
+func TestSplitBrainIsReportedByEveryReplica(t *testing.T) {
+	f := three()
+	f.say(2, func(r *Report) { r.Strays = []Stray{{ID: "9", Name: "r9"}} })
+	s := wantFindings(t, f, "problem split_brain r9|on r9: ")
+	if !strings.HasPrefix(s.Summary.Title, "Split brain") {
+		t.Errorf("summary %+v", s.Summary)
+	}
+}
+
+func TestRecoveredMemberIsNotJustDown(t *testing.T) {
+	f := three()
+	f.lose(2, "gone")
+	f.say(0, func(r *Report) { r.Strays = []Stray{{ID: "3", Name: "r3"}} })
+	wantFindings(t, f, "problem split_brain r3")
+}
+
+func TestRestartLoopIsNotExcusedAsAStart(t *testing.T) {
+	f := three()
+	f.say(2, func(r *Report) { r.UptimeMS = 900 })
+	f.say(1, func(r *Report) { r.RestartLoops = map[string]RestartLoop{"3": {Starts: 50, WithinMS: 60_000}} })
+	s := wantFindings(t, f, "problem restart_loop r3|50 starts in 1m0s")
+	if s.Voting.MayFail != 0 {
+		t.Errorf("voting %+v", s.Voting)
+	}
+}
+
+func TestEmptyVolumes(t *testing.T) {
+	f := three()
+	f.leaderless(time.Minute)
+	f.fail(0, NoLeader, "has heard no leader for 20s")
+	f.lose(1, "gone")
+	f.lose(2, "gone")
+	f.join("r4", "none").Name = "r2"
+	wantFindings(t, f, "r2 came back without its data|bring back the other voters", "r3 is down")
+
+	f.join("r5", "none").Name = "r3"
+	s := wantFindings(t, f, "problem replica_down r2,r3|waiting does not help|`raftlookupd recover -help`")
+	if do := s.Findings[0].Do; strings.Contains(do, "systemctl") {
+		t.Errorf("it advises a restart: %s", do)
+	}
+}
+
+func TestSummarySaysWhereLookupsFail(t *testing.T) {
+	f := three()
+	f.leaderless(time.Minute)
+	f.fail(0, NoLeader, "has not caught up since its start")
+	f.Status.Members[0].LookupsFail = true
+	f.lose(2, "gone")
+	wantTitle := func(want string, findings ...string) {
+		t.Helper()
+		if s := wantFindings(t, f, findings...); s.Summary.Title != want {
+			t.Errorf("title %q, want %q", s.Summary.Title, want)
+		}
+	}
+	wantTitle("Changes are stopped, lookups fail at r1", "r3 is down", "no_leader|lookups fail at r1")
+	f.lose(1, "gone")
+	wantTitle("Changes are stopped, lookups fail", "r2 and r3 are down|lookups fail")
+}
+
+func TestFailedHandshakesAreSummedOverReplicas(t *testing.T) {
+	f := three()
+	failed := []api.FailedHandshakes{{Address: "10.0.0.9", Cause: "distrusted", Count: 1}}
+	f.Status.Members[0].ClientTLS.Failed = failed
+	f.Status.Members[1].ClientTLS.Failed = failed
+	wantFindings(t, f)
+	f.Status.Members[2].ClientTLS.Failed = failed
+	wantFindings(t, f, "warning tls_handshakes_failing r1,r2,r3|from 10.0.0.9, because they do not trust|SSL_CERT_FILE")
+}
+
+func TestRedirectedNsqds(t *testing.T) {
+	f := three()
+	f.say(1, func(r *Report) { r.Lacking = 2 })
+	f.Status.Members[1].ClientTLS = api.ClientTLS{Enabled: true, Required: true, CertificateRequired: true}
+	wantFindings(t, f, "problem nsqd_without_channels r2|redirected to HTTPS|`-tls-required=false`")
+}
