@@ -122,6 +122,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		AppliedIndex: seen.Stats.AppliedIndex, LastContactMS: -1, Version: known.Version, EntryFormat: known.Format, LogLevel: known.Format,
 		Addresses: known.LastKnown(), LedMS: seen.Stats.LedMS, ClusterTLS: seen.Stats.TLS, Key: seen.Stats.Key,
 		Fitness: api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.view.Port.Book.RoundTrip(id))}}
+	s.WithoutQuorum = seen.Stats.Report.WithoutQuorum
 	s.LookupsFail = seen.Stats.Report.LookupsFail
 	s.ClientTLS = seen.Stats.Report.ClientTLS
 	if s.AppliedIndex > 0 {
@@ -244,6 +245,10 @@ func statsOf(r *Replica) peers.Stats {
 	s.Report = r.reporter.Report()
 	s.Report.Fault = fault
 	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)
+	s.Report.WithoutQuorum = api.WithoutQuorumServe
+	if r.cfg.Limits.Overlay {
+		s.Report.WithoutQuorum = api.WithoutQuorumOverlay
+	}
 	s.Report.LookupsFail = lookupsFail(r)
 	if r.cfg.TLS != nil {
 		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore

@@ -75,6 +75,12 @@ type Summary struct {
 	Text     string `json:"text"`
 }
 
+// The values of Member.WithoutQuorum.
+const (
+	WithoutQuorumServe   = "serve"
+	WithoutQuorumOverlay = "overlay"
+)
+
 // Progress says how much of the log a replica has.
 type Progress struct {
 	CommitIndex   uint64 `json:"commit_index"`
@@ -153,6 +159,8 @@ type Member struct {
 	Leaving       bool      `json:"leaving"`               // or it has left, and waits to be told to join
 	Addresses     Addresses `json:"addresses"`
 
+	// WithoutQuorum is its -without-quorum, or empty if that is not known.
+	WithoutQuorum string `json:"without_quorum,omitempty"`
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 

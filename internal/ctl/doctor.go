@@ -16,6 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/ctl/conformance"
 	"github.com/raftlookupd/raftlookupd/internal/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // doctorLimit is how long doctor takes at most.
@@ -29,14 +30,15 @@ func (p *program) doctorCommand() *cobra.Command {
 
 Without arguments it shows what the replicas find wrong in the running cluster, as 'lookupctl members'
 does. It also looks from this machine: whether it reaches each replica, at which address, with which
-certificate, and how the clocks differ.
+certificate, and how the clocks differ. It notes nsqds whose lists of lookupds do not fit the replicas'
+-without-quorum.
 
 With the configuration FILE of a replica, or with its flags after --, it looks at this machine: the
 configuration, the disk and its speed, the limit of open files, ports, certificates, addresses, and
 whether the replicas of -join answer by TCP and UDP, and accept its certificate or key. Run it as the
 replica's user.
 
-The exit code is 1 if there is a problem, and 0 if there are only warnings or nothing.`,
+The exit code is 1 if there is a problem, and 0 if there are only warnings, notes or nothing.`,
 		Example: `  lookupctl doctor
   lookupctl doctor /etc/raftlookupd.toml
   lookupctl doctor -- -data-path /var/lib/raftlookupd -join lookup1,lookup2,lookup3
@@ -68,7 +70,19 @@ func (p *program) examineCluster(ctx context.Context, _ []string) error {
 	if c.Nsqds, err = p.client.nsqds(ctx); err != nil {
 		p.note("the nsqds are not checked: %v", err)
 	}
+	c.Reconnecting = p.client.nsqdWasCutSince(ctx, c.Now.Add(-nsqdReconnectTime))
 	return p.showReport(c.Examine(ctx, doctorLimit))
+}
+
+// nsqdReconnectTime is how long an nsqd may take to reconnect to a restarted replica. It notices
+// the loss at one PING and reconnects at the next, and PINGs are 15 s apart.
+const nsqdReconnectTime = time.Minute
+
+// nsqdWasCutSince reports whether the history has an nsqd that lost its replica after a time.
+func (c *client) nsqdWasCutSince(ctx context.Context, since time.Time) bool {
+	var answer api.History
+	err := c.get(ctx, historyPath, params("kind", history.NsqdCut.String(), "limit", "1"), &answer)
+	return err == nil && len(answer.Records) > 0 && answer.Records[0].Time.After(since)
 }
 
 // nsqds returns to which replicas each nsqd is connected.

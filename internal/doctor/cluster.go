@@ -21,7 +21,9 @@ const atOnce = 16 // names that are resolved at the same time
 type Cluster struct {
 	Status api.Status
 	Nsqds  []api.Nsqd
-	Now    time.Time
+	// Reconnecting reports that nsqds lost a replica so recently that they may not be back yet.
+	Reconnecting bool
+	Now          time.Time
 	// Answer asks a member over HTTP from this machine. It may block until the context ends.
 	Answer func(ctx context.Context, m api.Member) Answer
 	// Resolve returns an error if a host name has no address, as net.Resolver.LookupHost does.
@@ -37,7 +39,7 @@ type Answer struct {
 
 // Examine returns what the replicas find, and what can only be seen from this machine.
 func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
-	checks := []Check{{"the cluster, as its replicas see it", always(func() []Finding { return c.Status.Findings })}}
+	checks := []Check{{"the cluster, as its replicas see it", always(func() []Finding { return slices.Concat(c.Status.Findings, c.deployment()) })}}
 	look, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var outside string

@@ -29,14 +29,14 @@ var clusters = map[string]struct {
 		c.unreachable("r2")
 		c.Status.Findings = []api.Finding{{Severity: Problem, Kind: "certificate", Where: []string{"r2"}, What: "certificates have expired", Why: "w", Do: "d"}}
 	}, []string{"problem certificates have expired"}},
-	"from outside of the containers": {func(c *Cluster) { c.unreachable("r1", "r2", "r3"); c.Nsqds = []api.Nsqd{nsqd("unknown", "r1")} }, nil},
+	"from outside of the containers": {func(c *Cluster) { c.unreachable("r1", "r2", "r3"); c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3")} }, nil},
 	"a clock and a certificate": {func(c *Cluster) {
 		c.Answer = func(_ context.Context, m api.Member) Answer {
 			return map[string]Answer{"r1": {Ahead: -time.Hour}, "r2": {Until: now.Add(-day)}}[m.Name]
 		}
 	}, []string{"problem r2's certificate for clients has expired", "warning the clock of r1 is 1h0m0s behind that of this machine"}},
 	"names": {func(c *Cluster) {
-		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1"), nsqd("10.0.0.7", "r1")}
+		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3"), nsqd("10.0.0.7", "r1", "r2", "r3")}
 		c.Status.Members[1].Addresses.HTTP = "unknown2:4161"
 	}, []string{"warning the name unknown, which an nsqd announces", "warning the name unknown2, which r2 announces"}},
 }

@@ -39,6 +39,7 @@ const (
 	NotEnrolled   = "not_enrolled"
 	TopicIdle     = "topic_without_nsqd"
 	TopicDeleted  = "deleted_topic"
+	ChannelUnheld = "channel_without_nsqd"
 	SplitBrain    = "split_brain"
 	Restarting    = "restart_loop"
 	TLSHandshakes = "tls_handshakes_failing"
@@ -59,7 +60,8 @@ func Kinds() []string {
 		Down, NotReady, NoLeader, NoCluster, CutLink, WrongClock, Certificate, OtherKeys, DiskFull, SlowDisk,
 		Differs, Behind, FewFiles, SilentNames, Stuck, Overlay, Voters, Versions, Address, ShortTimeout, Forgets,
 		ClosedPorts, NsqdGone, NsqdAddress, NsqdChannels, NotEnrolled, TopicIdle, TopicDeleted,
-		SplitBrain, Restarting, TLSHandshakes, ReplicationStalled, CopyFailed, RestartBlocked, RepeatedErrors,
+		ChannelUnheld, SplitBrain, Restarting, TLSHandshakes, ReplicationStalled, CopyFailed, RestartBlocked,
+		RepeatedErrors,
 	}
 }
 
@@ -103,8 +105,8 @@ func Of(f Facts) []api.Finding {
 		checks = []func(){j.noCluster, j.shortTimeout, j.checkConditions}
 	}
 	checks = append(checks,
-		j.names, j.forgetful, j.closedPorts, j.goneNsqds, j.idleTopics, j.deletedTopics, j.nsqdAddresses,
-		j.channels, j.notEnrolled, j.checkHandshakes,
+		j.names, j.forgetful, j.closedPorts, j.goneNsqds, j.checkIdleTopics, j.checkDeletedTopics,
+		j.checkUnheldChannels, j.nsqdAddresses, j.channels, j.notEnrolled, j.checkHandshakes,
 	)
 	for _, check := range checks {
 		check()
@@ -115,7 +117,9 @@ func Of(f Facts) []api.Finding {
 
 // add adds a finding.
 func (j *judge) add(f api.Finding) {
-	f.Where, f.Topics = append([]string{}, f.Where...), append([]string{}, f.Topics...) // never nil, which would be null in JSON
+	// The lists are never nil, which would be null in JSON. Topics holds only what the text names.
+	f.Where = append([]string{}, f.Where...)
+	f.Topics = append([]string{}, f.Topics[:min(len(f.Topics), mostTopics)]...)
 	j.found = append(j.found, f)
 }
 

@@ -331,7 +331,7 @@ var causes = map[string]struct {
 		[]string{"warning|nsqd_gone||1 nsqd went, and did not come back: n1:4150 at 11:00:00 UTC|no lookupd can know how many"}, "soon"},
 	"with the last copy of a topic": {func(f *Facts) {
 		f.Registry.Gone, f.Registry.Idle = []GoneNsqd{{"n1:4150", now.Add(-time.Hour), []string{"orders"}}}, []string{"clicks", "orders"}
-	}, []string{"problem|nsqd_gone||no nsqd has the topic orders now", "warning|topic_without_nsqd||1 topic has channels, but no nsqd: clicks|`lookupctl topic delete clicks`"}, "1 nsqd went"},
+	}, []string{"problem|nsqd_gone||no nsqd has the topic orders now", "note|topic_without_nsqd||1 topic has channels, but no nsqd: clicks"}, "1 nsqd went"},
 	"all replicas have just started": {change: func(f *Facts) {
 		f.Registry.Idle = []string{"orders"}
 		for i := range f.Status.Members {
@@ -341,7 +341,7 @@ var causes = map[string]struct {
 	"one has just started": {func(f *Facts) {
 		f.Registry.Idle = []string{"orders"}
 		f.say(0, func(r *Report) { r.UptimeMS = 29_000 })
-	}, []string{"warning|topic_without_nsqd||1 topic has channels, but no nsqd: orders"}, "soon"},
+	}, []string{"note|topic_without_nsqd||1 topic has channels, but no nsqd: orders"}, "All is well"},
 	"more nsqds than the history has": {func(f *Facts) {
 		f.Registry.MoreGone = true
 		for range 6 {

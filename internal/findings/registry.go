@@ -2,7 +2,6 @@ package findings
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +20,8 @@ const (
 	GoneBriefly = time.Hour
 	// mostTopics is the number of topics that a finding names.
 	mostTopics = 10
+	// mostNsqds is the number of nsqds that get a finding of their own for the same fault.
+	mostNsqds = 10
 	// mostCommands is the number of commands of one kind that a finding offers.
 	mostCommands = 3
 )
@@ -30,6 +31,7 @@ type Registry struct {
 	Gone      []GoneNsqd // newest first
 	MoreGone  bool       // others may have gone, because the history is full
 	Idle      []string   // topics with channels that no nsqd has, by name
+	Unheld    []UnheldChannel
 	Addresses []WrongNsqd
 	Unused    []string // names of replicas without any nsqd for a while, though nsqds are connected to several others
 }
@@ -75,10 +77,20 @@ func (j *judge) goneNsqds() {
 	if len(names) == 0 {
 		return
 	}
-	f := api.Finding{Severity: Warning, Kind: NsqdGone, Since: since, What: fmt.Sprintf("%s went, and did not come back: %s", Count(len(names), "nsqd"), listed(texts)),
-		Why: "messages on their disks wait until they are back, and no lookupd can know how many",
-		Do: fmt.Sprintf("start %s again; on that machine, if systemd runs it there: `sudo systemctl start nsqd`; next time, empty an nsqd before it goes for good: `lookupctl drain --wait NODE`",
-			verb(len(names), "it", "them"))}
+	var retire []string
+	for _, name := range names[:min(len(names), mostCommands)] {
+		retire = append(retire, "`lookupctl drain "+Quote(name)+"`")
+	}
+	them := verb(len(names), "it", "them")
+	f := api.Finding{
+		Severity: Warning,
+		Kind:     NsqdGone,
+		Since:    since,
+		What:     fmt.Sprintf("%s went, and did not come back: %s", Count(len(names), "nsqd"), listed(texts)),
+		Why:      "messages on their disks wait until they are back, and no lookupd can know how many",
+		Do: fmt.Sprintf("start %s again; on that machine, if systemd runs it there: `sudo systemctl start nsqd`; "+
+			"if you stopped %[1]s on purpose, retire %[1]s: %s", them, strings.Join(retire, "; ")),
+	}
 	if j.Registry.MoreGone {
 		f.What = "at least " + f.What
 	}
@@ -99,61 +111,13 @@ func some(topics []string) string {
 	return listed(topics)
 }
 
-func (j *judge) idleTopics() {
-	if !slices.ContainsFunc(j.members, func(m api.Member) bool { return m.Alive && !j.isYounger(m, registering) }) {
-		return // nsqds are on their way
-	}
-	explained := make(map[string]bool)
-	for _, n := range j.Registry.Gone {
-		for _, topic := range n.Topics {
-			explained[topic] = true
-		}
-	}
-	idle := slices.DeleteFunc(slices.Clone(j.Registry.Idle), func(topic string) bool { return explained[topic] })
-	if len(idle) == 0 {
-		return
-	}
-	var remove []string
-	for _, topic := range idle[:min(len(idle), mostCommands)] {
-		remove = append(remove, "`lookupctl topic delete "+Quote(topic)+"`")
-	}
-	j.add(api.Finding{Severity: Warning, Kind: TopicIdle, Topics: idle, What: fmt.Sprintf("%s %s channels, but no nsqd: %s", Count(len(idle), "topic"), verb(len(idle), "has", "have"), some(idle)),
-		Why: "their consumers get nothing; perhaps an nsqd is missing, or nobody publishes yet, or nobody needs them any more",
-		Do:  fmt.Sprintf("start the nsqd that has them; if nobody needs %s any more: %s", verb(len(idle), "it", "them"), strings.Join(remove, "; "))})
-}
-
-func (j *judge) deletedTopics() {
-	nsqds, more := make(map[string][]string), make(map[string]bool) // by topic
-	for _, m := range j.members {
-		for _, d := range j.Reports[m.ID].Deleted {
-			if !slices.Contains(nsqds[d.Topic], d.Nsqd) {
-				nsqds[d.Topic] = append(nsqds[d.Topic], d.Nsqd)
-			}
-			more[d.Topic] = more[d.Topic] || d.More
-		}
-	}
-	for _, topic := range sorted(nsqds) {
-		at := nsqds[topic]
-		slices.Sort(at)
-		var do []string
-		for _, nsqd := range at[:min(len(at), mostCommands)] {
-			do = append(do, "`curl -X POST "+Quote("http://"+nsqd+"/topic/delete?topic="+url.QueryEscape(topic))+"`")
-		}
-		if more[topic] {
-			at = append(at[:min(len(at), mostCommands)], "others")
-		}
-		j.add(api.Finding{Severity: Warning, Kind: TopicDeleted, Topics: []string{topic}, What: fmt.Sprintf("the topic %s was deleted here, but %s still %s it", topic, listed(at), verb(len(at), "has", "have")),
-			Why: "consumers do not find its messages; the topic comes back when the nsqd restarts",
-			Do:  "to get the topic back, restart the nsqd; to delete it there too, with its messages: " + strings.Join(do, "; ")})
-	}
-}
-
 func (j *judge) nsqdAddresses() {
-	for _, n := range j.Registry.Addresses {
+	for _, n := range j.Registry.Addresses[:min(len(j.Registry.Addresses), mostNsqds)] {
 		j.add(api.Finding{Severity: Problem, Kind: NsqdAddress, What: fmt.Sprintf("the nsqd %s on %s announces an address that leads nowhere: %s", n.Name, n.Host, n.Fault),
 			Why: "consumers cannot connect to it, so its messages stay there", Do: "start it with a name or an address that consumers reach: `nsqd -broadcast-address NAME …`"})
 	}
-	for _, c := range j.Status.Registry.Conflicts {
+	conflicts := j.Status.Registry.Conflicts
+	for _, c := range conflicts[:min(len(conflicts), mostNsqds)] {
 		var hosts, where []string
 		for _, claim := range c.Claims {
 			where = append(where, claim.Replica)

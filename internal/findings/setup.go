@@ -24,6 +24,16 @@ func (j *judge) voters() {
 	if slices.ContainsFunc(j.members, func(m api.Member) bool { return m.Role == "joining" }) {
 		return // it will vote soon
 	}
+	if left := j.Status.Replaces; len(left) > 0 {
+		j.add(api.Finding{
+			Severity: Note,
+			Kind:     Voters,
+			What:     fmt.Sprintf("a migration is in progress: %s left to replace (%s)", Count(len(left), "nsqlookupd"), listed(left)),
+			Why:      "the cluster reaches its full number of voters when the last nsqlookupd is replaced",
+			Do:       "continue with the next machine, as docs/migrating.md describes",
+		})
+		return
+	}
 	n := j.voting.Voters // one replica alone is what many had with nsqlookupd; the summary says it
 	if f, wrong := NumberOfVoters(n); wrong && n > 1 {
 		if seed := j.Status.Addresses.Gossip; seed != "" {
@@ -112,7 +122,7 @@ func (j *judge) addresses() {
 			if fault := hostaddr.Fault(host); fault != "" && (!oneMachine || !hostaddr.IsLoopback(host)) {
 				f.What, f.Why = fmt.Sprintf("%s announces the address %s: %s", m.Name, a.address, fault), a.whom+" cannot reach it"
 				j.add(f)
-			} else if other := owner[a.address]; other != "" && other != m.Name {
+			} else if other := owner[a.address]; other != "" && other != m.Name && !j.isSharedName(a.address) {
 				f.Where = []string{other, m.Name}
 				f.What, f.Why = fmt.Sprintf("%s and %s announce the same address, %s", other, m.Name, a.address), a.whom+" reach only one of them"
 				j.add(f)
@@ -120,6 +130,22 @@ func (j *judge) addresses() {
 			owner[a.address] = m.Name
 		}
 	}
+}
+
+// isSharedName reports whether an address that several replicas announce is that of a load balancer
+// or Service for clients. It is not if replicas also use it among themselves, or if its host is the
+// machine of just one of them, as after copying a configuration file.
+func (j *judge) isSharedName(address string) bool {
+	owners := 0
+	for _, m := range j.members {
+		if m.Addresses.Cluster == address || m.Addresses.Gossip == address {
+			return false
+		}
+		if hostaddr.HostOf(m.Addresses.Cluster) == hostaddr.HostOf(address) {
+			owners++
+		}
+	}
+	return owners != 1 || hostaddr.IsLoopback(address)
 }
 
 // shortTimeout adds one finding for all links, because all replicas should have the same -raft-timeout. That of a replica that has

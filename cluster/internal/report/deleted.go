@@ -38,7 +38,12 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 	d.found = nil
 	settled, told := true, 0
 	connected := sessions.All()
-	deletions := slices.Collect(maps.Values(newest(state.History(history.Filter{Kind: history.TopicDeleted, Limit: deletionsSeen}))))
+	deletions := slices.Collect(maps.Values(newest(state.History(history.Filter{
+		Kind:  history.TopicDeleted,
+		Limit: deletionsSeen,
+		// Ephemeral topics expire all the time, and would hide an accident.
+		Visible: func(topic string) bool { return !fsm.IsEphemeral(topic) },
+	}))))
 	slices.SortFunc(deletions, func(a, b history.Record) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Topic, b.Topic)) })
 	for _, last := range deletions {
 		switch age := now.Sub(last.Time); {

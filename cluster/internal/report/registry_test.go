@@ -50,6 +50,48 @@ var registries = map[string]struct {
 		tp.send("a", fsm.Drain("n1:4151", ""))
 		tp.send("a", fsm.CloseSession(s))
 	}, findings.Registry{Idle: []string{"t"}}},
+	"it was retired": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.CloseSession(s))
+		tp.send("a", fsm.Drain("n1:4151", ""))
+	}, findings.Registry{Idle: []string{"t"}}},
+	"it was retired, came back and went again": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.CloseSession(s))
+		tp.send("a", fsm.Drain("n1:4151", ""))
+		tp.send("a", fsm.CloseSession(tp.connect("a", 1, "t")))
+	}, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
+	"its pod came back twice with a new IP address": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.CloseSession(s))
+		tp.send("a", fsm.CloseSession(tp.connectPod("h1", 7)))
+		tp.connectPod("h1", 8)
+	}, findings.Registry{Idle: []string{"t"}}},
+	"its pod came back before the old session ended": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.SetActive(s, false))
+		tp.connectPod("h1", 7)
+		tp.send("a", fsm.CloseSession(s))
+	}, findings.Registry{Idle: []string{"t"}}},
+	"its pod got the former address of another pod": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.CloseSession(tp.connectPod("h2", 2)))
+		tp.connectPod("h2", 3)
+		tp.send("a", fsm.CloseSession(s))
+		tp.connectPod("h1", 2)
+	}, findings.Registry{Idle: []string{"t"}}},
+	"a neighbor with the same hostname restarted": {func(tp *tape, s uint64) {
+		neighbor := tp.connectPod("h1", 7)
+		tp.send("a", fsm.CloseSession(s))
+		tp.send("a", fsm.CloseSession(neighbor))
+		tp.connectPod("h1", 7)
+	}, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
+	"its pod came back and went again": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.CloseSession(s))
+		tp.send("a", fsm.CloseSession(tp.connectPod("h1", 7)))
+	}, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n7:4150", At: went}}}},
+	"it deleted a channel, and another was declared": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.Unregister(s, "t", "c"))
+		tp.send("a", fsm.CreateChannel("t", "new"))
+	}, findings.Registry{Unheld: []findings.UnheldChannel{{Topic: "t", Channel: "c", Deleted: true}, {Topic: "t", Channel: "new"}}}},
+	"it was the last with an ephemeral topic": {func(tp *tape, _ uint64) {
+		tp.send("b", fsm.CloseSession(tp.connect("b", 2, "e#ephemeral")))
+	}, findings.Registry{Gone: []findings.GoneNsqd{{Name: "n2:4150", At: went}}}},
 	"it went days ago": {func(tp *tape, s uint64) {
 		tp.send("a", fsm.CloseSession(s))
 		tp.now = tp.now.Add(findings.GoneFor)
@@ -104,7 +146,7 @@ var registries = map[string]struct {
 		info := nsqdInfo(2)
 		info.BroadcastAddress = "0.0.0.0"
 		tp.send("a", fsm.OpenSession(info))
-	}, findings.Registry{Addresses: []findings.WrongNsqd{{Name: "0.0.0.0:4150", Host: "h"}}}},
+	}, findings.Registry{Addresses: []findings.WrongNsqd{{Name: "0.0.0.0:4150", Host: "h2"}}}},
 	"one machine for all": {then: func(tp *tape, _ uint64) {
 		info := nsqdInfo(2)
 		info.BroadcastAddress, info.RemoteAddress = "127.0.0.1", "127.0.0.1:50000"

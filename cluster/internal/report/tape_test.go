@@ -62,6 +62,14 @@ func (tp *tape) connectAs(address string, port int) (session uint64) {
 	return session
 }
 
+// connectPod opens a session of an nsqd with a given hostname, at the address of another nsqd.
+func (tp *tape) connectPod(hostname string, nsqd int) (session uint64) {
+	tp.Helper()
+	info := nsqdInfo(nsqd)
+	info.Hostname = hostname
+	return tp.send("a", fsm.OpenSession(info))
+}
+
 func nsqdInfo(n int) fsm.ProducerInfo {
-	return fsm.ProducerInfo{RemoteAddress: fmt.Sprintf("10.0.0.%d:50000", n), Hostname: "h", BroadcastAddress: fmt.Sprint("n", n), TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}
+	return fsm.ProducerInfo{RemoteAddress: fmt.Sprintf("10.0.0.%d:50000", n), Hostname: fmt.Sprint("h", n), BroadcastAddress: fmt.Sprint("n", n), TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}
 }

@@ -1,0 +1,191 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/history"
+	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
+)
+
+// goneNsqds returns the nsqds that left within findings.GoneFor and have not come back, unless they
+// were drained or retired. connected holds the current nsqds, and idle the topics that none of them
+// has. more reports that the history is full and may lack others.
+func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bool, now time.Time) (
+	gone []findings.GoneNsqd, more bool,
+) {
+	accounted := make(map[history.Producer]bool)
+	for _, n := range connected {
+		accounted[history.Producer(n.Producer())] = true
+	}
+	for _, d := range state.Drained() {
+		accounted[history.Producer(d.Producer)] = true
+	}
+	left := make(map[history.Producer]history.Record)
+	note := func(r history.Record) {
+		if !accounted[r.Producer] && now.Sub(r.Time) < findings.GoneFor && r.Index >= left[r.Producer].Index {
+			left[r.Producer] = r
+		}
+	}
+	lastHolder := make(map[history.Producer][]string)
+	for topic, last := range newest(state.History(history.Filter{Kind: history.TopicIdle})) {
+		if idle[topic] {
+			lastHolder[last.Producer] = append(lastHolder[last.Producer], topic)
+			note(last) // Churn may already have pushed its departure out of the history.
+		}
+	}
+	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired} {
+		records := state.History(history.Filter{Kind: kind})
+		more = more || (len(records) >= history.Kept && now.Sub(records[0].Time) < findings.GoneFor)
+		for _, r := range records {
+			note(r)
+		}
+	}
+	if len(left) == 0 {
+		return nil, more
+	}
+
+	retired := retirements(state)
+	moved := movedNsqds(state, connected)
+	renamed := renamedNsqds(state, connected)
+	for producer, r := range left {
+		topics := lastHolder[producer]
+		if retired[producer] > r.Index || moved[producer] {
+			continue
+		}
+		if len(topics) == 0 && (renamed[producer] || now.Sub(r.Time) >= findings.GoneBriefly) {
+			continue
+		}
+		slices.Sort(topics)
+		gone = append(gone, findings.GoneNsqd{Name: producer.String(), At: r.Time, Topics: topics})
+	}
+	slices.SortFunc(gone, func(a, b findings.GoneNsqd) int {
+		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Name, b.Name))
+	})
+	return gone, more
+}
+
+// retirements returns the index at which each nsqd was last drained, unless that was undone.
+func retirements(state *fsm.State) map[history.Producer]uint64 {
+	drained := make(map[history.Producer]uint64)
+	for _, r := range state.History(history.Filter{Kind: history.NsqdDrained}) {
+		drained[r.Producer] = r.Index
+	}
+	for _, r := range state.History(history.Filter{Kind: history.NsqdUndrained}) {
+		if r.Index >= drained[r.Producer] {
+			delete(drained, r.Producer)
+		}
+	}
+	return drained
+}
+
+// tenure is what the history says about the latest nsqd at one address.
+type tenure struct {
+	hostname string
+	// arrived is the index at which it first connected from this address.
+	arrived uint64
+	// fading is the index of the first sign of its end, or 0 if it has connected since.
+	fading uint64
+	// returned is the index at which an nsqd connected after the address was unlisted.
+	returned uint64
+	unlisted bool
+}
+
+// identify sets the hostname of the current nsqd. A new hostname means that the address was reused.
+func (t *tenure) identify(hostname string) {
+	if t.hostname != "" && t.hostname != hostname {
+		t.arrived = t.returned
+	}
+	t.hostname = hostname
+}
+
+// tenures replays the history of all nsqds.
+func tenures(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]tenure {
+	all := make(map[history.Producer]tenure)
+	for _, r := range state.History(history.Filter{Omit: history.TopicIdle}) {
+		t, known := all[r.Producer]
+		switch r.Kind {
+		case history.NsqdConnected, history.NsqdHeard:
+			if !known {
+				t.arrived = r.Index
+			}
+			if t.unlisted {
+				t.returned = r.Index
+			}
+			t.fading = 0
+			t.unlisted = false
+		case history.NsqdCut, history.NsqdSilent, history.NsqdDisconnected, history.NsqdExpired:
+			t.fading = cmp.Or(t.fading, r.Index)
+			t.unlisted = r.Unlisted
+			if r.Departure() {
+				t.identify(r.Nsqd.Hostname)
+			}
+		default:
+			continue
+		}
+		all[r.Producer] = t
+	}
+	for _, n := range connected {
+		t := all[history.Producer(n.Producer())]
+		t.identify(n.Hostname)
+		all[history.Producer(n.Producer())] = t
+	}
+	return all
+}
+
+// movedNsqds returns the nsqds that came back at another address, as the pods of a StatefulSet do:
+// since they began to fade, a new nsqd with the same hostname and TCP port has arrived. nsqds that
+// ran side by side with the same hostname and port do not replace each other.
+func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
+	type identity struct {
+		hostname string
+		port     int
+	}
+	all := tenures(state, connected)
+	newestArrival := make(map[identity]uint64)
+	for producer, t := range all {
+		id := identity{t.hostname, producer.Port}
+		newestArrival[id] = max(newestArrival[id], t.arrived)
+	}
+	moved := make(map[history.Producer]bool)
+	for producer, t := range all {
+		if t.fading > 0 && t.hostname != "" && t.hostname != "localhost" {
+			moved[producer] = newestArrival[identity{t.hostname, producer.Port}] > t.fading
+		}
+	}
+	return moved
+}
+
+// renamedNsqds returns the nsqds that are back with another broadcast address or
+// port: since they left, an nsqd that the history did not know has connected from the same IP
+// address, with the same port or the same broadcast address.
+func renamedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
+	first, last := make(map[history.Producer]history.Record), make(map[history.Producer]history.Record)
+	for _, kind := range []history.Kind{history.NsqdConnected, history.NsqdDisconnected, history.NsqdCut, history.NsqdExpired} {
+		for _, r := range state.History(history.Filter{Kind: kind}) {
+			if known, ok := first[r.Producer]; !ok || r.Index < known.Index {
+				first[r.Producer] = r
+			}
+			if r.Index > last[r.Producer].Index {
+				last[r.Producer] = r
+			}
+		}
+	}
+	newest := make(map[string][]history.Record) // nsqds by the IP address of their machine
+	for _, n := range connected {
+		if r := first[history.Producer(n.Producer())]; r.Kind == history.NsqdConnected {
+			host := hostaddr.HostOf(r.Address)
+			newest[host] = append(newest[host], r)
+		}
+	}
+	renamed := make(map[history.Producer]bool)
+	for producer, went := range last {
+		renamed[producer] = slices.ContainsFunc(newest[hostaddr.HostOf(went.Address)], func(r history.Record) bool {
+			return r.Index > went.Index && (r.Producer.Address == producer.Address || r.Producer.Port == producer.Port)
+		})
+	}
+	return renamed
+}

@@ -1,0 +1,35 @@
+package ctl
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestDrainRetiresAStoppedNsqd(t *testing.T) {
+	a := serve(t, routes{
+		"GET /nodes":         ok(nodesJSON),
+		"GET /cluster/nsqds": ok(`{"nsqds":[],"drained":[]}`),
+		"GET /cluster/history": ok(`{"records":[{"producer":"old:4150"},{"producer":"::1:4150"},` +
+			`{"producer":"two:4150"},{"producer":"two:5150"}]}`),
+		"POST /producer/drain": ok(""),
+	})
+	for args, want := range map[string]struct{ posted, output string }{
+		"old":             {"old%3A4150", "retired old:4150"},
+		"old:4151":        {"old%3A4151", "retired old:4151"},
+		"http://old:4151": {"old%3A4151", "retired old:4151"},
+		"::1:4150":        {"%3A%3A1%3A4150", "retired ::1:4150"},
+		"two":             {"", "give one of them: two:4150, two:5150"},
+		"old --wait":      {"", "retire it without --wait"},
+		"old --undo":      {"", "there is no nsqd old"},
+		"unknown":         {"", "there is no nsqd unknown"},
+	} {
+		before := len(a.asked(http.MethodPost))
+		r := lookupctl(t, a, append([]string{"drain"}, strings.Fields(args)...)...)
+		posted := strings.TrimPrefix(strings.Join(a.asked(http.MethodPost)[before:], " "), "/producer/drain?node=")
+		output := r.stdout.String() + r.stderr.String()
+		if posted != want.posted || !strings.Contains(output, want.output) || (r.code == 0) != (want.posted != "") {
+			t.Errorf("drain %s: exit code %d, posted %q: %s", args, r.code, posted, output)
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package doctor
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// The kinds of notes about the deployment.
+const (
+	kindOverlayOff    = "overlay_off"
+	kindOverlayUnsafe = "overlay_unsafe"
+	kindSingleReplica = "nsqd_single_replica"
+)
+
+// deployment notes where the nsqds' lists of lookupds and the replicas' settings do not fit
+// together. It infers the lists from the sessions, so it needs a cluster that has settled.
+func (c *Cluster) deployment() []Finding {
+	voters := slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
+		return m.Role != "leader" && m.Role != "voter"
+	})
+	unhealthy := slices.ContainsFunc(voters, func(m api.Member) bool { return m.Health != "healthy" })
+	if len(voters) < 2 || len(c.Nsqds) == 0 || unhealthy || c.Reconnecting || len(c.Status.Replaces) > 0 {
+		return nil
+	}
+	var partial, single []string
+	for _, n := range c.Nsqds {
+		name := net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.TCPPort))
+		if slices.ContainsFunc(voters, func(m api.Member) bool { return !connectedTo(n, m) }) {
+			partial = append(partial, name)
+		}
+		if c.dependsOnOneReplica(n) {
+			single = append(single, name)
+		}
+	}
+
+	var notes []Finding
+	if without := namesWith(voters, api.WithoutQuorumServe); len(partial) == 0 && len(without) > 0 {
+		notes = append(notes, Finding{
+			Severity: Note,
+			Kind:     kindOverlayOff,
+			Where:    without,
+			What:     "every nsqd lists all replicas, but overlay is off: on " + list(without),
+			Why:      "without a quorum, lookups miss new topics and nsqds, which independent nsqlookupds would list",
+			Do:       "restart the replicas one at a time with: `-without-quorum=overlay`",
+		})
+	}
+	if with := namesWith(voters, api.WithoutQuorumOverlay); len(partial) > 0 && len(with) > 0 {
+		notes = append(notes, Finding{
+			Severity: Note,
+			Kind:     kindOverlayUnsafe,
+			Where:    with,
+			What:     "overlay is on, but not every nsqd lists all replicas: " + list(partial),
+			Why:      "a replica that is cut off keeps its nsqds, so the other replicas stop listing them",
+			Do: "give every nsqd all replicas: `lookupctl enroll --all`; " +
+				"behind a load balancer, restart the replicas with: `-without-quorum=serve`",
+		})
+	}
+	if len(single) > 0 {
+		notes = append(notes, Finding{
+			Severity: Note,
+			Kind:     kindSingleReplica,
+			What:     fmt.Sprintf("only one replica is connected to %s: %s", findings.Count(len(single), "nsqd"), list(single)),
+			Why:      "an nsqd that knows one replica is unlisted after that replica fails, and cannot fetch a new topic's channels",
+			Do: "give every nsqd all replicas: `lookupctl enroll --all`; " +
+				"behind a load balancer or Service, start all replicas with its name: `-broadcast-address NAME`",
+		})
+	}
+	return notes
+}
+
+// dependsOnOneReplica reports whether an nsqd is connected to a single replica, and does not reach
+// it through a name that the replicas share.
+func (c *Cluster) dependsOnOneReplica(n api.Nsqd) bool {
+	replicas := slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool { return !connectedTo(n, m) })
+	return len(replicas) == 1 && !c.Status.SharesHTTPAddress(replicas[0].ID)
+}
+
+func connectedTo(n api.Nsqd, m api.Member) bool {
+	return slices.ContainsFunc(n.Sessions, func(s api.Session) bool { return s.Replica == m.Name })
+}
+
+// namesWith returns the names of the members with the given -without-quorum.
+func namesWith(members []api.Member, withoutQuorum string) []string {
+	var names []string
+	for _, m := range members {
+		if m.WithoutQuorum == withoutQuorum {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
