@@ -20,7 +20,7 @@ groups:
       description: All replicas are down, or Prometheus may not read /metrics.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdabsent
   - alert: RaftlookupdFinding
-    # The others have alerts of their own, but for topics without an nsqd: those may be meant so.
+    # The excluded kinds have alerts of their own. topic_without_nsqd is a note, which has the value 0, except in 0.3.0.
     expr: |
       max by (job, kind, replica) (raftlookupd_finding{kind!~"replica_down|not_ready|no_leader|certificate|registry_differs|behind|nsqd_gone|nsqd_address|topic_without_nsqd"}) > 0
     for: 1m
@@ -30,7 +30,7 @@ groups:
       description: lookupctl doctor says why it matters, and what to do.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdfinding
   - alert: RaftlookupdNsqdsGone
-    expr: max by (job) (raftlookupd_nsqds_gone) > 0 # more where nsqds come and go
+    expr: max by (job) (raftlookupd_nsqds_gone) > 0 # `lookupctl drain` retires an nsqd that was stopped on purpose
     for: 5m
     labels: {severity: warning}
     annotations:
@@ -113,7 +113,11 @@ groups:
       description: It does not catch up with the log.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdsnapshotloop
   - alert: RaftlookupdCertificateExpires
-    expr: raftlookupd_tls_certificate_not_after_timestamp_seconds - time() < 7 * 86400
+    # The thresholds shrink with the lifetime, so that automatic renewal comes first.
+    expr: |
+      raftlookupd_tls_certificate_not_after_timestamp_seconds - time() < 7 * 86400
+        unless raftlookupd_tls_certificate_not_after_timestamp_seconds - time()
+          > (raftlookupd_tls_certificate_not_after_timestamp_seconds - raftlookupd_tls_certificate_not_before_timestamp_seconds) / 16
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.instance }}: the certificate for {{ $labels.usage }} expires in {{ $value | humanizeDuration }}"
@@ -121,8 +125,13 @@ groups:
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdcertificateexpires
   - alert: RaftlookupdCertificateExpires
     expr: |
-      raftlookupd_tls_certificate_not_after_timestamp_seconds - time() < 30 * 86400
-        and raftlookupd_tls_certificate_not_after_timestamp_seconds - time() >= 7 * 86400
+      (raftlookupd_tls_certificate_not_after_timestamp_seconds - time() < 30 * 86400
+        unless raftlookupd_tls_certificate_not_after_timestamp_seconds - time()
+          > (raftlookupd_tls_certificate_not_after_timestamp_seconds - raftlookupd_tls_certificate_not_before_timestamp_seconds) / 8)
+      unless
+      (raftlookupd_tls_certificate_not_after_timestamp_seconds - time() < 7 * 86400
+        unless raftlookupd_tls_certificate_not_after_timestamp_seconds - time()
+          > (raftlookupd_tls_certificate_not_after_timestamp_seconds - raftlookupd_tls_certificate_not_before_timestamp_seconds) / 16)
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }}: the certificate for {{ $labels.usage }} expires in {{ $value | humanizeDuration }}"

@@ -228,6 +228,48 @@ tests:
     eval_time: 5m
     exp_samples:
     - {labels: '{alertname="RaftlookupdCertificateExpires",severity="critical"}', value: 1}
+- name: cert-manager is about to renew a certificate of 90 days
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_tls_certificate_not_before_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '-5270400x30'}
+  - {series: 'raftlookupd_tls_certificate_not_after_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '2505600x30'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+    eval_time: 20m
+    exp_samples: []
+- name: a certificate of one day is about to be renewed
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_tls_certificate_not_before_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '-60479x30'}
+  - {series: 'raftlookupd_tls_certificate_not_after_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '25920x30'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+    eval_time: 20m
+    exp_samples: []
+- name: the renewal of a certificate of 90 days is overdue
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_tls_certificate_not_before_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '-7257600x30'}
+  - {series: 'raftlookupd_tls_certificate_not_after_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '518400x30'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+    eval_time: 20m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdCertificateExpires",severity="warning"}', value: 1}
+- name: it is long overdue
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_tls_certificate_not_before_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '-7344000x30'}
+  - {series: 'raftlookupd_tls_certificate_not_after_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '432000x30'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+    eval_time: 20m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdCertificateExpires",severity="critical"}', value: 1}
 - name: a wrong key
   interval: 1m
   input_series:

@@ -108,7 +108,7 @@ func (p *program) writeReport(pg *page, r doctor.Report) {
 	if r.Notes > 0 {
 		counts += ", " + findings.Count(r.Notes, "note")
 	}
-	pg.line("%s. Checked: %s.", counts, strings.Join(r.Checks, ", "))
+	pg.line("%s. Checked: %s.", counts, strings.Join(r.Steps, ", "))
 	for _, why := range r.NotChecked {
 		pg.line("Not checked: %s.", why)
 	}

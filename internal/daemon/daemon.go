@@ -199,6 +199,7 @@ func (d *Daemon) runOnce(ctx context.Context, hostname string) (err error) {
 	d.addresses.Store(&addresses)
 	d.keepPorts()
 	d.registerMetrics()
+	d.registerCertificateStart()
 	d.build(hostname)
 	return d.serve(ctx)
 }

@@ -34,21 +34,23 @@ type Cluster struct {
 type Answer struct {
 	Err   error         // nothing came back; the others are 0 then
 	Ahead time.Duration // of this machine's clock, in whole seconds
+	From  time.Time     // when its certificate for HTTP became valid
 	Until time.Time     // when its certificate for HTTP ends; zero without TLS
 }
 
 // Examine returns what the replicas find, and what can only be seen from this machine.
 func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
-	checks := []Check{{"the cluster, as its replicas see it", always(func() []Finding { return slices.Concat(c.Status.Findings, c.deployment()) })}}
+	checks := []Check{{stepReplicas, always(func() []Finding { return slices.Concat(c.Status.Findings, c.deployment()) })}}
 	look, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var outside string
 	if c.isOutside(look) {
 		outside = "the addresses and names that the replicas announce, because none of them leads anywhere here: this machine is outside of their network, as that of containers"
 	} else {
-		checks = append(checks, Check{"how this machine reaches them", c.answers}, Check{"names on this machine", c.names})
+		checks = append(checks, Check{stepReach, c.answers}, Check{stepNames, c.names})
 	}
 	r := Examine(ctx, limit, checks)
+	r.classify()
 	if outside != "" {
 		r.NotChecked = append(r.NotChecked, outside)
 	}
@@ -102,7 +104,7 @@ func (c *Cluster) judge(m api.Member, a Answer) []Finding {
 		found = skew(m.Name, a.Ahead)
 	}
 	if !c.found(m, findings.Certificate) {
-		found = append(found, expiry(c.Now, a.Until, m.Name+"'s certificate for clients")...)
+		found = append(found, expiry(c.Now, a.From, a.Until, m.Name+"'s certificate for clients")...)
 	}
 	return found
 }
@@ -113,11 +115,11 @@ func (c *Cluster) found(m api.Member, kind string) bool {
 }
 
 // expiry returns a finding if a certificate ends soon or has ended. The zero time is no certificate.
-func expiry(now, until time.Time, what string) []Finding {
+func expiry(now, from, until time.Time, what string) []Finding {
 	const do = "renew it, for example with 'lookupctl tls renew'; replicas load it by themselves"
 	left := until.Sub(now)
 	switch {
-	case until.IsZero() || left > findings.RenewBefore:
+	case until.IsZero() || !findings.RenewalDue(now, from, until):
 		return nil
 	case left <= 0:
 		return []Finding{{Severity: Problem, What: what + " has expired", Why: "others refuse it", Do: do}}

@@ -29,7 +29,10 @@ var clusters = map[string]struct {
 		c.unreachable("r2")
 		c.Status.Findings = []api.Finding{{Severity: Problem, Kind: "certificate", Where: []string{"r2"}, What: "certificates have expired", Why: "w", Do: "d"}}
 	}, []string{"problem certificates have expired"}},
-	"from outside of the containers": {func(c *Cluster) { c.unreachable("r1", "r2", "r3"); c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3")} }, nil},
+	"from outside of the containers": {func(c *Cluster) {
+		c.unreachable("r1", "r2", "r3")
+		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3")}
+	}, nil},
 	"a clock and a certificate": {func(c *Cluster) {
 		c.Answer = func(_ context.Context, m api.Member) Answer {
 			return map[string]Answer{"r1": {Ahead: -time.Hour}, "r2": {Until: now.Add(-day)}}[m.Name]

@@ -35,6 +35,9 @@ type Report struct {
 	Checks   []string  `json:"checks"`   // that were made
 
 	NotChecked []string `json:"not_checked"` // with the reason
+
+	// Steps names the checks that ran, for people. Checks may also list the areas that they cover.
+	Steps []string `json:"-"`
 }
 
 // Check is one of the things that are looked at.
@@ -56,6 +59,7 @@ func Examine(ctx context.Context, limit time.Duration, checks []Check) Report {
 	r := Report{Findings: []Finding{}, Checks: []string{}, NotChecked: []string{}}
 	for i, c := range checks {
 		r.Checks = append(r.Checks, c.Name)
+		r.Steps = append(r.Steps, c.Name)
 		for _, f := range found[i] {
 			f.Check, f.Kind, f.Where = c.Name, cmp.Or(f.Kind, c.Name), append([]string{}, f.Where...)
 			f.Topics = append([]string{}, f.Topics...)

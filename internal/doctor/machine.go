@@ -235,14 +235,14 @@ func Files(m config.Config) (errs []error, expiring []Finding) {
 		if s, err := certs.NewServer(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, tls.NoClientCert, tls.VersionTLS12); err != nil {
 			bad("tls-cert", err)
 		} else {
-			expiring = append(expiring, expiry(now, s.Leaf().NotAfter, "the certificate "+c.Cert)...)
+			expiring = append(expiring, expiry(now, s.Leaf().NotBefore, s.Leaf().NotAfter, "the certificate "+c.Cert)...)
 		}
 	}
 	if c := m.ClusterTLS; c.Cert != "" {
 		if p, err := certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name); err != nil {
 			bad("cluster-tls-cert", err)
 		} else {
-			expiring = append(expiring, expiry(now, p.Leaf().NotAfter, "the certificate "+c.Cert)...)
+			expiring = append(expiring, expiry(now, p.Leaf().NotBefore, p.Leaf().NotAfter, "the certificate "+c.Cert)...)
 		}
 	}
 	if m.Security.AuthFile != "" {

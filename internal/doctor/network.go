@@ -38,6 +38,7 @@ func Ask(ctx context.Context, client *http.Client, base string) Answer {
 		a.Ahead = said.Sub(time.Now().Truncate(time.Second))
 	}
 	if resp.TLS != nil && len(resp.TLS.PeerCertificates) > 0 {
+		a.From = resp.TLS.PeerCertificates[0].NotBefore
 		a.Until = resp.TLS.PeerCertificates[0].NotAfter
 	}
 	return a

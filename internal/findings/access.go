@@ -12,9 +12,22 @@ import (
 const (
 	// MostSkew is how much clocks may differ. Certificates and tokens have times, and so have the lines of logs.
 	MostSkew = 5 * time.Second
-	// RenewBefore is when a certificate has to be renewed, before its end.
+	// RenewBefore is how long before its expiry a long-lived certificate is due for renewal.
 	RenewBefore = 30 * 24 * time.Hour
+	// renewFraction limits that time to a part of a certificate's lifetime. By default cert-manager
+	// renews a certificate when a third is left. deploy/monitoring/rules.yaml uses the same numbers.
+	renewFraction = 8
 )
+
+// RenewalDue reports whether a certificate should have been renewed by now. from is the start of
+// its validity, or zero if that is not known.
+func RenewalDue(now, from, until time.Time) bool {
+	margin := RenewBefore
+	if !from.IsZero() {
+		margin = min(margin, until.Sub(from)/renewFraction)
+	}
+	return until.Sub(now) <= max(margin, 0)
+}
 
 // clocks is about clocks that differ from those of most replicas, or that shut others out. It corrects Now if the own clock does. It
 // compares them by the wall clock: nothing else differs.
@@ -98,7 +111,7 @@ func (j *judge) certificates() {
 	type end struct {
 		whose, whom string
 		m           api.Member
-		until       time.Time
+		from, until time.Time
 	}
 	shut, refused := j.untimely()
 	if shut[j.Status.ID] { // it knows no right time
@@ -110,16 +123,20 @@ func (j *judge) certificates() {
 		if refused[m.ID] && (until.IsZero() || until.After(j.Now)) { // it has another one since it was last heard
 			until = j.Now
 		}
-		ends = append(ends, end{m.Name, "other replicas", m, until})
-		if until := j.Reports[m.ID].HTTPUntil; !until.Equal(m.ClusterTLS.Until) {
-			ends = append(ends, end{m.Name, "clients", m, until})
+		report, responds := j.Reports[m.ID]
+		if !responds && !m.Alive && until.After(j.Now) {
+			continue // Its lifetime is not known, and it may have been renewed since.
+		}
+		ends = append(ends, end{m.Name, "other replicas", m, report.ClusterFrom, until})
+		if !report.HTTPUntil.Equal(m.ClusterTLS.Until) {
+			ends = append(ends, end{m.Name, "clients", m, report.HTTPFrom, report.HTTPUntil})
 		}
 	}
 	slices.SortStableFunc(ends, func(a, b end) int { return a.until.Compare(b.until) })
 	var ended, soon []end
 	for _, e := range ends {
 		switch left := e.until.Sub(j.Now); {
-		case e.until.IsZero() || left > RenewBefore:
+		case e.until.IsZero() || !RenewalDue(j.Now, e.from, e.until):
 		case left <= 0:
 			ended = append(ended, e)
 			j.known[e.m.ID] = j.known[e.m.ID] || e.whom == "other replicas"

@@ -108,3 +108,28 @@ func TestRedirectedNsqds(t *testing.T) {
 	f.Status.Members[1].ClientTLS = api.ClientTLS{Enabled: true, Required: true, CertificateRequired: true}
 	wantFindings(t, f, "problem nsqd_without_channels r2|redirected to HTTPS|`-tls-required=false`")
 }
+
+func TestCertificateWarningLeavesTimeForAutomaticRenewal(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		lifetime, left time.Duration
+		want           []string
+	}{
+		{lifetime: 90 * day, left: 29 * day},
+		{lifetime: 90 * day, left: 14 * day},
+		{lifetime: day, left: 7 * time.Hour},
+		{lifetime: 90 * day, left: 11 * day, want: []string{"warning certificate r1"}},
+		{lifetime: 365 * day, left: 29 * day, want: []string{"warning certificate r1"}},
+	} {
+		until := now.Add(c.left)
+		forClients, forReplicas := three(), three()
+		forClients.say(0, func(r *Report) {
+			r.HTTPFrom = until.Add(-c.lifetime)
+			r.HTTPUntil = until
+		})
+		forReplicas.say(0, func(r *Report) { r.ClusterFrom = until.Add(-c.lifetime) })
+		forReplicas.Status.Members[0].ClusterTLS.Until = until
+		wantFindings(t, forClients, c.want...)
+		wantFindings(t, forReplicas, c.want...)
+	}
+}

@@ -1,0 +1,68 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// The steps of Cluster.Examine. A finding that only doctor makes has its step as its kind.
+const (
+	stepReplicas = "the cluster, as its replicas see it"
+	stepReach    = "how this machine reaches them"
+	stepNames    = "names on this machine"
+)
+
+// The values of Finding.Check for a running cluster. Scripts select findings by them.
+const (
+	checkMembers      = "members"
+	checkVoters       = "voters"
+	checkVersions     = "versions"
+	checkAddresses    = "advertised addresses"
+	checkCertificates = "certificates between replicas"
+	checkRegistry     = "registry"
+	checkHTTP         = "HTTP, clocks and certificates"
+	checkNsqds        = "nsqds"
+	checkNames        = "names"
+)
+
+// classify sets the check of each finding about a running cluster, and lists those checks.
+func (r *Report) classify() {
+	for i := range r.Findings {
+		r.Findings[i].Check = checkOf(r.Findings[i])
+	}
+	r.Checks = slices.Concat(r.Checks, []string{
+		checkMembers, checkVoters, checkVersions, checkAddresses, checkCertificates, checkRegistry, checkHTTP,
+		checkNsqds, checkNames,
+	})
+}
+
+// checkOf derives a finding's check from its kind.
+func checkOf(f Finding) string {
+	switch f.Kind {
+	case findings.Voters:
+		return checkVoters
+	case findings.Versions:
+		return checkVersions
+	case findings.Address:
+		return checkAddresses
+	case findings.Certificate:
+		// One kind covers both uses of certificates, and a replica sends only the text.
+		if strings.Contains(f.What, "for clients") && !strings.Contains(f.What, "for other replicas") {
+			return checkHTTP
+		}
+		return checkCertificates
+	case findings.Differs, findings.NsqdChannels, findings.TopicIdle, findings.TopicDeleted, findings.ChannelUnheld,
+		findings.CopyFailed:
+		return checkRegistry
+	case findings.WrongClock, findings.TLSHandshakes, stepReach:
+		return checkHTTP
+	case findings.NsqdAddress, findings.NsqdGone, findings.NotEnrolled, kindOverlayOff, kindOverlayUnsafe,
+		kindSingleReplica:
+		return checkNsqds
+	case findings.SilentNames, stepNames:
+		return checkNames
+	}
+	return checkMembers
+}
