@@ -247,7 +247,8 @@ func (s *scene) asks(t *testing.T, r *fleet.Replica, want string) {
 			t.Fatal(errors.Join(failed, err))
 		}
 		said.Findings = slices.DeleteFunc(said.Findings, func(f api.Finding) bool {
-			return f.Kind == f.Check && f.Severity == "warning" // doctor also judges by the clock and the names of its own machine
+			// doctor adds notes and warnings of its own, for example about its machine's clock.
+			return f.Since.IsZero() && f.Severity != "problem"
 		})
 		if got := list(said.Findings); got != want {
 			t.Errorf("lookupctl %s at %s tells of %q, not %q: %s", command, r.Name(), got, want, out)

@@ -2,6 +2,7 @@ package truth
 
 import (
 	"errors"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -84,8 +85,18 @@ func TestRegistry(t *testing.T) {
 		}},
 		{"a registry differs", "problem registry_differs r3", 0, (*scene).changeLog, nil},
 		{"few files may be open", "warning few_open_files r3", 1, func(s *scene) error { return s.mayOpen(3, 1024) }, nil},
-		{"a topic is deleted here only", "warning deleted_topic", 1, func(s *scene) error { return s.Replicas[1].Post(s.ctx, "/topic/delete?topic="+n.Own()) }, nil},
+		{"a topic is deleted here only", "warning deleted_topic", 1, func(s *scene) error { return s.Replicas[1].Post(s.ctx, "/topic/delete?topic="+n.Own()) },
+			saveAndRestore(filepath.Join(t.TempDir(), "now.snap"))},
 		{"an nsqd went", "warning nsqd_gone", 1, func(*scene) error { n.Process.Kill(); return nil }, func(*scene) error { return n.Start() }},
 		{"an even number votes", "warning number_of_voters", 1, (*scene).grow, (*scene).grow},
 	})
+}
+
+// saveAndRestore returns the steps that follow the first command in the advice for a deleted topic.
+func saveAndRestore(file string) func(*scene) error {
+	return func(s *scene) error {
+		_, saveErr := s.Replicas[0].Lookupctl(s.ctx, "snapshot", "save", file)
+		_, restoreErr := s.Replicas[0].Lookupctl(s.ctx, "snapshot", "restore", file)
+		return errors.Join(saveErr, restoreErr)
+	}
 }

@@ -12,7 +12,9 @@ func TestRefusalsAreExplained(t *testing.T) {
 		message, status, want string
 	}{
 		"majority lost": {"NO_LEADER", `"role":"voter"` + members, "r2 and r3 do not answer: they may be down, paused, or cut off; changes are stopped, because they need 2 voters; lookups go on; " +
-			"on r2 and r3, if systemd runs it there: `sudo systemctl restart raftlookupd`; only if too many disks are lost for good, this says how to go on with one replica that is left: `raftlookupd recover -help`\n"},
+			"on r2 and r3, if systemd runs it there: `sudo systemctl restart raftlookupd`; " +
+			"if too many disks are lost or came back empty, restarting does not help, " +
+			"and you must recover one surviving replica: `raftlookupd recover -help`\n"},
 		"left": {"NOT_READY", `"role":"none","waiting_for":"it has left its cluster"`, "r1 is part of no cluster: it has left its cluster\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
