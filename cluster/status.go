@@ -66,8 +66,18 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 
 // RegisterMetrics adds the metrics of a replica to a registry.
 func RegisterMetrics(to prometheus.Registerer, r *Replica) {
-	r.measures.Register(to, measure.Replica{View: r.view, Findings: r.watcher.Findings, MayFail: r.watcher.MayFail, Gone: r.watcher.Gone, Pending: r.journal.Length, Age: r.reads.Age, Started: r.reads.Started, Overlay: r.overlay.On,
-		Ready: func() bool { ok, _ := r.Ready(); return ok }})
+	r.measures.Register(to, measure.Replica{
+		View:        r.view,
+		Findings:    r.watcher.Findings,
+		MayFail:     r.watcher.MayFail,
+		Gone:        r.watcher.Gone,
+		LongestGone: r.watcher.LongestGone,
+		Pending:     r.journal.Length,
+		Age:         r.reads.Age,
+		Started:     r.reads.Started,
+		Overlay:     r.overlay.On,
+		Ready:       func() bool { ok, _ := r.Ready(); return ok },
+	})
 }
 
 // Addresses returns the addresses of this replica for other replicas and for clients.

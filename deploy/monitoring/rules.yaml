@@ -30,7 +30,8 @@ groups:
       description: lookupctl doctor says why it matters, and what to do.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdfinding
   - alert: RaftlookupdNsqdsGone
-    expr: max by (job) (raftlookupd_nsqds_gone) > 0 # `lookupctl drain` retires an nsqd that was stopped on purpose
+    # In a long rollout some nsqd is always gone, but none for long.
+    expr: max by (job) (raftlookupd_nsqds_gone) > 0 unless max by (job) (raftlookupd_nsqds_gone_longest_seconds) < 60
     for: 5m
     labels: {severity: warning}
     annotations:

@@ -270,6 +270,27 @@ tests:
     eval_time: 20m
     exp_samples:
     - {labels: '{alertname="RaftlookupdCertificateExpires",severity="critical"}', value: 1}
+- name: one nsqd after another restarts
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_nsqds_gone{job="a",instance="r1"}', values: '1x10'}
+  - {series: 'raftlookupd_nsqds_gone_longest_seconds{job="a",instance="r1"}', values: '10 70 20 80 10 70 20 80 10'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+    eval_time: 8m
+    exp_samples: []
+- name: one nsqd stays away
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_nsqds_gone{job="a",instance="r1"}', values: '1x10'}
+  - {series: 'raftlookupd_nsqds_gone_longest_seconds{job="a",instance="r1"}', values: '10+60x10'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+    eval_time: 8m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdNsqdsGone",severity="warning"}', value: 1}
 - name: a wrong key
   interval: 1m
   input_series:

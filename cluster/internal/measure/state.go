@@ -25,6 +25,8 @@ type Replica struct {
 	Findings func() []api.Finding
 	MayFail  func() int // see api.Voting
 	Gone     func() int // nsqds that went, see findings.Registry
+	// LongestGone returns for how long the first of them has been gone.
+	LongestGone func() time.Duration
 }
 
 // Register adds all metrics of a replica that has started to a registry.
@@ -77,7 +79,9 @@ func (r Replica) ofMembers() []metrics.Reading {
 			}
 		}, "name"),
 		metrics.Gauge("raftlookupd_nsqds_gone", "nsqds that went, were not drained before, and are not back.", metrics.Value(r.Gone)),
-		metrics.Gauge("raftlookupd_finding", "What is wrong in the cluster, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for nothing.",
+		metrics.Gauge("raftlookupd_nsqds_gone_longest_seconds", "Time since the first of those nsqds went, or 0.",
+			metrics.Value(func() float64 { return r.LongestGone().Seconds() })),
+		metrics.Gauge("raftlookupd_finding", "What is wrong in the cluster, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or nothing.",
 			func(show metrics.Show) { showFindings(r.Data.Name, r.Findings(), show) }, "kind", "replica"),
 	}
 }

@@ -84,6 +84,17 @@ func (w *Watcher) Gone() int {
 	return len(w.registry.Gone)
 }
 
+// LongestGone returns for how long the first of those nsqds has been gone, or 0 without any.
+func (w *Watcher) LongestGone() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	gone := w.registry.Gone
+	if len(gone) == 0 {
+		return 0
+	}
+	return max(0, time.Since(gone[len(gone)-1].At))
+}
+
 // registryOf returns what a state says of nsqds and topics. It looks again when the registry has changed, but not twice in a second.
 // It reads all of it, which takes 0.1 s for 100,000 topics, so it spends about a fiftieth of the time on that at most.
 func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
