@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -19,7 +18,7 @@ const (
 	// previewPath is a route and not a parameter of restorePath, because a replica of an earlier
 	// release would ignore the parameter and restore the file.
 	previewPath = "/cluster/restore/preview"
-	// chunkBytes is how much of a snapshot is sent within one WriteTimeout, or received within one BodyTimeout.
+	// chunkBytes is how much of a snapshot is sent within one WriteTimeout.
 	chunkBytes = 64 << 10
 )
 
@@ -90,65 +89,25 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) answer {
 	if !ok {
 		return answerInvalidForce
 	}
-	body := &chunkReader{body: r.Body, control: http.NewResponseController(w), time: s.cfg.BodyTimeout, left: chunkBytes}
 	var done api.RestoreReport
 	word := "RESTORED"
 	if r.URL.Path == previewPath {
 		word = "PREVIEWED"
-		done, err = s.cfg.Replica.PreviewRestore(r.Context(), body, force)
+		done, err = s.cfg.Replica.PreviewRestore(r.Context(), r.Body, force)
 	} else {
-		done, err = s.cfg.Replica.RestoreBackup(r.Context(), requesterOf(r), body, force)
+		done, err = s.cfg.Replica.RestoreBackup(r.Context(), requesterOf(r), r.Body, force)
 	}
-	return s.adminAnswer(w, r, "", bodyError(err), struct {
+	return s.adminAnswer(w, r, "", restoreError(err), struct {
 		Message string `json:"message"`
 		api.RestoreReport
 	}{word, done})
 }
 
-// chunkReader reads a body, and renews the read deadline for each chunk; guard has set that of the first. After the end
-// of the body no deadline may be set: see DESIGN.md, "Invariants".
-type chunkReader struct {
-	body    io.Reader
-	control *http.ResponseController
-	time    time.Duration
-	left    int   // of the chunk
-	err     error // that ended the body
-}
-
-func (c *chunkReader) Read(b []byte) (n int, err error) {
-	if c.err != nil {
-		return 0, c.err
-	}
-	if c.left <= 0 {
-		c.left = chunkBytes
-		_ = c.control.SetReadDeadline(time.Now().Add(c.time)) // fails without a connection, as under a recorder
-	}
-	n, c.err = c.body.Read(b)
-	c.left -= n
-	return n, c.err
-}
-
-// bodyLimit returns the highest size of the body of a request, in bytes.
-func (s *Server) bodyLimit(r *http.Request) int64 {
-	switch {
-	case r.Method == http.MethodPost && (r.URL.Path == restorePath || r.URL.Path == previewPath):
-		return s.cfg.MaxSnapshotBytes
-	case r.Method == http.MethodPost && r.URL.Path == applyPath:
-		return maxApplyBytes
-	}
-	return s.cfg.MaxBodyBytes
-}
-
-// bodyError returns an api.Error for an error of reading the body, and any other error as it is.
-func bodyError(err error) error {
-	var tooLarge *http.MaxBytesError
-	switch {
-	case errors.As(err, &tooLarge):
-		return &api.Error{Code: http.StatusRequestEntityTooLarge, Message: "TOO_LARGE",
-			Reason: fmt.Sprintf("nothing was restored: a file may have %d bytes", tooLarge.Limit)}
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return &api.Error{Code: http.StatusBadRequest, Message: "INVALID_REQUEST",
-			Reason: "nothing was restored: the body did not come in time, try again over a faster network"}
+// restoreError adds to the error of a body limit that nothing was restored.
+func restoreError(err error) error {
+	var limit *api.Error
+	if (errors.Is(err, errBadBody) || errors.Is(err, errBodyTooLarge)) && errors.As(err, &limit) {
+		return api.Refuse(limit, "nothing was restored: %s", limit.Reason)
 	}
 	return err
 }

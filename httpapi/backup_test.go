@@ -252,7 +252,7 @@ func TestRestoreOfTooMuch(t *testing.T) {
 		t.Errorf("at the limit: got %q", got)
 	}
 	got := exchange(t, s.addr, "POST /cluster/restore", chunked(strings.Repeat("x", 1001)))
-	if !strings.HasPrefix(got, "HTTP/1.1 413 ") || !strings.Contains(got, `{"message":"TOO_LARGE","reason":"nothing was restored: a file may have 1000 bytes"}`) {
+	if !strings.HasPrefix(got, "HTTP/1.1 413 ") || !strings.Contains(got, `{"message":"TOO_LARGE","reason":"nothing was restored: the request body exceeds the limit of 1000 bytes"}`) {
 		t.Errorf("above the limit: got %q", got)
 	}
 }
@@ -330,7 +330,13 @@ func TestPieceReader(t *testing.T) {
 	text := bytes.Repeat([]byte("x"), 3*chunkBytes)
 	for want, body := range map[int]io.Reader{3: bytes.NewReader(text), 2: &endsAtOnce{*bytes.NewReader(text)}} {
 		d := &deadlines{}
-		c := &chunkReader{body: body, control: http.NewResponseController(d), left: chunkBytes}
+		c := &limitedBody{
+			ReadCloser: io.NopCloser(body),
+			server:     &Server{},
+			w:          d,
+			rule:       bodyRule{large: true},
+			chunkLeft:  bodyChunk,
+		}
 		buffer := make([]byte, chunkBytes)
 		for before := range 3 {
 			if n, _ := c.Read(buffer); n != chunkBytes || d.set != before {
