@@ -35,9 +35,6 @@ type Config struct {
 	// answered OK. It must not block.
 	ReadsPending func() bool
 
-	// CheckLimits is not called; Admit replaces it.
-	CheckLimits func(c fsm.Change, registrations int) error
-
 	// Admit, if set, returns an error if a REGISTER must not be queued. registrations is how many
 	// topics and channels the session would have afterwards, or 0 if the REGISTER adds none. The
 	// session calls queued with the change's number, or with 0 if it could not queue the change.
