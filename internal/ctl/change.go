@@ -263,7 +263,8 @@ func (p *program) drainCommand() *cobra.Command {
 		Short: "Empty an nsqd before you stop it",
 		Long: `drain takes an nsqd out of service without losing or delaying messages: programs that ask /publishers
 send it no new ones, and consumers still find it and finish those that it has. That holds for all
-topics, also later ones, and lasts until --undo, whatever restarts.
+topics, also later ones, and across restarts. It lasts until --undo, or until the nsqd has been
+disconnected for 24 hours.
 
 With --wait it asks the nsqd itself how many messages are left, shows them, and returns when the nsqd
 may be stopped. Programs that send to a fixed address do not ask /publishers: change them first.
