@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// Consumer is an nsq_to_file of one topic and channel, which finds its nsqds through the replicas.
+// Consumer is an nsq_to_file of one channel, which finds its nsqds through the replicas. Topic is its first topic.
 type Consumer struct {
 	*netlab.Node
 	Process        *netlab.Process
@@ -22,15 +22,29 @@ type Consumer struct {
 
 // AddConsumer starts a consumer that knows all replicas and asks one of them every five seconds.
 func (f *Fleet) AddConsumer(topic, channel string) (*Consumer, error) {
-	node, err := f.Lab.Add("c-" + channel)
+	var addresses []string
+	for _, r := range f.Replicas {
+		addresses = append(addresses, r.http())
+	}
+	return f.NewConsumer("c-"+channel, channel, []string{topic}, addresses)
+}
+
+// NewConsumer starts a consumer of several topics that asks the lookupds at these HTTP addresses.
+func (f *Fleet) NewConsumer(name, channel string, topics, addresses []string) (*Consumer, error) {
+	node, err := f.Lab.Add(name)
 	if err != nil {
 		return nil, err
 	}
-	c := &Consumer{Node: node, Topic: topic, Channel: channel}
-	args := []string{"-topic", topic, "-channel", channel, "-output-dir", c.dir(), "-sync-interval", "1s",
-		"-consumer-opt", "lookupd_poll_interval,5s"}
-	for _, r := range f.Replicas {
-		args = append(args, "-lookupd-http-address", r.http())
+	c := &Consumer{Node: node, Topic: topics[0], Channel: channel}
+	args := []string{"-channel", channel, "-output-dir", c.dir(), "-sync-interval", "1s",
+		"-consumer-opt", "lookupd_poll_interval,5s",
+		// By default, a kept-alive connection to a machine that lost power blocks polling for a minute.
+		"-consumer-opt", "lookupd_poll_timeout,3s"}
+	for _, topic := range topics {
+		args = append(args, "-topic", topic)
+	}
+	for _, address := range addresses {
+		args = append(args, "-lookupd-http-address", address)
 	}
 	program, args := f.trusting(f.programs.NsqToFile, args)
 	c.Process, err = node.Start("nsq_to_file", program, args...)

@@ -37,11 +37,7 @@ func (n *Nsqd) Own() string { return "of-" + n.Node.Name }
 // Create creates a topic at the nsqd, which registers it at its replicas. It blocks until the nsqd has asked its
 // replicas for the topic's channels.
 func (n *Nsqd) Create(ctx context.Context, topic string) error {
-	a, err := ask(ctx, n.fleet.patient, http.MethodPost, "http://"+n.IP+":"+nsqdHTTP, "/topic/create?topic="+url.QueryEscape(topic))
-	if err == nil && a.Status != http.StatusOK {
-		err = fmt.Errorf("make topic %s at %s: %d %s", topic, n.Node.Name, a.Status, a.Body)
-	}
-	return err
+	return n.Post(ctx, "/topic/create?topic="+url.QueryEscape(topic))
 }
 
 // AddNsqd starts an nsqd that knows these replicas, and creates its topics. It does not wait until the nsqd is listed.
@@ -59,6 +55,30 @@ func (f *Fleet) AddNsqd(ctx context.Context, replicas ...*Replica) (*Nsqd, error
 
 // NewNsqd does the same with addresses of replicas, and does not add the nsqd to the fleet.
 func (f *Fleet) NewNsqd(ctx context.Context, name string, addresses ...string) (*Nsqd, error) {
+	n, err := f.PrepareNsqd(name, addresses...)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.Start(); err != nil {
+		return nil, err
+	}
+	_, err = Until(ctx, formPatience, func() error {
+		// Before that, nsqd cannot ask for the channels of a new topic (nsqio/nsq, nsqd/nsqd.go, GetTopic).
+		if strings.Count(n.Process.Tail(100), "peer info") < len(addresses) {
+			return fmt.Errorf("%s has not reached all its replicas", name)
+		}
+		return f.succeed(ctx, http.MethodGet, "http://"+n.IP+":"+nsqdHTTP, "/ping", nil)
+	})
+	for _, topic := range []string{Common, n.Own()} {
+		if err == nil {
+			err = n.Create(ctx, topic)
+		}
+	}
+	return n, err
+}
+
+// PrepareNsqd returns an nsqd with these lookupd addresses, which is not started and not part of the fleet.
+func (f *Fleet) PrepareNsqd(name string, addresses ...string) (*Nsqd, error) {
 	node, err := f.Lab.Add(name)
 	if err != nil {
 		return nil, err
@@ -67,22 +87,16 @@ func (f *Fleet) NewNsqd(ctx context.Context, name string, addresses ...string) (
 	for _, address := range addresses {
 		n.args = append(n.args, "-lookupd-tcp-address", address)
 	}
-	if err := n.Start(); err != nil {
-		return nil, err
+	return n, nil
+}
+
+// Post sends a request to the nsqd's HTTP API that must succeed.
+func (n *Nsqd) Post(ctx context.Context, path string) error {
+	a, err := ask(ctx, n.fleet.patient, http.MethodPost, "http://"+n.IP+":"+nsqdHTTP, path)
+	if err == nil && a.Status != http.StatusOK {
+		err = fmt.Errorf("POST %s at %s: %d %s", path, n.Node.Name, a.Status, a.Body)
 	}
-	_, err = Until(ctx, formPatience, func() error {
-		// Before that, nsqd cannot ask for the channels of a new topic (nsqio/nsq, nsqd/nsqd.go, GetTopic).
-		if strings.Count(n.Process.Tail(100), "peer info") < len(addresses) {
-			return fmt.Errorf("%s has not reached all its replicas", node.Name)
-		}
-		return f.succeed(ctx, http.MethodGet, "http://"+node.IP+":"+nsqdHTTP, "/ping", nil)
-	})
-	for _, topic := range []string{Common, n.Own()} {
-		if err == nil {
-			err = n.Create(ctx, topic)
-		}
-	}
-	return n, err
+	return err
 }
 
 // Start starts the nsqd at its present address, and does not wait.
