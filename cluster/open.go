@@ -112,7 +112,7 @@ func (r *Replica) openPort() error {
 	r.network.transport, r.announcer.transport = transport, transport
 	r.network.elections = elections.NewTimeout(r.disk.data.ID, transport, r.cfg.RaftTimeout, r.log)
 
-	port.Handle[wire.KindJournal] = func(c net.Conn, from wire.Peer) { wire.ServeJournal(c, from, r.leader.ProposeFor) }
+	port.Handle[wire.KindJournal] = func(c net.Conn, from wire.Peer) { r.leader.ServeJournal(c, from) }
 	for kind, most := range map[byte]int{wire.KindJournal: maxJournals, wire.KindCall: maxCalls} {
 		limiter, serve := &intake.Limiter{Max: most, Known: transport.IsServer}, port.Handle[kind]
 		port.Handle[kind] = func(c net.Conn, from wire.Peer) { serve(limiter.Admit(c, from.ID), from) }

@@ -13,6 +13,7 @@ type Link struct {
 	Protocol string // tcp or udp; all if empty
 	Port     int    // destination; all if 0
 	Percent  int    // share of the packets that are lost at random; all if 0
+	MTU      int    // only packets longer than this are lost; all if 0
 }
 
 // Links are cut and healed together.
@@ -58,6 +59,16 @@ func (links Links) Losing(percent int) Links {
 	part := slices.Clone(links)
 	for i := range part {
 		part[i].Percent = percent
+	}
+	return part
+}
+
+// Above returns the part of the links that is in packets longer than mtu bytes. Cutting it makes an MTU
+// black hole.
+func (links Links) Above(mtu int) Links {
+	part := slices.Clone(links)
+	for i := range part {
+		part[i].MTU = mtu
 	}
 	return part
 }
@@ -111,6 +122,9 @@ func (l *Lab) rules(n *Node) []byte {
 
 func (link Link) rule() string {
 	from, verdict := "ether saddr "+link.From.mac, "drop"
+	if link.MTU > 0 {
+		from += fmt.Sprintf(" meta length > %d", link.MTU)
+	}
 	if link.Percent > 0 {
 		verdict = fmt.Sprintf("numgen random mod 100 < %d drop", link.Percent)
 	}

@@ -1,3 +1,3 @@
-// Package slow has tests with replicas whose disks or links are slow. The bounds are promises, and do not depend on the
-// machine.
+// Package slow has tests with replicas whose disks or links are slow, or whose links drop large packets.
+// The bounds are promises, and do not depend on the machine.
 package slow

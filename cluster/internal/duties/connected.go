@@ -132,7 +132,7 @@ func (l *Leader) watchPlace(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, l.view.Port.Book.Wait(2*wire.TransportTimeout))
 		defer cancel()
 		var err error
-		if slow {
+		if slow && !l.view.Transport.Holder.Holds(choice) {
 			err = standAside(ctx, l.view, choice)
 		} else {
 			err = l.TransferTo(ctx, choice)
@@ -169,7 +169,9 @@ func standAside(ctx context.Context, v *view.View, to string) error {
 // lead that reaches most voters. One that is down is reached by none, so it does not move leadership. Of voters that reach
 // equally many, a much quicker one should lead: see quickest.
 //
-// BetterPlaced asks the other voters only if one of them has not answered a heartbeat for the time silent, or if commits are
+// A voter with which the leader cannot exchange large packets counts as not reached, and then the others must pass probes too.
+//
+// BetterPlaced asks the other voters only if one of them is not reached for the time silent, or if commits are
 // slow. A voter that answers a request instead counts as reached, because one that takes a snapshot answers no heartbeats.
 // BetterPlaced blocks for about a second at most.
 func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Duration) (id, why string) {
@@ -185,17 +187,28 @@ func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Dura
 	if len(unheard) > 0 {
 		reached = slices.AppendSeq(reached, maps.Keys(l.view.StatsOf(ctx, unheard)))
 	}
+	responsive, probe := reached, 0
+	reached = slices.DeleteFunc(slices.Clone(reached), l.progress.dropsLargePackets)
+	if len(reached) < len(responsive) {
+		probe = wire.MinProbe
+	}
 	mine := ownReach(l.view, reached)
 	if len(reached) == len(others) && mine.commits(others, nil) < storage.SlowWrite {
 		return "", ""
 	}
 	voters := append(others, l.view.Data.ID)
-	answers, last := l.AskReach(ctx, reached, voters), l.view.Raft.LastIndex()
+	answers, last := askReach(ctx, l.view, responsive, voters, probe), l.view.Raft.LastIndex()
+	maps.DeleteFunc(answers, func(_ string, a reachAnswer) bool { return probe > 0 && !a.Probed })
 	if best, ok := bestConnected(l.view.Data.ID, reached, voters, answers, last); ok {
 		return best, "another voter reaches voters that this leader does not reach"
 	}
-	if best, ok := quickest(mine, others, answers, last); ok {
-		return best, fmt.Sprintf("the disk or the links of this leader are slow (a write takes %d ms), and another voter commits much faster", mine.WriteMS)
+	best, ok := quickest(mine, others, answers, last)
+	switch {
+	case !ok:
+		return "", ""
+	case probe > 0:
+		return best, "large packets are lost between this leader and other voters; check the MTU"
 	}
-	return "", ""
+	return best, fmt.Sprintf("the disk or the links of this leader are slow (a write takes %d ms), "+
+		"and another voter commits much faster", mine.WriteMS)
 }

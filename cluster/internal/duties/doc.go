@@ -9,6 +9,8 @@
 //	checkpoint.go     commits the registry's fingerprint, so that replicas notice if theirs differs
 //	tombstones.go     ends tombstones after their lifetime
 //	connected.go      transfers leadership to a voter that reaches more of the others, or commits much faster (quickest.go)
+//	progress.go       steps aside if entries do not commit (stall.go), and finds MTU black holes (links.go)
+//	reach.go          asks the voters which of the others they reach
 //	deadservers.go    removes dead voters and non-voters
 //	expiry.go         expires orphans after the grace
 //	forget.go         removes unheld ephemeral names and abandoned drains

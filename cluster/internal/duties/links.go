@@ -20,9 +20,13 @@ const (
 	// probeEvery is how often a link without symptoms is probed, so that a fault is found before a large
 	// change needs the link.
 	probeEvery = time.Minute
+	// probeAgain is the pause after a probe that passed although replication has timed out. The link may
+	// be narrow, and probes would compete with the entries.
+	probeAgain = 5 * time.Second
 	// probeWait is how long a probe may take. It grows with -raft-timeout.
 	probeWait = 2 * time.Second
-	// lostProbesReported is how many consecutive probes must be lost for a finding.
+	// lostProbesReported is how many consecutive probes must be lost for a finding, unless
+	// replication is failing too.
 	lostProbesReported = 3
 )
 
@@ -37,11 +41,19 @@ type linkState struct {
 	lost int
 }
 
-// due reports whether to probe the link. failing means that replication over it is being retried, and
+// due reports whether to probe the link. failing means that replication over it has timed out, and
 // busy that a large transfer is using it.
 func (s *linkState) due(now time.Time, failing, busy bool) bool {
-	routine := !busy && now.Sub(s.probed) >= probeEvery
-	return !s.probing && (failing || s.suspect || s.lost > 0 || routine)
+	age := now.Sub(s.probed)
+	switch {
+	case s.probing:
+		return false
+	case s.suspect || s.lost > 0:
+		return true
+	case failing:
+		return age >= probeAgain
+	}
+	return !busy && age >= probeEvery
 }
 
 // watchLinks probes the links to the other replicas until the context is canceled.
@@ -92,7 +104,7 @@ func (w *progressWatch) keepLinks(ids []string) {
 // beginProbe reports whether a probe of a replica is due. If so, the caller must call endProbe.
 func (w *progressWatch) beginProbe(id string) bool {
 	holder := &w.view.Transport.Holder
-	failing, busy := holder.Failure(id) != nil, holder.Holds(id)
+	failing, busy := wire.IsTimeout(holder.Failure(id)), holder.Holds(id)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	link := w.links[id]
@@ -118,6 +130,7 @@ func (w *progressWatch) losesProbe(ctx context.Context, term uint64, id string) 
 // endProbe records the result of a probe.
 func (w *progressWatch) endProbe(id string, lost bool) {
 	condition := blackHoleCondition(id, w.view.NameOf(id), w.view.Port.Book.Get(id).LastKnown().Cluster)
+	failing := wire.IsTimeout(w.view.Transport.Holder.Failure(id))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	link := w.links[id]
@@ -130,7 +143,7 @@ func (w *progressWatch) endProbe(id string, lost bool) {
 		w.conditions.Clear(findings.ReplicationStalled, id)
 		return
 	}
-	if link.lost++; link.lost >= lostProbesReported {
+	if link.lost++; failing || link.lost >= lostProbesReported {
 		w.conditions.Set(condition)
 	}
 }
@@ -140,6 +153,12 @@ func (w *progressWatch) dropsLargePackets(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.links[id] != nil && w.links[id].lost > 0
+}
+
+// ServeJournal proposes the batches that another replica forwards, until the connection closes.
+func (l *Leader) ServeJournal(c net.Conn, from wire.Peer) {
+	l.progress.suspect(from.ID)
+	wire.ServeJournal(c, from, l.ProposeFor)
 }
 
 // suspect makes the leader probe the link to a replica soon.

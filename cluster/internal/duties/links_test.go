@@ -11,13 +11,14 @@ func TestProbeIsDue(t *testing.T) {
 		link                linkState
 		failing, busy, want bool
 	}{
-		"never probed":             {want: true},
-		"probed recently":          {link: linkState{probed: now}},
-		"busy with a transfer":     {busy: true},
-		"replication fails":        {link: linkState{probed: now}, failing: true, busy: true, want: true},
-		"the replica reconnected":  {link: linkState{probed: now, suspect: true}, want: true},
-		"the last probe was lost":  {link: linkState{probed: now, lost: 1}, want: true},
-		"a probe is still running": {link: linkState{probing: true, lost: 1}, failing: true},
+		"never probed":              {want: true},
+		"probed recently":           {link: linkState{probed: now}},
+		"busy with a transfer":      {busy: true},
+		"replication fails":         {link: linkState{probed: now.Add(-probeAgain)}, failing: true, busy: true, want: true},
+		"fails, but a probe passed": {link: linkState{probed: now}, failing: true},
+		"the replica reconnected":   {link: linkState{probed: now, suspect: true}, want: true},
+		"the last probe was lost":   {link: linkState{probed: now, lost: 1}, want: true},
+		"a probe is still running":  {link: linkState{probing: true, lost: 1}, failing: true},
 	} {
 		if got := c.link.due(now, c.failing, c.busy); got != c.want {
 			t.Errorf("%s: due is %v", name, got)

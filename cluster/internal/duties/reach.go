@@ -68,20 +68,20 @@ func ownReach(v *view.View, reached []string) reachAnswer {
 	return a
 }
 
-// AskReach asks the replicas with the given ids, all at the same time, which of the voters they reach.
-// The result holds those that responded.
-func (l *Leader) AskReach(ctx context.Context, ids, voters []string) map[string]reachAnswer {
-	return askReach(ctx, l.view, ids, voters, 0)
-}
-
-// askReach is AskReach. If probe is positive, a voter counts as reached only if it passes a probe of
-// that many bytes.
+// askReach asks the replicas with the given ids, all at the same time, which of the voters they reach.
+// The result holds those that responded. If probe is positive, a voter counts as reached only if it
+// passes a probe of that many bytes.
 func askReach(ctx context.Context, v *view.View, ids, voters []string, probe int) map[string]reachAnswer {
 	query := url.Values{"ids": {strings.Join(voters, ",")}}
 	if probe > 0 {
 		query.Set("probe", strconv.Itoa(probe))
 	}
 	return wire.GetEach[reachAnswer](ctx, v.Caller, ids, ReachPath+"?"+query.Encode())
+}
+
+// AskReach is askReach without probes.
+func (l *Leader) AskReach(ctx context.Context, ids, voters []string) map[string]reachAnswer {
+	return askReach(ctx, l.view, ids, voters, 0)
 }
 
 // ServeReach responds to askReach. It blocks for reachAskWait at most.

@@ -2,10 +2,8 @@ package duties
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
@@ -110,7 +108,7 @@ func (w *progressWatch) measureRate(s *stall) int {
 	var sum int64
 	for _, id := range w.view.OtherVoters() {
 		delivered[id] = w.view.Transport.Delivered(id)
-		if err := w.view.Transport.Holder.Failure(id); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		if err := w.view.Transport.Holder.Failure(id); err == nil || wire.IsTimeout(err) {
 			sum += max(0, delivered[id]-s.delivered[id])
 		}
 	}
@@ -194,7 +192,24 @@ func (w *progressWatch) stepAside(ctx context.Context, to string) error {
 	w.view.Transport.Abstain(scale(abstention))
 	ctx, cancel := context.WithTimeout(ctx, scale(2*wire.TransportTimeout))
 	defer cancel()
-	return standAside(ctx, w.view, to)
+	if err := standAside(ctx, w.view, to); err != nil {
+		return err
+	}
+	w.conditions.SetFor(steppedAsideCondition, steppedAsideReported)
+	return nil
+}
+
+// steppedAsideReported is how long steppedAsideCondition lasts. By then the new leader reports a link
+// that is still broken.
+const steppedAsideReported = 30 * time.Second
+
+var steppedAsideCondition = findings.Condition{
+	Kind:     findings.ReplicationStalled,
+	Severity: findings.Warning,
+	Subject:  "stepped aside",
+	What:     findings.Replica + " gave up leadership: its heartbeats arrived, but its log entries did not",
+	Why:      "changes waited until another voter took over",
+	Do:       "check the MTU and the bandwidth of its links; on " + findings.Replica + ": `ip link`",
 }
 
 // stallCondition describes a stall that no other voter can resolve.

@@ -39,6 +39,9 @@ func leadOnce(ctx context.Context, term *servers.Term, establish func(context.Co
 
 // Run carries out the leader's duties whenever this replica is the leader, until the context ends.
 func (l *Leader) Run(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { l.progress.run(ctx) })
 	pilot := l.newPilot()
 	lead(ctx, l.view.Leadership, l.establish,
 		l.reconcileMembers, // adds new replicas

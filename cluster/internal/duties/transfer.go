@@ -51,9 +51,14 @@ func (l *Leader) Transfer(ctx context.Context, name string) (leader string, err 
 
 // transfer carries out a transfer request on the leader, and returns the id of the new one.
 func (l *Leader) transfer(ctx context.Context, id string) (to string, err error) {
-	switch {
-	case id == l.view.Data.ID:
+	if id == l.view.Data.ID {
 		return id, nil // it is the leader already
+	}
+	// The library's transfer first brings the voter up to date, which a stalled leader cannot do.
+	if to, ok := l.progress.successorOnRequest(ctx, id); ok {
+		return to, l.progress.stepAside(ctx, to)
+	}
+	switch {
 	case id == "":
 		best, ok := l.successor(ctx)
 		if !ok {

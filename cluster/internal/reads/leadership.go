@@ -44,6 +44,9 @@ func isolated(leaderless, timeout time.Duration) bool { return leaderless >= tim
 // does not block.
 func (r *Reads) ConnectedToLeader() bool {
 	term := r.View.Term()
+	if !term.Own && r.View.Port.LosesBatches() && r.journal.Length() > 0 {
+		return false // Small requests pass, but the changes of nsqds do not.
+	}
 	return r.View.Stores.Space.Full() == nil && isConnected(term.HasLeader(), term.Own, ageOf(time.Now(), loadTime(&r.answered)), r.Cfg.IsolationTimeout)
 }
 

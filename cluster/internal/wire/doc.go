@@ -15,6 +15,8 @@
 //	KindJournal  Forwarder and ServeJournal, which bring batches of changes to the leader: forward.go
 //	KindCall     Client and Server, small questions by HTTP: calls.go; those about keys: keycalls.go and keyserver.go
 //
+// Large messages have deadlines on progress, not on their end: progress.go and raftconn.go.
+//
 // Package peers knows the addresses, and learns from each greeting and from the result of each call.
 //
 // The package does not know what Raft's entries mean, which replica leads, or which replicas should be in the cluster.

@@ -3,6 +3,7 @@ package wire
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
@@ -38,6 +39,13 @@ func (e errAbsent) Unwrap() error { return e.error }
 func IsAbsent(err error) bool {
 	var absent errAbsent
 	return errors.As(err, &absent)
+}
+
+// IsTimeout reports whether a call of Raft ran into its deadline. It also looks at the text of the error,
+// because the library's decoder may drop the type.
+func IsTimeout(err error) bool {
+	deadline := os.ErrDeadlineExceeded
+	return err != nil && (errors.Is(err, deadline) || strings.Contains(err.Error(), deadline.Error()))
 }
 
 // errAnother refuses a greeting that is meant for another replica or cluster.

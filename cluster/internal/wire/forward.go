@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire/intake"
@@ -38,6 +39,8 @@ const (
 	outcomeTimeout = 10 * time.Second
 	// batchTime bounds the silence within a batch. The sender gives up after forwardTimeout.
 	batchTime = 5 * time.Second
+	// lostBatchAge is how long a lost batch counts. By then the next attempt has timed out too.
+	lostBatchAge = outcomeTimeout + 2*forwardTimeout
 )
 
 var (
@@ -97,6 +100,9 @@ type Forwarder struct {
 	conn  *progressConn
 	mu    sync.Mutex      // held during a write, so that queue has the order of the batches
 	queue chan chan error // one for each unanswered batch
+
+	// lost is where the Forwarder records that a batch did not arrive: see Port.LosesBatches.
+	lost *atomic.Pointer[time.Time]
 }
 
 // DialLeader connects to the leader with this id. It blocks for greetingTimeout at most.
@@ -105,18 +111,30 @@ func (p *Port) DialLeader(ctx context.Context, id string) (*Forwarder, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := NewForwarder(id, c)
+	f := newForwarder(id, c, &p.batchLost)
 	p.wg.Go(f.Read)
 	return f, nil
 }
 
+// LosesBatches reports whether the last attempt to forward a batch timed out before the data had
+// reached the leader's machine, as in an MTU black hole.
+func (p *Port) LosesBatches() bool {
+	at := p.batchLost.Load()
+	return at != nil && time.Since(*at) < lostBatchAge
+}
+
 // NewForwarder returns a Forwarder over a connection. The caller must run Read.
 func NewForwarder(leader string, c net.Conn) *Forwarder {
+	return newForwarder(leader, c, new(atomic.Pointer[time.Time]))
+}
+
+func newForwarder(leader string, c net.Conn, lost *atomic.Pointer[time.Time]) *Forwarder {
 	return &Forwarder{
 		Leader: leader,
 		Ended:  make(chan struct{}),
 		conn:   &progressConn{Conn: c},
 		queue:  make(chan chan error, maxForwarded),
+		lost:   lost,
 	}
 }
 
@@ -177,6 +195,10 @@ func (f *Forwarder) await(ctx context.Context, answer <-chan error) error {
 
 // abort closes a connection on which the leader does not respond.
 func (f *Forwarder) abort() {
+	if f.conn.poll().unacked > 0 {
+		now := time.Now()
+		f.lost.Store(&now)
+	}
 	f.conn.discardUnsent()
 	f.Close()
 }
@@ -198,6 +220,7 @@ func (f *Forwarder) Read() {
 		}
 		select {
 		case waiting := <-f.queue:
+			f.lost.Store(nil)
 			waiting <- decodeAnswer(a)
 		default:
 			return // an answer without a batch

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
@@ -86,6 +87,9 @@ type Port struct {
 	mu      sync.Mutex
 	refused logging.Repeats // by host and id
 	retries sync.Map        // ids of replicas, see retryTLS
+
+	// batchLost is when a forwarded batch last failed to arrive, or nil if one has been answered since.
+	batchLost atomic.Pointer[time.Time]
 }
 
 // NewPort returns the Port of a listener. It accepts no connection before Serve.
