@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"compress/lzw"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -185,12 +184,7 @@ func TestServerOfAnotherCluster(t *testing.T) {
 	said := victim.announcer.meta()
 	said.Cluster, said.Incarnation, said.Reader, said.ClusterPort = "other", math.MaxUint64, true, 1
 	sendGossip(t, leading, nil, gossipMessage(t, 4, announcementOf(t, said)))
-	eventually.True(t, eventually.Soon, "it is listed", func() error {
-		if !leading.membership.SeesOtherCluster() {
-			return errors.New("it is not")
-		}
-		return nil
-	})
+	c.log.AwaitLine(t, "ignoring alive message", "belongs to another cluster")
 	if m, _ := leading.view.Members.Get(victim.ID()); m.Meta != victim.announcer.meta() {
 		t.Errorf("gossip lists the server as %+v", m)
 	}

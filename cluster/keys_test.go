@@ -209,7 +209,8 @@ func TestJoinWhereGossipHasAnotherKey(t *testing.T) {
 	c.checkSameState()
 }
 
-// A replica that has lost its data does not have the key of gossip, and its -join may name old addresses. The others still look for it.
+// A blank replica at the address of a missing member is contacted by that member's cluster. It may belong to
+// another cluster with the same CA, so it fetches the keys only when it is told to join.
 func TestLostKeysWithoutAnAddress(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.TLS = ca.Peers(t, true) })
@@ -219,7 +220,6 @@ func TestLostKeysWithoutAnAddress(t *testing.T) {
 		}
 		return nil
 	})
-	c.replicas[0].view.Gossip.AddSeeds(c.replicas[1].view.Gossip.Address) // a replica that finds one of its addresses asks no other for keys
 	lost := c.replicas[2]
 	at, gossip := lost.view.Port.Listener.Addr().String(), lost.view.Gossip.Address
 	c.stop(2)
@@ -236,7 +236,20 @@ func TestLostKeysWithoutAnAddress(t *testing.T) {
 		}
 		cfg.Listener = l
 	}
-	c.awaitRole(c.start(2).ID(), "voter")
+	blank := c.start(2)
+	eventually.True(t, eventually.Soon, "the cluster has contacted it", func() error {
+		if blank.view.Port.Book.Addresses(c.leader().ID()) == nil {
+			return errors.New("not yet")
+		}
+		return nil
+	})
+	if plainraft.BecomesTrue(2*time.Second, func() bool { return blank.view.Port.Keys.Gossip().Used() != "" }) {
+		t.Fatal("it has taken the keys of a cluster that its -join does not name")
+	}
+	if err := joinError(blank, c.replicas[0].view.Gossip.Address); err != nil {
+		t.Fatal(err)
+	}
+	c.awaitRole(blank.ID(), "voter")
 	c.ready()
 }
 

@@ -24,7 +24,12 @@ func (r *Replica) startGossip() error {
 		return err
 	}
 	r.lifecycle.atRelease(g.Close)
-	g.AddSeeds(seeds(r.cfg, r.disk.data)...)
+	if !r.cfg.Left {
+		stored := r.disk.data.Identity()
+		g.AddSeeds(gossip.WithPorts(cfg.Join)...)
+		g.AddGiven(stored.Given...)
+		g.Remember(stored.Peers...)
+	}
 	r.network.gossip = g
 	r.announcer.gossip.Store(g)
 	return nil
@@ -33,6 +38,7 @@ func (r *Replica) startGossip() error {
 func newMembership(r *Replica) *membership.Membership {
 	m := &membership.Membership{
 		View: r.view, JoinAddresses: r.cfg.Gossip.Join, Meta: r.announcer.meta, Left: &r.announcer.left, Journal: r.journal, Leader: r.leader,
+		Seeds:    r.network.gossip,
 		Restarts: make(chan struct{}), Predecessors: membership.Predecessors{Find: r.cfg.Clients.Predecessors, Copy: func(ctx context.Context, from []string) {
 			predecessor.Copy(ctx, from, func(ctx context.Context, topic, channel string) error { return create(ctx, r, topic, channel) }, r.log)
 		}},

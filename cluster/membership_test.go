@@ -33,14 +33,15 @@ func (c *testCluster) awaitRole(id, role string) {
 }
 
 func TestForeignReplicaIsRefused(t *testing.T) {
+	c := newTestCluster(t, 1, nil)
 	var log output.Text
-	c := newTestCluster(t, 1, func(_ int, cfg *Config) { cfg.Logger = log.Logger() })
-	foreign := openReady(t, testConfig(t.TempDir()))
-	if _, err := foreign.view.Gossip.List.Join([]string{c.replicas[0].view.Gossip.Address}); err != nil {
-		t.Fatal(err)
-	}
-	log.AwaitLine(t, "refused a replica", foreign.ID(), "of another cluster")
-	if _, in := c.replicas[0].view.Servers()[foreign.ID()]; in {
+	cfg := testConfig(t.TempDir())
+	mustClose(t, openReady(t, cfg))
+	cfg.Logger = log.Logger()
+	cfg.Gossip.Join = []string{c.replicas[0].view.Gossip.Address}
+	foreign := openReady(t, cfg)
+	log.AwaitLine(t, "refused a replica", c.replicas[0].ID(), "of another cluster")
+	if _, in := c.replicas[0].view.Servers()[foreign.ID()]; in || c.replicas[0].membership.SeesOtherCluster() {
 		t.Error("taken in")
 	}
 }

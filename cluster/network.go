@@ -66,6 +66,9 @@ func handleCalls(all *http.ServeMux, r *Replica) {
 	members := http.NewServeMux()
 	all.HandleFunc("GET "+wire.StatsPath, func(w http.ResponseWriter, req *http.Request) {
 		s := statsOf(r)
+		if s.Cluster == "" {
+			s.Objection = r.membership.Objection()
+		}
 		if !wire.Trusts(req.Context(), r.view.Port) {
 			s.Report = findings.Report{}
 		} else if about := req.URL.Query().Get("about"); about != "" {

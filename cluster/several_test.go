@@ -83,9 +83,6 @@ func (c *testCluster) start(i int) *Replica {
 			cfg.Gossip.Join = append(cfg.Gossip.Join, r.view.Gossip.Address)
 		}
 	}
-	if len(cfg.Gossip.Join) == 0 && len(c.replicas) > 1 {
-		cfg.Gossip.Join = []string{"127.0.0.1:1"} // the first one; no replica answers there
-	}
 	var me *Replica
 	var mu sync.Mutex
 	cfg.Without.Replicas = func(id string) bool {

@@ -131,7 +131,7 @@ func TestClusterRefuses(t *testing.T) {
 		lone.stop(t, syscall.SIGTERM)
 		lone.args = append(lone.args, "-join", c.gossip())
 		lone.launch(t)
-		eventually(t, patience, func() error { return c.logged("it is of another cluster") })
+		eventually(t, patience, func() error { return lone.says("it is of another cluster") })
 		c.unchanged(t, "r9")
 	})
 	t.Run("of a living name", func(t *testing.T) {

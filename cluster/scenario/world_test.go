@@ -125,9 +125,6 @@ func (w *world) start(name string, alter ...func(*cluster.Config)) error {
 	for _, r := range w.running() {
 		cfg.Gossip.Join = append(cfg.Gossip.Join, gossipOf(r))
 	}
-	if len(cfg.Gossip.Join) == 0 {
-		cfg.Gossip.Join = []string{"127.0.0.1:1"} // no replica answers there
-	}
 	for _, change := range append(alter, w.alter) {
 		change(&cfg)
 	}

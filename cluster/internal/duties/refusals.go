@@ -28,6 +28,12 @@ type admissions map[string]Admission
 func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 	waiting := make(admissions)
 	l.settleNewcomers(ctx)
+	l.Leaving.Range(func(id, _ any) bool {
+		if _, listed := l.view.Members.Get(id.(string)); !listed {
+			l.Leaving.Delete(id)
+		}
+		return true
+	})
 	members := l.view.Members.All()
 	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] }) // so that each gets a turn
 	for _, m := range members {

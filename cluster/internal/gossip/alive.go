@@ -30,6 +30,9 @@ func (g *Gossip) NotifyAlive(n *memberlist.Node) error {
 	if err := g.verify(n.Name, address, m, n.Meta); err != nil {
 		return err
 	}
+	if err := g.checkCluster(n.Name, m); err != nil {
+		return err
+	}
 	return g.members.checkRoom(n.Name, g.asListed(m).ID)
 }
 

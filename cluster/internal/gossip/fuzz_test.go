@@ -59,7 +59,7 @@ func FuzzMessages(f *testing.F) {
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.BindAddr, mc.BindPort, mc.AdvertiseAddr, mc.LogOutput = g.name, "127.0.0.1", 0, "127.0.0.1", io.Discard
 	mc.Delegate, mc.Events, mc.Alive, mc.TCPTimeout = g, g, g, time.Second
-	transport, err := listen(mc, g.log)
+	transport, err := listen(mc, func(string) bool { return false }, g.log)
 	if err != nil {
 		f.Fatal(err)
 	}

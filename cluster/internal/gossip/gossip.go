@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,7 +18,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
@@ -42,7 +40,9 @@ type Gossip struct {
 	Port    int                    // the port that it listens on
 	name    string                 // of its node in memberlist
 	at      netip.AddrPort         // Address
+	bound   netip.Addr             // the address that it listens on; invalid for all
 
+	foreign  foreignNodes
 	guard    *guard
 	keyring  *memberlist.Keyring // see Rekey
 	rekeying sync.Mutex
@@ -58,8 +58,14 @@ type Gossip struct {
 	// updating is held during UpdateNode of memberlist. That call races with itself, and could send an older Meta last.
 	updating sync.Mutex
 
-	mu    sync.Mutex
-	seeds []string // see Addresses
+	mu         sync.Mutex
+	seeds      []string // from -join
+	given      []string // from `lookupctl join`
+	remembered []string // where members of the cluster were before this start
+
+	contacts []Contact // see Survey
+	surveyed time.Time // when the survey of contacts began
+	outdated time.Time // when a known replica last joined a cluster
 }
 
 // Config says where gossip listens, and where it looks for others.
@@ -80,7 +86,7 @@ type Callbacks struct {
 	Known    func(id string) string // returns the last known gossip address of a replica, "" for none
 	Keys     *keys.Store            // encrypts and signs gossip; may be nil
 	Servers  func() map[string]bool // returns the ids of Raft's servers; nil for none; runs under memberlist's lock
-	// FetchKeys looks for newer keys when no replica answers at the addresses, and reports whether it has found some. Otherwise
+	// FetchKeys looks for newer keys when gossip fails at the addresses, and reports whether it has found some. Otherwise
 	// it returns which certificate or key is missing or wrong, or "". It may block for seconds. It may be nil.
 	FetchKeys func(ctx context.Context, addresses []string) (found bool, why string)
 	// Diagnose returns which of the addresses have a wrong port, "" for none. It runs when no replica answers there, and
@@ -118,7 +124,8 @@ func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, err
 	if p.Servers != nil {
 		ms.setServers(p.Servers)
 	}
-	transport, err := listen(mc, log)
+	g.bound, _ = netip.ParseAddr(mc.BindAddr)
+	transport, err := listen(mc, g.shuns, log)
 	if err != nil {
 		return nil, fmt.Errorf("listen for gossip on -gossip-address %s: %w", cfg.Bind, err)
 	}
@@ -180,95 +187,6 @@ func SplitHostPort(address string) (host string, port int, err error) {
 	}
 	port, err = strconv.Atoi(p)
 	return host, port, err
-}
-
-// KeepJoining joins the other replicas every 10 s until the context ends, and then returns nil. While none has
-// answered, or a server of Raft is not seen, it begins with 0.2 s.
-func (g *Gossip) KeepJoining(ctx context.Context) error {
-	var state joinState
-	var warned time.Time
-	for {
-		n, err := g.joinSeeds(ctx)
-		state.found = n > 0 && g.List.NumMembers() > 1 || err == nil && n == 0 // an address may be its own
-		state.missing = len(g.unseen()) > 0
-		if !state.found && g.fetchKeys(ctx, &state) {
-			continue
-		}
-		switch {
-		case state.found:
-			warned, state.locked = time.Time{}, ""
-			g.wrong.Store(new(string))
-		case state.locked != "" || g.guard.unread.Load(): // the error says only that gossip is encrypted
-		// Repeated, because the reason changes: a name that did not resolve yet may now lead to a firewall. With more
-		// members the others have found this replica.
-		case err != nil && g.List.NumMembers() == 1 && time.Since(warned) >= time.Minute:
-			warned = time.Now()
-			g.log.Warn("no replica answers at the addresses of -join: trying again", "addresses", g.Addresses(), "error", err)
-			wrong := g.ask.Diagnose(ctx, g.Addresses())
-			if wrong != "" {
-				g.log.Error("-join names a wrong port: " + wrong)
-			} else if host := unknownHost(""); errors.As(err, &host) {
-				wrong = host.Error()
-			}
-			g.wrong.Store(&wrong)
-		}
-		var wait time.Duration
-		if wait, state = state.next(); !g.sleep(ctx, wait, &state) {
-			return nil
-		}
-	}
-}
-
-// sleep blocks until it is time to join again. JoinSoon shortens the wait if a server of Raft is not seen, or no replica has
-// answered. sleep returns false when the context has ended.
-func (g *Gossip) sleep(ctx context.Context, wait time.Duration, state *joinState) bool {
-	t := time.NewTimer(wait)
-	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-			return true
-		case <-ctx.Done():
-			return false
-		case <-g.wake:
-			if state.found && len(g.unseen()) == 0 {
-				continue
-			}
-			state.tries = 0
-			return await.Sleep(ctx, joinPauseMin)
-		}
-	}
-}
-
-// JoinSoon makes KeepJoining join within 0.2 s if a server of Raft is not seen, or no replica has answered. It is called when
-// such a server disappears, or answers elsewhere, or when there are new keys. It does not block.
-func (g *Gossip) JoinSoon() {
-	select {
-	case g.wake <- struct{}{}:
-	default:
-	}
-}
-
-// WrongPort returns what Callbacks.Diagnose or FetchKeys has found, or which host has no IP address, "" once a replica answers. It does
-// not block.
-func (g *Gossip) WrongPort() string { return *g.wrong.Load() }
-
-// Addresses returns the gossip addresses (host:port) at which this replica looks for others.
-func (g *Gossip) Addresses() []string {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return slices.Clone(g.seeds)
-}
-
-// AddSeeds adds addresses (host:port) at which KeepJoining looks for others.
-func (g *Gossip) AddSeeds(addresses ...string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, a := range addresses {
-		if !slices.Contains(g.seeds, a) && a != g.Address {
-			g.seeds = append(g.seeds, a)
-		}
-	}
 }
 
 // Update sends the current Meta of this replica to the others. It may block for a second.
@@ -336,8 +254,23 @@ func (g *Gossip) observe(n *memberlist.Node) {
 		return
 	}
 	seen := Member{Meta: g.asListed(m), Node: n.Name, Gossip: n.Address(), Alive: true}
+	if before := g.members.node(n.Name); !before.Alive || before.Cluster != m.Cluster {
+		g.noteArrival(m)
+	}
 	g.ask.Learn(seen) // first, because Members wakes goroutines that dial the replica
 	g.members.Put(seen)
+}
+
+// noteArrival makes a blank replica look at its join addresses again, because another replica has
+// appeared or has joined a cluster.
+func (g *Gossip) noteArrival(m Meta) {
+	switch {
+	case g.ask.Describe().Cluster != "":
+	case m.Cluster != "":
+		g.outdateSurvey()
+	default:
+		g.JoinSoon()
+	}
 }
 
 // Answers reports whether the replica with this id answers a ping. It sends two, because a packet may be lost, and blocks

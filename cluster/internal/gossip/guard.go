@@ -7,7 +7,6 @@ import (
 	"net"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -32,8 +31,8 @@ type guard struct {
 
 	gate    *gate.Gate
 	log     *slog.Logger
-	refused logging.Repeats // lines about what came from an address
-	unread  atomic.Bool     // a replica has answered with an encrypted message, which gossip may not be able to read
+	refused logging.Repeats        // lines about what came from an address
+	shuns   func(node string) bool // see Gossip.shuns
 
 	ending   chan struct{} // closed when nothing is handed on any more
 	ended    chan struct{} // closed when nothing comes in any more
@@ -43,7 +42,7 @@ type guard struct {
 
 // listen starts to listen at the address of mc, and makes the guard its transport. With port 0 it sets the port that it
 // has found. The caller must call Shutdown, or that of memberlist.
-func listen(mc *memberlist.Config, log *slog.Logger) (*guard, error) {
+func listen(mc *memberlist.Config, shuns func(node string) bool, log *slog.Logger) (*guard, error) {
 	cfg := &memberlist.NetTransportConfig{BindAddrs: []string{mc.BindAddr}, BindPort: mc.BindPort, Logger: mc.Logger}
 	inner, err := memberlist.NewNetTransport(cfg)
 	for range 9 { // the port that was free for TCP may be taken for UDP
@@ -60,6 +59,7 @@ func listen(mc *memberlist.Config, log *slog.Logger) (*guard, error) {
 		mc.AdvertisePort = mc.BindPort
 	}
 	g := &guard{NetTransport: inner, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), log: log,
+		shuns:   shuns,
 		gate:    gate.New(gate.Config{Name: "gossip", Max: maxStreams, MaxPerAddress: maxStreamsFrom, Logger: log}),
 		refused: logging.Repeats{Every: logging.RepeatEvery}, ending: make(chan struct{}), ended: make(chan struct{})}
 	g.running.Go(g.run)
@@ -132,13 +132,24 @@ func (g *guard) PacketCh() <-chan *memberlist.Packet { return g.packets }
 // StreamCh implements memberlist.Transport.
 func (g *guard) StreamCh() <-chan net.Conn { return g.streams }
 
+// WriteToAddress implements memberlist.NodeAwareTransport. It drops packets to shunned nodes.
+func (g *guard) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+	if g.shuns(a.Name) {
+		return time.Now(), nil
+	}
+	return g.NetTransport.WriteToAddress(b, a)
+}
+
 // DialAddressTimeout implements memberlist.NodeAwareTransport. What the other end answers is checked too.
 func (g *guard) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	if g.shuns(a.Name) {
+		return nil, errors.New("the node belongs to another cluster")
+	}
 	c, err := g.NetTransport.DialAddressTimeout(a, timeout)
 	if err != nil {
 		return nil, err
 	}
-	return &stream{Conn: c, guard: g, dialled: true}, nil
+	return &stream{Conn: c, guard: g}, nil
 }
 
 // Shutdown implements memberlist.Transport.
@@ -155,9 +166,8 @@ func (g *guard) Shutdown() (err error) {
 // stream is a TCP connection from which memberlist reads only what readStream returns.
 type stream struct {
 	net.Conn
-	guard   *guard
-	dialled bool
-	in      io.Reader // nil until something was received
+	guard *guard
+	in    io.Reader // nil until something was received
 }
 
 // Read implements net.Conn. memberlist has set a deadline before.
@@ -166,9 +176,6 @@ func (s *stream) Read(p []byte) (int, error) {
 		var first [1]byte
 		if n, err := s.Conn.Read(first[:]); n == 0 {
 			return 0, err // as of a port scan
-		}
-		if s.dialled && first[0] == encryptMsg {
-			s.guard.unread.Store(true)
 		}
 		in, err := readStream(io.MultiReader(strings.NewReader(string(first[:])), s.Conn), time.Now())
 		if errors.Is(err, errForeign) { // such as a replica that looks for this port, see Callbacks.Diagnose

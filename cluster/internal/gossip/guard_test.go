@@ -147,7 +147,10 @@ func TestForgedNode(t *testing.T) {
 	if err := store.Update(func(keys.Keys) (keys.Keys, error) { return k, nil }); err != nil {
 		t.Fatal(err)
 	}
-	g := startNode(t, "a", func(c *Callbacks) { c.Keys = store })
+	g := startNode(t, "a", func(c *Callbacks) {
+		c.Keys = store
+		c.Describe = func() Meta { return Meta{ID: "a", Name: "a", Incarnation: 1, Cluster: "c"} }
+	})
 	announce := func(id string, k keys.Keys) aliveNode {
 		n := announcement(t, id)
 		raw, err := Meta{ID: id, Incarnation: 1, Name: id, Cluster: "c"}.encode()
@@ -349,7 +352,7 @@ func TestMessagesOfReplicasPass(t *testing.T) {
 				mc.Name, mc.BindAddr, mc.BindPort, mc.AdvertiseAddr, mc.LogOutput = nodeName(m), "127.0.0.1", 0, "127.0.0.1", io.Discard
 				mc.Delegate = &Gossip{ask: Callbacks{Describe: func() Meta { return m }}}
 				alter(mc)
-				if _, err := listen(mc, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+				if _, err := listen(mc, func(string) bool { return false }, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 					t.Fatal(err)
 				}
 				list, err := memberlist.Create(mc)

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -9,15 +10,16 @@ import (
 	"time"
 )
 
-// Members lists the replicas that gossip knows, this one included. Dead ones stay in the list for 24 hours, so that their
-// names are known. It has room for every server of the cluster, and for some others, see checkRoom. Its methods may be
+// Members lists the replicas that gossip knows, this one included. Dead servers stay in the list for 24 hours, and
+// other dead replicas for a minute. It has room for every server of the cluster, and for some others, see checkRoom. Its methods may be
 // called from any goroutine.
 type Members struct {
 	Changed chan struct{} // receives a value after a change; it is for one reader
 
-	mu      sync.Mutex
-	nodes   map[string]Member      // by Member.Node
-	servers func() map[string]bool // see Callbacks.Servers; never nil
+	mu        sync.Mutex
+	nodes     map[string]Member      // by Member.Node
+	sightings []Member               // see setSightings
+	servers   func() map[string]bool // see Callbacks.Servers; never nil
 }
 
 // Member is one replica as gossip describes it.
@@ -31,7 +33,7 @@ type Member struct {
 
 // IsOf reports whether the member is part of a cluster, or of none. One with a known id may have moved to another cluster, because
 // raftlookupd recover makes a new one.
-func (m Member) IsOf(cluster string) bool { return m.Cluster == "" || m.Cluster == cluster }
+func (m Meta) IsOf(cluster string) bool { return m.Cluster == "" || m.Cluster == cluster }
 
 // deadKept is how long dead replicas stay in the list.
 const deadKept = 24 * time.Hour
@@ -63,6 +65,28 @@ func (ms *Members) Put(m Member) {
 	}
 	ms.mu.Unlock()
 	ms.notify()
+}
+
+// setSightings replaces the replicas of other clusters that this one has found at its own addresses.
+// They take no part in gossip, and are listed so that the status can report the misconfiguration.
+func (ms *Members) setSightings(sightings []Member) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	ms.sightings = sightings[:min(len(sightings), maxNonServers)]
+}
+
+// node returns the member that has a node name, or the zero Member.
+func (ms *Members) node(name string) Member {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return ms.nodes[name]
+}
+
+// isServer reports whether an id is that of one of Raft's servers.
+func (ms *Members) isServer(id string) bool {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return ms.servers()[id]
 }
 
 // lists reports whether a node is listed with the same address and the same Meta.
@@ -98,7 +122,8 @@ func (ms *Members) notify() {
 func (ms *Members) All() []Member {
 	ms.mu.Lock()
 	byID := make(map[string]Member)
-	for _, m := range ms.nodes {
+	ms.forgetDeparted()
+	for _, m := range append(slices.Collect(maps.Values(ms.nodes)), ms.sightings...) {
 		old, known := byID[m.ID]
 		if !known || m.Alive && !old.Alive || m.Alive == old.Alive && m.Incarnation > old.Incarnation {
 			byID[m.ID] = m
@@ -113,6 +138,14 @@ func (ms *Members) All() []Member {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 	})
 	return all
+}
+
+// forgetDeparted removes the nodes that are no servers and have been dead for a while. The caller holds
+// the lock.
+func (ms *Members) forgetDeparted() {
+	maps.DeleteFunc(ms.nodes, func(_ string, m Member) bool {
+		return !m.Alive && time.Since(m.Gone) > recently && !ms.servers()[m.ID]
+	})
 }
 
 // Get returns the member that All has for an id, and false without one.

@@ -3,12 +3,10 @@ package gossip
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 const (
@@ -16,6 +14,9 @@ const (
 	// server of Raft is not seen.
 	joinPauseMin = 200 * time.Millisecond
 	joinPauseMax = 10 * time.Second
+	// blankPauseMax replaces joinPauseMax while this replica has no cluster, because whether it may join
+	// or found one depends on a recent survey.
+	blankPauseMax = 2 * time.Second
 	// joinInterval is the pause otherwise. The seeds are joined even when no server is missing, because after a partition
 	// two parts may each see all servers that they know.
 	joinInterval = 10 * time.Second
@@ -25,6 +26,7 @@ const (
 type joinState struct {
 	found   bool // a seed has answered, or there is no other
 	missing bool // gossip does not see a server of Raft
+	blank   bool // this replica has no cluster
 	tries   int  // failed attempts in a row
 
 	locked string // which certificate or key is missing or wrong, and what to do; see fetchKeys
@@ -32,7 +34,7 @@ type joinState struct {
 
 // next returns the pause before the next attempt, and the state to go on with.
 func (s joinState) next() (time.Duration, joinState) {
-	if s.found && !s.missing {
+	if s.found && !s.missing && !s.blank {
 		s.tries = 0
 		return joinInterval, s
 	}
@@ -40,9 +42,120 @@ func (s joinState) next() (time.Duration, joinState) {
 	if s.tries < 6 {
 		wait = min(joinPauseMin<<s.tries, joinPauseMax)
 	}
+	if s.blank {
+		wait = min(wait, blankPauseMax)
+	}
 	s.tries++
 	return wait, s
 }
+
+// KeepJoining joins the other replicas every 10 s until the context is canceled, and then returns nil.
+// It retries sooner while a replica is missing, or this one has no cluster.
+func (g *Gossip) KeepJoining(ctx context.Context) error {
+	var state joinState
+	var warned time.Time
+	for {
+		state.blank = g.ask.Describe().Cluster == ""
+		contacts := g.joinRound(ctx)
+		state.found = g.hasFound(contacts)
+		state.missing = len(g.unseen()) > 0
+		// Other blank replicas are no substitute for the cluster whose gossip this one cannot read.
+		lockedOut := !state.found || (state.blank && g.Survey().NeedsKeys())
+		if lockedOut && g.fetchKeys(ctx, contacts, &state) {
+			continue
+		}
+		switch {
+		case !lockedOut:
+			warned = time.Time{}
+			state.locked = ""
+			g.wrong.Store(new(string))
+		case state.locked != "" || slices.ContainsFunc(contacts, Contact.encrypted):
+		// The warning is repeated because its reason changes: a name that did not resolve may now lead
+		// to a firewall.
+		case (state.blank || g.List.NumMembers() == 1) && time.Since(warned) >= time.Minute && ctx.Err() == nil:
+			warned = time.Now()
+			g.diagnose(ctx, contacts)
+		}
+		var wait time.Duration
+		if wait, state = state.next(); !g.sleep(ctx, wait, &state) {
+			return nil
+		}
+	}
+}
+
+// hasFound reports whether this replica is in touch with others, or has no address but its own to try.
+func (g *Gossip) hasFound(contacts []Contact) bool {
+	count := make(map[ContactState]int)
+	own := g.ask.Describe().Cluster
+	for _, c := range contacts {
+		if own == "" || c.Cluster == "" || c.Cluster == own {
+			count[c.State]++
+		}
+	}
+	return count[Answered] > 0 || count[Self] == len(contacts) || (count[Self] > 0 && g.List.NumMembers() > 1)
+}
+
+// diagnose logs why no replica responds, and keeps the reason for WrongPort.
+func (g *Gossip) diagnose(ctx context.Context, contacts []Contact) {
+	var err error
+	for _, c := range contacts {
+		err = errors.Join(err, c.Err)
+	}
+	if err == nil {
+		return
+	}
+	addresses := addressesOf(contacts)
+	g.log.Warn("no replica answers at the addresses of -join: trying again", "addresses", addresses, "error", err)
+	wrong := g.ask.Diagnose(ctx, addresses)
+	if wrong != "" {
+		g.log.Error("-join names a wrong port: " + wrong)
+	} else if host, ok := errors.AsType[unknownHost](err); ok {
+		wrong = host.Error()
+	}
+	g.wrong.Store(&wrong)
+}
+
+func addressesOf(contacts []Contact) []string {
+	var addresses []string
+	for _, c := range contacts {
+		addresses = appendNew(addresses, c.Address)
+	}
+	return addresses
+}
+
+// sleep blocks until it is time to join again. JoinSoon shortens the wait if a replica is missing.
+// sleep returns false when the context is canceled.
+func (g *Gossip) sleep(ctx context.Context, wait time.Duration, state *joinState) bool {
+	t := time.NewTimer(wait)
+	defer t.Stop()
+	for {
+		select {
+		case <-t.C:
+			return true
+		case <-ctx.Done():
+			return false
+		case <-g.wake:
+			if state.found && !state.blank && len(g.unseen()) == 0 {
+				continue
+			}
+			state.tries = 0
+			return await.Sleep(ctx, joinPauseMin)
+		}
+	}
+}
+
+// JoinSoon makes KeepJoining join within 0.2 s if a server of Raft is not seen, no replica has
+// responded, or this replica has no cluster. It does not block.
+func (g *Gossip) JoinSoon() {
+	select {
+	case g.wake <- struct{}{}:
+	default:
+	}
+}
+
+// WrongPort returns what Callbacks.Diagnose or FetchKeys has found, or which host has no IP address, "" once a replica answers. It does
+// not block.
+func (g *Gossip) WrongPort() string { return *g.wrong.Load() }
 
 // lacksKey is the reason when nothing else is known than that the others encrypt.
 const lacksKey = "gossip at the addresses of -join is encrypted with a key that this replica does not have: start it with the same -gossip-key-file as " +
@@ -58,12 +171,16 @@ func lacksKeyAfter(member bool) int {
 }
 
 // fetchKeys calls Callbacks.FetchKeys, and keeps its reason for WrongPort. It reports whether there are newer keys.
-func (g *Gossip) fetchKeys(ctx context.Context, state *joinState) (newer bool) {
+func (g *Gossip) fetchKeys(ctx context.Context, contacts []Contact, state *joinState) (newer bool) {
 	if g.ask.FetchKeys == nil {
 		return false
 	}
-	newer, why := g.ask.FetchKeys(ctx, g.Addresses())
-	if !newer && why == "" && state.tries >= lacksKeyAfter(g.ask.Describe().Cluster != "") && g.guard.unread.Load() {
+	encrypted := slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool { return !c.encrypted() })
+	if len(encrypted) > 0 {
+		contacts = encrypted
+	}
+	newer, why := g.ask.FetchKeys(ctx, addressesOf(contacts))
+	if !newer && why == "" && state.tries >= lacksKeyAfter(!state.blank) && len(encrypted) > 0 {
 		why = lacksKey
 	}
 	if why != state.locked {
@@ -85,54 +202,4 @@ func (g *Gossip) unseen() (ids []string) {
 		}
 	}
 	return ids
-}
-
-// joinSeeds joins all seeds at once, and the last known address of each server of Raft that is not seen. It returns how
-// many nodes answered, and the errors of the others.
-func (g *Gossip) joinSeeds(ctx context.Context) (answered int, err error) {
-	g.guard.unread.Store(false)
-	seeds := g.Addresses()
-	for _, id := range g.unseen() {
-		if at := g.ask.Known(id); at != "" && !slices.Contains(seeds, at) && at != g.Address {
-			seeds = append(seeds, at)
-		}
-	}
-	var wg sync.WaitGroup
-	var mu sync.Mutex
-	for _, seed := range seeds[:min(len(seeds), MaxSeeds)] {
-		wg.Go(func() {
-			n, failed := g.Join(ctx, seed)
-			mu.Lock()
-			defer mu.Unlock()
-			answered += n
-			err = errors.Join(err, failed)
-		})
-	}
-	wg.Wait()
-	return answered, errors.Join(err, ctx.Err())
-}
-
-// unknownHost is the error for a host without an IP address.
-type unknownHost string
-
-func (h unknownHost) Error() string {
-	return string(h) + " has no IP address, or the name servers do not answer"
-}
-
-// Join joins the replica at an address (host:port), and returns how many nodes answered. It blocks for some seconds at most, and
-// does not wait for name servers after the end of the context, as Join of memberlist does.
-func (g *Gossip) Join(ctx context.Context, address string) (answered int, err error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return 0, err
-	}
-	ips := hostaddr.LookUp(ctx, host)
-	if len(ips) == 0 {
-		return 0, unknownHost(host)
-	}
-	var all []string
-	for _, ip := range ips {
-		all = append(all, net.JoinHostPort(ip.String(), port))
-	}
-	return g.List.Join(all)
 }

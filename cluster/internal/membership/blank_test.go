@@ -8,45 +8,43 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 )
 
-// A replica that gives up its own cluster to join another one says that it leaves before the other one hears of it. So no
-// leader adds it just before it restarts with another id.
-func TestJoinAsBlankLeavesFirst(t *testing.T) {
+// otherCluster starts the gossip of a replica of the cluster "theirs".
+func otherCluster(t *testing.T) (*gossip.Gossip, *gossip.Members) {
+	return startGossip(t, "127.0.0.1:0", gossip.Callbacks{
+		Describe: func() gossip.Meta { return gossip.Meta{ID: "other", Name: "other", Cluster: "theirs"} },
+		Learn:    func(gossip.Member) {},
+	})
+}
+
+// A replica that gives up its own cluster stays unknown to the other one until it has restarted. So no
+// leader adds its old id, and a rejected join leaves no trace.
+func TestJoinAsBlankStaysUnknown(t *testing.T) {
 	t.Parallel()
 	r := newReplica(t, nil, own)
-	leaving := make(chan bool, 1) // what the other one hears first
-	there, _ := startGossip(t, "127.0.0.1:0", gossip.Callbacks{
-		Describe: func() gossip.Meta { return gossip.Meta{ID: "other", Name: "other", Cluster: "theirs"} },
-		Learn: func(m gossip.Member) {
-			if m.ID == r.View.Data.ID {
-				select {
-				case leaving <- m.Left:
-				default:
-				}
-			}
-		}})
+	there, members := otherCluster(t)
 	if member, err := r.Join(t.Context(), there.Address); member || err != nil {
 		t.Fatalf("member %v, error %v", member, err)
 	}
 	<-r.Restart()
-	if !<-leaving {
-		t.Error("the other one heard of a replica that stays")
+	if theirs, ours := members.All(), r.View.Members.All(); len(theirs) != 1 || len(ours) != 1 {
+		t.Errorf("they list %+v, and this replica lists %+v", theirs, ours)
 	}
 }
 
-// An nsqd may register until the replica says that it leaves. Then the replica stays, because the registration would be lost.
+// An nsqd may register until the replica says that it leaves. The replica then stays, because the
+// registration would be lost.
 func TestJoinAsBlankLosesNothing(t *testing.T) {
 	t.Parallel()
 	r := newReplica(t, nil, own)
-	there, _ := startGossip(t, "127.0.0.1:0", gossip.Callbacks{
-		Describe: func() gossip.Meta { return gossip.Meta{ID: "other", Name: "other", Cluster: "theirs"} },
-		Learn:    func(gossip.Member) {}})
+	there, _ := otherCluster(t)
 	var once sync.Once
 	r.learns.Store(new(func(m gossip.Member) {
-		if m.ID == "other" {
+		if m.Left {
 			once.Do(func() { r.hasTopic(t) })
 		}
 	}))
-	if _, err := r.Join(t.Context(), there.Address); err == nil || !strings.Contains(err.Error(), "with 1 topics") || r.restarts() || r.Left.Load() {
+	_, err := r.Join(t.Context(), there.Address)
+	if err == nil || !strings.Contains(err.Error(), "with 1 topics") || r.restarts() || r.Left.Load() {
 		t.Errorf("error %v, restarts %v, leaves %v", err, r.restarts(), r.Left.Load())
 	}
 }

@@ -2,6 +2,7 @@
 //
 //	formation.go     Form: waits until a cluster takes this replica in, or forms a new one with others
 //	founders.go      which replicas form a new cluster, and which one of them writes its first entry
+//	consent.go       which cluster a blank replica agrees to join, and when it agrees to found one
 //	others.go        which other replicas gossip reports
 //	newcomer.go      asks the leader of a cluster why it does not add this replica
 //	waiting.go       WaitingFor: what this replica is waiting for, in a sentence for people

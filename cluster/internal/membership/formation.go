@@ -42,7 +42,7 @@ func (m *Membership) Form(ctx context.Context) error {
 			why += "; " + wrong
 		}
 		reason := WaitReason{reason: why}
-		if m.SeesOtherCluster() && !m.Left.Load() {
+		if seesOtherCluster(m.reachedMembers(), "") && !m.Left.Load() {
 			reason = asks.ask(ctx, m, why)
 		}
 		m.Waiting.Store(&reason)
@@ -62,12 +62,15 @@ func (m *Membership) tryForming(ctx context.Context) string {
 	m.deciding.Lock()
 	defer m.deciding.Unlock()
 	if m.View.Raft.LastIndex() == 0 { // otherwise the cluster is formed, and only the identity has to be written
-		why, founders := findFounders(m.Meta(), m.View.Gossip.Addresses(), m.View.Members.All())
-		if founders == nil {
-			if !m.isFirst(ctx) {
-				return why
-			}
+		why, founders := findFounders(m.Meta(), m.View.Gossip.Addresses(), m.reachedMembers())
+		switch objection := m.Objection(); {
+		case founders != nil && objection != "":
+			return objection
+		case founders != nil:
+		case clusterMayExist(m.Seeds.Survey()) == "" && m.isFirst(ctx):
 			founders = []gossip.Member{{Meta: m.Meta()}}
+		default:
+			return why
 		}
 		servers, why := firstVoters(m.View.Data.ID, founders, func(id string) (peers.Stats, error) { return m.View.Caller.Stats(ctx, id) })
 		if why != "" {

@@ -70,6 +70,7 @@ func TestFormTogether(t *testing.T) {
 func TestFormWaits(t *testing.T) {
 	r := newReplica(t, nil)
 	r.sees(gossip.Meta{ID: "m", Name: "m", Cluster: "theirs"})
+	r.reaches("theirs")
 	r.answers["m"+wire.AdmissionPath] = wire.AdmissionAnswer{Leader: "m", Name: "m", Refused: "its name is taken"}
 	for left, want := range map[bool]string{true: "it has left its cluster", false: "refuses this replica: its name is taken"} {
 		r.Left.Store(left)

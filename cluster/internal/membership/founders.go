@@ -70,7 +70,7 @@ func expecting(me gossip.Meta, members []gossip.Member) (why string, with []goss
 
 // firstVoters returns the first voters of a new cluster, which are all founders, or why the cluster cannot be formed
 // yet. id is that of this replica. ask gets the Stats of another founder, and is called for all at the same time. Each of them
-// has to answer that it has never been part of a cluster.
+// has to answer that it has never been part of a cluster, and has no objection.
 func firstVoters(id string, founders []gossip.Member, ask func(id string) (peers.Stats, error)) (servers []raft.Server, why string) {
 	stats, errs := make([]peers.Stats, len(founders)), make([]error, len(founders))
 	var asked sync.WaitGroup
@@ -86,6 +86,8 @@ func firstVoters(id string, founders []gossip.Member, ask func(id string) (peers
 			return nil, fmt.Sprintf("%s has not said yet that it is new: %v", m.Name, errs[i])
 		case stats[i].HasState:
 			return nil, fmt.Sprintf("%s has been part of a cluster before", m.Name)
+		case stats[i].Objection != "":
+			return nil, fmt.Sprintf("%s is not ready to form a cluster: %s", m.Name, stats[i].Objection)
 		}
 		servers = append(servers, raft.Server{ID: raft.ServerID(m.ID), Address: raft.ServerAddress(m.ID), Suffrage: raft.Voter})
 	}

@@ -82,6 +82,7 @@ func TestFirstVoters(t *testing.T) {
 	}{
 		"new":             {},
 		"of a cluster":    {peers.Stats{HasState: true}, nil, "r3 has been part of a cluster before"},
+		"it objects":      {peers.Stats{Objection: "no"}, nil, "r3 is not ready to form a cluster: no"},
 		"it does not say": {peers.Stats{}, errors.New("timeout"), "r3 has not said yet that it is new: timeout"},
 	} {
 		servers, why := firstVoters("1", with, func(id string) (peers.Stats, error) {

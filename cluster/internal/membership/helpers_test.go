@@ -63,7 +63,7 @@ func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *r
 		}
 	}
 	log, f := slog.New(slog.DiscardHandler), &fakes{answers: make(map[string]any)}
-	r := &replica{fakes: f, Membership: &Membership{Left: new(atomic.Bool), Restarts: make(chan struct{}), Journal: journal.New(data.ID, 1), Leader: f}}
+	r := &replica{fakes: f, Membership: &Membership{Left: new(atomic.Bool), Restarts: make(chan struct{}), Journal: journal.New(data.ID, 1), Leader: f, Seeds: f}}
 	r.Waiting.Store(new(WaitReason))
 	listener, gossipAt := ports.Pair()
 	port := wire.NewPort(listener, local{r}, log)
@@ -125,6 +125,8 @@ type fakes struct {
 	leader  string         // id of the leader that Raft knows
 	answers map[string]any // to calls of this replica, by id and path; the others fail
 
+	contacts []gossip.Contact // what is at the join addresses
+
 	mu       sync.Mutex
 	did      []string     // the calls of Leader, and to other replicas
 	check    error        // the result of CheckLeave
@@ -145,6 +147,15 @@ func (f *fakes) done() string {
 	did := strings.Join(f.did, ", ")
 	f.did = nil
 	return did
+}
+
+func (f *fakes) Survey() gossip.Survey { return gossip.Survey{Contacts: f.contacts, Current: true} }
+
+// reaches adds a join address for each of the clusters.
+func (f *fakes) reaches(clusters ...string) {
+	for _, cluster := range clusters {
+		f.contacts = append(f.contacts, gossip.Contact{Address: cluster + ":4163", State: gossip.Answered, Cluster: cluster})
+	}
 }
 
 func (*fakes) CurrentTerm() uint64 { return 1 }

@@ -3,7 +3,7 @@ package membership
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -37,16 +37,19 @@ func (m *Membership) Join(ctx context.Context, address string) (member bool, err
 	return false, m.joinAsBlank(ctx, address)
 }
 
-// joinFromNone joins as a replica that is part of no cluster. The leader at the address may add it at once.
+// joinFromNone joins as a replica that is part of no cluster. The leader at the address then adds it.
 func (m *Membership) joinFromNone(ctx context.Context, address string) error {
-	err := m.contact(ctx, address)
-	if err != nil && m.getOtherKey(ctx, address) {
-		err = m.contact(ctx, address)
+	contacts := m.View.Gossip.Peek(ctx, address, m.View.Port.Keys.Gossip())
+	if isLocked(contacts) && clusterAt(contacts) == "" {
+		if k, found := m.keysAt(ctx, address); found {
+			m.acceptKeys(k)
+			contacts = m.View.Gossip.Peek(ctx, address, m.View.Port.Keys.Gossip())
+		}
 	}
+	err := m.checkContacts(ctx, address, contacts)
 	if err != nil {
 		return err
 	}
-	m.View.Gossip.AddSeeds(address)
 	err = m.View.Data.Enter(storage.Joining, func(me *storage.Identity) {
 		me.Cluster = "" // it may have one if this replica was about to form a cluster
 		if !slices.Contains(me.Given, address) {
@@ -58,6 +61,8 @@ func (m *Membership) joinFromNone(ctx context.Context, address string) error {
 	}
 	m.Left.Store(false)
 	m.View.Gossip.Update()
+	m.View.Gossip.AddGiven(address)
+	m.View.Gossip.JoinSoon()
 	m.View.Log.Info("told to join", "address", address)
 	return nil
 }
@@ -67,19 +72,16 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	if err := m.canRestartBlank(); err != nil {
 		return err
 	}
-	m.Left.Store(true) // so that the leader there does not add it before the restart
+	contacts := m.View.Gossip.Peek(ctx, address, m.View.Port.Keys.Gossip())
+	cluster := clusterAt(contacts)
+	found := cluster != "" && cluster != m.View.Data.Cluster()
+	if !found && !(isLocked(contacts) && m.canFetchKeysAt(ctx, address)) {
+		return cmp.Or(m.checkContacts(ctx, address, contacts), api.Refuse(api.ErrRefused,
+			"the replica at %s is not part of a cluster: start one there first, or name another", address))
+	}
+	m.Left.Store(true) // from here on it accepts no nsqds and no new replicas
 	m.View.Gossip.Update()
-	err, seen := m.contact(ctx, address), m.SeesOtherCluster()
-	if err != nil && m.otherKey(ctx, address) != "" { // of another cluster; this replica gets it after the restart
-		err, seen = nil, true
-	}
-	if err == nil {
-		err = m.canRestartBlank() // again, because nsqds may have registered before Left was set
-	}
-	if err == nil && !seen {
-		err = api.Refuse(api.ErrRefused, "the replica at %s is not part of a cluster: start one there first, or name another", address)
-	}
-	if err != nil {
+	if err := m.canRestartBlank(); err != nil { // one may have arrived in the meantime
 		m.Left.Store(false)
 		m.View.Gossip.Update()
 		return err
@@ -122,23 +124,40 @@ func (h holdings) check() error {
 	return nil
 }
 
-// contact has gossip join the replica at a gossip address. It returns a refusal if there is none.
-func (m *Membership) contact(ctx context.Context, address string) error {
-	_, err := m.View.Gossip.Join(ctx, address)
-	wrong := ""
-	if err != nil {
-		wrong = cmp.Or(m.View.Port.WrongPort(context.Background(), address), m.lockedOutAt(context.Background(), address))
+// clusterAt returns the id of a cluster that responded, or "".
+func clusterAt(contacts []gossip.Contact) string {
+	for _, c := range contacts {
+		if c.Cluster != "" {
+			return c.Cluster
+		}
 	}
-	switch {
-	case wrong != "":
-		return api.Refuse(api.ErrNoAnswer, "%s", wrong)
-	case err != nil:
-		return api.Refuse(api.ErrNoAnswer, "no replica answers at gossip address %s (%s): is it the -gossip-address of a running replica, port %d by default?",
-			address, api.OneLine(err), gossip.DefaultPort)
-	case len(m.View.Gossip.List.Members()) < 2:
+	return ""
+}
+
+// isLocked reports whether a replica responded with other gossip keys.
+func isLocked(contacts []gossip.Contact) bool {
+	return slices.ContainsFunc(contacts, func(c gossip.Contact) bool { return c.State == gossip.Locked })
+}
+
+// checkContacts returns a refusal unless another replica responded at a gossip address.
+func (m *Membership) checkContacts(ctx context.Context, address string, contacts []gossip.Contact) error {
+	var failure error
+	for _, c := range contacts {
+		if c.State == gossip.Answered {
+			return nil
+		}
+		failure = errors.Join(failure, c.Err)
+	}
+	if failure == nil {
 		return api.Refuse(api.ErrRefused, "only this replica is at %s: name another replica's gossip address", address)
 	}
-	return nil
+	ctx = context.WithoutCancel(ctx)
+	if wrong := cmp.Or(m.View.Port.WrongPort(ctx, address), m.lockedOutAt(ctx, address)); wrong != "" {
+		return api.Refuse(api.ErrNoAnswer, "%s", wrong)
+	}
+	return api.Refuse(api.ErrNoAnswer,
+		"no replica answers at gossip address %s (%s): is it the -gossip-address of a running replica, port %d by default?",
+		address, api.OneLine(failure), gossip.DefaultPort)
 }
 
 // isServerAddress reports whether another server of this replica's cluster has the gossip address. It may ask DNS.
@@ -158,31 +177,4 @@ func isAt(ctx context.Context, address string) func(server string) bool {
 		return err == nil && strconv.Itoa(int(at.Port())) == port &&
 			(slices.Contains(ips, at.Addr()) || slices.ContainsFunc(ips, netip.Addr.IsLoopback) && hostaddr.IsOwn(at.Addr()))
 	}
-}
-
-// MayJoin returns an error if the replicas at the addresses where this one is to join are of another cluster than the given one.
-// Gossip may connect several clusters. MayJoin may ask DNS.
-func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
-	members := m.livingOthers()
-	if !seesOtherCluster(members, cluster) {
-		return nil
-	}
-	addresses := m.View.Data.Identity().Given // what it was told counts more than -join
-	if len(addresses) == 0 {
-		addresses = m.View.Gossip.Addresses()
-	}
-	var wrong error
-	for _, address := range addresses {
-		is := isAt(ctx, address)
-		for _, other := range members {
-			switch {
-			case other.Cluster == "" || !is(other.Gossip):
-			case other.Cluster == cluster:
-				return nil
-			default:
-				wrong = fmt.Errorf("it is to join cluster %.8s… at %s, not cluster %.8s…", other.Cluster, address, cluster)
-			}
-		}
-	}
-	return wrong
 }

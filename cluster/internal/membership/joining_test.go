@@ -94,28 +94,6 @@ func TestIsServerAddress(t *testing.T) {
 	}
 }
 
-// Gossip may connect two clusters. A new replica joins that at the address that it was told, or else one at the addresses of -join.
-func TestMayJoin(t *testing.T) {
-	r := newReplica(t, nil)
-	r.sees(gossip.Meta{ID: "10.0.0.2", Cluster: "a"})
-	r.View.Gossip.AddSeeds("10.0.0.2:4163", "10.0.0.3:4163")
-	if err := r.MayJoin(t.Context(), "a"); err != nil {
-		t.Error(err)
-	}
-	r.sees(gossip.Meta{ID: "10.0.0.3", Cluster: "b"})
-	r.sees(gossip.Meta{ID: "10.0.0.4", Cluster: "c"})
-	for _, given := range []string{"", "10.0.0.3:4163"} {
-		if err := r.View.Data.Enter(storage.Joining, func(me *storage.Identity) { me.Given = strings.Fields(given) }); err != nil {
-			t.Fatal(err)
-		}
-		for cluster, ok := range map[string]bool{"a": given == "", "b": true, "c": false} {
-			if err := r.MayJoin(t.Context(), cluster); (err == nil) != ok {
-				t.Errorf("told %q, cluster %s: %v", given, cluster, err)
-			}
-		}
-	}
-}
-
 // A replica accepts newer keys of its cluster. One of no cluster accepts those of any.
 func TestAcceptKeys(t *testing.T) {
 	has := keys.Keys{Cluster: "mine", Step: 3}
@@ -162,7 +140,7 @@ func TestFetchKeys(t *testing.T) {
 			t.Errorf("found %v, %q", found, why)
 		}
 	}
-	if !r.View.Port.Keys.Get("mine").Equal(k) || !slices.Equal(r.View.Gossip.Addresses(), at) {
+	if !r.View.Port.Keys.Get("mine").Equal(k) || len(r.View.Gossip.Addresses()) > 0 {
 		t.Errorf("it has %+v, and looks for others at %v", r.View.Port.Keys.Get("mine"), r.View.Gossip.Addresses())
 	}
 	for want, settings := range map[string]*certs.Peers{
@@ -172,6 +150,21 @@ func TestFetchKeys(t *testing.T) {
 		if found, why := newReplica(t, settings).FetchKeys(t.Context(), at); found || !strings.Contains(why, want) {
 			t.Errorf("found %v, %q; want %q", found, why, want)
 		}
+	}
+}
+
+// A cluster port on the same host may belong to another cluster that has the same CA.
+func TestFetchKeysIgnoresUnrelatedCluster(t *testing.T) {
+	ca := certstest.New(t, "ours")
+	unrelated := newReplica(t, ca.Peers(t, true), own)
+	k := keys.First("mine")
+	k.Gossip = k.Gossip.With(keys.New())
+	unrelated.gets(t, k)
+	unrelated.serve(t)
+	r, seed := newReplica(t, ca.Peers(t, true)), newReplica(t, nil)
+	r.View.Port.Book.AddAddress("seeker", unrelated.View.Port.Listener.Addr().String())
+	if found, _ := r.FetchKeys(t.Context(), []string{seed.View.Gossip.Address}); found {
+		t.Errorf("it took %+v", r.View.Port.Keys.Get("mine"))
 	}
 }
 
@@ -197,6 +190,9 @@ func TestJoinWithAnotherKey(t *testing.T) {
 		t.Errorf("it has the key %s, want %s", got, want)
 	}
 	alone := encrypted("mine", own)
+	if err := alone.View.Data.Update(func(me *storage.Identity) { me.Cluster = "its own" }); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := alone.Join(t.Context(), member.View.Gossip.Address); err != nil {
 		t.Fatal(err)
 	}

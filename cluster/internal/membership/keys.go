@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
@@ -31,7 +32,7 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	for i, address := range ports {
 		wg.Go(func() {
 			var other peers.Hello
-			if newer[i], other = m.fetchFrom(ctx, address); !newer[i] && hasGossip(ctx, address, addresses) {
+			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] && hasGossip(ctx, address, addresses) {
 				reasons[i] = m.lockedOut(ctx, address, other)
 			}
 		})
@@ -43,56 +44,82 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	return false, cmp.Or(reasons...) // one is enough, because the replicas of a cluster have the same
 }
 
-// fetchFrom gets the keys from one replica, and reports whether they are newer. It also returns what that
-// replica says of itself, if it gives its keys or there is no TLS.
-func (m *Membership) fetchFrom(ctx context.Context, address string) (newer bool, other peers.Hello) {
+// fetchFrom gets the keys from the replica at a cluster port, and reports whether they are newer. It also
+// returns what that replica says of itself, if it gives its keys or there is no TLS.
+//
+// A cluster port is only a guess, and may belong to another cluster with the same CA. So a blank replica
+// keeps the keys only if they get it further at the given gossip addresses.
+func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []string) (newer bool, other peers.Hello) {
 	if m.View.Port.TLS == nil { // keys travel only over TLS
-		other, _ = m.View.Port.Probe(ctx, "", address)
+		other, _ = m.View.Port.Probe(ctx, "", port)
 		return false, other
 	}
-	k, other, err := wire.AskKeys(ctx, m.View.Port, address)
+	k, other, err := wire.AskKeys(ctx, m.View.Port, port)
 	if err != nil {
 		return false, peers.Hello{}
 	}
+	blank := m.View.Data.Cluster() == ""
+	if blank && m.countOpened(ctx, k, addresses) <= m.Seeds.Survey().MostReached() {
+		return false, other
+	}
 	if newer = m.acceptKeys(k); newer {
-		m.View.Gossip.AddSeeds(other.Gossip) // the addresses of -join may be old
-		m.View.Log.Info("got the keys of the cluster", "cluster", k.Cluster, "from", address)
+		if !blank {
+			m.View.Gossip.Remember(other.Gossip) // the addresses of -join may be old
+		}
+		m.View.Log.Info("got the keys of the cluster", "cluster", k.Cluster, "from", port)
 	}
 	return newer, other
 }
 
-// otherKey returns the cluster port of the replica at a gossip address if that replica encrypts gossip with another key
-// than this one. Otherwise, or without TLS, it returns "". It may block for three seconds.
-func (m *Membership) otherKey(ctx context.Context, address string) (port string) {
+// countOpened returns at how many of the gossip addresses the cluster of k responds to its gossip keys.
+func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []string) int {
+	var opened atomic.Int32
+	var wg sync.WaitGroup
+	for _, address := range addresses {
+		wg.Go(func() {
+			for _, c := range m.View.Gossip.Peek(ctx, address, k.Gossip) {
+				if c.Cluster == k.Cluster {
+					opened.Add(1)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return int(opened.Load())
+}
+
+// keysAt fetches the keys of the cluster at a gossip address, without storing them. That needs TLS. It may
+// block for three seconds.
+func (m *Membership) keysAt(ctx context.Context, address string) (k keys.Keys, found bool) {
 	if m.View.Port.TLS == nil {
-		return ""
+		return keys.Keys{}, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
 	defer cancel()
-	_, wanted, _ := net.SplitHostPort(address)
 	for _, port := range m.clusterPorts([]string{address}, nil) {
-		other, err := m.View.Port.Probe(ctx, "", port)
-		if _, at, _ := net.SplitHostPort(other.Gossip); err != nil || at != wanted { // another replica on the same host
-			continue
-		}
-		if other.GossipKey != "" && other.GossipKey != m.View.Port.Keys.Gossip().Used() {
-			return port
+		k, _, err := wire.AskKeys(ctx, m.View.Port, port)
+		if err == nil && m.countOpened(ctx, k, []string{address}) > 0 {
+			return k, true
 		}
 	}
-	return ""
+	return keys.Keys{}, false
 }
 
-// getOtherKey gets the keys of the cluster at a gossip address for a replica of no cluster, and reports whether they are new to it. It
-// may block for six seconds.
-func (m *Membership) getOtherKey(ctx context.Context, address string) bool {
-	port := m.otherKey(ctx, address)
-	if port == "" {
+// canFetchKeysAt reports whether the replica at a gossip address has its own gossip key and accepts this
+// replica's certificate. A member cannot fetch the keys of another cluster, but it can find out that it
+// will get them once it is blank. It may block for three seconds.
+func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
+	if m.View.Port.TLS == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
 	defer cancel()
-	newer, _ := m.fetchFrom(ctx, port)
-	return newer
+	_, wanted, _ := net.SplitHostPort(address)
+	return slices.ContainsFunc(m.clusterPorts([]string{address}, nil), func(port string) bool {
+		other, err := m.View.Port.Probe(ctx, "", port)
+		_, at, _ := net.SplitHostPort(other.Gossip) // another replica may run on the same host
+		return err == nil && at == wanted && other.GossipKey != ""
+	})
 }
 
 // acceptKeys stores the keys of this replica's cluster, or of the one that it may join, and reports whether they are newer.

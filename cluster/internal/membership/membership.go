@@ -20,6 +20,11 @@ type Leader interface {
 	RemoveSelf(ctx context.Context, force bool) error
 }
 
+// Surveyor reports what is at this replica's join addresses. It must not block.
+type Surveyor interface {
+	Survey() gossip.Survey
+}
+
 // Membership forms, joins and leaves clusters on behalf of this replica. Package cluster sets the exported fields
 // before it starts anything.
 type Membership struct {
@@ -28,6 +33,7 @@ type Membership struct {
 	Meta          func() gossip.Meta // what gossip tells others about this replica
 	Journal       *journal.Journal
 	Leader        Leader
+	Seeds         Surveyor
 	Predecessors  Predecessors
 
 	Left        *atomic.Bool               // it is leaving or has left its cluster: no leader may add it

@@ -51,7 +51,7 @@ func (n *newcomer) ask(ctx context.Context, m *Membership, seen string) WaitReas
 	if time.Since(n.asked) < askEvery {
 		return n.last
 	}
-	of := slices.DeleteFunc(m.View.Members.All(), func(m gossip.Member) bool { return !m.Alive || m.Cluster == "" })
+	of := slices.DeleteFunc(m.reachedMembers(), func(m gossip.Member) bool { return !m.Alive || m.Cluster == "" })
 	n.last = WaitReason{reason: seen}
 	if len(of) > 0 {
 		n.last = m.askAdmission(ctx, of, seen)

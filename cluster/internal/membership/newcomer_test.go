@@ -43,6 +43,7 @@ func TestAskAdmission(t *testing.T) {
 		for id, cluster := range map[string]string{"a": "theirs", "b": "theirs", "c": "theirs", "d": "theirs", "0": ""} {
 			r.sees(gossip.Meta{ID: id, Name: id, Cluster: cluster})
 		}
+		r.reaches("theirs")
 		r.answers = c.answers
 		for _, did := range [][]string{c.did, nil} {
 			got := asks.ask(t.Context(), r.Membership, "as seen")

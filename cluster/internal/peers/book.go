@@ -122,6 +122,7 @@ func (b *Book) forgetOldest(newest *Record) {
 		return cmp.Or(cmp.Compare(min(1, len(x.Addresses)), min(1, len(y.Addresses))), cmp.Compare(x.heard, y.heard))
 	})
 	delete(b.records, oldest.ID)
+	delete(b.waiting, oldest.ID)
 }
 
 // Get returns a copy of the record of an id, an empty Record if there is none.

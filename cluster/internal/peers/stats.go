@@ -21,6 +21,9 @@ type Stats struct {
 	WriteMS       int64  `json:"write_ms"`    // storage.DiskWatch.WriteTime
 	Unready       string `json:"unready"`     // why it is not ready, "" if it is
 
+	// Objection says why a blank replica must not be a founder of a new cluster now. It is "" if it may.
+	Objection string `json:"objection,omitempty"`
+
 	RaftTimeoutMS int64            `json:"raft_timeout_ms"`
 	RoundTripsMS  map[string]int64 `json:"round_trips_ms"` // to other replicas, by id; rounded up
 

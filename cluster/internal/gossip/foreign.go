@@ -1,0 +1,86 @@
+package gossip
+
+import (
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+)
+
+const (
+	// foreignFor is how long a node of another cluster is shunned after it was last heard of. It
+	// spans several of memberlist's push/pull rounds.
+	foreignFor = 2 * time.Minute
+	// maxForeign bounds the shunned nodes, because any program may invent them.
+	maxForeign = 256
+)
+
+// checkCluster returns an error for a node of a cluster that this replica neither belongs to nor has
+// reached at its own join addresses.
+func (g *Gossip) checkCluster(node string, m Meta) error {
+	own := g.ask.Describe().Cluster
+	if m.IsOf(own) || (own == "" && g.Survey().Clusters()[m.Cluster] > 0) {
+		return nil
+	}
+	rejection := fmt.Errorf("it belongs to another cluster, %.8s…", m.Cluster)
+	listed := g.members.node(node)
+	// A running replica never moves from one cluster to another, so this announcement is forged, or it
+	// is of a later start that must not displace the server.
+	if listed.Cluster == own && own != "" || g.members.isServer(m.ID) {
+		return rejection
+	}
+	g.foreign.add(node, m.Cluster)
+	if listed.Alive && listed.Cluster == "" {
+		// A blank neighbour has joined a cluster, perhaps one that it has founded with this replica.
+		return nil
+	}
+	return rejection
+}
+
+// shuns reports whether nothing may be sent to a node, because it belongs to another cluster.
+// memberlist cannot be told to drop a node, but it declares one dead that it cannot reach.
+func (g *Gossip) shuns(node string) bool {
+	cluster := g.members.node(node).Cluster
+	if cluster == "" {
+		cluster = g.foreign.clusterOf(node)
+	}
+	if cluster == "" {
+		return false
+	}
+	own := g.ask.Describe().Cluster
+	return own != "" && own != cluster
+}
+
+// foreignNodes remembers the nodes of other clusters that were announced recently, by name. It is safe
+// for concurrent use, and the zero value is empty.
+type foreignNodes struct {
+	mu    sync.Mutex
+	nodes map[string]foreignNode
+}
+
+type foreignNode struct {
+	cluster string
+	heard   time.Time
+}
+
+func (f *foreignNodes) add(node, cluster string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.nodes == nil {
+		f.nodes = make(map[string]foreignNode)
+	}
+	maps.DeleteFunc(f.nodes, func(_ string, n foreignNode) bool { return time.Since(n.heard) > foreignFor })
+	if _, known := f.nodes[node]; known || len(f.nodes) < maxForeign {
+		f.nodes[node] = foreignNode{cluster: cluster, heard: time.Now()}
+	}
+}
+
+// clusterOf returns the cluster of a node, or "" if it is not remembered.
+func (f *foreignNodes) clusterOf(node string) string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if n := f.nodes[node]; time.Since(n.heard) <= foreignFor {
+		return n.cluster
+	}
+	return ""
+}

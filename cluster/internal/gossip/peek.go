@@ -1,0 +1,164 @@
+package gossip
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+	"github.com/hashicorp/memberlist"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+)
+
+// Joining with memberlist merges both member lists before either side can see whom it is talking to.
+// A peek is the same push/pull exchange with an empty list: it returns what the other side knows, and
+// changes nothing on either side. memberlist has no API for that, so this file speaks its stream format.
+
+// encryptionVersion is the format of encrypted messages in memberlist's protocol version 2: AES-GCM
+// with the nonce in front, and no padding.
+const encryptionVersion = 1
+
+var (
+	errEncrypted    = errors.New("its gossip is encrypted with a key that this replica does not have")
+	errNotEncrypted = errors.New("its gossip is not encrypted, and this replica's is")
+)
+
+// pullMembers asks the replica at the other end of conn for its living members.
+func pullMembers(ctx context.Context, conn net.Conn, ring keys.Ring) ([]Member, error) {
+	if err := conn.SetDeadline(time.Now().Add(seedTimeout)); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
+	request, err := emptyPushPull(ring)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.Write(request); err != nil {
+		return nil, err
+	}
+	response := bufio.NewReader(conn)
+	first, err := response.Peek(1)
+	if err != nil {
+		return nil, err
+	}
+	if first[0] == encryptMsg {
+		plain, err := decryptStream(response, ring)
+		if err != nil {
+			return nil, err
+		}
+		return decodeMembers(bytes.NewReader(plain))
+	}
+	members, err := decodeMembers(response)
+	if len(ring.Keys) > 0 && (err == nil || errors.Is(err, errRejected)) {
+		return nil, errNotEncrypted
+	}
+	return members, err
+}
+
+// emptyPushPull returns a push/pull request without nodes, encrypted with the ring's primary key if
+// it has one.
+func emptyPushPull(ring keys.Ring) ([]byte, error) {
+	plain := bytes.NewBuffer([]byte{pushPullMsg})
+	if err := codec.NewEncoder(plain, new(codec.MsgpackHandle)).Encode(stateHeader{}); err != nil {
+		return nil, err
+	}
+	if len(ring.Keys) == 0 {
+		return plain.Bytes(), nil
+	}
+	aead, err := newAEAD(ring.Keys[0])
+	if err != nil {
+		return nil, err
+	}
+	header := binary.BigEndian.AppendUint32([]byte{encryptMsg}, uint32(1+plain.Len()+aead.Overhead()))
+	sealed := aead.Seal([]byte{encryptionVersion}, nil, plain.Bytes(), header)
+	return append(header, sealed...), nil
+}
+
+// decryptStream reads one encrypted message, and opens it with any key of the ring.
+func decryptStream(in io.Reader, ring keys.Ring) ([]byte, error) {
+	header := make([]byte, 5)
+	if _, err := io.ReadFull(in, header); err != nil {
+		return nil, err
+	}
+	size := binary.BigEndian.Uint32(header[1:])
+	if size == 0 || size > maxStream {
+		return nil, fmt.Errorf("%w: an encrypted message of %d bytes", errForeign, size)
+	}
+	sealed := make([]byte, size)
+	if _, err := io.ReadFull(in, sealed); err != nil {
+		return nil, err
+	}
+	for _, key := range ring.Keys {
+		aead, err := newAEAD(key)
+		if err != nil {
+			return nil, err
+		}
+		if plain, err := aead.Open(nil, nil, sealed[1:], header); err == nil {
+			return plain, nil
+		}
+	}
+	return nil, errEncrypted
+}
+
+func newAEAD(key keys.Key) (cipher.AEAD, error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
+}
+
+// errRejected means that memberlist responded with an error, which it does for a request that it
+// cannot decrypt.
+var errRejected = errors.New("it rejected the request")
+
+// decodeMembers decodes a push/pull response, and returns the valid nodes that are alive.
+func decodeMembers(response io.Reader) ([]Member, error) {
+	checked, err := readStream(response, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	in := bufio.NewReader(checked)
+	switch kind, err := in.ReadByte(); {
+	case err != nil:
+		return nil, err
+	case kind == errMsg:
+		return nil, errRejected
+	case kind != pushPullMsg:
+		return nil, fmt.Errorf("%w: its first byte is %d", errForeign, kind)
+	}
+	dec := codec.NewDecoder(in, new(codec.MsgpackHandle))
+	var header stateHeader
+	if err := dec.Decode(&header); err != nil {
+		return nil, err
+	}
+	var members []Member
+	for range header.Nodes {
+		var n nodeState
+		if err := dec.Decode(&n); err != nil {
+			return nil, err
+		}
+		ip, validIP := netip.AddrFromSlice(n.Addr)
+		meta, err := decodeMeta(n.Meta)
+		if err != nil || !validIP || memberlist.NodeStateType(n.State) != memberlist.StateAlive {
+			continue
+		}
+		members = append(members, Member{
+			Meta:   meta,
+			Node:   n.Name,
+			Gossip: netip.AddrPortFrom(ip.Unmap(), n.Port).String(),
+			Alive:  true,
+		})
+	}
+	return members, nil
+}

@@ -1,0 +1,134 @@
+package gossip
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Addresses returns the join addresses (host:port): those of -join, and those of `lookupctl join`.
+func (g *Gossip) Addresses() []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return appendNew(slices.Clone(g.seeds), g.given...)
+}
+
+// AddSeeds adds addresses (host:port) of -join.
+func (g *Gossip) AddSeeds(addresses ...string) { g.add(&g.seeds, addresses) }
+
+// AddGiven adds addresses (host:port) of `lookupctl join`. They take precedence over those of -join.
+func (g *Gossip) AddGiven(addresses ...string) { g.add(&g.given, addresses) }
+
+// Remember adds addresses (host:port) where members of this replica's cluster were seen. They may
+// belong to any machine by now, so they only serve to find that cluster again.
+func (g *Gossip) Remember(addresses ...string) { g.add(&g.remembered, addresses) }
+
+func (g *Gossip) add(to *[]string, addresses []string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	*to = slices.DeleteFunc(appendNew(*to, addresses...), func(a string) bool { return a == g.Address })
+}
+
+// appendNew appends the addresses that the list does not contain yet.
+func appendNew(list []string, addresses ...string) []string {
+	for _, a := range addresses {
+		if !slices.Contains(list, a) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// joinRound peeks at every address, joins those that lead to the right replicas, and returns what it
+// has found.
+func (g *Gossip) joinRound(ctx context.Context) []Contact {
+	if cluster := g.ask.Describe().Cluster; cluster != "" {
+		return g.rejoin(ctx, cluster)
+	}
+	return g.joinAsBlank(ctx)
+}
+
+// joinAsBlank surveys the join addresses. It joins the clusters there, or the other blank replicas if
+// there is no cluster.
+func (g *Gossip) joinAsBlank(ctx context.Context) []Contact {
+	began := time.Now()
+	contacts := g.peekAll(ctx, g.Addresses(), func(Contact) {})
+	g.mu.Lock()
+	for i := range contacts {
+		contacts[i].Given = slices.Contains(g.given, contacts[i].Address)
+	}
+	g.mu.Unlock()
+	g.storeSurvey(began, contacts)
+	clusters := Survey{Contacts: contacts}.Clusters()
+	var wg sync.WaitGroup
+	for _, c := range contacts {
+		if c.State == Answered && (len(clusters) == 0 || clusters[c.Cluster] > 0) {
+			wg.Go(func() { g.join(c) })
+		}
+	}
+	wg.Wait()
+	return contacts
+}
+
+// rejoin joins the addresses where this replica's own cluster responds. It tries the join addresses,
+// the remembered ones, and the last known address of each server that gossip does not see.
+func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
+	g.mu.Lock()
+	seeds := slices.Clone(g.seeds)
+	addresses := appendNew(slices.Clone(seeds), slices.Concat(g.given, g.remembered)...)
+	g.mu.Unlock()
+	for _, id := range g.unseen() {
+		if at := g.ask.Known(id); at != "" {
+			addresses = appendNew(addresses, at)
+		}
+	}
+	isOurs := func(m Member) bool {
+		return m.Node != g.name && (m.Cluster == cluster || (m.Cluster == "" && g.members.isServer(m.ID)))
+	}
+	contacts := g.peekAll(ctx, addresses, func(c Contact) {
+		if (c.Cluster == "" || c.Cluster == cluster) && slices.ContainsFunc(c.members, isOurs) {
+			g.join(c)
+		}
+	})
+
+	// Another cluster at a remembered address is normal, because addresses are reused. It is worth
+	// reporting at a -join address, and under the id of one of our servers, as after `raftlookupd recover`.
+	var sightings []Member
+	for _, c := range contacts {
+		for _, m := range c.responder() {
+			if !m.IsOf(cluster) && (slices.Contains(seeds, c.Address) || g.members.isServer(m.ID)) {
+				m.Meta = g.asListed(m.Meta)
+				sightings = append(sightings, m)
+			}
+		}
+	}
+	g.members.setSightings(sightings)
+
+	if len(g.members.servers()) > 1 && len(g.unseen()) == 0 {
+		// From here on Callbacks.Known has newer addresses.
+		g.mu.Lock()
+		g.given = nil
+		g.remembered = nil
+		g.mu.Unlock()
+	}
+	return contacts
+}
+
+// peekAll calls peekEach for all addresses concurrently.
+func (g *Gossip) peekAll(ctx context.Context, addresses []string, found func(Contact)) []Contact {
+	results := make([][]Contact, min(len(addresses), MaxSeeds))
+	var wg sync.WaitGroup
+	for i := range results {
+		wg.Go(func() { results[i] = g.peekEach(ctx, addresses[i], g.ring(), found) })
+	}
+	wg.Wait()
+	return slices.Concat(results...)
+}
+
+// join exchanges member lists with the replica that a peek has found. The next round retries a failure.
+func (g *Gossip) join(c Contact) {
+	if _, err := g.List.Join([]string{c.ip.String()}); err != nil {
+		g.log.Debug("gossip: join failed", "address", c.Address, "error", err)
+	}
+}

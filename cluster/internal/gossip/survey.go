@@ -1,0 +1,260 @@
+package gossip
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
+	"github.com/raftlookupd/raftlookupd/internal/platform"
+)
+
+// resolveTimeout bounds the DNS lookup of one address.
+const resolveTimeout = 5 * time.Second
+
+// ContactState is the outcome of a peek at one IP address.
+type ContactState int
+
+// The outcomes of a peek.
+const (
+	Silent   ContactState = iota // the machine or DNS does not respond, so anything may be there
+	Absent                       // no replica runs there: the connection is refused, or the name does not exist
+	Stalled                      // the connection is accepted, but no response arrives
+	Locked                       // a replica responds, but uses other gossip keys
+	Self                         // the address is this replica's own
+	Answered                     // another replica responded
+)
+
+// Contact describes what is at one IP address of a gossip address.
+type Contact struct {
+	Address string // host:port, as it was configured
+	Given   bool   // the address came from `lookupctl join`
+	State   ContactState
+	Cluster string    // id of the cluster of the replica that responded; "" if it has none
+	Err     error     // why no replica responded
+	Since   time.Time // when the address was first seen in this state
+
+	ip      netip.AddrPort
+	members []Member // the living members that the replica there knows
+}
+
+// responds reports whether a replica is known to run at the address.
+func (c Contact) responds() bool { return c.State == Answered || c.State == Self || c.State == Locked }
+
+// encrypted reports whether the replica there uses a gossip key that this one lacks.
+func (c Contact) encrypted() bool { return errors.Is(c.Err, errEncrypted) }
+
+// responder returns the member that is at the address itself. It returns all members if none announces
+// that address, as behind a NAT or a load balancer.
+func (c Contact) responder() []Member {
+	var found []Member
+	for _, m := range c.members {
+		if m.Gossip == c.ip.String() && (found == nil || m.Incarnation > found[0].Incarnation) {
+			found = []Member{m}
+		}
+	}
+	if found == nil {
+		return c.members
+	}
+	return found
+}
+
+// Survey is what this replica last found at its join addresses.
+type Survey struct {
+	Contacts []Contact
+	// Current is false before the first survey, and after a known replica has joined a cluster since.
+	Current bool
+}
+
+// decisive returns the contacts that say which cluster to join. `lookupctl join` overrides -join.
+func (s Survey) decisive() []Contact {
+	given := slices.DeleteFunc(slices.Clone(s.Contacts), func(c Contact) bool { return !c.Given })
+	if slices.ContainsFunc(given, func(c Contact) bool { return c.Cluster != "" || c.encrypted() }) {
+		return given
+	}
+	return s.Contacts
+}
+
+// Clusters returns the clusters that this replica has reached, each with the number of its addresses.
+func (s Survey) Clusters() map[string]int {
+	clusters := make(map[string]int)
+	for _, c := range s.decisive() {
+		if c.Cluster != "" {
+			clusters[c.Cluster]++
+		}
+	}
+	return clusters
+}
+
+// MostReached returns the greatest number of addresses that belong to one cluster.
+func (s Survey) MostReached() int {
+	most := 0
+	for _, n := range s.Clusters() {
+		most = max(most, n)
+	}
+	return most
+}
+
+// NeedsKeys reports whether the addresses with an unknown gossip key are at least as many as those of
+// any cluster that was reached. The cluster to join may then be one that this replica cannot read yet.
+func (s Survey) NeedsKeys() bool {
+	encrypted := slices.DeleteFunc(slices.Clone(s.decisive()), func(c Contact) bool { return !c.encrypted() })
+	return len(encrypted) > 0 && len(encrypted) >= s.MostReached()
+}
+
+// Survey returns what KeepJoining last found at the join addresses. It does not block.
+func (g *Gossip) Survey() Survey {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	nowhere := len(g.seeds)+len(g.given) == 0
+	return Survey{Contacts: g.contacts, Current: nowhere || g.surveyed.After(g.outdated)}
+}
+
+// storeSurvey publishes the result of a survey that began at the given time.
+func (g *Gossip) storeSurvey(began time.Time, contacts []Contact) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i, c := range contacts {
+		same := func(old Contact) bool { return old.Address == c.Address && old.ip == c.ip && old.State == c.State }
+		if k := slices.IndexFunc(g.contacts, same); k >= 0 {
+			contacts[i].Since = g.contacts[k].Since
+		}
+	}
+	g.contacts = contacts
+	g.surveyed = began
+}
+
+// outdateSurvey marks the last survey as not current, and starts another one soon.
+func (g *Gossip) outdateSurvey() {
+	g.mu.Lock()
+	g.outdated = time.Now()
+	g.mu.Unlock()
+	g.JoinSoon()
+}
+
+// Peek finds out what is at each IP address of a gossip address (host:port), using the given keys. It
+// changes nothing, here or there. It blocks for some seconds at most.
+func (g *Gossip) Peek(ctx context.Context, address string, ring keys.Ring) []Contact {
+	return g.peekEach(ctx, address, ring, func(Contact) {})
+}
+
+// peekEach is Peek. It also calls found concurrently for each IP address, as soon as its result is known.
+func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, found func(Contact)) []Contact {
+	ips, failure := resolve(ctx, address)
+	if len(ips) == 0 {
+		return []Contact{failure}
+	}
+	contacts := make([]Contact, min(len(ips), MaxSeeds))
+	var wg sync.WaitGroup
+	for i := range contacts {
+		wg.Go(func() {
+			contacts[i] = g.peekAt(ctx, address, ips[i], ring)
+			found(contacts[i])
+		})
+	}
+	wg.Wait()
+
+	// A dual-stack name often leads to replicas that listen on one address family only.
+	responds := make(map[bool]bool)
+	for _, c := range contacts {
+		responds[c.ip.Addr().Is4()] = responds[c.ip.Addr().Is4()] || c.responds()
+	}
+	return slices.DeleteFunc(contacts, func(c Contact) bool {
+		return !responds[c.ip.Addr().Is4()] && responds[!c.ip.Addr().Is4()]
+	})
+}
+
+// resolve returns the IP addresses of host:port. If there are none, failure says why.
+func resolve(ctx context.Context, address string) (all []netip.AddrPort, failure Contact) {
+	failure = Contact{Address: address, State: Absent, Since: time.Now()}
+	host, port, err := SplitHostPort(address)
+	if err != nil {
+		failure.Err = err
+		return nil, failure
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", strings.Trim(host, "[]"))
+	for _, ip := range ips {
+		all = append(all, netip.AddrPortFrom(ip.Unmap(), uint16(port)))
+	}
+	if dns, ok := errors.AsType[*net.DNSError](err); ok && !dns.IsNotFound {
+		failure.State = Silent
+	}
+	failure.Err = unknownHost(host)
+	return all, failure
+}
+
+// unknownHost is the error for a host without an IP address.
+type unknownHost string
+
+func (h unknownHost) Error() string {
+	return string(h) + " has no IP address, or the name servers do not answer"
+}
+
+func (g *Gossip) peekAt(ctx context.Context, address string, ip netip.AddrPort, ring keys.Ring) Contact {
+	c := Contact{Address: address, Since: time.Now(), ip: ip}
+	if g.listensAt(ip) {
+		c.State = Self
+		return c
+	}
+	dialer := net.Dialer{Timeout: seedTimeout}
+	conn, err := dialer.DialContext(ctx, "tcp", ip.String())
+	if err != nil {
+		c.Err = err
+		if platform.IsRefused(err) {
+			c.State = Absent
+		}
+		return c
+	}
+	defer func() { _ = conn.Close() }()
+	c.members, c.Err = pullMembers(ctx, conn, ring)
+	switch {
+	case errors.Is(c.Err, os.ErrDeadlineExceeded):
+		c.State = Stalled
+	case c.encrypted(), errors.Is(c.Err, errNotEncrypted), errors.Is(c.Err, errRejected):
+		c.State = Locked
+	case c.Err != nil:
+		c.State = Absent
+	case len(c.members) == 1 && c.members[0].Node == g.name:
+		c.State = Self
+	default:
+		c.State = Answered
+		c.Cluster = commonestCluster(c.responder())
+	}
+	return c
+}
+
+// listensAt reports whether an address leads to this replica's own gossip port.
+func (g *Gossip) listensAt(ip netip.AddrPort) bool {
+	switch {
+	case ip == g.at:
+		return true
+	case int(ip.Port()) != g.Port:
+		return false
+	case g.bound.IsValid() && !g.bound.IsUnspecified():
+		return ip.Addr() == g.bound
+	}
+	return hostaddr.IsOwn(ip.Addr())
+}
+
+// commonestCluster returns the cluster that most of the members belong to, or "" if all are blank.
+func commonestCluster(members []Member) (cluster string) {
+	counts := make(map[string]int)
+	for _, m := range members {
+		if m.Cluster == "" {
+			continue
+		}
+		if counts[m.Cluster]++; counts[m.Cluster] > counts[cluster] {
+			cluster = m.Cluster
+		}
+	}
+	return cluster
+}

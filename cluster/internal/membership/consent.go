@@ -1,0 +1,131 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+)
+
+// A blank replica becomes a member in one of two ways, and must consent to either: a leader adds it
+// after it has accepted that cluster's keys (MayJoin), or a founder lists it in the first configuration
+// after it has raised no objection (Objection). Both depend only on what this replica has found at its
+// own join addresses, never on who has contacted it.
+
+const (
+	// absentGrace is how long founding waits for a join address at which no replica runs. A member of
+	// an existing cluster may be restarting there.
+	absentGrace = 10 * time.Second
+	// silentGrace is the same for an address that does not respond at all.
+	silentGrace = 30 * time.Second
+	// smallestHiddenCluster is the least number of silent addresses that block founding for good.
+	smallestHiddenCluster = 3
+)
+
+// MayJoin returns an error unless this blank replica should join the given cluster. If its join addresses
+// lead to several, it chooses the one at most addresses, and disregards those that have no leader.
+// MayJoin may block for a call to each other cluster.
+func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
+	survey := m.Seeds.Survey()
+	reached := survey.Clusters()
+	if reached[cluster] == 0 {
+		return fmt.Errorf("cluster %.8s… is at none of its -join addresses", cluster)
+	}
+	const choose = "correct -join, or choose a cluster with lookupctl join ADDRESS"
+	if survey.NeedsKeys() {
+		return errors.New("some of its -join addresses use gossip keys that it does not have: " + choose)
+	}
+	for other, addresses := range reached {
+		if other != cluster && addresses >= reached[cluster] && m.mayHaveLeader(ctx, other) {
+			return fmt.Errorf("its -join addresses also lead to cluster %.8s…: %s", other, choose)
+		}
+	}
+	return nil
+}
+
+// mayHaveLeader reports false only if a member of the cluster confirms that it knows no leader.
+func (m *Membership) mayHaveLeader(ctx context.Context, cluster string) bool {
+	members := m.livingOthers()
+	i := slices.IndexFunc(members, func(other gossip.Member) bool { return other.Cluster == cluster })
+	if i < 0 {
+		return true
+	}
+	a, err := m.admissionAt(ctx, members[i].ID)
+	return err != nil || a.Leader != ""
+}
+
+// reachedMembers returns the members that gossip reports, without those of clusters that are at none of
+// the join addresses.
+func (m *Membership) reachedMembers() []gossip.Member {
+	reached := m.Seeds.Survey().Clusters()
+	return slices.DeleteFunc(m.View.Members.All(), func(other gossip.Member) bool {
+		return other.Cluster != "" && reached[other.Cluster] == 0
+	})
+}
+
+// Objection returns why this replica must not be a founder of a new cluster now, or "". It does not block.
+func (m *Membership) Objection() string {
+	survey := m.Seeds.Survey()
+	if why := clusterMayExist(survey); why != "" {
+		return why
+	}
+	return unconfirmedAddresses(survey, m.Meta().Expect, time.Now())
+}
+
+// clusterMayExist returns why a replica that runs at a join address may belong to a cluster, or "".
+func clusterMayExist(survey gossip.Survey) string {
+	if !survey.Current {
+		return "the -join addresses are being checked"
+	}
+	for _, c := range survey.Contacts {
+		switch {
+		case c.Cluster != "":
+			return fmt.Sprintf("cluster %.8s… exists at %s", c.Cluster, c.Address)
+		case c.State == gossip.Locked:
+			return fmt.Sprintf("the replica at %s may belong to a cluster: %v", c.Address, c.Err)
+		case c.State == gossip.Stalled:
+			return fmt.Sprintf("%s accepts connections but does not respond, and may belong to a cluster", c.Address)
+		}
+	}
+	return ""
+}
+
+// unconfirmedAddresses returns why join addresses without a running replica prevent founding, or "".
+//
+// Nothing can prove that such an address is unused, and -join may name machines that do not exist yet.
+// So each one delays founding for a while, and only enough silent ones to hide a whole cluster block it.
+func unconfirmedAddresses(survey gossip.Survey, expect int, now time.Time) string {
+	var missing, silent []string
+	var answered bool
+	var wait time.Duration
+	for _, c := range survey.Contacts {
+		switch c.State {
+		case gossip.Answered:
+			answered = true
+		case gossip.Absent:
+			missing = append(missing, c.Address)
+			wait = max(wait, absentGrace-now.Sub(c.Since))
+		case gossip.Silent:
+			missing = append(missing, c.Address)
+			silent = append(silent, c.Address)
+			wait = max(wait, silentGrace-now.Sub(c.Since))
+		}
+	}
+	switch {
+	case len(missing) > 0 && !answered:
+		return "no replica answers at the addresses of -join: " + listAddresses(missing)
+	case len(silent) >= max(expect, smallestHiddenCluster):
+		return "a cluster may exist at " + listAddresses(silent) + ", which cannot be reached: " +
+			"restore the connection, or take these addresses out of -join"
+	case wait > 0:
+		return "giving " + listAddresses(missing) + " of -join some seconds to respond, in case a cluster exists there"
+	}
+	return ""
+}
+
+// listAddresses joins addresses. One name may stand for several IP addresses in a row.
+func listAddresses(addresses []string) string { return strings.Join(slices.Compact(addresses), ", ") }

@@ -1,0 +1,80 @@
+package membership
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+)
+
+func TestMayJoin(t *testing.T) {
+	for name, c := range map[string]struct {
+		reached    []string // the cluster at each -join address
+		given      string   // the cluster at the address of lookupctl join
+		leaderless string
+		want       []string
+	}{
+		"it was only contacted":     {},
+		"one cluster":               {reached: []string{"a", ""}, want: []string{"a"}},
+		"one address was reused":    {reached: []string{"a", "a", "b"}, want: []string{"a"}},
+		"two clusters":              {reached: []string{"a", "b"}},
+		"one has no leader":         {reached: []string{"a", "b", "b"}, leaderless: "b", want: []string{"a", "b"}},
+		"lookupctl join settles it": {reached: []string{"a", "a"}, given: "b", want: []string{"b"}},
+	} {
+		r := newReplica(t, nil)
+		r.reaches(c.reached...)
+		if c.given != "" {
+			r.contacts = append(r.contacts, gossip.Contact{State: gossip.Answered, Cluster: c.given, Given: true})
+		}
+		for _, cluster := range []string{"a", "b"} {
+			r.sees(gossip.Meta{ID: cluster, Cluster: cluster})
+			r.answers[cluster+wire.AdmissionPath] = wire.AdmissionAnswer{Leader: cluster}
+		}
+		r.answers[c.leaderless+wire.AdmissionPath] = wire.AdmissionAnswer{}
+		for _, cluster := range []string{"a", "b"} {
+			if err := r.MayJoin(t.Context(), cluster); (err == nil) != slices.Contains(c.want, cluster) {
+				t.Errorf("%s: cluster %s: %v", name, cluster, err)
+			}
+		}
+	}
+}
+
+func TestFoundingDependsOnJoinAddresses(t *testing.T) {
+	blank := gossip.Contact{State: gossip.Answered}
+	since := func(state gossip.ContactState, d time.Duration) gossip.Contact {
+		return gossip.Contact{Address: "old:4163", State: state, Since: time.Now().Add(-d), Err: errors.New("why")}
+	}
+	silent, absent := since(gossip.Silent, time.Hour), since(gossip.Absent, time.Hour)
+	for name, c := range map[string]struct {
+		contacts []gossip.Contact
+		want     string // "" if it founds the cluster
+	}{
+		"no -join":                  {},
+		"only its own address":      {contacts: []gossip.Contact{{State: gossip.Self}}},
+		"a blank replica":           {contacts: []gossip.Contact{blank}},
+		"a cluster":                 {[]gossip.Contact{blank, {State: gossip.Answered, Cluster: "c"}}, "cluster c… exists"},
+		"encrypted gossip":          {[]gossip.Contact{blank, since(gossip.Locked, time.Hour)}, "may belong to a cluster"},
+		"a paused replica":          {[]gossip.Contact{blank, since(gossip.Stalled, time.Hour)}, "does not respond"},
+		"it was only contacted":     {[]gossip.Contact{absent}, "no replica answers"},
+		"a replica may be starting": {[]gossip.Contact{blank, since(gossip.Absent, 0)}, "some seconds"},
+		"a machine may be starting": {[]gossip.Contact{blank, since(gossip.Silent, 2*absentGrace)}, "some seconds"},
+		"unused addresses":          {contacts: []gossip.Contact{blank, absent, absent, absent, silent, silent}},
+		"a partitioned cluster":     {[]gossip.Contact{blank, silent, silent, silent}, "a cluster may exist"},
+	} {
+		r := newReplica(t, nil)
+		r.expect = 2
+		r.View.Gossip.Update()
+		r.sees(gossip.Meta{ID: "z", Name: "z", Expect: 2})
+		r.answers["z"+wire.StatsPath] = peers.Stats{}
+		r.contacts = c.contacts
+		why := r.tryForming(t.Context())
+		if formed := r.View.Data.Cluster() != ""; !strings.Contains(why, c.want) || formed != (c.want == "") {
+			t.Errorf("%s: formed %v, waits for %q; want %q", name, formed, why, c.want)
+		}
+	}
+}
