@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -41,7 +42,9 @@ type ErrorLog struct {
 
 // errorSeries counts the occurrences of one message.
 type errorSeries struct {
-	text        string
+	text string
+	// severity is Note for an error that a client caused, because anybody can send a bad request.
+	severity    string
 	count       int
 	first, last time.Time
 	longestGap  time.Duration
@@ -53,12 +56,16 @@ func (s *errorSeries) repeating(now time.Time) bool {
 	return s.count >= minErrorCount && s.last.Sub(s.first) >= minErrorSpan && now.Sub(s.last) < linger
 }
 
+func (s *errorSeries) outranks(other *errorSeries) bool {
+	return cmp.Or(cmp.Compare(Level(s.severity), Level(other.severity)), cmp.Compare(s.count, other.count)) > 0
+}
+
 // Watch returns a logger that writes to log and records its errors, whatever its level is.
 func (l *ErrorLog) Watch(log *slog.Logger) *slog.Logger {
 	return slog.New(errorHandler{next: log.Handler(), errors: l})
 }
 
-func (l *ErrorLog) record(now time.Time, message, cause string) {
+func (l *ErrorLog) record(now time.Time, severity, message, cause string) {
 	text := truncate(message, maxErrorText)
 	key := digits.ReplaceAllString(text, "0")
 	if cause != "" {
@@ -75,7 +82,7 @@ func (l *ErrorLog) record(now time.Time, message, cause string) {
 		if l.series == nil {
 			l.series = make(map[string]*errorSeries)
 		}
-		s = &errorSeries{first: now, last: now}
+		s = &errorSeries{severity: severity, first: now, last: now}
 		l.series[key] = s
 	}
 	s.text = text
@@ -107,7 +114,7 @@ func causesErrors(f api.Finding) bool {
 	return false
 }
 
-// Repeated returns a condition about the most frequent error that keeps repeating, if there is one.
+// Repeated returns a condition about the worst error that keeps repeating, if there is one.
 func (l *ErrorLog) Repeated() []Condition {
 	if l == nil {
 		return nil
@@ -117,7 +124,7 @@ func (l *ErrorLog) Repeated() []Condition {
 	defer l.mu.Unlock()
 	var worst *errorSeries
 	for _, key := range slices.Sorted(maps.Keys(l.series)) {
-		if s := l.series[key]; s.repeating(now) && (worst == nil || s.count > worst.count) {
+		if s := l.series[key]; s.repeating(now) && (worst == nil || s.outranks(worst)) {
 			worst = s
 		}
 	}
@@ -126,7 +133,7 @@ func (l *ErrorLog) Repeated() []Condition {
 	}
 	return []Condition{{
 		Kind:     RepeatedErrors,
-		Severity: Warning,
+		Severity: worst.severity,
 		What:     Replica + " keeps logging an error: " + worst.text,
 		Why:      fmt.Sprintf("it was logged %d times in %s", worst.count, lasting(worst.last.Sub(worst.first))),
 		Do:       "read the details on " + Replica + ": `journalctl -u raftlookupd -g ERROR -n 20`",
@@ -149,14 +156,16 @@ func (h errorHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelError {
 		return h.next.Handle(ctx, r)
 	}
-	cause := ""
+	severity, cause := Warning, ""
 	for attr := range r.Attrs {
-		if attr.Key == "error" || attr.Key == "reason" {
+		switch attr.Key {
+		case "error", "reason":
 			cause = attr.Value.String()
-			break
+		case "client":
+			severity = Note
 		}
 	}
-	h.errors.record(time.Now(), r.Message, cause)
+	h.errors.record(time.Now(), severity, r.Message, cause)
 	if !h.next.Enabled(ctx, r.Level) {
 		return nil
 	}

@@ -50,3 +50,24 @@ func TestRepeatedErrors(t *testing.T) {
 		})
 	}
 }
+
+func TestErrorsOfAClientAreOnlyANote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var errorLog ErrorLog
+		log := errorLog.Watch(slog.New(slog.DiscardHandler))
+		repeat := func(message string, args ...any) string {
+			for range minErrorCount {
+				time.Sleep(minErrorSpan)
+				log.Error("answered with a fatal error", "client", "10.0.0.9:5000")
+				log.Error(message, args...)
+			}
+			return errorLog.Repeated()[0].Severity
+		}
+		if got := repeat("rejected", "client", "10.0.0.9:5000"); got != Note {
+			t.Errorf("a client's errors: %s", got)
+		}
+		if got := repeat("snapshot failed"); got != Warning {
+			t.Errorf("a rarer error of the replica: %s", got)
+		}
+	})
+}
