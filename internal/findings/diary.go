@@ -37,6 +37,9 @@ func (d *Diary) Date(now time.Time, found []api.Finding) {
 	for i := range found {
 		f := &found[i]
 		about := append([]string{f.Kind}, f.Where...)
+		if f.Severity == Note { // A note must not displace a warning of the same kind.
+			about = append(about, Note)
+		}
 		if f.Kind == TopicDeleted { // each topic has its own
 			about = append(about, f.Topics...)
 		}

@@ -60,3 +60,12 @@ func TestSince(t *testing.T) {
 		}
 	}
 }
+
+func TestDiaryKeepsNotesApartAndDoesNotLogThem(t *testing.T) {
+	var d Diary
+	d.Date(now, []api.Finding{{Kind: ChannelUnheld, Severity: Warning}, {Kind: ChannelUnheld, Severity: Note}})
+	due, _ := d.Due(now, func(api.Finding) bool { return true })
+	if len(d.Current()) != 2 || len(due) != 1 || due[0].Severity != Warning {
+		t.Errorf("current %+v, due %+v", d.Current(), due)
+	}
+}
