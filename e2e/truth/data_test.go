@@ -19,12 +19,16 @@ import (
 // sharedKey matches the keys in keys.json.
 var sharedKey = regexp.MustCompile(`"[A-Za-z0-9+/]{43}="`)
 
+// checksum matches the checksum of a JSON file, which must go when the file is edited.
+var checksum = regexp.MustCompile(`,\s*"checksum":\s*"[^"]*"`)
+
 // changeKeys gives the third replica other keys.
 func (s *scene) changeKeys() error {
 	r := s.Replicas[2]
 	file := filepath.Join(r.DataPath(), "keys.json")
 	_, err := r.Process.Stop(s.ctx)
 	text, failed := os.ReadFile(file)
+	text = checksum.ReplaceAll(text, nil)
 	other := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte("k"), 32))
 	return errors.Join(err, failed, os.WriteFile(file, sharedKey.ReplaceAll(text, []byte(`"`+other+`"`)), 0o600), r.Start())
 }
