@@ -1,20 +1,13 @@
 // Package findings decides what is wrong in a cluster, what that costs, and what to do.
 //
-//	findings.go   Of: the findings, from what all replicas say of themselves
-//	report.go     Report: what a replica says of itself for this
-//	voting.go     Voting: whether changes can be committed, and how many more voters may fail
-//	access.go     clocks, certificates, keys and links, for which replicas refuse each other
-//	fitness.go    CannotLead: which voters do not count when another one is to be stopped
-//	replicas.go   replicas that are down or not ready
-//	disks.go      disks that are full or slow
-//	setup.go      settings that cost safety
-//	registry.go   nsqds and topics
-//	summary.go    Summary: all of it in two sentences
-//	diary.go      Diary: since when each finding lasts, and when the log names it
+// Every replica publishes a Report about itself, and passes all reports to Of, so all replicas show
+// the same findings in /cluster/status. The status page, lookupctl, the metrics and the log present
+// them in the same words, and judge nothing themselves. One cause gives one finding: a replica that
+// is down because of its certificate is not also reported as down.
 //
-// Each replica computes the findings, and shows them in /cluster/status. The status page, lookupctl, the metrics and the log
-// show them in the same words, and judge nothing themselves. One cause gives one finding: a replica that is down because of its
-// certificate is not also reported as down. A new kind of finding is a constant in Kinds, and a function that Of calls.
+// A new kind of finding is a constant in Kinds, and either a check that Of calls or a Condition that
+// a component raises. ErrorLog reports the repeated errors that neither of them covers. Diary
+// remembers since when each finding has lasted.
 //
-// The package asks no replica, reads no clock and starts no goroutine.
+// Of contacts no replica and reads no clock. The package starts no goroutine.
 package findings

@@ -1,10 +1,9 @@
-// Package report finds out what a replica tells others about itself, and what is wrong in the cluster.
+// Package report collects the facts that package findings judges.
 //
-//	report.go    Reporter: what this replica says of itself
-//	deleted.go   topics that were deleted in the registry, but not at their nsqds
-//	registry.go  what the registry says of nsqds and topics
-//	watch.go     Watcher: the findings, from what all replicas say
+// Reporter gathers what this replica tells the others: its own state, the replicas that it sees
+// restarting, and former peers that run in another cluster. Watcher combines the reports of all
+// replicas with what the registry says about nsqds and topics.
 //
-// Package findings judges all of it. Reporter.Look and Watcher.Run must run now and then, and may block for name servers. The
-// package starts no goroutine.
+// Reporter.Look and Watcher.Run must run periodically, and may block for DNS and for other
+// replicas. No goroutine of the package outlives the call that started it.
 package report

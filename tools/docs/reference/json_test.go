@@ -47,6 +47,9 @@ func TestJSONPageHasCommandsAndFields(t *testing.T) {
 		var fields, rows []string
 		for i := range is.NumField() {
 			f := is.Field(i)
+			if f.Tag.Get("json") == "-" {
+				continue
+			}
 			check(f.Type)
 			if !f.Anonymous {
 				name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
