@@ -1,0 +1,167 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// churnTimes let ephemeral names, orphans and dead voters expire within a round.
+var churnTimes = []string{"-replica-grace", "3s", "-isolation-timeout", "2s", "-dead-after", "2s"}
+
+// TestChurnStaysFlat replaces nsqds, ephemeral names and replicas in rounds, and never reuses a name
+// or an address. After each round, every replica must return to the footprint of the first round.
+func TestChurnStaysFlat(t *testing.T) {
+	t.Parallel()
+	long := os.Getenv("E2E_LONG") == "1"
+	rounds, nsqds := 2, 20
+	if long {
+		rounds, nsqds = 24, 600
+	}
+	c := newCluster(t, 3, churnTimes...)
+	var first footprint
+	for round := range rounds {
+		c.churnNsqds(t, round, nsqds)
+		c.replaceReplica(t, round)
+		var now footprint
+		eventually(t, 2*clusterPatience, func() error {
+			return c.everywhere(func(l *lookupd) (err error) {
+				if now, err = footprintOf(l); err != nil {
+					return err
+				}
+				return now.checkIdle()
+			})
+		})
+		c.agree(t)
+		t.Logf("round %d: %s", round, now)
+		// The history is full after two long rounds. Until then it makes the snapshot grow.
+		if round == 0 || (long && round == 1) {
+			first = now
+		}
+		if now.series > first.series+10 || now.statusBytes > first.statusBytes+4096 {
+			t.Errorf("round %d: %s; at first: %s", round, now, first)
+		}
+		// A replaced replica leaves its registry record and its history records.
+		if long && now.snapshotBytes > first.snapshotBytes*103/100+256*round {
+			t.Errorf("round %d: the snapshot grew from %d to %d bytes", round, first.snapshotBytes, now.snapshotBytes)
+		}
+	}
+	if long { // Gossip lists a dead replica for a minute.
+		eventually(t, 3*time.Minute, func() error { return c.everywhere(hasNoDeadMembers) })
+	}
+}
+
+// churnNsqds connects n new nsqds with their own ephemeral names. They disconnect without UNREGISTER.
+func (c *cluster) churnNsqds(t *testing.T, round, n int) {
+	t.Helper()
+	for i := range n {
+		id := fmt.Sprintf("%03d-%04d", round, i)
+		eventually(t, clusterPatience, func() error {
+			nsqd, err := connect(c.replicas[i%len(c.replicas)].lookupd, "nsqd-"+id,
+				"orders billing",
+				"orders tail-"+id+"#ephemeral",
+				"replies-"+id+"#ephemeral worker")
+			if err != nil {
+				return err
+			}
+			return nsqd.Close()
+		})
+	}
+}
+
+// replaceReplica adds a replica with a new name, and ends the oldest one: by kill -9 in even rounds,
+// and by leave in odd ones.
+func (c *cluster) replaceReplica(t *testing.T, round int) {
+	t.Helper()
+	args := append([]string{"-bootstrap-expect", "0", "-join", c.gossip()}, churnTimes...)
+	next := newReplica(t, fmt.Sprintf("n%03d", round), args...)
+	next.start(t)
+	old := c.replicas[0]
+	c.replicas = append(c.replicas, next)
+	(&clientCluster{cluster: c}).votes(t, 4)
+	if round%2 == 1 {
+		eventually(t, clusterPatience, func() error {
+			_, err := old.tryLookupctl(t, "leave")
+			return err
+		})
+	}
+	old.Kill()
+	c.replicas = c.replicas[1:]
+}
+
+// footprint measures what a replica remembers.
+type footprint struct {
+	members       int
+	series        int
+	statusBytes   int
+	snapshotBytes int
+	metrics       map[string]float64
+}
+
+func (f footprint) String() string {
+	return fmt.Sprintf("%d series, status %d B, snapshot %d B, %.0f goroutines, heap %.0f MiB", f.series,
+		f.statusBytes, f.snapshotBytes, f.metrics["go_goroutines"], f.metrics["go_memstats_heap_inuse_bytes"]/(1<<20))
+}
+
+// checkIdle returns an error unless only the three replicas and the durable names remain.
+func (f footprint) checkIdle() error {
+	if f.members != 3 {
+		return fmt.Errorf("%d members, want 3", f.members)
+	}
+	for name, want := range map[string]float64{"topics": 1, "channels": 1, "producers": 0, "sessions": 0, "orphans": 0} {
+		if got, ok := f.metrics["raftlookupd_registry_"+name]; !ok || got != want {
+			return fmt.Errorf("%v %s, want %v", got, name, want)
+		}
+	}
+	return nil
+}
+
+func footprintOf(l *lookupd) (footprint, error) {
+	bodies := make(map[string]string)
+	for _, path := range []string{"/cluster/status", "/cluster/snapshot", "/metrics"} {
+		a, err := request(l.client, http.MethodGet, "http://"+l.http+path, "")
+		if err != nil {
+			return footprint{}, err
+		}
+		if a.Status != http.StatusOK {
+			return footprint{}, fmt.Errorf("GET %s: %d", path, a.Status)
+		}
+		bodies[path] = string(a.Body)
+	}
+	var s status
+	if err := l.get("/cluster/status", &s); err != nil {
+		return footprint{}, err
+	}
+	f := footprint{
+		members:       len(s.Members),
+		statusBytes:   len(bodies["/cluster/status"]),
+		snapshotBytes: len(bodies["/cluster/snapshot"]),
+		metrics:       make(map[string]float64),
+	}
+	for line := range strings.Lines(bodies["/metrics"]) {
+		space := strings.LastIndexByte(line, ' ')
+		if line[0] == '#' || space < 0 {
+			continue
+		}
+		f.metrics[line[:space]], _ = strconv.ParseFloat(strings.TrimSpace(line[space:]), 64)
+		// A route's series appear at its first request, and their number is fixed.
+		if !strings.Contains(line, `route="`) {
+			f.series++
+		}
+	}
+	return f, nil
+}
+
+func hasNoDeadMembers(l *lookupd) error {
+	f, err := footprintOf(l)
+	for _, state := range []string{"dead", "left"} {
+		if n, ok := f.metrics[`raftlookupd_gossip_members{state="`+state+`"}`]; err == nil && (!ok || n > 0) {
+			err = fmt.Errorf("gossip lists %v %s replicas", n, state)
+		}
+	}
+	return err
+}
