@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// churnTimes let ephemeral names, orphans and dead voters expire within a round.
-var churnTimes = []string{"-replica-grace", "3s", "-isolation-timeout", "2s", "-dead-after", "2s"}
+// churnTimes let ephemeral names and orphans expire within a round.
+var churnTimes = []string{"-replica-grace", "3s", "-isolation-timeout", "2s"}
 
 // TestChurnStaysFlat replaces nsqds, ephemeral names and replicas in rounds, and never reuses a name
 // or an address. After each round, every replica must return to the footprint of the first round.
