@@ -26,11 +26,11 @@ func (g *Gossip) checkCluster(node string, m Meta) error {
 	listed := g.members.node(node)
 	// A running replica never moves from one cluster to another, so this announcement is forged, or it
 	// is of a later start that must not displace the server.
-	if listed.Cluster == own && own != "" || g.members.isServer(m.ID) {
+	if (own != "" && listed.Cluster == own) || g.members.isServer(m.ID) {
 		return rejection
 	}
 	g.foreign.add(node, m.Cluster)
-	if listed.Alive && listed.Cluster == "" {
+	if listed.Alive && (listed.Cluster == "" || own == "") {
 		// A blank neighbour has joined a cluster, perhaps one that it has founded with this replica.
 		return nil
 	}

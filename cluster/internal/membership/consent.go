@@ -58,12 +58,13 @@ func (m *Membership) mayHaveLeader(ctx context.Context, cluster string) bool {
 	return err != nil || a.Leader != ""
 }
 
-// reachedMembers returns the members that gossip reports, without those of clusters that are at none of
-// the join addresses.
+// reachedMembers returns the members that gossip reports, without those of clusters that are known to be
+// at none of the join addresses.
 func (m *Membership) reachedMembers() []gossip.Member {
-	reached := m.Seeds.Survey().Clusters()
+	survey := m.Seeds.Survey()
+	reached := survey.Clusters()
 	return slices.DeleteFunc(m.View.Members.All(), func(other gossip.Member) bool {
-		return other.Cluster != "" && reached[other.Cluster] == 0
+		return survey.Current && other.Cluster != "" && reached[other.Cluster] == 0
 	})
 }
 
