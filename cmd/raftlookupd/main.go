@@ -76,6 +76,7 @@ func run(args []string, stderr *logging.Buffer) int {
 	ctx, stop := untilSignal()
 	defer stop()
 	d := daemon.New(cfg, log)
+	d.WatchConfig(args, os.Environ())
 	defer onHangup(d.Reload)()
 	err = d.Run(ctx)
 	code := exitCode(stderr, err)
