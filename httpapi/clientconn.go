@@ -16,6 +16,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 )
 
+// maxLinger is how long a client may keep sending a request that was rejected.
+const maxLinger = 5 * time.Minute
+
 // stockHeaderTooLarge is what net/http writes, in one call, when a header exceeds MaxHeaderBytes.
 var stockHeaderTooLarge = []byte("HTTP/1.1 431 Request Header Fields Too Large\r\n" +
 	"Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n431 Request Header Fields Too Large")
@@ -129,17 +132,27 @@ func (c *clientConn) reject(code int, message, reason string) {
 // CloseWrite closes the sending side, so that the client can read the last response.
 func (c *clientConn) CloseWrite() error { return gate.CloseWrite(c.Conn) }
 
-// Close implements net.Conn. If the client may still be sending, Close first discards its input for
-// up to LingerTimeout. Otherwise the kernel would reset the connection, and a client that reads only
-// after it has sent everything would never see the response (RFC 9112, 9.6).
+// Close implements net.Conn. If the client may still be sending, Close first discards its input.
+// Otherwise the kernel would reset the connection, and a client that reads only after it has sent
+// everything would never see the response (RFC 9112, 9.6).
 func (c *clientConn) Close() error {
 	if lingering := &c.server.conns.lingering; c.unread.Swap(false) && lingering.Add(c.Conn) {
 		defer lingering.Remove(c.Conn)
-		_ = c.CloseWrite()
-		_ = c.SetReadDeadline(time.Now().Add(c.server.cfg.LingerTimeout))
-		_, _ = io.Copy(io.Discard, c.Conn)
+		c.linger()
 	}
 	return c.Conn.Close()
+}
+
+// linger discards input until the client closes the connection, takes longer than LingerTimeout for a
+// bodyChunk, or has been sending for maxLinger.
+func (c *clientConn) linger() {
+	_ = c.CloseWrite()
+	for began := time.Now(); time.Since(began) < maxLinger; {
+		_ = c.SetReadDeadline(time.Now().Add(c.server.cfg.LingerTimeout))
+		if _, err := io.CopyN(io.Discard, c.Conn, bodyChunk); err != nil {
+			return
+		}
+	}
 }
 
 // tlsClientConn is a clientConn from which net/http can fill in Request.TLS.

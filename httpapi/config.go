@@ -66,8 +66,8 @@ type Config struct {
 	WriteTimeout time.Duration
 	// IdleTimeout is how long a connection may be idle between two requests.
 	IdleTimeout time.Duration
-	// LingerTimeout is how long the rest of a rejected request is discarded before its connection is
-	// closed, so that the client can finish sending and read the response.
+	// LingerTimeout is the time for each 64 KiB of a rejected request to arrive. The server discards
+	// them before it closes the connection, so that the client can finish and read the response.
 	LingerTimeout time.Duration
 	// StopTimeout is how long Close waits for handlers after it has closed their connections and canceled their
 	// contexts.
