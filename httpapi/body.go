@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"strings"
 	"sync"
 	"time"
 
@@ -43,7 +42,7 @@ func (s *Server) bodyRuleFor(r *http.Request) bodyRule {
 	switch post := r.Method == http.MethodPost; {
 	case post && r.URL.Path == applyPath:
 		return bodyRule{maxBytes: maxApplyBytes, large: true, buffered: true}
-	case post && strings.HasPrefix(r.URL.Path, restorePath):
+	case post && (r.URL.Path == restorePath || r.URL.Path == previewPath):
 		return bodyRule{maxBytes: s.cfg.MaxSnapshotBytes, large: true}
 	}
 	return bodyRule{maxBytes: s.cfg.MaxBodyBytes, buffered: r.URL.Path == symbolPath}
@@ -75,7 +74,7 @@ func (s *Server) serveWithBody(next http.Handler, w http.ResponseWriter, r *http
 }
 
 // limitedBody is a request body that enforces a bodyRule. When a limit is exceeded, Read returns an
-// error that wraps an *api.Error.
+// *api.Error.
 type limitedBody struct {
 	io.ReadCloser
 	server   *Server
@@ -127,32 +126,30 @@ func (b *limitedBody) startChunk() {
 	_ = http.NewResponseController(b.w).SetReadDeadline(time.Now().Add(b.server.cfg.BodyTimeout))
 }
 
-// explain adds the limit to an error that a limit has caused.
+// explain replaces an error that a limit has caused by one that names the limit.
 func (b *limitedBody) explain(err error) error {
-	var rejection error
 	timeout := b.server.cfg.BodyTimeout
-	switch tooLarge, tooSlow := errors.As(err, new(*http.MaxBytesError)), errors.Is(err, os.ErrDeadlineExceeded); {
-	case tooLarge:
+	tooSlow := errors.Is(err, os.ErrDeadlineExceeded)
+	switch {
+	case errors.As(err, new(*http.MaxBytesError)):
 		kind := errBadBody
 		if b.rule.large {
 			kind = errBodyTooLarge
 		}
-		rejection = api.Refuse(kind, "the request body exceeds the limit of %s", formatBytes(b.rule.maxBytes))
+		return api.Refuse(kind, "the request body exceeds the limit of %s", formatBytes(b.rule.maxBytes))
 	case tooSlow && b.rule.large:
-		rejection = api.Refuse(errBadBody, "the request body arrived too slowly: the limit is %s for each %s",
+		return api.Refuse(errBadBody, "the request body arrived too slowly: the limit is %s for each %s",
 			timeout, formatBytes(bodyChunk))
 	case tooSlow:
-		rejection = api.Refuse(errBadBody, "the request body did not arrive within the limit of %s", timeout)
-	default:
-		return err
+		return api.Refuse(errBadBody, "the request body did not arrive within the limit of %s", timeout)
 	}
-	return fmt.Errorf("%w: %w", rejection, err)
+	return err
 }
 
 // bodyAnswer returns the response to a request whose body could not be read or parsed.
 func bodyAnswer(err error) *answer {
 	a := answerInvalidRequest
-	if limit := (*api.Error)(nil); errors.As(err, &limit) {
+	if limit, ok := errors.AsType[*api.Error](err); ok {
 		a = refusal(limit.Code, limit.Message, limit.Reason)
 	}
 	return &a
