@@ -23,9 +23,9 @@ const (
 	applyBatchBytes = 1_000_000
 )
 
-// makeChanges makes the changes that create and delete. A server that does not know applyPath gets a request for each: nsqlookupd,
-// and replicas of earlier releases. makeChanges goes on when a channel cannot be created at an nsqd, and returns the
-// last such failure as missed.
+// makeChanges makes the changes that create and delete. A server without applyPath, such as
+// nsqlookupd, gets a request for each. makeChanges continues when a channel cannot be created at an
+// nsqd, and returns the last such failure as missed.
 func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 		return c.Action != topology.Create && c.Action != topology.Delete
@@ -36,11 +36,13 @@ func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (m
 	if err != nil {
 		return nil, fmt.Errorf("%w; running it again goes on from there", err)
 	}
-	changes = slices.DeleteFunc(changes, func(c topology.Change) bool { return c.Action != topology.Create || len(c.Nsqds) == 0 })
+	changes = slices.DeleteFunc(changes, func(c topology.Change) bool {
+		return c.Action != topology.Create || len(c.Nsqds) == 0
+	})
 	nsqds := p.nsqdAPI()
 	defer nsqds.HTTP.CloseIdleConnections()
 	var mu sync.Mutex // guards missed
-	return missed, forEach(ctx, p, "creating channels at nsqds", changes, func(ctx context.Context, c topology.Change) error {
+	err = forEach(ctx, p, "creating channels at nsqds", changes, func(ctx context.Context, c topology.Change) error {
 		if failure := p.createAt(ctx, nsqds, c); failure != nil {
 			mu.Lock()
 			defer mu.Unlock()
@@ -48,6 +50,7 @@ func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (m
 		}
 		return nil
 	})
+	return missed, err
 }
 
 // lacksApply reports whether err means that the server does not have applyPath.

@@ -40,7 +40,8 @@ func TestApplyDoesNotFallBackAfterARejection(t *testing.T) {
 		a := declaring(t)
 		a.set("POST /topics/apply", reply(code, `{"message":"OTHER","reason":"the cause"}`))
 		r := lookupctl(t, a, "apply", "-f", writeFile(t, declaredTopics))
-		if posts := a.asked("POST"); r.code != 1 || len(posts) != 1 || !strings.Contains(r.stderr.String(), "the cause") {
+		posts := a.asked("POST")
+		if r.code != 1 || len(posts) != 1 || !strings.Contains(r.stderr.String(), "the cause") {
 			t.Errorf("%d: exit code %d, posted %q, %s", code, r.code, posts, r.stderr.String())
 		}
 	}
