@@ -206,7 +206,7 @@ func TestGrowingFoundsNoSecondCluster(t *testing.T) {
 			old := slices.Clone(f.Replicas)
 			must(t, f.Secure(), f.Form(ctx))
 			await(t, "gossip is encrypted", func() error {
-				if out, err := old[0].Lookupctl(ctx, "keyring"); !strings.Contains(string(out), "gossip") {
+				if out, err := old[0].Lookupctl(ctx, "keyring", "status"); !strings.Contains(string(out), "gossip") {
 					return fmt.Errorf("%s (%w)", out, err)
 				}
 				return nil
