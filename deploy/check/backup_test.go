@@ -135,7 +135,9 @@ func mountVolumes(t *testing.T, pod corev1.PodSpec, all secrets) (relocate func(
 		err := os.Mkdir(base+mount.MountPath, 0o700)
 		if source := pod.Volumes[i].Secret; source != nil {
 			for key, content := range all[source.SecretName] {
-				projected := slices.ContainsFunc(source.Items, func(item corev1.KeyToPath) bool { return item.Key == key })
+				projected := slices.ContainsFunc(source.Items, func(item corev1.KeyToPath) bool {
+					return item.Key == key
+				})
 				if projected || len(source.Items) == 0 {
 					err = errors.Join(err, os.WriteFile(path.Join(base, mount.MountPath, key), []byte(content), 0o600))
 				}

@@ -118,7 +118,8 @@ func (p *pair) noWorse() error {
 		}
 		missing, extra := without(stock.listed, ours.listed), without(ours.leftovers, stock.leftovers)
 		if len(missing)+len(extra) > 0 {
-			return fmt.Errorf("unlike %s, %s lacks %q and keeps %q", l.Name(), p.ours.lookupds[i].Name(), missing, extra)
+			return fmt.Errorf("unlike %s, %s lacks %q and keeps %q",
+				l.Name(), p.ours.lookupds[i].Name(), missing, extra)
 		}
 	}
 	return nil
@@ -254,7 +255,8 @@ func testChurn(t *testing.T) {
 	if os.Getenv("E2E_LONG") != "1" {
 		grace = 15 * time.Second
 	}
-	p := newPair(t, []string{events}, churned, "-replica-grace="+grace.String(), "-isolation-timeout="+(grace/2).String())
+	p := newPair(t, []string{events}, churned,
+		"-replica-grace="+grace.String(), "-isolation-timeout="+(grace/2).String())
 	for i := 2; i < 2+churned; i++ {
 		p.both(func(ctx context.Context, s *site) error {
 			return errors.Join(
