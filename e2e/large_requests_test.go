@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -78,7 +79,7 @@ func (r pacedRequest) send(address string) string {
 	_ = c.SetDeadline(time.Now().Add(2 * time.Minute))
 	_, err = io.WriteString(c, r.text)
 	for i := 0; i < r.times && err == nil; i++ {
-		time.Sleep(r.pause)
+		wait(context.Background(), r.pause) // The slowness is the subject of the test.
 		_, err = io.WriteString(c, r.piece)
 	}
 	if err == nil {
