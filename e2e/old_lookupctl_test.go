@@ -28,6 +28,10 @@ var oldCommands = []string{
 	"history --limit 3", "apply -f topics.toml", "export", "drain NODE", "nodes", "drain NODE --undo", "doctor", "can-restart", "keyring status", "bogus", "topics --bogus",
 }
 
+// oldTopics is the file for apply. Only a topic with an nsqd gets a channel: 0.3.0 raises a warning for
+// any other after 30 s, and this version a note.
+const oldTopics = "[topics]\napplied = []\nused = [\"c\"]\n"
+
 // sameText are commands whose whole output must be the same, because nothing in it depends on the replica.
 var sameText = []string{"version", "topics", "channels", "export", "topic", "channel"}
 
@@ -50,7 +54,7 @@ func TestOldLookupctl(t *testing.T) {
 			}
 			for _, r := range []*replica{old, present} {
 				eventually(t, patience, func() error { return r.lists(n, "used") })
-				if err := os.WriteFile(filepath.Join(filepath.Dir(r.data), "topics.toml"), []byte("[topics]\napplied = [\"c\"]\n"), 0o600); err != nil {
+				if err := os.WriteFile(filepath.Join(filepath.Dir(r.data), "topics.toml"), []byte(oldTopics), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
