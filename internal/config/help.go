@@ -31,7 +31,8 @@ func Examples() []Use {
 	return []Use{
 		{"raftlookupd -data-path=/var/lib/raftlookupd",
 			"a single replica on nsqlookupd's ports that keeps its registry on disk"},
-		{"raftlookupd -data-path=/var/lib/raftlookupd -join=lookup1,lookup2,lookup3 -bootstrap-expect=3",
+		{"raftlookupd -data-path=/var/lib/raftlookupd -join=lookup1,lookup2,lookup3 -bootstrap-expect=3 " +
+			"-without-quorum=overlay",
 			"one of three replicas that form a cluster; the same line on each of them"},
 		{"raftlookupd -config=/etc/raftlookupd.toml -log-level=debug",
 			"settings from a file, one of them overridden"},
