@@ -3,6 +3,7 @@ package duties
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net"
 	"net/http/httptest"
@@ -153,7 +154,7 @@ type stream struct {
 
 func (s stream) Dial(to raft.ServerAddress, _ time.Duration) (net.Conn, error) {
 	s.dialled <- to
-	return nil, net.ErrClosed
+	return nil, errors.New("connection refused")
 }
 
 func (s stream) Accept() (net.Conn, error) {
@@ -174,6 +175,7 @@ func TestSlowLeaderMakesWay(t *testing.T) {
 		l := leads(t, "y", "z")
 		asked := stream{make(chan raft.ServerAddress, 9), make(chan struct{})}
 		l.view.Transport.NetworkTransport = raft.NewNetworkTransport(asked, 1, time.Second, io.Discard)
+		l.view.Transport.Holder.Book = l.view.Port.Book
 		defer func() { _ = l.view.Transport.NetworkTransport.Close() }()
 		for id, other := range map[string]string{"y": "z", "z": "y"} {
 			l.others[id].reach = reachAnswer{Reached: []string{"me", other}, LastIndex: l.view.Raft.LastIndex(), TripsMS: map[string]int64{"me": 1, other: 1}}

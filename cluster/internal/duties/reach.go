@@ -53,13 +53,12 @@ func (a reachAnswer) compareLog(b reachAnswer) int {
 
 // ownReach returns the reachAnswer of this replica, which reaches the voters given.
 func ownReach(v *view.View, reached []string) reachAnswer {
-	own := v.Own.Stats()
 	a := reachAnswer{
 		Reached:   reached,
-		LastIndex: own.LastIndex,
-		WriteMS:   own.WriteMS,
+		LastIndex: v.Raft.LastIndex(),
+		WriteMS:   v.Transport.Disk.WriteTime().Milliseconds(),
 		TripsMS:   make(map[string]int64),
-		LastTerm:  own.LastTerm,
+		LastTerm:  v.Own.Stats().LastTerm,
 		DiskFull:  v.Transport.Disk.DiskFull() != nil,
 	}
 	for _, id := range reached {

@@ -139,6 +139,7 @@ func loneLeader(t *testing.T) *Leader {
 		Port: &wire.Port{Book: peers.NewBook(), Keys: new(keys.Store)}, Transport: new(wire.Transport), Stores: &storage.Stores{Log: raft.NewInmemStore()},
 		Data: &storage.DataPath{ID: "me"}, Paused: func(time.Time) bool { return false },
 	}
+	v.Transport.Holder.Book = v.Port.Book
 	v.Applied = new(await.Progress)
 	v.Configuration = servers.NewConfiguration("me", v.Raft, nil)
 	v.Leadership = servers.NewLeadership("me", v.Raft)
