@@ -45,8 +45,9 @@ func TestChurnStaysFlat(t *testing.T) {
 		if now.series > first.series+10 || now.statusBytes > first.statusBytes+4096 {
 			t.Errorf("round %d: %s; at first: %s", round, now, first)
 		}
-		// A replaced replica leaves its registry record and its history records.
-		if long && now.snapshotBytes > first.snapshotBytes*103/100+256*round {
+		// The history varies in its mix of kinds and the width of its indexes, and a replaced replica
+		// leaves a record. Leaking one name per nsqd would exceed the margin within three rounds.
+		if long && now.snapshotBytes > first.snapshotBytes*11/10 {
 			t.Errorf("round %d: the snapshot grew from %d to %d bytes", round, first.snapshotBytes, now.snapshotBytes)
 		}
 	}
