@@ -87,7 +87,8 @@ func (r *Replica) acceptBackup(body io.Reader, foreign bool) (snapfile.Header, [
 	}
 	header, wanted, err := readBackup(body)
 	if cluster := r.view.Data.Cluster(); err == nil && cluster != header.ClusterID && !foreign {
-		err = fmt.Errorf("%w: it is of %.8s…, this replica of %.8s…", api.ErrForeignBackup, header.ClusterID, cluster)
+		err = fmt.Errorf("%w: it is of %.8s…, this replica of %.8s…",
+			api.ErrForeignBackup, header.ClusterID, cluster)
 	}
 	return header, wanted, err
 }
@@ -207,7 +208,8 @@ func (p *restoration) count(result restoredChange) error {
 	case result.change.Kind != fsm.KindPrune:
 		topics, channels = &p.done.TopicsCreated, &p.done.ChannelsCreated
 	default:
-		p.done.Removed = append(p.done.Removed, api.RegistryName{Topic: result.change.Topic, Channel: result.change.Channel})
+		name := api.RegistryName{Topic: result.change.Topic, Channel: result.change.Channel}
+		p.done.Removed = append(p.done.Removed, name)
 	}
 	if result.change.Channel == "" {
 		*topics++

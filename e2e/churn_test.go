@@ -113,7 +113,8 @@ func (f footprint) checkIdle() error {
 	if f.members != 3 {
 		return fmt.Errorf("%d members, want 3", f.members)
 	}
-	for name, want := range map[string]float64{"topics": 1, "channels": 1, "producers": 0, "sessions": 0, "orphans": 0} {
+	idle := map[string]float64{"topics": 1, "channels": 1, "producers": 0, "sessions": 0, "orphans": 0}
+	for name, want := range idle {
 		if got, ok := f.metrics["raftlookupd_registry_"+name]; !ok || got != want {
 			return fmt.Errorf("%v %s, want %v", got, name, want)
 		}

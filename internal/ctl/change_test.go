@@ -93,18 +93,19 @@ func TestDeletingWhatNsqdsHaveWarns(t *testing.T) {
 		"POST /topic/delete":   ok(""),
 		"POST /channel/delete": ok(""),
 	})
+	const effect = "but other nsqds no longer create it with the topic"
 	const advice = "\n  to undo: lookupctl snapshot restore BACKUP, or restart the nsqds\n" +
 		"  to delete it with its messages, for each nsqd: curl -X POST "
 	lookupctl(t, a, "topic", "delete", "t1").want(t, 0, "deleted topic t1\n",
 		"lookupctl: warning: topic t1 still exists on n2:4151, but consumers no longer find its messages"+
 			advice+"'http://n2:4151/topic/delete?topic=t1'\n")
 	lookupctl(t, a, "channel", "delete", "t1", "held").want(t, 0, "deleted channel held of topic t1\n",
-		"lookupctl: warning: channel held still exists on [::1]:4151, but other nsqds no longer create it with the topic"+
+		"lookupctl: warning: channel held still exists on [::1]:4151, "+effect+
 			advice+"'http://[::1]:4151/channel/delete?channel=held&topic=t1'\n")
 	lookupctl(t, a, "channel", "delete", "t1", "free").want(t, 0, "deleted channel free of topic t1\n", "")
 
 	a.set("GET /debug", reply(403, `{"message":"FORBIDDEN"}`))
 	lookupctl(t, a, "channel", "delete", "t1", "free").want(t, 0, "deleted channel free of topic t1\n",
-		"lookupctl: warning: channel free may still exist on n2:4151, but other nsqds no longer create it with the topic"+
+		"lookupctl: warning: channel free may still exist on n2:4151, "+effect+
 			advice+"'http://n2:4151/channel/delete?channel=free&topic=t1'\n")
 }

@@ -289,7 +289,8 @@ func TestRestoreDryRun(t *testing.T) {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 	a.set("POST /cluster/restore/preview", ok(`{"message":"PREVIEWED","topics_removed":1,"channels_removed":1,`+
-		`"dry_run":true,"removed":[{"topic":"t","channel":"c"},{"topic":"t"}],"over_limits":["4 topics exceed -max-topics 3"]}`))
+		`"dry_run":true,"removed":[{"topic":"t","channel":"c"},{"topic":"t"}],`+
+		`"over_limits":["4 topics exceed -max-topics 3"]}`))
 	r := &run{names: []string{path, "FILE"}}
 	r.do(t, "--addr", a.URL, "snapshot", "restore", "--dry-run", path).want(t, 0, `- channel c of topic t
 - topic t
@@ -297,7 +298,8 @@ dry run of FILE, taken 2024-02-28T10:30:00Z by r1; nothing was changed
           CREATED  REMOVED  KEPT
 topics    0        1        0
 channels  0        1        0
-`, "lookupctl: warning: 4 topics exceed -max-topics 3; new ones are rejected until you raise the limit or delete some\n")
+`, "lookupctl: warning: 4 topics exceed -max-topics 3; "+
+		"new ones are rejected until you raise the limit or delete some\n")
 	if calls := strings.Join(a.asked("POST"), " "); calls != "/cluster/restore/preview /cluster/restore/preview" {
 		t.Errorf("posted %s", calls)
 	}
@@ -358,7 +360,8 @@ func TestProgress(t *testing.T) {
 func TestSaveOverwritesThroughALink(t *testing.T) {
 	a := saves(t, ok(string(snapshotBytes(t, "body"))))
 	target, link := filepath.Join(t.TempDir(), "x.snap"), filepath.Join(t.TempDir(), "latest.snap")
-	if err := errors.Join(os.WriteFile(target, nil, 0o600), os.Chmod(target, 0o640), os.Symlink(target, link)); err != nil {
+	err := errors.Join(os.WriteFile(target, nil, 0o600), os.Chmod(target, 0o640), os.Symlink(target, link))
+	if err != nil {
 		t.Fatal(err)
 	}
 	if r := lookupctl(t, a, "snapshot", "save", "--force", link); r.code != 0 {
