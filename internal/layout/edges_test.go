@@ -28,7 +28,7 @@ func allowed() map[string][]string {
 		"cmd/raftlookupd": {"internal/daemon", helper},
 		"cmd/lookupctl":   {"internal/ctl", "internal/version"},
 		"internal/ctl": {"internal/api", "internal/auth", "internal/certs", "internal/history", "internal/await", "internal/doctor", "internal/findings", "internal/snapfile", "internal/version",
-			"internal/nsqdapi", "internal/platform", "internal/files"}, // it uses only the HTTP interface
+			"internal/nsqdapi", "internal/hostaddr", "internal/platform", "internal/files"}, // it uses only the HTTP interface
 		"internal/daemon": {"httpapi", "tcpproto", "cluster", "fsm", helper},
 		"httpapi":         {"fsm", helper},
 		"tcpproto":        {"fsm", helper},
