@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // narrowRate is the rate of the simulated link in bytes per second, about 260 kbit/s.
@@ -33,7 +34,7 @@ func (c narrowConn) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := c.Conn.Read(b[:min(len(b), 4096)])
-	time.Sleep(time.Duration(n) * time.Second / narrowRate)
+	await.Sleep(context.Background(), time.Duration(n) * time.Second / narrowRate)
 	return n, err
 }
 
@@ -116,7 +117,7 @@ func linkedTransports(t *testing.T, shape func(near, far net.Conn) (net.Conn, ne
 	leader.Holder.Log = slog.New(slog.DiscardHandler)
 	t.Cleanup(func() {
 		_, _ = leader.Close(), follower.Close()
-		time.Sleep(time.Minute) // Reads of narrowConn are still sleeping.
+		await.Sleep(context.Background(), time.Minute) // Reads of narrowConn are still sleeping.
 	})
 	return leader
 }
