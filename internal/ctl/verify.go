@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
 // The verdicts of verify. Any other verdict is the reason for which a replica did not answer.
@@ -102,13 +101,14 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 		return f
 	}
 	base := schemeOf(p.client.serving()) + "://" + m.Addresses.HTTP
-	shared := s.SharesHTTPAddress(m.ID) && m.Addresses.Cluster != ""
+	ownHost, _, _ := net.SplitHostPort(m.Addresses.Cluster)
+	shared := s.SharesHTTPAddress(m.ID) && ownHost != ""
 	if m.ID == s.ID && !shared {
 		base = p.client.serving()
 	}
 	c := p.client.forReplicas(p.client.timeout, base)
 	if shared {
-		c.http = dialingHost(c.http, hostaddr.HostOf(m.Addresses.Cluster))
+		c.http = dialingHost(c.http, ownHost)
 	}
 	var got struct {
 		Index       uint64 `json:"index"`
