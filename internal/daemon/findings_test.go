@@ -155,4 +155,10 @@ func TestFilesThatWouldStopARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.reports("restart_blocked", "replica.json")
+
+	// Permissions do not bind root, so the directory is made unwritable by removing it.
+	if err := os.RemoveAll(filepath.Join(cfg.DataPath, "snapshots")); err != nil {
+		t.Fatal(err)
+	}
+	r.reports("snapshot directory is not writable")
 }

@@ -1,0 +1,16 @@
+package platform
+
+import (
+	"errors"
+	"os"
+)
+
+// CheckWritable returns an error if this process may not create files in a directory. Windows has
+// no call that tells, so it creates and removes one.
+func CheckWritable(dir string) error {
+	f, err := os.CreateTemp(dir, "writable-*.tmp")
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), os.Remove(f.Name()))
+}
