@@ -107,7 +107,7 @@ func causesErrors(f api.Finding) bool {
 	switch f.Kind {
 	case Down, NotReady, NoLeader, NoCluster, CutLink, OtherKeys, DiskFull, Differs, SplitBrain, Restarting,
 		ReplicationStalled, CopyFailed:
-		return true
+		return f.Severity != Note
 	case WrongClock, Certificate, FewFiles, SlowDisk:
 		return f.Severity == Problem
 	}

@@ -46,6 +46,9 @@ func TestRecoveredMemberIsNotJustDown(t *testing.T) {
 	f := three()
 	f.lose(2, "gone")
 	f.say(0, func(r *Report) { r.Strays = []Stray{{ID: "3", Name: "r3"}} })
+	sighting := f.join("r4", "none")
+	sighting.Name = "r3"
+	sighting.Health = OfAnother
 	wantFindings(t, f, "problem split_brain r3")
 }
 

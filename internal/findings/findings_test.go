@@ -135,7 +135,7 @@ var causes = map[string]struct {
 	"a new one waits": {change: func(f *Facts) { f.join("r4", "none"); f.fail(3, NoLeader, "has not caught up since its start") }},
 	"one of another cluster": {func(f *Facts) {
 		f.join("r4", "none").Health = OfAnother
-	}, []string{"warning|no_cluster|r4|r4 is part of another cluster|may join the wrong"}, "soon"},
+	}, []string{"note|no_cluster|r4|r4 is part of another cluster|may join the wrong"}, "All is well"},
 	"started without -join at first": {func(f *Facts) {
 		f.join("r4", "none").Health = OfAnother
 		f.Status.WaitingFor = "it is the only replica of its own cluster"

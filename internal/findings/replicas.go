@@ -2,6 +2,7 @@ package findings
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,9 +48,10 @@ func (j *judge) noCluster() {
 // outsiders is about replicas that this cluster refuses, and about those of another cluster that gossip reports.
 func (j *judge) outsiders() {
 	var foreign []string
+	strays := j.strays()
 	for _, m := range j.Status.Members {
 		switch {
-		case m.Role != "none" || j.known[m.ID]:
+		case m.Role != "none" || slices.ContainsFunc(strays, func(s Stray) bool { return s.Name == m.Name }):
 		case m.Health == OfAnother:
 			foreign = append(foreign, m.Name)
 		case m.Alive && j.Reports[m.ID].Fault == NoCluster:
@@ -67,10 +69,17 @@ func (j *judge) outsiders() {
 		j.add(api.Finding{Severity: Problem, Kind: NoCluster, Where: []string{s.Name}, What: fmt.Sprintf("%s is a cluster of its own, without %s", s.Name, listed(foreign)),
 			Why: "each cluster lists only its own nsqds and topics; perhaps they were started before they had -join", Do: do})
 	default:
-		j.add(api.Finding{Severity: Warning, Kind: NoCluster, Where: foreign, What: fmt.Sprintf("%s %s part of another cluster, which knows this one", listed(foreign), are(len(foreign))),
-			Why: "a new replica may join the wrong cluster",
+		// An unrelated cluster may simply have inherited the IP address of a replica that is gone.
+		n := len(foreign)
+		j.add(api.Finding{
+			Severity: Note,
+			Kind:     NoCluster,
+			Where:    foreign,
+			What:     fmt.Sprintf("%s %s part of another cluster: -join leads there", listed(foreign), are(n)),
+			Why:      "the clusters stay separate, but a new replica with the same -join may join the wrong one",
 			Do: fmt.Sprintf("if %s to join this one, %s status page says how; otherwise remove %s from -join",
-				verb(len(foreign), "it is", "they are"), verb(len(foreign), "its", "their"), verb(len(foreign), "it", "them"))})
+				verb(n, "it is", "they are"), verb(n, "its", "their"), verb(n, "it", "them")),
+		})
 	}
 }
 
