@@ -40,7 +40,8 @@ type Answer struct {
 
 // Examine returns what the replicas find, and what can only be seen from this machine.
 func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
-	checks := []Check{{stepReplicas, always(func() []Finding { return slices.Concat(c.Status.Findings, c.deployment()) })}}
+	known := slices.Concat(c.Status.Findings, c.deployment())
+	checks := []Check{{stepReplicas, always(func() []Finding { return known })}}
 	look, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var outside string

@@ -64,8 +64,10 @@ func (c *Cluster) deployment() []Finding {
 		notes = append(notes, Finding{
 			Severity: Note,
 			Kind:     kindSingleReplica,
-			What:     fmt.Sprintf("only one replica is connected to %s: %s", findings.Count(len(single), "nsqd"), list(single)),
-			Why:      "an nsqd that knows one replica is unlisted after that replica fails, and cannot fetch a new topic's channels",
+			What: fmt.Sprintf("only one replica is connected to %s: %s",
+				findings.Count(len(single), "nsqd"), list(single)),
+			Why: "an nsqd that knows one replica is unlisted after that replica fails, " +
+				"and cannot fetch a new topic's channels",
 			Do: "give every nsqd all replicas: `lookupctl enroll --all`; " +
 				"behind a load balancer or Service, start all replicas with its name: `-broadcast-address NAME`",
 		})

@@ -48,7 +48,8 @@ func TestConditionsExpireAndClear(t *testing.T) {
 func TestConditionsFitInAReport(t *testing.T) {
 	var conditions Conditions
 	for i := range 100 {
-		conditions.Set(Condition{Kind: "a", Severity: Warning, Subject: strconv.Itoa(i), What: strings.Repeat("é", 5000)})
+		long := strings.Repeat("é", 5000)
+		conditions.Set(Condition{Kind: "a", Severity: Warning, Subject: strconv.Itoa(i), What: long})
 	}
 	conditions.Set(Condition{Kind: "z", Severity: Problem})
 	active := conditions.Active()

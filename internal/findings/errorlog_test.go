@@ -13,6 +13,7 @@ import (
 )
 
 func TestRepeatedErrors(t *testing.T) {
+	down, gone := []api.Finding{{Kind: Down}}, []api.Finding{{Kind: NsqdGone}}
 	for name, c := range map[string]struct {
 		level    slog.Level
 		times    int
@@ -26,8 +27,8 @@ func TestRepeatedErrors(t *testing.T) {
 		"twice":                 {level: slog.LevelError, times: 2, gap: time.Minute},
 		"once an hour":          {level: slog.LevelError, times: 5, gap: time.Hour},
 		"warnings":              {level: slog.LevelWarn, times: 9, gap: time.Minute},
-		"while a peer is down":  {level: slog.LevelError, times: 9, gap: time.Minute, found: []api.Finding{{Kind: Down}}},
-		"while an nsqd is gone": {level: slog.LevelError, times: 9, gap: time.Minute, found: []api.Finding{{Kind: NsqdGone}}, reported: true},
+		"while a peer is down":  {level: slog.LevelError, times: 9, gap: time.Minute, found: down},
+		"while an nsqd is gone": {level: slog.LevelError, times: 9, gap: time.Minute, found: gone, reported: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

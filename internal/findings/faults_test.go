@@ -20,7 +20,8 @@ func wantFindings(t *testing.T, f Facts, want ...string) api.Status {
 		t.Fatalf("findings %+v, want %q", s.Findings, want)
 	}
 	for i, got := range s.Findings {
-		text := strings.Join([]string{got.Severity, got.Kind, strings.Join(got.Where, ","), got.What, got.Why, got.Do}, " ")
+		where := strings.Join(got.Where, ",")
+		text := strings.Join([]string{got.Severity, got.Kind, where, got.What, got.Why, got.Do}, " ")
 		for part := range strings.SplitSeq(want[i], "|") {
 			if !strings.Contains(text, part) {
 				t.Errorf("%q lacks %q", text, part)

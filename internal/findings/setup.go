@@ -28,9 +28,10 @@ func (j *judge) voters() {
 		j.add(api.Finding{
 			Severity: Note,
 			Kind:     Voters,
-			What:     fmt.Sprintf("a migration is in progress: %s left to replace (%s)", Count(len(left), "nsqlookupd"), listed(left)),
-			Why:      "the cluster reaches its full number of voters when the last nsqlookupd is replaced",
-			Do:       "continue with the next machine, as docs/migrating.md describes",
+			What: fmt.Sprintf("a migration is in progress: %s left to replace (%s)",
+				Count(len(left), "nsqlookupd"), listed(left)),
+			Why: "the cluster reaches its full number of voters when the last nsqlookupd is replaced",
+			Do:  "continue with the next machine, as docs/migrating.md describes",
 		})
 		return
 	}

@@ -52,9 +52,10 @@ func (j *judge) checkSplitBrain() {
 			Severity: Problem,
 			Kind:     NoCluster,
 			Where:    []string{self.Name},
-			What:     fmt.Sprintf("%s %s part of another cluster now, without %s", listed(names), are(len(names)), self.Name),
-			Why:      j.effect(),
-			Do:       "if it was recovered after the loss of a majority, " + j.anew(self),
+			What: fmt.Sprintf("%s %s part of another cluster now, without %s",
+				listed(names), are(len(names)), self.Name),
+			Why: j.effect(),
+			Do:  "if it was recovered after the loss of a majority, " + j.anew(self),
 		})
 		return
 	}

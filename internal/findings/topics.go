@@ -65,7 +65,8 @@ func (j *judge) checkUnheldChannels() {
 		j.add(f)
 	}
 	if len(declared) > 0 {
-		j.add(unheldFinding(declared, verb(len(declared), "exists", "exist")+" in the registry, but on no nsqd of the topic"))
+		state := verb(len(declared), "exists", "exist") + " in the registry, but on no nsqd of the topic"
+		j.add(unheldFinding(declared, state))
 	}
 }
 

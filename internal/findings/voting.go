@@ -89,7 +89,8 @@ func (j *judge) effect() string {
 	v := j.voting
 	switch {
 	case j.leader == "" && v.Able < v.Needed && j.mayBeCutOff():
-		return "no changes can be made at " + j.Status.Name + ", " + lookupState(&j.Status) + "; the others may go on without it"
+		return "no changes can be made at " + j.Status.Name + ", " + lookupState(&j.Status) +
+			"; the others may go on without it"
 	case j.leader == "" && v.Able < v.Needed:
 		return "changes are stopped, because they need " + Count(v.Needed, "voter") + "; " + lookupState(&j.Status)
 	case v.MayFail == 0:

@@ -164,7 +164,8 @@ func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Produ
 // address, with the same port or the same broadcast address.
 func renamedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
 	first, last := make(map[history.Producer]history.Record), make(map[history.Producer]history.Record)
-	for _, kind := range []history.Kind{history.NsqdConnected, history.NsqdDisconnected, history.NsqdCut, history.NsqdExpired} {
+	kinds := []history.Kind{history.NsqdConnected, history.NsqdDisconnected, history.NsqdCut, history.NsqdExpired}
+	for _, kind := range kinds {
 		for _, r := range state.History(history.Filter{Kind: kind}) {
 			if known, ok := first[r.Producer]; !ok || r.Index < known.Index {
 				first[r.Producer] = r
