@@ -80,7 +80,7 @@ func (p *program) addCommands(root *cobra.Command) {
 		{groupShow, "Show:", []*cobra.Command{p.statusCommand(), p.membersCommand(), p.verifyCommand(), p.doctorCommand(), p.conformanceCommand(),
 			p.topicsCommand(), p.channelsCommand(), p.lookupCommand(), p.nodesCommand(), p.watchCommand(), p.historyCommand(), p.exportCommand(), p.shadowCommand()}},
 		{groupChange, "Change the registry:", []*cobra.Command{p.topicCommand(), p.channelCommand(), p.drainCommand(), p.applyCommand(), p.importCommand()}},
-		{groupCluster, "Change the cluster:", []*cobra.Command{p.joinCommand(), p.leaveCommand(), p.removeCommand(), p.transferCommand(), p.canRestartCommand(), p.enrollCommand(), p.keyringCommand()}},
+		{groupCluster, "Change the cluster:", []*cobra.Command{p.joinCommand(), p.leaveCommand(), p.removeCommand(), p.transferCommand(), p.restartCheckCommand(), p.enrollCommand(), p.keyringCommand()}},
 		{groupBackup, "Back up and restore:", []*cobra.Command{p.snapshotCommand()}},
 		{groupOther, "Other:", []*cobra.Command{p.tlsCommand(), p.tokenCommand(), p.versionCommand(), p.completionCommand(root)}},
 	} {

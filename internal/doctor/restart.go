@@ -86,3 +86,45 @@ func cutOff(nsqds []api.Nsqd, replicas map[string]bool) (lost []string) {
 	}
 	return lost
 }
+
+// StillJoining returns a reason for each living replica that is to vote and does not yet.
+func StillJoining(s *api.Status) (reasons []string) {
+	for _, m := range s.Members {
+		if m.Alive && !m.Leaving && m.Health != findings.OfAnother && (m.Role == "joining" || m.Role == "none") {
+			reasons = append(reasons, m.Name+" does not vote yet")
+		}
+	}
+	return reasons
+}
+
+// Unsettled returns why the cluster is not ready for the next nsqlookupd to be replaced. A voter that
+// is down does not count, because it may be the very machine that was rolled back.
+func Unsettled(s *api.Status) []string {
+	switch {
+	case s.WaitingFor != "":
+		return []string{s.Name + " is waiting: " + s.WaitingFor}
+	case s.Leader == "":
+		return []string{"no leader is known"}
+	}
+	reasons := StillJoining(s)
+	for _, m := range s.Members {
+		if why := findings.CannotLead(m); m.Alive && votes(m) && why != "" {
+			reasons = append(reasons, m.Name+": "+why)
+		}
+	}
+	return reasons
+}
+
+// NotConnected returns a reason if some of the listed nsqds (host:tcp_port) are connected to no replica.
+func NotConnected(listed []string, nsqds []api.Nsqd) []string {
+	connected := make(map[string]bool)
+	for _, n := range nsqds {
+		address := net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.TCPPort))
+		connected[address] = slices.ContainsFunc(n.Sessions, func(s api.Session) bool { return !s.Orphan })
+	}
+	missing := slices.DeleteFunc(slices.Clone(listed), func(address string) bool { return connected[address] })
+	if len(missing) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s not connected to any replica: %s", are(len(missing), "nsqd"), list(missing))}
+}

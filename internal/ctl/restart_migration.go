@@ -1,0 +1,124 @@
+package ctl
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/doctor"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// nsqlookupdNamed returns the HTTP address of the nsqlookupd on the machine name, if the cluster is
+// about to replace one there. Otherwise it returns "".
+func nsqlookupdNamed(ctx context.Context, s *api.Status, name string) string {
+	if len(s.Replaces) == 0 || slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Alive }) {
+		return ""
+	}
+	ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", name) // The caller reports an unknown name.
+	for i := range ips {
+		ips[i] = ips[i].Unmap()
+	}
+	for _, address := range s.Replaces {
+		if at, err := netip.ParseAddrPort(address); err == nil && slices.Contains(ips, at.Addr()) {
+			return address
+		}
+	}
+	return ""
+}
+
+// checkReplacement returns why the nsqlookupd at address must not be stopped yet. It compares the
+// data itself, so the result does not depend on which replica has copied what. The cheap checks run
+// first, because reading all channels can take an nsqlookupd a minute.
+func (p *program) checkReplacement(ctx context.Context, s *api.Status, address string, single bool) ([]string, error) {
+	if reasons := doctor.Unsettled(s); len(reasons) > 0 {
+		return reasons, nil
+	}
+	all := newClient(nil, p.client.timeout, p.client.limit, access{}) // The token is for replicas only.
+	defer all.close()
+	for _, other := range s.Replaces {
+		if !all.isNsqlookupd(ctx, "http://"+other) {
+			return []string{"the machine at " + other + " runs no nsqlookupd, and has not joined the cluster yet"}, nil
+		}
+	}
+	old := all.forReplicas(p.client.timeout, "http://"+address)
+	if !single {
+		if reasons, err := p.checkNsqdsOf(ctx, s, old); err != nil || len(reasons) > 0 {
+			return reasons, err
+		}
+	}
+	missing, err := p.countMissing(ctx, old)
+	if err != nil || missing == "" {
+		return nil, err
+	}
+	return []string{fmt.Sprintf("the cluster lacks %s of that nsqlookupd; if that number does not fall, run: "+
+		"lookupctl import --from %s", missing, address)}, nil
+}
+
+// isNsqlookupd reports whether an nsqlookupd, and not a replica, responds at a base URL.
+func (c *client) isNsqlookupd(ctx context.Context, base string) bool {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	resp, err := c.open(ctx, http.MethodGet, base, "/info", nil, nil)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = resp.Body.Close() }()
+	var info struct {
+		Raftlookupd string `json:"raftlookupd_version"`
+	}
+	return json.NewDecoder(io.LimitReader(resp.Body, c.limit)).Decode(&info) == nil && info.Raftlookupd == ""
+}
+
+// checkNsqdsOf returns a reason if an nsqlookupd lists nsqds that are connected to no replica.
+func (p *program) checkNsqdsOf(ctx context.Context, s *api.Status, old *client) ([]string, error) {
+	nodes, err := old.nodes(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	nsqds, err := p.visibleNsqds(ctx, s)
+	var listed []string
+	for _, n := range nodes {
+		listed = append(listed, net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.TCPPort)))
+	}
+	return doctor.NotConnected(listed, nsqds), err
+}
+
+// countMissing returns how many topics, or else channels, of an nsqlookupd the cluster lacks, such as
+// "3 topics". It returns "" if it has all.
+func (p *program) countMissing(ctx context.Context, old *client) (string, error) {
+	var list struct{ Topics []string }
+	if err := old.get(ctx, "/topics", nil, &list); err != nil {
+		return "", err
+	}
+	everyTopic := func(string) bool { return true }
+	ours, err := p.channelsOf(ctx, p.client, linearizable, "here", everyTopic)
+	if err != nil {
+		return "", err
+	}
+	here := contents{}
+	here.add(ours, nil)
+	found := contents{}
+	for _, topic := range list.Topics {
+		found[entry{topic: topic}] = false
+	}
+	if _, missing := compareKind("topic", found, here); len(missing) > 0 {
+		return findings.Count(len(missing), "topic"), nil
+	}
+	theirs, err := p.channelsOf(ctx, old, "", "of the nsqlookupd", everyTopic)
+	if err != nil {
+		return "", err
+	}
+	found.add(theirs, nil)
+	if _, missing := compareKind("channel", found, here); len(missing) > 0 {
+		return findings.Count(len(missing), "channel"), nil
+	}
+	return "", nil
+}

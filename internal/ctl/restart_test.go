@@ -1,0 +1,83 @@
+package ctl
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+// migrationStatus returns the status of r1, whose second member r2 has the given role.
+func migrationStatus(role string, replaces ...string) string {
+	const member = `{"name":%q,"role":%q,"alive":true,"health":"healthy"}`
+	list := ""
+	if len(replaces) > 0 {
+		list = `"` + strings.Join(replaces, `","`) + `"`
+	}
+	return fmt.Sprintf(`{"name":"r1","id":"1","leader":"r1","members":[`+member+","+member+`],"replaces":[%s]}`,
+		"r1", "leader", "r2", role, list)
+}
+
+func TestCanRestartWaits(t *testing.T) {
+	var requests atomic.Int32
+	a := serve(t, routes{
+		"GET /cluster/nsqds": ok(`{"nsqds":[]}`),
+		"GET /cluster/status": func(w http.ResponseWriter, r *http.Request) {
+			switch requests.Add(1) {
+			case 1:
+				w.WriteHeader(http.StatusServiceUnavailable)
+			case 2:
+				ok(migrationStatus("joining"))(w, r)
+			default:
+				ok(migrationStatus("reader"))(w, r)
+			}
+		},
+	})
+	got := lookupctl(t, a, "can-restart", "--wait=10s", "r2")
+	if got.code != exitDone || !strings.HasSuffix(got.stderr.String(), "waiting: r2 does not vote yet\n") {
+		t.Errorf("exit code %d: %s", got.code, got.stderr.String())
+	}
+
+	a.set("GET /cluster/status", ok(migrationStatus("joining")))
+	lookupctl(t, a, "can-restart", "--wait=1ns", "r2").
+		want(t, exitFailed, "", "lookupctl: r2 must not be stopped now: r2 does not vote yet\n")
+
+	a.set("GET /cluster/status", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
+	if got := lookupctl(t, a, "can-restart", "--wait=10s", "r2"); got.code != exitFailed {
+		t.Errorf("without permission: exit code %d", got.code)
+	}
+}
+
+func TestCanRestartNsqlookupd(t *testing.T) {
+	old := serve(t, routes{
+		"GET /info":     ok(`{"version":"1.3.0"}`),
+		"GET /nodes":    ok(`{"producers":[{"broadcast_address":"web1","tcp_port":4150}]}`),
+		"GET /topics":   ok(`{"topics":["orders","tail#ephemeral"]}`),
+		"GET /channels": ok(`{"channels":["audit"]}`),
+	})
+	address := strings.TrimPrefix(old.URL, "http://")
+	stopped := strings.TrimPrefix(serve(t, routes{}).URL, "http://")
+	a := serve(t, routes{
+		"GET /cluster/status": ok(migrationStatus("joining", address)),
+		"GET /cluster/nsqds":  ok(`{"nsqds":[]}`),
+		"GET /topics":         ok(`{"topics":[],"channels":{}}`),
+	})
+	for _, step := range []struct{ reason, route, fix string }{
+		{"r2 does not vote yet", "GET /cluster/status", migrationStatus("voter", address, stopped)},
+		{stopped + " runs no nsqlookupd", "GET /cluster/status", migrationStatus("voter", address)},
+		{"1 nsqd is not connected", "GET /cluster/nsqds",
+			`{"nsqds":[{"broadcast_address":"web1","tcp_port":4150,"sessions":[{"replica":"r1"}]}]}`},
+		{"lacks 1 topic", "GET /topics", `{"topics":["orders"],"channels":{}}`},
+		{"lacks 1 channel", "GET /topics", `{"topics":["orders"],"channels":{"orders":["audit"]}}`},
+	} {
+		got := lookupctl(t, a, "can-restart", "127.0.0.1")
+		if got.code != exitFailed || !strings.Contains(got.stderr.String(), step.reason) {
+			t.Fatalf("exit code %d, %q; want %q", got.code, got.stderr.String(), step.reason)
+		}
+		a.set(step.route, ok(step.fix))
+	}
+	if got := lookupctl(t, a, "can-restart", "127.0.0.1"); got.code != exitDone {
+		t.Errorf("exit code %d: %s", got.code, got.stderr.String())
+	}
+}
