@@ -58,6 +58,7 @@ func (r *Replica) startTasks() error {
 	sender := journal.NewSender(r.journal, r.measures.Proposer(r.network.router), r.format, r.replaceIncarnation)
 	for _, task := range []func(context.Context) error{
 		r.membership.Form, // forms or joins a cluster
+		r.runMigration,
 		r.view.Gossip.KeepJoining,
 		r.announcer.announceToMembers,
 		r.announcer.announceFormat,

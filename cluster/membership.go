@@ -5,7 +5,6 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
-	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
 
 // startGossip may block on a DNS lookup.
@@ -16,6 +15,10 @@ func (r *Replica) startGossip() error {
 		Describe: r.announcer.meta, Learn: port.Book.LearnGossip,
 		Known: func(id string) string { return port.Book.Get(id).Gossip }, Diagnose: port.WrongPorts,
 		Servers: r.network.servers.ServerIDs, Keys: port.Keys,
+		Migrating: func(ctx context.Context) bool {
+			n, _ := r.Migration().Nsqlookupds(ctx)
+			return n > 0
+		},
 		FetchKeys: func(ctx context.Context, addresses []string) (bool, string) {
 			return r.membership.FetchKeys(ctx, addresses)
 		},
@@ -37,11 +40,15 @@ func (r *Replica) startGossip() error {
 
 func newMembership(r *Replica) *membership.Membership {
 	m := &membership.Membership{
-		View: r.view, JoinAddresses: r.cfg.Gossip.Join, Meta: r.announcer.meta, Left: &r.announcer.left, Journal: r.journal, Leader: r.leader,
-		Seeds:    r.network.gossip,
-		Restarts: make(chan struct{}), Predecessors: membership.Predecessors{Find: r.cfg.Clients.Predecessors, Copy: func(ctx context.Context, from []string) {
-			predecessor.Copy(ctx, from, func(ctx context.Context, topic, channel string) error { return create(ctx, r, topic, channel) }, r.log)
-		}},
+		View:          r.view,
+		JoinAddresses: r.cfg.Gossip.Join,
+		Meta:          r.announcer.meta,
+		Left:          &r.announcer.left,
+		Journal:       r.journal,
+		Leader:        r.leader,
+		Seeds:         r.network.gossip,
+		Restarts:      make(chan struct{}),
+		Predecessors:  r.Migration(),
 	}
 	m.Waiting.Store(new(membership.WaitReason))
 	return m

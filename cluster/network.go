@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"net"
@@ -17,6 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
 
 // Bounds on the connections that one replica may hold open here.
@@ -53,8 +53,8 @@ type ClientPorts struct {
 	TCP, HTTP int // ports
 	// Describe adds what only these ports know to what the replica says of itself. It must not block, and may be nil.
 	Describe func(*findings.Report)
-	// Predecessors returns the nsqlookupds that this cluster replaces, see predecessor.Finder.Find. It may be nil.
-	Predecessors func(context.Context) []string
+	// Migration tracks the nsqlookupds that this cluster replaces. It may be nil.
+	Migration *predecessor.Migration
 }
 
 // ErrKeyFile means that Config.GossipKeyFile is wrong.

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net"
 
@@ -18,7 +17,7 @@ func (d *Daemon) network() cluster.Network {
 		Listener:      d.clusterPort,
 		TLS:           d.peers,
 		GossipKeyFile: d.cfg.ClusterTLS.GossipKeys,
-		Clients:       cluster.ClientPorts{Host: d.broadcast(), TCP: port(d.tcpPort), HTTP: port(d.httpPort), Describe: d.describe, Predecessors: d.predecessors()},
+		Clients:       cluster.ClientPorts{Host: d.broadcast(), TCP: port(d.tcpPort), HTTP: port(d.httpPort), Describe: d.describe, Migration: d.migration()},
 		Without:       cluster.Without{Ports: d.closed, Disk: d.temporary},
 	}
 	if d.closed != "" {
@@ -33,9 +32,18 @@ func (d *Daemon) network() cluster.Network {
 	return n
 }
 
-// predecessors returns how this replica finds the nsqlookupds that its cluster replaces.
-func (d *Daemon) predecessors() func(context.Context) []string {
-	return predecessor.Finder{Hosts: d.cfg.Join, Port: port(d.httpPort), IsOwn: hostaddr.IsOwn, LookUp: hostaddr.LookUp}.Find
+// migration returns this process's migration from nsqlookupds. A restart of the replica continues it.
+func (d *Daemon) migration() *predecessor.Migration {
+	if d.replica != nil {
+		return d.replica.Migration()
+	}
+	finder := predecessor.Finder{
+		Hosts:  d.cfg.Join,
+		Port:   port(d.httpPort),
+		IsOwn:  hostaddr.IsOwn,
+		LookUp: hostaddr.LookUp,
+	}
+	return predecessor.NewMigration(finder, d.cfg.BootstrapExpect, d.log, &d.conditions)
 }
 
 // loopback is where a replica listens for others that cannot come.

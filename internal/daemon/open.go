@@ -20,10 +20,16 @@ func (d *Daemon) open(ctx context.Context) error {
 		err     error
 	}
 	done := make(chan opened, 1)
-	go func(cfg cluster.Config) {
+	go func(previous *cluster.Replica, cfg cluster.Config) {
+		if previous != nil {
+			if err := previous.PrepareRestart(); err != nil {
+				done <- opened{nil, errors.Join(err, cfg.Listener.Close())}
+				return
+			}
+		}
 		replica, err := cluster.Open(cfg)
 		done <- opened{replica, err}
-	}(d.clusterConfig())
+	}(d.replica, d.clusterConfig())
 	select {
 	case o := <-done:
 		if d.replica = o.replica; o.err == nil {

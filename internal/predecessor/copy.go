@@ -2,54 +2,228 @@ package predecessor
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+	"net/netip"
+	"net/url"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 const (
-	// copyFor is how long Copy tries. The leader of the new cluster is elected meanwhile.
-	copyFor = 30 * time.Second
-	// changesAtOnce is the number of changes that wait for their commit at the same time.
-	changesAtOnce = 256
+	// parallelReads bounds the requests to one nsqlookupd, which also serves its clients.
+	parallelReads = 8
+	// parallelWrites is the number of changes that wait for their commit at the same time.
+	parallelWrites = 256
+	readTimeout    = 20 * time.Second
+	retryInterval  = time.Second
+	// stallLimit is how long a copy may make no progress before that is a finding.
+	stallLimit = 15 * time.Second
+	// progressInterval is the time between two log lines about a long copy.
+	progressInterval = 10 * time.Second
+	// failureLifetime is how long the finding about a copy that has ended incomplete stays.
+	failureLifetime = 24 * time.Hour
 )
 
-// Copy creates the topics and channels of nsqlookupds, because nothing else has those that no nsqd has. create makes one; channel is
-// "" for the topic itself. If Copy fails, it logs how an operator can do it.
-func Copy(ctx context.Context, from []string, create func(ctx context.Context, topic, channel string) error, log *slog.Logger) {
-	log.Info("this is the first replica of a cluster that replaces nsqlookupds: copying their topics and channels", "from", from)
-	ctx, cancel := context.WithTimeout(ctx, copyFor)
-	defer cancel()
-	for _, base := range from {
-		n, err := copyOne(ctx, base, create)
-		for err != nil && await.Sleep(ctx, wait) {
-			n, err = copyOne(ctx, base, create)
+// errReplaced cancels the reads of a copy.
+var errReplaced = errors.New("the nsqlookupd was replaced before the copy finished")
+
+// copier copies the topics and channels of one nsqlookupd, because nothing else knows those that no
+// nsqd holds. It has no deadline: each request is retried until it succeeds.
+//
+// Reads do not wait for writes. So the data is safe in memory even if the cluster gets its quorum
+// only when the last nsqlookupd is replaced.
+type copier struct {
+	source netip.AddrPort
+	// essential is false if another replica should have copied this source before. It is then no
+	// failure if the source stops.
+	essential  bool
+	read       func(ctx context.Context, path string, into any) error
+	cluster    Cluster
+	log        *slog.Logger
+	conditions *findings.Conditions
+
+	mu       sync.Mutex
+	total    int // topics
+	copied   int
+	progress time.Time // when a topic was last read or copied
+	failure  error     // the last one
+	rejected error     // the last change that the cluster will never accept
+}
+
+// topic is a topic with its channels.
+type topic struct {
+	name     string
+	channels []string
+}
+
+// run copies until it is done or ctx is canceled. reading is derived from ctx, and is canceled with
+// errReplaced when the source is gone for good.
+func (c *copier) run(ctx, reading context.Context) {
+	c.log.Info("copying the topics and channels of an nsqlookupd", "from", c.source)
+	c.advance(0)
+	done := make(chan error, 1)
+	go func() { done <- c.copy(ctx, reading) }()
+	tick := time.NewTicker(retryInterval)
+	defer tick.Stop()
+	for logged := time.Now(); ; {
+		select {
+		case err := <-done:
+			c.conditions.Clear(findings.CopyFailed, c.source.String())
+			if ctx.Err() == nil {
+				c.finish(err)
+			}
+			return
+		case <-tick.C:
 		}
-		if err != nil {
-			log.Error("cannot copy the topics and channels of an nsqlookupd: repeat it by hand", "from", base, "error", err,
-				"run", "lookupctl import --from "+strings.TrimPrefix(base, "http://"))
-			continue
+		c.reportStall()
+		if time.Since(logged) >= progressInterval {
+			logged = time.Now()
+			c.log.Info("still copying from an nsqlookupd", "from", c.source, "copied", c.summary())
 		}
-		log.Info("copied the topics and channels of an nsqlookupd", "from", base, "topics", n)
 	}
 }
 
-// copyOne copies those of one nsqlookupd. It returns the number of topics.
-func copyOne(ctx context.Context, base string, create func(ctx context.Context, topic, channel string) error) (int, error) {
-	topics, err := Topics(ctx, base)
-	if err != nil {
-		return 0, err
+func (c *copier) copy(ctx, reading context.Context) error {
+	var list struct{ Topics []string }
+	if err := c.fetch(reading, "/topics", &list); err != nil {
+		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(changesAtOnce)
-	for topic, channels := range topics {
-		for _, channel := range append([]string{""}, channels...) {
-			g.Go(func() error { return create(ctx, topic, channel) })
+	names := slices.DeleteFunc(list.Topics, isEphemeral)
+	c.mu.Lock()
+	c.total = len(names)
+	c.mu.Unlock()
+
+	topics := make(chan topic, len(names))
+	var writers sync.WaitGroup
+	for range min(parallelWrites, len(names)) {
+		writers.Go(func() {
+			for t := range topics {
+				c.write(ctx, t)
+			}
+		})
+	}
+	var readers errgroup.Group
+	readers.SetLimit(parallelReads)
+	for _, name := range names {
+		readers.Go(func() error {
+			var list struct{ Channels []string }
+			err := c.fetch(reading, "/channels?topic="+url.QueryEscape(name), &list)
+			if err == nil {
+				c.advance(0)
+				topics <- topic{name: name, channels: slices.DeleteFunc(list.Channels, isEphemeral)}
+			}
+			return err
+		})
+	}
+	err := readers.Wait()
+	close(topics)
+	writers.Wait()
+	return err
+}
+
+// isEphemeral reports whether a name is left out because its nsqds register it themselves.
+func isEphemeral(name string) bool { return strings.HasSuffix(name, "#ephemeral") }
+
+func (c *copier) fetch(ctx context.Context, path string, into any) error {
+	return c.retry(ctx, func() error { return c.read(ctx, path, into) })
+}
+
+// write creates a topic and its channels. A limit does not stop the rest of the copy.
+func (c *copier) write(ctx context.Context, t topic) {
+	copied := 1
+	for _, channel := range append([]string{""}, t.channels...) {
+		err := c.retry(ctx, func() error { return c.cluster.Create(ctx, t.name, channel) })
+		if err != nil {
+			copied = 0
+			c.mu.Lock()
+			c.rejected = errors.New("the rest exceeds -max-topics or -max-channels-per-topic")
+			c.mu.Unlock()
 		}
+		c.advance(0)
 	}
-	return len(topics), g.Wait()
+	c.advance(copied)
+}
+
+// retry calls try until it succeeds, hits a limit of the cluster, or ctx is canceled.
+func (c *copier) retry(ctx context.Context, try func() error) error {
+	for ctx.Err() == nil {
+		err := try()
+		if err == nil || errors.Is(err, api.ErrLimit) {
+			return err
+		}
+		c.mu.Lock()
+		c.failure = err
+		c.mu.Unlock()
+		await.Sleep(ctx, retryInterval)
+	}
+	return context.Cause(ctx)
+}
+
+func (c *copier) advance(copied int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.copied += copied
+	c.progress = time.Now()
+}
+
+func (c *copier) summary() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.total == 0 {
+		return "no topics"
+	}
+	return fmt.Sprintf("%d of %d topics", c.copied, c.total)
+}
+
+// reportStall raises a finding while the copy makes no progress, and clears it when it does again.
+func (c *copier) reportStall() {
+	c.mu.Lock()
+	failure, stalled := c.failure, time.Since(c.progress) >= stallLimit
+	c.mu.Unlock()
+	if !stalled || failure == nil || c.cluster.ID() == "" { // A replica without a cluster reports that.
+		c.conditions.Clear(findings.CopyFailed, c.source.String())
+		return
+	}
+	c.conditions.Set(c.condition(failure, fmt.Sprintf("keep that nsqlookupd running and fix the cause, and the "+
+		"copy continues by itself; to copy by hand: `lookupctl import --from %s`", c.source)))
+}
+
+// finish reports the result of the copy. err is the reason why reading ended early.
+func (c *copier) finish(err error) {
+	var advice string
+	switch {
+	case c.rejected != nil:
+		err = c.rejected
+		advice = "raise the limit and restart the replicas before you stop that nsqlookupd"
+	case err != nil && c.essential:
+		advice = "import from an nsqlookupd that still runs with `lookupctl import --from HOST`, or create what is " +
+			"missing; a restart of " + findings.Replica + " clears this finding"
+	default:
+		c.log.Info("finished copying from an nsqlookupd", "from", c.source, "copied", c.summary())
+		return
+	}
+	c.log.Error("the copy from an nsqlookupd is incomplete", "from", c.source, "copied", c.summary(), "error", err)
+	c.conditions.SetFor(c.condition(err, advice), failureLifetime)
+}
+
+func (c *copier) condition(err error, advice string) findings.Condition {
+	return findings.Condition{
+		Kind:     findings.CopyFailed,
+		Severity: findings.Problem,
+		Subject:  c.source.String(),
+		What: fmt.Sprintf("%s could not copy from an nsqlookupd: copied %s from %s: %s",
+			findings.Replica, c.summary(), c.source, api.OneLine(err)),
+		Why: "topics and channels that no nsqd holds are lost when the last nsqlookupd stops",
+		Do:  advice,
+	}
 }

@@ -92,6 +92,9 @@ type Callbacks struct {
 	// Diagnose returns which of the addresses have a wrong port, "" for none. It runs when no replica answers there, and
 	// may block for seconds.
 	Diagnose func(ctx context.Context, addresses []string) string
+	// Migrating reports whether nsqlookupds run at the addresses, which explains why no replica
+	// answers there. It may block for seconds, and may be nil.
+	Migrating func(ctx context.Context) bool
 }
 
 // Start listens for gossip and lists the other replicas in ms. It does not join any; see KeepJoining. It may block on a

@@ -101,7 +101,7 @@ func (g *Gossip) diagnose(ctx context.Context, contacts []Contact) {
 	for _, c := range contacts {
 		err = errors.Join(err, c.Err)
 	}
-	if err == nil {
+	if err == nil || (g.ask.Migrating != nil && g.ask.Migrating(ctx)) {
 		return
 	}
 	addresses := addressesOf(contacts)

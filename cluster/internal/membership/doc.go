@@ -9,7 +9,7 @@
 //	join.go          Join: joins the cluster at an address
 //	leave.go         Leave, and the restart as a blank replica that follows it
 //	keys.go          fetches the keys of the cluster, which encrypted gossip needs; lockedout.go: why a replica refuses this one
-//	predecessors.go  finds the nsqlookupds that the replicas replace, and copies their topics
+//	predecessors.go  lets the first replica that replaces an nsqlookupd form the cluster alone
 //	ownaddress.go    warns if this replica gives others an address that only works on its own machine
 //
 // Package cluster creates a Membership, runs Form and Remember as tasks, and passes its clients' requests to it. The

@@ -33,9 +33,6 @@ func (m *Membership) Form(ctx context.Context) error {
 	for m.View.Data.Cluster() == "" || m.View.Data.Identity().Phase == storage.Forming {
 		why := m.tryForming(ctx)
 		if why == "" {
-			if m.Predecessors.found != nil {
-				m.Predecessors.Copy(ctx, m.Predecessors.found)
-			}
 			return nil
 		}
 		if wrong := m.View.Gossip.WrongPort(); wrong != "" {
@@ -68,9 +65,10 @@ func (m *Membership) tryForming(ctx context.Context) string {
 			return objection
 		case founders != nil:
 		case clusterMayExist(m.Seeds.Survey()) == "" && m.isFirst(ctx):
+			m.View.Log.Info("nsqlookupd runs on all other machines: forming the cluster alone")
 			founders = []gossip.Member{{Meta: m.Meta()}}
 		default:
-			return why
+			return m.explainMigration(ctx, why)
 		}
 		servers, why := firstVoters(m.View.Data.ID, founders, func(id string) (peers.Stats, error) { return m.View.Caller.Stats(ctx, id) })
 		if why != "" {

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,23 +20,28 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// A replica that expects no other forms a cluster at once. So does the first one that replaces an nsqlookupd, and it copies what the others
-// have.
+// nsqlookupds implements Predecessors.
+type nsqlookupds struct {
+	running int
+	all     bool
+}
+
+func (n nsqlookupds) Nsqlookupds(context.Context) (int, bool) { return n.running, n.all }
+
+// A replica that expects no other forms a cluster at once. So does the first one that replaces an nsqlookupd.
 func TestFormAlone(t *testing.T) {
-	for expect, others := range map[int][]string{1: nil, 3: {"old:4161", "older:4161"}} {
+	for expect, others := range map[int]nsqlookupds{1: {}, 3: {running: 2, all: true}} {
 		r := newReplica(t, nil)
 		r.expect = expect
-		var copied []string
-		r.Predecessors = Predecessors{asked: time.Now().Add(-askPredecessors), Find: func(context.Context) []string { return others },
-			Copy: func(_ context.Context, from []string) { copied = from }}
+		r.Predecessors = others
 		if err := r.Form(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if is := r.View.Data.Identity(); is.Phase != storage.Member || is.Cluster == "" || r.View.Data.Cluster() != is.Cluster || !r.View.SoleServer() {
 			t.Errorf("%+v, servers %v", is, r.View.Servers())
 		}
-		if !slices.Equal(copied, others) || r.WaitingFor() != "" {
-			t.Errorf("copied from %v, waits for %q", copied, r.WaitingFor())
+		if r.WaitingFor() != "" {
+			t.Errorf("waits for %q", r.WaitingFor())
 		}
 	}
 }
@@ -181,31 +184,26 @@ func TestIsFirst(t *testing.T) {
 		"two, each with a predecessor": {me: gossip.Meta{ID: "me", Expect: 2}, found: 1, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				asked := 0
-				m := &Membership{View: &view.View{Data: &storage.DataPath{ID: "me"}, Members: gossip.NewMembers()}, Meta: func() gossip.Meta { return c.me }}
-				if c.other {
-					m.View.Members.Put(gossip.Member{Meta: gossip.Meta{ID: "z"}, Alive: true})
-				}
-				if m.isFirst(t.Context()) {
-					t.Error("without a way to find any")
-				}
-				m.Predecessors.Find = func(context.Context) []string {
-					asked++
-					return make([]string, c.found)
-				}
-				time.Sleep(askPredecessors - 1)
-				if m.isFirst(t.Context()) || asked > 0 {
-					t.Error("others that start now are not awaited")
-				}
-				time.Sleep(time.Nanosecond)
-				if got := m.isFirst(t.Context()); got != c.want || c.want && len(m.Predecessors.found) != c.found {
-					t.Errorf("%v, found %v", got, m.Predecessors.found)
-				}
-				if before := asked; m.isFirst(t.Context()) || asked != before || asked > 1 {
-					t.Errorf("asked %d times, and %d before", asked, before)
-				}
-			})
+			m := &Membership{
+				View:  &view.View{Data: &storage.DataPath{ID: "me"}, Members: gossip.NewMembers()},
+				Meta:  func() gossip.Meta { return c.me },
+				Seeds: new(fakes),
+			}
+			if c.other {
+				m.View.Members.Put(gossip.Member{Meta: gossip.Meta{ID: "z"}, Alive: true})
+			}
+			if m.isFirst(t.Context()) {
+				t.Error("without a way to find any")
+			}
+			m.Predecessors = nsqlookupds{running: c.found, all: c.found == c.me.Expect-1}
+			if got := m.isFirst(t.Context()); got != c.want {
+				t.Errorf("first: %v", got)
+			}
+			const missing = "waiting for 2 more"
+			migrating := c.found > 0 && !c.me.Reader && !c.me.Left
+			if why := m.explainMigration(t.Context(), missing); (why != missing) != migrating {
+				t.Errorf("it explains: %s", why)
+			}
 		})
 	}
 }

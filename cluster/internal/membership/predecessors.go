@@ -2,37 +2,51 @@ package membership
 
 import (
 	"context"
-	"time"
+	"fmt"
 )
 
-// askPredecessors is the time between two questions to the machines of the others, and before the first, because replicas that start
-// together find each other sooner.
-const askPredecessors = 3 * time.Second
-
-// Predecessors are the nsqlookupds that a cluster replaces, machine after machine.
-type Predecessors struct {
-	Find func(context.Context) []string  // see predecessor.Finder.Find; nil for none
-	Copy func(context.Context, []string) // copies their topics and channels
-
-	asked time.Time // when Find was called last, or the replica started
-	found []string  // its result, if this replica has formed a cluster alone because of it
+// Predecessors reports the nsqlookupds that a cluster replaces in place. See predecessor.Migration.
+type Predecessors interface {
+	// Nsqlookupds returns how many machines of -join run nsqlookupd, and whether one runs in place of
+	// each other expected replica. Its first call may block for seconds.
+	Nsqlookupds(ctx context.Context) (n int, all bool)
 }
 
-// isFirst reports whether this replica is the first of a cluster that replaces nsqlookupds, because one answers on the machine of each
-// other replica. Then it forms the cluster alone, and the others join it.
-//
-// No two replicas can be the first. Each has taken the port of an nsqlookupd, so a replica that starts later does not find one there.
+// isFirst reports whether this replica is the first of a cluster that replaces nsqlookupds. It then
+// forms the cluster alone, and the others join it. Package predecessor explains why no two replicas
+// can be the first.
 func (m *Membership) isFirst(ctx context.Context) bool {
-	p, me := &m.Predecessors, m.Meta()
-	if p.asked.IsZero() {
-		p.asked = time.Now()
-	}
-	if p.Find == nil || me.Expect < 2 || me.Reader || me.Left || len(m.livingOthers()) > 0 || time.Since(p.asked) < askPredecessors {
+	me := m.Meta()
+	if m.Predecessors == nil || me.Expect < 2 || me.Reader || me.Left || len(m.livingOthers()) > 0 {
 		return false
 	}
-	p.asked = time.Now()
-	if found := p.Find(ctx); len(found) == me.Expect-1 {
-		p.found = found
-	}
-	return p.found != nil
+	_, all := m.Predecessors.Nsqlookupds(ctx)
+	return all
 }
+
+// explainMigration returns why, which says what this blank replica is waiting for, corrected for the
+// nsqlookupds that run where replicas are expected.
+func (m *Membership) explainMigration(ctx context.Context, why string) string {
+	me := m.Meta()
+	if m.Predecessors == nil || me.Expect < 2 || me.Reader || me.Left || m.SeesOtherCluster() {
+		return why
+	}
+	if survey := m.Seeds.Survey(); !survey.Current || len(survey.Clusters()) > 0 {
+		return clusterMayExist(survey) // It is too early to count the missing replicas.
+	}
+	n, all := m.Predecessors.Nsqlookupds(ctx)
+	switch {
+	case n == 0:
+		return why
+	case all:
+		return "nsqlookupd runs on all other machines: checking that no cluster exists before forming one alone"
+	case n+len(m.livingOthers())+1 >= me.Expect:
+		return fmt.Sprintf("nsqlookupd still runs on %d of the machines of -join: the cluster forms when they run "+
+			"replicas too", n)
+	}
+	return fmt.Sprintf("nsqlookupd responds on only %d of the %d other machines, so this replica cannot tell whether "+
+		"it is the first: start the lookupds on the rest, and make sure that their HTTP port is reachable", n, me.Expect-1)
+}
+
+// RequestRestart asks for this replica to be closed and opened again. See Restart.
+func (m *Membership) RequestRestart() { m.restartOnce.Do(func() { close(m.Restarts) }) }

@@ -37,7 +37,8 @@ type situation struct {
 func (s situation) waitsFor() string {
 	switch {
 	case s.removed:
-		return "it is not part of its cluster any more: let it leave (lookupctl leave), then join"
+		return "it was removed from its cluster, and waits for the leader to add it again; " +
+			"to join another cluster, run lookupctl leave first"
 	case !s.hasLeader && s.otherKeys:
 		return "a leader; the other replicas of its cluster have other keys: if this one was away while they were replaced, move its data path away and start it again"
 	case !s.seesOther:

@@ -59,8 +59,8 @@ func TestWaitsFor(t *testing.T) {
 	}{
 		"healthy":                                 {situation{hasLeader: true}, ""},
 		"no leader":                               {situation{}, ""},
-		"removed":                                 {situation{removed: true, hasLeader: true}, "not part of its cluster any more"},
-		"removed, and sees another cluster":       {situation{removed: true, seesOther: true}, "not part of its cluster any more"},
+		"removed":                                 {situation{removed: true, hasLeader: true}, "was removed from its cluster"},
+		"removed, and sees another cluster":       {situation{removed: true, seesOther: true}, "was removed from its cluster"},
 		"no leader, and sees another cluster":     {situation{cluster: "c", seesOther: true}, "a leader of its cluster, c…"},
 		"no leader, and other keys":               {situation{otherKeys: true}, "move its data path away"},
 		"other keys, as of one that is back":      {situation{otherKeys: true, hasLeader: true}, ""},

@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/predecessor"
+)
+
+// Migration returns Config.Clients.Migration, which the next Open in this process must get too.
+func (r *Replica) Migration() *predecessor.Migration { return r.cfg.Clients.Migration }
+
+// runMigration runs the migration from nsqlookupds until ctx is canceled. It requests a restart if
+// the data path is from an attempt that was rolled back.
+func (r *Replica) runMigration(ctx context.Context) error {
+	if r.Migration().Run(ctx, migratingCluster{r}) {
+		r.membership.RequestRestart()
+	}
+	return nil
+}
+
+// PrepareRestart changes the data path as the migration has decided. Call it after Close and before
+// the next Open. If the process exits first, its next start reaches the same decision again.
+func (r *Replica) PrepareRestart() error {
+	switch r.Migration().TakeVerdict() {
+	case predecessor.Recover:
+		_, err := Recover(r.cfg.DataPath, false, r.log)
+		return err
+	case predecessor.Abandon:
+		kept, err := storage.Abandon(r.cfg.DataPath)
+		if err == nil {
+			r.log.Info("kept a copy of the old data; delete it when the migration is complete", "path", kept)
+		}
+		return err
+	}
+	return nil
+}
+
+// migratingCluster implements predecessor.Cluster.
+type migratingCluster struct{ r *Replica }
+
+func (c migratingCluster) ID() string { return c.r.view.Data.Cluster() }
+
+func (c migratingCluster) Members() (ips []netip.Addr) {
+	for _, m := range c.r.view.Members.All() {
+		if m.Alive && m.ID != c.r.view.Data.ID && m.Cluster != "" && m.Cluster == c.ID() {
+			ips = append(ips, gossipIP(m.Gossip))
+		}
+	}
+	return ips
+}
+
+func (c migratingCluster) LostVoters() (voters []predecessor.Voter) {
+	if c.r.view.Term().HasLeader() {
+		return nil
+	}
+	for _, id := range c.r.view.OtherVoters() {
+		known := c.r.view.Port.Book.Get(id)
+		voters = append(voters, predecessor.Voter{IP: gossipIP(known.Gossip), HTTP: known.HTTP})
+	}
+	return voters
+}
+
+func (c migratingCluster) Create(ctx context.Context, topic, channel string) error {
+	if ready, _ := c.r.Ready(); !ready || !c.r.view.Term().HasLeader() {
+		return api.ErrNoLeader // A change would stay in the journal, once for each retry.
+	}
+	if topicExists, channelExists, _ := c.r.view.Registry.State().Size(topic, channel); topicExists &&
+		(channel == "" || channelExists) {
+		return nil
+	}
+	return create(ctx, c.r, topic, channel)
+}
+
+// gossipIP returns the IP address of a gossip address, or the zero address if that is not known.
+func gossipIP(address string) netip.Addr {
+	parsed, _ := netip.ParseAddrPort(address)
+	return parsed.Addr()
+}

@@ -1,0 +1,140 @@
+package predecessor
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
+)
+
+const (
+	// probeTimeout bounds the DNS lookup of a machine, and the request that identifies its lookupd.
+	probeTimeout = time.Second
+	// statusTimeout is longer, because a replica asks its peers before it responds.
+	statusTimeout = 5 * time.Second
+)
+
+// Finder identifies the lookupds on the machines of the other replicas.
+type Finder struct {
+	// Hosts are the -join addresses, with or without a port.
+	Hosts []string
+	// Port is this replica's HTTP port. The nsqlookupds that it replaces use the same one.
+	Port   int
+	LookUp func(ctx context.Context, host string) []netip.Addr
+	// IsOwn reports whether an address belongs to this machine.
+	IsOwn func(netip.Addr) bool
+}
+
+// program is what listens on a machine's HTTP port.
+type program int
+
+const (
+	unknown program = iota
+	nsqlookupd
+	replica
+	member // a living replica of this replica's cluster
+)
+
+// machine is what a probe has found on another machine.
+type machine struct {
+	host    string
+	ips     []netip.Addr
+	runs    program
+	address netip.AddrPort // at which an nsqlookupd or a replica responded
+}
+
+// probe returns what runs on each other machine, in the order of Hosts. It sends nothing to the
+// machines of members. It blocks for twice probeTimeout at most.
+func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
+	client := newClient()
+	defer client.CloseIdleConnections()
+	var machines []machine
+	for _, address := range f.Hosts {
+		machines = append(machines, machine{host: hostaddr.HostOf(address)})
+	}
+	var wg sync.WaitGroup
+	for i := range machines {
+		wg.Go(func() {
+			m := &machines[i]
+			lookup, cancel := context.WithTimeout(ctx, probeTimeout)
+			defer cancel()
+			switch m.ips = f.LookUp(lookup, m.host); {
+			case slices.ContainsFunc(m.ips, f.IsOwn):
+			case overlap(m.ips, members):
+				m.runs = member
+			default:
+				m.runs, m.address = f.identify(ctx, client, m.ips)
+			}
+		})
+	}
+	wg.Wait()
+	var others []machine
+	for _, m := range machines {
+		listedTwice := slices.ContainsFunc(others, func(o machine) bool { return overlap(m.ips, o.ips) })
+		if !listedTwice && !slices.ContainsFunc(m.ips, f.IsOwn) {
+			others = append(others, m)
+		}
+	}
+	return others
+}
+
+func overlap(a, b []netip.Addr) bool {
+	return slices.ContainsFunc(a, func(ip netip.Addr) bool { return slices.Contains(b, ip) })
+}
+
+// identify returns the lookupd at the first of a machine's addresses that has one. A lookupd may
+// listen on only one address family.
+func (f Finder) identify(ctx context.Context, client *http.Client, ips []netip.Addr) (program, netip.AddrPort) {
+	found := make([]program, len(ips))
+	var wg sync.WaitGroup
+	for i, ip := range ips {
+		wg.Go(func() { found[i] = programAt(ctx, client, netip.AddrPortFrom(ip, uint16(f.Port))) })
+	}
+	wg.Wait()
+	i := slices.IndexFunc(found, func(p program) bool { return p != unknown })
+	if i < 0 {
+		return unknown, netip.AddrPort{}
+	}
+	return found[i], netip.AddrPortFrom(ips[i], uint16(f.Port))
+}
+
+func programAt(ctx context.Context, client *http.Client, address netip.AddrPort) program {
+	var info struct {
+		Version     string `json:"version"`
+		Raftlookupd string `json:"raftlookupd_version"`
+		// Data wraps the response of nsqlookupd before 1.0.
+		Data struct {
+			Version string `json:"version"`
+		} `json:"data"`
+	}
+	switch {
+	case get(ctx, client, address, "/info", probeTimeout, &info) != nil:
+		return unknown
+	case info.Raftlookupd != "":
+		return replica
+	case info.Version+info.Data.Version != "":
+		return nsqlookupd
+	}
+	return unknown
+}
+
+// clusterAt returns the cluster of the replica at address, or "" if that is not known. replacesThis
+// reports whether that replica has seen an nsqlookupd where this one listens now.
+func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort) (id string, replacesThis bool) {
+	client := newClient()
+	defer client.CloseIdleConnections()
+	var status struct {
+		ClusterID string           `json:"cluster_id"`
+		Replaces  []netip.AddrPort `json:"replaces"`
+	}
+	if get(ctx, client, address, "/cluster/status", statusTimeout, &status) != nil {
+		return "", false
+	}
+	return status.ClusterID, slices.ContainsFunc(status.Replaces, func(a netip.AddrPort) bool {
+		return int(a.Port()) == f.Port && f.IsOwn(a.Addr())
+	})
+}

@@ -1,0 +1,139 @@
+package predecessor
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
+)
+
+var (
+	ownIP   = netip.MustParseAddr("10.0.0.1") // never dialed
+	otherIP = netip.MustParseAddr("127.0.0.1")
+	discard = slog.New(slog.DiscardHandler)
+)
+
+// serve returns the address of a server on otherIP that responds with the bodies, by request URI.
+// PORT in a body stands for its port.
+func serve(t *testing.T, bodies map[string]string) netip.AddrPort {
+	t.Helper()
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, known := bodies[r.URL.RequestURI()]
+		if !known {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		_, port, _ := strings.Cut(r.Host, ":")
+		_, _ = io.WriteString(w, strings.ReplaceAll(body, "PORT", port))
+	}))
+	t.Cleanup(s.Close)
+	return netip.MustParseAddrPort(s.Listener.Addr().String())
+}
+
+// finderFor returns the Finder of lookup1, for which lookup2 is the server at other.
+func finderFor(other netip.AddrPort, hosts string) Finder {
+	ips := map[string][]netip.Addr{"lookup1": {ownIP}, "lookup2": {otherIP}, "127.0.0.1": {otherIP}}
+	return Finder{
+		Hosts:  strings.Fields(hosts),
+		Port:   int(other.Port()),
+		LookUp: func(_ context.Context, host string) []netip.Addr { return ips[host] },
+		IsOwn:  func(ip netip.Addr) bool { return ip == ownIP },
+	}
+}
+
+func TestFirstReplica(t *testing.T) {
+	const stock = `{"version":"1.3.0"}`
+	for name, c := range map[string]struct {
+		info  string
+		hosts string
+		want  int
+		first bool
+	}{
+		"nsqlookupd":      {stock, "lookup1 lookup2", 1, true},
+		"with a port":     {stock, "lookup1:4163 127.0.0.1:4163", 1, true},
+		"listed twice":    {stock, "lookup2 127.0.0.1", 1, true},
+		"an old one":      {`{"status_code":200,"data":{"version":"0.3.8"}}`, "lookup1 lookup2", 1, true},
+		"a replica":       {`{"version":"1.3.0","raftlookupd_version":"0.2.0"}`, "lookup1 lookup2", 0, false},
+		"something else":  {`{}`, "lookup1 lookup2", 0, false},
+		"no JSON":         {``, "lookup1 lookup2", 0, false},
+		"an unknown name": {stock, "lookup1 lookup2 lookup3", 1, false},
+		"nobody else":     {stock, "lookup1", 0, false},
+	} {
+		finder := finderFor(serve(t, map[string]string{"/info": c.info}), c.hosts)
+		m := NewMigration(finder, 2, discard, nil)
+		m.record(finder.probe(t.Context(), nil))
+		if n, first := m.Nsqlookupds(t.Context()); n != c.want || first != c.first || len(m.Replaces()) != n {
+			t.Errorf("%s: found %d, first %v, replaces %q", name, n, first, m.Replaces())
+		}
+	}
+}
+
+// A replica gives up its data only for another cluster that has seen an nsqlookupd on its machine.
+func TestSuperseded(t *testing.T) {
+	for status, want := range map[string]bool{
+		`{"cluster_id":"new","replaces":["10.0.0.1:PORT"]}`: true,
+		`{"cluster_id":"new","replaces":["10.0.0.3:PORT"]}`: false,
+		`{"cluster_id":"new","replaces":["10.0.0.1:1"]}`:    false,
+		`{"cluster_id":"new"}`:                              false,
+		`{"cluster_id":"own","replaces":["10.0.0.1:PORT"]}`: false,
+		`{"cluster_id":"","replaces":["10.0.0.1:PORT"]}`:    false,
+	} {
+		other := serve(t, map[string]string{"/info": `{"raftlookupd_version":"0.4.0"}`, "/cluster/status": status})
+		m := NewMigration(finderFor(other, "lookup1 lookup2"), 2, discard, nil)
+		if _, got := m.survey(t.Context(), new(fakeCluster)); got != want {
+			t.Errorf("%s: superseded is %v", status, got)
+		}
+	}
+}
+
+// A replica continues alone only if an nsqlookupd holds the HTTP port of every other voter.
+func TestReplacedAll(t *testing.T) {
+	m := NewMigration(Finder{Port: 4161}, 3, discard, nil)
+	machines := []machine{{host: "lookup2", ips: []netip.Addr{otherIP}, runs: nsqlookupd}}
+	byIP, byName := Voter{IP: otherIP, HTTP: "other:4161"}, Voter{HTTP: "lookup2:4161"}
+	for name, c := range map[string]struct {
+		voters []Voter
+		want   bool
+	}{
+		"by address":                 {[]Voter{byIP}, true},
+		"by name":                    {[]Voter{byName}, true},
+		"no other voter":             {nil, false},
+		"beside the nsqlookupd":      {[]Voter{{IP: otherIP, HTTP: "lookup2:5161"}}, false},
+		"one is on another machine":  {[]Voter{byIP, {HTTP: "lookup4:4161"}}, false},
+		"one is at an unknown place": {[]Voter{byIP, {}}, false},
+	} {
+		if got := m.replacedAll(machines, c.voters); got != c.want {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+func TestRunCopiesAtEachStart(t *testing.T) {
+	other := serve(t, map[string]string{
+		"/info":             `{"version":"1.3.0"}`,
+		"/topics":           `{"topics":["a","b#ephemeral","c"]}`,
+		"/channels?topic=a": `{"channels":["x","y#ephemeral"]}`,
+		"/channels?topic=c": `{"channels":[]}`,
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), eventually.Soon)
+	defer cancel()
+	cluster := new(fakeCluster)
+	cluster.accept = func(string) error {
+		if len(cluster.created) == 2 {
+			cancel()
+		}
+		return nil
+	}
+	m := NewMigration(finderFor(other, "lookup1 lookup2 lookup3"), 3, discard, nil)
+	if m.Run(ctx, cluster) || fmt.Sprint(slices.Sorted(maps.Keys(cluster.created))) != "[a/ a/x c/]" {
+		t.Errorf("verdict %v, created %v", m.TakeVerdict(), cluster.created)
+	}
+}

@@ -1,0 +1,265 @@
+package predecessor
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// probeInterval is the time between two probes of the machines whose replicas are missing.
+const probeInterval = 2 * time.Second
+
+// Cluster is this replica's view of its cluster. Only Create may block.
+type Cluster interface {
+	// ID returns the cluster's id, or "" while the replica belongs to none.
+	ID() string
+	// Members returns the IP addresses of the other members that are alive.
+	Members() []netip.Addr
+	// LostVoters returns the other voters if there is no leader, and nil otherwise.
+	LostVoters() []Voter
+	// Create creates a channel, or the topic itself if channel is "".
+	Create(ctx context.Context, topic, channel string) error
+}
+
+// Voter is where another voter was last seen.
+type Voter struct {
+	IP netip.Addr
+	// HTTP is the host:port that it announced to clients.
+	HTTP string
+}
+
+// Verdict is what must happen to a data path before its replica starts again.
+type Verdict int
+
+const (
+	// Keep leaves the data path as it is.
+	Keep Verdict = iota
+	// Recover makes the replica the only member of a new cluster with the same registry, because
+	// all other voters were rolled back to nsqlookupd.
+	Recover
+	// Abandon makes the replica blank, because another cluster has been formed or continued while
+	// this machine was rolled back.
+	Abandon
+)
+
+// Migration tracks the nsqlookupds on the -join machines. It lasts as long as the process, across
+// restarts of the replica. It is safe for concurrent use, and a nil *Migration finds nothing.
+type Migration struct {
+	finder     Finder
+	expect     int
+	log        *slog.Logger
+	conditions *findings.Conditions
+
+	probed     chan struct{} // closed after the first probe
+	probedOnce sync.Once
+
+	mu      sync.Mutex
+	pending map[string]netip.AddrPort // by host; see Replaces
+	running int                       // nsqlookupds at the last probe
+	first   bool                      // see Nsqlookupds
+	verdict Verdict
+}
+
+// NewMigration returns the Migration of a replica with the given -bootstrap-expect.
+func NewMigration(finder Finder, expect int, log *slog.Logger, conditions *findings.Conditions) *Migration {
+	return &Migration{
+		finder:     finder,
+		expect:     expect,
+		log:        log,
+		conditions: conditions,
+		probed:     make(chan struct{}),
+		pending:    make(map[string]netip.AddrPort),
+	}
+}
+
+// Replaces returns the addresses at which this process has seen an nsqlookupd, on machines that have
+// not joined its cluster since.
+func (m *Migration) Replaces() []string {
+	if m == nil {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var addresses []string
+	for _, address := range slices.SortedFunc(maps.Values(m.pending), netip.AddrPort.Compare) {
+		addresses = append(addresses, address.String())
+	}
+	return addresses
+}
+
+// Nsqlookupds returns how many nsqlookupds responded to the last probe. all reports whether one runs
+// in place of each other expected replica, which makes this replica the first. It waits for the
+// first probe.
+func (m *Migration) Nsqlookupds(ctx context.Context) (n int, all bool) {
+	if m == nil {
+		return 0, false
+	}
+	select {
+	case <-m.probed:
+	case <-ctx.Done():
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.running, m.first
+}
+
+// TakeVerdict returns the result of the last Run, once.
+func (m *Migration) TakeVerdict() Verdict {
+	if m == nil {
+		return Keep
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	verdict := m.verdict
+	m.verdict = Keep
+	return verdict
+}
+
+// Run probes and copies until ctx is canceled. It returns true earlier if the replica's data is from
+// an attempt that was rolled back. The caller must then close the replica and apply TakeVerdict.
+func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
+	if m == nil {
+		return false
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var copies sync.WaitGroup
+	defer copies.Wait()
+	defer cancel()
+	defer m.probedOnce.Do(func() { close(m.probed) })
+
+	sources := make(map[string]context.CancelCauseFunc) // by host
+	wasStranded := false
+	for round := 0; ; round++ {
+		machines, superseded := m.survey(ctx, cluster)
+		if ctx.Err() != nil {
+			return false
+		}
+		rolledBack := m.record(machines)
+		// The second probe leaves time to hear from a voter that has moved to other ports.
+		stranded := rolledBack && m.replacedAll(machines, cluster.LostVoters())
+		switch {
+		case superseded:
+			return m.conclude(Abandon, "another cluster has replaced the nsqlookupds since this machine was rolled "+
+				"back: setting the old data aside to join it")
+		case stranded && wasStranded:
+			return m.conclude(Recover, "all other voters were rolled back to nsqlookupd: continuing as the first "+
+				"replica of a new migration")
+		}
+		wasStranded = stranded
+
+		for _, at := range machines {
+			// An nsqlookupd that appears later beside a working cluster may have reused an IP address.
+			if at.runs == nsqlookupd && sources[at.host] == nil && (round == 0 || rolledBack) && !stranded {
+				reading, stop := context.WithCancelCause(ctx)
+				sources[at.host] = stop
+				copies.Go(func() { m.copyFrom(ctx, reading, at.address, cluster, rolledBack) })
+			}
+		}
+		for host, stop := range sources {
+			if !m.isPending(host) {
+				stop(errReplaced)
+				delete(sources, host)
+			}
+		}
+		if !await.Sleep(ctx, probeInterval) {
+			return false
+		}
+	}
+}
+
+// survey probes the other machines. It returns none, and sends nothing, while no replica is missing.
+// superseded reports whether a replica of another cluster is waiting to replace this machine.
+func (m *Migration) survey(ctx context.Context, cluster Cluster) (machines []machine, superseded bool) {
+	members := cluster.Members()
+	if len(members)+1 >= max(m.expect, len(m.finder.Hosts), 2) {
+		return nil, false
+	}
+	machines = m.finder.probe(ctx, members)
+	for i, at := range machines {
+		if at.runs != replica || cluster.ID() == "" {
+			continue
+		}
+		switch id, replacesThis := m.finder.clusterAt(ctx, at.address); {
+		case id == cluster.ID():
+			machines[i].runs = member
+		case id != "" && replacesThis:
+			superseded = true
+		}
+	}
+	return machines, superseded
+}
+
+// record stores the result of a survey. It reports whether every other machine runs nsqlookupd.
+func (m *Migration) record(machines []machine) (all bool) {
+	defer m.probedOnce.Do(func() { close(m.probed) })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(machines) == 0 {
+		clear(m.pending)
+	}
+	m.running = 0
+	for _, at := range machines {
+		switch at.runs {
+		case nsqlookupd:
+			m.running++
+			m.pending[at.host] = at.address
+		case member:
+			delete(m.pending, at.host)
+		}
+	}
+	all = m.running > 0 && m.running == len(machines)
+	m.first = all && m.running == m.expect-1
+	return all
+}
+
+func (m *Migration) isPending(host string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.pending[host].IsValid()
+}
+
+// replacedAll reports whether there are voters, and an nsqlookupd holds the HTTP port of each. That
+// proves that none of them is running.
+func (m *Migration) replacedAll(nsqlookupds []machine, voters []Voter) bool {
+	for _, voter := range voters {
+		host, port, err := net.SplitHostPort(voter.HTTP)
+		same := func(at machine) bool { return at.host == host || slices.Contains(at.ips, voter.IP) }
+		if err != nil || port != strconv.Itoa(m.finder.Port) || !slices.ContainsFunc(nsqlookupds, same) {
+			return false
+		}
+	}
+	return len(voters) > 0
+}
+
+func (m *Migration) conclude(verdict Verdict, message string) bool {
+	m.log.Warn(message)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.verdict = verdict
+	return true
+}
+
+func (m *Migration) copyFrom(ctx, reading context.Context, source netip.AddrPort, cluster Cluster, essential bool) {
+	client := newClient()
+	defer client.CloseIdleConnections()
+	c := &copier{
+		source:    source,
+		essential: essential,
+		read: func(ctx context.Context, path string, into any) error {
+			return get(ctx, client, source, path, readTimeout, into)
+		},
+		cluster:    cluster,
+		log:        m.log,
+		conditions: m.conditions,
+	}
+	c.run(ctx, reading)
+}
