@@ -54,6 +54,7 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 	s.Members = r.memberStatus(seen)
 	s.Registry.Pending, s.Registry.Overlay = pending, r.overlay.On()
 	s.WaitingFor = r.membership.WaitingFor()
+	s.Replaces = r.Migration().Replaces()
 	if term := r.view.Term(); term.HasLeader() {
 		s.Leader = r.view.NameOf(term.Leader)
 	} else {
