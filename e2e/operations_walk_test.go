@@ -194,7 +194,7 @@ func (w *walk) checkLogs(t *testing.T) {
 // TestWalkNoticesChanges changes, removes and doubles each line of output in the pages. compare must notice each
 // change, because otherwise the pages could become wrong unnoticed.
 func TestWalkNoticesChanges(t *testing.T) {
-	for _, page := range append(slices.Clone(walkedPages), securityPage) {
+	for _, page := range append(slices.Clone(walkedPages), secureTranscript) {
 		changes := 0
 		for _, s := range readWalk(t, page).steps {
 			for _, changed := range s.changes() {

@@ -35,6 +35,7 @@ type load struct {
 	real     *nsqd        // the nsqd of the walk
 	nsqd     sync.RWMutex // locked while real restarts
 	lacking  atomic.Bool  // a replica restarts, so that a request may need another one
+	https    atomic.Bool  // the clients use https addresses
 
 	next           atomic.Int64 // selects the replica of a request
 	topics         atomic.Int64 // makes the names unique
@@ -225,7 +226,11 @@ func isDown(err error) bool {
 
 // request opens a new connection, and follows redirects to https.
 func (l *load) request(method, replica, path string) (answer, error) {
-	r, err := http.NewRequest(method, "http://"+replica+path, nil)
+	scheme := "http://"
+	if l.https.Load() {
+		scheme = "https://"
+	}
+	r, err := http.NewRequest(method, scheme+replica+path, nil)
 	if err != nil {
 		return answer{}, err
 	}

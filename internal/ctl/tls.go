@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
 // soon is the time before the end of a certificate from which on lookupctl warns.
@@ -36,7 +37,7 @@ are ECDSA keys on P-256, and only the owner of their files can read them.`,
   lookupctl tls inspect certs/lookup1.pem
   lookupctl tls renew`,
 	}
-	cmd.AddCommand(p.tlsInit(), p.tlsRenew(), p.tlsInspect(), p.tlsStatus())
+	cmd.AddCommand(p.tlsInit(), p.tlsRenew(), p.tlsInspect(), p.tlsStatusCommand())
 	return cmd
 }
 
@@ -52,8 +53,9 @@ localhost. It also says that its owner is a replica, for -cluster-tls. It lasts 
 
 If a replica's certificate lacks one of these names, init makes it again, with the old names and the new.
 
-Copy to each replica its own certificate and key, and ca.pem. Keep ca-key.pem to yourself: with it,
-anybody can be a replica or a client.`,
+For each replica, init also writes the bundle REPLICA.tar. Unpack it as root in /etc on that machine.
+It holds the replica's certificate and key, ca.pem, the settings that accept and then require TLS, and
+an example auth file. Keep ca-key.pem to yourself: with it, anybody can be a replica or a client.`,
 		Example: `  lookupctl tls init lookup1 lookup2 lookup3 --client admin
   lookupctl tls init lookup1,10.0.0.1,lookup1.example.com --dir /etc/raftlookupd/certs
   lookupctl tls init --client ci   # with the CA in ./certs`,
@@ -65,19 +67,26 @@ anybody can be a replica or a client.`,
 			if err != nil {
 				return err
 			}
-			made := []string{}
+			var made, bundles []string
 			for _, replica := range args {
 				hosts := strings.Split(replica, ",")
 				made = append(made, hosts[0])
 				if err := issueNew(ca, dir, certs.Leaf{Name: hosts[0], Hosts: append(withLocalhost(hosts), certs.RoleOf(cluster))}, p.clock()); err != nil {
 					return err
 				}
+				if err := writeBundle(dir, hosts[0], cluster, p.clock()); err != nil {
+					return err
+				}
+				bundles = append(bundles, bundlePath(dir, hosts[0]))
 			}
 			for _, name := range clients {
 				made = append(made, name)
 				if err := issueNew(ca, dir, certs.Leaf{Name: name}, p.clock()); err != nil {
 					return err
 				}
+			}
+			if len(bundles) > 0 {
+				p.note("Bundles to unpack in /etc, one for each machine: %s", strings.Join(bundles, " "))
 			}
 			return p.showCertificates(dir, append([]string{"ca"}, made...))
 		}),
@@ -94,8 +103,8 @@ func (p *program) tlsRenew() *cobra.Command {
 		Use:   "renew [CERTIFICATE…]",
 		Short: "Make certificates again that are about to expire",
 		Long: `renew makes new certificates and keys with the names of the old ones, signed by the CA of the directory.
-Without a CERTIFICATE it renews all but the CA. Replicas load changed files by themselves, within five
-seconds.`,
+Without a CERTIFICATE it renews all but the CA. It also rewrites the bundles of the renewed replicas.
+Replicas load changed files by themselves, within five seconds.`,
 		Example: `  lookupctl tls renew
   lookupctl tls renew lookup1 --dir /etc/raftlookupd/certs`,
 		RunE: p.offline(func(_ context.Context, names []string) error {
@@ -231,7 +240,13 @@ func renew(ca *certs.Authority, dir, name string, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	return writePair(dir, name, pair)
+	if err := writePair(dir, name, pair); err != nil {
+		return err
+	}
+	if cluster, isReplica := clusterOf(old); isReplica {
+		return writeBundle(dir, name, cluster, now)
+	}
+	return nil
 }
 
 // readLeaf returns what a certificate in a directory is for.
@@ -257,20 +272,31 @@ func checkFileName(name string) error {
 // writePair writes a key first, and then its certificate. Replicas that read in between keep the old pair. Each file is
 // replaced at once.
 func writePair(dir, name string, pair certs.Pair) error {
-	for _, file := range []struct {
-		name string
-		text []byte
-		mode fs.FileMode
-	}{{name + "-key.pem", pair.Key, 0o600}, {name + ".pem", pair.Cert, 0o644}} {
-		path := filepath.Join(dir, file.name)
-		if err := os.WriteFile(path+".new", file.text, file.mode); err != nil {
-			return err
-		}
-		if err := os.Rename(path+".new", path); err != nil {
-			return err
-		}
+	if err := replaceFile(filepath.Join(dir, name+"-key.pem"), pair.Key, 0o600); err != nil {
+		return err
 	}
-	return nil
+	return replaceFile(filepath.Join(dir, name+".pem"), pair.Cert, 0o644)
+}
+
+// replaceFile writes a file atomically. A new file gets mode. An existing one keeps its owner, its
+// mode and any symbolic link to it, so that the service can still read a key that root has renewed.
+func replaceFile(path string, content []byte, mode fs.FileMode) error {
+	path, err := platform.FollowLinks(path)
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
+	if err != nil {
+		return err
+	}
+	// A user who may not give the file away becomes its owner.
+	if err = platform.CopyOwnerAndMode(f, path); err == nil || errors.Is(err, fs.ErrPermission) {
+		_, err = f.Write(content)
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return os.Rename(f.Name(), path)
 }
 
 // leavesIn returns the names of the certificates in a directory, without the CA.

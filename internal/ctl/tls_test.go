@@ -118,7 +118,8 @@ func TestCertificatesAreMadeAgain(t *testing.T) {
 }
 
 func TestTLSStatus(t *testing.T) {
-	const ready = `"cluster_tls":{"mode":"prefer","certificate":"c","issuer":"ca","not_after":"2024-03-20T12:00:00Z","plain":%s}`
+	const ready = `"cluster_tls":{"mode":"prefer","certificate":"c","issuer":"ca","not_after":"2024-03-20T12:00:00Z","plain":%s},` +
+		`"client_tls":{"enabled":true,"observed_ms":100000}`
 	member := func(name, rest string) string {
 		return `{"name":"` + name + `","id":"` + name + `","role":"voter","alive":true,"health":"healthy","applied_index":9,` + rest + `}`
 	}

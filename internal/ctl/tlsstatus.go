@@ -1,0 +1,225 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+const (
+	defaultPlainWindow = 10 * time.Minute
+
+	// consumerPollTime is how long a replica must have been running before the absence of plain
+	// clients means anything. Consumers poll once a minute by default, plus up to 30% of jitter.
+	consumerPollTime = 80 * time.Second
+)
+
+// The values of ReplicaTLS.HTTPS.
+const (
+	httpsOff      = "off"
+	httpsOptional = "optional"
+	httpsRequired = "required"
+)
+
+func (p *program) tlsStatusCommand() *cobra.Command {
+	var since time.Duration
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show who still connects without TLS, and whether TLS may be required",
+		Long: `status shows the TLS settings and the certificate of each replica, and the clients that recently
+used plain HTTP. Each replica with -tls-cert remembers its last 10 plain clients for a day. The last
+lines say whether it is safe to set -cluster-tls=require and -tls-required, or what to do first.
+
+nsqds are not listed, because they always start with plain HTTP. They follow the redirect to HTTPS if
+they trust the CA. Health checks are not listed either, because they are never redirected.`,
+		Example: `  lookupctl tls status
+  lookupctl tls status --since 24h   # includes clients that connect rarely, such as nsqadmin
+  lookupctl -o json tls status | jq -e .safe`,
+		RunE: p.online(func(ctx context.Context, _ []string) error {
+			if since <= 0 {
+				return usagef("--since must be positive, such as 10m")
+			}
+			s, err := p.client.status(ctx)
+			if err != nil {
+				return err
+			}
+			if why := notInCluster(s); why != "" {
+				return errors.New(why)
+			}
+			status := assessTLS(s.Members, since, p.clock())
+			return p.show(status, func(pg *page) {
+				writeReplicaTLS(pg, status.Replicas)
+				writePlainClients(pg, status.PlainClients)
+				writeTLSVerdict(pg, status, since)
+			})
+		}),
+	}
+	cmd.Flags().DurationVar(&since, "since", defaultPlainWindow, "list the clients that used plain HTTP within this `duration`")
+	return cmd
+}
+
+// assessTLS decides whether requiring TLS would cut off a replica, or a client that was seen within
+// the window.
+func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSStatus {
+	members = slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Role == roleNone })
+	withoutTLS := 0
+	offersHTTPS := false
+	for _, m := range members {
+		if m.ClusterTLS.Until.IsZero() {
+			withoutTLS++
+		}
+		offersHTTPS = offersHTTPS || m.ClientTLS.Enabled
+	}
+
+	status := TLSStatus{
+		ClusterSafe:  true,
+		Replicas:     []ReplicaTLS{},
+		PlainClients: recentPlainClients(members, window),
+	}
+	status.Safe = len(status.PlainClients) == 0
+	for _, m := range members {
+		lacks := clusterTLSObstacle(m, withoutTLS, now)
+		status.ClusterSafe = status.ClusterSafe && lacks == ""
+		if lacks == "" && offersHTTPS {
+			lacks = httpsObstacle(m.ClientTLS, window)
+		}
+		status.Safe = status.Safe && lacks == ""
+		status.Replicas = append(status.Replicas, ReplicaTLS{
+			Name:       m.Name,
+			ID:         m.ID,
+			ClusterTLS: m.ClusterTLS,
+			HTTPS:      httpsMode(m.ClientTLS),
+			Lacks:      lacks,
+		})
+	}
+	return status
+}
+
+// clusterTLSObstacle returns what a replica needs before -cluster-tls=require, or "". withoutTLS is
+// the number of replicas that have no certificate, and so explain a plain connection each.
+func clusterTLSObstacle(m api.Member, withoutTLS int, now time.Time) string {
+	switch {
+	case m.ClusterTLS.Mode == "off":
+		return "start it with -cluster-tls=prefer"
+	case !m.Alive:
+		return "bring it back: " + orDash(m.Health)
+	case m.AppliedIndex == 0:
+		return "ask again: it did not answer in time"
+	case m.ClusterTLS.Mode == "":
+		return "upgrade it"
+	case now.After(m.ClusterTLS.Until):
+		return "renew its certificate"
+	case m.ClusterTLS.Plain > withoutTLS:
+		return "see its log: other replicas refuse its certificate, or it refuses theirs"
+	}
+	return ""
+}
+
+// httpsObstacle returns why a replica cannot vouch for its clients, or "".
+func httpsObstacle(c api.ClientTLS, window time.Duration) string {
+	missing := min(window, consumerPollTime) - millis(c.ObservedMS)
+	switch {
+	case !c.Enabled:
+		return "it does not report its clients: start it with -tls-cert, or upgrade it"
+	case !c.Required && missing > 0:
+		return fmt.Sprintf("ask again in %s: it has just started, and consumers poll only once a minute",
+			missing.Truncate(time.Second)+time.Second)
+	}
+	return ""
+}
+
+func httpsMode(c api.ClientTLS) string {
+	switch {
+	case !c.Enabled:
+		return httpsOff
+	case c.Required:
+		return httpsRequired
+	}
+	return httpsOptional
+}
+
+// recentPlainClients merges the lists of all replicas, keeping each client's most recent request.
+func recentPlainClients(members []api.Member, window time.Duration) []api.PlainClient {
+	var all []api.PlainClient
+	for _, m := range members {
+		all = append(all, m.ClientTLS.Plain...)
+	}
+	slices.SortStableFunc(all, func(a, b api.PlainClient) int { return cmp.Compare(a.AgoMS, b.AgoMS) })
+	recent := []api.PlainClient{}
+	for _, c := range all {
+		listed := slices.ContainsFunc(recent, func(other api.PlainClient) bool {
+			return other.Address == c.Address && other.UserAgent == c.UserAgent
+		})
+		if !listed && millis(c.AgoMS) <= window {
+			recent = append(recent, c)
+		}
+	}
+	return recent
+}
+
+func writeReplicaTLS(pg *page, replicas []ReplicaTLS) {
+	rows := [][]cell{head("NAME", "TLS", "CERTIFICATE", "ISSUER", "UNTIL", "WITHOUT TLS", "HTTPS")}
+	for _, r := range replicas {
+		until := "-"
+		if !r.Until.IsZero() {
+			until = r.Until.UTC().Format(time.DateOnly)
+		}
+		plainPeers := findings.Count(r.Plain, "replica")
+		row := cells(r.Name, orDash(r.Mode), orDash(r.Cert), orDash(r.Issuer), until, plainPeers, r.HTTPS)
+		row[1].style = look(r.Lacks == "")
+		rows = append(rows, row)
+	}
+	pg.table(rows)
+	pg.line("")
+}
+
+func writePlainClients(pg *page, clients []api.PlainClient) {
+	if len(clients) == 0 {
+		return
+	}
+	rows := [][]cell{head("PLAIN CLIENT", "USER AGENT", "LAST REQUEST", "SEEN")}
+	for _, c := range clients {
+		seen := humanDuration(millis(c.AgoMS)) + " ago"
+		rows = append(rows, cells(orDash(c.Address), orDash(c.UserAgent), orDash(c.Path), seen))
+	}
+	pg.table(rows)
+	pg.line("")
+}
+
+func writeTLSVerdict(pg *page, status TLSStatus, window time.Duration) {
+	offers := func(mode string) bool {
+		return slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.HTTPS == mode })
+	}
+	if offers(httpsOptional) {
+		pg.line("nsqds are not listed. Each must trust the CA (SSL_CERT_FILE) before you set -tls-required.")
+	}
+	switch {
+	case status.Safe && (offers(httpsOptional) || offers(httpsRequired)):
+		pg.line("It is safe to set require.")
+		return
+	case status.Safe:
+		pg.line("Only -cluster-tls=require is safe. To check clients too, run this version with -tls-cert.")
+		return
+	case status.ClusterSafe:
+		pg.line("Not yet safe to set -tls-required, although -cluster-tls=require is:")
+	default:
+		pg.line("Not yet safe to set require:")
+	}
+	for _, r := range status.Replicas {
+		if r.Lacks != "" {
+			pg.line("  %s: %s", r.Name, r.Lacks)
+		}
+	}
+	if len(status.PlainClients) > 0 {
+		pg.line("  clients used plain HTTP in the last %s (--since): give them the CA and https:// addresses",
+			humanDuration(window))
+	}
+}

@@ -1,0 +1,53 @@
+package ctl
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestTLSStatusChecksClients(t *testing.T) {
+	const (
+		quiet    = `{"enabled":true,"observed_ms":100000}`
+		started  = `{"enabled":true,"observed_ms":20500}`
+		required = `{"enabled":true,"required":true,"observed_ms":1}`
+		absent   = `{}`
+	)
+	plain := func(agoMS int) string {
+		return fmt.Sprintf(`{"enabled":true,"observed_ms":9000000,"plain_clients":[`+
+			`{"address":"10.0.0.9","user_agent":"curl/8","path":"/lookup","ago_ms":%d}]}`, agoMS)
+	}
+	member := func(name, clientTLS string) string {
+		return fmt.Sprintf(`{"name":%q,"role":"voter","alive":true,"applied_index":9,"client_tls":%s,`+
+			`"cluster_tls":{"mode":"prefer","not_after":"2100-01-01T00:00:00Z"}}`, name, clientTLS)
+	}
+	for _, c := range []struct {
+		name, r1, r2, since string
+		safe                bool
+		want                string
+	}{
+		{"no plain client", quiet, quiet, "10m", true, "\nIt is safe to set require.\n"},
+		{"a client of another replica", quiet, plain(5000), "10m", false, "10.0.0.9      curl/8      /lookup"},
+		{"a client of both", plain(9000), plain(5000), "10m", false, "10.0.0.9"},
+		{"a client that has moved", quiet, plain(3_600_000), "10m", true, "It is safe"},
+		{"a longer window", quiet, plain(3_600_000), "2h", false, "Not yet safe to set -tls-required"},
+		{"a replica that just started", quiet, started, "10m", false, "r2: ask again in 1m0s"},
+		{"a shorter window", quiet, started, "10s", true, "It is safe"},
+		{"TLS is already required", required, required, "10m", true, "It is safe"},
+		{"an older replica", quiet, absent, "10m", false, "r2: it does not report its clients"},
+		{"TLS only between replicas", absent, absent, "10m", true, "Only -cluster-tls=require is safe."},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			status := `{"name":"r1","id":"r1","role":"voter","members":[` + member("r1", c.r1) + "," + member("r2", c.r2) + `]}`
+			s := serve(t, routes{"GET /cluster/status": ok(status)})
+			r := lookupctl(t, s, "tls", "status", "--since", c.since)
+			if r.code != 0 || strings.Count(r.stdout.String(), c.want) != 1 {
+				t.Errorf("exit code %d, want %q once:\n%s%s", r.code, c.want, r.stdout.String(), r.stderr.String())
+			}
+			r = lookupctl(t, s, "-o", "json", "tls", "status", "--since", c.since)
+			if want := fmt.Sprintf(`{"safe":%t,"cluster_safe":true,`, c.safe); !strings.HasPrefix(r.stdout.String(), want) {
+				t.Errorf("got %s, want %s", r.stdout.String(), want)
+			}
+		})
+	}
+}
