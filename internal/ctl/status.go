@@ -3,12 +3,10 @@ package ctl
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -177,85 +175,6 @@ func (p *program) writeMembers(pg *page, s *api.Status) {
 		pg.line("")
 	}
 	pg.line("%s. %s", s.Summary.Title, s.Summary.Text)
-}
-
-func (p *program) tlsStatus() *cobra.Command {
-	return &cobra.Command{
-		Use:   "status",
-		Short: "Show how replicas connect to each other, and whether TLS may be required",
-		Long: `status shows the -cluster-tls of each replica, the certificate that it presents to the others, and
-until when that lasts. The last lines say whether every replica can be started with
--cluster-tls=require, or what has to be done first.`,
-		Example: `  lookupctl tls status
-  lookupctl -o json tls status | jq -e .safe`,
-		RunE: p.online(func(ctx context.Context, _ []string) error {
-			s, err := p.client.status(ctx)
-			if err != nil {
-				return err
-			}
-			if why := notInCluster(s); why != "" {
-				return errors.New(why)
-			}
-			document := newTLSStatus(s, p.clock())
-			return p.show(document, func(pg *page) { writeTLSStatus(pg, document) })
-		}),
-	}
-}
-
-func newTLSStatus(s *api.Status, now time.Time) TLSStatus {
-	t := TLSStatus{Safe: true, Replicas: []ReplicaTLS{}}
-	members := slices.DeleteFunc(slices.Clone(s.Members), func(m api.Member) bool { return m.Role == roleNone })
-	without := 0 // replicas that speak no TLS
-	for _, m := range members {
-		if m.ClusterTLS.Until.IsZero() {
-			without++
-		}
-	}
-	for _, m := range members {
-		r := ReplicaTLS{Name: m.Name, ID: m.ID, ClusterTLS: m.ClusterTLS}
-		switch {
-		case r.Mode == "off":
-			r.Lacks = "start it with -cluster-tls=prefer"
-		case !m.Alive:
-			r.Lacks = "bring it back: " + orDash(m.Health)
-		case m.AppliedIndex == 0:
-			r.Lacks = "ask again: it did not answer in time"
-		case r.Mode == "":
-			r.Lacks = "upgrade it"
-		case now.After(r.Until):
-			r.Lacks = "renew its certificate"
-		case r.Plain > without:
-			r.Lacks = "see its log: other replicas refuse its certificate, or it refuses theirs"
-		}
-		t.Safe = t.Safe && r.Lacks == ""
-		t.Replicas = append(t.Replicas, r)
-	}
-	return t
-}
-
-func writeTLSStatus(pg *page, t TLSStatus) {
-	rows := [][]cell{head("NAME", "TLS", "CERTIFICATE", "ISSUER", "UNTIL", "WITHOUT TLS")}
-	for _, r := range t.Replicas {
-		until := "-"
-		if !r.Until.IsZero() {
-			until = r.Until.UTC().Format(time.DateOnly)
-		}
-		row := cells(r.Name, orDash(r.Mode), orDash(r.Cert), orDash(r.Issuer), until, findings.Count(r.Plain, "replica"))
-		row[1].style = look(r.Lacks == "")
-		rows = append(rows, row)
-	}
-	pg.table(rows)
-	pg.line("")
-	if t.Safe {
-		pg.line("It is safe to set require.")
-		return
-	}
-	pg.line("Not yet safe to set require:")
-	for _, r := range t.Replicas {
-		if r.Lacks != "" {
-			pg.line("  %s: %s", r.Name, r.Lacks)
-		}
-	}
 }
 
 // findingsAbout returns the problems and warnings that name a member.
