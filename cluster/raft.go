@@ -50,6 +50,7 @@ func (r *Replica) startRaft() (err error) {
 		return storage.DataError(data.Dir, "cannot keep the votes: %w: %s", err, storage.CheckDisk)
 	}
 	log, stable := raftStores(r)
+	log = n.transport.Retaining(log)
 	defer func() {
 		if p := recover(); p != nil { // the library panics if it cannot read an entry, though OpenStores has read all of them
 			err = storage.DataError(data.Dir, "cannot be read (%v): %s", p, storage.CheckDisk)

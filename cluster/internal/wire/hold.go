@@ -150,7 +150,11 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *
 	if isHeartbeat(req) {
 		return t.AppendOnce(id, to, req, resp)
 	}
-	return t.appendInPieces(id, to, req, resp)
+	err := t.appendInPieces(id, to, req, resp)
+	if err == nil && resp.Success {
+		t.catchUps.advance(id, req)
+	}
+	return err
 }
 
 // InstallSnapshot implements raft.Transport. It may block for as long as this replica leads.
@@ -164,6 +168,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req
 		if err := t.appendHeld(id, to, beat, new(raft.AppendEntriesResponse)); err != nil {
 			return err
 		}
+		t.catchUps.begin(id, req)
 		var answer raft.InstallSnapshotResponse
 		err := t.installOnce(id, to, req, &answer, data)
 		if err == nil && (answer.Success || answer.Term > req.Term) {

@@ -34,7 +34,7 @@ func (c narrowConn) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := c.Conn.Read(b[:min(len(b), 4096)])
-	await.Sleep(context.Background(), time.Duration(n) * time.Second / narrowRate)
+	await.Sleep(context.Background(), time.Duration(n)*time.Second/narrowRate)
 	return n, err
 }
 

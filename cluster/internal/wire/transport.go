@@ -52,6 +52,7 @@ type Transport struct {
 	// Ended is called when a connection that another replica has opened ends. It must not block.
 	Ended func(id string)
 
+	catchUps catchUps
 	// abstainUntil is the end of the last call of Abstain, or nil.
 	abstainUntil atomic.Pointer[time.Time]
 }
