@@ -101,8 +101,7 @@ func TestBlackHoleAroundTheLeader(t *testing.T) {
 	awaitMTUFinding(t, others[1], false)
 }
 
-// The leader commits its own entries, but receives no forwarded batch. Once it is a follower, it
-// can still forward its own.
+// The leader commits its own entries, but receives no forwarded batch. Only one follower has any.
 func TestBlackHoleTowardsTheLeader(t *testing.T) {
 	f := labtest.New(t, 3)
 	formLedByFirst(t, f)

@@ -2,6 +2,7 @@ package duties
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -137,7 +138,7 @@ func (l *Leader) watchPlace(ctx context.Context) {
 		} else {
 			err = l.TransferTo(ctx, choice)
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, context.Canceled) { // The end of the term cancels the context.
 			l.view.Log.Warn("leadership was not transferred", "error", err)
 		}
 	})

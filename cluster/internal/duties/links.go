@@ -34,8 +34,7 @@ const (
 type linkState struct {
 	probed  time.Time
 	probing bool
-	// suspect is set when the replica has connected to forward batches. It does that in each new term,
-	// and again whenever a batch has timed out.
+	// suspect asks for a probe: see suspectLinks.
 	suspect bool
 	// lost counts the consecutive probes that timed out although heartbeats were answered.
 	lost int
@@ -143,6 +142,7 @@ func (w *progressWatch) endProbe(id string, lost bool) {
 		w.conditions.Clear(findings.ReplicationStalled, id)
 		return
 	}
+	w.suspectLinks()
 	if link.lost++; failing || link.lost >= lostProbesReported {
 		w.conditions.Set(condition)
 	}
@@ -157,17 +157,24 @@ func (w *progressWatch) dropsLargePackets(id string) bool {
 
 // ServeJournal proposes the batches that another replica forwards, until the connection closes.
 func (l *Leader) ServeJournal(c net.Conn, from wire.Peer) {
-	l.progress.suspect(from.ID)
+	l.progress.noteReconnect()
 	wire.ServeJournal(c, from, l.ProposeFor)
 }
 
-// suspect makes the leader probe the link to a replica soon.
-func (w *progressWatch) suspect(id string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if link := w.links[id]; link != nil {
+// suspectLinks makes the leader probe all links soon. A symptom on one link may be a fault at the
+// leader, which an idle replica would not reveal. The caller holds the lock.
+func (w *progressWatch) suspectLinks() {
+	for _, link := range w.links {
 		link.suspect = true
 	}
+}
+
+// noteReconnect records that a replica has connected to forward batches. It does that in each new term,
+// and again whenever a batch has timed out.
+func (w *progressWatch) noteReconnect() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.suspectLinks()
 }
 
 // blackHoleCondition describes a link that carries heartbeats but loses probes. address is the

@@ -25,3 +25,24 @@ func TestProbeIsDue(t *testing.T) {
 		}
 	}
 }
+
+// The link to an idle replica shows no symptoms of its own.
+func TestSymptomOnOneLinkProbesAll(t *testing.T) {
+	w := loneLeader(t).progress
+	for name, symptom := range map[string]func(){
+		"a lost probe": func() { w.endProbe("a", true) },
+		"a reconnect":  w.noteReconnect,
+	} {
+		w.keepLinks([]string{"a", "idle"})
+		w.beginProbe("idle")
+		w.endProbe("idle", false)
+		if w.beginProbe("idle") {
+			t.Fatal("a probe is due without a symptom")
+		}
+		symptom()
+		if !w.beginProbe("idle") {
+			t.Errorf("no probe after %s", name)
+		}
+		w.keepLinks(nil)
+	}
+}
