@@ -13,7 +13,7 @@ import (
 
 const (
 	securityPage     = "../docs/security.md"
-	secureTranscript = "testdata/secure_walk.md"
+	secureTranscript = "testdata/secure_walk.txt"
 
 	// maxRecipeCommands is the most that securing a running cluster may take.
 	maxRecipeCommands = 12

@@ -74,7 +74,8 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 			}
 		}
 		if (value == "" || value == "=") && startsWithWord(args) && !o.nsqlookupds() && !p.takesArgument {
-			return line, nil, fmt.Errorf("%s: a space separates it from its value: did you mean %[1]s=%s?", dashed, args[0])
+			return line, nil, fmt.Errorf("%s: a space separates it from its value: did you mean %[1]s=%s?",
+				dashed, args[0])
 		}
 		if err := o.checkFlag(dashed, value, args); err != nil {
 			return line, nil, err

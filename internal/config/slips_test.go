@@ -99,7 +99,8 @@ tls_cert = "a"
 		"RAFTLOOKUPD_ENV_AUTH_PATH=a",
 	}
 	for _, args := range [][]string{
-		{"-config", foreign, "-auth-file=a", "start", "/etc/auth", "–verbose", "–http-address=:1", file(t, "verbose = true")},
+		{"-config", foreign, "-auth-file=a", "start", "/etc/auth", "–verbose", "–http-address=:1"},
+		{"-config", foreign, "-auth-file=a", file(t, "verbose = true")},
 		{"-config", file(t, `auth_path = "b"`), "-auth-file=a"},
 	} {
 		if _, err := Parse(args, environ, io.Discard); err != nil {

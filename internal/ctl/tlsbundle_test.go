@@ -67,7 +67,8 @@ func TestBundlesFollowTheCertificates(t *testing.T) {
 			t.Errorf("%s: the settings lack the cluster name:%s", command, settings)
 		}
 		for name, content := range files {
-			if name == "raftlookupd/auth.toml" || (strings.Contains(content, "PRIVATE KEY") && name != "raftlookupd/replica-key.pem") {
+			foreignKey := strings.Contains(content, "PRIVATE KEY") && name != "raftlookupd/replica-key.pem"
+			if foreignKey || name == "raftlookupd/auth.toml" {
 				t.Errorf("%s: the bundle must not contain %s", command, name)
 			}
 		}

@@ -62,7 +62,8 @@ they trust the CA. Health checks are not listed either, because they are never r
 			})
 		}),
 	}
-	cmd.Flags().DurationVar(&since, "since", defaultPlainWindow, "list the clients that used plain HTTP within this `duration`")
+	cmd.Flags().DurationVar(&since, "since", defaultPlainWindow,
+		"list the clients that used plain HTTP within this `duration`")
 	return cmd
 }
 

@@ -38,14 +38,16 @@ func TestTLSStatusChecksClients(t *testing.T) {
 		{"TLS only between replicas", absent, absent, "10m", true, "Only -cluster-tls=require is safe."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			status := `{"name":"r1","id":"r1","role":"voter","members":[` + member("r1", c.r1) + "," + member("r2", c.r2) + `]}`
+			status := `{"name":"r1","id":"r1","role":"voter","members":[` +
+				member("r1", c.r1) + "," + member("r2", c.r2) + `]}`
 			s := serve(t, routes{"GET /cluster/status": ok(status)})
 			r := lookupctl(t, s, "tls", "status", "--since", c.since)
 			if r.code != 0 || strings.Count(r.stdout.String(), c.want) != 1 {
 				t.Errorf("exit code %d, want %q once:\n%s%s", r.code, c.want, r.stdout.String(), r.stderr.String())
 			}
 			r = lookupctl(t, s, "-o", "json", "tls", "status", "--since", c.since)
-			if want := fmt.Sprintf(`{"safe":%t,"cluster_safe":true,`, c.safe); !strings.HasPrefix(r.stdout.String(), want) {
+			want := fmt.Sprintf(`{"safe":%t,"cluster_safe":true,`, c.safe)
+			if !strings.HasPrefix(r.stdout.String(), want) {
 				t.Errorf("got %s, want %s", r.stdout.String(), want)
 			}
 		})

@@ -127,7 +127,8 @@ func (n *Network) parseAddresses(bad func(from, format string, args ...any)) {
 		case !fromOK || !toOK || (from.port == 0) != (to.port == 0):
 			bad(announced, `write "host:port" = "host:port", or "host" = "host" if the ports stay the same, not %q = %q`, announced, n.Addresses[announced])
 		case known:
-			n.ignored = append(n.ignored, fmt.Sprintf("%s in %s is ignored, because it is listed twice", announced, n.prefix))
+			warning := fmt.Sprintf("%s in %s is ignored, because it is listed twice", announced, n.prefix)
+			n.ignored = append(n.ignored, warning)
 			continue
 		case leads && host != to.host:
 			bad(announced, "%s leads to %s and to %s, but an nsqd has one host for both of its ports", from.host, host, to.host)

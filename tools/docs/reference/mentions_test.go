@@ -23,6 +23,9 @@ func TestDocumentsMentionWhatThereIs(t *testing.T) {
 	read := 0
 	for _, top := range []string{"README.md", "CONTRIBUTING.md", "SECURITY.md", "Dockerfile", "docker-compose.yml", "docs", "deploy", "e2e", "examples"} {
 		err := filepath.WalkDir(filepath.Join(root, top), func(path string, d fs.DirEntry, err error) error {
+			if path == filepath.Join(root, "e2e/testdata/corpus") {
+				return fs.SkipDir // It contains wrong names on purpose.
+			}
 			kinds := []string{".md", ".toml", ".yml", ".yaml", ".service", ".default", ".sh", ""}
 			if err != nil || d.IsDir() || !slices.Contains(kinds, filepath.Ext(path)) {
 				return err
