@@ -88,7 +88,7 @@ func (m *Membership) RestartBlank(addresses []string) error {
 	if err != nil {
 		return err
 	}
-	m.restartOnce.Do(func() { close(m.Restarts) })
+	m.RequestRestart()
 	return nil
 }
 
