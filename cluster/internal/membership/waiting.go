@@ -17,6 +17,7 @@ func (m *Membership) WaitingFor() string {
 	}
 	s := situation{cluster: m.View.Data.Cluster(), removed: m.View.Removed(), hasLeader: m.View.Term().HasLeader(), seesOther: m.SeesOtherCluster(),
 		otherKeys: m.View.Port.Keys.Differ.Load()}
+	s.catchingUp = s.removed && s.hasLeader && m.Journal.Applied.Load() == 0
 	if s.seesOther {
 		s.joinsOther = m.JoinsOtherCluster()
 	}
@@ -27,6 +28,7 @@ func (m *Membership) WaitingFor() string {
 type situation struct {
 	cluster    string
 	removed    bool   // it is not a server of its cluster any more
+	catchingUp bool   // removed only means that the entry which added it has not arrived yet
 	hasLeader  bool   // it knows a leader of its cluster
 	otherKeys  bool   // the others have other keys
 	seesOther  bool   // it sees replicas of another cluster
@@ -36,6 +38,8 @@ type situation struct {
 // waitsFor returns what the replica is waiting for, or "".
 func (s situation) waitsFor() string {
 	switch {
+	case s.catchingUp:
+		return "it has joined a cluster, and is receiving its log"
 	case s.removed:
 		return "it was removed from its cluster, and waits for the leader to add it again; " +
 			"to join another cluster, run lookupctl leave first"

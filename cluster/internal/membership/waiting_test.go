@@ -59,6 +59,7 @@ func TestWaitsFor(t *testing.T) {
 	}{
 		"healthy":                                 {situation{hasLeader: true}, ""},
 		"no leader":                               {situation{}, ""},
+		"catching up":                             {situation{removed: true, hasLeader: true, catchingUp: true}, "is receiving its log"},
 		"removed":                                 {situation{removed: true, hasLeader: true}, "was removed from its cluster"},
 		"removed, and sees another cluster":       {situation{removed: true, seesOther: true}, "was removed from its cluster"},
 		"no leader, and sees another cluster":     {situation{cluster: "c", seesOther: true}, "a leader of its cluster, c…"},
