@@ -29,7 +29,7 @@ type inspection struct {
 	identity storage.Identity
 	state    string
 	snapshot raft.SnapshotMeta
-	entries  []raft.Log
+	entries  []string
 }
 
 func inspect(dir string) (found inspection, err error) {
@@ -43,12 +43,12 @@ func inspect(dir string) (found inspection, err error) {
 		return found, err
 	}
 	found.identity = d.Identity()
-	found.state = fmt.Sprint(contents.LogState)
+	found.state = fmt.Sprint(contents.Spans, contents.Snapshot, storage.TermOf(contents))
 	err = contents.Replay(func(meta raft.SnapshotMeta, _ io.Reader) error {
 		found.snapshot = meta
 		return nil
 	}, func(e *raft.Log) error {
-		found.entries = append(found.entries, raft.Log{Index: e.Index, Term: e.Term, Type: e.Type, Data: e.Data})
+		found.entries = append(found.entries, fmt.Sprint(e.Index, e.Term, e.Type, e.Data))
 		return nil
 	})
 	return found, err
@@ -129,6 +129,7 @@ func TestFlippedBitsInPages(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+	appendEntry(t, dir) // for a clean stop
 	path := filepath.Join(dir, storage.LogFile)
 	whole, err := os.ReadFile(path)
 	if err != nil {
@@ -149,6 +150,30 @@ func TestFlippedBitsInPages(t *testing.T) {
 		}
 	})
 	flipBits(t, dir, path, rest, nil)
+}
+
+// A damaged page number may lead to an old version of the log, which is valid but shorter.
+func TestStalePageInPlaceOfTheLog(t *testing.T) {
+	dir := storagetest.New(t)
+	for range 3 {
+		appendEntry(t, dir)
+	}
+	want, err := inspect(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(dir, storage.LogFile)
+	whole, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for page := range len(whole) / os.Getpagesize() {
+		bucket := regexp.MustCompile(`(?s)logs[^\x00]`)
+		storagetest.Overwrite(t, path, bucket.ReplaceAllLiteral(whole, append([]byte("logs"), byte(page))))
+		if got, err := inspect(dir); err == nil && !reflect.DeepEqual(got, want) {
+			t.Errorf("with page %d it has %d of %d entries", page, len(got.entries), len(want.entries))
+		}
+	}
 }
 
 // usedPages returns the ids of the meta, branch and leaf pages of a bbolt file.

@@ -11,3 +11,6 @@ func VerifyPages(path string) error {
 	_, err = verifyPages(path, info.Size())
 	return err
 }
+
+// TermOf returns the term that LogFile holds.
+func TermOf(c *Contents) uint64 { return c.term }

@@ -44,6 +44,9 @@ func (d *DataPath) unusable(file string, err error) error {
 	case errors.As(err, &system):
 		return DataError(d.Dir, "cannot read %s: %w: %s", file, err, CheckDisk)
 	}
+	if file == BookFile {
+		return DataError(d.Dir, "%s is corrupt (%w): its content is learned again", file, err)
+	}
 	return DataError(d.Dir, "%s is corrupt (%w): %s", file, err, moveAway)
 }
 

@@ -27,6 +27,7 @@ type LogState struct {
 	Snapshot     Entry      // the last entry that the newest snapshot covers
 	term         uint64     // the current term
 	bootstrapped bool       // the log has had entries, see Phase
+	recordedEnd  uint64     // the last index at a clean stop, 0 if not known; see logEndKey
 	Sizes        EntrySizes // of the entries behind the last hole
 }
 
@@ -48,6 +49,9 @@ func (s LogState) check() error {
 	}
 	if s.bootstrapped && last == 0 {
 		return errors.New("it has lost all entries")
+	}
+	if last < s.recordedEnd {
+		return fmt.Errorf("it ends at entry %d, but ended at %d when the replica stopped", last, s.recordedEnd)
 	}
 	if newest := s.newestTerm(); s.term < newest {
 		return fmt.Errorf("it has lost its term and votes: the term is %d, but an entry has %d", s.term, newest)

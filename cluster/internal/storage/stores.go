@@ -25,6 +25,7 @@ type Stores struct {
 	Found     LogState      // state of the data path when it was opened
 	RaftLog   raft.LogStore // Log with the DiskWatch that Raft writes through; the owner sets it when it starts Raft
 
+	logPath string
 	restart *restartCheck
 }
 
@@ -41,6 +42,7 @@ func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 		return nil, DataError(d.Dir, "cannot keep snapshots: %w: %s", err, CheckDisk)
 	}
 	s := &Stores{
+		logPath:   d.Path(LogFile),
 		Found:     found,
 		Space:     NewSpace(),
 		Snapshots: newSnapshotStore(snapshots, d.Path(SnapshotDir), found.Snapshot),
@@ -58,7 +60,10 @@ func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 }
 
 // Close closes the files. Raft must not use them afterwards.
-func (s *Stores) Close() error { return errors.Join(s.Stable.close(), s.Bolt.Close()) }
+func (s *Stores) Close() error {
+	_ = s.recordLogEnd() // The record is optional, and the disk may be full.
+	return errors.Join(s.Stable.close(), s.Bolt.Close())
+}
 
 // openLog opens LogFile, and the stores over it.
 func (s *Stores) openLog(d *DataPath) (err error) {

@@ -87,7 +87,8 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 		return LogState{}, fmt.Errorf("the last vote is in term %d, but the term is %d", vote.votedIn, vote.term)
 	}
 	state.term = vote.term
-	return state, nil
+	state.recordedEnd, err = recordedLogEnd(path, store)
+	return state, err
 }
 
 // Damaged returns an error that wraps ErrData and says that a part of the data path is damaged or cannot be read. what

@@ -1,0 +1,56 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"os"
+
+	"github.com/hashicorp/raft"
+)
+
+// logEndKey is where a clean stop records the last index of the log. bbolt leaves old versions of
+// pages in the file, so a damaged page number can lead to a valid tree that lacks the newest entries.
+//
+// The value is the id of the transaction that wrote it, followed by the index. It counts only while
+// that transaction is the newest, so neither a start nor an earlier release has to remove it.
+var logEndKey = []byte("LogEnd")
+
+// recordLogEnd writes logEndKey. Nothing else may write to LogFile meanwhile.
+func (s *Stores) recordLogEnd() error {
+	last, err := s.Bolt.LastIndex()
+	if err != nil || last == 0 {
+		return err
+	}
+	meta, err := readMetaOf(s.logPath)
+	if err != nil {
+		return err
+	}
+	return s.Bolt.Set(logEndKey, append(encodeNumber(meta.transaction+1), encodeNumber(last)...))
+}
+
+// recordedLogEnd returns the index under logEndKey, or 0 if that is missing, damaged or outdated.
+func recordedLogEnd(path string, store raft.StableStore) (uint64, error) {
+	meta, err := readMetaOf(path)
+	if err != nil {
+		return 0, err
+	}
+	value, _ := store.Get(logEndKey) // The only error is that the key is missing.
+	index, current := bytes.CutPrefix(value, encodeNumber(meta.transaction))
+	if !current || len(index) < 8 || !bytes.Equal(index, encodeNumber(binary.BigEndian.Uint64(index))) {
+		return 0, nil
+	}
+	return binary.BigEndian.Uint64(index), nil
+}
+
+func readMetaOf(path string) (boltMeta, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return boltMeta{}, err
+	}
+	defer func() { _ = f.Close() }()
+	info, err := f.Stat()
+	if err != nil {
+		return boltMeta{}, err
+	}
+	return readMeta(f, info.Size())
+}
