@@ -15,6 +15,26 @@ import (
 // if it has neither voted in the leader's term nor stored an entry of it. A deposed leader could
 // otherwise truncate entries that the follower has acknowledged as committed.
 func TestTermOfACommitSurvivesACrash(t *testing.T) {
+	checkTermSurvivesACrash(t, func(request *raft.AppendEntriesRequest, last *raft.Log) {
+		request.PrevLogEntry = last.Index
+		request.PrevLogTerm = last.Term
+		request.LeaderCommitIndex = last.Index
+	})
+}
+
+// A request that overlaps the log may truncate the only entries from which a restart would recover a term.
+func TestTermOfAnOverlapSurvivesACrash(t *testing.T) {
+	checkTermSurvivesACrash(t, func(request *raft.AppendEntriesRequest, last *raft.Log) {
+		request.PrevLogEntry = last.Index - 1
+		request.PrevLogTerm = last.Term
+		request.Entries = []*raft.Log{last}
+	})
+}
+
+// checkTermSurvivesACrash sends a follower a request of a new term, and checks the term in a copy of its
+// data path. fill completes the request, given the last entry that the follower has applied.
+func checkTermSurvivesACrash(t *testing.T, fill func(request *raft.AppendEntriesRequest, last *raft.Log)) {
+	t.Helper()
 	c := newTestCluster(t, 2, longTimeouts)
 	c.checkSameState()
 	leader, follower := c.leader(), c.follower()
@@ -24,12 +44,10 @@ func TestTermOfACommitSurvivesACrash(t *testing.T) {
 	}
 	id := []byte(leader.ID())
 	request := &raft.AppendEntriesRequest{
-		RPCHeader:         raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: id, Addr: id},
-		Term:              last.Term + 100,
-		PrevLogEntry:      last.Index,
-		PrevLogTerm:       last.Term,
-		LeaderCommitIndex: last.Index,
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: id, Addr: id},
+		Term:      last.Term + 100,
 	}
+	fill(request, &last)
 	// Without the old leader there is no election that would write the term for another reason.
 	if err := leader.view.Raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)

@@ -66,13 +66,19 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 	}
 	if entries, is := request.(*raft.AppendEntriesRequest); is {
 		capCommitIndex(entries) // Leaders up to release 0.3.0 do not cap it.
-		if commitsOutsideTerm(entries) {
+		if commitsOutsideTerm(entries) || t.mayTruncate(entries) {
 			if err := t.Votes.SaveTerm(entries.Term); err != nil {
 				return raft.RPCResponse{Error: err}
 			}
 		}
 	}
 	return t.deliver(request, nil)
+}
+
+// mayTruncate reports whether the entries of a request overlap this replica's log.
+func (t *Transport) mayTruncate(req *raft.AppendEntriesRequest) bool {
+	server := t.Holder.Server.Load()
+	return server != nil && len(req.Entries) > 0 && req.PrevLogEntry < server.LastIndex()
 }
 
 // commitsOutsideTerm reports whether a request commits entries without leaving an entry of the
