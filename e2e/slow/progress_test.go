@@ -48,7 +48,8 @@ func registerMany(t *testing.T, r *fleet.Replica, topics int) (last string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	identity := fmt.Sprintf(`{"broadcast_address":"nsqd-%s","tcp_port":4150,"http_port":4151,"version":"1.3.0"}`, r.Name())
+	identity := fmt.Sprintf(`{"broadcast_address":"nsqd-%s","tcp_port":4150,"http_port":4151,"version":"1.3.0"}`,
+		r.Name())
 	commands := binary.BigEndian.AppendUint32([]byte("  V1IDENTIFY\n"), uint32(len(identity)))
 	commands = append(commands, identity...)
 	for i := range topics {
@@ -126,7 +127,8 @@ func TestBlackHoleFromAFollower(t *testing.T) {
 	f := labtest.New(t, 3, "-raft-timeout", "500ms")
 	formLedByFirst(t, f)
 	last, before := f.Replicas[2], terms(t, f)
-	heal := blackHole(t, f, append(netlab.OneWay(last.Node, f.Replicas[0].Node), netlab.OneWay(last.Node, f.Replicas[1].Node)...))
+	outbound := append(netlab.OneWay(last.Node, f.Replicas[0].Node), netlab.OneWay(last.Node, f.Replicas[1].Node)...)
+	heal := blackHole(t, f, outbound)
 	registerMany(t, last, 200)
 	awaitMTUFinding(t, f.Replicas[1], true)
 	within(t, "the follower is not ready", func() error {

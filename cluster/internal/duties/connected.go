@@ -170,7 +170,8 @@ func standAside(ctx context.Context, v *view.View, to string) error {
 // lead that reaches most voters. One that is down is reached by none, so it does not move leadership. Of voters that reach
 // equally many, a much quicker one should lead: see quickest.
 //
-// A voter with which the leader cannot exchange large packets counts as not reached, and then the others must pass probes too.
+// A voter with which the leader cannot exchange large packets counts as not reached, and then the
+// others must pass probes too.
 //
 // BetterPlaced asks the other voters only if one of them is not reached for the time silent, or if commits are
 // slow. A voter that answers a request instead counts as reached, because one that takes a snapshot answers no heartbeats.

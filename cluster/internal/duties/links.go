@@ -191,7 +191,7 @@ func blackHoleCondition(id, name, address string) findings.Condition {
 		What: fmt.Sprintf("large packets are lost between %s and %s: heartbeats arrive, so suspect the MTU",
 			findings.Replica, name),
 		Why: fmt.Sprintf("%s cannot receive log entries or cannot forward the changes of its nsqds", name),
-		Do: fmt.Sprintf("lower the MTU of both machines to what the path carries, or let ICMP through; on %s: `tracepath %s`",
-			findings.Replica, findings.Quote(host)),
+		Do: fmt.Sprintf("lower the MTU of both machines to what the path carries, or let ICMP through; "+
+			"on %s: `tracepath %s`", findings.Replica, findings.Quote(host)),
 	}
 }
