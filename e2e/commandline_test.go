@@ -142,9 +142,12 @@ func testFlags(t *testing.T) {
 		t.Errorf("log begins %.80q", text)
 	}
 	for _, line := range []string{"TCP: listening on " + l.tcp, "HTTP: listening on " + l.http} {
-		if !strings.Contains(l.stderr.String(), line) {
-			t.Errorf("nothing logged like %q", line)
-		}
+		eventually(t, patience, func() error { // The log is written asynchronously.
+			if !strings.Contains(l.stderr.String(), line) {
+				return fmt.Errorf("nothing logged like %q", line)
+			}
+			return nil
+		})
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
@@ -33,7 +35,7 @@ func (d *Daemon) open(ctx context.Context) error {
 	select {
 	case o := <-done:
 		if d.replica = o.replica; o.err == nil {
-			d.awaitStandalone(ctx)
+			d.delayClients(ctx)
 		}
 		return o.err
 	case <-ctx.Done():
@@ -59,10 +61,27 @@ func (d *Daemon) open(ctx context.Context) error {
 // responds anyway, so that its status can say what is wrong.
 const standaloneLimit = 5 * time.Second
 
-// awaitStandalone delays the first response of a standalone replica until it is ready. Whatever
-// starts an nsqlookupd expects it to serve as soon as /ping responds.
-func (d *Daemon) awaitStandalone(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, standaloneLimit)
-	defer cancel()
-	d.replica.AwaitStandalone(ctx)
+// delayClients makes a standalone replica accept its first connection only when it is ready.
+// Whatever starts an nsqlookupd expects it to serve as soon as /ping responds.
+func (d *Daemon) delayClients(ctx context.Context) {
+	replica := d.replica
+	wait := sync.OnceFunc(func() {
+		ctx, cancel := context.WithTimeout(ctx, standaloneLimit)
+		defer cancel()
+		replica.AwaitStandalone(ctx)
+	})
+	d.tcpPort = &delayedListener{Listener: d.tcpPort, wait: wait}
+	d.httpPort = &delayedListener{Listener: d.httpPort, wait: wait}
+}
+
+// delayedListener calls wait before each Accept. Clients queue in the kernel meanwhile.
+type delayedListener struct {
+	net.Listener
+	wait func()
+}
+
+// Accept implements net.Listener.
+func (l *delayedListener) Accept() (net.Conn, error) {
+	l.wait()
+	return l.Listener.Accept()
 }

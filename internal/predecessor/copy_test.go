@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -70,7 +71,7 @@ func (c *copyTest) start(t *testing.T) {
 	copier := &copier{
 		essential: true,
 		read: func(_ context.Context, _ string, into any) error {
-			if time.Sleep(time.Second); c.down.Load() {
+			if await.Sleep(t.Context(), time.Second); c.down.Load() {
 				return errors.New("connection refused")
 			}
 			return json.Unmarshal(body, into)
