@@ -54,13 +54,14 @@ func hexChecksum(data []byte) string { return fmt.Sprintf("%08x", crc32.Checksum
 // replica, because they cover only the fields that Raft keeps identical.
 type checksummedLog struct{ raft.LogStore }
 
+// entryChecksum covers what nothing else protects. The index is also the entry's key, and the data
+// of a command ends with its own checksum.
 func entryChecksum(entry *raft.Log) []byte {
-	header := make([]byte, 0, 17)
-	header = binary.BigEndian.AppendUint64(header, entry.Index)
-	header = binary.BigEndian.AppendUint64(header, entry.Term)
-	header = append(header, byte(entry.Type))
-	sum := crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, entry.Data)
-	return binary.BigEndian.AppendUint32(nil, sum)
+	covered := append(binary.BigEndian.AppendUint64(nil, entry.Term), byte(entry.Type))
+	if entry.Type != raft.LogCommand {
+		covered = append(covered, entry.Data...)
+	}
+	return binary.BigEndian.AppendUint32(nil, crc32.Checksum(covered, castagnoli))
 }
 
 // GetLog implements raft.LogStore.
@@ -68,6 +69,9 @@ func (l checksummedLog) GetLog(index uint64, entry *raft.Log) error {
 	*entry = raft.Log{} // The decoder keeps the fields that the stored entry lacks.
 	if err := l.LogStore.GetLog(index, entry); err != nil {
 		return err
+	}
+	if entry.Index != index {
+		return fmt.Errorf("claims to be %d", entry.Index)
 	}
 	if len(entry.Extensions) > 0 && !bytes.Equal(entry.Extensions, entryChecksum(entry)) {
 		return errChecksum

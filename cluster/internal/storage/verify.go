@@ -171,9 +171,6 @@ func (s *LogState) readEntries(store raft.LogStore, indexes []span) error {
 			if err := store.GetLog(i, &entry); err != nil {
 				return fmt.Errorf("entry %d: %w", i, err)
 			}
-			if entry.Index != i {
-				return fmt.Errorf("entry %d: claims to be %d", i, entry.Index)
-			}
 			if err := CheckEntry(&entry); err != nil {
 				return fmt.Errorf("entry %d: %w", i, err)
 			}
