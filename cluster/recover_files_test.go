@@ -52,7 +52,9 @@ func TestRecoverDryRunWritesNothing(t *testing.T) {
 	storagetest.Snapshot(t, withSnapshot, 1)
 	for _, dir := range []string{looseDataPath(t), withSnapshot} {
 		// Even a file that is created and deleted again changes the time of its directory.
-		eachFile(t, dir, func(path string, _ fs.FileInfo) error { return os.Chtimes(path, time.Time{}, time.Unix(1, 0)) })
+		eachFile(t, dir, func(path string, _ fs.FileInfo) error {
+			return os.Chtimes(path, time.Time{}, time.Unix(1, 0))
+		})
 		list := func() map[string]string {
 			files := make(map[string]string)
 			eachFile(t, dir, func(path string, info fs.FileInfo) error {

@@ -64,7 +64,8 @@ every nsqd is connected to some replica. Those of NAME stay listed, and come bac
 		}),
 	}
 	f := cmd.Flags()
-	f.BoolVar(&check.single, "single", false, "nsqds know only one address, so they need no connection to another replica")
+	f.BoolVar(&check.single, "single", false,
+		"nsqds know only one address, so they need no connection to another replica")
 	f.DurationVar(&check.wait, "wait", 0, "wait until it may be stopped, for this `duration` at most")
 	f.Lookup("wait").NoOptDefVal = "10m"
 	return cmd

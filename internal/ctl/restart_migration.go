@@ -19,7 +19,8 @@ import (
 // nsqlookupdNamed returns the HTTP address of the nsqlookupd on the machine name, if the cluster is
 // about to replace one there. Otherwise it returns "".
 func nsqlookupdNamed(ctx context.Context, s *api.Status, name string) string {
-	if len(s.Replaces) == 0 || slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Alive }) {
+	isReplica := slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Alive })
+	if isReplica || len(s.Replaces) == 0 {
 		return ""
 	}
 	ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", name) // The caller reports an unknown name.

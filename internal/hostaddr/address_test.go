@@ -59,15 +59,16 @@ func TestIsOwn(t *testing.T) {
 
 func TestPreferIPv4(t *testing.T) {
 	v4, v6 := []netip.Addr{netip.MustParseAddr("172.17.0.1")}, []netip.Addr{netip.MustParseAddr("fd00::1")}
+	routed := func(ips []netip.Addr) AddressFacts { return AddressFacts{Routed: ips, Gateway: true} }
 	for name, c := range map[string]struct {
 		ipv4, ipv6 AddressFacts
 		want       string
 	}{
 		"dual stack":           {AddressFacts{ToOthers: v4}, AddressFacts{ToOthers: v6}, "172.17.0.1"},
-		"dual stack, alone":    {AddressFacts{Routed: v4, Gateway: true}, AddressFacts{Routed: v6, Gateway: true}, "172.17.0.1"},
+		"dual stack, alone":    {routed(v4), routed(v6), "172.17.0.1"},
 		"IPv6 only":            {AddressFacts{}, AddressFacts{Routed: v6}, "fd00::1"},
-		"peers only over IPv6": {AddressFacts{Routed: v4, Gateway: true}, AddressFacts{ToOthers: v6}, "fd00::1"},
-		"a container bridge":   {AddressFacts{Routed: v4}, AddressFacts{Routed: v6, Gateway: true}, "fd00::1"},
+		"peers only over IPv6": {routed(v4), AddressFacts{ToOthers: v6}, "fd00::1"},
+		"a container bridge":   {AddressFacts{Routed: v4}, routed(v6), "fd00::1"},
 		"no network":           {AddressFacts{}, AddressFacts{}, "127.0.0.1"},
 	} {
 		if got := preferIPv4(c.ipv4, c.ipv6).Choose().String(); got != c.want {

@@ -45,7 +45,8 @@ func (m *Membership) explainMigration(ctx context.Context, why string) string {
 			"replicas too", n)
 	}
 	return fmt.Sprintf("nsqlookupd responds on only %d of the %d other machines, so this replica cannot tell whether "+
-		"it is the first: start the lookupds on the rest, and make sure that their HTTP port is reachable", n, me.Expect-1)
+		"it is the first: start the lookupds on the rest, and make sure that their HTTP port is reachable",
+		n, me.Expect-1)
 }
 
 // RequestRestart asks for this replica to be closed and opened again. See Restart.
