@@ -49,7 +49,7 @@ func TestStatus(t *testing.T) {
 			Topics: 1, Channels: 1, Producers: 1, Sessions: 1, Tombstones: 1, EntryFormat: duties.KnownFormat, LogLevel: duties.KnownFormat, Conflicts: []api.Conflict{}},
 		Members: []api.Member{{Name: "r1", ID: r.ID(), Role: "leader", Alive: true, Health: "healthy",
 			AppliedIndex: state.Index(), Version: "1.2.3", EntryFormat: duties.KnownFormat, LogLevel: duties.KnownFormat, Addresses: addresses, ClusterTLS: api.ClusterTLS{Mode: "off"},
-			Key: r.view.Port.Keys.Get(r.view.Data.Cluster()).Members.Used()}},
+			WithoutQuorum: "serve", Key: r.view.Port.Keys.Get(r.view.Data.Cluster()).Members.Used()}},
 		Verdict: api.Verdict{Findings: []api.Finding{}, Voting: api.Voting{Voters: 1, Able: 1, Needed: 1, Critical: []string{"r1"}}, Summary: api.Summary{Title: "All is well", Text: "One replica runs alone, so lookups end when it does. r1 leads."}},
 	}
 	got := r.Status(t.Context())

@@ -44,7 +44,7 @@ It also waits for a replica that is still starting.
 If your nsqds know only one address, as that of a load balancer, add --single. Then it is enough that
 every nsqd is connected to some replica. Those of NAME stay listed, and come back within 30 seconds.`,
 		Example: `  lookupctl can-restart lookup2
-  lookupctl can-restart --wait lookup2 && ssh lookup2 sudo systemctl restart raftlookupd
+  lookupctl can-restart --wait lookup2   # returns when lookup2 may be restarted
   lookupctl can-restart --wait=1m raftlookupd-0 --single`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			if check.wait < 0 {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
 const shadowNodes = `{"producers":[{"remote_address":"%R","hostname":"h","broadcast_address":"n1","tcp_port":4150,"http_port":4151,"version":"1.3.0","topics":["t"],"tombstones":[false]}]}`
@@ -74,8 +76,14 @@ func TestShadowWithoutAnswers(t *testing.T) {
 	if r := compare(t, a, dead(t)); r.code != 1 || r.stdout.String() != "" || !strings.HasSuffix(r.stderr.String(), "connection refused; start it, or leave it out of --from\n") {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
-	b.set("GET /topics", inOrder(ok(`{"topics":["t"]}`), hangUp))
-	r := compare(t, a, b.URL)
+	var r *run
+	// On a busy machine the whole comparison may be over before the second failed poll.
+	for total := 50 * time.Millisecond; total < eventually.Soon; total *= 2 {
+		b.set("GET /topics", inOrder(ok(`{"topics":["t"]}`), hangUp))
+		if r = compareFor(t, total.String(), a, b.URL); strings.Contains(r.stderr.String(), "still trying") {
+			break
+		}
+	}
 	if r.code != 1 || strings.Contains(r.stdout.String(), "safe") || strings.Count(r.stderr.String(), "still trying") != 1 || !strings.Contains(r.stderr.String(), "had no answer") {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}

@@ -75,6 +75,8 @@ func TestReplicaThatFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	entry.Index++
+	entry.Type = raft.LogCommand
+	entry.Extensions = nil // The checksum is optional, and is that of the previous entry.
 	entry.Data = fsm.EncodeCommands(fsm.Change{Kind: 99})
 	if err := store.StoreLog(&entry); err != nil {
 		t.Fatal(err)

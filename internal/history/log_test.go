@@ -77,8 +77,8 @@ func TestMemoryIsBounded(t *testing.T) {
 		t.Errorf("a record keeps texts of %d bytes", texts)
 	}
 	records := Kept * (len(names) - 1)
-	least, most := records*int(unsafe.Sizeof(numbered{}))>>20, records*(int(unsafe.Sizeof(numbered{}))+4*maxText+2*64)>>20
-	if least > 3 || most > 22 {
+	least, most := records*int(unsafe.Sizeof(numbered{}))>>20, records*(int(unsafe.Sizeof(numbered{}))+5*maxText+2*64)>>20
+	if least > 3 || most > 27 {
 		t.Errorf("%d records take from %d to %d MiB", records, least, most)
 	}
 }

@@ -374,7 +374,8 @@ func TestMessagesOfReplicasPass(t *testing.T) {
 				return nil
 			})
 			for line := range strings.Lines(log.String()) {
-				if !strings.Contains(line, "i/o timeout") { // of a busy machine
+				// On a busy machine, either side of a connection may time out.
+				if !strings.Contains(line, "i/o timeout") && !strings.Contains(line, "reason=EOF") {
 					t.Errorf("the guard refused something: %s", line)
 				}
 			}

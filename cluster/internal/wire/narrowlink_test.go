@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -153,10 +154,10 @@ func timeFor(size int) time.Duration { return time.Duration(size) * time.Second 
 func TestEntriesCrossANarrowLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := linkedTransports(t, narrow)
-		var held bool
-		time.AfterFunc(10*time.Second, func() { held = leader.Holder.Holds(leadingID) })
+		var held atomic.Bool
+		time.AfterFunc(10*time.Second, func() { held.Store(leader.Holder.Holds(leadingID)) })
 		sendHeld(t, leader, 1, fsm.MaxEntryBytes, timeFor(fsm.MaxEntryBytes)*5/4)
-		if !held || leader.Holder.Holds(leadingID) {
+		if !held.Load() || leader.Holder.Holds(leadingID) {
 			t.Error("a slow call must count as held while it lasts, so that no transfer waits for it")
 		}
 	})
