@@ -78,7 +78,9 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 		v.now, v.sequence = b, sequence
 		v.saved = b.term
 		v.now.term = max(b.term, log.newestTerm())
-	default: // LogFile has the term, but only VotesFile protects the vote with a checksum.
+	case b.votedIn <= older.term:
+		// LogFile has the term, but only VotesFile protects the vote with a checksum. A vote in a later
+		// term belongs to a cluster that an older program has left, without deleting VotesFile.
 		v.now.votedIn = b.votedIn
 		v.now.candidate = b.candidate
 	}

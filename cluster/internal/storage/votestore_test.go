@@ -391,3 +391,23 @@ func TestDamagedCopyOfTheVoteIsIgnored(t *testing.T) {
 		}
 	})
 }
+
+// The votes file that an older program leaves behind may be in a later term than the next cluster.
+func TestVoteInAClusterThatWasLeftIsNotAdopted(t *testing.T) {
+	dir := t.TempDir()
+	voting(t, dir, func(s *Stores) { vote(t, s.Stable, 50, "r1") })
+	if err := os.Remove(filepath.Join(dir, LogFile)); err != nil {
+		t.Fatal(err)
+	}
+	voting(t, dir, func(s *Stores) { olderVote(t, s, 3, "r2") })
+	for range 2 {
+		voting(t, dir, func(s *Stores) {
+			if got, want := remembered(t, s.Stable), (ballot{term: 3, votedIn: 3, candidate: "r2"}); got != want {
+				t.Errorf("it remembers %+v, want %+v", got, want)
+			}
+			if err := errors.Join(s.Stable.Prepare(), s.Stable.Retire()); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
