@@ -273,8 +273,17 @@ func (j *judge) links() {
 			if !a.Alive || !b.Alive || j.known[a.ID] || j.known[b.ID] || !there && !back {
 				continue
 			}
-			f := api.Finding{Severity: Problem, Kind: CutLink, Where: []string{a.Name, b.Name}, What: fmt.Sprintf("%s and %s do not reach each other", a.Name, b.Name),
-				Why: j.effect(), Do: fmt.Sprintf("look for a firewall or a route between %s and %s; on both: `sudo nft list ruleset`", a.Name, b.Name)}
+			// A TLS handshake needs full-size packets, so with TLS an MTU black hole cuts the whole link.
+			const advice = "look for a firewall, a route or a wrong MTU between %s and %s; " +
+				"on both: `sudo nft list ruleset`"
+			f := api.Finding{
+				Severity: Problem,
+				Kind:     CutLink,
+				Where:    []string{a.Name, b.Name},
+				What:     fmt.Sprintf("%s and %s do not reach each other", a.Name, b.Name),
+				Why:      j.effect(),
+				Do:       fmt.Sprintf(advice, a.Name, b.Name),
+			}
 			if there != back {
 				if back {
 					a, b = b, a

@@ -268,7 +268,7 @@ var causes = map[string]struct {
 	"keys replaced now": {change: func(f *Facts) {
 		f.Status.Members[1].Key, f.Status.Members[0].Key, f.Status.Members[2].Key = "aa", "aa", "bb"
 	}},
-	"a cut link":     {func(f *Facts) { f.cut(CutLink, 0, 1) }, []string{"problem|cut_link|r1, r2|r1 and r2 do not reach each other|`sudo nft"}, "r1 and r2 do not reach each other|no other may fail"},
+	"a cut link":     {func(f *Facts) { f.cut(CutLink, 0, 1) }, []string{"problem|cut_link|r1, r2|r1 and r2 do not reach each other|MTU|`sudo nft"}, "r1 and r2 do not reach each other|no other may fail"},
 	"a one-way link": {func(f *Facts) { f.say(1, func(r *Report) { r.Refused = map[string]string{"1": CutLink} }) }, []string{"problem|cut_link|r1, r2|r2 does not reach r1"}, "r2 does not reach r1"},
 	"the leader is known to others": {func(f *Facts) {
 		f.cut(CutLink, 0, 1)
