@@ -91,7 +91,15 @@ type tenure struct {
 	fading uint64
 	// returned is the index at which an nsqd connected after the address was unlisted.
 	returned uint64
+	// vacated is the index at which the absence before that return began.
+	vacated  uint64
 	unlisted bool
+}
+
+// succeeds reports whether the nsqd of t took over from that of old, which is fading: it is either
+// new since then, or back at an address that was vacant for as long as old ran.
+func (t tenure) succeeds(old tenure) bool {
+	return t.arrived > old.fading || (t.returned > old.fading && t.vacated < max(old.arrived, old.returned))
 }
 
 // identify sets the hostname of the current nsqd. A new hostname means that the address was reused.
@@ -114,6 +122,7 @@ func tenures(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer
 			}
 			if t.unlisted {
 				t.returned = r.Index
+				t.vacated = t.fading
 			}
 			t.fading = 0
 			t.unlisted = false
@@ -137,7 +146,7 @@ func tenures(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer
 }
 
 // movedNsqds returns the nsqds that came back at another address, as the pods of a StatefulSet do:
-// since they began to fade, a new nsqd with the same hostname and TCP port has arrived. nsqds that
+// since they began to fade, an nsqd with the same hostname and TCP port has arrived. nsqds that
 // ran side by side with the same hostname and port do not replace each other.
 func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
 	type identity struct {
@@ -145,15 +154,16 @@ func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Produ
 		port     int
 	}
 	all := tenures(state, connected)
-	newestArrival := make(map[identity]uint64)
+	namesakes := make(map[identity][]tenure)
 	for producer, t := range all {
 		id := identity{t.hostname, producer.Port}
-		newestArrival[id] = max(newestArrival[id], t.arrived)
+		namesakes[id] = append(namesakes[id], t)
 	}
 	moved := make(map[history.Producer]bool)
 	for producer, t := range all {
 		if t.fading > 0 && t.hostname != "" && t.hostname != "localhost" {
-			moved[producer] = newestArrival[identity{t.hostname, producer.Port}] > t.fading
+			others := namesakes[identity{t.hostname, producer.Port}]
+			moved[producer] = slices.ContainsFunc(others, func(other tenure) bool { return other.succeeds(t) })
 		}
 	}
 	return moved

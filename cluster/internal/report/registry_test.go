@@ -75,6 +75,12 @@ var registries = map[string]struct {
 		tp.send("a", fsm.CloseSession(s))
 		tp.connectPod("h1", 2)
 	}, findings.Registry{Idle: []string{"t"}}},
+	"its pod alternates between two addresses": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.CloseSession(s))
+		tp.send("a", fsm.CloseSession(tp.connectPod("h1", 7)))
+		tp.send("a", fsm.CloseSession(tp.connectPod("h1", 1)))
+		tp.connectPod("h1", 7)
+	}, findings.Registry{Idle: []string{"t"}}},
 	"a neighbor with the same hostname restarted": {func(tp *tape, s uint64) {
 		neighbor := tp.connectPod("h1", 7)
 		tp.send("a", fsm.CloseSession(s))
