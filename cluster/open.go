@@ -140,8 +140,17 @@ func (r *Replica) createParts() error {
 	n.succession, n.access = elections.NewSuccession(r.view), elections.NewAccess(r.view)
 	r.disk.compactor = &compactor{stores: r.disk.stores, raft: n.raft, log: r.log}
 	r.watcher = &report.Watcher{View: r.view, Closed: r.cfg.Without.Ports}
-	r.reporter = &report.Reporter{View: r.view, Journal: r.journal, Sessions: r.sessions, Started: r.reads.Started, Temporary: r.cfg.Without.Disk,
-		Needs: append(slices.Clone(r.cfg.Gossip.Join), r.cfg.ClusterAdvertise), Overlay: r.overlay, Describe: r.cfg.Clients.Describe}
+	r.reporter = &report.Reporter{
+		View:      r.view,
+		Journal:   r.journal,
+		Sessions:  r.sessions,
+		Started:   r.reads.Started,
+		Temporary: r.cfg.Without.Disk,
+		Needs:     append(slices.Clone(r.cfg.Gossip.Join), r.cfg.ClusterAdvertise),
+		Overlay:   r.overlay,
+		Describe:  r.cfg.Clients.Describe,
+		Errors:    r.cfg.Errors,
+	}
 	n.keys.Changed = func() {
 		n.port.DropUnproved()
 		n.gossip.Rekey()

@@ -38,6 +38,8 @@ var digits = regexp.MustCompile(`[0-9]+`)
 type ErrorLog struct {
 	mu     sync.Mutex
 	series map[string]*errorSeries
+	// starts is the last argument of ObserveStarts.
+	starts map[string]uint64
 }
 
 // errorSeries counts the occurrences of one message.
@@ -100,6 +102,21 @@ func (l *ErrorLog) Discount(found []api.Finding) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.series)
+}
+
+// ObserveStarts takes the start number of each member by id, and forgets the errors so far if a
+// replica has restarted, joined or left. Calls to it fail during a restart, which may be over before
+// any finding reports it.
+func (l *ErrorLog) ObserveStarts(starts map[string]uint64) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !maps.Equal(l.starts, starts) {
+		l.starts = maps.Clone(starts)
+		clear(l.series)
+	}
 }
 
 // causesErrors reports whether replicas log errors as a consequence of a finding.

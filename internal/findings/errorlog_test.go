@@ -19,6 +19,7 @@ func TestRepeatedErrors(t *testing.T) {
 		times    int
 		gap      time.Duration
 		found    []api.Finding
+		restarts bool
 		reported bool
 	}{
 		"every few seconds":     {level: slog.LevelError, times: 4, gap: 4 * time.Second, reported: true},
@@ -28,15 +29,21 @@ func TestRepeatedErrors(t *testing.T) {
 		"once an hour":          {level: slog.LevelError, times: 5, gap: time.Hour},
 		"warnings":              {level: slog.LevelWarn, times: 9, gap: time.Minute},
 		"while a peer is down":  {level: slog.LevelError, times: 9, gap: time.Minute, found: down},
+		"in a rolling restart":  {level: slog.LevelError, times: 9, gap: 30 * time.Second, restarts: true},
 		"while an nsqd is gone": {level: slog.LevelError, times: 9, gap: time.Minute, found: gone, reported: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var errorLog ErrorLog
 				log := errorLog.Watch(slog.New(slog.DiscardHandler)).With("component", "raft")
+				starts := map[string]uint64{"r2": 1}
 				for i := range c.times {
 					time.Sleep(c.gap)
 					errorLog.Discount(c.found)
+					if c.restarts {
+						starts["r2"]++
+					}
+					errorLog.ObserveStarts(starts)
 					log.Log(t.Context(), c.level, fmt.Sprint("snapshot ", i, " failed"), "error", errors.New("denied"))
 				}
 				got := errorLog.Repeated()

@@ -30,6 +30,7 @@ type Reporter struct {
 	Needs     []string               // hosts, with or without a port, of which a replica needs the addresses
 	Overlay   *overlay.Overlay       // nil for none
 	Describe  func(*findings.Report) // adds what only the ports for clients know; nil for nothing
+	Errors    *findings.ErrorLog
 
 	// restarts is only used by Look.
 	restarts restartTracker

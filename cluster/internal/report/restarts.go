@@ -81,13 +81,14 @@ func ownRestarts(state *fsm.State, name string, now time.Time) []restart {
 	return restarts
 }
 
-// findRestartLoops returns the replicas that keep restarting, by id.
+// findRestartLoops returns the replicas that keep restarting, by id. It also reports restarts to Errors.
 func (p *Reporter) findRestartLoops(now time.Time) map[string]findings.RestartLoop {
 	v := p.View
 	numbers := make(map[string]uint64)
 	for id := range v.ServerIDs() {
 		numbers[id] = v.Port.Book.Get(id).Start.Number
 	}
+	p.Errors.ObserveStarts(numbers)
 	loops := p.restarts.observe(now, numbers)
 	if v.SoleServer() {
 		if loop, ok := restartLoop(ownRestarts(v.Registry.State(), v.Data.Name, now), now); ok {
