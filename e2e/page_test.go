@@ -19,6 +19,11 @@ func TestStatusPage(t *testing.T) {
 	p.Shows("#summary", "All is well", "3 of 3 voters are healthy, and 1 more may fail")
 	p.Shows("#members", "r1", "r2", "r3", "leader")
 	p.Shows("#topics", "orders")
+	r.lookupctl(t, "channel", "create", "declared", "ahead")
+	p.Shows("#topics", "declared", "none")
+	if colored := p.Eval(`document.querySelectorAll("#topics .warning").length + ""`); colored != "0" {
+		t.Errorf("%s marks warn about a topic that was declared ahead of time", colored)
+	}
 
 	second := mustConnect(t, c.replicas[1].lookupd, "second<b>", "clicks archive")
 	p.Shows("#nsqds", "first:4150", "second<b>:4150", "r2")

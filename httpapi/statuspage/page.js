@@ -155,12 +155,18 @@ function pager(id, found, from, what) {
     found > pageRows ? [step("‹", from - pageRows, from > 0), step("›", from + pageRows, to < found)] : null);
 }
 
+// withoutNsqd colors a topic that has no nsqd only if a finding warns about it. It may have been declared ahead of time.
+function withoutNsqd(topic) {
+  const found = data.status.findings.find((f) => f.severity !== "note" && f.topics.includes(topic));
+  return found ? mark(found.severity, "none") : quiet("none");
+}
+
 function topicRows(t) {
   const isOpen = open.topic === t.topic;
   const row = h("tr", { "data-key": t.topic },
     h("td", { "data-label": "Topic" }, h("button", { type: "button", class: "open", "data-topic": t.topic, "aria-expanded": String(isOpen) }, name(t.topic))),
     h("td", { "data-label": "Channels" }, number(t.channels)),
-    h("td", { "data-label": "nsqds" }, t.producers || t.hidden ? number(t.producers) : mark("warning", "none"), t.hidden ? quiet(` + ${number(t.hidden)} hidden`) : null));
+    h("td", { "data-label": "nsqds" }, t.producers || t.hidden ? number(t.producers) : withoutNsqd(t.topic), t.hidden ? quiet(` + ${number(t.hidden)} hidden`) : null));
   return isOpen ? [row, h("tr", { class: "detail", "data-key": `${t.topic} detail` }, h("td", { colspan: 3 }, topicDetail()))] : [row];
 }
 
