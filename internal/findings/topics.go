@@ -44,7 +44,7 @@ func (j *judge) checkIdleTopics() {
 		What: fmt.Sprintf("%s %s channels, but no nsqd: %s",
 			Count(len(idle), "topic"), verb(len(idle), "has", "have"), some(idle)),
 		Why: "this is normal for a topic that was declared ahead of time or copied from nsqlookupd",
-		Do:  "nothing, unless you expect messages there; an nsqd registers a topic when it receives its first message",
+		Do:  "no action is needed unless you expect messages there; an nsqd registers a topic with its first message",
 	})
 }
 
@@ -132,7 +132,7 @@ func (j *judge) checkDeletedTopics() {
 				topic, listed(at), verb(len(at), "has", "have")),
 			Why: "consumers cannot find its messages until it is restored or the nsqds restart",
 			Do: "to get it back with the channels that the nsqds have: `lookupctl topic create " + Quote(topic) + "`; " +
-				"then: `lookupctl snapshot save now.snap`; then: `lookupctl snapshot restore now.snap`; " +
+				"then: `lookupctl snapshot save --force now.snap`; then: `lookupctl snapshot restore now.snap`; " +
 				"or see what restoring a backup would change: `lookupctl snapshot restore --dry-run FILE`; " +
 				"only if you meant to delete it with its messages, repeat this for each nsqd: " +
 				"`curl -X POST " + Quote(deleteURL) + "`",
