@@ -66,6 +66,7 @@ func (j *judge) checkSplitBrain() {
 		What:     fmt.Sprintf("split brain with %s: one cluster became two after raftlookupd recover", listed(names)),
 		Why:      "the two sides do not share changes, so a lookup may miss nsqds and topics",
 		Do: "keep the side with the better registry, and do not run recover again; to compare, on each side: " +
-			"`lookupctl topics`; to keep this side, " + j.anew(api.Member{Name: listed(names)}),
+			"`lookupctl topics`; to keep this side, reset " + listed(names) + ": " +
+			j.anew(api.Member{Name: listed(names)}),
 	})
 }
