@@ -113,7 +113,7 @@ func (p *parser) environment(environ []string) map[string]typed {
 		}
 		switch name, ok := known[key]; {
 		case !ok:
-			p.unknownVariable(key)
+			p.unknownVariable(key, value)
 		case value == "":
 			delete(values, name)
 		default:
@@ -123,13 +123,20 @@ func (p *parser) environment(environ []string) map[string]typed {
 	return values
 }
 
-func (p *parser) unknownVariable(key string) {
+func (p *parser) unknownVariable(key, value string) {
 	name := strings.TrimPrefix(key, envPrefix)
 	if o, ok := p.meantBy(name); ok {
 		p.fail("%s: no such setting in the environment: did you mean %s?", key, o.env())
 		return
 	}
-	p.slips = append(p.slips, slip{at: place{name: key}, candidates: p.paraphrasedBy(name), spell: option.env})
+	if value != "" {
+		p.slips = append(p.slips, slip{
+			at:         place{name: key},
+			value:      value,
+			candidates: p.paraphrasedBy(name),
+			spell:      option.env,
+		})
+	}
 	p.warn("%s: ignored, because raftlookupd has no such setting", key)
 }
 

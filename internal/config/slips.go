@@ -10,6 +10,7 @@ import (
 // Ignoring it could leave a replica open to everyone.
 type slip struct {
 	at         place
+	value      string // of a variable, which a wrapper script may have passed on as a flag
 	candidates []option
 	spell      func(option) string // writes a candidate the way at is written
 }
@@ -18,11 +19,40 @@ type slip struct {
 // name belongs to something else, such as a variable that a wrapper script passes on as a flag.
 func (p *parser) rejectSlips() {
 	for _, s := range p.slips {
-		missing := slices.IndexFunc(s.candidates, func(o option) bool { return !p.given.Given(o.name) })
+		if slices.ContainsFunc(p.options, func(o option) bool { return p.usesPathOf(o, s) }) {
+			continue
+		}
+		missing := slices.IndexFunc(s.candidates, func(o option) bool { return !p.supersedes(o, s) })
 		if missing >= 0 {
 			p.fail("%s: no such setting: did you mean %s?", s.at, s.spell(s.candidates[missing]))
 		}
 	}
+}
+
+// usesPathOf reports whether a setting has the words of a variable's name, and uses its file or a file
+// in its directory, as -tls-key does with KEY_FILE or TLS_DIR.
+func (p *parser) usesPathOf(o option, s slip) bool {
+	unmatched := without(canonicalWords(s.at.name), fillerWords, canonicalWords(o.name))
+	if !o.isPath() || s.value == "" || len(unmatched) > 0 {
+		return false
+	}
+	shown := o.field.show(&p.config)
+	inside := strings.TrimSuffix(quote(strings.TrimSuffix(s.value, "/")+"/"), `"`)
+	return shown == quote(s.value) || strings.HasPrefix(shown, inside)
+}
+
+// supersedes reports whether a setting was given in place of a slip. A protection that was left at its
+// default, like auth_file = "" from a template, counts only if the slip asks for the default too.
+func (p *parser) supersedes(o option, s slip) bool {
+	if !p.given.Given(o.name) {
+		return false
+	}
+	other := defaults("")
+	shown := o.field.show(&p.config)
+	if !o.protects() || shown != o.field.show(&other) {
+		return true
+	}
+	return s.value != "" && o.field.set(&other, s.value) == nil && shown == o.field.show(&other)
 }
 
 // checkStrayWords rejects words on the command line that were meant to set one of our own settings.

@@ -59,6 +59,13 @@ func TestSlipsInForm(t *testing.T) {
 		{args: "-config= " + protected, want: "did you mean -config=" + protected},
 		{args: "-verbose config=" + protected, want: "did you mean -config=" + protected},
 		{env: "RAFTLOOKUPD_CONFIG_FILE=a", want: "did you mean RAFTLOOKUPD_CONFIG?"},
+		{args: "-auth-file=", env: "RAFTLOOKUPD_AUTH_PATH=a", want: "did you mean RAFTLOOKUPD_AUTH_FILE?"},
+		{file: "auth_file = ''\nauth_path = 'a'", want: "did you mean auth_file?"},
+		{file: "allow_nsqd = []\nallowed_nsqds = ['10.0.0.0/8']", want: "did you mean allow_nsqd?"},
+		{file: "tls_required = false\nrequire_tls = true", want: "did you mean tls_required?"},
+		{args: "-tls-cert=a -tls-key=b", env: "RAFTLOOKUPD_CERT_FILE=c", want: "no such setting"},
+		{args: "-tls-cert=a -tls-key=b", env: "RAFTLOOKUPD_CLUSTER_SSL_CERT=a", want: "no such setting"},
+		{args: "-tls-cert=d/a -tls-key=d/b", env: "RAFTLOOKUPD_AUTH_DIR=d", want: "no such setting"},
 		{file: "authPath = 'a'", want: "did you mean auth_file?"},
 		{file: "[auth]\npath = 'a'", want: "line 2: auth.path: no such setting: did you mean auth_file?"},
 		{file: "[security]\ntls_cert = 'a'", want: "did you mean tls_cert?"},
@@ -109,6 +116,22 @@ tls_cert = "a"
 	}
 	if _, err := Parse([]string{"-config", foreign}, nil, io.Discard); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestVariablesOfAWrapperScriptAreNoSlips(t *testing.T) {
+	args := []string{"-tls-cert=/etc/tls/cert.pem", "-tls-key=/etc/tls/key.pem", "-tls-required=false"}
+	for _, variable := range []string{
+		"CERT_FILE=/etc/tls/cert.pem",
+		"KEY_FILE=/etc/tls/key.pem",
+		"CERT_DIR=/etc/tls",
+		"TLS_DIR=/etc/tls/",
+		"REQUIRE_TLS=0",
+		"AUTH_PATH=",
+	} {
+		if _, err := Parse(args, []string{envPrefix + variable}, io.Discard); err != nil {
+			t.Errorf("%s: %v", variable, err)
+		}
 	}
 }
 
