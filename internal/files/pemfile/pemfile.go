@@ -6,6 +6,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -92,8 +93,12 @@ func Certificates(text string) ([]*x509.Certificate, error) {
 }
 
 // Warning describes the parts of a certificate or CA file that cannot be used. It returns "" if there
-// are none, and for a file that cannot be used at all, which Pool and Pair report as an error.
+// are none, and for a file that cannot be used at all, which Pool and Pair report as an error. It
+// reads only regular files, because opening a named pipe a second time would block.
 func Warning(path string) string {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
 	f, err := Read(path)
 	if err != nil {
 		return ""
