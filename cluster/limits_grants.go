@@ -18,8 +18,8 @@ const (
 	maxGrantBytes = 64 << 10
 	// grantTimeout bounds a call. Together with changeWait it stays below nsqadmin's 5 s.
 	grantTimeout = 1500 * time.Millisecond
-	// registerGrantTimeout is how long a REGISTER waits for the call. Together with the default
-	// commit timeout it stays below the second that nsqd allows a command.
+	// registerGrantTimeout is how long a REGISTER waits for the call. The wait counts toward the
+	// commit timeout.
 	registerGrantTimeout = 200 * time.Millisecond
 )
 

@@ -52,6 +52,8 @@ func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	if s.sessions.space.Full() != nil {
 		return false, api.ErrDiskFull
 	}
+	// The commit timeout includes the wait in admit, because nsqd allows one second for the whole command.
+	began := time.Now()
 	queued, err := s.admit(c)
 	if err != nil {
 		return false, err
@@ -61,7 +63,7 @@ func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if !s.inWindow(number) {
+	if !s.inWindow(number, began) {
 		return true, nil
 	}
 	s.sessions.journal.Ack(number)
@@ -193,16 +195,16 @@ func (s *Session) reopenLocked(dropped uint64) error {
 	return errors.Join(errs...)
 }
 
-// inWindow blocks until the change with this number may be answered OK, and returns false after the commit timeout. The
-// session may have RegisterWindow unapplied changes, and the replica MaxUnapplied before this one. There is no bound
-// while reads include pending changes.
-func (s *Session) inWindow(number uint64) bool {
+// inWindow blocks until the change with this number may be answered OK, and returns false once the
+// commit timeout has passed since began. The session may have RegisterWindow unapplied changes, and the
+// replica MaxUnapplied before this one. There is no bound while reads include pending changes.
+func (s *Session) inWindow(number uint64, began time.Time) bool {
 	room, below := s.sessions.journal.ackable(number), s.overWindow()
 	if room == nil && below == nil || s.sessions.cfg.ReadsPending != nil && s.sessions.cfg.ReadsPending() {
 		return true
 	}
 	s.sessions.journal.Hurry(number)
-	t := time.NewTimer(s.sessions.cfg.CommitTimeout)
+	t := time.NewTimer(s.sessions.cfg.CommitTimeout - time.Since(began))
 	defer t.Stop()
 	for room != nil || below != nil {
 		select {

@@ -9,6 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // A REGISTER is answered OK when few enough changes are unapplied: those of its session, and all of the replica. Otherwise
@@ -57,6 +58,25 @@ func TestRegisterWaitsForItsWindow(t *testing.T) {
 			})
 		})
 	}
+}
+
+// nsqd disconnects after one second, however that time is divided between the limits and the commit.
+func TestCommitTimeoutIncludesTheWaitForLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.RegisterWindow = 0
+		cfg.CommitTimeout = 900 * time.Millisecond
+		cfg.Admit = func(fsm.Change, int) (func(uint64), error) {
+			await.Sleep(t.Context(), 200*time.Millisecond)
+			return func(uint64) {}, nil
+		}
+		s, _ := loneSession(t, cfg, func() {})
+		began := time.Now()
+		pending, err := s.Register("topic", "")
+		if took := time.Since(began); !pending || err != nil || took != cfg.CommitTimeout {
+			t.Errorf("after %s: pending %v, error %v; want pending after %s", took, pending, err, cfg.CommitTimeout)
+		}
+	})
 }
 
 // A change that a client waits for is sent without the delay that makes larger batches.
