@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"slices"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -68,7 +67,7 @@ func simulate(state *fsm.State, changes iter.Seq[fsm.Change], count func(restore
 	if _, err := apply(fsm.OpenReplica(header.Replica)); err != nil {
 		return nil, err
 	}
-	for batch := range slices.Chunk(slices.Collect(changes), journal.MaxBatchChanges) {
+	for batch := range inBatches(changes) {
 		outcome, err := apply(batch...)
 		if err != nil {
 			return nil, err
@@ -81,4 +80,24 @@ func simulate(state *fsm.State, changes iter.Seq[fsm.Change], count func(restore
 		}
 	}
 	return scratch.State(), nil
+}
+
+// inBatches groups changes into log entries. It reuses one slice, because all the changes of a large
+// restore together would take several times the memory of the registry.
+func inBatches(changes iter.Seq[fsm.Change]) iter.Seq[[]fsm.Change] {
+	return func(yield func([]fsm.Change) bool) {
+		var batch []fsm.Change
+		for c := range changes {
+			if len(batch) == journal.MaxBatchChanges {
+				if !yield(batch) {
+					return
+				}
+				batch = batch[:0]
+			}
+			batch = append(batch, c)
+		}
+		if len(batch) > 0 {
+			yield(batch)
+		}
+	}
 }
