@@ -108,7 +108,11 @@ func (p *parser) environment(environ []string) map[string]typed {
 	values := map[string]typed{}
 	for _, entry := range environ {
 		key, value, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(key, envPrefix) || serviceVariable(key, value) {
+		if serviceVariable(key, value) {
+			continue
+		}
+		if !strings.HasPrefix(key, envPrefix) {
+			p.checkPrefix(key, value)
 			continue
 		}
 		switch name, ok := known[key]; {

@@ -55,6 +55,23 @@ func (p *parser) supersedes(o option, s slip) bool {
 	return s.value != "" && o.field.set(&other, s.value) == nil && shown == o.field.show(&other)
 }
 
+// checkPrefix records a variable that would set a protection, but for its case or one typing error
+// in its prefix.
+func (p *parser) checkPrefix(key, value string) {
+	prefix, name, _ := strings.Cut(strings.ToUpper(key), "_")
+	if value == "" || distance(prefix+"_", envPrefix) > 1 {
+		return
+	}
+	p.slips = append(p.slips, slip{
+		at:    place{name: key},
+		value: value,
+		candidates: slices.DeleteFunc(slices.Clone(p.options), func(o option) bool {
+			return !o.protects() || o.env() != envPrefix+name
+		}),
+		spell: option.env,
+	})
+}
+
 // checkStrayWords rejects words on the command line that were meant to set one of our own settings.
 // Others are ignored, as nsqlookupd does. A slip here is reported even if the setting is given
 // elsewhere, because the command line would have overridden it.
@@ -69,6 +86,13 @@ func (p *parser) checkStrayWords(words []string) {
 			if path := firstFile(field, value); path != "" && p.hasOwnSettings(path) {
 				p.fail("%q is neither a flag nor a value: did you mean -config=%s?", word, path)
 				return
+			}
+			if isAuthFile(firstFile(field, value)) {
+				p.slips = append(p.slips, slip{
+					at:         place{name: word},
+					candidates: []option{p.option("auth-file")},
+					spell:      func(o option) string { return "-" + o.name },
+				})
 			}
 		}
 	}
@@ -112,4 +136,10 @@ func (p *parser) hasOwnSettings(path string) bool {
 		_, set := f.values[o.key()]
 		return set && !o.nsqlookupds()
 	})
+}
+
+// isAuthFile reports whether path is a TOML file with the entries of an auth file.
+func isAuthFile(path string) bool {
+	f, err := readFile(path)
+	return err == nil && f.values["entry"] != nil
 }

@@ -66,6 +66,9 @@ func TestSlipsInForm(t *testing.T) {
 		{args: "-tls-cert=a -tls-key=b", env: "RAFTLOOKUPD_CERT_FILE=c", want: "no such setting"},
 		{args: "-tls-cert=a -tls-key=b", env: "RAFTLOOKUPD_CLUSTER_SSL_CERT=a", want: "no such setting"},
 		{args: "-tls-cert=d/a -tls-key=d/b", env: "RAFTLOOKUPD_AUTH_DIR=d", want: "no such setting"},
+		{env: "RAFTLOOKUP_AUTH_FILE=a", want: "did you mean RAFTLOOKUPD_AUTH_FILE?"},
+		{env: "raftlookupd_tls_required=true", want: "did you mean RAFTLOOKUPD_TLS_REQUIRED?"},
+		{args: "-log-prefix –auth-file " + file(t, "[[entry]]\nmay = ['read']"), want: "did you mean -auth-file?"},
 		{file: "authPath = 'a'", want: "did you mean auth_file?"},
 		{file: "[auth]\npath = 'a'", want: "line 2: auth.path: no such setting: did you mean auth_file?"},
 		{file: "[security]\ntls_cert = 'a'", want: "did you mean tls_cert?"},
@@ -101,6 +104,8 @@ tls_cert = "a"
 		"RAFTLOOKUPD_AUTH_PATH=a", // A wrapper script passes it on as the flag below.
 		"RAFTLOOKUPD_CONFIG_FILE=" + foreign,
 		"RAFTLOOKUPD_OPTS=-verbose",
+		"RAFTLOOKUP_SERVICE_HOST=10.0.0.1",
+		"NSQD_TLS_CERT=a",
 		"RAFTLOOKUPD_TLS_SERVICE_HOST=10.0.0.1",
 		"RAFTLOOKUPD_TLS_PORT=tcp://10.0.0.1:4161",
 		"RAFTLOOKUPD_ENV_AUTH_PATH=a",
