@@ -128,7 +128,20 @@ func (g *Gossip) peekAll(ctx context.Context, addresses []string, found func(Con
 
 // join exchanges member lists with the replica that a peek has found. The next round retries a failure.
 func (g *Gossip) join(c Contact) {
-	if _, err := g.List.Join([]string{c.ip.String()}); err != nil {
-		g.log.Debug("gossip: join failed", "address", c.Address, "error", err)
+	g.joinAddress(c.ip.String())
+
+	// A load balancer may have passed that connection to another replica than the peek, or to this one.
+	found := c.responder()
+	missed := slices.IndexFunc(found, func(m Member) bool {
+		return m.Cluster == c.Cluster && m.Gossip != c.ip.String() && !g.members.node(m.Node).Alive
+	})
+	if missed >= 0 {
+		g.joinAddress(found[missed].Gossip)
+	}
+}
+
+func (g *Gossip) joinAddress(address string) {
+	if _, err := g.List.Join([]string{address}); err != nil {
+		g.log.Debug("gossip: join failed", "address", address, "error", err)
 	}
 }

@@ -16,8 +16,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// resolveTimeout bounds the DNS lookup of one address.
-const resolveTimeout = 5 * time.Second
+const (
+	// resolveTimeout bounds the DNS lookup of one address.
+	resolveTimeout = 5 * time.Second
+	// balancerPeeks is how many more connections look for a cluster behind a load balancer.
+	balancerPeeks = 8
+)
 
 // ContactState is the outcome of a peek at one IP address.
 type ContactState int
@@ -64,6 +68,13 @@ func (c Contact) responder() []Member {
 		return c.members
 	}
 	return found
+}
+
+// mayHideCluster reports whether a blank replica responded at an address that it does not announce.
+// That may be a load balancer with other replicas behind it.
+func (c Contact) mayHideCluster() bool {
+	announces := func(m Member) bool { return m.Gossip == c.ip.String() }
+	return c.Cluster == "" && len(c.members) > 0 && !slices.ContainsFunc(c.members, announces)
 }
 
 // Survey is what this replica last found at its join addresses.
@@ -199,7 +210,20 @@ func (h unknownHost) Error() string {
 	return string(h) + " has no IP address, or the name servers do not answer"
 }
 
+// peekAt finds out what is at one IP address. A load balancer passes each connection to another
+// replica, so a blank one there is not taken for the whole answer.
 func (g *Gossip) peekAt(ctx context.Context, address string, ip netip.AddrPort, ring keys.Ring) Contact {
+	c := g.peekOnce(ctx, address, ip, ring)
+	for i := 0; i < balancerPeeks && c.mayHideCluster() && time.Since(c.Since) < seedTimeout; i++ {
+		if next := g.peekOnce(ctx, address, ip, ring); next.responds() && next.State != Self {
+			next.Since = c.Since
+			c = next
+		}
+	}
+	return c
+}
+
+func (g *Gossip) peekOnce(ctx context.Context, address string, ip netip.AddrPort, ring keys.Ring) Contact {
 	c := Contact{Address: address, Since: time.Now(), ip: ip}
 	if g.listensAt(ip) {
 		c.State = Self
