@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -134,4 +135,14 @@ func TestClustersSeparate(t *testing.T) {
 	a.Update()
 	awaitPool(t, a, "[a]")
 	awaitPool(t, b, "[b]")
+}
+
+// Debian resolves a machine's own name to 127.0.1.1, where a replica with -gossip-address does not listen.
+func TestOwnNameResolvesToLoopback(t *testing.T) {
+	for bound, want := range map[string]ContactState{"10.0.0.1": Self, "127.0.0.2": Absent} {
+		me := &Gossip{Port: 1, bound: netip.MustParseAddr(bound)}
+		if got := me.Peek(t.Context(), "127.0.0.1:1", keys.Ring{}); got[0].State != want {
+			t.Errorf("bound to %s: %+v", bound, got)
+		}
+	}
 }

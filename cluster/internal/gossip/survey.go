@@ -231,7 +231,11 @@ func (g *Gossip) peekOnce(ctx context.Context, address string, ip netip.AddrPort
 	}
 	dialer := net.Dialer{Timeout: seedTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", ip.String())
-	if err != nil {
+	switch {
+	case platform.IsRefused(err) && g.isLoopbackAlias(ip):
+		c.State = Self
+		return c
+	case err != nil:
 		c.Err = err
 		if platform.IsRefused(err) {
 			c.State = Absent
@@ -267,6 +271,12 @@ func (g *Gossip) listensAt(ip netip.AddrPort) bool {
 		return ip.Addr() == g.bound
 	}
 	return hostaddr.IsOwn(ip.Addr())
+}
+
+// isLoopbackAlias reports whether an address is this replica's port on the loopback interface, while it
+// listens on another one. Many systems resolve their own hostname to 127.0.1.1.
+func (g *Gossip) isLoopbackAlias(ip netip.AddrPort) bool {
+	return int(ip.Port()) == g.Port && ip.Addr().IsLoopback() && !g.bound.IsLoopback()
 }
 
 // commonestCluster returns the cluster that most of the members belong to, or "" if all are blank.
