@@ -58,3 +58,28 @@ func TestReplicaWithoutTheKey(t *testing.T) {
 		t.Error(lines)
 	}
 }
+
+// Two members that have missed a key rotation find each other, and must still ask for the new keys.
+func TestMembersWithOldKeysFetchNewOnes(t *testing.T) {
+	var current keys.Store
+	current.SetFile(keys.Ring{}.With(keys.New()))
+	leader := startNode(t, "leader", func(c *Callbacks) { c.Keys = &current })
+	peer, _ := startMember(t, "peer", "prod")
+	ctx, cancel := context.WithTimeout(t.Context(), eventually.Soon)
+	defer cancel()
+	var asked []string
+	me := startNode(t, "me", func(c *Callbacks) {
+		c.Describe = func() Meta { return Meta{ID: "me", Name: "me", Cluster: "prod"} }
+		c.Servers = func() map[string]bool { return map[string]bool{"me": true, "peer": true, "leader": true} }
+		c.Known = func(string) string { return "" }
+		c.FetchKeys = func(_ context.Context, addresses []string) (bool, string) {
+			asked = addresses
+			cancel()
+			return false, ""
+		}
+	})
+	me.AddSeeds(peer.Address, leader.Address)
+	if err := me.KeepJoining(ctx); err != nil || len(asked) != 1 || asked[0] != leader.Address {
+		t.Errorf("asked %v, want %s (%v)", asked, leader.Address, err)
+	}
+}

@@ -64,6 +64,9 @@ func (g *Gossip) KeepJoining(ctx context.Context) error {
 		if lockedOut && g.fetchKeys(ctx, contacts, &state) {
 			continue
 		}
+		if !lockedOut && state.missing && g.refreshKeys(ctx, contacts) {
+			continue
+		}
 		switch {
 		case !lockedOut:
 			warned = time.Time{}
@@ -175,7 +178,7 @@ func (g *Gossip) fetchKeys(ctx context.Context, contacts []Contact, state *joinS
 	if g.ask.FetchKeys == nil {
 		return false
 	}
-	encrypted := slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool { return !c.encrypted() })
+	encrypted := encryptedOf(contacts)
 	if len(encrypted) > 0 {
 		contacts = encrypted
 	}
@@ -191,6 +194,20 @@ func (g *Gossip) fetchKeys(ctx context.Context, contacts []Contact, state *joinS
 		}
 	}
 	return newer
+}
+
+// refreshKeys looks for newer keys at the addresses whose gossip this replica cannot read, and reports
+// whether there are some. Replicas that were removed before a key rotation still find each other. A
+// failure is not reported, because such an address may as well belong to another cluster.
+func (g *Gossip) refreshKeys(ctx context.Context, contacts []Contact) (newer bool) {
+	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && g.ask.FetchKeys != nil {
+		newer, _ = g.ask.FetchKeys(ctx, addressesOf(encrypted))
+	}
+	return newer
+}
+
+func encryptedOf(contacts []Contact) []Contact {
+	return slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool { return !c.encrypted() })
 }
 
 // unseen returns the ids of the other servers of Raft that are not heard.

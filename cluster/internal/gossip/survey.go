@@ -116,7 +116,7 @@ func (s Survey) MostReached() int {
 // NeedsKeys reports whether the addresses with an unknown gossip key are at least as many as those of
 // any cluster that was reached. The cluster to join may then be one that this replica cannot read yet.
 func (s Survey) NeedsKeys() bool {
-	encrypted := slices.DeleteFunc(slices.Clone(s.decisive()), func(c Contact) bool { return !c.encrypted() })
+	encrypted := encryptedOf(s.decisive())
 	return len(encrypted) > 0 && len(encrypted) >= s.MostReached()
 }
 
