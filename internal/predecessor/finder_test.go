@@ -137,3 +137,17 @@ func TestRunCopiesAtEachStart(t *testing.T) {
 		t.Errorf("verdict %v, created %v", m.TakeVerdict(), cluster.created)
 	}
 }
+
+// A replica that replaced none of the nsqlookupds, such as a reader, must not continue alone: the first
+// replica of the next attempt would not know it, and form a second cluster.
+func TestOnlyTheFirstReplicaRecovers(t *testing.T) {
+	for expect, want := range map[int]bool{2: true, 1: false, 0: false} {
+		other := serve(t, map[string]string{"/info": `{"version":"1.3.0"}`})
+		m := NewMigration(finderFor(other, "lookup2"), expect, discard, nil)
+		machines := m.finder.probe(t.Context(), nil)
+		m.record(machines)
+		if got := m.isStranded(machines, []Voter{{IP: otherIP, HTTP: other.String()}}); got != want {
+			t.Errorf("-bootstrap-expect %d: stranded is %v", expect, got)
+		}
+	}
+}

@@ -145,7 +145,7 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 		}
 		rolledBack := m.record(machines)
 		// The second probe leaves time to hear from a voter that has moved to other ports.
-		stranded := rolledBack && m.replacedAll(machines, cluster.LostVoters())
+		stranded := m.isStranded(machines, cluster.LostVoters())
 		switch {
 		case superseded:
 			return m.conclude(Abandon, "another cluster has replaced the nsqlookupds since this machine was rolled "+
@@ -225,6 +225,14 @@ func (m *Migration) isPending(host string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.pending[host].IsValid()
+}
+
+// isStranded reports whether this replica must continue without the lost voters. Only the first replica
+// may. Another one, such as a reader outside -join, would become a second cluster beside the next attempt.
+func (m *Migration) isStranded(machines []machine, lost []Voter) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.first && m.replacedAll(machines, lost)
 }
 
 // replacedAll reports whether there are voters, and an nsqlookupd holds the HTTP port of each. That
