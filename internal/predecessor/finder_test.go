@@ -73,6 +73,9 @@ func TestFirstReplica(t *testing.T) {
 		if n, first := m.Nsqlookupds(t.Context()); n != c.want || first != c.first || len(m.Replaces()) != n {
 			t.Errorf("%s: found %d, first %v, replaces %q", name, n, first, m.Replaces())
 		}
+		if (m.Replicas() == 1) != (name == "a replica") {
+			t.Errorf("%s: found %d replicas", name, m.Replicas())
+		}
 	}
 }
 

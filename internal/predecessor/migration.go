@@ -62,11 +62,12 @@ type Migration struct {
 	probed     chan struct{} // closed after the first probe
 	probedOnce sync.Once
 
-	mu      sync.Mutex
-	pending map[string]netip.AddrPort // by host; see Replaces
-	running int                       // nsqlookupds at the last probe
-	first   bool                      // see Nsqlookupds
-	verdict Verdict
+	mu       sync.Mutex
+	pending  map[string]netip.AddrPort // by host; see Replaces
+	running  int                       // nsqlookupds at the last probe
+	replicas int                       // see Replicas
+	first    bool                      // see Nsqlookupds
+	verdict  Verdict
 }
 
 // NewMigration returns the Migration of a replica with the given -bootstrap-expect.
@@ -110,6 +111,16 @@ func (m *Migration) Nsqlookupds(ctx context.Context) (n int, all bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.running, m.first
+}
+
+// Replicas returns how many replicas outside this one's cluster responded to the last probe.
+func (m *Migration) Replicas() int {
+	if m == nil {
+		return 0
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.replicas
 }
 
 // TakeVerdict returns the result of the last Run, once.
@@ -207,11 +218,14 @@ func (m *Migration) record(machines []machine) (all bool) {
 		clear(m.pending)
 	}
 	m.running = 0
+	m.replicas = 0
 	for _, at := range machines {
 		switch at.runs {
 		case nsqlookupd:
 			m.running++
 			m.pending[at.host] = at.address
+		case replica:
+			m.replicas++
 		case member:
 			delete(m.pending, at.host)
 		}

@@ -22,11 +22,24 @@ import (
 
 // nsqlookupds implements Predecessors.
 type nsqlookupds struct {
-	running int
-	all     bool
+	running  int
+	all      bool
+	replicas int
 }
 
 func (n nsqlookupds) Nsqlookupds(context.Context) (int, bool) { return n.running, n.all }
+func (n nsqlookupds) Replicas() int                           { return n.replicas }
+
+// The second replica of a migration reaches the first one's HTTP port, but a firewall blocks gossip.
+func TestMigrationWithBlockedGossip(t *testing.T) {
+	r := newReplica(t, nil)
+	r.expect = 3
+	r.View.Gossip.Update()
+	r.Predecessors = nsqlookupds{running: 1, replicas: 1}
+	if why := r.tryForming(t.Context()); !strings.Contains(why, "ports 4162 and 4163") {
+		t.Errorf("it waits for %q", why)
+	}
+}
 
 // A replica that expects no other forms a cluster at once. So does the first one that replaces an nsqlookupd.
 func TestFormAlone(t *testing.T) {

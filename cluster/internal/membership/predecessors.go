@@ -10,6 +10,8 @@ type Predecessors interface {
 	// Nsqlookupds returns how many machines of -join run nsqlookupd, and whether one runs in place of
 	// each other expected replica. Its first call may block for seconds.
 	Nsqlookupds(ctx context.Context) (n int, all bool)
+	// Replicas returns how many other machines of -join respond as a replica at their HTTP port.
+	Replicas() int
 }
 
 // isFirst reports whether this replica is the first of a cluster that replaces nsqlookupds. It then
@@ -40,6 +42,9 @@ func (m *Membership) explainMigration(ctx context.Context, why string) string {
 		return why
 	case all:
 		return "nsqlookupd runs on all other machines: checking that no cluster exists before forming one alone"
+	case m.Predecessors.Replicas() > len(m.livingOthers()):
+		return "another machine of -join runs a replica, but gossip has not reached it: if this lasts, let the " +
+			"machines reach each other's cluster and gossip ports (by default ports 4162 and 4163)"
 	case n+len(m.livingOthers())+1 >= me.Expect:
 		return fmt.Sprintf("nsqlookupd still runs on %d of the machines of -join: the cluster forms when they run "+
 			"replicas too", n)
