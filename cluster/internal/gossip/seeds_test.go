@@ -133,6 +133,7 @@ func TestClustersSeparate(t *testing.T) {
 	})
 	clusterOfA.Store("prod")
 	a.Update()
+	join(t, b, a) // a sends nothing to b any more. This stands for b's own push/pull, which takes up to a minute.
 	awaitPool(t, a, "[a]")
 	awaitPool(t, b, "[b]")
 }
