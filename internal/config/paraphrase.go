@@ -9,6 +9,9 @@ import (
 
 // paraphrasedBy returns the settings that a name describes in other words, best match first.
 func (p *parser) paraphrasedBy(name string) []option {
+	if setting, ok := foreignTerms[separators.ReplaceAllString(strings.ToLower(name), "-")]; ok {
+		return []option{p.option(setting)}
+	}
 	if same := p.renamedBy(name); len(same) > 0 {
 		return same
 	}
@@ -74,6 +77,18 @@ func (o option) protects() bool {
 
 var (
 	protectionWords = []string{"auth", "tls", "allow", "gossip", "cert", "ca", "key"}
+
+	// foreignTerms are what other servers call our protections. Their words are too common to count alone:
+	// a wrapper script may well have a variable for a user or an access log.
+	foreignTerms = map[string]string{
+		"tokens-file":   "auth-file",
+		"users-file":    "auth-file",
+		"access-file":   "auth-file",
+		"trusted-nsqds": "allow-nsqd",
+		"https-only":    "tls-required",
+		"require-https": "tls-required",
+		"force-https":   "tls-required",
+	}
 
 	// fillerWords add nothing to the name of a setting.
 	fillerWords = []string{program, "file", "address", "list", "mode", "enable", "use", "network", "to", "from"}
