@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,7 +71,7 @@ func (p *program) examineCluster(ctx context.Context, _ []string) error {
 	if c.Nsqds, err = p.client.nsqds(ctx); err != nil {
 		p.note("the nsqds are not checked: %v", err)
 	}
-	c.Reconnecting = p.client.nsqdWasCutSince(ctx, c.Now.Add(-nsqdReconnectTime))
+	c.Reconnecting = p.client.connectionsLostSince(ctx, c.Now.Add(-nsqdReconnectTime))
 	return p.showReport(c.Examine(ctx, doctorLimit))
 }
 
@@ -78,11 +79,15 @@ func (p *program) examineCluster(ctx context.Context, _ []string) error {
 // the loss at one PING and reconnects at the next, and PINGs are 15 s apart.
 const nsqdReconnectTime = time.Minute
 
-// nsqdWasCutSince reports whether the history has an nsqd that lost its replica after a time.
-func (c *client) nsqdWasCutSince(ctx context.Context, since time.Time) bool {
-	var answer api.History
-	err := c.get(ctx, historyPath, params("kind", history.NsqdCut.String(), "limit", "1"), &answer)
-	return err == nil && len(answer.Records) > 0 && answer.Records[0].Time.After(since)
+// connectionsLostSince reports whether nsqds have lost connections to a replica after a time. The
+// history records an nsqd as cut off only if that was its last connection, so restarts count too.
+func (c *client) connectionsLostSince(ctx context.Context, since time.Time) bool {
+	kinds := []history.Kind{history.NsqdCut, history.ReplicaStarted, history.ReplicaBack}
+	return slices.ContainsFunc(kinds, func(kind history.Kind) bool {
+		var answer api.History
+		err := c.get(ctx, historyPath, params("kind", kind.String(), "limit", "1"), &answer)
+		return err == nil && len(answer.Records) > 0 && answer.Records[0].Time.After(since)
+	})
 }
 
 // nsqds returns to which replicas each nsqd is connected.

@@ -4,6 +4,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestDoctor(t *testing.T) {
@@ -84,4 +85,21 @@ tombstone-lifetime  --write --slow  required  After the tombstone lifetime, /loo
 	conformance("--slow").want(t, exitUsage, "", "lookupctl: --slow needs --write"+help)
 	conformance("none").want(t, exitUsage, "", "lookupctl: no check has this name: none; see them with --list"+help)
 	(&run{}).do(t, "conformance", "--http", "a,b").want(t, exitUsage, "", "lookupctl: conformance is about one lookupd, but 2 are given: name it with --http"+help)
+}
+
+// After a rolling restart, nsqds lack connections without ever having been cut off completely.
+func TestDoctorAllowsForReconnecting(t *testing.T) {
+	const started = `{"records":[{"kind":"replica_started","time":"2026-01-01T12:00:00Z"}]}`
+	a := serve(t, routes{
+		"GET /cluster/history":                              ok(`{"records":[]}`),
+		"GET /cluster/history?kind=replica_started&limit=1": ok(started),
+	})
+	c := newClient([]string{a.URL}, time.Minute, 1<<20, access{})
+	defer c.http.CloseIdleConnections()
+	for minute, want := range map[int]bool{-1: true, 1: false} {
+		since := time.Date(2026, 1, 1, 12, minute, 0, 0, time.UTC)
+		if got := c.connectionsLostSince(t.Context(), since); got != want {
+			t.Errorf("since %s: %v", since, got)
+		}
+	}
 }
