@@ -66,6 +66,14 @@ func (w *DiskWatch) watch(what string, write func() error) error {
 	return err
 }
 
+// SaveTerm calls votes.SaveTerm as a watched write. A nil DiskWatch does not watch it.
+func (w *DiskWatch) SaveTerm(votes *VoteStore, term uint64) error {
+	if w == nil {
+		return votes.SaveTerm(term)
+	}
+	return w.watch("write the term", func() error { return votes.SaveTerm(term) })
+}
+
 // errStalled is returned by Stalled, so that heartbeats fail with it.
 var errStalled = errors.New("not sent: a write of this replica's log hangs, so another is to lead")
 

@@ -136,7 +136,7 @@ func (t *Transport) receive(request *raft.InstallSnapshotRequest, id string, fro
 	if err := t.check(request, id); err != nil { // minutes may have passed
 		return raft.RPCResponse{Error: err}
 	}
-	if err := t.Votes.SaveTerm(request.Term); err != nil {
+	if err := t.Disk.SaveTerm(t.Votes, request.Term); err != nil {
 		return raft.RPCResponse{Error: err}
 	}
 	return t.deliver(request, file)

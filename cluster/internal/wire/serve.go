@@ -67,7 +67,7 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 	if entries, is := request.(*raft.AppendEntriesRequest); is {
 		capCommitIndex(entries) // Leaders up to release 0.3.0 do not cap it.
 		if commitsOutsideTerm(entries) || t.mayTruncate(entries) {
-			if err := t.Votes.SaveTerm(entries.Term); err != nil {
+			if err := t.Disk.SaveTerm(t.Votes, entries.Term); err != nil {
 				return raft.RPCResponse{Error: err}
 			}
 		}
