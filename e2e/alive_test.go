@@ -29,7 +29,7 @@ func (r *replica) aliveAt(member string, alive bool) error {
 // once. A replica that is only paused cannot be removed.
 func TestAliveAgrees(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 4)
+	c := newCluster(t, 4, "-dead-after", "1h") // or the leader would remove it first
 	paused := c.follower(t)
 	paused.pause(t) // the process stops a moment later
 	for _, r := range c.up() {

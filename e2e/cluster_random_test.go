@@ -21,7 +21,8 @@ func TestClusterRandomHistory(t *testing.T) {
 		steps = n
 	}
 	args := []string{"-log-level", "error", "-tombstone-lifetime", "1h", "-inactive-producer-timeout", "1h"}
-	c := newCluster(t, 3, args...)
+	// nsqlookupd keeps the ephemeral names of disconnected nsqds, so they must not expire here.
+	c := newCluster(t, 3, append([]string{"-replica-grace", "1h"}, args...)...)
 	oracle := startNsqlookupd(t, args...)
 	for _, seed := range seeds {
 		ok := t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
