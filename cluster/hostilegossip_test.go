@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+	"github.com/hashicorp/memberlist"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
@@ -183,8 +184,11 @@ func TestServerOfAnotherCluster(t *testing.T) {
 	victim, leading := c.follower(), c.leader()
 	said := victim.announcer.meta()
 	said.Cluster, said.Incarnation, said.Reader, said.ClusterPort = "other", math.MaxUint64, true, 1
-	sendGossip(t, leading, nil, gossipMessage(t, 4, announcementOf(t, said)))
-	c.log.AwaitLine(t, "ignoring alive message", "belongs to another cluster")
+	alive := announcementOf(t, said)
+	node := &memberlist.Node{Name: alive.Node, Addr: alive.Addr, Port: alive.Port, Meta: alive.Meta, PMin: 1, PMax: 5, PCur: 2}
+	if err := leading.view.Gossip.NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "another cluster") {
+		t.Errorf("the announcement is not rejected: %v", err)
+	}
 	if m, _ := leading.view.Members.Get(victim.ID()); m.Meta != victim.announcer.meta() {
 		t.Errorf("gossip lists the server as %+v", m)
 	}
