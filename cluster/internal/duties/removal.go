@@ -2,6 +2,7 @@ package duties
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,17 +16,30 @@ import (
 // (api.AsRefusal), nothing was changed.
 //
 // It never removes a second replica: the voters that respond are a quorum with the dead one, so they
-// are also a quorum without it.
+// are also a quorum without it. Removing a former member succeeds, because the leader may have been
+// quicker than the operator.
 func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, err error) {
 	if id != "" {
-		_, in := l.view.Servers()[id]
-		if err := checkTarget(name, id, in, l.view.NameOf(id)); err != nil {
+		_, member := l.view.Servers()[id]
+		_, former := l.view.Registry.Head().Replica(id)
+		if err := checkTarget(name, id, member || former, l.view.NameOf(id)); err != nil {
 			return "", err
 		}
-	} else { // from here on by id, because a removed server has no name when the request is repeated
-		id, _ = l.view.IDOf(name)
+	} else if id, err = l.view.IDOf(name); errors.Is(err, api.ErrNoSuchReplica) {
+		id = l.formerMember(name)
 	}
 	return l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: id, Name: name})
+}
+
+// formerMember returns the id of a removed replica with the given name, or "". The registry keeps a
+// record of every replica that has ever started in this cluster.
+func (l *Leader) formerMember(name string) string {
+	for _, r := range l.view.Registry.Head().Replicas() {
+		if r.Name == name {
+			return r.ID
+		}
+	}
+	return ""
 }
 
 // checkTarget returns a refusal unless the id is that of a server, and belongs to the given name. name may be "".

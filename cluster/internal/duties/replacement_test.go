@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
 func (l *leading) addsNonvoter(t *testing.T, id string) {
@@ -129,6 +131,26 @@ func TestNamesakeStaysUnlessNewcomerConsents(t *testing.T) {
 			t.Errorf("admission: %+v", waits)
 		}
 		l.wantServers(t, "[y z]")
+	})
+}
+
+// A script that removes the machine that it has replaced must not fail because the leader was quicker.
+func TestRemovingAFormerMemberSucceeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "x", "y", "z")
+		opened := fsm.Header{Replica: "z", Incarnation: 1, First: 1}
+		entry := opened.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.OpenReplica("z"))))
+		if err := l.view.Raft.Apply(entry, time.Minute).Error(); err != nil {
+			t.Fatal(err)
+		}
+		l.kills(t, "z")
+		l.RemoveDeadServer(t.Context(), "z")
+		l.wantServers(t, "[x y]")
+		for name, id := range map[string]string{"z": "", "": "z"} {
+			if removed, err := l.Remove(t.Context(), name, id); removed != "z" || err != nil {
+				t.Errorf("name %q, id %q: removed %q, error %v", name, id, removed, err)
+			}
+		}
 	})
 }
 
