@@ -74,6 +74,7 @@ func oneCluster(ctx context.Context, replicas ...*fleet.Replica) (id string, err
 // All three machines are replaced under new names, each step as soon as /readyz allows it. In a script,
 // + starts the next new machine, - stops the next old one, and x switches it off.
 func TestReplaceAllMachines(t *testing.T) {
+	t.Parallel()
 	for name, script := range map[string]string{
 		"stop-first":  "-+-+-+",
 		"start-first": "+-+-+-",
@@ -199,6 +200,7 @@ func voterIDs(s fleet.Status) (ids []string) {
 
 // New replicas find each other before the members of an encrypted cluster respond.
 func TestGrowingFoundsNoSecondCluster(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{2, 3} {
 		t.Run(fmt.Sprint("by-", n), func(t *testing.T) {
 			f := labtest.New(t, 3)

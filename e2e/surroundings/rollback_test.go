@@ -16,6 +16,7 @@ import (
 // creates a channel at the nsqlookupds, and migrates again in another order. The result must be one
 // cluster that has the channel of every attempt.
 func TestMigrationRetry(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		attempts string // the machines of each attempt, in order
 		long     bool
