@@ -56,6 +56,9 @@ func (p *program) leave(ctx context.Context, force bool) error {
 	}
 	left := Left{Name: before.Name, ID: before.ID, Removed: answer.Removed}
 	left.Remain, left.SeenOut = p.remainingMembers(ctx, before)
+	left.Remain = slices.DeleteFunc(left.Remain, func(m api.Member) bool {
+		return slices.Contains(left.Removed, api.RemovedReplica{Name: m.Name, ID: m.ID})
+	})
 	return p.show(left, func(pg *page) {
 		pg.line("%s has left cluster %s", left.Name, orDash(before.ClusterID))
 		if !left.SeenOut {
