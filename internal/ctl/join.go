@@ -41,7 +41,9 @@ well, but the replica keeps trying.`,
 
 // move tells the replica at --addr to join or leave a cluster, as verb says. It returns the replica's status before that,
 // and its response.
-func (p *program) move(ctx context.Context, verb string, query url.Values) (before *api.Status, answer adminAnswer, err error) {
+func (p *program) move(
+	ctx context.Context, verb string, query url.Values,
+) (before *api.Status, answer adminAnswer, err error) {
 	// With several addresses it would be whichever replica answers first.
 	if n := len(p.client.addrs); n > 1 {
 		return nil, answer, usagef("%s is about one replica, but %d are given: name it with --addr", verb, n)
@@ -83,7 +85,13 @@ func (p *program) join(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	j := &joinRun{program: p, before: before, already: answer.Message == "MEMBER", said: map[string]bool{}, accepted: time.Now()}
+	j := &joinRun{
+		program:  p,
+		before:   before,
+		already:  answer.Message == "MEMBER",
+		said:     map[string]bool{},
+		accepted: time.Now(),
+	}
 	if j.already {
 		p.note("%s is a member already", before.Name)
 	} else {

@@ -31,7 +31,8 @@ func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]s
 		case refused:
 			return nil, Admission{refused: nameTaken(newcomer.Name, id, l.view.Port.Book.Get(id).LastKnown())}
 		case !given:
-			const why = "replica %.8s… of that name does not answer: the new one replaces it when it has been dead for %s"
+			const why = "replica %.8s… of that name does not answer: " +
+				"the new one replaces it when it has been dead for %s"
 			return nil, Admission{Delayed: fmt.Sprintf(why, id, takeoverAfter)}
 		}
 		dead = append(dead, id)

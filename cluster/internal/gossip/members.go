@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// Members lists the replicas that gossip knows, this one included. Dead servers stay in the list for 24 hours, and
-// other dead replicas for a minute. It has room for every server of the cluster, and for some others, see checkRoom. Its methods may be
-// called from any goroutine.
+// Members lists the replicas that gossip knows, this one included. Dead servers stay in the list for 24
+// hours, and other dead replicas for a minute. It has room for every server of the cluster and for some
+// others, see checkRoom. It is safe for concurrent use.
 type Members struct {
 	Changed chan struct{} // receives a value after a change; it is for one reader
 

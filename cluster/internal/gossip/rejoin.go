@@ -156,8 +156,8 @@ func (g *Gossip) JoinSoon() {
 	}
 }
 
-// WrongPort returns what Callbacks.Diagnose or FetchKeys has found, or which host has no IP address, "" once a replica answers. It does
-// not block.
+// WrongPort returns why joining fails: a wrong port, a missing key or certificate, or a host without an
+// IP address. It returns "" once a replica responds, and does not block.
 func (g *Gossip) WrongPort() string { return *g.wrong.Load() }
 
 // lacksKey is the reason when nothing else is known than that the others encrypt.

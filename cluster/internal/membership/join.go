@@ -156,7 +156,8 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 		return api.Refuse(api.ErrNoAnswer, "%s", wrong)
 	}
 	return api.Refuse(api.ErrNoAnswer,
-		"no replica answers at gossip address %s (%s): is it the -gossip-address of a running replica, port %d by default?",
+		"no replica answers at gossip address %s (%s): "+
+			"is it the -gossip-address of a running replica, port %d by default?",
 		address, api.OneLine(failure), gossip.DefaultPort)
 }
 
