@@ -20,6 +20,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
 // The kinds of requests on a connection of Raft.
@@ -219,6 +220,7 @@ func allocated() uint64 {
 
 // Long messages cannot use up the memory, and held connections cannot use up the descriptors.
 func TestLongMessagesAndHeldConnections(t *testing.T) {
+	parallel.Alone(t)
 	c := newHostileCluster(t)
 	before := allocated()
 	for name, m := range map[string]struct {

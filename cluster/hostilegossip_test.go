@@ -26,6 +26,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 )
 
@@ -127,6 +128,7 @@ func (c *testCluster) checkGossip() {
 // Whatever a program sends to the gossip ports, the cluster goes on with the same leader, and adds no replica. A
 // follower that restarts comes back.
 func TestHostileGossip(t *testing.T) {
+	parallel.Alone(t)
 	c := newTestCluster(t, 3, longTimeouts)
 	c.checkGossip()
 	leading := c.leader()

@@ -31,3 +31,10 @@ func Test(t testing.TB) {
 		}
 	}
 }
+
+// Alone keeps the test from running beside others, even if one of its helpers calls Test. A test
+// that measures the whole process (its heap, goroutines or descriptors) must call it first.
+func Alone(t testing.TB) {
+	known.Store(t, true)
+	t.Cleanup(func() { known.Delete(t) })
+}
