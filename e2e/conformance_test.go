@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/internal/ctl/conformance"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/doctor"
 )
 

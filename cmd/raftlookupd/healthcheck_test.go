@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 

@@ -7,7 +7,7 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/raftlookupd/raftlookupd/internal/daemon"
+	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
 )
 
 const recoverHelp = `raftlookupd recover makes a new cluster of one replica that survived, when the majority is lost for good.

@@ -16,7 +16,7 @@ import (
 func stopLimit(t *testing.T) time.Duration {
 	t.Helper()
 	var sum time.Duration
-	for file, name := range map[string]string{"internal/daemon/daemon.go": "stopLimit", "cmd/raftlookupd/main.go": "flushTimeout"} {
+	for file, name := range map[string]string{"cmd/raftlookupd/daemon/daemon.go": "stopLimit", "cmd/raftlookupd/main.go": "flushTimeout"} {
 		text, err := os.ReadFile(filepath.Join(root, file))
 		_, value, _ := strings.Cut(string(text), "\nconst "+name+" = ")
 		seconds, _, _ := strings.Cut(value, " * time.Second\n")

@@ -25,11 +25,11 @@ const (
 // allowed returns for each component what it may import from the module. A new component needs a line here.
 func allowed() map[string][]string {
 	return map[string][]string{
-		"cmd/raftlookupd": {"internal/daemon", helper},
-		"cmd/lookupctl":   {"internal/ctl", "internal/version"},
-		"internal/ctl": {"internal/api", "internal/auth", "internal/certs", "internal/history", "internal/await", "internal/doctor", "internal/findings", "internal/snapfile", "internal/version",
+		"cmd/raftlookupd": {"cmd/raftlookupd/daemon", helper},
+		"cmd/lookupctl":   {"cmd/lookupctl/ctl", "internal/version"},
+		"cmd/lookupctl/ctl": {"internal/api", "internal/auth", "internal/certs", "internal/history", "internal/await", "internal/doctor", "internal/findings", "internal/snapfile", "internal/version",
 			"internal/nsqdapi", "internal/hostaddr", "internal/platform", "internal/files"}, // it uses only the HTTP interface
-		"internal/daemon": {"httpapi", "tcpproto", "cluster", "fsm", helper},
+		"cmd/raftlookupd/daemon": {"httpapi", "tcpproto", "cluster", "fsm", helper},
 		"httpapi":         {"fsm", helper},
 		"tcpproto":        {"fsm", helper},
 		"cluster":         {"fsm", "internal/snapfile", clusterParts, helper},
@@ -61,7 +61,7 @@ func allowed() map[string][]string {
 
 // forTests returns for each component what its tests may import in addition.
 func forTests() map[string][]string {
-	return map[string][]string{"fsm": {helper}, "internal/daemon": {"discovery"}, "internal/ctl": {helper}, "cluster/internal/reads": {"cluster/internal/storage"},
+	return map[string][]string{"fsm": {helper}, "cmd/raftlookupd/daemon": {"discovery"}, "cmd/lookupctl/ctl": {helper}, "cluster/internal/reads": {"cluster/internal/storage"},
 		"cluster/internal/elections": {"cluster/internal/storage"}}
 }
 
@@ -182,23 +182,23 @@ func TestBadEdgesAreFound(t *testing.T) {
 		ok       bool
 		inTest   bool
 	}{
-		{"cmd/raftlookupd", "internal/daemon", true, false},
+		{"cmd/raftlookupd", "cmd/raftlookupd/daemon", true, false},
 		{"cmd/raftlookupd", "fsm", false, false},
 		{"cmd/lookupctl", "internal/version", true, false},
-		{"cmd/lookupctl", "internal/ctl", true, false},
-		{"cmd/lookupctl", "internal/daemon", false, false},
-		{"cmd/raftlookupd", "internal/ctl", false, false},
-		{"internal/ctl", "internal/snapfile", true, false},
-		{"internal/ctl", "internal/config", false, false},
-		{"internal/ctl", "internal/testkit/eventually", true, true},
-		{"internal/ctl", "internal/testkit/eventually", false, false},
-		{"internal/ctl", "fsm", false, true},
+		{"cmd/lookupctl", "cmd/lookupctl/ctl", true, false},
+		{"cmd/lookupctl", "cmd/raftlookupd/daemon", false, false},
+		{"cmd/raftlookupd", "cmd/lookupctl/ctl", false, false},
+		{"cmd/lookupctl/ctl", "internal/snapfile", true, false},
+		{"cmd/lookupctl/ctl", "internal/config", false, false},
+		{"cmd/lookupctl/ctl", "internal/testkit/eventually", true, true},
+		{"cmd/lookupctl/ctl", "internal/testkit/eventually", false, false},
+		{"cmd/lookupctl/ctl", "fsm", false, true},
 		{"cmd/other", "internal/version", false, false},
-		{"internal/daemon", "cluster", true, false},
-		{"internal/daemon/part", "internal/daemon", true, false},
+		{"cmd/raftlookupd/daemon", "cluster", true, false},
+		{"cmd/raftlookupd/daemon/part", "cmd/raftlookupd/daemon", true, false},
 		{"internal/config", "internal/version", true, false},
 		{"internal/config", "fsm", false, false},
-		{"internal/config", "internal/daemon", false, false},
+		{"internal/config", "cmd/raftlookupd/daemon", false, false},
 		{"tcpproto", "fsm", true, false},
 		{"tcpproto", "httpapi", false, false},
 		{"tcpproto", "httpapi", false, true},
@@ -210,7 +210,7 @@ func TestBadEdgesAreFound(t *testing.T) {
 		{"cluster/internal/storage", "cluster/internal/journal", false, false},
 		{"cluster/internal/duties", "cluster", false, false},
 		{"cluster/internal/new", "fsm", false, false},
-		{"cluster", "internal/daemon", false, true},
+		{"cluster", "cmd/raftlookupd/daemon", false, true},
 		{"fsm", "internal/testkit/eventually", false, false},
 		{"fsm", "internal/testkit/eventually", true, true},
 		{"fsm", "cluster", false, true},

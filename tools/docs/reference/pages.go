@@ -14,8 +14,8 @@ import (
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/ctl"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 

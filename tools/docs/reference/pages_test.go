@@ -57,7 +57,7 @@ func TestRefusedFlagsAreRefused(t *testing.T) {
 
 // The variables stand in the template, because no code lists them.
 func TestLookupctlPageHasTheEnvironment(t *testing.T) {
-	paths, err := filepath.Glob(filepath.Join(root, "internal/ctl/*.go"))
+	paths, err := filepath.Glob(filepath.Join(root, "cmd/lookupctl/ctl/*.go"))
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no sources of lookupctl: %v", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/internal/ctl"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
 )
 
 // tool is the path of a program that a test can do without.

@@ -17,10 +17,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/ctl"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/conformance"
 	"github.com/raftlookupd/raftlookupd/internal/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )

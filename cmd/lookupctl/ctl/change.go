@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/drain"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/drain"
 	"github.com/spf13/cobra"
 )
 

@@ -3,10 +3,10 @@ package ctl
 import (
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/shadow"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/enroll"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/shadow"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/await"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 

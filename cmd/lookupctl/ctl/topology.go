@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftlookupd/raftlookupd/internal/ctl/enroll"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/conformance"
 	"github.com/raftlookupd/raftlookupd/internal/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/history"

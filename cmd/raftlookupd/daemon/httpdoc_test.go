@@ -24,7 +24,7 @@ type httpPage struct{ text string }
 
 func readHTTPPage(t *testing.T) httpPage {
 	t.Helper()
-	raw, err := os.ReadFile("../../docs/reference/http.md")
+	raw, err := os.ReadFile("../../../docs/reference/http.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func sources(t *testing.T, dirs ...string) string {
 	t.Helper()
 	var all strings.Builder
 	for _, dir := range dirs {
-		paths, err := filepath.Glob(filepath.Join("../..", dir, "*.go"))
+		paths, err := filepath.Glob(filepath.Join("../../..", dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -115,7 +115,7 @@ func TestHTTPPageHasTheRoutes(t *testing.T) {
 // Each word that the code can answer is in the table of messages, or in an example of an answer.
 func TestHTTPPageHasTheMessages(t *testing.T) {
 	page := readHTTPPage(t)
-	code := sources(t, "httpapi", "internal/api", "internal/daemon", "cluster", "cluster/internal/*")
+	code := sources(t, "httpapi", "internal/api", "cmd/raftlookupd/daemon", "cluster", "cluster/internal/*")
 	words := found(`"([A-Z]{4,}|[A-Z]+(?:_[A-Z]+)+)"`, code)
 	words = slices.DeleteFunc(words, func(w string) bool {
 		// nsqds are told so; the HTTP API takes no text that is too long; it says what was refused; HTTP is a port.

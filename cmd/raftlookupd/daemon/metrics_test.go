@@ -88,7 +88,7 @@ var metricName = regexp.MustCompile(`\b(?:raftlookupd|raft|memberlist|process)_[
 // named returns the metrics that a file mentions. Those of histograms and of /metrics/topics come without what follows the name.
 func named(t *testing.T, path string) (names []string, text string) {
 	t.Helper()
-	raw, err := os.ReadFile("../../" + path)
+	raw, err := os.ReadFile("../../../" + path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/raftlookupd/raftlookupd/internal/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/shadow"
 	"github.com/raftlookupd/raftlookupd/internal/await"
-	"github.com/raftlookupd/raftlookupd/internal/ctl/shadow"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
