@@ -7,7 +7,7 @@ export GOFLAGS     += -trimpath
 export CGO_ENABLED ?= 0
 
 # The modules beside the root one.
-MODULES := e2e bench examples deploy/check deploy/release tools/docs
+MODULES := e2e examples deploy/check deploy/release tools/docs
 SCRIPTS := .ci/run $(wildcard deploy/*.sh deploy/*/*.sh tools/*.sh)
 TOOL    := go tool -modfile=$(CURDIR)/tools/go.mod
 

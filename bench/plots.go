@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftlookupd/raftlookupd/tools/docs/svg"
+	"github.com/raftlookupd/raftlookupd/internal/svg"
 )
 
 // plots returns the functions that draw the pictures of -plots, by file name. They return "" if nothing of it was

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// self is this module. The module of raftlookupd is in its parent directory.
-const self = "github.com/raftlookupd/raftlookupd/bench"
+// self is the path of the root module.
+const self = "github.com/raftlookupd/raftlookupd"
 
 // programs has the paths of the built programs.
 type programs struct {
@@ -21,16 +21,17 @@ type programs struct {
 // build builds both programs with the same Go and the same flags, those of `make build`.
 func build(ctx context.Context, dir string) (programs, error) {
 	p := programs{nsqlookupd: filepath.Join(dir, nsqlookupd), raftlookupd: filepath.Join(dir, raftlookupd)}
-	module, err := goCommand(ctx, ".", "list", "-m", "-f", "{{.Dir}}", self)
+	root, err := goCommand(ctx, ".", "list", "-m", "-f", "{{.Dir}}", self)
 	if err != nil {
-		return p, fmt.Errorf("run this in the directory bench: %w", err)
+		return p, fmt.Errorf("run this inside the repository: %w", err)
 	}
-	if p.goVersion, err = goCommand(ctx, module, "env", "GOVERSION"); err != nil {
+	if p.goVersion, err = goCommand(ctx, root, "env", "GOVERSION"); err != nil {
 		return p, err
 	}
 	for _, b := range []struct{ dir, output, pkg string }{
-		{module, p.nsqlookupd, "github.com/nsqio/nsq/apps/nsqlookupd"},
-		{filepath.Dir(module), p.raftlookupd, "./cmd/raftlookupd"},
+		// The e2e module pins the version of NSQ.
+		{filepath.Join(root, "e2e"), p.nsqlookupd, "github.com/nsqio/nsq/apps/nsqlookupd"},
+		{root, p.raftlookupd, "./cmd/raftlookupd"},
 	} {
 		if _, err := goCommand(ctx, b.dir, "build", "-trimpath", "-buildvcs=false", "-o", b.output, b.pkg); err != nil {
 			return p, err

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftlookupd/raftlookupd/tools/docs/quantity"
+	"github.com/raftlookupd/raftlookupd/internal/quantity"
 )
 
 // Who a figure is of.

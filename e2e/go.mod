@@ -49,9 +49,6 @@ require (
 	github.com/mreiferson/go-options v1.0.0 // indirect
 	github.com/nsqio/go-diskqueue v1.1.0 // indirect
 	github.com/nsqio/nsq v1.3.0 // indirect
-	github.com/raftlookupd/raftlookupd/tools/docs v0.0.0
 	github.com/tidwall/btree v1.8.2 // indirect
 	github.com/zeebo/xxh3 v1.2.0 // indirect
 )
-
-replace github.com/raftlookupd/raftlookupd/tools/docs => ../tools/docs

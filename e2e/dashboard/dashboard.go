@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/tools/docs/svg"
+	"github.com/raftlookupd/raftlookupd/internal/svg"
 )
 
 // Dashboard is what is drawn of one.

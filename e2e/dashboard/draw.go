@@ -3,8 +3,8 @@ package dashboard
 import (
 	"fmt"
 
-	"github.com/raftlookupd/raftlookupd/tools/docs/quantity"
-	"github.com/raftlookupd/raftlookupd/tools/docs/svg"
+	"github.com/raftlookupd/raftlookupd/internal/quantity"
+	"github.com/raftlookupd/raftlookupd/internal/svg"
 )
 
 // Sizes in pixels. A screen has 24 columns, and this one is as wide as a README.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
-	"github.com/raftlookupd/raftlookupd/tools/docs/quantity"
-	"github.com/raftlookupd/raftlookupd/tools/docs/svg"
+	"github.com/raftlookupd/raftlookupd/internal/quantity"
+	"github.com/raftlookupd/raftlookupd/internal/svg"
 )
 
 // panel is one of the quantities.

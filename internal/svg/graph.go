@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/raftlookupd/raftlookupd/tools/docs/quantity"
+	"github.com/raftlookupd/raftlookupd/internal/quantity"
 )
 
 // graphStyle is only in pictures with graphs. Its colours are those of the curves, in their order.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/tools/docs/quantity"
+	"github.com/raftlookupd/raftlookupd/internal/quantity"
 )
 
 func TestPictureIsXML(t *testing.T) {
