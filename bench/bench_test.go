@@ -43,12 +43,30 @@ func TestPercentile(t *testing.T) {
 }
 
 func TestTable(t *testing.T) {
-	tab := table{preface: []string{"a machine"}, rows: []row{
-		{name: "fast", unit: perSecond, theirs: figure{who: nsqlookupd, values: []float64{300, 100, 200}},
-			ours: figure{who: raftlookupd, values: []float64{250}, note: "warm"}, aim: "at least 1x", limits: "a|b"},
-		{name: "floor", unit: inSeconds, theirs: figure{who: bareRaft, values: []float64{1}}, ours: figure{who: raftlookupd}},
-		{name: "none", theirs: figure{who: nsqlookupd, note: "starts empty"}, ours: figure{who: raftlookupd, values: []float64{0}}},
-	}}
+	tab := table{
+		preface: []string{"a machine"},
+		rows: []row{
+			{
+				name:   "fast",
+				unit:   perSecond,
+				theirs: figure{who: nsqlookupd, values: []float64{300, 100, 200}},
+				ours:   figure{who: raftlookupd, values: []float64{250}, note: "warm"},
+				aim:    "at least 1x",
+				limits: "a|b",
+			},
+			{
+				name:   "floor",
+				unit:   inSeconds,
+				theirs: figure{who: bareRaft, values: []float64{1}},
+				ours:   figure{who: raftlookupd},
+			},
+			{
+				name:   "none",
+				theirs: figure{who: nsqlookupd, note: "starts empty"},
+				ours:   figure{who: raftlookupd, values: []float64{0}},
+			},
+		},
+	}
 	var text strings.Builder
 	if err := tab.write(&text); err != nil {
 		t.Fatal(err)
@@ -105,7 +123,8 @@ func TestReadAnswer(t *testing.T) {
 		err        error
 	}{
 		{"length", header + "Content-Length: 5\r\n\r\nhello", 200, 5, nil},
-		{"chunks", header + "Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\na\r\n0123456789\r\n0\r\n\r\n", 200, 15, nil},
+		{"chunks", header + "Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\na\r\n0123456789\r\n0\r\n\r\n",
+			200, 15, nil},
 		{"refused", "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 2\r\n\r\nno", 503, 2, nil},
 		{"no length", header + "\r\nhello", 200, 0, errHTTP},
 		{"no HTTP", "hello, who are you?\r\n", 0, 0, errHTTP},
@@ -130,7 +149,11 @@ func TestGaps(t *testing.T) {
 	commits := []time.Time{at(0), at(7), at(100), at(103), at(120), at(124), at(500)}
 	got := gaps(commits, span{at(150), at(160)})
 	// The gap of 93 ms ends before the snapshot, the one of 376 ms spans it.
-	if want := (pauses{before: 93 * time.Millisecond, during: 376 * time.Millisecond, writing: 10 * time.Millisecond}); got != want {
+	if want := (pauses{
+		before:  93 * time.Millisecond,
+		during:  376 * time.Millisecond,
+		writing: 10 * time.Millisecond,
+	}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -48,8 +48,14 @@ func (b *bench) startConstant(ctx context.Context, l *lookupd, path string) (*sy
 		return nil, err
 	}
 	s.who = constant
-	s.servers = []*lookupd{{name: "constant", bin: bin, dir: s.dir, http: at[0], ready: bodyPath,
-		args: []string{constantWord, at[0], file}}}
+	s.servers = []*lookupd{{
+		name:  "constant",
+		bin:   bin,
+		dir:   s.dir,
+		http:  at[0],
+		ready: bodyPath,
+		args:  []string{constantWord, at[0], file},
+	}}
 	return s, s.start(ctx)
 }
 
@@ -108,7 +114,10 @@ func serveConstant(ctx context.Context, address, file string) error {
 		return err
 	}
 	mux := http.NewServeMux()
-	for path, names := range map[string][]string{bodyPath: {"Content-Type", "X-Nsq-Content-Type"}, wholePath: a.headerNames()} {
+	for path, names := range map[string][]string{
+		bodyPath:  {"Content-Type", "X-Nsq-Content-Type"},
+		wholePath: a.headerNames(),
+	} {
 		header := map[string][]string{}
 		for _, name := range names {
 			header[name] = a.Header[name]

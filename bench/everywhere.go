@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// way is one of the two ways in which nsqd registers topics with one channel each (nsqio/nsq, nsqd/lookup.go): topic, then channel, when they
-// are made, and only the channel when it connects again.
+// way is one of the two ways in which nsqd registers topics with one channel each (nsqio/nsq,
+// nsqd/lookup.go): topic, then channel, when they are made, and only the channel when it connects
+// again.
 type way struct {
 	name string
 	send func(peers []*nsqd, topic func(int) string, topics int) error
@@ -41,8 +42,8 @@ func ways() []way {
 	}
 }
 
-// everywhere measures how long it takes until any of three lookupds knows all nsqds and their topics. Stock nsqlookupds know nothing
-// of each other, so each nsqd registers at all three.
+// everywhere measures how long it takes until any of three lookupds knows all nsqds and their
+// topics. Stock nsqlookupds know nothing of each other, so each nsqd registers at all three.
 func (b *bench) everywhere(ctx context.Context) error {
 	for _, w := range ways() {
 		theirs, ours, all := figure{who: nsqlookupd}, figure{who: raftlookupd}, figure{who: raftlookupd}
@@ -57,7 +58,8 @@ func (b *bench) everywhere(ctx context.Context) error {
 				}
 			}
 		}
-		name := fmt.Sprintf("%s nsqds %s %d topics each until any of 3 lookupds knows all, at ", digits(float64(b.sizes.nsqds)), w.name, b.sizes.topics)
+		name := fmt.Sprintf("%s nsqds %s %d topics each until any of 3 lookupds knows all, at ",
+			digits(float64(b.sizes.nsqds)), w.name, b.sizes.topics)
 		b.add(row{name: name + "one replica", unit: perSecond, theirs: theirs, ours: ours, aim: "at least 2.5x"})
 		b.add(row{name: name + "all three replicas", unit: perSecond, theirs: theirs, ours: all, aim: "–"})
 	}

@@ -82,7 +82,8 @@ func (b *bench) killed(ctx context.Context, s *system, how string) error {
 			return err
 		}
 	}
-	b.addTrials("failover: kill -9 of the leader until the next committed change at another replica"+how, "p50 0.8 s, worst 1.2 s", took)
+	b.addTrials("failover: kill -9 of the leader until the next committed change at another replica"+how,
+		"p50 0.8 s, worst 1.2 s", took)
 	return nil
 }
 
@@ -186,7 +187,9 @@ func (b *bench) visibility(ctx context.Context, s *system) error {
 			return err
 		}
 		for _, l := range s.servers {
-			if err := until(ctx, look, patience, func(ctx context.Context) error { return shows(ctx, l, topic, i) }); err != nil {
+			if err := until(ctx, look, patience, func(ctx context.Context) error {
+				return shows(ctx, l, topic, i)
+			}); err != nil {
 				return err
 			}
 		}

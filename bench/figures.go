@@ -74,8 +74,14 @@ func readFigures(path string) (table, error) {
 	}
 	t := table{preface: f.Preface}
 	for _, r := range f.Rows {
-		t.rows = append(t.rows, row{name: r.Name, unit: r.Unit, theirs: r.Theirs.figure(), ours: r.Ours.figure(),
-			aim: r.Aim, limits: r.Limits})
+		t.rows = append(t.rows, row{
+			name:   r.Name,
+			unit:   r.Unit,
+			theirs: r.Theirs.figure(),
+			ours:   r.Ours.figure(),
+			aim:    r.Aim,
+			limits: r.Limits,
+		})
 	}
 	return t, nil
 }

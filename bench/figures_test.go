@@ -57,16 +57,26 @@ func withTable(t *testing.T, figures table) string {
 		t.Fatalf("%s has no table of the benchmark", page)
 	}
 	to := from + slices.Index(lines[from:], "")
-	return strings.Join(slices.Concat(lines[:from], strings.Split(strings.Trim(made.String(), "\n"), "\n"), lines[to:]), "\n")
+	return strings.Join(slices.Concat(lines[:from], strings.Split(strings.Trim(made.String(), "\n"), "\n"), lines[to:]),
+		"\n")
 }
 
 func TestFiguresAreReadAsWritten(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "figures.json")
-	before := table{preface: []string{"a machine"}, rows: []row{
-		{name: "fast", unit: bytesPerSecond, theirs: figure{who: nsqlookupd, values: []float64{1, 2, 3}, note: "cold"},
-			ours: figure{who: raftlookupd, values: []float64{4}}, aim: "1x", limits: "a < b"},
-		{name: "none", unit: inNumbers, theirs: figure{who: bareRaft}, ours: figure{who: raftlookupd}},
-	}}
+	before := table{
+		preface: []string{"a machine"},
+		rows: []row{
+			{
+				name:   "fast",
+				unit:   bytesPerSecond,
+				theirs: figure{who: nsqlookupd, values: []float64{1, 2, 3}, note: "cold"},
+				ours:   figure{who: raftlookupd, values: []float64{4}},
+				aim:    "1x",
+				limits: "a < b",
+			},
+			{name: "none", unit: inNumbers, theirs: figure{who: bareRaft}, ours: figure{who: raftlookupd}},
+		},
+	}
 	if err := writeFile(path, before.writeJSON); err != nil {
 		t.Fatal(err)
 	}
@@ -99,18 +109,23 @@ func TestNothingIsDrawnWithoutFigures(t *testing.T) {
 func TestFrom(t *testing.T) {
 	dir := t.TempDir()
 	var stdout, stderr strings.Builder
-	args := []string{"-from", published, "-plots", dir, "-json", filepath.Join(dir, "again.json"), "-out", filepath.Join(dir, "table.md")}
+	args := []string{"-from", published, "-plots", dir, "-json", filepath.Join(dir, "again.json"),
+		"-out", filepath.Join(dir, "table.md")}
 	if code := Main(t.Context(), args, &stdout, &stderr); code != exitDone {
 		t.Fatalf("exit code %d: %s", code, stderr.String())
 	}
-	for written, same := range map[string]string{"again.json": published, "benchmark-ratios.svg": "../docs/images/benchmark-ratios.svg"} {
+	for written, same := range map[string]string{
+		"again.json":           published,
+		"benchmark-ratios.svg": "../docs/images/benchmark-ratios.svg",
+	} {
 		got, err := os.ReadFile(filepath.Join(dir, written))
 		want, _ := os.ReadFile(same) // if it cannot be read, it differs
 		if err != nil || string(got) != string(want) {
 			t.Errorf("%s is not %s: %v", written, same, err)
 		}
 	}
-	if code := Main(t.Context(), []string{"-from", filepath.Join(dir, "table.md")}, &stdout, &stderr); code != exitFailed || !strings.Contains(stderr.String(), "holds no figures") {
+	if code := Main(t.Context(), []string{"-from", filepath.Join(dir, "table.md")}, &stdout,
+		&stderr); code != exitFailed || !strings.Contains(stderr.String(), "holds no figures") {
 		t.Errorf("a table as figures: exit code %d, %s", code, stderr.String())
 	}
 }
@@ -131,7 +146,11 @@ func TestBetter(t *testing.T) {
 		{inSeconds, nsqlookupd, 0, 5, 0},
 		{inNumbers, nsqlookupd, 1, 5, 0},
 	} {
-		if got := (row{unit: c.unit, theirs: of(c.who, c.theirs), ours: of(raftlookupd, c.ours)}).better(); got != c.want {
+		if got := (row{
+			unit:   c.unit,
+			theirs: of(c.who, c.theirs),
+			ours:   of(raftlookupd, c.ours),
+		}).better(); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

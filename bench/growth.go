@@ -33,7 +33,8 @@ func (b *bench) growth(ctx context.Context) error {
 }
 
 func (b *bench) growthRows(all [2][2]grown, small, large int) {
-	name := fmt.Sprintf("growth from %s to %s nsqds with %d topics each, 3 replicas: ", digits(float64(small)), digits(float64(large)), b.sizes.topics)
+	name := fmt.Sprintf("growth from %s to %s nsqds with %d topics each, 3 replicas: ",
+		digits(float64(small)), digits(float64(large)), b.sizes.topics)
 	for _, r := range []struct {
 		what, aim string
 		unit      unit
@@ -44,16 +45,27 @@ func (b *bench) growthRows(all [2][2]grown, small, large int) {
 		{"/lookup, one client, p50", "flat", inSeconds, func(g grown) float64 { return g.lookup }, false},
 		{"memory (RSS) of the largest", "linear", inBytes, func(g grown) float64 { return g.memory }, false},
 	} {
-		line := row{name: name + r.what, unit: r.unit, aim: r.aim,
-			theirs: grownFigure(nsqlookupd, all[0], r.unit, r.of), ours: grownFigure(raftlookupd, all[1], r.unit, r.of)}
+		line := row{
+			name:   name + r.what,
+			unit:   r.unit,
+			aim:    r.aim,
+			theirs: grownFigure(nsqlookupd, all[0], r.unit, r.of),
+			ours:   grownFigure(raftlookupd, all[1], r.unit, r.of),
+		}
 		if r.cost {
 			line.theirs.cost, line.ours.cost = all[0][1].cost, all[1][1].cost
 		}
 		b.add(line)
 	}
 	ours := grownFigure(raftlookupd, all[1], inSeconds, func(g grown) float64 { return g.pause.during.Seconds() })
-	b.add(row{name: name + "longest time without a commit while the leader takes a snapshot", unit: inSeconds, theirs: figure{who: nsqlookupd},
-		ours: ours, aim: "flat, under 10 ms", limits: all[1][1].pause.String()})
+	b.add(row{
+		name:   name + "longest time without a commit while the leader takes a snapshot",
+		unit:   inSeconds,
+		theirs: figure{who: nsqlookupd},
+		ours:   ours,
+		aim:    "flat, under 10 ms",
+		limits: all[1][1].pause.String(),
+	})
 }
 
 // grownFigure returns the figure of the large size, with its ratio to the small one.
@@ -84,8 +96,11 @@ func (b *bench) oneGrowth(ctx context.Context, start starter, nsqds int, pause b
 	if err := st.level(ctx); err != nil {
 		return g, err
 	}
-	l := httpLoad{addresses: []string{st.servers[0].http}, clients: 1,
-		request: func(_, n int) string { return lookupOf(topicOf("storm", n%nsqds, n%b.sizes.topics)) }}
+	l := httpLoad{
+		addresses: []string{st.servers[0].http},
+		clients:   1,
+		request:   func(_, n int) string { return lookupOf(topicOf("storm", n%nsqds, n%b.sizes.topics)) },
+	}
 	a, err := l.runFor(ctx, b.sizes.load)
 	if err != nil {
 		return g, err

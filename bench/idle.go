@@ -28,9 +28,29 @@ func (b *bench) idle(ctx context.Context) error {
 	}
 	name := fmt.Sprintf("%s idle connections with a PING every %v, one replica: ", digits(float64(n)), b.sizes.idlePing)
 	during := fmt.Sprintf("over %v", b.sizes.idleFor)
-	b.add(row{name: name + "memory (RSS) of each", unit: inBytes, theirs: stock.memory, ours: ours.memory, aim: "at most 1x"})
-	b.add(row{name: name + "CPU, of one core", unit: inPercent, theirs: stock.cpu, ours: ours.cpu, aim: "at most 1.2x", limits: during})
-	b.add(row{name: name + "log entries", unit: inNumbers, theirs: stock.entries, ours: ours.entries, aim: "1 in 30s", limits: during + "; an idle leader commits a checkpoint each 30s"})
+	b.add(row{
+		name:   name + "memory (RSS) of each",
+		unit:   inBytes,
+		theirs: stock.memory,
+		ours:   ours.memory,
+		aim:    "at most 1x",
+	})
+	b.add(row{
+		name:   name + "CPU, of one core",
+		unit:   inPercent,
+		theirs: stock.cpu,
+		ours:   ours.cpu,
+		aim:    "at most 1.2x",
+		limits: during,
+	})
+	b.add(row{
+		name:   name + "log entries",
+		unit:   inNumbers,
+		theirs: stock.entries,
+		ours:   ours.entries,
+		aim:    "1 in 30s",
+		limits: during + "; an idle leader commits a checkpoint each 30s",
+	})
 	return nil
 }
 

@@ -38,7 +38,13 @@ func (b *bench) listings(ctx context.Context) error {
 			return err
 		}
 		done()
-		b.add(row{name: fmt.Sprintf("%s%s, %s", what, name, count(clients, "client")), unit: perSecond, theirs: theirs, ours: mine, aim: "at least 100x"})
+		b.add(row{
+			name:   fmt.Sprintf("%s%s, %s", what, name, count(clients, "client")),
+			unit:   perSecond,
+			theirs: theirs,
+			ours:   mine,
+			aim:    "at least 100x",
+		})
 		if slow {
 			if err := b.cold(ctx, ours, what+name+", cold: the first after a change", theirs); err != nil {
 				return err
@@ -126,7 +132,13 @@ func (b *bench) cold(ctx context.Context, st *stage, name string, stock figure) 
 		}
 		ours.values = append(ours.values, a.took[0].Seconds())
 	}
-	b.add(row{name: name, unit: inSeconds, theirs: theirs, ours: ours, aim: "under 20 ms",
-		limits: fmt.Sprintf("%d changes; nsqlookupd keeps no answer, so there it is the row above", coldTrials)})
+	b.add(row{
+		name:   name,
+		unit:   inSeconds,
+		theirs: theirs,
+		ours:   ours,
+		aim:    "under 20 ms",
+		limits: fmt.Sprintf("%d changes; nsqlookupd keeps no answer, so there it is the row above", coldTrials),
+	})
 	return nil
 }

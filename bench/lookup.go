@@ -10,13 +10,14 @@ import (
 type lookupCase struct {
 	name     string
 	nsqds    int
-	topics   int                           // topics in the end, without those of the warm-up
-	register func(f fleet) error           // creates them
-	request  func(client, n int) string    // returns one of many requests
-	example  string                        // one request, for the constant answer
-	unit     unit                          // perSecond: requests; bytesPerSecond: of bodies
-	aims     struct{ stock, floor string } // beside nsqlookupd, and beside the constant answer; no floor: only the first
-	flags    []string                      // of both programs
+	topics   int                        // topics in the end, without those of the warm-up
+	register func(f fleet) error        // creates them
+	request  func(client, n int) string // returns one of many requests
+	example  string                     // one request, for the constant answer
+	unit     unit                       // perSecond: requests; bytesPerSecond: of bodies
+	// beside nsqlookupd, and beside the constant answer; no floor: only the first
+	aims  struct{ stock, floor string }
+	flags []string // of both programs
 }
 
 const sharedTopics = 3
@@ -37,16 +38,35 @@ func (b *bench) lookupCases() []lookupCase {
 	}
 	one := lookupOf(topicOf("shared", 0, 0))
 	producers := b.connections(size.producers)
-	few := lookupCase{name: "/lookup, 3 topics", nsqds: sharedTopics, topics: sharedTopics, register: shared(sharedTopics),
-		request: func(_, n int) string { return lookupOf(topicOf("shared", 0, n%sharedTopics)) }, example: one, unit: perSecond}
+	few := lookupCase{
+		name:     "/lookup, 3 topics",
+		nsqds:    sharedTopics,
+		topics:   sharedTopics,
+		register: shared(sharedTopics),
+		request:  func(_, n int) string { return lookupOf(topicOf("shared", 0, n%sharedTopics)) },
+		example:  one,
+		unit:     perSecond,
+	}
 	few.aims.stock, few.aims.floor = "at least 1.2x", "at least 0.9x"
-	many := lookupCase{name: fmt.Sprintf("/lookup, %s topics", digits(float64(size.nsqds*size.topics))), nsqds: size.nsqds,
-		topics: size.nsqds * size.topics, register: func(f fleet) error { return f.register("storm", size.topics) },
-		request: func(int, int) string { return lookupOf(topicOf("storm", rand.N(size.nsqds), rand.N(size.topics))) },
-		example: lookupOf(topicOf("storm", 0, 0)), unit: perSecond}
+	many := lookupCase{
+		name:     fmt.Sprintf("/lookup, %s topics", digits(float64(size.nsqds*size.topics))),
+		nsqds:    size.nsqds,
+		topics:   size.nsqds * size.topics,
+		register: func(f fleet) error { return f.register("storm", size.topics) },
+		request:  func(int, int) string { return lookupOf(topicOf("storm", rand.N(size.nsqds), rand.N(size.topics))) },
+		example:  lookupOf(topicOf("storm", 0, 0)),
+		unit:     perSecond,
+	}
 	many.aims.stock, many.aims.floor = "at least 100x", "at least 0.9x"
-	wide := lookupCase{name: fmt.Sprintf("/lookup, 1 topic with %s producers", digits(float64(producers))), nsqds: producers,
-		topics: 1, register: shared(1), request: always(one), example: one, unit: bytesPerSecond}
+	wide := lookupCase{
+		name:     fmt.Sprintf("/lookup, 1 topic with %s producers", digits(float64(producers))),
+		nsqds:    producers,
+		topics:   1,
+		register: shared(1),
+		request:  always(one),
+		example:  one,
+		unit:     bytesPerSecond,
+	}
 	wide.aims.stock, wide.aims.floor = "at least 100x", "at least 0.9x"
 	logged := few
 	logged.name, logged.flags = few.name+", each request logged as by default", []string{"-log-level=info"}
@@ -133,8 +153,14 @@ func (b *bench) lookupOurs(ctx context.Context, c lookupCase, theirs figure) err
 	if c.aims.floor == "" {
 		return nil
 	}
-	b.add(row{name: c.name + ", beside a constant answer of the same bytes", unit: c.unit, theirs: whole, ours: ours, aim: c.aims.floor,
-		limits: "without the headers that only raftlookupd has: " + body.format(c.unit)})
+	b.add(row{
+		name:   c.name + ", beside a constant answer of the same bytes",
+		unit:   c.unit,
+		theirs: whole,
+		ours:   ours,
+		aim:    c.aims.floor,
+		limits: "without the headers that only raftlookupd has: " + body.format(c.unit),
+	})
 	return nil
 }
 

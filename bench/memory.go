@@ -20,9 +20,16 @@ func (b *bench) memory(ctx context.Context) error {
 			}
 		}
 	}
-	name := fmt.Sprintf("memory (RSS) at %s and %s connections, ", registrations(b.sizes.nsqds*b.sizes.topics), digits(float64(b.sizes.nsqds)))
+	name := fmt.Sprintf("memory (RSS) at %s and %s connections, ",
+		registrations(b.sizes.nsqds*b.sizes.topics), digits(float64(b.sizes.nsqds)))
 	b.add(row{name: name + "one replica", unit: inBytes, theirs: stock, ours: one, aim: "at most 1x"})
-	b.add(row{name: name + "the largest of 3 with a third of them each", unit: inBytes, theirs: stock, ours: three, aim: "at most 1x"})
+	b.add(row{
+		name:   name + "the largest of 3 with a third of them each",
+		unit:   inBytes,
+		theirs: stock,
+		ours:   three,
+		aim:    "at most 1x",
+	})
 	return nil
 }
 

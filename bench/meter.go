@@ -30,7 +30,8 @@ func costs(figures ...figure) string {
 	var parts []string
 	for _, f := range figures {
 		if f.cost.wall > 0 {
-			parts = append(parts, fmt.Sprintf("%s %s + load %s", f.who, f.cost.share(f.cost.servers), f.cost.share(f.cost.load)))
+			parts = append(parts,
+				fmt.Sprintf("%s %s + load %s", f.who, f.cost.share(f.cost.servers), f.cost.share(f.cost.load)))
 		}
 	}
 	if len(parts) == 0 {

@@ -52,7 +52,8 @@ func dialNsqd(ctx context.Context, address string, number int) (*nsqd, error) {
 }
 
 func (n *nsqd) identify(number int) error {
-	body := fmt.Sprintf(`{"broadcast_address":"nsqd-%06d","hostname":"nsqd-%06d","http_port":4151,"tcp_port":4150,"version":"1.3.0"}`,
+	body := fmt.Sprintf(
+		`{"broadcast_address":"nsqd-%06d","hostname":"nsqd-%06d","http_port":4151,"tcp_port":4150,"version":"1.3.0"}`,
 		number, number)
 	n.line = append(n.line[:0], "  V1IDENTIFY\n"...)
 	n.line = binary.BigEndian.AppendUint32(n.line, uint32(len(body)))

@@ -21,7 +21,8 @@ type pauses struct {
 }
 
 func (p pauses) String() string {
-	return fmt.Sprintf("%s without a snapshot, which is written for %s", inSeconds.format(p.before.Seconds()), inSeconds.format(p.writing.Seconds()))
+	return fmt.Sprintf("%s without a snapshot, which is written for %s",
+		inSeconds.format(p.before.Seconds()), inSeconds.format(p.writing.Seconds()))
 }
 
 const (
@@ -40,9 +41,14 @@ func (b *bench) snapshotPause(ctx context.Context, st *stage) (pauses, error) {
 	if err != nil {
 		return pauses{}, err
 	}
-	l := httpLoad{addresses: []string{leader.http}, clients: writers, method: http.MethodPost, request: func(client, n int) string {
-		return fmt.Sprintf("/channel/create?topic=pause-%d&channel=c%d", client, n)
-	}}
+	l := httpLoad{
+		addresses: []string{leader.http},
+		clients:   writers,
+		method:    http.MethodPost,
+		request: func(client, n int) string {
+			return fmt.Sprintf("/channel/create?topic=pause-%d&channel=c%d", client, n)
+		},
+	}
 	writing, stop := context.WithCancel(ctx)
 	defer stop()
 	var a *answered
@@ -88,7 +94,9 @@ func awaitSnapshot(ctx context.Context, dir string) (span, error) {
 
 func unfinished(dir string) bool {
 	entries, err := os.ReadDir(dir)
-	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".tmp") })
+	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return strings.HasSuffix(e.Name(), ".tmp")
+	})
 }
 
 // gaps returns the longest times between two commits, which are sorted. A snapshot is noticed late, so commits just

@@ -55,7 +55,8 @@ func plotRatios(rows []row) string {
 		return plotMargin + (plotWidth-2*plotMargin-values)*math.Log(v/least)/math.Log(most/least)
 	}
 	height := plotTop + float64(len(rows))*step + plotMargin/2
-	c := newPlot(height, "How many times better than nsqlookupd", "Blue: faster or smaller than nsqlookupd. Orange: slower or larger. The scale is logarithmic.")
+	c := newPlot(height, "How many times better than nsqlookupd",
+		"Blue: faster or smaller than nsqlookupd. Orange: slower or larger. The scale is logarithmic.")
 	for v := 1.0; v <= most; v *= 10 {
 		c.Path("grid", "M", at(v), plotTop-8, "V", height-plotMargin/2)
 		c.Text(at(v), plotTop-13, "middle small soft", digits(v)+"x")
@@ -70,7 +71,8 @@ func plotRatios(rows []row) string {
 		c.Text(plotMargin, y+12, "", r.name)
 		c.Bar(min(at(1), at(v)), y+18, max(1, math.Abs(at(v)-at(1))), thick, class)
 		c.Text(max(at(1), at(v))+6, y+27, "small strong", times)
-		c.Text(plotWidth-plotMargin, y+27, "end small soft", r.unit.format(median(r.theirs.values))+" → "+r.unit.format(median(r.ours.values)))
+		c.Text(plotWidth-plotMargin, y+27, "end small soft",
+			r.unit.format(median(r.theirs.values))+" → "+r.unit.format(median(r.ours.values)))
 	}
 	return c.String()
 }

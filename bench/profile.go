@@ -22,7 +22,8 @@ func (b *bench) profile(what string, s *system) (done func()) {
 		for _, l := range s.servers {
 			path := filepath.Join(b.profiles, fmt.Sprintf("%s-%s-%d.prof", what, l.name, l.Pid()))
 			wg.Go(func() {
-				if err := fetch(fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", l.http, profileSeconds), path); err != nil {
+				if err := fetch(fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", l.http, profileSeconds),
+					path); err != nil {
 					b.say("no profile of %s: %v", l.name, err)
 				}
 			})

@@ -31,9 +31,17 @@ func (b *bench) reconnect(ctx context.Context) error {
 			return err
 		}
 	}
-	b.add(row{name: fmt.Sprintf("%s nsqds register %d shared topics of %d channels again after their lookupd was killed, until all have applied it",
-		digits(float64(b.sizes.nsqds)), b.sizes.shared, sharedChannels), unit: inSeconds, theirs: theirs.took, ours: ours.took, aim: "at most 0.77x, no lookup lacks an nsqd",
-		limits: fmt.Sprintf("lookups meanwhile that lacked an nsqd: nsqlookupd %d of %d, raftlookupd %d of %d", theirs.missing, theirs.looks, ours.missing, ours.looks)})
+	b.add(row{
+		name: fmt.Sprintf(
+			"%s nsqds register %d shared topics of %d channels again after their lookupd was killed, until all have applied it",
+			digits(float64(b.sizes.nsqds)), b.sizes.shared, sharedChannels),
+		unit:   inSeconds,
+		theirs: theirs.took,
+		ours:   ours.took,
+		aim:    "at most 0.77x, no lookup lacks an nsqd",
+		limits: fmt.Sprintf("lookups meanwhile that lacked an nsqd: nsqlookupd %d of %d, raftlookupd %d of %d",
+			theirs.missing, theirs.looks, ours.missing, ours.looks),
+	})
 	return nil
 }
 

@@ -45,9 +45,15 @@ func (b *bench) registerAnswered(ctx context.Context) error {
 		}
 		ours.note = "applied there " + inSeconds.format(time.Since(start).Seconds()) + " after the last OK"
 	}
-	b.add(row{name: fmt.Sprintf("one nsqd registering %s channels one by one, to a follower of 3", digits(float64(b.sizes.channels))),
-		unit: inSeconds, theirs: theirs, ours: ours, aim: "at most 2x",
-		limits: fmt.Sprintf("each REGISTER %s and %s", each(theirs, b.sizes.channels), each(ours, b.sizes.channels))})
+	b.add(row{
+		name: fmt.Sprintf("one nsqd registering %s channels one by one, to a follower of 3",
+			digits(float64(b.sizes.channels))),
+		unit:   inSeconds,
+		theirs: theirs,
+		ours:   ours,
+		aim:    "at most 2x",
+		limits: fmt.Sprintf("each REGISTER %s and %s", each(theirs, b.sizes.channels), each(ours, b.sizes.channels)),
+	})
 	return nil
 }
 
@@ -83,8 +89,10 @@ func (b *bench) registerCommitted(ctx context.Context) error {
 			return err
 		}
 	}
-	name := fmt.Sprintf("%s channels one by one with -register-window 0, beside a commit each of bare Raft, ", digits(float64(b.sizes.commits)))
-	for _, r := range []row{{name: name + "to a follower of 3", ours: follower}, {name: name + "to the leader", ours: lead}} {
+	name := fmt.Sprintf("%s channels one by one with -register-window 0, beside a commit each of bare Raft, ",
+		digits(float64(b.sizes.commits)))
+	for _, r := range []row{{name: name + "to a follower of 3", ours: follower},
+		{name: name + "to the leader", ours: lead}} {
 		r.unit, r.theirs, r.aim = inSeconds, floor, "at most 1.3x"
 		r.limits = fmt.Sprintf("each %s and %s", each(floor, b.sizes.commits), each(r.ours, b.sizes.commits))
 		b.add(r)

@@ -17,9 +17,14 @@ func (b *bench) restart(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		b.add(row{name: "restart with " + registrations(registers) + ", one replica, until ready", unit: inSeconds,
-			theirs: figure{who: nsqlookupd, note: "starts empty"}, ours: ours, aim: []string{"1 s", "8 s"}[i],
-			limits: fmt.Sprintf("an election (up to 0.6 s) is part of it; snapshots on disk: %d", snapshots)})
+		b.add(row{
+			name:   "restart with " + registrations(registers) + ", one replica, until ready",
+			unit:   inSeconds,
+			theirs: figure{who: nsqlookupd, note: "starts empty"},
+			ours:   ours,
+			aim:    []string{"1 s", "8 s"}[i],
+			limits: fmt.Sprintf("an election (up to 0.6 s) is part of it; snapshots on disk: %d", snapshots),
+		})
 	}
 	return nil
 }

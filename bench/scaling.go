@@ -29,13 +29,25 @@ func (b *bench) scaling(ctx context.Context) error {
 	for i, what := range []struct {
 		name string
 		unit unit
-	}{{"memory of an nsqd without topics", inBytes}, {"memory of a topic with one channel", inBytes}, {"CPU time of a REGISTER", inSeconds}} {
-		b.add(row{name: "scaling: " + what.name + ", at the replica that it is connected to", unit: what.unit, aim: "–",
-			theirs: figure{who: nsqlookupd, values: []float64{theirs.costs[0][i]}}, ours: figure{who: raftlookupd, values: []float64{ours.costs[0][i]}},
-			limits: ours.others(i, what.unit)})
+	}{{"memory of an nsqd without topics", inBytes}, {"memory of a topic with one channel", inBytes},
+		{"CPU time of a REGISTER", inSeconds}} {
+		b.add(row{
+			name:   "scaling: " + what.name + ", at the replica that it is connected to",
+			unit:   what.unit,
+			aim:    "–",
+			theirs: figure{who: nsqlookupd, values: []float64{theirs.costs[0][i]}},
+			ours:   figure{who: raftlookupd, values: []float64{ours.costs[0][i]}},
+			limits: ours.others(i, what.unit),
+		})
 	}
-	b.add(row{name: fmt.Sprintf("scaling: a new replica joins a cluster with %s, until it is ready", registrations(b.sizes.nsqds*b.sizes.topics)),
-		unit: inSeconds, aim: "–", theirs: figure{who: nsqlookupd}, ours: figure{who: raftlookupd, values: []float64{ours.join.Seconds()}}})
+	b.add(row{
+		name: fmt.Sprintf("scaling: a new replica joins a cluster with %s, until it is ready",
+			registrations(b.sizes.nsqds*b.sizes.topics)),
+		unit:   inSeconds,
+		aim:    "–",
+		theirs: figure{who: nsqlookupd},
+		ours:   figure{who: raftlookupd, values: []float64{ours.join.Seconds()}},
+	})
 	return nil
 }
 
@@ -94,7 +106,8 @@ func (b *bench) oneScaling(ctx context.Context, start starter) (r scaled, err er
 	}
 	for i := range all {
 		r.costs = append(r.costs, [3]float64{(connected[i].memory - empty[i].memory) / float64(b.sizes.nsqds),
-			(filled[i].memory - connected[i].memory) / float64(registers), (filled[i].cpu - connected[i].cpu).Seconds() / float64(registers)})
+			(filled[i].memory - connected[i].memory) / float64(registers),
+			(filled[i].cpu - connected[i].cpu).Seconds() / float64(registers)})
 	}
 	if s.who == raftlookupd {
 		r.join, err = b.joins(ctx, s, registers)

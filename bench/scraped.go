@@ -27,8 +27,15 @@ func (b *bench) scraped(ctx context.Context) error {
 		}
 		scrapes += n
 	}
-	b.add(row{name: "storm, " + stormName(b.sizes.nsqds, b.sizes.topics) + ", spread over 3 replicas, /metrics of each read every second",
-		unit: perSecond, theirs: without, ours: with, aim: "at least 0.98x", limits: fmt.Sprintf("%d answers of /metrics", scrapes)})
+	b.add(row{
+		name: "storm, " + stormName(b.sizes.nsqds, b.sizes.topics) +
+			", spread over 3 replicas, /metrics of each read every second",
+		unit:   perSecond,
+		theirs: without,
+		ours:   with,
+		aim:    "at least 0.98x",
+		limits: fmt.Sprintf("%d answers of /metrics", scrapes),
+	})
 	return nil
 }
 

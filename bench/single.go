@@ -20,8 +20,20 @@ func (b *bench) single(ctx context.Context) error {
 		}
 	}
 	name := fmt.Sprintf("one nsqd with %s topics on its connection, one replica: ", digits(float64(topics)))
-	b.add(row{name: name + "until all are applied", unit: inSeconds, theirs: *took[nsqlookupd], ours: *took[raftlookupd], aim: "at most 1x"})
-	b.add(row{name: name + "memory (RSS)", unit: inBytes, theirs: *memory[nsqlookupd], ours: *memory[raftlookupd], aim: "at most 0.9x"})
+	b.add(row{
+		name:   name + "until all are applied",
+		unit:   inSeconds,
+		theirs: *took[nsqlookupd],
+		ours:   *took[raftlookupd],
+		aim:    "at most 1x",
+	})
+	b.add(row{
+		name:   name + "memory (RSS)",
+		unit:   inBytes,
+		theirs: *memory[nsqlookupd],
+		ours:   *memory[raftlookupd],
+		aim:    "at most 0.9x",
+	})
 	return nil
 }
 

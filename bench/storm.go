@@ -31,13 +31,32 @@ func (b *bench) storm(ctx context.Context) error {
 			return err
 		}
 	}
-	name := "storm, " + stormName(b.sizes.nsqds, b.sizes.topics) + ", spread over 3 replicas, until all three have applied it"
-	b.add(row{name: name, unit: perSecond, theirs: *theirs, ours: *ours, aim: "at least 1.0x, stretch 1.5x",
-		limits: "until all were answered: " + strings.Join(notes, ", ")})
-	b.add(row{name: "the same to one replica alone", unit: perSecond, theirs: *theirs, ours: *alone, aim: "–",
-		limits: "what is missing to it above is the work of two more replicas on the same processors"})
-	b.add(row{name: "the same changes through 3 nodes of bare Raft in entries of 256, until all have applied them", unit: perSecond,
-		theirs: *floor, ours: *ours, aim: "–", limits: "bare Raft: one process, no nsqds, no decoding"})
+	name := "storm, " + stormName(b.sizes.nsqds, b.sizes.topics) +
+		", spread over 3 replicas, until all three have applied it"
+	b.add(row{
+		name:   name,
+		unit:   perSecond,
+		theirs: *theirs,
+		ours:   *ours,
+		aim:    "at least 1.0x, stretch 1.5x",
+		limits: "until all were answered: " + strings.Join(notes, ", "),
+	})
+	b.add(row{
+		name:   "the same to one replica alone",
+		unit:   perSecond,
+		theirs: *theirs,
+		ours:   *alone,
+		aim:    "–",
+		limits: "what is missing to it above is the work of two more replicas on the same processors",
+	})
+	b.add(row{
+		name:   "the same changes through 3 nodes of bare Raft in entries of 256, until all have applied them",
+		unit:   perSecond,
+		theirs: *floor,
+		ours:   *ours,
+		aim:    "–",
+		limits: "bare Raft: one process, no nsqds, no decoding",
+	})
 	return nil
 }
 

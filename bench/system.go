@@ -29,8 +29,8 @@ const quiet = "-log-level=error"
 // nsqlookupd starts one nsqlookupd.
 func (b *bench) nsqlookupd(ctx context.Context) (*system, error) { return b.nsqlookupds(1)(ctx) }
 
-// nsqlookupds starts several, which know nothing of each other. They have default flags except for their addresses, their logs
-// and the given flags.
+// nsqlookupds starts several, which know nothing of each other. They have default flags except for
+// their addresses, their logs and the given flags.
 func (b *bench) nsqlookupds(n int, flags ...string) starter {
 	return func(ctx context.Context) (*system, error) {
 		s, err := b.newSystem(nsqlookupd)
@@ -43,8 +43,16 @@ func (b *bench) nsqlookupds(n int, flags ...string) starter {
 		}
 		for i := range n {
 			tcp, http := at[2*i], at[2*i+1]
-			s.servers = append(s.servers, &lookupd{name: fmt.Sprintf("%s%d", nsqlookupd, i+1), bin: b.programs.nsqlookupd, dir: s.dir, tcp: tcp, http: http,
-				ready: "/ping", args: append([]string{quiet, "-broadcast-address=127.0.0.1", "-tcp-address=" + tcp, "-http-address=" + http}, flags...)})
+			s.servers = append(s.servers, &lookupd{
+				name:  fmt.Sprintf("%s%d", nsqlookupd, i+1),
+				bin:   b.programs.nsqlookupd,
+				dir:   s.dir,
+				tcp:   tcp,
+				http:  http,
+				ready: "/ping",
+				args: append([]string{quiet, "-broadcast-address=127.0.0.1", "-tcp-address=" + tcp,
+					"-http-address=" + http}, flags...),
+			})
 		}
 		return s, s.start(ctx)
 	}
@@ -83,9 +91,17 @@ func (b *bench) newReplica(s *system, number int) (l *lookupd, gossip string, er
 		return nil, "", err
 	}
 	name := fmt.Sprintf("r%d", number)
-	return &lookupd{name: name, bin: b.programs.raftlookupd, dir: s.dir, tcp: at[0], http: at[1], ready: "/readyz",
-		args: []string{quiet, "-name=" + name, "-data-path=" + filepath.Join(s.dir, name), "-broadcast-address=127.0.0.1",
-			"-tcp-address=" + at[0], "-http-address=" + at[1], "-cluster-address=" + at[2], "-gossip-address=" + at[3]}}, at[3], nil
+	return &lookupd{
+		name:  name,
+		bin:   b.programs.raftlookupd,
+		dir:   s.dir,
+		tcp:   at[0],
+		http:  at[1],
+		ready: "/readyz",
+		args: []string{quiet, "-name=" + name, "-data-path=" + filepath.Join(s.dir, name),
+			"-broadcast-address=127.0.0.1",
+			"-tcp-address=" + at[0], "-http-address=" + at[1], "-cluster-address=" + at[2], "-gossip-address=" + at[3]},
+	}, at[3], nil
 }
 
 func (b *bench) newSystem(who string) (*system, error) {
@@ -162,9 +178,12 @@ func (s *system) levelled(ctx context.Context) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if is.Leader != first.Leader || is.Registry.Pending > 0 || is.CommitIndex != first.CommitIndex || is.AppliedIndex != first.CommitIndex {
-			return "", fmt.Errorf("%s: follows %q, has applied %d of %d, %d pending; %s follows %q and has %d", l.name, is.Leader,
-				is.AppliedIndex, is.CommitIndex, is.Registry.Pending, s.servers[0].name, first.Leader, first.CommitIndex)
+		if is.Leader != first.Leader || is.Registry.Pending > 0 || is.CommitIndex != first.CommitIndex ||
+			is.AppliedIndex != first.CommitIndex {
+			return "", fmt.Errorf("%s: follows %q, has applied %d of %d, %d pending; %s follows %q and has %d",
+				l.name, is.Leader,
+				is.AppliedIndex, is.CommitIndex, is.Registry.Pending, s.servers[0].name,
+				first.Leader, first.CommitIndex)
 		}
 	}
 	return first.Leader, nil
@@ -209,7 +228,8 @@ func (s *system) has(ctx context.Context, topics int) error {
 			return err
 		}
 		if is.Registry.Topics < topics || is.Registry.Pending > 0 {
-			return fmt.Errorf("%s: %d of %d topics, %d pending", l.name, is.Registry.Topics, topics, is.Registry.Pending)
+			return fmt.Errorf("%s: %d of %d topics, %d pending",
+				l.name, is.Registry.Topics, topics, is.Registry.Pending)
 		}
 	}
 	return nil

@@ -119,7 +119,8 @@ func (t *table) write(w io.Writer) error {
 		}
 		text.WriteString("| " + strings.Join(cells, " | ") + " |\n")
 	}
-	line([]string{"row", nsqlookupd + ", median (spread)", raftlookupd + ", median (spread)", "ratio", "aim", "what limits"})
+	line([]string{"row", nsqlookupd + ", median (spread)", raftlookupd + ", median (spread)",
+		"ratio", "aim", "what limits"})
 	line(strings.Split(strings.Repeat("---,", 5)+"---", ","))
 	for _, r := range t.rows {
 		line(r.cells())

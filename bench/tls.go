@@ -22,13 +22,17 @@ type certificates struct {
 }
 
 func makeCertificates(dir string) (certificates, error) {
-	c := certificates{filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), x509.NewCertPool()}
+	c := certificates{filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"),
+		filepath.Join(dir, "key.pem"), x509.NewCertPool()}
 	ca, root, err := certs.NewAuthority("bench", time.Now())
 	if err != nil {
 		return c, err
 	}
 	c.roots.AppendCertsFromPEM(root.Cert)
-	leaf, err := ca.Issue(certs.Leaf{Name: "replica", Hosts: []string{"127.0.0.1", certs.RoleOf("raftlookupd")}}, time.Now())
+	leaf, err := ca.Issue(certs.Leaf{
+		Name:  "replica",
+		Hosts: []string{"127.0.0.1", certs.RoleOf("raftlookupd")},
+	}, time.Now())
 	if err != nil {
 		return c, err
 	}
@@ -47,7 +51,8 @@ func (c certificates) clientPorts() []string {
 
 // clusterPort returns the flags for TLS between replicas.
 func (c certificates) clusterPort() []string {
-	return []string{"-cluster-tls=require", "-cluster-tls-ca=" + c.ca, "-cluster-tls-cert=" + c.cert, "-cluster-tls-key=" + c.key}
+	return []string{"-cluster-tls=require", "-cluster-tls-ca=" + c.ca, "-cluster-tls-cert=" + c.cert,
+		"-cluster-tls-key=" + c.key}
 }
 
 // encrypted measures the cost of TLS: to clients of one replica that keep their connections, and between three
@@ -57,7 +62,8 @@ func (b *bench) encrypted(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("make certificates: %w", err)
 	}
-	for _, part := range []func(context.Context, certificates) error{b.encryptedLookup, b.encryptedStorm, b.encryptedFailover} {
+	for _, part := range []func(context.Context, certificates) error{b.encryptedLookup,
+		b.encryptedStorm, b.encryptedFailover} {
 		if err := part(ctx, c); err != nil {
 			return err
 		}
@@ -67,7 +73,9 @@ func (b *bench) encrypted(ctx context.Context) error {
 
 func (b *bench) encryptedLookup(ctx context.Context, c certificates) error {
 	few := b.lookupCases()[0]
-	st, err := b.lookupStage(ctx, few, func(ctx context.Context) (*system, error) { return b.raftlookupd(ctx, 1, c.clientPorts()...) })
+	st, err := b.lookupStage(ctx, few, func(ctx context.Context) (*system, error) {
+		return b.raftlookupd(ctx, 1, c.clientPorts()...)
+	})
 	if err != nil {
 		return err
 	}
@@ -83,7 +91,13 @@ func (b *bench) encryptedLookup(ctx context.Context, c certificates) error {
 			return err
 		}
 	}
-	b.add(row{name: few.name + ", over TLS, on connections that are kept", unit: few.unit, theirs: without, ours: with, aim: "at least 0.7x"})
+	b.add(row{
+		name:   few.name + ", over TLS, on connections that are kept",
+		unit:   few.unit,
+		theirs: without,
+		ours:   with,
+		aim:    "at least 0.7x",
+	})
 	return nil
 }
 
@@ -98,8 +112,13 @@ func (b *bench) encryptedStorm(ctx context.Context, c certificates) error {
 			return err
 		}
 	}
-	b.add(row{name: "storm, " + stormName(b.sizes.nsqds, b.sizes.topics) + ", spread over 3 replicas with TLS between them", unit: perSecond,
-		theirs: without, ours: with, aim: "at least 0.9x"})
+	b.add(row{
+		name:   "storm, " + stormName(b.sizes.nsqds, b.sizes.topics) + ", spread over 3 replicas with TLS between them",
+		unit:   perSecond,
+		theirs: without,
+		ours:   with,
+		aim:    "at least 0.9x",
+	})
 	return nil
 }
 

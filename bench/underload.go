@@ -37,10 +37,21 @@ func (b *bench) underLoad(ctx context.Context) error {
 		}
 	}
 	name := fmt.Sprintf("/lookup by %d clients while the storm runs (3 replicas), ", readers)
-	b.add(row{name: name + "p99", unit: inSeconds, theirs: theirs.p99, ours: ours.p99, aim: "at most 3x",
-		limits: fmt.Sprintf("nsqlookupd %v; raftlookupd %v", theirs, ours)})
-	b.add(row{name: name + "REGISTERs beside it", unit: perSecond, theirs: figure{who: nsqlookupd, values: theirs.rates, note: theirs.end()},
-		ours: figure{who: raftlookupd, values: ours.rates, note: ours.end()}, aim: "–"})
+	b.add(row{
+		name:   name + "p99",
+		unit:   inSeconds,
+		theirs: theirs.p99,
+		ours:   ours.p99,
+		aim:    "at most 3x",
+		limits: fmt.Sprintf("nsqlookupd %v; raftlookupd %v", theirs, ours),
+	})
+	b.add(row{
+		name:   name + "REGISTERs beside it",
+		unit:   perSecond,
+		theirs: figure{who: nsqlookupd, values: theirs.rates, note: theirs.end()},
+		ours:   figure{who: raftlookupd, values: ours.rates, note: ours.end()},
+		aim:    "–",
+	})
 	return nil
 }
 
@@ -105,9 +116,13 @@ func (b *bench) oneUnderLoad(ctx context.Context, start starter, to *loaded) err
 // startReaders starts clients that look up topics of the warm-up at all servers. stop ends them and returns their
 // results.
 func (b *bench) startReaders(ctx context.Context, st *stage) (stop func() (*answered, error)) {
-	l := httpLoad{clients: readers, every: readerPause, request: func(client, n int) string {
-		return lookupOf(topicOf("warm", (client*31+n)%b.sizes.nsqds, 0))
-	}}
+	l := httpLoad{
+		clients: readers,
+		every:   readerPause,
+		request: func(client, n int) string {
+			return lookupOf(topicOf("warm", (client*31+n)%b.sizes.nsqds, 0))
+		},
+	}
 	for _, server := range st.servers {
 		l.addresses = append(l.addresses, server.http)
 	}

@@ -14,8 +14,9 @@ import (
 // findAddress sets the advertised addresses that were not configured. It may block on DNS lookups. seeds are the gossip
 // addresses of other replicas.
 //
-// Gossip needs an IP address. Many systems resolve the hostname to 127.0.1.1 on the machine itself, so findAddress replaces
-// such a name by an address from which the seeds can be reached. lookUp returns the addresses of names of this machine.
+// Gossip needs an IP address. Many systems resolve the hostname to 127.0.1.1 on the machine itself,
+// so findAddress replaces such a name by an address from which the seeds can be reached. lookUp
+// returns the addresses of names of this machine.
 func (n *Network) findAddress(seeds []string, lookUp func(context.Context, string) []netip.Addr) {
 	host, port, err := net.SplitHostPort(n.Gossip.Advertise)
 	if err != nil {
@@ -46,7 +47,8 @@ func (n *Network) checkPorts(seeds []string) error {
 	if n.Without.Ports == "" || len(seeds) == 0 {
 		return nil
 	}
-	return fmt.Errorf("this replica has others (%s), and cannot use a port for them: %s: free it, or give -cluster-address and -gossip-address", strings.Join(seeds, ", "), n.Without.Ports)
+	return fmt.Errorf(
+		"this replica has others (%s), and cannot use a port for them: %s: free it, or give -cluster-address and -gossip-address", strings.Join(seeds, ", "), n.Without.Ports)
 }
 
 // withPort returns a host with a port, or alone if port is "".
@@ -57,8 +59,8 @@ func withPort(host, port string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// canAnnounce reports whether gossip can announce a host, and returns the IP address of a name. given means that the host was
-// configured for gossip, and not only for clients.
+// canAnnounce reports whether gossip can announce a host, and returns the IP address of a name.
+// given means that the host was configured for gossip, and not only for clients.
 func canAnnounce(host string, given bool, lookUp func(context.Context, string) []netip.Addr) (ip string, ok bool) {
 	if host == "" || hostaddr.IsLiteral(host) || given && hostaddr.IsLoopback(host) {
 		return "", host != ""

@@ -18,17 +18,27 @@ func TestFindAddress(t *testing.T) {
 		seeds           []string
 		cluster, gossip string
 	}{
-		"both are given": {Network{ClusterAdvertise: "a", Gossip: gossip.Config{Advertise: "127.0.0.9:1"}}, nil, "a", "127.0.0.9:1"},
-		"a given name":   {Network{ClusterAdvertise: "a", Gossip: gossip.Config{Advertise: "localhost", Given: true}}, nil, "a", "localhost"},
-		"one host":       {Network{}, []string{"127.0.0.1:4173", "localhost:4183"}, "127.0.0.1", "127.0.0.1"},
-		"one is given":   {Network{ClusterAdvertise: "a"}, []string{"127.0.0.1:4173"}, "a", "127.0.0.1"},
-		"a name of this machine only": {Network{ClusterAdvertise: "localhost", Gossip: gossip.Config{Advertise: "localhost"}},
+		"both are given": {Network{
+			ClusterAdvertise: "a",
+			Gossip:           gossip.Config{Advertise: "127.0.0.9:1"},
+		}, nil, "a", "127.0.0.9:1"},
+		"a given name": {Network{
+			ClusterAdvertise: "a",
+			Gossip:           gossip.Config{Advertise: "localhost", Given: true},
+		}, nil, "a", "localhost"},
+		"one host":     {Network{}, []string{"127.0.0.1:4173", "localhost:4183"}, "127.0.0.1", "127.0.0.1"},
+		"one is given": {Network{ClusterAdvertise: "a"}, []string{"127.0.0.1:4173"}, "a", "127.0.0.1"},
+		"a name of this machine only": {Network{
+			ClusterAdvertise: "localhost",
+			Gossip:           gossip.Config{Advertise: "localhost"},
+		},
 			[]string{"127.0.0.1:4173"}, "localhost", "127.0.0.1"},
 	} {
 		c.n.Gossip.Bind = "0.0.0.0:4163"
 		c.n.findAddress(c.seeds, hostaddr.LookUp)
 		if c.n.ClusterAdvertise != c.cluster || c.n.Gossip.Advertise != c.gossip {
-			t.Errorf("%s: cluster %q, gossip %q; want %q, %q", name, c.n.ClusterAdvertise, c.n.Gossip.Advertise, c.cluster, c.gossip)
+			t.Errorf("%s: cluster %q, gossip %q; want %q, %q",
+				name, c.n.ClusterAdvertise, c.n.Gossip.Advertise, c.cluster, c.gossip)
 		}
 	}
 }
@@ -38,7 +48,9 @@ func TestClosedPorts(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	cfg.Without.Ports = "listen tcp 0.0.0.0:4162: in use"
 	r := openReady(t, cfg)
-	if found := r.Status(t.Context()).Findings; !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == findings.ClosedPorts }) {
+	if found := r.Status(t.Context()).Findings; !slices.ContainsFunc(found, func(f api.Finding) bool {
+		return f.Kind == findings.ClosedPorts
+	}) {
 		t.Errorf("findings %v", found)
 	}
 	if _, err := r.Join(t.Context(), "127.0.0.1:1"); err == nil || !strings.Contains(err.Error(), cfg.Without.Ports) {
@@ -46,7 +58,8 @@ func TestClosedPorts(t *testing.T) {
 	}
 	cfg = testConfig(t.TempDir())
 	cfg.Without.Ports, cfg.Gossip.Join = "in use", []string{"127.0.0.1:1"}
-	if r, err := openListening(cfg); err == nil || !strings.Contains(err.Error(), "this replica has others (127.0.0.1:1)") {
+	if r, err := openListening(cfg); err == nil ||
+		!strings.Contains(err.Error(), "this replica has others (127.0.0.1:1)") {
 		t.Errorf("opened: %v", err)
 		if err == nil {
 			_ = r.Close()

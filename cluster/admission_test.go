@@ -22,7 +22,8 @@ func TestKilledAndRemovedStaysOut(t *testing.T) {
 	c.stop(at)
 	c.awaitDead(gone.ID())
 	leading := c.leader()
-	eventually.True(t, eventually.Soon, "it is removed", func() error { // a loaded machine is slow to refuse a connection
+	// a loaded machine is slow to refuse a connection
+	eventually.True(t, eventually.Soon, "it is removed", func() error {
 		_, err := leading.leader.Remove(t.Context(), gone.Name(), "")
 		return err
 	})
@@ -40,7 +41,10 @@ func TestKilledAndRemovedStaysOut(t *testing.T) {
 			}
 		}
 	}
-	if plainraft.BecomesTrue(4*duties.AdmissionPeriod, func() bool { _, in := leading.view.Servers()[gone.ID()]; return in }) {
+	if plainraft.BecomesTrue(4*duties.AdmissionPeriod, func() bool {
+		_, in := leading.view.Servers()[gone.ID()]
+		return in
+	}) {
 		t.Error("it was taken in again")
 	}
 	c.start(at)

@@ -24,8 +24,13 @@ func TestNoSnapshotsWhileTheLogIsEmpty(t *testing.T) {
 			n.close()
 			n = startCrashNode(t, dir, trailingLogs, nil, false)
 		}
-		err := n.ReloadConfig(raft.ReloadableConfig{TrailingLogs: trailingLogs, SnapshotInterval: 5 * time.Millisecond, SnapshotThreshold: 8,
-			HeartbeatTimeout: time.Hour, ElectionTimeout: time.Hour})
+		err := n.ReloadConfig(raft.ReloadableConfig{
+			TrailingLogs:      trailingLogs,
+			SnapshotInterval:  5 * time.Millisecond,
+			SnapshotThreshold: 8,
+			HeartbeatTimeout:  time.Hour,
+			ElectionTimeout:   time.Hour,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

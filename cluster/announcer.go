@@ -98,11 +98,24 @@ func (a *announcer) meta() gossip.Meta {
 	}
 	newest := a.start.starts.NewestStart()
 	return gossip.Meta{
-		ID: a.data.ID, Incarnation: a.journal.Incarnation(), Name: a.data.Name, Cluster: a.data.Cluster(),
-		Version: a.cfg.Version, Expect: a.data.Identity().Expects(a.cfg.BootstrapExpect), Reader: a.cfg.Reader, Left: a.left.Load(),
-		Host: a.cfg.Clients.Host, TCP: a.cfg.Clients.TCP, HTTP: a.cfg.Clients.HTTP, ClusterHost: host, ClusterPort: port,
-		Format: a.cfg.knownFormat(), InForce: a.registry.Head().Format(),
-		Start: newest.Number, Nonce: newest.Nonce, TLS: a.cfg.TLS.Use(),
+		ID:          a.data.ID,
+		Incarnation: a.journal.Incarnation(),
+		Name:        a.data.Name,
+		Cluster:     a.data.Cluster(),
+		Version:     a.cfg.Version,
+		Expect:      a.data.Identity().Expects(a.cfg.BootstrapExpect),
+		Reader:      a.cfg.Reader,
+		Left:        a.left.Load(),
+		Host:        a.cfg.Clients.Host,
+		TCP:         a.cfg.Clients.TCP,
+		HTTP:        a.cfg.Clients.HTTP,
+		ClusterHost: host,
+		ClusterPort: port,
+		Format:      a.cfg.knownFormat(),
+		InForce:     a.registry.Head().Format(),
+		Start:       newest.Number,
+		Nonce:       newest.Nonce,
+		TLS:         a.cfg.TLS.Use(),
 	}
 }
 
@@ -112,8 +125,14 @@ func (a *announcer) Hello() peers.Hello {
 	if g := a.gossip.Load(); g != nil {
 		address = g.Address
 	}
-	h := peers.Hello{Replica: peers.Announced(me, address), Starts: a.start.starts, Last: a.start.lastIndex, Address: me.ClusterAddress(),
-		Reader: &me.Reader, GossipKey: a.port.Keys.Gossip().Used()}
+	h := peers.Hello{
+		Replica:   peers.Announced(me, address),
+		Starts:    a.start.starts,
+		Last:      a.start.lastIndex,
+		Address:   me.ClusterAddress(),
+		Reader:    &me.Reader,
+		GossipKey: a.port.Keys.Gossip().Used(),
+	}
 	// Raft may have acknowledged new entries already, and a shorter log than that looks like an older copy.
 	if last, err := a.stores.Log.LastIndex(); err == nil {
 		h.Last = max(h.Last, last)
@@ -128,8 +147,9 @@ func (a *announcer) DataRefused(reason string) {
 	a.fail(fmt.Errorf("%w: %s", errDataRefused, reason))
 }
 
-// announce announces this start to all known replicas. It returns the error that comes from refused if one of them refuses the data
-// path. It blocks for announceTimeout at most, and ignores replicas that do not answer.
+// announce announces this start to all known replicas. It returns the error that comes from refused
+// if one of them refuses the data path. It blocks for announceTimeout at most, and ignores replicas
+// that do not answer.
 func (a *announcer) announce(refused <-chan error) error {
 	var wg sync.WaitGroup
 	for _, known := range a.port.Book.All() {
@@ -144,8 +164,9 @@ func (a *announcer) announce(refused <-chan error) error {
 	}
 }
 
-// announceToMembers announces this start to each replica of this cluster for which gossip reports a new start, or whose IP
-// address is not known. The greeting also records these in the book. announceToMembers runs until the context ends.
+// announceToMembers announces this start to each replica of this cluster for which gossip reports a
+// new start, or whose IP address is not known. The greeting also records these in the book.
+// announceToMembers runs until the context ends.
 func (a *announcer) announceToMembers(ctx context.Context) error {
 	t := time.NewTicker(announceRetry)
 	defer t.Stop()
@@ -159,7 +180,8 @@ func (a *announcer) announceToMembers(ctx context.Context) error {
 		var wg sync.WaitGroup
 		for _, m := range a.members.All() {
 			known := a.port.Book.Get(m.ID)
-			if m.ID == a.data.ID || !m.Alive || m.Cluster != a.data.Cluster() || m.Cluster == "" || !known.HasNewStart() && !a.port.Book.LacksIP(m.ID) {
+			if m.ID == a.data.ID || !m.Alive || m.Cluster != a.data.Cluster() || m.Cluster == "" ||
+				!known.HasNewStart() && !a.port.Book.LacksIP(m.ID) {
 				continue
 			}
 			wg.Go(func() { a.announceTo(ctx, m.ID) })
@@ -180,13 +202,14 @@ func (a *announcer) announceTo(ctx context.Context, id string) {
 // connected makes gossip join a replica that has a connection with this one, but that gossip does not report.
 func (a *announcer) connected(id string) {
 	g := a.gossip.Load()
-	if m, known := a.members.Get(id); g != nil && !(known && m.Alive && (m.Cluster == "" || m.Cluster == a.data.Cluster())) {
+	if m, known := a.members.Get(id); g != nil &&
+		!(known && m.Alive && (m.Cluster == "" || m.Cluster == a.data.Cluster())) {
 		g.JoinSoon()
 	}
 }
 
-// announceFormat updates the gossip about this replica whenever another format of log entries is in force. It runs until
-// the context ends.
+// announceFormat updates the gossip about this replica whenever another format of log entries is in
+// force. It runs until the context ends.
 func (a *announcer) announceFormat(ctx context.Context) error {
 	var announced uint64
 	await.Tick(ctx, duties.RaiseEvery, func(time.Duration) {

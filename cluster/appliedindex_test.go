@@ -8,7 +8,14 @@ import (
 )
 
 func TestAppliedIndex(t *testing.T) {
-	log := map[uint64]raft.LogType{6: raft.LogNoop, 7: raft.LogBarrier, 8: raft.LogCommand, 9: raft.LogNoop, 10: raft.LogConfiguration, 11: raft.LogNoop}
+	log := map[uint64]raft.LogType{
+		6:  raft.LogNoop,
+		7:  raft.LogBarrier,
+		8:  raft.LogCommand,
+		9:  raft.LogNoop,
+		10: raft.LogConfiguration,
+		11: raft.LogNoop,
+	}
 	read := func(index uint64, entry *raft.Log) error {
 		kind, ok := log[index]
 		if !ok {

@@ -22,9 +22,16 @@ func (r *Replica) Backup(ctx context.Context) (index uint64, write func(io.Write
 	}
 	counts := state.Counts()
 	h := snapfile.Header{
-		ClusterID: r.view.Data.Cluster(), Index: state.Index(), Fingerprint: state.Fingerprint().String(),
-		TakenAt: time.Now(), TakenBy: r.view.Data.Name, Version: r.cfg.Version,
-		Topics: counts.Topics, Channels: counts.Channels, Producers: counts.Producers, Sessions: counts.Sessions,
+		ClusterID:   r.view.Data.Cluster(),
+		Index:       state.Index(),
+		Fingerprint: state.Fingerprint().String(),
+		TakenAt:     time.Now(),
+		TakenBy:     r.view.Data.Name,
+		Version:     r.cfg.Version,
+		Topics:      counts.Topics,
+		Channels:    counts.Channels,
+		Producers:   counts.Producers,
+		Sessions:    counts.Sessions,
 	}
 	return state.Index(), func(w io.Writer) error { return writeBackup(w, h, state) }, nil
 }
@@ -72,7 +79,8 @@ func readBackup(body io.Reader) (snapfile.Header, []topicContents, error) {
 
 // badBackup wraps an error about the contents of the file in api.ErrBadBackup.
 func badBackup(err error) error {
-	for _, bad := range []error{snapfile.ErrDamaged, snapfile.ErrNotSnapshot, snapfile.ErrTooNew, fsm.ErrCorrupt, fsm.ErrTooNew} {
+	for _, bad := range []error{snapfile.ErrDamaged, snapfile.ErrNotSnapshot, snapfile.ErrTooNew,
+		fsm.ErrCorrupt, fsm.ErrTooNew} {
 		if errors.Is(err, bad) {
 			return fmt.Errorf("%w: %w", api.ErrBadBackup, err)
 		}
@@ -95,7 +103,8 @@ func checkHeader(h snapfile.Header, s *fsm.State) error {
 		{"sessions", h.Sessions, counts.Sessions},
 	} {
 		if f.inHeader != f.inState {
-			return fmt.Errorf("%w: its header has %s %v, its contents have %v", snapfile.ErrDamaged, f.what, f.inHeader, f.inState)
+			return fmt.Errorf("%w: its header has %s %v, its contents have %v",
+				snapfile.ErrDamaged, f.what, f.inHeader, f.inState)
 		}
 	}
 	return nil

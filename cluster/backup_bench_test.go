@@ -20,7 +20,8 @@ func fill(b *testing.B, r *Replica) {
 			b.Fatal(err)
 		}
 		for n := range 100 {
-			if _, err := r.journal.Append(fsm.Register(number, fmt.Sprintf("topic-%d-%d", p, n), "channel"), nil); err != nil {
+			if _, err := r.journal.Append(fsm.Register(number, fmt.Sprintf("topic-%d-%d", p, n), "channel"),
+				nil); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -90,16 +90,18 @@ func fileContents(t testing.TB, file []byte) string {
 // unchanged checks that a refused restore has changed nothing, not even the log.
 func unchanged(t testing.TB, r *Replica, restore func() error) error {
 	t.Helper()
-	eventually.True(t, eventually.Soon, "the format of log entries is raised, which is an entry of its own", func() error {
-		if r.view.Registry.State().Format() < fsm.MaxFormat {
-			return errors.New("it is not")
-		}
-		return nil
-	})
+	eventually.True(t, eventually.Soon, "the format of log entries is raised, which is an entry of its own",
+		func() error {
+			if r.view.Registry.State().Format() < fsm.MaxFormat {
+				return errors.New("it is not")
+			}
+			return nil
+		})
 	before := r.view.Registry.State()
 	err := restore()
 	if after := r.view.Registry.State(); err == nil || after != before {
-		t.Errorf("restored with %v: %d %s, was %d %s", err, after.Index(), after.Fingerprint(), before.Index(), before.Fingerprint())
+		t.Errorf("restored with %v: %d %s, was %d %s",
+			err, after.Index(), after.Fingerprint(), before.Index(), before.Fingerprint())
 	}
 	return err
 }
@@ -111,9 +113,19 @@ func TestBackupSaysWhatItHolds(t *testing.T) {
 	h := header(t, backup(t, r))
 	s := r.view.Registry.State()
 	counts := s.Counts()
-	want := snapfile.Header{Format: 1, ClusterID: r.view.Data.Cluster(), Index: s.Index(), Fingerprint: s.Fingerprint().String(),
-		TakenAt: h.TakenAt, TakenBy: "r1", Version: "0.0.0",
-		Topics: counts.Topics, Channels: counts.Channels, Producers: counts.Producers, Sessions: counts.Sessions}
+	want := snapfile.Header{
+		Format:      1,
+		ClusterID:   r.view.Data.Cluster(),
+		Index:       s.Index(),
+		Fingerprint: s.Fingerprint().String(),
+		TakenAt:     h.TakenAt,
+		TakenBy:     "r1",
+		Version:     "0.0.0",
+		Topics:      counts.Topics,
+		Channels:    counts.Channels,
+		Producers:   counts.Producers,
+		Sessions:    counts.Sessions,
+	}
 	if h != want || h.ClusterID == "" || h.TakenAt.Before(before) || h.TakenAt.After(time.Now()) {
 		t.Errorf("header %+v, want %+v", h, want)
 	}
@@ -192,7 +204,8 @@ func TestDamagedBackupIsRefused(t *testing.T) {
 	refuse := func(bad []byte, what string, at int) {
 		t.Helper()
 		err := unchanged(t, r, func() error { _, err := restore(r, bad, true); return err })
-		known := errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) || errors.Is(err, snapfile.ErrTooNew)
+		known := errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) ||
+			errors.Is(err, snapfile.ErrTooNew)
 		if !errors.Is(err, api.ErrBadBackup) || !known {
 			t.Errorf("%s %d: %v", what, at, err)
 		}
@@ -261,8 +274,15 @@ func bodyOf(t *testing.T, s *fsm.State) []byte {
 
 func headerFor(s *fsm.State) snapfile.Header {
 	counts := s.Counts()
-	return snapfile.Header{ClusterID: "x", Index: s.Index(), Fingerprint: s.Fingerprint().String(),
-		Topics: counts.Topics, Channels: counts.Channels, Producers: counts.Producers, Sessions: counts.Sessions}
+	return snapfile.Header{
+		ClusterID:   "x",
+		Index:       s.Index(),
+		Fingerprint: s.Fingerprint().String(),
+		Topics:      counts.Topics,
+		Channels:    counts.Channels,
+		Producers:   counts.Producers,
+		Sessions:    counts.Sessions,
+	}
 }
 
 // A file that no replica has written is refused, even if its checksum is right.
@@ -291,7 +311,8 @@ func TestForgedBackupIsRefused(t *testing.T) {
 		"body cut":       backupFile(t, headerFor(good), body[:len(body)-1]),
 		"body longer":    backupFile(t, headerFor(good), append(bytes.Clone(body), 0)),
 		"body of text":   backupFile(t, headerFor(good), []byte("not the registry")),
-		"body too new":   backupFile(t, headerFor(good), bytes.Replace(body, []byte("RLKS\x01"), []byte("RLKS\x02"), 1)),
+		"body too new": backupFile(t, headerFor(good),
+			bytes.Replace(body, []byte("RLKS\x01"), []byte("RLKS\x02"), 1)),
 		"topic's name":   named("no name", "c"),
 		"all topics":     named(fsm.AllTopics, "c"),
 		"channel's name": named("t", ""),
@@ -311,7 +332,10 @@ func TestBackupThatDoesNotCome(t *testing.T) {
 	file, broken := backup(t, r), errors.New("broken")
 	for n := 0; n <= len(file); n += 50 {
 		body := io.MultiReader(bytes.NewReader(file[:n]), iotest.ErrReader(broken))
-		err := unchanged(t, r, func() error { _, err := r.RestoreBackup(t.Context(), restorer, body, true); return err })
+		err := unchanged(t, r, func() error {
+			_, err := r.RestoreBackup(t.Context(), restorer, body, true)
+			return err
+		})
 		if !errors.Is(err, broken) || errors.Is(err, api.ErrBadBackup) {
 			t.Errorf("after %d bytes: %v", n, err)
 		}
@@ -333,7 +357,8 @@ func TestForeignBackup(t *testing.T) {
 		}
 	}
 	done := mustRestore(t, b, file, true)
-	if counts := b.view.Registry.State().Counts(); done.TopicsCreated != 7 || counts.Topics != 7 || counts.Sessions != 0 {
+	if counts := b.view.Registry.State().Counts(); done.TopicsCreated != 7 || counts.Topics != 7 ||
+		counts.Sessions != 0 {
 		t.Errorf("restored %+v; counts %+v", done, counts)
 	}
 	// Damage is told before the foreign id, of which nothing is known then.

@@ -14,11 +14,22 @@ import (
 
 func benchConfig(dir string) Config {
 	return Config{
-		Name: "r1", DataPath: dir, Version: "0.0.0", Limits: Limits{RegisterWindow: 256},
-		CommitTimeout: 5 * time.Second, ReplicaGrace: time.Minute, IsolationTimeout: time.Minute,
-		RaftTimeout: 300 * time.Millisecond, InactiveTimeout: 5 * time.Minute, DeadAfter: time.Hour,
-		Network:         Network{Gossip: gossip.Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, ClusterAdvertise: "127.0.0.1"},
-		BootstrapExpect: 1, Logger: slog.New(slog.DiscardHandler),
+		Name:             "r1",
+		DataPath:         dir,
+		Version:          "0.0.0",
+		Limits:           Limits{RegisterWindow: 256},
+		CommitTimeout:    5 * time.Second,
+		ReplicaGrace:     time.Minute,
+		IsolationTimeout: time.Minute,
+		RaftTimeout:      300 * time.Millisecond,
+		InactiveTimeout:  5 * time.Minute,
+		DeadAfter:        time.Hour,
+		Network: Network{
+			Gossip:           gossip.Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"},
+			ClusterAdvertise: "127.0.0.1",
+		},
+		BootstrapExpect: 1,
+		Logger:          slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -43,8 +54,13 @@ func benchStorm(b *testing.B, r *Replica) {
 	var wg sync.WaitGroup
 	for p := range 1000 {
 		wg.Go(func() {
-			s, err := r.OpenSession(fsm.ProducerInfo{RemoteAddress: fmt.Sprintf("10.0.0.1:%d", p),
-				BroadcastAddress: fmt.Sprintf("host-%d", p), TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}, func() {})
+			s, err := r.OpenSession(fsm.ProducerInfo{
+				RemoteAddress:    fmt.Sprintf("10.0.0.1:%d", p),
+				BroadcastAddress: fmt.Sprintf("host-%d", p),
+				TCPPort:          4150,
+				HTTPPort:         4151,
+				Version:          "1.3.0",
+			}, func() {})
 			if err != nil {
 				b.Error(err)
 				return

@@ -36,7 +36,8 @@ func TestChangeIsAppliedWhenItReturns(t *testing.T) {
 	if got := string(r.view.Registry.State().Topics()); got != `{"topics":["topic"]}` {
 		t.Errorf("topics %s", got)
 	}
-	if err := r.Change(context.Background(), fsm.DeleteChannel("topic", "none")); !errors.Is(err, fsm.ErrChannelNotFound) {
+	if err := r.Change(context.Background(), fsm.DeleteChannel("topic", "none")); !errors.Is(err,
+		fsm.ErrChannelNotFound) {
 		t.Errorf("error %v, want the registry's own", err)
 	}
 	change(t, r, fsm.DeleteTopic("topic"))

@@ -41,8 +41,11 @@ func (r *Replica) LastUpdate(k fsm.SessionKey) time.Time {
 
 // refusesNsqds returns why this replica accepts no nsqds, or nil if it does.
 func (r *Replica) refusesNsqds() error {
-	f := nsqdFacts{diskFull: r.view.Stores.Space.Full() != nil, left: r.announcer.left.Load(),
-		isolated: r.view.Isolated.Load() && !r.overlay.On()}
+	f := nsqdFacts{
+		diskFull: r.view.Stores.Space.Full() != nil,
+		left:     r.announcer.left.Load(),
+		isolated: r.view.Isolated.Load() && !r.overlay.On(),
+	}
 	if f.isolated {
 		f.connected, f.leaderKnown = r.reads.ConnectedToLeader(), r.view.Term().HasLeader()
 	}
@@ -51,15 +54,16 @@ func (r *Replica) refusesNsqds() error {
 
 // nsqdFacts are the values that decide whether a replica accepts nsqds.
 type nsqdFacts struct {
-	diskFull    bool
-	left        bool // it is leaving or has left its cluster
-	isolated    bool // at WatchIsolation's last look, there had been no leader for the isolation timeout; false with an overlay
+	diskFull bool
+	left     bool // it is leaving or has left its cluster
+	// at WatchIsolation's last look, there had been no leader for the isolation timeout; false with an overlay
+	isolated    bool
 	connected   bool // it is the leader, or connected to the leader now
 	leaderKnown bool
 }
 
-// refusal returns nil if the replica accepts nsqds. A leader that is connected now counts at once, because WatchIsolation
-// may notice it some hundred milliseconds later.
+// refusal returns nil if the replica accepts nsqds. A leader that is connected now counts at once,
+// because WatchIsolation may notice it some hundred milliseconds later.
 func (f nsqdFacts) refusal() error {
 	switch {
 	case f.diskFull:
@@ -91,8 +95,9 @@ func (r *Replica) endFacts() journal.EndFacts {
 	}
 }
 
-// changeWait is how long Change waits until a change is applied, if commits are fast. It is shorter than the 5 s after which
-// nsqadmin gives up (nsqio/nsq, apps/nsqadmin/main.go, -http-client-request-timeout).
+// changeWait is how long Change waits until a change is applied, if commits are fast. It is shorter
+// than the 5 s after which nsqadmin gives up (nsqio/nsq, apps/nsqadmin/main.go,
+// -http-client-request-timeout).
 const changeWait = 3 * time.Second
 
 // changeResult gets the result of a change.
@@ -101,9 +106,10 @@ type changeResult chan error
 // Complete implements journal.Completer.
 func (c changeResult) Complete(_ uint64, err error) { c <- err }
 
-// Change proposes a change of an HTTP client, and blocks until it is committed and applied here, for 3 s at most. While commits
-// take long, it waits for up to 10 s, as some clients do. An error of package fsm means that the registry refused the change, and
-// api.ErrRefused that a replica is too old for it. After api.ErrNoLeader and api.ErrNotCommitted it may still be committed.
+// Change proposes a change of an HTTP client, and blocks until it is committed and applied here,
+// for 3 s at most. While commits take long, it waits for up to 10 s, as some clients do. An error
+// of package fsm means that the registry refused the change, and api.ErrRefused that a replica is
+// too old for it. After api.ErrNoLeader and api.ErrNotCommitted it may still be committed.
 func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	switch {
 	case r.announcer.left.Load(): // it may restart before the change is applied
@@ -112,8 +118,9 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 		return api.ErrDiskFull
 	}
 	if needed, inForce := c.Kind.Format(), r.view.Registry.Head().Format(); needed > inForce {
-		return api.Refuse(api.ErrRefused, "this needs format %d of log entries, and format %d is in force: upgrade every replica first; "+
-			"'lookupctl members' shows their versions", needed, inForce)
+		return api.Refuse(api.ErrRefused,
+			"this needs format %d of log entries, and format %d is in force: upgrade every replica first; "+
+				"'lookupctl members' shows their versions", needed, inForce)
 	}
 	queued, err := r.admit(c, 0)
 	if err != nil {
@@ -148,9 +155,10 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	}
 }
 
-// Read returns the newest committed state of the registry here. It waits, for 250 ms at most, until the changes of a topic
-// are applied for which clients of this replica were answered OK. With "" it waits for those of all topics. It returns
-// api.ErrNotReady if this replica has not caught up since its start.
+// Read returns the newest committed state of the registry here. It waits, for 250 ms at most, until
+// the changes of a topic are applied for which clients of this replica were answered OK. With "" it
+// waits for those of all topics. It returns api.ErrNotReady if this replica has not caught up since
+// its start.
 func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	return r.reads.Read(ctx, topic)
 }

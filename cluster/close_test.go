@@ -186,7 +186,8 @@ func TestOpenValidates(t *testing.T) {
 	} {
 		c := whole
 		alter(&c)
-		if one := c.Validate(); one == nil || !strings.Contains(one.Error(), name) || !strings.Contains(err.Error(), name) {
+		if one := c.Validate(); one == nil || !strings.Contains(one.Error(), name) ||
+			!strings.Contains(err.Error(), name) {
 			t.Errorf("without %s: %v; of all: %v", name, one, err)
 		}
 	}

@@ -52,15 +52,26 @@ type Config struct {
 
 // sessions returns the settings that matter to sessions.
 func (c Config) sessions() journal.Config {
-	return journal.Config{RegisterWindow: c.Limits.RegisterWindow, CommitTimeout: c.CommitTimeout, ReplicaGrace: c.ReplicaGrace,
-		InactiveTimeout: c.InactiveTimeout}
+	return journal.Config{
+		RegisterWindow:  c.Limits.RegisterWindow,
+		CommitTimeout:   c.CommitTimeout,
+		ReplicaGrace:    c.ReplicaGrace,
+		InactiveTimeout: c.InactiveTimeout,
+	}
 }
 
 // leader returns the settings that matter to a leader.
 func (c Config) leader() duties.Config {
-	return duties.Config{RaftTimeout: c.RaftTimeout, IsolationTimeout: c.IsolationTimeout, ReplicaGrace: c.ReplicaGrace,
-		DeadAfter: c.DeadAfter, BootstrapExpect: c.BootstrapExpect,
-		TombstoneLifetime: c.TombstoneLifetime, KnownFormat: c.knownFormat, Conditions: c.Conditions}
+	return duties.Config{
+		RaftTimeout:       c.RaftTimeout,
+		IsolationTimeout:  c.IsolationTimeout,
+		ReplicaGrace:      c.ReplicaGrace,
+		DeadAfter:         c.DeadAfter,
+		BootstrapExpect:   c.BootstrapExpect,
+		TombstoneLifetime: c.TombstoneLifetime,
+		KnownFormat:       c.knownFormat,
+		Conditions:        c.Conditions,
+	}
 }
 
 // knownFormat returns the newest format of log entries that this replica says it knows.

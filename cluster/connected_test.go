@@ -29,12 +29,14 @@ func TestBetterConnectedVoter(t *testing.T) {
 	c.checkSameState()
 	leader, f := c.leader(), c.follower()
 	third := slices.DeleteFunc(c.running(), func(r *Replica) bool { return r == leader || r == f })[0]
-	term, ctx, voters := leader.view.Raft.CurrentTerm(), t.Context(), []string{leader.view.Data.ID, f.view.Data.ID, third.view.Data.ID}
+	term, ctx, voters := leader.view.Raft.CurrentTerm(), t.Context(),
+		[]string{leader.view.Data.ID, f.view.Data.ID, third.view.Data.ID}
 	says := func(want ...string) {
 		t.Helper()
 		slices.Sort(want)
 		eventually.True(t, eventually.Soon, "whom the third reaches", func() error {
-			a := leader.leader.AskReach(ctx, []string{third.view.Data.ID}, append(voters, "unknown"))[third.view.Data.ID]
+			a := leader.leader.AskReach(ctx, []string{third.view.Data.ID},
+				append(voters, "unknown"))[third.view.Data.ID]
 			slices.Sort(a.Reached)
 			if !slices.Equal(a.Reached, want) || a.LastIndex != third.view.Raft.LastIndex() || a.LastIndex == 0 {
 				return fmt.Errorf("it says %+v", a)

@@ -113,7 +113,13 @@ type shotSnapshots struct {
 	*camera
 }
 
-func (s shotSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (s shotSnapshots) Create(
+	v raft.SnapshotVersion,
+	index, term uint64,
+	c raft.Configuration,
+	at uint64,
+	t raft.Transport,
+) (raft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(v, index, term, c, at, t)
 	s.shoot("creating snapshot %d", index)
 	return shotSink{sink, s.camera, index}, err
@@ -143,7 +149,10 @@ type branch struct {
 }
 
 // crashServers is the configuration of the replica under test, which never campaigns.
-var crashServers = raft.Configuration{Servers: []raft.Server{{ID: "leader", Address: "leader"}, {ID: "node", Address: "node"}, {ID: "third", Address: "third"}}}
+var crashServers = raft.Configuration{
+	Servers: []raft.Server{{ID: "leader", Address: "leader"}, {ID: "node", Address: "node"},
+		{ID: "third", Address: "third"}},
+}
 
 // branchOf returns a log of the given length. termOf returns the term of each entry.
 func branchOf(t testing.TB, length uint64, termOf func(index uint64) uint64) *branch {
@@ -255,9 +264,15 @@ func startCrashNodeOn(t testing.TB, dir string, with crashOptions) *crashNode {
 		t.Fatal(err)
 	}
 	n := &crashNode{t: t, stores: s, data: d, camera: c, registry: fsm.New(), s: plainraft.NewClient(t)}
-	o := plainraft.Options{Log: s.Log, Stable: s.Stable, Snapshots: s.Snapshots, Config: func(c *raft.Config) {
-		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.TrailingLogs = time.Hour, time.Hour, time.Hour, with.trailing
-	}}
+	o := plainraft.Options{
+		Log:       s.Log,
+		Stable:    s.Stable,
+		Snapshots: s.Snapshots,
+		Config: func(c *raft.Config) {
+			c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.TrailingLogs = time.Hour,
+				time.Hour, time.Hour, with.trailing
+		},
+	}
 	if with.released {
 		o.Log, o.Stable, o.Snapshots = s.Counted, &releasedVotes{StableStore: s.Bolt}, s.Snapshots.SnapshotStore
 	}
@@ -275,12 +290,18 @@ func startCrashNodeOn(t testing.TB, dir string, with crashOptions) *crashNode {
 	if !with.released {
 		s.RaftLog = o.Log
 	}
-	o.Machine = &raftFSM{registry: n.registry, progress: new(await.Progress), applied: func(*fsm.Outcome) {}, restored: restored, failed: func(err error) { t.Error(err) },
+	o.Machine = &raftFSM{
+		registry: n.registry,
+		progress: new(await.Progress),
+		applied:  func(*fsm.Outcome) {},
+		restored: restored,
+		failed:   func(err error) { t.Error(err) },
 		started: func() {
 			if err := d.Update(func(me *storage.Identity) { me.Phase = storage.Member }); err != nil {
 				t.Error(err)
 			}
-		}}
+		},
+	}
 	n.Node = plainraft.Start(t, o)
 	return n
 }
@@ -295,7 +316,12 @@ func (n *crashNode) close() {
 
 // append sends entries of a log, and reports whether the replica has accepted them.
 func (n *crashNode) append(h *branch, term, first, last, commit uint64) raft.AppendEntriesResponse {
-	r := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("leader"), Term: term, PrevLogEntry: first - 1, LeaderCommitIndex: commit}
+	r := &raft.AppendEntriesRequest{
+		RPCHeader:         plainraft.HeaderOf("leader"),
+		Term:              term,
+		PrevLogEntry:      first - 1,
+		LeaderCommitIndex: commit,
+	}
 	if first > 1 {
 		r.PrevLogTerm = h.entries[first-1].Term
 	}
@@ -341,8 +367,16 @@ func (n *crashNode) install(h *branch, term, at uint64) {
 	if _, err := h.states[at].WriteTo(&state); err != nil {
 		n.t.Fatal(err)
 	}
-	r := &raft.InstallSnapshotRequest{RPCHeader: plainraft.HeaderOf("leader"), SnapshotVersion: 1, Term: term, LastLogIndex: at,
-		LastLogTerm: h.entries[at].Term, Configuration: raft.EncodeConfiguration(crashServers), ConfigurationIndex: 1, Size: int64(state.Len())}
+	r := &raft.InstallSnapshotRequest{
+		RPCHeader:          plainraft.HeaderOf("leader"),
+		SnapshotVersion:    1,
+		Term:               term,
+		LastLogIndex:       at,
+		LastLogTerm:        h.entries[at].Term,
+		Configuration:      raft.EncodeConfiguration(crashServers),
+		ConfigurationIndex: 1,
+		Size:               int64(state.Len()),
+	}
 	n.overrule(h)
 	var answer raft.InstallSnapshotResponse
 	if err := n.s.InstallSnapshot(n.ID, n.Address, r, &answer, io.Reader(&state)); err != nil || !answer.Success {

@@ -34,7 +34,13 @@ func live(t *testing.T, trailing uint64, released bool) []image {
 	}
 	taken(n.append(final, 2, 1, 9, 0))
 	taken(n.append(final, 2, 10, 12, 12))
-	vote := raft.RequestVoteRequest{RPCHeader: plainraft.HeaderOf("third"), Term: 3, LastLogIndex: 12, LastLogTerm: 2, LeadershipTransfer: true}
+	vote := raft.RequestVoteRequest{
+		RPCHeader:          plainraft.HeaderOf("third"),
+		Term:               3,
+		LastLogIndex:       12,
+		LastLogTerm:        2,
+		LeadershipTransfer: true,
+	}
 	var granted raft.RequestVoteResponse
 	if err := n.s.RequestVote(n.ID, n.Address, &vote, &granted); err != nil || !granted.Granted {
 		t.Fatalf("no vote: %+v, error %v", granted, err)
@@ -109,7 +115,8 @@ func TestStartAfterACrashAtEachWrite(t *testing.T) {
 	}
 }
 
-// start starts the n-th image as a replica does. Each image is led by one of three leaders, and every third is recovered too.
+// start starts the n-th image as a replica does. Each image is led by one of three leaders, and
+// every third is recovered too.
 func (i *image) start(t *testing.T, n int, holes *int) {
 	final, thirteen, sixtyFour := crashBranches(t)
 	defer func() {

@@ -42,7 +42,8 @@ func TestDeletionsAreBounded(t *testing.T) {
 	for i := range maxDeletions + 2 {
 		d.observe(&fsm.Outcome{Deleted: []fsm.Deletion{{Topic: "t", Channel: fmt.Sprint(i)}}}, "a", now)
 	}
-	if len(d.recent) != maxDeletions || d.includes("t", "1", now) || !d.includes("t", "2", now) || !d.includes("t", fmt.Sprint(maxDeletions+1), now) {
+	if len(d.recent) != maxDeletions || d.includes("t", "1", now) || !d.includes("t", "2", now) ||
+		!d.includes("t", fmt.Sprint(maxDeletions+1), now) {
 		t.Errorf("%d are kept, or not the newest", len(d.recent))
 	}
 }

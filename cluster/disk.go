@@ -19,8 +19,8 @@ const (
 	// time that the disk is full again within that time.
 	fullDiskRetry    = time.Second
 	fullDiskMaxRetry = 30 * time.Second
-	// freeSpaceInterval is the time between two looks at the free space, so that a replica that writes nothing notices a
-	// full disk too.
+	// freeSpaceInterval is the time between two looks at the free space, so that a replica that
+	// writes nothing notices a full disk too.
 	freeSpaceInterval = 5 * time.Second
 	// fullDiskLogInterval is the time between two log lines about a full disk.
 	fullDiskLogInterval = time.Minute
@@ -83,14 +83,16 @@ func (w *fullDiskWatch) waitForSpace(ctx context.Context, retry time.Duration) b
 	for err := w.stores.Space.Full(); err != nil; err = w.trySpace() {
 		if time.Since(logged) >= fullDiskLogInterval {
 			logged = time.Now()
-			w.log.Error("the disk is full: this replica is not ready and takes no changes until there is room for its log",
+			w.log.Error(
+				"the disk is full: this replica is not ready and takes no changes until there is room for its log",
 				"data_path", w.data.Dir, "for", time.Since(start).Round(time.Second), "error", err)
 		}
 		if !await.Sleep(ctx, retry) {
 			return false
 		}
 	}
-	w.log.Info(fmt.Sprintf("the disk has room again after %s: taking changes", time.Since(start).Round(time.Millisecond)))
+	w.log.Info(fmt.Sprintf("the disk has room again after %s: taking changes",
+		time.Since(start).Round(time.Millisecond)))
 	w.stores.Space.Clear()
 	return true
 }
@@ -134,7 +136,8 @@ func (c *compactor) compact(ctx context.Context) error {
 	if due, _ := log.Excess(snapshots.Newest().Index); due {
 		ctx, cancel := context.WithTimeout(ctx, snapshotWait)
 		defer cancel()
-		if err := await.Future(ctx, lazySnapshot(c.raft.Snapshot)); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		if err := await.Future(ctx, lazySnapshot(c.raft.Snapshot)); err != nil &&
+			!errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			return err
 		}
 	}

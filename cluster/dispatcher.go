@@ -26,8 +26,9 @@ type dispatcher struct {
 	sessions *journal.Sessions
 	fail     func(error) // closes this replica
 
-	progress    await.Progress // index of the last entry that the registry has applied, or that changed the configuration
-	divergences atomic.Int64   // number of checkpoints since the start that the registry did not match
+	// index of the last entry that the registry has applied, or that changed the configuration
+	progress    await.Progress
+	divergences atomic.Int64 // number of checkpoints since the start that the registry did not match
 
 	deletions deletions
 	limiter   limiter

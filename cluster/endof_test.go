@@ -24,7 +24,8 @@ func TestEndFacts(t *testing.T) {
 	})
 	r := c.follower()
 	eventually.True(t, eventually.Soon, "a healthy follower", func() error {
-		if f := r.endFacts(); f.Leads || !f.Leader || f.Contact <= 0 || f.Contact > f.Recent || f.Isolated || f.Leaving || f.Lost || f.Unready || f.Paused {
+		if f := r.endFacts(); f.Leads || !f.Leader || f.Contact <= 0 || f.Contact > f.Recent ||
+			f.Isolated || f.Leaving || f.Lost || f.Unready || f.Paused {
 			return fmt.Errorf("%+v", f)
 		}
 		return nil

@@ -38,7 +38,9 @@ func TestFormatRisesWhenAllKnowIt(t *testing.T) {
 	})
 	c.checkSameState()
 	leading := c.leader()
-	if plainraft.BecomesTrue(3*duties.RaiseEvery, func() bool { return leading.view.Registry.State().Format() > olderFormat }) {
+	if plainraft.BecomesTrue(3*duties.RaiseEvery, func() bool {
+		return leading.view.Registry.State().Format() > olderFormat
+	}) {
 		t.Fatal("it rose with a replica that does not know it")
 	}
 	err := leading.Change(t.Context(), fsm.Drain("nsqd:4151", ""))
@@ -113,7 +115,9 @@ func TestReaderKeepsTheFormatDown(t *testing.T) {
 	c.stop(0)
 	c.start(0)
 	waitReady(t, c.replicas[0])
-	if plainraft.BecomesTrue(3*duties.RaiseEvery, func() bool { return c.replicas[0].view.Registry.State().Format() > olderFormat }) {
+	if plainraft.BecomesTrue(3*duties.RaiseEvery, func() bool {
+		return c.replicas[0].view.Registry.State().Format() > olderFormat
+	}) {
 		t.Fatal("it rose with a reader that does not know it")
 	}
 	readerIsOld.Store(false)

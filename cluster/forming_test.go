@@ -93,7 +93,8 @@ func TestBootstrapWithoutAnIdentity(t *testing.T) {
 	r := open(t, cfg)
 	me := []raft.Server{{ID: raft.ServerID(r.ID()), Address: raft.ServerAddress(r.ID())}}
 	inTheWay := blocked(t, r.view.Data.Dir, storage.IdentityFile)
-	if err := r.membership.Bootstrap(me); err == nil || !strings.Contains(err.Error(), "cannot write") || r.view.Raft.LastIndex() > 0 {
+	if err := r.membership.Bootstrap(me); err == nil || !strings.Contains(err.Error(), "cannot write") ||
+		r.view.Raft.LastIndex() > 0 {
 		t.Errorf("error %v, and %d entries", err, r.view.Raft.LastIndex())
 	}
 	if err := os.Remove(inTheWay); err != nil {

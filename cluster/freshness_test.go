@@ -20,12 +20,16 @@ import (
 func TestReadiness(t *testing.T) {
 	good := readiness{caughtUp: true, isolation: 30 * time.Second}
 	for want, spoil := range map[string]func(*readiness){
-		"":                                             func(*readiness) {},
-		"has not caught up since its start":            func(f *readiness) { f.caughtUp = false },
-		"has not caught up since its start ":           func(f *readiness) { f.age = -1 },
-		"is not part of its cluster any more":          func(f *readiness) { f.removed = true },
-		"has heard no leader for 30s":                  func(f *readiness) { f.refusal, f.age = api.ErrIsolated, time.Minute },
-		"has had no answer from the leader for 30s":    func(f *readiness) { f.refusal, f.age = api.ErrUnanswered, time.Minute },
+		"":                                    func(*readiness) {},
+		"has not caught up since its start":   func(f *readiness) { f.caughtUp = false },
+		"has not caught up since its start ":  func(f *readiness) { f.age = -1 },
+		"is not part of its cluster any more": func(f *readiness) { f.removed = true },
+		"has heard no leader for 30s": func(f *readiness) {
+			f.refusal, f.age = api.ErrIsolated, time.Minute
+		},
+		"has had no answer from the leader for 30s": func(f *readiness) {
+			f.refusal, f.age = api.ErrUnanswered, time.Minute
+		},
 		"has left its cluster, and is part of none":    func(f *readiness) { f.left, f.caughtUp = true, false },
 		"is refused by the cluster that it is to join": func(f *readiness) { f.refused, f.caughtUp = true, false },
 		"its registry differs from the leader's":       func(f *readiness) { f.diverges = true },
@@ -132,7 +136,8 @@ func (h *committedTopics) check(r *Replica) error {
 	state := r.view.Registry.State()
 	for _, one := range known {
 		if _, there := state.Lookup(one.name); !there && one.done.Before(asOf) {
-			return fmt.Errorf("%s lacks %s, committed %s before the time as of which it is fresh", r.Name(), one.name, asOf.Sub(one.done))
+			return fmt.Errorf("%s lacks %s, committed %s before the time as of which it is fresh",
+				r.Name(), one.name, asOf.Sub(one.done))
 		}
 	}
 	return nil

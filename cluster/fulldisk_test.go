@@ -89,8 +89,11 @@ func TestLoneReplicaOutlivesAFullDisk(t *testing.T) {
 	register(t, s, "told-ok", "")
 	checkFull(t, r, s)
 	term, failed := r.view.Raft.CurrentTerm(), disk.failed.Load()
-	if plainraft.BecomesTrue(20*cfg.RaftTimeout, func() bool { return r.view.Raft.CurrentTerm() != term || disk.failed.Load() != failed }) {
-		t.Errorf("%d elections and %d writes while the disk is full", r.view.Raft.CurrentTerm()-term, disk.failed.Load()-failed)
+	if plainraft.BecomesTrue(20*cfg.RaftTimeout, func() bool {
+		return r.view.Raft.CurrentTerm() != term || disk.failed.Load() != failed
+	}) {
+		t.Errorf("%d elections and %d writes while the disk is full",
+			r.view.Raft.CurrentTerm()-term, disk.failed.Load()-failed)
 	}
 	start := time.Now()
 	if !lists(read(t, r), "before", 1) {
@@ -100,7 +103,9 @@ func TestLoneReplicaOutlivesAFullDisk(t *testing.T) {
 		t.Errorf("a lookup took %s", took)
 	}
 	disk.full.Store(false)
-	eventually.True(t, eventually.Soon, "a change", func() error { return r.Change(t.Context(), fsm.CreateTopic("after")) })
+	eventually.True(t, eventually.Soon, "a change", func() error {
+		return r.Change(t.Context(), fsm.CreateTopic("after"))
+	})
 	waitReady(t, r)
 	if !lists(read(t, r), "told-ok", 1) {
 		t.Error("what was answered OK before is lost")
@@ -126,7 +131,9 @@ func TestFullDiskOfOneInACluster(t *testing.T) {
 			t.Helper()
 			for i, r := range c.replicas {
 				if i != sick {
-					eventually.True(t, 2*eventually.Soon, topic, func() error { return r.Change(t.Context(), fsm.CreateTopic(topic)) })
+					eventually.True(t, 2*eventually.Soon, topic, func() error {
+						return r.Change(t.Context(), fsm.CreateTopic(topic))
+					})
 				}
 			}
 		}

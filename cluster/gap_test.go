@@ -103,7 +103,9 @@ func leaveHole(t *testing.T, c *testCluster) (dir string) {
 	short := c.alter
 	c.alter = func(i int, cfg *Config) {
 		short(i, cfg)
-		cfg.hooks.wrapLog = func(log raft.LogStore) raft.LogStore { return asReleased{log.(*storage.AnchoredLog).LogStore} }
+		cfg.hooks.wrapLog = func(log raft.LogStore) raft.LogStore {
+			return asReleased{log.(*storage.AnchoredLog).LogStore}
+		}
 	}
 	c.start(2)
 	c.ready()

@@ -32,7 +32,9 @@ func TestHeartbeatsDuringSlowWrites(t *testing.T) {
 		}
 	}
 	const answered = 2500 * time.Millisecond // of the 3 s for which heartbeats are answered during one write
-	if plainraft.BecomesTrue(answered, func() bool { return leader.view.Raft.CurrentTerm() != term || leader.view.Raft.State() != raft.Leader }) {
+	if plainraft.BecomesTrue(answered, func() bool {
+		return leader.view.Raft.CurrentTerm() != term || leader.view.Raft.State() != raft.Leader
+	}) {
 		t.Error("the leader is deposed while its followers write")
 	}
 	release()

@@ -6,12 +6,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// Raft may acknowledge entries before the start of a replica is over. The greeting tells of them, because the others take a log that
-// ends before them for an older copy.
+// Raft may acknowledge entries before the start of a replica is over. The greeting tells of them,
+// because the others take a log that ends before them for an older copy.
 func TestGreetingDuringAStart(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	change(t, r, fsm.CreateTopic("topic"))
-	starting := &announcer{cfg: &r.cfg, data: r.view.Data, stores: r.view.Stores, registry: r.view.Registry, journal: r.journal, port: r.view.Port}
+	starting := &announcer{
+		cfg:      &r.cfg,
+		data:     r.view.Data,
+		stores:   r.view.Stores,
+		registry: r.view.Registry,
+		journal:  r.journal,
+		port:     r.view.Port,
+	}
 	if got, want := starting.Hello().Last, r.view.Raft.LastIndex(); got != want || want == 0 {
 		t.Errorf("it says that its log ends at %d, want %d", got, want)
 	}

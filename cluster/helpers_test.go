@@ -26,12 +26,24 @@ import (
 // and expires nothing.
 func testConfig(dir string) Config {
 	return Config{
-		Name: "r1", DataPath: dir, Version: "0.0.0", Limits: Limits{RegisterWindow: 256},
-		CommitTimeout: eventually.Soon, ReplicaGrace: time.Hour, IsolationTimeout: time.Hour,
-		RaftTimeout: 50 * time.Millisecond, InactiveTimeout: time.Hour, TombstoneLifetime: time.Hour, DeadAfter: time.Hour,
-		Network:         Network{Gossip: gossip.Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, ClusterAdvertise: "127.0.0.1"},
-		BootstrapExpect: 1, Logger: slog.New(slog.DiscardHandler),
-		hooks: hooks{closeAge: time.Hour, readWait: eventually.Soon}, // a busy machine commits late
+		Name:              "r1",
+		DataPath:          dir,
+		Version:           "0.0.0",
+		Limits:            Limits{RegisterWindow: 256},
+		CommitTimeout:     eventually.Soon,
+		ReplicaGrace:      time.Hour,
+		IsolationTimeout:  time.Hour,
+		RaftTimeout:       50 * time.Millisecond,
+		InactiveTimeout:   time.Hour,
+		TombstoneLifetime: time.Hour,
+		DeadAfter:         time.Hour,
+		Network: Network{
+			Gossip:           gossip.Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"},
+			ClusterAdvertise: "127.0.0.1",
+		},
+		BootstrapExpect: 1,
+		Logger:          slog.New(slog.DiscardHandler),
+		hooks:           hooks{closeAge: time.Hour, readWait: eventually.Soon}, // a busy machine commits late
 	}
 }
 
@@ -145,7 +157,8 @@ func dataOf(t testing.TB, dir string) (d *storage.DataPath, s *storage.Stores, c
 	}
 }
 
-// mustClose closes a replica. On a busy machine Close may return before all is closed, which is no fault of the replica.
+// mustClose closes a replica. On a busy machine Close may return before all is closed, which is no
+// fault of the replica.
 func mustClose(t testing.TB, r *Replica) {
 	t.Helper()
 	if err := r.Close(); err != nil && !strings.Contains(err.Error(), "not done in") {
@@ -178,8 +191,12 @@ func awaitApplied(t testing.TB, r *Replica) {
 // nsqd returns the info of the n-th nsqd.
 func nsqd(n int) fsm.ProducerInfo {
 	return fsm.ProducerInfo{
-		RemoteAddress: fmt.Sprintf("10.0.0.1:%d", 50000+n), Hostname: "h", BroadcastAddress: fmt.Sprintf("nsqd-%d", n),
-		TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0",
+		RemoteAddress:    fmt.Sprintf("10.0.0.1:%d", 50000+n),
+		Hostname:         "h",
+		BroadcastAddress: fmt.Sprintf("nsqd-%d", n),
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
 	}
 }
 

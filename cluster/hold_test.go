@@ -42,8 +42,12 @@ func TestCallsAfterConnectionsWereDropped(t *testing.T) {
 	_ = leader.view.Transport.Call(raft.ServerID(f.view.Data.ID), func() error { return wire.ErrCut })
 	for range 8 {
 		var answer raft.AppendEntriesResponse
-		beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf(leader.view.Data.ID), Term: leader.view.Raft.CurrentTerm()}
-		if err := leader.view.Transport.AppendEntries(raft.ServerID(f.view.Data.ID), raft.ServerAddress(f.view.Data.ID), beat, &answer); err != nil {
+		beat := &raft.AppendEntriesRequest{
+			RPCHeader: plainraft.HeaderOf(leader.view.Data.ID),
+			Term:      leader.view.Raft.CurrentTerm(),
+		}
+		if err := leader.view.Transport.AppendEntries(raft.ServerID(f.view.Data.ID),
+			raft.ServerAddress(f.view.Data.ID), beat, &answer); err != nil {
 			t.Fatal(err)
 		}
 	}

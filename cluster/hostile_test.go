@@ -19,7 +19,10 @@ import (
 func TestRaftAndBatchesOfNoClusterAreRefused(t *testing.T) {
 	blank := testConfig(t.TempDir())
 	joining(&blank)
-	for name, r := range map[string]*Replica{"of a cluster": openReady(t, testConfig(t.TempDir())), "of none": open(t, blank)} {
+	for name, r := range map[string]*Replica{
+		"of a cluster": openReady(t, testConfig(t.TempDir())),
+		"of none":      open(t, blank),
+	} {
 		stranger := wire.NewPort(noListener{}, fixedPeer{ID: "stranger"}, r.log)
 		for _, kind := range []byte{wire.KindRaft, wire.KindJournal} {
 			c, err := stranger.Dial(t.Context(), kind, r.ID(), r.view.Port.Listener.Addr().String())
@@ -33,20 +36,24 @@ func TestRaftAndBatchesOfNoClusterAreRefused(t *testing.T) {
 	}
 }
 
-// The replica that forms a cluster may hold an election before its identity says that it is a member. Those that vote for it
-// know the cluster already.
+// The replica that forms a cluster may hold an election before its identity says that it is a
+// member. Those that vote for it know the cluster already.
 func TestElectionWhileForming(t *testing.T) {
 	for range 50 {
 		c := newUnformedCluster(t, 3, nil)
 		first := slices.MinFunc(c.replicas, func(a, b *Replica) int { return strings.Compare(a.ID(), b.ID()) })
-		for me := first.view.Data.Identity(); me.Phase != storage.Forming && me.Cluster == ""; me = first.view.Data.Identity() {
+		for me := first.view.Data.Identity(); me.Phase != storage.Forming &&
+			me.Cluster == ""; me = first.view.Data.Identity() {
 			runtime.Gosched()
 		}
 		release := holdIdentity(first.view.Data)
-		inTime := first.view.Data.Identity().Phase == storage.Forming // otherwise this goroutine was too late, as on a busy machine
+		// otherwise this goroutine was too late, as on a busy machine
+		inTime := first.view.Data.Identity().Phase == storage.Forming
 		cluster := first.view.Data.Identity().Cluster
 		if inTime && plainraft.BecomesTrue(4*first.cfg.RaftTimeout, func() bool {
-			return first.view.Term().Own && !slices.ContainsFunc(c.replicas, func(r *Replica) bool { return r != first && r.view.Data.Cluster() == cluster })
+			return first.view.Term().Own && !slices.ContainsFunc(c.replicas, func(r *Replica) bool {
+				return r != first && r.view.Data.Cluster() == cluster
+			})
 		}) {
 			t.Error("it leads replicas that do not know of which cluster they are")
 		}

@@ -119,7 +119,13 @@ func TestBrokenEntriesAndSnapshots(t *testing.T) {
 	c := newHostileCluster(t)
 	header, last := requestHeader(c.leading), c.follower.view.Raft.LastIndex()
 	next := func(entries ...*raft.Log) *raft.AppendEntriesRequest {
-		r := &raft.AppendEntriesRequest{RPCHeader: header, Term: c.term, PrevLogEntry: last, PrevLogTerm: c.term, LeaderCommitIndex: last + 1}
+		r := &raft.AppendEntriesRequest{
+			RPCHeader:         header,
+			Term:              c.term,
+			PrevLogEntry:      last,
+			PrevLogTerm:       c.term,
+			LeaderCommitIndex: last + 1,
+		}
 		for _, e := range entries {
 			if e != nil {
 				e.Index, e.Term = last+1, c.term
@@ -132,25 +138,41 @@ func TestBrokenEntriesAndSnapshots(t *testing.T) {
 		"nil": nil, "configuration": {Type: raft.LogConfiguration, Data: []byte("garbage")}, "type": {Type: 77},
 		"command": {Data: []byte("garbage")}, "kind": {Data: fsm.Header{Replica: "x"}.AppendEntry(nil, 1, []byte{200})},
 	} {
-		if answer := ask(t, c.leading, c.follower, sendsEntries, next(broken), nil); answer == "" || strings.HasPrefix(answer, "closed") {
+		if answer := ask(t, c.leading, c.follower, sendsEntries, next(broken), nil); answer == "" ||
+			strings.HasPrefix(answer, "closed") {
 			t.Errorf("%s: answer %q", name, answer)
 		}
 	}
-	other := &raft.AppendEntriesRequest{RPCHeader: header, Term: c.term, PrevLogEntry: 1, PrevLogTerm: 1,
-		Entries: []*raft.Log{{Index: 2, Term: 1, Data: fsm.EncodeCommands()}}}
-	if answer := ask(t, c.leading, c.follower, sendsEntries, other, nil); !strings.Contains(answer, "is committed here") {
+	other := &raft.AppendEntriesRequest{
+		RPCHeader:    header,
+		Term:         c.term,
+		PrevLogEntry: 1,
+		PrevLogTerm:  1,
+		Entries:      []*raft.Log{{Index: 2, Term: 1, Data: fsm.EncodeCommands()}},
+	}
+	if answer := ask(t, c.leading, c.follower, sendsEntries, other, nil); !strings.Contains(answer,
+		"is committed here") {
 		t.Errorf("another entry in place of a committed one: answer %q", answer)
 	}
 	servers := raft.EncodeConfiguration(c.leading.view.Raft.GetConfiguration().Configuration())
-	snapshot := raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: c.term, LastLogIndex: last + 100, LastLogTerm: c.term,
-		Configuration: servers, ConfigurationIndex: 1, Size: 1000}
+	snapshot := raft.InstallSnapshotRequest{
+		RPCHeader:          header,
+		SnapshotVersion:    1,
+		Term:               c.term,
+		LastLogIndex:       last + 100,
+		LastLogTerm:        c.term,
+		Configuration:      servers,
+		ConfigurationIndex: 1,
+		Size:               1000,
+	}
 	for range 3 { // the store keeps two
 		if answer := ask(t, c.leading, c.follower, sendsSnapshot, &snapshot, make([]byte, 1000)); answer == "" {
 			t.Error("garbage was installed")
 		}
 	}
 	snapshot.Configuration = []byte("garbage")
-	if answer := ask(t, c.leading, c.follower, sendsSnapshot, &snapshot, nil); !strings.Contains(answer, "configuration") {
+	if answer := ask(t, c.leading, c.follower, sendsSnapshot, &snapshot, nil); !strings.Contains(answer,
+		"configuration") {
 		t.Errorf("snapshot with a broken configuration: answer %q", answer)
 	}
 	c.log.AwaitLine(t, "refused a message of Raft", "nothing of it was stored", c.leading.Name())
@@ -161,12 +183,29 @@ func TestBrokenEntriesAndSnapshots(t *testing.T) {
 func TestFalseLeaders(t *testing.T) {
 	c := newHostileCluster(t)
 	header, last := requestHeader(c.third), c.leading.view.Raft.LastIndex()
-	forged := &raft.AppendEntriesRequest{RPCHeader: header, Term: c.term, PrevLogEntry: last, PrevLogTerm: c.term, LeaderCommitIndex: last + 1,
-		Entries: []*raft.Log{{Index: last + 1, Term: c.term, Data: fsm.EncodeCommands(fsm.LoseReplica(c.leading.ID(), 1))}}}
+	forged := &raft.AppendEntriesRequest{
+		RPCHeader:         header,
+		Term:              c.term,
+		PrevLogEntry:      last,
+		PrevLogTerm:       c.term,
+		LeaderCommitIndex: last + 1,
+		Entries: []*raft.Log{{
+			Index: last + 1,
+			Term:  c.term,
+			Data:  fsm.EncodeCommands(fsm.LoseReplica(c.leading.ID(), 1)),
+		}},
+	}
 	inTheNameOfTheLeader := *forged
 	inTheNameOfTheLeader.RPCHeader = requestHeader(c.leading)
-	slow := &raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: c.term, LastLogIndex: last, LastLogTerm: c.term,
-		Configuration: raft.EncodeConfiguration(c.leading.view.Raft.GetConfiguration().Configuration()), Size: 1 << 20}
+	slow := &raft.InstallSnapshotRequest{
+		RPCHeader:       header,
+		SnapshotVersion: 1,
+		Term:            c.term,
+		LastLogIndex:    last,
+		LastLogTerm:     c.term,
+		Configuration:   raft.EncodeConfiguration(c.leading.view.Raft.GetConfiguration().Configuration()),
+		Size:            1 << 20,
+	}
 	for name, m := range map[string]struct {
 		kind    byte
 		request any
@@ -175,10 +214,22 @@ func TestFalseLeaders(t *testing.T) {
 		"entries":                           {sendsEntries, forged, "the leader of term"},
 		"entries in the name of the leader": {sendsEntries, &inTheNameOfTheLeader, "claims to be"},
 		"snapshot":                          {sendsSnapshot, slow, "the leader of term"},
-		"last term":                         {sendsEntries, &raft.AppendEntriesRequest{RPCHeader: header, Term: math.MaxUint64 - 1}, "too far ahead"},
-		"vote in the last term":             {asksForVote, &raft.RequestVoteRequest{RPCHeader: header, Term: math.MaxUint64 - 1, LastLogTerm: c.term, LeadershipTransfer: true}, "too far ahead"},
-		"vote for an impossible log":        {asksForVote, &raft.RequestVoteRequest{RPCHeader: header, Term: c.term + 1, LastLogIndex: last, LastLogTerm: c.term + 1}, "a candidate in term"},
-		"TimeoutNow":                        {asksToLead, &raft.TimeoutNowRequest{RPCHeader: header}, "only the leader"},
+		"last term": {sendsEntries,
+			&raft.AppendEntriesRequest{RPCHeader: header, Term: math.MaxUint64 - 1}, "too far ahead"},
+		"vote in the last term": {asksForVote, &raft.RequestVoteRequest{
+			RPCHeader:          header,
+			Term:               math.MaxUint64 - 1,
+			LastLogTerm:        c.term,
+			LeadershipTransfer: true,
+		}, "too far ahead"},
+		"vote for an impossible log": {asksForVote, &raft.RequestVoteRequest{
+			RPCHeader:    header,
+			Term:         c.term + 1,
+			LastLogIndex: last,
+			LastLogTerm:  c.term + 1,
+		}, "a candidate in term"},
+		"TimeoutNow": {asksToLead, &raft.TimeoutNowRequest{RPCHeader: header},
+			"only the leader"},
 	} {
 		for _, to := range []*Replica{c.leading, c.follower} {
 			if answer := ask(t, c.third, to, m.kind, m.request, nil); !strings.Contains(answer, m.want) {
@@ -204,7 +255,8 @@ func TestImpossibleIncarnation(t *testing.T) {
 	// A leader with a fault answers that a later one is known.
 	now := c.third.view.Data.Identity().Incarnation
 	for _, known := range []uint64{1 << 60, math.MaxUint64} {
-		if err := c.third.replaceIncarnation(&fsm.IncarnationError{Known: known}); err != nil || c.third.view.Data.Identity().Incarnation != now {
+		if err := c.third.replaceIncarnation(&fsm.IncarnationError{Known: known}); err != nil ||
+			c.third.view.Data.Identity().Incarnation != now {
 			t.Errorf("it believed incarnation %d: error %v", known, err)
 		}
 	}
@@ -227,7 +279,8 @@ func TestLongMessagesAndHeldConnections(t *testing.T) {
 		kind byte
 		sent []byte
 	}{
-		"entry of 500 MB": {wire.KindRaft, append([]byte("\x00\x81\xa7Entries\x91\x81\xa4Data\xc6"), binary.BigEndian.AppendUint32(nil, 500<<20)...)},
+		"entry of 500 MB": {wire.KindRaft,
+			append([]byte("\x00\x81\xa7Entries\x91\x81\xa4Data\xc6"), binary.BigEndian.AppendUint32(nil, 500<<20)...)},
 		"batch of 500 MB": {wire.KindJournal, binary.BigEndian.AppendUint32(nil, 500<<20)},
 	} {
 		conn := connectAs(t, c.third, c.leading, m.kind)

@@ -57,8 +57,14 @@ func announcementOf(t testing.TB, m gossip.Meta) aliveNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return aliveNode{Incarnation: 1, Node: fmt.Sprint(m.ID, "-", m.Incarnation), Addr: []byte{127, 0, 0, 1}, Port: 1, Meta: meta,
-		Vsn: []uint8{1, 5, 2, 0, 0, 0}}
+	return aliveNode{
+		Incarnation: 1,
+		Node:        fmt.Sprint(m.ID, "-", m.Incarnation),
+		Addr:        []byte{127, 0, 0, 1},
+		Port:        1,
+		Meta:        meta,
+		Vsn:         []uint8{1, 5, 2, 0, 0, 0},
+	}
 }
 
 // gossipBomb returns a compressed message of a few KiB that inflates to 40 MB.
@@ -165,7 +171,8 @@ func TestHostileGossip(t *testing.T) {
 	c.checkGossip()
 	c.checkSameState()
 	if now := c.leader(); now != leading || now.view.Raft.CurrentTerm() != term || len(now.view.Servers()) != 3 {
-		t.Errorf("%s leads in term %d, with %d servers", now.Name(), now.view.Raft.CurrentTerm(), len(now.view.Servers()))
+		t.Errorf("%s leads in term %d, with %d servers",
+			now.Name(), now.view.Raft.CurrentTerm(), len(now.view.Servers()))
 	}
 	eventually.True(t, eventually.Soon, "memory is free again", func() error { // other tests run too
 		runtime.GC()
@@ -177,8 +184,8 @@ func TestHostileGossip(t *testing.T) {
 	})
 }
 
-// Gossip that a server is of another cluster now is not signed, as after a recovery. It changes nothing about the server, which
-// would otherwise lose its vote and its address.
+// Gossip that a server is of another cluster now is not signed, as after a recovery. It changes
+// nothing about the server, which would otherwise lose its vote and its address.
 func TestServerOfAnotherCluster(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	c.sharesKeys()
@@ -187,14 +194,23 @@ func TestServerOfAnotherCluster(t *testing.T) {
 	said := victim.announcer.meta()
 	said.Cluster, said.Incarnation, said.Reader, said.ClusterPort = "other", math.MaxUint64, true, 1
 	alive := announcementOf(t, said)
-	node := &memberlist.Node{Name: alive.Node, Addr: alive.Addr, Port: alive.Port, Meta: alive.Meta, PMin: 1, PMax: 5, PCur: 2}
+	node := &memberlist.Node{
+		Name: alive.Node,
+		Addr: alive.Addr,
+		Port: alive.Port,
+		Meta: alive.Meta,
+		PMin: 1,
+		PMax: 5,
+		PCur: 2,
+	}
 	if err := leading.view.Gossip.NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "another cluster") {
 		t.Errorf("the announcement is not rejected: %v", err)
 	}
 	if m, _ := leading.view.Members.Get(victim.ID()); m.Meta != victim.announcer.meta() {
 		t.Errorf("gossip lists the server as %+v", m)
 	}
-	if known := leading.view.Port.Book.Get(victim.ID()); known.Reader || known.Incarnation != victim.announcer.meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
+	if known := leading.view.Port.Book.Get(victim.ID()); known.Reader ||
+		known.Incarnation != victim.announcer.meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
 		t.Errorf("the book has %+v", known)
 	}
 }
@@ -225,8 +241,15 @@ func (i impostor) start(t testing.TB) gossip.Meta {
 		served.Wait()
 		p.Wait()
 	})
-	return gossip.Meta{ID: i.ID, Name: i.ID, Incarnation: 1, Cluster: i.Cluster, Format: duties.KnownFormat,
-		ClusterHost: "127.0.0.1", ClusterPort: l.Addr().(*net.TCPAddr).Port}
+	return gossip.Meta{
+		ID:          i.ID,
+		Name:        i.ID,
+		Incarnation: 1,
+		Cluster:     i.Cluster,
+		Format:      duties.KnownFormat,
+		ClusterHost: "127.0.0.1",
+		ClusterPort: l.Addr().(*net.TCPAddr).Port,
+	}
 }
 
 // While new replicas do not catch up, further ones have to wait, and get the reason.

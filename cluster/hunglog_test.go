@@ -50,7 +50,8 @@ func TestHungLeaderFallsSilent(t *testing.T) {
 		}
 		return nil
 	})
-	if s, err := c.replicas[sick].reads.ReadFresh(t.Context(), consistency.Leader, ""); err == nil && !exists(s, "meanwhile") {
+	if s, err := c.replicas[sick].reads.ReadFresh(t.Context(), consistency.Leader, ""); err == nil &&
+		!exists(s, "meanwhile") {
 		t.Error("it answers as the leader after another was elected")
 	}
 	if len(c.replicas[sick].Failed()) > 0 {

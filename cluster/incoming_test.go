@@ -25,8 +25,15 @@ func TestSnapshotThatStandsStill(t *testing.T) {
 		result := make(chan error, 1) // not failed itself, which the next attempt replaces
 		sending, failed = w, result
 		go func() {
-			err := leader.view.Transport.NetworkTransport.InstallSnapshot(raft.ServerID(to.ID()), raft.ServerAddress(to.ID()),
-				&raft.InstallSnapshotRequest{RPCHeader: plainraft.HeaderOf(leader.ID()), SnapshotVersion: 1, Term: leader.view.Raft.CurrentTerm(), LastLogIndex: 7, Size: 1 << 20},
+			err := leader.view.Transport.NetworkTransport.InstallSnapshot(raft.ServerID(to.ID()),
+				raft.ServerAddress(to.ID()),
+				&raft.InstallSnapshotRequest{
+					RPCHeader:       plainraft.HeaderOf(leader.ID()),
+					SnapshotVersion: 1,
+					Term:            leader.view.Raft.CurrentTerm(),
+					LastLogIndex:    7,
+					Size:            1 << 20,
+				},
 				new(raft.InstallSnapshotResponse), data)
 			_ = data.CloseWithError(err)
 			result <- err

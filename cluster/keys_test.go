@@ -62,7 +62,8 @@ func TestStrangerWithoutKeysIsRefused(t *testing.T) {
 	c.sharesKeys()
 	victim, member := c.follower(), c.leader()
 	term := victim.view.Raft.CurrentTerm()
-	for _, as := range []wire.Peer{member.announcer.Self(), {ID: "stranger", Cluster: member.view.Data.Cluster()}, {ID: "stranger"}} {
+	for _, as := range []wire.Peer{member.announcer.Self(), {ID: "stranger", Cluster: member.view.Data.Cluster()},
+		{ID: "stranger"}} {
 		p := wire.NewPort(noListener{}, fixedPeer(as), victim.log)
 		for _, kind := range []byte{wire.KindRaft, wire.KindJournal, wire.KindCall} {
 			conn, err := p.Dial(t.Context(), kind, victim.ID(), victim.view.Port.Listener.Addr().String())
@@ -94,12 +95,14 @@ func TestStrangerWithoutKeysIsRefused(t *testing.T) {
 		t.Errorf("the term is %d, was %d", now, term)
 	}
 	beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf(member.ID()), Term: term}
-	if err := appendAs(t, victim, member.announcer.Self(), victim.ID(), beat); err != nil { // with the keys it is let in
+	// with the keys it is let in
+	if err := appendAs(t, victim, member.announcer.Self(), victim.ID(), beat); err != nil {
 		t.Errorf("with the keys: %v", err)
 	}
 }
 
-// All keys are replaced while replicas restart. One that is down delays it, and is not locked out. So does a new leader.
+// All keys are replaced while replicas restart. One that is down delays it, and is not locked out.
+// So does a new leader.
 func TestKeysAreReplaced(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	before := c.sharesKeys()
@@ -113,7 +116,8 @@ func TestKeysAreReplaced(t *testing.T) {
 	}
 	eventually.True(t, eventually.Soon, "the others have it, and it waits for one", func() error {
 		k, err := c.leader().Keyring(t.Context(), "", "")
-		if err == nil && (len(k.Waiting) != 1 || k.Waiting[0].Name != down.Name() || len(k.Keys) != 2 || k.Keys[1].Installed != 2) {
+		if err == nil &&
+			(len(k.Waiting) != 1 || k.Waiting[0].Name != down.Name() || len(k.Keys) != 2 || k.Keys[1].Installed != 2) {
 			err = fmt.Errorf("%+v", k)
 		}
 		return err
@@ -136,8 +140,8 @@ func TestKeysAreReplaced(t *testing.T) {
 	refused(t, err, api.ErrRefused, "TLS") // such a key must not travel without
 }
 
-// With TLS the replicas make a key for gossip. A new replica gets it before it can gossip, and so does one that was away while
-// all keys were replaced and has lost them.
+// With TLS the replicas make a key for gossip. A new replica gets it before it can gossip, and so
+// does one that was away while all keys were replaced and has lost them.
 func TestGossipIsEncryptedWithTLS(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.TLS = ca.Peers(t, true) })
@@ -199,7 +203,9 @@ func TestJoinWhereGossipHasAnotherKey(t *testing.T) {
 	second = c.reopen(1)
 	c.awaitRole(second.ID(), "voter")
 	waitReady(t, second)
-	eventually.True(t, eventually.Soon, "it leaves", func() error { return second.membership.Leave(t.Context(), false) })
+	eventually.True(t, eventually.Soon, "it leaves", func() error {
+		return second.membership.Leave(t.Context(), false)
+	})
 	second = c.reopen(1)
 	if err := joinError(second, address); err != nil {
 		t.Fatal(err)
@@ -253,7 +259,8 @@ func TestLostKeysWithoutAnAddress(t *testing.T) {
 	c.ready()
 }
 
-// Without TLS a key comes from a file. A replica with another one says what to do. It goes on when the file is corrected.
+// Without TLS a key comes from a file. A replica with another one says what to do. It goes on when
+// the file is corrected.
 func TestGossipKeyFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys")
 	write := func(key keys.Key) {
@@ -268,7 +275,8 @@ func TestGossipKeyFile(t *testing.T) {
 	c.replicas = append(c.replicas, nil)
 	newcomer := c.start(1)
 	eventually.True(t, eventually.Soon, "it says what is wrong", func() error {
-		if waits := newcomer.WaitingFor(); !strings.Contains(waits, right.Fingerprint()) || !strings.Contains(waits, wrong.Fingerprint()) {
+		if waits := newcomer.WaitingFor(); !strings.Contains(waits, right.Fingerprint()) ||
+			!strings.Contains(waits, wrong.Fingerprint()) {
 			return errors.New(waits)
 		}
 		return nil
@@ -293,7 +301,8 @@ func TestNewReplicaWithOldKeys(t *testing.T) {
 	old.Step, old.Members = 1000, keys.Ring{}.With(keys.New())
 	raw, err := json.Marshal(old)
 	dir := filepath.Join(c.dir, "1")
-	if err := errors.Join(err, os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, storage.KeysFile), raw, 0o600)); err != nil {
+	if err := errors.Join(err, os.Mkdir(dir, 0o755),
+		os.WriteFile(filepath.Join(dir, storage.KeysFile), raw, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	c.replicas = append(c.replicas, nil)

@@ -39,7 +39,8 @@ func TestLeaveWaitsForWhatWasSaidOKTo(t *testing.T) {
 func TestLeaveOfOneThatIsOut(t *testing.T) {
 	c := newTestCluster(t, 3, longTimeouts)
 	leader, out := c.leader(), c.follower()
-	leader.leader.Leaving.Store(out.ID(), out.view.Data.Identity().Incarnation) // so that the leader does not add it again at once
+	// so that the leader does not add it again at once
+	leader.leader.Leaving.Store(out.ID(), out.view.Data.Identity().Incarnation)
 	if err := leader.view.Raft.RemoveServer(raft.ServerID(out.ID()), 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}

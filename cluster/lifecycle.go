@@ -74,7 +74,8 @@ func (r *Replica) startTasks() error {
 		r.network.notifier.run,
 		r.network.succession.Run, // elects a new leader when the process of the old one has ended
 		r.network.access.Run,     // elects a new leader when the old one accepts no new connections
-		func(ctx context.Context) error { return r.network.elections.Run(ctx, r.network.leadership) }, // gives elections on slow disks more time
+		// gives elections on slow disks more time
+		func(ctx context.Context) error { return r.network.elections.Run(ctx, r.network.leadership) },
 		r.view.Lookout.Run,
 		r.reads.LeaderIndex.Run,
 		r.reads.LinearizableIndex.Run,
@@ -169,8 +170,10 @@ func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 	if known.Known <= now {
 		return nil // the batch was sent before the present incarnation began
 	}
-	if here, _ := r.view.Registry.Head().Replica(r.view.Data.ID); here.Incarnation < known.Known && !storage.CanFollow(now, known.Known) {
-		r.log.Warn("the leader answered with an incarnation that this replica cannot have: sending the changes again", "answer", known.Known, "incarnation", now)
+	if here, _ := r.view.Registry.Head().Replica(r.view.Data.ID); here.Incarnation < known.Known &&
+		!storage.CanFollow(now, known.Known) {
+		r.log.Warn("the leader answered with an incarnation that this replica cannot have: sending the changes again",
+			"answer", known.Known, "incarnation", now)
 		return nil
 	}
 	// The incarnation is durable before any message has it.

@@ -13,8 +13,8 @@ import (
 // Except for RegisterWindow, 0 means no limit.
 type Limits struct {
 	RegisterWindow int // unapplied changes of one session that may be answered OK; 0 waits for each commit
-	// Overlay says that without a majority this replica stays ready and accepts nsqds. Its reads of the level local then
-	// include changes that are not committed.
+	// Overlay says that without a majority this replica stays ready and accepts nsqds. Its reads of
+	// the level local then include changes that are not committed.
 	Overlay bool
 
 	Topics           int

@@ -40,7 +40,8 @@ func TestLimits(t *testing.T) {
 		if err == nil {
 			queued(0)
 		}
-		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, api.ErrLimit) || !strings.Contains(err.Error(), c.want)) {
+		if c.want == "" && err != nil ||
+			c.want != "" && (!errors.Is(err, api.ErrLimit) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -64,7 +65,8 @@ func TestLimitsOfClients(t *testing.T) {
 	if err := r.Change(t.Context(), fsm.CreateTopic("e")); !errors.Is(err, api.ErrLimit) {
 		t.Errorf("a fourth topic: %v", err)
 	}
-	if all := counted.List(); len(all) != 2 || all[0].Values != [2]string{"http", "max-topics"} || all[1].Values != [2]string{"tcp", "max-registrations-per-nsqd"} || all[0].Count+all[1].Count != 2 {
+	if all := counted.List(); len(all) != 2 || all[0].Values != [2]string{"http", "max-topics"} ||
+		all[1].Values != [2]string{"tcp", "max-registrations-per-nsqd"} || all[0].Count+all[1].Count != 2 {
 		t.Errorf("counted %v", all)
 	}
 }

@@ -62,7 +62,13 @@ func (h *recorder) now() int64 { return time.Since(h.start).Nanoseconds() }
 func (h *recorder) add(client int, in topicInput, out any, call, end int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.history = append(h.history, porcupine.Operation{ClientId: client, Input: in, Output: out, Call: call, Return: end})
+	h.history = append(h.history, porcupine.Operation{
+		ClientId: client,
+		Input:    in,
+		Output:   out,
+		Call:     call,
+		Return:   end,
+	})
 }
 
 // forever is the end of an operation without a known result, because it may take effect at any time.
@@ -179,8 +185,8 @@ func (h *recorder) readMissing(ctx context.Context, old, leader *Replica, n int,
 	}
 }
 
-// Linearizable reads are linearizable during elections and partitions. TestCheckerRejectsAStaleRead shows that the checker would
-// notice others.
+// Linearizable reads are linearizable during elections and partitions. TestCheckerRejectsAStaleRead
+// shows that the checker would notice others.
 func TestLinearizable(t *testing.T) {
 	if got, history := checked(t, consistency.Linearizable); got != porcupine.Ok {
 		t.Errorf("%d operations: %s", len(history), got)

@@ -34,7 +34,8 @@ func TestNewReplicaWithoutTheRightCertificate(t *testing.T) {
 	join := func(i int, want string) {
 		c.replicas = append(c.replicas, nil)
 		first, newcomer := c.replicas[0], c.start(i)
-		newcomer.view.Port.Book.AddAddress(first.ID(), first.view.Port.Listener.Addr().String()) // in a cluster it is the port before that of gossip
+		// in a cluster it is the port before that of gossip
+		newcomer.view.Port.Book.AddAddress(first.ID(), first.view.Port.Listener.Addr().String())
 		eventually.True(t, eventually.Soon, "it says what is wrong", func() error {
 			if waits := newcomer.WaitingFor(); !strings.Contains(waits, want) {
 				return errors.New(waits)

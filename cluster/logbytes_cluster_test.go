@@ -13,7 +13,9 @@ import (
 
 // Followers that were cut off or stopped catch up, though the log is bounded in bytes.
 func TestFollowersBearAShortLog(t *testing.T) {
-	c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.hooks.limits = storage.LogLimits{Snapshot: 256 << 10, Trailing: 1 << 20} })
+	c := newTestCluster(t, 3, func(_ int, cfg *Config) {
+		cfg.hooks.limits = storage.LogLimits{Snapshot: 256 << 10, Trailing: 1 << 20}
+	})
 	n := 0
 	write := func(count int) {
 		leader := c.leader()

@@ -36,7 +36,8 @@ func TestLogIsBoundedInBytes(t *testing.T) {
 	awaitApplied(t, r)
 	sizes := r.view.Stores.Counted.Sizes
 	eventually.True(t, eventually.Soon, "a short log", func() error {
-		if s, most := sizes(), cfg.hooks.limits.Snapshot+cfg.hooks.limits.Trailing; s.Total > most || s.Total < cfg.hooks.limits.Trailing/2 {
+		if s, most := sizes(), cfg.hooks.limits.Snapshot+cfg.hooks.limits.Trailing; s.Total > most ||
+			s.Total < cfg.hooks.limits.Trailing/2 {
 			return fmt.Errorf("the log has %d bytes, want %d at most", s.Total, most)
 		}
 		return nil
@@ -45,7 +46,8 @@ func TestLogIsBoundedInBytes(t *testing.T) {
 	last := before.Last()
 	mustClose(t, r)
 	r = openReady(t, cfg)
-	if s := r.view.Stores.Found.Sizes; s.Last() < last || s.Total < cfg.hooks.limits.Trailing/2 || s.Total > 2*(cfg.hooks.limits.Snapshot+cfg.hooks.limits.Trailing) {
+	if s := r.view.Stores.Found.Sizes; s.Last() < last || s.Total < cfg.hooks.limits.Trailing/2 ||
+		s.Total > 2*(cfg.hooks.limits.Snapshot+cfg.hooks.limits.Trailing) {
 		t.Errorf("after a restart the log ends at %d with %d bytes, want at least %d", s.Last(), s.Total, last)
 	}
 	if !lists(read(t, r), "kept", 1) {

@@ -28,7 +28,9 @@ func TestBootstrapThatCannotBeWritten(t *testing.T) {
 	cfg.hooks.wrapLog = func(log raft.LogStore) raft.LogStore { return &failingLog{LogStore: log} }
 	r := open(t, cfg)
 	checkFailure(t, r, cfg.DataPath, "make room")
-	again := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(r.view.Data.ID), Address: raft.ServerAddress(r.view.Data.ID)}}}
+	again := raft.Configuration{
+		Servers: []raft.Server{{ID: raft.ServerID(r.view.Data.ID), Address: raft.ServerAddress(r.view.Data.ID)}},
+	}
 	if err := r.view.Raft.BootstrapCluster(again).Error(); err == nil || errors.Is(err, raft.ErrCantBootstrap) {
 		t.Errorf("tried again before the replica has closed: %v", err)
 	}

@@ -15,7 +15,12 @@ import (
 
 func TestNewsOfLostReplicas(t *testing.T) {
 	book := peers.NewBook()
-	c := &dispatcher{log: slog.New(slog.DiscardHandler), journal: journal.New("me", 3), book: book, seen: duties.NewSeen()}
+	c := &dispatcher{
+		log:     slog.New(slog.DiscardHandler),
+		journal: journal.New("me", 3),
+		book:    book,
+		seen:    duties.NewSeen(),
+	}
 	for _, id := range []string{"me", "other"} {
 		book.AddAddress(id, "h:1")
 		for _, lost := range []bool{true, false} {
@@ -72,7 +77,8 @@ func TestNewsOfAnotherLeader(t *testing.T) {
 	}
 	eventually.True(t, eventually.Soon, "the follower has heard", func() error {
 		if failing := follower.view.Port.Book.Unreachable(0); old.Alive() || len(failing) > 0 {
-			return fmt.Errorf("connection to the former leader open: %v, failing heartbeats to %v", old.Alive(), failing)
+			return fmt.Errorf("connection to the former leader open: %v, failing heartbeats to %v",
+				old.Alive(), failing)
 		}
 		return nil
 	})

@@ -12,9 +12,12 @@ func (r *Replica) startGossip() error {
 	cfg, port := r.cfg.Gossip, r.network.port
 	cfg.Deaf = r.cfg.hooks.deaf // in a copy, because greetings read r.cfg already
 	g, err := gossip.Start(cfg, gossip.Callbacks{
-		Describe: r.announcer.meta, Learn: port.Book.LearnGossip,
-		Known: func(id string) string { return port.Book.Get(id).Gossip }, Diagnose: port.WrongPorts,
-		Servers: r.network.servers.ServerIDs, Keys: port.Keys,
+		Describe: r.announcer.meta,
+		Learn:    port.Book.LearnGossip,
+		Known:    func(id string) string { return port.Book.Get(id).Gossip },
+		Diagnose: port.WrongPorts,
+		Servers:  r.network.servers.ServerIDs,
+		Keys:     port.Keys,
 		Migrating: func(ctx context.Context) bool {
 			n, _ := r.Migration().Nsqlookupds(ctx)
 			return n > 0

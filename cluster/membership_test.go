@@ -58,7 +58,8 @@ func TestNameOfALivingReplicaIsRefused(t *testing.T) {
 	log.AwaitLine(t, "refused a replica", second.ID(), "of that name is alive")
 	eventually.True(t, eventually.Soon, "the refused replica says why", func() error {
 		if s := second.Status(t.Context()); s.Ready || !strings.Contains(s.Reason, "refused") ||
-			!strings.Contains(s.WaitingFor, "r0, the leader") || !strings.Contains(s.WaitingFor, "start the new one with another -name") {
+			!strings.Contains(s.WaitingFor, "r0, the leader") ||
+			!strings.Contains(s.WaitingFor, "start the new one with another -name") {
 			return fmt.Errorf("ready %v (%s), waits for %q", s.Ready, s.Reason, s.WaitingFor)
 		}
 		return nil

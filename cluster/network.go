@@ -43,7 +43,8 @@ type Network struct {
 type Without struct {
 	Ports string // why other replicas cannot connect to this one, "" if they can
 	Disk  bool   // the data path ends with this process
-	// Replicas reports whether the network to and from the replica with an id is cut. Only tests set it; nil means that none is.
+	// Replicas reports whether the network to and from the replica with an id is cut. Only tests
+	// set it; nil means that none is.
 	Replicas func(id string) bool
 }
 
@@ -60,8 +61,8 @@ type ClientPorts struct {
 // ErrKeyFile means that Config.GossipKeyFile is wrong.
 var ErrKeyFile = keys.ErrFile
 
-// handleCalls adds the handlers of the HTTP calls that other replicas make over the cluster port. Replicas that are not part of the
-// cluster yet may make the first ones.
+// handleCalls adds the handlers of the HTTP calls that other replicas make over the cluster port.
+// Replicas that are not part of the cluster yet may make the first ones.
 func handleCalls(all *http.ServeMux, r *Replica) {
 	members := http.NewServeMux()
 	all.HandleFunc("GET "+wire.StatsPath, func(w http.ResponseWriter, req *http.Request) {
@@ -78,7 +79,9 @@ func handleCalls(all *http.ServeMux, r *Replica) {
 		_ = json.NewEncoder(w).Encode(s)
 	})
 	all.HandleFunc("GET "+wire.AdmissionPath, r.leader.ServeAdmission)
-	all.Handle(wire.KeysPath, wire.ServeKeys(r.view.Port, func() string { return r.view.Term().Leader }, r.membership.MayJoin))
+	all.Handle(wire.KeysPath, wire.ServeKeys(r.view.Port, func() string {
+		return r.view.Term().Leader
+	}, r.membership.MayJoin))
 	all.HandleFunc("/", r.view.Port.MembersOnly(members.ServeHTTP))
 	members.HandleFunc("POST "+duties.RequestsPath, r.leader.ServeRequest)
 	members.HandleFunc("GET "+duties.ReachPath, r.leader.ServeReach)
@@ -102,9 +105,9 @@ func seeds(cfg Config, data *storage.DataPath) []string {
 	return slices.Concat(gossip.WithPorts(cfg.Gossip.Join), known.Given, known.Peers)
 }
 
-// Reload reads the files of Network.TLS and Network.GossipKeyFile again, and reports whether they have changed. New certificates
-// count for new connections, and for those that could not be encrypted before. After an error the former content of that
-// file stays in use.
+// Reload reads the files of Network.TLS and Network.GossipKeyFile again, and reports whether they
+// have changed. New certificates count for new connections, and for those that could not be
+// encrypted before. After an error the former content of that file stays in use.
 func (r *Replica) Reload() (changed bool, err error) {
 	newKeys, err := r.view.Port.Keys.ReadFile(r.cfg.GossipKeyFile, r.log)
 	if newKeys {

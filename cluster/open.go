@@ -41,7 +41,8 @@ func Open(cfg Config) (*Replica, error) {
 func newReplica(cfg Config) *Replica {
 	r := &Replica{cfg: cfg, log: cfg.Logger, measures: measure.New()}
 	r.lifecycle.failure = make(chan error, 1)
-	r.lifecycle.atRelease(func() error { _ = cfg.Listener.Close(); return nil }) // the port has closed it if there is one
+	// the port has closed it if there is one
+	r.lifecycle.atRelease(func() error { _ = cfg.Listener.Close(); return nil })
 	return r
 }
 
@@ -62,7 +63,8 @@ func (r *Replica) startSteps() []func() error {
 		r.openData, // first, because it tells whether this start continues a log
 		r.begin,    // before any message, because each has the incarnation
 		r.openPort, // before the announcement, because the other replicas may call back
-		func() error { return r.announcer.announce(r.lifecycle.failure) }, // before Raft, because a copied data path must not vote
+		// before Raft, because a copied data path must not vote
+		func() error { return r.announcer.announce(r.lifecycle.failure) },
 		r.startRaft, // before gossip, because the others call a replica that gossip reports
 		r.startGossip,
 		r.createParts, // those that use all of the above
@@ -80,10 +82,27 @@ func (r *Replica) begin() error {
 	r.journal = journal.New(r.disk.data.ID, start.incarnation)
 	r.journal.NoteCommit(2 * time.Since(began)) // the leader and a follower write one after another
 	r.journal.LateClose = journal.LateClose{After: cmp.Or(r.cfg.hooks.closeAge, journal.CloseAge), Paused: r.cfg.paused}
-	r.dispatcher = &dispatcher{data: r.disk.data, stores: r.disk.stores, registry: fsm.New(), book: r.network.book, log: r.log, journal: r.journal,
-		seen: duties.NewSeen(), fail: r.fail}
-	r.announcer = &announcer{cfg: &r.cfg, start: start, data: r.disk.data, stores: r.disk.stores, registry: r.dispatcher.registry, journal: r.journal,
-		members: gossip.NewMembers(), fail: r.fail, invited: func(cluster string) error { return r.membership.Invited(cluster) }}
+	r.dispatcher = &dispatcher{
+		data:     r.disk.data,
+		stores:   r.disk.stores,
+		registry: fsm.New(),
+		book:     r.network.book,
+		log:      r.log,
+		journal:  r.journal,
+		seen:     duties.NewSeen(),
+		fail:     r.fail,
+	}
+	r.announcer = &announcer{
+		cfg:      &r.cfg,
+		start:    start,
+		data:     r.disk.data,
+		stores:   r.disk.stores,
+		registry: r.dispatcher.registry,
+		journal:  r.journal,
+		members:  gossip.NewMembers(),
+		fail:     r.fail,
+		invited:  func(cluster string) error { return r.membership.Invited(cluster) },
+	}
 	r.announcer.left.Store(r.cfg.Left || r.disk.data.Identity().HasLeft() && len(r.cfg.Gossip.Join) == 0)
 	r.overlay = newOverlay(r)
 	r.sessions = newSessions(r)
@@ -93,8 +112,8 @@ func (r *Replica) begin() error {
 	return err
 }
 
-// openPort opens the cluster port. Other replicas get answers to their greetings from now on, and Raft, batches and calls
-// are served when everything has started.
+// openPort opens the cluster port. Other replicas get answers to their greetings from now on, and
+// Raft, batches and calls are served when everything has started.
 func (r *Replica) openPort() error {
 	port := wire.NewPort(r.cfg.Listener, r.announcer, r.log)
 	port.Book, port.TLS, port.Keys, port.Cut = r.network.book, r.cfg.TLS, r.network.keys, r.cfg.Without.Replicas
@@ -125,14 +144,49 @@ func (r *Replica) openPort() error {
 // createParts creates what works on the running Raft and gossip. After it the port serves other replicas.
 func (r *Replica) createParts() error {
 	d, n := r.dispatcher, &r.network
-	r.view = &view.View{Configuration: n.servers, Leadership: n.leadership, Log: r.log, Data: r.disk.data, Stores: r.disk.stores, Raft: n.raft,
-		Registry: d.registry, Members: r.announcer.members, Gossip: n.gossip, Caller: n.caller, Port: n.port, Transport: n.transport,
-		Reader: r.cfg.Reader, Paused: r.cfg.paused, Applied: &d.progress}
-	r.reads = reads.New(r.view, reads.Config{RaftTimeout: r.cfg.RaftTimeout, IsolationTimeout: r.cfg.IsolationTimeout, ReadWait: r.cfg.hooks.readWait},
+	r.view = &view.View{
+		Configuration: n.servers,
+		Leadership:    n.leadership,
+		Log:           r.log,
+		Data:          r.disk.data,
+		Stores:        r.disk.stores,
+		Raft:          n.raft,
+		Registry:      d.registry,
+		Members:       r.announcer.members,
+		Gossip:        n.gossip,
+		Caller:        n.caller,
+		Port:          n.port,
+		Transport:     n.transport,
+		Reader:        r.cfg.Reader,
+		Paused:        r.cfg.paused,
+		Applied:       &d.progress,
+	}
+	r.reads = reads.New(r.view, reads.Config{
+		RaftTimeout:      r.cfg.RaftTimeout,
+		IsolationTimeout: r.cfg.IsolationTimeout,
+		ReadWait:         r.cfg.hooks.readWait,
+	},
 		r.announcer.start.at, r.journal, r.sessions, r.overlay)
-	n.own = &own{Configuration: n.servers, data: r.disk.data, log: r.disk.stores.Log, raft: n.raft, leadership: n.leadership, applied: &d.progress,
-		divergences: &d.divergences, reads: r.reads, port: n.port, transport: n.transport}
-	r.view.Lookout = peers.NewLookout(peers.Sources{ID: r.disk.data.ID, Own: n.own, Book: n.book, Members: r.announcer.members, Pinger: n.gossip, Asker: n.caller})
+	n.own = &own{
+		Configuration: n.servers,
+		data:          r.disk.data,
+		log:           r.disk.stores.Log,
+		raft:          n.raft,
+		leadership:    n.leadership,
+		applied:       &d.progress,
+		divergences:   &d.divergences,
+		reads:         r.reads,
+		port:          n.port,
+		transport:     n.transport,
+	}
+	r.view.Lookout = peers.NewLookout(peers.Sources{
+		ID:      r.disk.data.ID,
+		Own:     n.own,
+		Book:    n.book,
+		Members: r.announcer.members,
+		Pinger:  n.gossip,
+		Asker:   n.caller,
+	})
 	r.leader = duties.New(r.view, r.cfg.leader(), d.seen, newHCLog(r.log), r.fail)
 	r.membership = newMembership(r)
 	r.leader.JoinsOtherCluster = r.membership.JoinsOtherCluster
@@ -158,7 +212,8 @@ func (r *Replica) createParts() error {
 	}
 	handleCalls(&n.handler, r)
 	close(n.port.Begun)
-	r.log.Info("replica started", "name", r.disk.data.Name, "id", r.disk.data.ID, "incarnation", r.journal.Incarnation(),
+	r.log.Info("replica started",
+		"name", r.disk.data.Name, "id", r.disk.data.ID, "incarnation", r.journal.Incarnation(),
 		"data_path", r.disk.data.Dir, "cluster_address", r.cfg.Listener.Addr(), "gossip_address", n.gossip.Address)
 	return nil
 }

@@ -48,7 +48,9 @@ func TestYoungerOrphansStay(t *testing.T) {
 // After the isolation timeout without a leader all nsqds were disconnected, so the grace begins again.
 func TestGraceRestartsAfterIsolation(t *testing.T) {
 	grace := pace.Of(3 * time.Second)
-	c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.ReplicaGrace, cfg.IsolationTimeout = grace, 500*time.Millisecond })
+	c := newTestCluster(t, 3, func(_ int, cfg *Config) {
+		cfg.ReplicaGrace, cfg.IsolationTimeout = grace, 500*time.Millisecond
+	})
 	c.raiseFormat()
 	nsqd := connect(t, c.replicas[0], 1)
 	nsqd.Ping()

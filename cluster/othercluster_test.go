@@ -13,7 +13,11 @@ import (
 
 // overwriteFirst returns a message from the leader of another cluster that replaces the first entry.
 func overwriteFirst(from string) *raft.AppendEntriesRequest {
-	return &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf(from), Term: 100, Entries: plainraft.EntriesOf(100, 1, 1)}
+	return &raft.AppendEntriesRequest{
+		RPCHeader: plainraft.HeaderOf(from),
+		Term:      100,
+		Entries:   plainraft.EntriesOf(100, 1, 1),
+	}
 }
 
 // A replica refuses the greeting of another cluster, and does not read the message. From its own cluster it would
@@ -40,10 +44,12 @@ func TestReplicaDoesNotObeyAnotherCluster(t *testing.T) {
 		}
 	}
 	if r.view.Raft.CurrentTerm() != term || r.view.Raft.LastIndex() != last || !r.view.Term().Own {
-		t.Errorf("term %d, was %d; %d entries, were %d; leads: %v", r.view.Raft.CurrentTerm(), term, r.view.Raft.LastIndex(), last, r.view.Term().Own)
+		t.Errorf("term %d, was %d; %d entries, were %d; leads: %v",
+			r.view.Raft.CurrentTerm(), term, r.view.Raft.LastIndex(), last, r.view.Term().Own)
 	}
 	beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("leader"), Term: 100}
-	if err := appendAs(t, r, wire.Peer{ID: "leader", Cluster: mine.Cluster}, mine.ID, beat); err != nil || r.view.Raft.CurrentTerm() < 100 {
+	if err := appendAs(t, r, wire.Peer{ID: "leader", Cluster: mine.Cluster}, mine.ID, beat); err != nil ||
+		r.view.Raft.CurrentTerm() < 100 {
 		t.Errorf("from its own cluster: error %v, term %d", err, r.view.Raft.CurrentTerm())
 	}
 }

@@ -53,8 +53,8 @@ func checkAlone(t *testing.T, last *Replica) {
 	}
 }
 
-// With an overlay, the last of three replicas goes on as an nsqlookupd would. When the others are back, all have what it
-// has said OK to, and none of its reads lacks it in between.
+// With an overlay, the last of three replicas goes on as an nsqlookupd would. When the others are
+// back, all have what it has said OK to, and none of its reads lacks it in between.
 func TestLastReplicaWithOverlay(t *testing.T) {
 	c := newTestCluster(t, 3, withOverlay)
 	register(t, session(t, c.replicas[2], 1), "old", "channel")
@@ -104,8 +104,8 @@ func TestLastReplicaWithOverlay(t *testing.T) {
 	}
 }
 
-// A replica that was cut off from a majority for longer than the grace is back. The others have dropped its nsqds meanwhile.
-// It lists them all the time, and in the end so do the others.
+// A replica that was cut off from a majority for longer than the grace is back. The others have
+// dropped its nsqds meanwhile. It lists them all the time, and in the end so do the others.
 func TestBackFromACutWithOverlay(t *testing.T) {
 	c := newTestCluster(t, 3, func(i int, cfg *Config) {
 		withOverlay(i, cfg)

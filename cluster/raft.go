@@ -52,16 +52,25 @@ func (r *Replica) startRaft() (err error) {
 	log, stable := raftStores(r)
 	log = n.transport.Retaining(log)
 	defer func() {
-		if p := recover(); p != nil { // the library panics if it cannot read an entry, though OpenStores has read all of them
+		// the library panics if it cannot read an entry, though OpenStores has read all of them
+		if p := recover(); p != nil {
 			err = storage.DataError(data.Dir, "cannot be read (%v): %s", p, storage.CheckDisk)
 		}
 	}()
-	registry := &raftFSM{registry: d.registry, progress: &d.progress, started: d.started, applied: d.applied, restored: d.restored, failed: r.fail}
+	registry := &raftFSM{
+		registry: d.registry,
+		progress: &d.progress,
+		started:  d.started,
+		applied:  d.applied,
+		restored: d.restored,
+		failed:   r.fail,
+	}
 	var newest *raft.SnapshotMeta
 	if list, err := r.disk.stores.Snapshots.List(); err == nil && len(list) > 0 { // after an error Raft does not start
 		newest = list[0]
 	}
-	started, err := raft.NewRaft(raftConfig(r, newRaftLogger(r.log, data, n.book)), r.measures.FSM(registry, newest), log, stable, r.disk.stores.Snapshots, n.transport)
+	started, err := raft.NewRaft(raftConfig(r, newRaftLogger(r.log, data, n.book)),
+		r.measures.FSM(registry, newest), log, stable, r.disk.stores.Snapshots, n.transport)
 	switch {
 	case errors.Is(registry.err, fsm.ErrTooNew):
 		return storage.DataError(data.Dir, "%w", registry.err)
@@ -70,7 +79,8 @@ func (r *Replica) startRaft() (err error) {
 	case err != nil:
 		return storage.DataError(data.Dir, "cannot start Raft: %w", err)
 	}
-	n.raft, n.servers, n.leadership = started, servers.NewConfiguration(data.ID, started, n.caller), servers.NewLeadership(data.ID, started)
+	n.raft, n.servers, n.leadership = started, servers.NewConfiguration(data.ID, started, n.caller),
+		servers.NewLeadership(data.ID, started)
 	r.lifecycle.atRelease(r.stopRaft)
 	n.transport.HoldFor(started)
 	return nil
@@ -87,13 +97,21 @@ func raftStores(r *Replica) (raft.LogStore, raft.StableStore) {
 		stores.Counted.Limits = hooks.limits
 	}
 	dir := r.disk.data.Dir
-	disk := &storage.DiskWatch{Dir: dir, Failed: r.fail, Limit: storage.WriteLimit, Space: stores.Space,
-		SoleVoter: func() bool { return isSoleVoter(r.network.transport) }}
+	disk := &storage.DiskWatch{
+		Dir:       dir,
+		Failed:    r.fail,
+		Limit:     storage.WriteLimit,
+		Space:     stores.Space,
+		SoleVoter: func() bool { return isSoleVoter(r.network.transport) },
+	}
 	t := r.network.transport
 	t.Disk, t.Log, t.Votes, t.Incoming.Dir = disk, stores.Log, stores.Stable, dir
 	watched := hooks.watched(&storage.WatchedLog{LogStore: r.measures.Log(below), DiskWatch: disk})
 	stores.RaftLog = watched
-	return &storage.SpaceGuard{LogStore: &storage.TruncationWatch{LogStore: watched, Dir: dir, Failed: r.fail, Space: stores.Space}, Space: stores.Space},
+	return &storage.SpaceGuard{
+			LogStore: &storage.TruncationWatch{LogStore: watched, Dir: dir, Failed: r.fail, Space: stores.Space},
+			Space:    stores.Space,
+		},
 		&storage.WatchedStable{StableStore: stores.Stable, DiskWatch: disk, Voted: r.network.elections.Voted}
 }
 

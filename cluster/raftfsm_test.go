@@ -53,7 +53,8 @@ func TestMachineTellsRefusals(t *testing.T) {
 		t.Errorf("answered %v, want a gap", got)
 	}
 	if l.told != 2 || l.progress.Load() != 3 || l.begins != 1 || len(l.failures) != 0 {
-		t.Errorf("told %d times, index %d, begun %d times, failures %v", l.told, l.progress.Load(), l.begins, l.failures)
+		t.Errorf("told %d times, index %d, begun %d times, failures %v",
+			l.told, l.progress.Load(), l.begins, l.failures)
 	}
 }
 
@@ -113,7 +114,8 @@ func TestMachineBatch(t *testing.T) {
 		}
 	}
 	last := entries[len(entries)-1].Index
-	if whole.registry.State().Fingerprint() != single.registry.State().Fingerprint() || whole.registry.State().Index() != last ||
+	if whole.registry.State().Fingerprint() != single.registry.State().Fingerprint() ||
+		whole.registry.State().Index() != last ||
 		whole.progress.Load() != last || whole.told != single.told || whole.begins != 1 {
 		t.Errorf("at %d, told %d times, begun %d times", whole.progress.Load(), whole.told, whole.begins)
 	}
@@ -122,7 +124,8 @@ func TestMachineBatch(t *testing.T) {
 		{Index: last + 2, Data: []byte("corrupt")},
 		{Index: last + 3, Data: journalEntry(2, 2, topicChange(99))},
 	})
-	if len(answers) != 3 || len(whole.failures) != 1 || whole.progress.Load() != last+1 || whole.registry.State().Index() != last+1 {
+	if len(answers) != 3 || len(whole.failures) != 1 || whole.progress.Load() != last+1 ||
+		whole.registry.State().Index() != last+1 {
 		t.Errorf("%d answers, failures %v, at %d", len(answers), whole.failures, whole.progress.Load())
 	}
 }
@@ -143,7 +146,8 @@ func TestMachineRestore(t *testing.T) {
 	if err := to.Restore(io.NopCloser(bytes.NewReader(sink.Bytes()))); err != nil {
 		t.Fatal(err)
 	}
-	if to.progress.Load() != 7 || to.restores != 1 || to.begins != 1 || string(to.registry.State().Topics()) != `{"topics":["t1"]}` {
+	if to.progress.Load() != 7 || to.restores != 1 || to.begins != 1 ||
+		string(to.registry.State().Topics()) != `{"topics":["t1"]}` {
 		t.Errorf("index %d, %d restores, topics %s", to.progress.Load(), to.restores, to.registry.State().Topics())
 	}
 	err = to.Restore(io.NopCloser(bytes.NewReader(sink.Bytes()[:sink.Len()-1])))

@@ -29,7 +29,8 @@ func TestRepeatLogger(t *testing.T) {
 		q.Warn("failed to contact quorum of nodes, stepping down")
 		q.Error("a disk fails", "peer", "a")
 	}
-	if s := lines(); strings.Count(s, "heartbeat") != 2 || strings.Count(s, "server-id") != 1 || strings.Count(s, "quorum") != 20 ||
+	if s := lines(); strings.Count(s, "heartbeat") != 2 || strings.Count(s, "server-id") != 1 ||
+		strings.Count(s, "quorum") != 20 ||
 		strings.Count(s, "disk") != 20 || strings.Contains(s, "left_out") {
 		t.Error(s)
 	}
@@ -79,7 +80,8 @@ func TestRefusedConnectionsDoNotFillTheLog(t *testing.T) {
 	stranger := wire.NewPort(noListener{}, fixedPeer(wire.Peer{ID: "stranger", Cluster: "another cluster"}), r.log)
 	defer stranger.Wait()
 	for range 20 {
-		if c, err := stranger.Dial(t.Context(), wire.KindRaft, r.view.Data.ID, r.view.Port.Listener.Addr().String()); err == nil {
+		if c, err := stranger.Dial(t.Context(), wire.KindRaft, r.view.Data.ID,
+			r.view.Port.Listener.Addr().String()); err == nil {
 			_ = c.Close()
 			t.Fatal("it was let in")
 		}
@@ -100,7 +102,8 @@ func TestAppendNames(t *testing.T) {
 		"id is too short":   {"0123456", "r1", nil},
 		"name is not known": {"0123456789", "", nil},
 	} {
-		if got := appendNames([]string{"x", "y"}, c.id, c.name); !slices.Equal(got, append([]string{"x", "y"}, c.want...)) {
+		if got := appendNames([]string{"x", "y"}, c.id, c.name); !slices.Equal(got,
+			append([]string{"x", "y"}, c.want...)) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

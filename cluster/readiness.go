@@ -18,14 +18,21 @@ func (r *Replica) Ready() (ok bool, reason string) {
 	return ok, reason
 }
 
-// readinessOf returns the results of Ready, and the kind of finding that says why the replica is not ready, "" for none.
+// readinessOf returns the results of Ready, and the kind of finding that says why the replica is
+// not ready, "" for none.
 func readinessOf(r *Replica) (ok bool, fault, reason string) {
 	f := readiness{
-		caughtUp: r.journal.Applied.Load() > 0, left: r.announcer.left.Load() && r.view.Data.Cluster() == "",
-		refused: r.membership.Refused(), removed: r.view.Removed(), refusal: r.refusesNsqds(),
-		diverges: r.dispatcher.diverges.Load(), stopped: r.view.Raft.State() == raft.Shutdown, overlay: r.overlay.On(),
-		joining: r.view.Role(r.view.Data.ID) == "joining",
-		age:     r.reads.Age(), isolation: r.cfg.IsolationTimeout,
+		caughtUp:  r.journal.Applied.Load() > 0,
+		left:      r.announcer.left.Load() && r.view.Data.Cluster() == "",
+		refused:   r.membership.Refused(),
+		removed:   r.view.Removed(),
+		refusal:   r.refusesNsqds(),
+		diverges:  r.dispatcher.diverges.Load(),
+		stopped:   r.view.Raft.State() == raft.Shutdown,
+		overlay:   r.overlay.On(),
+		joining:   r.view.Role(r.view.Data.ID) == "joining",
+		age:       r.reads.Age(),
+		isolation: r.cfg.IsolationTimeout,
 	}
 	if _, err := r.network.access.Closed(); err != nil && !r.network.router.isConnected() {
 		f.closed = err
@@ -81,7 +88,8 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 	case f.stopped:
 		return false, findings.NotReady, "is stopping"
 	case f.age > f.isolation && !f.overlay:
-		return false, findings.NoLeader, fmt.Sprintf("has not caught up with the leader for %s", f.age.Truncate(min(time.Second, f.isolation)))
+		return false, findings.NoLeader, fmt.Sprintf("has not caught up with the leader for %s",
+			f.age.Truncate(min(time.Second, f.isolation)))
 	case f.joining:
 		// Whatever replaces machines stops the next one when this one is ready.
 		return false, findings.NotReady, api.AwaitsPromotion

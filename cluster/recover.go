@@ -96,7 +96,11 @@ func inspect(dir string) (*Survivor, error) {
 	}
 	for _, server := range r.configuration.Servers {
 		known, _ := r.registry.State().Replica(string(server.ID))
-		s.Servers = append(s.Servers, Server{Name: known.Name, ID: string(server.ID), Votes: server.Suffrage == raft.Voter})
+		s.Servers = append(s.Servers, Server{
+			Name:  known.Name,
+			ID:    string(server.ID),
+			Votes: server.Suffrage == raft.Voter,
+		})
 	}
 	slices.SortFunc(s.Servers, func(a, b Server) int { return strings.Compare(a.Name, b.Name) })
 	return s, nil
@@ -149,8 +153,14 @@ func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logg
 	cfg := raft.DefaultConfig()
 	cfg.LocalID, cfg.NoLegacyTelemetry, cfg.Logger = raft.ServerID(d.ID), true, logging.HCLog(log, "raft")
 	var failure error
-	m := &raftFSM{registry: fsm.New(), progress: new(await.Progress), applied: func(*fsm.Outcome) {}, restored: func() {},
-		started: func() {}, failed: func(err error) { failure = err }}
+	m := &raftFSM{
+		registry: fsm.New(),
+		progress: new(await.Progress),
+		applied:  func(*fsm.Outcome) {},
+		restored: func() {},
+		started:  func() {},
+		failed:   func(err error) { failure = err },
+	}
 	_, transport := raft.NewInmemTransport("")
 	err = raft.RecoverCluster(cfg, m, stores.Log, stores.Stable, stores.Snapshots, transport, raft.Configuration{
 		Servers: []raft.Server{{ID: raft.ServerID(d.ID), Address: raft.ServerAddress(d.ID)}},

@@ -29,7 +29,8 @@ func TestRecoverOfOneThatHasLeft(t *testing.T) {
 	}
 	mustClose(t, r)
 	for _, dry := range []bool{true, false} {
-		if _, err := Recover(cfg.DataPath, dry, discard); err == nil || !strings.Contains(err.Error(), `take "reset" out`) {
+		if _, err := Recover(cfg.DataPath, dry, discard); err == nil ||
+			!strings.Contains(err.Error(), `take "reset" out`) {
 			t.Errorf("dry %v: %v", dry, err)
 		}
 	}
@@ -47,7 +48,8 @@ func TestRecoverForgetsTheOldCluster(t *testing.T) {
 	if _, err := Recover(dir, false, discard); err != nil {
 		t.Fatal(err)
 	}
-	if is := identityOf(t, dir); is.Cluster == old.Cluster || is.Cluster == "" || len(is.Peers) > 0 || is.Phase != storage.Member || is.ID != old.ID {
+	if is := identityOf(t, dir); is.Cluster == old.Cluster || is.Cluster == "" || len(is.Peers) > 0 ||
+		is.Phase != storage.Member || is.ID != old.ID {
 		t.Errorf("it is %+v, was %+v", is, old)
 	}
 }
@@ -66,9 +68,14 @@ func TestRecoverTellsTheNewestConfiguration(t *testing.T) {
 		if err := bolt.GetLog(last, &before); err != nil {
 			t.Fatal(err)
 		}
-		servers := []raft.Server{{ID: raft.ServerID(id.ID), Address: "a"}, {ID: "reader", Address: "r", Suffrage: raft.Nonvoter}}
-		entry := &raft.Log{Index: last + 1, Term: before.Term, Type: raft.LogConfiguration,
-			Data: raft.EncodeConfiguration(raft.Configuration{Servers: servers})}
+		servers := []raft.Server{{ID: raft.ServerID(id.ID), Address: "a"},
+			{ID: "reader", Address: "r", Suffrage: raft.Nonvoter}}
+		entry := &raft.Log{
+			Index: last + 1,
+			Term:  before.Term,
+			Type:  raft.LogConfiguration,
+			Data:  raft.EncodeConfiguration(raft.Configuration{Servers: servers}),
+		}
 		if err := bolt.StoreLog(entry); err != nil {
 			t.Fatal(err)
 		}

@@ -92,8 +92,8 @@ func (r *Replica) ID() string { return r.view.Data.ID }
 // Name returns the name of this replica, which is unique among the living replicas of a cluster.
 func (r *Replica) Name() string { return r.view.Data.Name }
 
-// Tombstone returns when this replica applied the tombstone with the given id, and when the tombstone ends. Both are the
-// zero time if there is none.
+// Tombstone returns when this replica applied the tombstone with the given id, and when the
+// tombstone ends. Both are the zero time if there is none.
 func (r *Replica) Tombstone(id uint64) (since, until time.Time) {
 	since = r.leader.Tombstones.Seen(id)
 	if !since.IsZero() {
@@ -137,9 +137,10 @@ func (r *Replica) Transfer(ctx context.Context, name string) (leader string, err
 	return r.leader.Transfer(ctx, name)
 }
 
-// Keyring changes the keys that the replicas of the cluster share, and returns their fingerprints. action is rotate, install,
-// use or remove, as in the help of 'lookupctl keyring', or "" for no change. Keyring may block for seconds. If its error is a
-// refusal (api.AsRefusal), nothing was changed.
+// Keyring changes the keys that the replicas of the cluster share, and returns their fingerprints.
+// action is rotate, install, use or remove, as in the help of 'lookupctl keyring', or "" for no
+// change. Keyring may block for seconds. If its error is a refusal (api.AsRefusal), nothing was
+// changed.
 func (r *Replica) Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error) {
 	return r.leader.Keyring(ctx, action, fingerprint)
 }

@@ -140,8 +140,11 @@ func TestManyRestarts(t *testing.T) {
 func quickSnapshots(t testing.TB, r *Replica) {
 	t.Helper()
 	err := r.view.Raft.ReloadConfig(raft.ReloadableConfig{
-		TrailingLogs: 3, SnapshotInterval: 5 * time.Millisecond, SnapshotThreshold: 10,
-		HeartbeatTimeout: r.cfg.RaftTimeout, ElectionTimeout: r.cfg.RaftTimeout,
+		TrailingLogs:      3,
+		SnapshotInterval:  5 * time.Millisecond,
+		SnapshotThreshold: 10,
+		HeartbeatTimeout:  r.cfg.RaftTimeout,
+		ElectionTimeout:   r.cfg.RaftTimeout,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -233,8 +236,11 @@ func TestSnapshotsUnderLoad(t *testing.T) {
 func compact(t testing.TB, r *Replica) {
 	t.Helper()
 	keep := raft.ReloadableConfig{
-		TrailingLogs: 1, SnapshotInterval: snapshotInterval, SnapshotThreshold: snapshotThreshold,
-		HeartbeatTimeout: r.cfg.RaftTimeout, ElectionTimeout: r.cfg.RaftTimeout,
+		TrailingLogs:      1,
+		SnapshotInterval:  snapshotInterval,
+		SnapshotThreshold: snapshotThreshold,
+		HeartbeatTimeout:  r.cfg.RaftTimeout,
+		ElectionTimeout:   r.cfg.RaftTimeout,
 	}
 	if err := r.view.Raft.ReloadConfig(keep); err != nil {
 		t.Fatal(err)

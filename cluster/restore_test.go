@@ -100,14 +100,22 @@ func TestRestoreThroughAnotherReplica(t *testing.T) {
 	c.checkSameState()
 
 	done := mustRestore(t, c.follower(), file, false)
-	expect := api.Restored{TopicsCreated: 2, ChannelsCreated: 2, TopicsRemoved: 1, ChannelsRemoved: 4, TopicsKept: 1, ChannelsKept: 1,
-		Index: done.Index}
+	expect := api.Restored{
+		TopicsCreated:   2,
+		ChannelsCreated: 2,
+		TopicsRemoved:   1,
+		ChannelsRemoved: 4,
+		TopicsKept:      1,
+		ChannelsKept:    1,
+		Index:           done.Index,
+	}
 	if done != expect {
 		t.Errorf("restored %+v, want %+v", done, expect)
 	}
 	c.checkSameState()
 	state := c.replicas[0].view.Registry.State()
-	if made := state.History(history.Filter{Topic: "made", Kind: history.TopicCreated, Limit: 1}); len(made) != 1 || made[0].Address != restorer.Address || made[0].Caller != restorer.Caller {
+	if made := state.History(history.Filter{Topic: "made", Kind: history.TopicCreated, Limit: 1}); len(made) != 1 ||
+		made[0].Address != restorer.Address || made[0].Caller != restorer.Caller {
 		t.Errorf("the history does not say who restored: %+v", made)
 	}
 	if got := contents(state); !sameTopics(got, want+"held(true)[held] ") {
@@ -174,7 +182,8 @@ func TestRestoreOfEphemeralNames(t *testing.T) {
 	endSession(s)
 	change(t, r, fsm.DeleteTopic(fsm.AllTopics))
 	done := mustRestore(t, r, file, false)
-	if got := contents(r.view.Registry.State()); got != "topic(true)[] " || done.TopicsCreated != 1 || done.ChannelsCreated != 0 {
+	if got := contents(r.view.Registry.State()); got != "topic(true)[] " || done.TopicsCreated != 1 ||
+		done.ChannelsCreated != 0 {
 		t.Errorf("contents %s, %+v", got, done)
 	}
 }
@@ -342,7 +351,14 @@ func TestRestoreCounts(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	want := api.Restored{TopicsCreated: 1, ChannelsCreated: 2, TopicsRemoved: 3, ChannelsRemoved: 1, TopicsKept: 1, ChannelsKept: 2}
+	want := api.Restored{
+		TopicsCreated:   1,
+		ChannelsCreated: 2,
+		TopicsRemoved:   3,
+		ChannelsRemoved: 1,
+		TopicsKept:      1,
+		ChannelsKept:    2,
+	}
 	if p.done.Restored != want {
 		t.Errorf("done %+v, want %+v", p.done, want)
 	}

@@ -61,8 +61,8 @@ func TestRestoreIsRepeatedAfterItsReplicaWasLost(t *testing.T) {
 // restoredTopics is a number of topics whose restore takes many entries of the log.
 const restoredTopics = 5000
 
-// newSlowCluster returns three replicas. After slow, each write of their logs takes long, so that a restore is not done before it is
-// disturbed. release ends that.
+// newSlowCluster returns three replicas. After slow, each write of their logs takes long, so that a
+// restore is not done before it is disturbed. release ends that.
 func newSlowCluster(t *testing.T) (c *testCluster, slow, release func()) {
 	t.Helper()
 	var gates []*gate

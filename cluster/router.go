@@ -39,8 +39,8 @@ func (r *router) Propose(entry []byte) func(context.Context) error {
 	return f.Propose(entry)
 }
 
-// connect returns a connection to the leader of a term. It dials if there is none, and gives up when the term ends, because that
-// replica may be suspended.
+// connect returns a connection to the leader of a term. It dials if there is none, and gives up
+// when the term ends, because that replica may be suspended.
 func (r *router) connect(term *servers.Term) (*wire.Forwarder, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -61,8 +61,9 @@ func (r *router) connect(term *servers.Term) (*wire.Forwarder, error) {
 	return f, nil
 }
 
-// closeAfter closes a connection when its term ends, so that its batches fail and are sent again. It does so even if no leader is
-// known then, because the connection may hang until TCP sends again.
+// closeAfter closes a connection when its term ends, so that its batches fail and are sent again.
+// It does so even if no leader is known then, because the connection may hang until TCP sends
+// again.
 func closeAfter(term *servers.Term, f *wire.Forwarder) {
 	select {
 	case <-term.Over:

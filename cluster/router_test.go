@@ -19,7 +19,9 @@ func TestDialToAFormerLeaderEnds(t *testing.T) {
 	}
 	defer func() { _ = silent.Close() }()
 	r, leader := c.follower(), c.leader()
-	r.view.Port.Book.Update(leader.ID(), func(known *peers.Record) { known.Addresses, known.Hint = []string{silent.Addr().String()}, "" })
+	r.view.Port.Book.Update(leader.ID(), func(known *peers.Record) {
+		known.Addresses, known.Hint = []string{silent.Addr().String()}, ""
+	})
 	over, done := make(chan struct{}), make(chan error, 1)
 	go func() {
 		_, err := (&router{view: r.view}).connect(&servers.Term{Leader: leader.ID(), Over: over})

@@ -11,9 +11,14 @@ func newOverlay(r *Replica) *overlay.Overlay {
 	if !r.cfg.Limits.Overlay {
 		return nil
 	}
-	return &overlay.Overlay{Log: r.log, Replica: r.disk.data.ID, Journal: r.journal, Registry: r.dispatcher.registry,
+	return &overlay.Overlay{
+		Log:      r.log,
+		Replica:  r.disk.data.ID,
+		Journal:  r.journal,
+		Registry: r.dispatcher.registry,
 		// A full disk is no lack of a majority.
-		Connected: func() bool { return r.disk.stores.Space.Full() != nil || r.reads.ConnectedToLeader() }}
+		Connected: func() bool { return r.disk.stores.Space.Full() != nil || r.reads.ConnectedToLeader() },
+	}
 }
 
 // newSessions returns the list of sessions, which stays empty until Open returns.
@@ -23,5 +28,7 @@ func newSessions(r *Replica) *journal.Sessions {
 	if l := r.cfg.Limits; l.Topics+l.ChannelsPerTopic+l.Registrations > 0 { // else each REGISTER would pay for it
 		cfg.Admit = r.admit
 	}
-	return journal.NewSessions(cfg, r.journal, r.disk.stores.Space, func() fsm.Kind { return journal.EndOf(r.endFacts()) })
+	return journal.NewSessions(cfg, r.journal, r.disk.stores.Space, func() fsm.Kind {
+		return journal.EndOf(r.endFacts())
+	})
 }

@@ -57,8 +57,14 @@ func newTestCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *testCl
 func newUnformedCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *testCluster {
 	t.Helper()
 	parallel.Test(t)
-	c := &testCluster{t: t, dir: t.TempDir(), replicas: make([]*Replica, n), alter: alter,
-		net: &testNet{cuts: make(map[[2]string]bool)}, log: &output.Text{}}
+	c := &testCluster{
+		t:        t,
+		dir:      t.TempDir(),
+		replicas: make([]*Replica, n),
+		alter:    alter,
+		net:      &testNet{cuts: make(map[[2]string]bool)},
+		log:      &output.Text{},
+	}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log("the replicas said:\n" + c.log.String())

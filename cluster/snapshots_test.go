@@ -45,10 +45,16 @@ func TestStartWithPartsOfSnapshots(t *testing.T) {
 	}
 	third := strings.Replace(older, "4-20-", "4-15-", 1) // all of it but what was removed
 	for name, leave := range map[string]func(dir string) error{
-		"an unfinished one":           func(dir string) error { return os.CopyFS(at(dir, "4-44-1.tmp"), os.DirFS(at(dir, newer))) },
-		"an empty one":                func(dir string) error { return os.Mkdir(at(dir, "4-44-1.tmp"), 0o755) },
-		"one without its state":       func(dir string) error { return copyMeta(at(dir, newer), at(dir, "4-44-1.tmp")) },
-		"a third, nothing removed":    func(dir string) error { return os.CopyFS(at(dir, third), os.DirFS(at(dir, older))) },
+		"an unfinished one": func(dir string) error {
+			return os.CopyFS(at(dir, "4-44-1.tmp"), os.DirFS(at(dir, newer)))
+		},
+		"an empty one": func(dir string) error { return os.Mkdir(at(dir, "4-44-1.tmp"), 0o755) },
+		"one without its state": func(dir string) error {
+			return copyMeta(at(dir, newer), at(dir, "4-44-1.tmp"))
+		},
+		"a third, nothing removed": func(dir string) error {
+			return os.CopyFS(at(dir, third), os.DirFS(at(dir, older)))
+		},
 		"a third, its meta removed":   func(dir string) error { return os.Mkdir(at(dir, third), 0o755) },
 		"the older is not there":      func(dir string) error { return os.RemoveAll(at(dir, older)) },
 		"the test of the permissions": func(dir string) error { return os.WriteFile(at(dir, "permTest"), nil, 0o644) },
@@ -67,7 +73,8 @@ func TestStartWithPartsOfSnapshots(t *testing.T) {
 			}
 			i := image{dir: dir, acked: storage.Entry{Index: 44, Term: 4}}
 			i.keeps(t, i.found(t))
-			if s, err := Recover(trees.Copy(t, dir), false, discard); err != nil || s.Registry.Fingerprint != final.states[44].Fingerprint().String() {
+			if s, err := Recover(trees.Copy(t, dir), false, discard); err != nil ||
+				s.Registry.Fingerprint != final.states[44].Fingerprint().String() {
 				t.Errorf("recovered %+v, error %v", s, err)
 			}
 			n := startCrashNode(t, dir, trailingLogs, nil, false)

@@ -39,12 +39,24 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 	}
 	state := r.view.Registry.State()
 	s := api.Status{
-		Name: r.view.Data.Name, ID: r.view.Data.ID, Version: r.cfg.Version,
-		ClusterID: r.view.Data.Cluster(), Role: r.view.Role(r.view.Data.ID), Reader: r.cfg.Reader, Term: r.view.Raft.CurrentTerm(),
-		Ready: ready, Reason: reason,
-		Progress:    api.Progress{CommitIndex: r.view.Raft.CommitIndex(), AppliedIndex: r.network.own.appliedIndex(), LastContactMS: r.network.own.lastContactMS()},
-		Incarnation: r.journal.Incarnation(), Divergences: r.dispatcher.divergences.Load(),
-		Addresses: r.Addresses(), Registry: registryStatus(state),
+		Name:      r.view.Data.Name,
+		ID:        r.view.Data.ID,
+		Version:   r.cfg.Version,
+		ClusterID: r.view.Data.Cluster(),
+		Role:      r.view.Role(r.view.Data.ID),
+		Reader:    r.cfg.Reader,
+		Term:      r.view.Raft.CurrentTerm(),
+		Ready:     ready,
+		Reason:    reason,
+		Progress: api.Progress{
+			CommitIndex:   r.view.Raft.CommitIndex(),
+			AppliedIndex:  r.network.own.appliedIndex(),
+			LastContactMS: r.network.own.lastContactMS(),
+		},
+		Incarnation: r.journal.Incarnation(),
+		Divergences: r.dispatcher.divergences.Load(),
+		Addresses:   r.Addresses(),
+		Registry:    registryStatus(state),
 	}
 	seen := r.view.Survey(ctx)
 	if own, listed := seen[s.ID]; listed {
@@ -120,19 +132,34 @@ func (r *Replica) memberStatus(survey map[string]peers.Seen) []api.Member {
 	return all
 }
 
-// isOver reports whether a replica was removed, or was never part of the cluster and is dead. added means that it was part of it. After
-// a removal, gossip may believe for some seconds that the replica lives.
+// isOver reports whether a replica was removed, or was never part of the cluster and is dead. added
+// means that it was part of it. After a removal, gossip may believe for some seconds that the
+// replica lives.
 func isOver(m api.Member, seen peers.Liveness, added bool) bool {
-	return m.Role == "none" && seen.State != peers.Alive && (added || seen.State == peers.Dead && m.Health == seen.Health)
+	return m.Role == "none" && seen.State != peers.Alive &&
+		(added || seen.State == peers.Dead && m.Health == seen.Health)
 }
 
 // memberOf returns the status of a replica. seen is the result of the last probe.
 func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 	known := r.view.Port.Book.Get(id)
-	s := api.Member{Name: r.view.NameOf(id), ID: id, Role: r.view.Role(id), Alive: seen.State == peers.Alive, Health: seen.Health,
-		AppliedIndex: seen.Stats.AppliedIndex, LastContactMS: -1, Version: known.Version, EntryFormat: known.Format, LogLevel: known.Format,
-		Addresses: known.LastKnown(), LedMS: seen.Stats.LedMS, ClusterTLS: seen.Stats.TLS, Key: seen.Stats.Key,
-		Fitness: api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.view.Port.Book.RoundTrip(id))}}
+	s := api.Member{
+		Name:          r.view.NameOf(id),
+		ID:            id,
+		Role:          r.view.Role(id),
+		Alive:         seen.State == peers.Alive,
+		Health:        seen.Health,
+		AppliedIndex:  seen.Stats.AppliedIndex,
+		LastContactMS: -1,
+		Version:       known.Version,
+		EntryFormat:   known.Format,
+		LogLevel:      known.Format,
+		Addresses:     known.LastKnown(),
+		LedMS:         seen.Stats.LedMS,
+		ClusterTLS:    seen.Stats.TLS,
+		Key:           seen.Stats.Key,
+		Fitness:       api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.view.Port.Book.RoundTrip(id))},
+	}
 	s.WithoutQuorum = seen.Stats.Report.WithoutQuorum
 	s.LookupsFail = seen.Stats.Report.LookupsFail
 	s.ClientTLS = seen.Stats.Report.ClientTLS
@@ -154,7 +181,8 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 	if seen.State != peers.Alive && seen.Stats.ID != "" { // only this replica does not reach it
 		s.Alive, s.Health, s.GoneMS = true, "healthy", 0
 	}
-	if last := seen.Last.TLS; s.ClusterTLS.Until.IsZero() && (s.ClusterTLS.Mode == "" || s.ClusterTLS.Mode == last.Mode) {
+	if last := seen.Last.TLS; s.ClusterTLS.Until.IsZero() &&
+		(s.ClusterTLS.Mode == "" || s.ClusterTLS.Mode == last.Mode) {
 		s.ClusterTLS = last
 	}
 	if s.Health == "healthy" && seen.Stats.Unready != "" {
@@ -171,7 +199,10 @@ func conflictsOf(s *fsm.State) []api.Conflict {
 		for _, claim := range c.Claims {
 			rep, _ := s.Replica(claim.Session.Replica)
 			conflict.Claims = append(conflict.Claims, api.Claim{
-				Hostname: claim.Info.Hostname, RemoteAddress: claim.Info.RemoteAddress, Replica: rep.Name})
+				Hostname:      claim.Info.Hostname,
+				RemoteAddress: claim.Info.RemoteAddress,
+				Replica:       rep.Name,
+			})
 		}
 		all = append(all, conflict)
 	}
@@ -182,10 +213,17 @@ func conflictsOf(s *fsm.State) []api.Conflict {
 func registryStatus(s *fsm.State) api.RegistryStatus {
 	c := s.Counts()
 	return api.RegistryStatus{
-		Conflicts: conflictsOf(s),
-		Index:     s.Index(), Fingerprint: s.Fingerprint().String(),
-		Topics: c.Topics, Channels: c.Channels, Producers: c.Producers,
-		Sessions: c.Sessions, Orphans: c.Orphans, Tombstones: c.Tombstones, EntryFormat: s.Format(), LogLevel: s.Format(),
+		Conflicts:   conflictsOf(s),
+		Index:       s.Index(),
+		Fingerprint: s.Fingerprint().String(),
+		Topics:      c.Topics,
+		Channels:    c.Channels,
+		Producers:   c.Producers,
+		Sessions:    c.Sessions,
+		Orphans:     c.Orphans,
+		Tombstones:  c.Tombstones,
+		EntryFormat: s.Format(),
+		LogLevel:    s.Format(),
 	}
 }
 
@@ -212,10 +250,19 @@ func (o *own) Stats() peers.Stats {
 	led, _ := term.Established()
 	lastTerm, _ := strconv.ParseUint(o.raft.Stats()["last_log_term"], 10, 64)
 	return peers.Stats{
-		ID: o.data.ID, Cluster: cluster, HasState: cluster != "",
-		LastIndex: o.raft.LastIndex(), LastTerm: lastTerm, AppliedIndex: o.appliedIndex(),
-		LastContactMS: o.lastContactMS(), Leader: term.Own, LedMS: led.Milliseconds(), Divergences: o.divergences.Load(),
-		WriteMS: o.transport.Disk.WriteTime().Milliseconds(), TLS: o.port.DescribeTLS(), Key: o.port.Keys.Get(cluster).Members.Used(),
+		ID:            o.data.ID,
+		Cluster:       cluster,
+		HasState:      cluster != "",
+		LastIndex:     o.raft.LastIndex(),
+		LastTerm:      lastTerm,
+		AppliedIndex:  o.appliedIndex(),
+		LastContactMS: o.lastContactMS(),
+		Leader:        term.Own,
+		LedMS:         led.Milliseconds(),
+		Divergences:   o.divergences.Load(),
+		WriteMS:       o.transport.Disk.WriteTime().Milliseconds(),
+		TLS:           o.port.DescribeTLS(),
+		Key:           o.port.Keys.Get(cluster).Members.Used(),
 	}
 }
 
@@ -234,8 +281,9 @@ func (o *own) appliedIndex() uint64 {
 	return appliedIndex(o.raft.AppliedIndex(), o.applied.Load(), o.log.GetLog)
 }
 
-// appliedIndex returns queued, the index up to which Raft has queued entries for the state machine, if all of them are applied. Those
-// after applied, the last that the state machine got, are Raft's own then. Otherwise it returns applied.
+// appliedIndex returns queued, the index up to which Raft has queued entries for the state machine,
+// if all of them are applied. Those after applied, the last that the state machine got, are Raft's
+// own then. Otherwise it returns applied.
 func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Log) error) uint64 {
 	for i := queued; i > applied; i-- {
 		var entry raft.Log
@@ -284,8 +332,8 @@ func lookupsFail(r *Replica) bool {
 	return r.journal.Applied.Load() == 0
 }
 
-// busyStart is how long a replica tells no round trips after its start. A process that starts takes longer to answer than its
-// links.
+// busyStart is how long a replica tells no round trips after its start. A process that starts takes
+// longer to answer than its links.
 const busyStart = 10 * time.Second
 
 // roundedUp returns a duration in milliseconds, which is 0 only for 0.

@@ -37,23 +37,65 @@ func TestStatus(t *testing.T) {
 	change(t, r, fsm.Tombstone("topic", "nsqd-1:4151"))
 	awaitApplied(t, r)
 	awaitFormat(t, r)
-	addresses := api.Addresses{TCP: "h:4160", HTTP: "h:4161", Cluster: r.view.Port.Listener.Addr().String(),
-		Gossip: r.view.Gossip.Address}
+	addresses := api.Addresses{
+		TCP:     "h:4160",
+		HTTP:    "h:4161",
+		Cluster: r.view.Port.Listener.Addr().String(),
+		Gossip:  r.view.Gossip.Address,
+	}
 	state := r.view.Registry.State()
 	term := r.view.Raft.CurrentTerm()
 	want := api.Status{
-		Name: "r1", ID: r.ID(), Version: "1.2.3", ClusterID: identityOf(t, cfg.DataPath).Cluster,
-		Role: "leader", Leader: "r1", Term: term, Ready: true, Progress: api.Progress{CommitIndex: state.Index(), AppliedIndex: state.Index()},
-		Incarnation: identityOf(t, cfg.DataPath).Incarnation, Addresses: addresses,
-		Registry: api.RegistryStatus{Index: state.Index(), Fingerprint: state.Fingerprint().String(),
-			Topics: 1, Channels: 1, Producers: 1, Sessions: 1, Tombstones: 1, EntryFormat: duties.KnownFormat, LogLevel: duties.KnownFormat, Conflicts: []api.Conflict{}},
-		Members: []api.Member{{Name: "r1", ID: r.ID(), Role: "leader", Alive: true, Health: "healthy",
-			AppliedIndex: state.Index(), Version: "1.2.3", EntryFormat: duties.KnownFormat, LogLevel: duties.KnownFormat, Addresses: addresses, ClusterTLS: api.ClusterTLS{Mode: "off"},
-			WithoutQuorum: "serve", Key: r.view.Port.Keys.Get(r.view.Data.Cluster()).Members.Used()}},
-		Verdict: api.Verdict{Findings: []api.Finding{}, Voting: api.Voting{Voters: 1, Able: 1, Needed: 1, Critical: []string{"r1"}}, Summary: api.Summary{Title: "All is well", Text: "One replica runs alone, so lookups end when it does. r1 leads."}},
+		Name:        "r1",
+		ID:          r.ID(),
+		Version:     "1.2.3",
+		ClusterID:   identityOf(t, cfg.DataPath).Cluster,
+		Role:        "leader",
+		Leader:      "r1",
+		Term:        term,
+		Ready:       true,
+		Progress:    api.Progress{CommitIndex: state.Index(), AppliedIndex: state.Index()},
+		Incarnation: identityOf(t, cfg.DataPath).Incarnation,
+		Addresses:   addresses,
+		Registry: api.RegistryStatus{
+			Index:       state.Index(),
+			Fingerprint: state.Fingerprint().String(),
+			Topics:      1,
+			Channels:    1,
+			Producers:   1,
+			Sessions:    1,
+			Tombstones:  1,
+			EntryFormat: duties.KnownFormat,
+			LogLevel:    duties.KnownFormat,
+			Conflicts:   []api.Conflict{},
+		},
+		Members: []api.Member{{
+			Name:          "r1",
+			ID:            r.ID(),
+			Role:          "leader",
+			Alive:         true,
+			Health:        "healthy",
+			AppliedIndex:  state.Index(),
+			Version:       "1.2.3",
+			EntryFormat:   duties.KnownFormat,
+			LogLevel:      duties.KnownFormat,
+			Addresses:     addresses,
+			ClusterTLS:    api.ClusterTLS{Mode: "off"},
+			WithoutQuorum: "serve",
+			Key:           r.view.Port.Keys.Get(r.view.Data.Cluster()).Members.Used(),
+		}},
+		Verdict: api.Verdict{
+			Findings: []api.Finding{},
+			Voting:   api.Voting{Voters: 1, Able: 1, Needed: 1, Critical: []string{"r1"}},
+			Summary: api.Summary{
+				Title: "All is well",
+				Text:  "One replica runs alone, so lookups end when it does. r1 leads.",
+			},
+		},
 	}
 	got := r.Status(t.Context())
-	for _, age := range []*int64{&got.LastContactMS, &got.Members[0].LastContactMS, &got.Members[0].LedMS, &got.Members[0].WriteMS} {
+	for _, age := range []*int64{&got.LastContactMS, &got.Members[0].LastContactMS,
+		&got.Members[0].LedMS, &got.Members[0].WriteMS} {
 		if *age < 0 || *age > time.Minute.Milliseconds() {
 			t.Errorf("it has led, or had caught up, for %d ms, or a write takes that long", *age)
 		}
@@ -175,9 +217,10 @@ func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
 		}
 	}
 	tell("a slow disk", func(s api.Status, m api.Member) bool {
-		return m.WriteMS >= storage.SlowWrite.Milliseconds() && slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
-			return f.Kind == findings.SlowDisk && slices.Equal(f.Where, []string{name}) && !f.Since.IsZero()
-		})
+		return m.WriteMS >= storage.SlowWrite.Milliseconds() &&
+			slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
+				return f.Kind == findings.SlowDisk && slices.Equal(f.Where, []string{name}) && !f.Since.IsZero()
+			})
 	})
 	logs[sick].AwaitLine(t, "the disk of "+name+" is slow")
 	eventually.True(t, eventually.Soon, "the log of the leader has it", func() error {
@@ -194,7 +237,8 @@ func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
 	})
 }
 
-// A removed replica is not shown any more, even while gossip believes that it lives. One that only looks for the cluster is.
+// A removed replica is not shown any more, even while gossip believes that it lives. One that only
+// looks for the cluster is.
 func TestIsOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		role  string
@@ -202,10 +246,14 @@ func TestIsOver(t *testing.T) {
 		added bool
 		want  bool
 	}{
-		"removed": {"none", peers.Unreachable, true, true}, "dead stranger": {"none", peers.Dead, false, true}, "dead voter": {"voter", peers.Dead, true, false},
-		"silent stranger": {"none", peers.Unreachable, false, false}, "removed, and alive": {"none", peers.Alive, true, false},
+		"removed":            {"none", peers.Unreachable, true, true},
+		"dead stranger":      {"none", peers.Dead, false, true},
+		"dead voter":         {"voter", peers.Dead, true, false},
+		"silent stranger":    {"none", peers.Unreachable, false, false},
+		"removed, and alive": {"none", peers.Alive, true, false},
 	} {
-		if got := isOver(api.Member{Role: c.role, Health: "h"}, peers.Liveness{State: c.state, Health: "h"}, c.added); got != c.want {
+		if got := isOver(api.Member{Role: c.role, Health: "h"}, peers.Liveness{State: c.state, Health: "h"},
+			c.added); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -212,8 +212,9 @@ func diskError(call string, cause syscall.Errno) error {
 	return &fs.PathError{Op: call, Path: storage.LogFile, Err: cause}
 }
 
-// A replica whose log fails or hangs ends with an error that says what to do, and the others go on. A write that hangs may reach the
-// disk later. When the replica ends, its network is cut too, because an ended process sends nothing.
+// A replica whose log fails or hangs ends with an error that says what to do, and the others go on.
+// A write that hangs may reach the disk later. When the replica ends, its network is cut too,
+// because an ended process sends nothing.
 func TestReplicaWithABadLogEnds(t *testing.T) {
 	c := newFaultyCluster(t, shortWriteLimit)
 	const failed, hung = "make room or replace the disk, then start again", "this replica ends so that others can lead"
@@ -223,8 +224,12 @@ func TestReplicaWithABadLogEnds(t *testing.T) {
 		hangs   bool
 		says    []string
 	}{
-		{"leader", func(func() error) error { return diskError("write", syscall.EIO) }, false, []string{"input/output error", failed}},
-		{"follower", func(write func() error) error { return errors.Join(diskError("fsync", syscall.EIO), write()) }, false,
+		{"leader", func(func() error) error {
+			return diskError("write", syscall.EIO)
+		}, false, []string{"input/output error", failed}},
+		{"follower", func(write func() error) error {
+			return errors.Join(diskError("fsync", syscall.EIO), write())
+		}, false,
 			[]string{"input/output error", failed}},
 		{"leader", lands, true, []string{"the disk hangs", hung}},
 		{"follower", isLost, true, []string{"the disk hangs", hung}},

@@ -35,8 +35,8 @@ func TestProcessOfTheLeaderEnds(t *testing.T) {
 	change(t, next, fsm.CreateTopic("after"))
 }
 
-// Connections end for other reasons too. Then the leader stays. On a busy machine there may be an election; then the next
-// leader is tried.
+// Connections end for other reasons too. Then the leader stays. On a busy machine there may be an
+// election; then the next leader is tried.
 func TestConnectionWithTheLeaderEnds(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	for range 5 {

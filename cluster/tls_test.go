@@ -128,7 +128,8 @@ func TestRotationOfTheCA(t *testing.T) {
 	}
 }
 
-// While TLS is not required, a replica with a wrong certificate takes part without it, until the certificate is replaced.
+// While TLS is not required, a replica with a wrong certificate takes part without it, until the
+// certificate is replaced.
 func TestWrongCertificateIsReplaced(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	files := []certs.Files{ca.Replica(t), ca.Replica(t), certstest.New(t, "another").Replica(t)}

@@ -45,7 +45,8 @@ func TestTombstone(t *testing.T) {
 	found := 0
 	r.view.Registry.State().Tombstones(func(e fsm.Event) bool {
 		found++
-		if at, until := r.Tombstone(e.ID); at.Before(before) || at.After(time.Now()) || until.Sub(at) != r.cfg.TombstoneLifetime {
+		if at, until := r.Tombstone(e.ID); at.Before(before) || at.After(time.Now()) ||
+			until.Sub(at) != r.cfg.TombstoneLifetime {
 			t.Errorf("tombstoned at %s", at)
 		}
 		return true

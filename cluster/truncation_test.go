@@ -31,10 +31,13 @@ func TestWriteFailsAfterATruncation(t *testing.T) {
 			dir := crashPath(t)
 			var ended error
 			fault := &plainraft.FaultLog{}
-			n := startCrashNodeOn(t, dir, crashOptions{trailing: trailingLogs, wrap: func(log raft.LogStore) raft.LogStore {
-				fault.LogStore = log
-				return &storage.TruncationWatch{LogStore: fault, Dir: dir, Failed: func(err error) { ended = err }}
-			}})
+			n := startCrashNodeOn(t, dir, crashOptions{
+				trailing: trailingLogs,
+				wrap: func(log raft.LogStore) raft.LogStore {
+					fault.LogStore = log
+					return &storage.TruncationWatch{LogStore: fault, Dir: dir, Failed: func(err error) { ended = err }}
+				},
+			})
 			n.append(final, 2, 1, 12, 12)
 			n.append(thirteen, 3, 13, 16, 12)
 			writes := 0

@@ -49,7 +49,8 @@ func TestLeftReplicaSaysSo(t *testing.T) {
 	left := c.reopen(i)
 	check := func() {
 		t.Helper()
-		if s := left.Status(t.Context()); s.Registry.Pending != 0 || !strings.Contains(s.Reason, "has left its cluster") {
+		if s := left.Status(t.Context()); s.Registry.Pending != 0 ||
+			!strings.Contains(s.Reason, "has left its cluster") {
 			t.Errorf("%d changes pending, not ready because it %q", s.Registry.Pending, s.Reason)
 		}
 		if err := left.refusesNsqds(); !errors.Is(err, api.ErrLeft) {

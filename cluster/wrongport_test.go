@@ -28,20 +28,22 @@ func TestJoinAtAWrongPort(t *testing.T) {
 	lookupd := answering(t, "\x00\x00\x00\x02OK")
 	newcomer := open(t, joiningAt(t, "127.0.0.1:1"))
 	for name, c := range map[string]struct{ address, want string }{
-		"HTTP":         {api.Listener.Addr().String(), "an HTTP port, no gossip port: join " + r.view.Gossip.Address},
-		"other HTTP":   {other.Listener.Addr().String(), "an HTTP port, no gossip port: gossip is on port 4163"},
-		"cluster port": {r.view.Port.Listener.Addr().String(), "the cluster port of a replica, no gossip port: join " + r.view.Gossip.Address},
-		"nsqd":         {nsqd, "the port of an nsqd for clients, no gossip port: gossip is on port 4163"},
-		"nsqlookupd":   {lookupd, "the port of a lookupd for nsqds, no gossip port: gossip is on port 4163"},
-		"nobody":       {"127.0.0.1:1", "no replica answers at gossip address"},
+		"HTTP":       {api.Listener.Addr().String(), "an HTTP port, no gossip port: join " + r.view.Gossip.Address},
+		"other HTTP": {other.Listener.Addr().String(), "an HTTP port, no gossip port: gossip is on port 4163"},
+		"cluster port": {r.view.Port.Listener.Addr().String(),
+			"the cluster port of a replica, no gossip port: join " + r.view.Gossip.Address},
+		"nsqd":       {nsqd, "the port of an nsqd for clients, no gossip port: gossip is on port 4163"},
+		"nsqlookupd": {lookupd, "the port of a lookupd for nsqds, no gossip port: gossip is on port 4163"},
+		"nobody":     {"127.0.0.1:1", "no replica answers at gossip address"},
 	} {
 		if err := joinError(newcomer, c.address); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error %v, want %q", name, err, c.want)
 		}
 	}
 	for address, want := range map[string]string{
-		r.view.Port.Listener.Addr().String(): "the cluster port of a replica, no gossip port: join " + r.view.Gossip.Address,
-		"no..name:4163":                      "no..name has no IP address", // which no name server is asked for
+		r.view.Port.Listener.Addr().String(): "the cluster port of a replica, no gossip port: join " +
+			r.view.Gossip.Address,
+		"no..name:4163": "no..name has no IP address", // which no name server is asked for
 	} {
 		wrong := open(t, joiningAt(t, address))
 		eventually.True(t, eventually.Soon, "what is wrong with -join is in the status", func() error {

@@ -18,8 +18,8 @@ const (
 	c = "c:4150"
 )
 
-// In a synctest bubble the clock stands still while any goroutine runs. So events that the tests expect without a sleep happen
-// at once.
+// In a synctest bubble the clock stands still while any goroutine runs. So events that the tests
+// expect without a sleep happen at once.
 
 func TestConnectsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -190,7 +190,8 @@ func TestStockLookupds(t *testing.T) {
 		}
 		consumer, _ := net.begin(t, nil)
 		consumer.expect("+"+a, "+"+b)
-		if got, want := net.takeRequests(), []string{"l1:4161/lookup", "l1:4161/watch", "l2:4161/lookup", "l2:4161/watch"}; !slices.Equal(got, want) {
+		if got, want := net.takeRequests(),
+			[]string{"l1:4161/lookup", "l1:4161/watch", "l2:4161/lookup", "l2:4161/watch"}; !slices.Equal(got, want) {
 			t.Errorf("requests %v", got)
 		}
 		net.set("l1", func(r *fakeReplica) { r.producers = []string{a, c} })
@@ -343,17 +344,31 @@ func TestConfig(t *testing.T) {
 		cfg  Config
 		want []string
 	}{
-		{Config{Topic: "t", Addresses: []string{"r1:4161", "http://r1:4161/", "https://r2/lookupd/", "[::1]:4161"}}, nil},
+		{Config{
+			Topic:     "t",
+			Addresses: []string{"r1:4161", "http://r1:4161/", "https://r2/lookupd/", "[::1]:4161"},
+		}, nil},
 		{Config{}, []string{"no address", "no topic"}},
 		{Config{Topic: "t", Addresses: []string{"", "ftp://r1", "http://r1/?x=y", "http://r1:x"}, Linger: -1},
-			[]string{`"http://" is not like`, `"ftp://r1" is not like`, `"http://r1/?x=y" is not like`, "invalid port", "negative"}},
-		{Config{Topic: "t", Addresses: []string{"r1"}, Client: &http.Client{Timeout: time.Minute}}, []string{"would end streams"}},
-		{Config{Topic: "t", Addresses: []string{"r1"}, Client: &http.Client{}, TLS: Files{CA: "/none"}}, []string{"either Client or TLS", "/none"}},
+			[]string{`"http://" is not like`, `"ftp://r1" is not like`, `"http://r1/?x=y" is not like`,
+				"invalid port", "negative"}},
+		{Config{
+			Topic:     "t",
+			Addresses: []string{"r1"},
+			Client:    &http.Client{Timeout: time.Minute},
+		}, []string{"would end streams"}},
+		{Config{
+			Topic:     "t",
+			Addresses: []string{"r1"},
+			Client:    &http.Client{},
+			TLS:       Files{CA: "/none"},
+		}, []string{"either Client or TLS", "/none"}},
 		{Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{Cert: "cert.pem"}}, []string{"go together"}},
 	} {
 		d, err := New(test.cfg)
 		if len(test.want) == 0 {
-			if err != nil || !slices.Equal(d.addresses, []string{"http://r1:4161", "https://r2/lookupd", "http://[::1]:4161"}) {
+			if err != nil ||
+				!slices.Equal(d.addresses, []string{"http://r1:4161", "https://r2/lookupd", "http://[::1]:4161"}) {
 				t.Errorf("%v, %v", d, err)
 			}
 			continue

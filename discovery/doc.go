@@ -9,8 +9,9 @@
 //
 // # Goroutines
 //
-// Run has one goroutine that follows a replica, and one for each address while it follows none. It has up to 64 more,
-// one for each ConnectToNSQD that is in progress. It waits for all of them before it returns. Publishers has none of its own.
+// Run has one goroutine that follows a replica, and one for each address while it follows none. It
+// has up to 64 more, one for each ConnectToNSQD that is in progress. It waits for all of them
+// before it returns. Publishers has none of its own.
 //
 // # Guarantees
 //

@@ -40,7 +40,10 @@ func TestEvents(t *testing.T) {
 		{"cut off in a line", "event: a\ndata: 1", nil},
 		{"long", "event: a\ndata: " + long + "\n\n", []string{"a " + long}},
 	} {
-		for way, r := range map[string]io.Reader{"whole": strings.NewReader(test.text), "in bytes": iotest.OneByteReader(strings.NewReader(test.text))} {
+		for way, r := range map[string]io.Reader{
+			"whole":    strings.NewReader(test.text),
+			"in bytes": iotest.OneByteReader(strings.NewReader(test.text)),
+		} {
 			got, err := readAll(r)
 			if !errors.Is(err, io.EOF) || !slices.Equal(got, test.want) {
 				t.Errorf("%s %s: %.100q, %v", test.name, way, got, err)

@@ -42,8 +42,15 @@ type fakeConsumer struct {
 }
 
 func newFakeConsumer(t *testing.T) *fakeConsumer {
-	return &fakeConsumer{t: t, connected: map[string]bool{}, busy: map[string]bool{}, refuses: map[string]bool{},
-		hangs: map[string]chan struct{}{}, attempts: map[string]int{}, remembered: map[string]bool{}}
+	return &fakeConsumer{
+		t:          t,
+		connected:  map[string]bool{},
+		busy:       map[string]bool{},
+		refuses:    map[string]bool{},
+		hangs:      map[string]chan struct{}{},
+		attempts:   map[string]int{},
+		remembered: map[string]bool{},
+	}
 }
 
 func (c *fakeConsumer) enter(address string) (hang chan struct{}) {
@@ -173,7 +180,8 @@ func (n *fakeNet) RoundTrip(r *http.Request) (*http.Response, error) {
 		return respond(r, replica.status, "text/plain", io.NopCloser(strings.NewReader("sorry"))), nil
 	case r.URL.Path == "/lookup" && replica.producers == nil,
 		r.URL.Path == "/watch" && replica.stock:
-		return respond(r, http.StatusNotFound, "application/json", io.NopCloser(strings.NewReader(`{"message":"X"}`))), nil
+		return respond(r, http.StatusNotFound, "application/json",
+			io.NopCloser(strings.NewReader(`{"message":"X"}`))), nil
 	case r.URL.Path == "/lookup":
 		resp := respond(r, http.StatusOK, "application/json", io.NopCloser(strings.NewReader(replica.answer("{"))))
 		if replica.contact != "" {
@@ -195,8 +203,13 @@ func (n *fakeNet) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func respond(r *http.Request, status int, kind string, body io.ReadCloser) *http.Response {
-	return &http.Response{StatusCode: status, Status: http.StatusText(status), Request: r,
-		Header: http.Header{"Content-Type": {kind}}, Body: body}
+	return &http.Response{
+		StatusCode: status,
+		Status:     http.StatusText(status),
+		Request:    r,
+		Header:     http.Header{"Content-Type": {kind}},
+		Body:       body,
+	}
 }
 
 // answer returns the answer to /lookup, or the part of an event after its index.
@@ -204,7 +217,8 @@ func (r *fakeReplica) answer(begin string) string {
 	var producers []string
 	for _, address := range r.producers {
 		host, port, _ := strings.Cut(address, ":")
-		producers = append(producers, fmt.Sprintf(`{"broadcast_address":%q,"tcp_port":%s,"http_port":4151}`, host, port))
+		producers = append(producers,
+			fmt.Sprintf(`{"broadcast_address":%q,"tcp_port":%s,"http_port":4151}`, host, port))
 	}
 	return begin + `"channels":[],"producers":[` + strings.Join(producers, ",") + `]}`
 }

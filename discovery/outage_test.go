@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestAddressesThatHang: addresses that hang delay neither the start nor the change to another replica. The same holds for
-// stock nsqlookupds.
+// TestAddressesThatHang: addresses that hang delay neither the start nor the change to another
+// replica. The same holds for stock nsqlookupds.
 func TestAddressesThatHang(t *testing.T) {
 	for _, stock := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -70,7 +70,8 @@ func TestAfterAnOutage(t *testing.T) {
 	}
 }
 
-// TestAStaleAnswerDisconnectsNoNsqd: a replica without a leader may not list all producers, so its list disconnects none.
+// TestAStaleAnswerDisconnectsNoNsqd: a replica without a leader may not list all producers, so its
+// list disconnects none.
 func TestAStaleAnswerDisconnectsNoNsqd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
@@ -78,7 +79,9 @@ func TestAStaleAnswerDisconnectsNoNsqd(t *testing.T) {
 		consumer, _ := net.begin(t, nil)
 		consumer.expect("+"+a, "+"+b)
 		net.set("r1", func(r *fakeReplica) { r.down = true })
-		net.set("r1", func(r *fakeReplica) { r.down, r.stock, r.contact, r.producers = false, true, "60000", []string{a} })
+		net.set("r1", func(r *fakeReplica) {
+			r.down, r.stock, r.contact, r.producers = false, true, "60000", []string{a}
+		})
 		time.Sleep(time.Hour)
 		consumer.expect()
 		net.set("r1", func(r *fakeReplica) { r.contact = "100" })

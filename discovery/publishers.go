@@ -19,7 +19,8 @@ const (
 	// publishersWait is how long a replica may hold a request while nothing changes. A replica whose machine has died
 	// is given up after that time and requestTimeout.
 	publishersWait = 10 * time.Second
-	// publishersPause is the shortest time between two requests, because the nsqds of a large fleet change all the time.
+	// publishersPause is the shortest time between two requests, because the nsqds of a large fleet
+	// change all the time.
 	publishersPause = time.Second
 	// publishersStale is how old an answer may be.
 	publishersStale = 5 * time.Second
@@ -51,19 +52,25 @@ type absence struct {
 	until  time.Time
 }
 
-// NewPublishers returns a Publishers, or an error that lists all mistakes in the configuration. It uses the fields Addresses,
-// Topic, Token, TLS, Client and Logger. Nsqds that have the topic already are preferred, because consumers know them. With the
-// topic "" all are alike. It starts no goroutine.
+// NewPublishers returns a Publishers, or an error that lists all mistakes in the configuration. It
+// uses the fields Addresses, Topic, Token, TLS, Client and Logger. Nsqds that have the topic
+// already are preferred, because consumers know them. With the topic "" all are alike. It starts no
+// goroutine.
 func NewPublishers(cfg Config) (*Publishers, error) {
 	d, err := newDiscovery(cfg)
 	if err != nil {
 		return nil, err
 	}
-	return &Publishers{source: newSource(d, nil), known: make(chan struct{}), absent: make(map[string]absence), turn: rand.IntN(1 << 20)}, nil
+	return &Publishers{
+		source: newSource(d, nil),
+		known:  make(chan struct{}),
+		absent: make(map[string]absence),
+		turn:   rand.IntN(1 << 20),
+	}, nil
 }
 
-// Run keeps the list fresh until ctx ends, and returns the cause of that end. A change arrives within about a second. While no
-// replica answers, the list stays as it is. Call Run once.
+// Run keeps the list fresh until ctx ends, and returns the cause of that end. A change arrives
+// within about a second. While no replica answers, the list stays as it is. Call Run once.
 func (p *Publishers) Run(ctx context.Context) error {
 	if p.source.d.cfg.Client == nil {
 		defer p.source.client.CloseIdleConnections()
@@ -116,7 +123,8 @@ func (p *Publishers) ask(ctx context.Context, base, after string) (next string, 
 		return "", err
 	}
 	index, cluster := resp.Header.Get("X-Raftlookup-Index"), resp.Header.Get("X-Raftlookup-Cluster")
-	return "&index=" + url.QueryEscape(index) + "&cluster=" + url.QueryEscape(cluster) + "&wait=" + publishersWait.String(), nil
+	return "&index=" + url.QueryEscape(index) + "&cluster=" + url.QueryEscape(cluster) + "&wait=" +
+		publishersWait.String(), nil
 }
 
 // take replaces the list.
@@ -155,9 +163,10 @@ func (p *Publishers) take(body []byte) error {
 	return nil
 }
 
-// Addresses returns the TCP addresses of the nsqds, host:port, in the order in which a program should try them. Those that have
-// the topic come first, beginning with another one at each call. Those that have failed lately come last. It does not block, and
-// returns none before the first answer of a replica.
+// Addresses returns the TCP addresses of the nsqds, host:port, in the order in which a program
+// should try them. Those that have the topic come first, beginning with another one at each call.
+// Those that have failed lately come last. It does not block, and returns none before the first
+// answer of a replica.
 func (p *Publishers) Addresses() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -177,8 +186,8 @@ func (p *Publishers) Addresses() []string {
 	return append(well, failed...)
 }
 
-// Failed says that an nsqd has not taken a message. Addresses then returns it last for a while: a second after the first
-// failure, and up to a minute after several in a row.
+// Failed says that an nsqd has not taken a message. Addresses then returns it last for a while: a
+// second after the first failure, and up to a minute after several in a row.
 func (p *Publishers) Failed(address string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -193,9 +202,10 @@ func (p *Publishers) Worked(address string) {
 	delete(p.absent, address)
 }
 
-// Publish calls send with the address of one nsqd after another, until send returns nil or ctx ends. It returns all errors of
-// send, or ErrNoPublisher if there is no nsqd. Before the first answer of a replica it waits for that. An nsqd may have taken a
-// message although send has returned an error, so consumers may get the message twice.
+// Publish calls send with the address of one nsqd after another, until send returns nil or ctx
+// ends. It returns all errors of send, or ErrNoPublisher if there is no nsqd. Before the first
+// answer of a replica it waits for that. An nsqd may have taken a message although send has
+// returned an error, so consumers may get the message twice.
 func (p *Publishers) Publish(ctx context.Context, send func(address string) error) error {
 	select {
 	case <-p.known:

@@ -51,13 +51,15 @@ func (p *pool) takeRequests() int {
 
 func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	q := r.URL.Query()
-	if r.URL.Path != "/publishers" || q.Get("topic") != "orders" || q.Get("max_stale") == "" || r.Header.Get("Authorization") != "Bearer secret" {
+	if r.URL.Path != "/publishers" || q.Get("topic") != "orders" || q.Get("max_stale") == "" ||
+		r.Header.Get("Authorization") != "Bearer secret" {
 		p.t.Errorf("request %s, %v", r.URL, r.Header)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.requests++
-	if wait, err := time.ParseDuration(q.Get("wait")); err == nil && q.Get("cluster") == "c1" && q.Get("index") == fmt.Sprint(p.index) {
+	if wait, err := time.ParseDuration(q.Get("wait")); err == nil && q.Get("cluster") == "c1" &&
+		q.Get("index") == fmt.Sprint(p.index) {
 		changed := p.changed
 		p.mu.Unlock()
 		select {
@@ -68,13 +70,16 @@ func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
 		p.mu.Lock()
 	}
 	if p.down[r.URL.Hostname()] {
-		return respond(r, http.StatusServiceUnavailable, "application/json", io.NopCloser(strings.NewReader(`{"message":"NOT_READY"}`))), nil
+		return respond(r, http.StatusServiceUnavailable, "application/json",
+			io.NopCloser(strings.NewReader(`{"message":"NOT_READY"}`))), nil
 	}
 	var rows []string
 	for i, address := range append(slices.Clone(p.having), p.others...) {
-		rows = append(rows, fmt.Sprintf(`{"broadcast_address":%q,"tcp_port":4150,"http_port":4151,"has_topic":%v}`, address, i < len(p.having)))
+		rows = append(rows, fmt.Sprintf(`{"broadcast_address":%q,"tcp_port":4150,"http_port":4151,"has_topic":%v}`,
+			address, i < len(p.having)))
 	}
-	resp := respond(r, http.StatusOK, "application/json", io.NopCloser(strings.NewReader(`{"publishers":[`+strings.Join(rows, ",")+`]}`)))
+	resp := respond(r, http.StatusOK, "application/json",
+		io.NopCloser(strings.NewReader(`{"publishers":[`+strings.Join(rows, ",")+`]}`)))
 	resp.Header.Set("X-Raftlookup-Index", fmt.Sprint(p.index))
 	resp.Header.Set("X-Raftlookup-Cluster", "c1")
 	return resp, nil
@@ -83,7 +88,12 @@ func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
 // begin runs Publishers until the test ends.
 func (p *pool) begin() *Publishers {
 	p.t.Helper()
-	list, err := NewPublishers(Config{Addresses: []string{"r1:4161", "r2:4161", "r3:4161"}, Topic: "orders", Token: "secret", Client: &http.Client{Transport: p}})
+	list, err := NewPublishers(Config{
+		Addresses: []string{"r1:4161", "r2:4161", "r3:4161"},
+		Topic:     "orders",
+		Token:     "secret",
+		Client:    &http.Client{Transport: p},
+	})
 	if err != nil {
 		p.t.Fatal(err)
 	}

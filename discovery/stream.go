@@ -58,7 +58,8 @@ func (s *source) open(ctx, searching context.Context, srv *server) (*stream, err
 func (s *source) begin(t *stream) error {
 	// Five heartbeats in the time of two Silences, so that one may be late.
 	beat := s.d.cfg.Silence * 2 / 5
-	resp, err := s.get(t.ctx, t.from.base+"/watch", "&max_stale="+maxStale+"&heartbeat="+beat.String(), "text/event-stream")
+	resp, err := s.get(t.ctx, t.from.base+"/watch", "&max_stale="+maxStale+"&heartbeat="+beat.String(),
+		"text/event-stream")
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
 )
 
-// Files names PEM files for replicas with TLS. They are read again for each connection, so they may be replaced at any time.
+// Files names PEM files for replicas with TLS. They are read again for each connection, so they may
+// be replaced at any time.
 type Files struct {
 	// CA has the CAs that the certificates of the replicas are signed by. Without it, those of the system count.
 	CA string
@@ -42,11 +43,15 @@ func (f Files) config() (*tls.Config, error) {
 	return c, nil
 }
 
-// newClient returns a client that connects with the files. It uses no proxy if there are any, because http.Transport would
-// speak TLS through a proxy without them.
+// newClient returns a client that connects with the files. It uses no proxy if there are any,
+// because http.Transport would speak TLS through a proxy without them.
 func (f Files) newClient() *http.Client {
 	dialer := &net.Dialer{Timeout: requestTimeout}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: requestTimeout}
+	transport := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         dialer.DialContext,
+		TLSHandshakeTimeout: requestTimeout,
+	}
 	if f != (Files{}) {
 		transport.Proxy = nil
 		transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -67,7 +67,9 @@ func TestLongAbsence(t *testing.T) {
 	}
 	c.startAll(t, away[0], away[1], stay[0]) // the majority needs the stopped ones
 	c.startAll(t, stay[1:]...)
-	if err := c.everywhere(func(l *lookupd) error { return errors.Join(l.hasTopic("before"), l.hasTopic("meanwhile")) }); err != nil {
+	if err := c.everywhere(func(l *lookupd) error {
+		return errors.Join(l.hasTopic("before"), l.hasTopic("meanwhile"))
+	}); err != nil {
 		t.Error(err)
 	}
 }

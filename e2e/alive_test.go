@@ -46,7 +46,9 @@ func TestAliveAgrees(t *testing.T) {
 	for _, r := range c.up() { // a busy machine may need more than one request
 		eventually(t, beforeGossip, func() error { return r.aliveAt(killed.name, false) })
 	}
-	eventually(t, beforeGossip, func() error { return c.up()[0].post("/cluster/remove?name=" + url.QueryEscape(killed.name)) })
+	eventually(t, beforeGossip, func() error {
+		return c.up()[0].post("/cluster/remove?name=" + url.QueryEscape(killed.name))
+	})
 	if took := time.Since(began); took > beforeGossip {
 		t.Logf("this took %s: gossip may have noticed", took)
 	}

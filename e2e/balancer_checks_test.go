@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// haproxySettings has two balancers in front of one port for nsqds. They send version 1 and version 2 of the PROXY protocol, also in
-// their checks.
+// haproxySettings has two balancers in front of one port for nsqds. They send version 1 and version
+// 2 of the PROXY protocol, also in their checks.
 const haproxySettings = `
 defaults
   mode tcp
@@ -38,7 +38,8 @@ func TestChecksOfHAProxy(t *testing.T) {
 	}
 	l := startRaftlookupd(t, "-proxy-protocol-from", "127.0.0.0/8", "-allow-nsqd", "10.0.0.0/8")
 	file, balancers := filepath.Join(t.TempDir(), "haproxy.cfg"), []string{freeAddress(t), freeAddress(t)}
-	if err := os.WriteFile(file, fmt.Appendf(nil, haproxySettings, balancers[0], balancers[1], l.tcp), 0o600); err != nil {
+	if err := os.WriteFile(file, fmt.Appendf(nil, haproxySettings, balancers[0], balancers[1], l.tcp),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	proxy := startProcess(t, "haproxy", bin, "-db", "-f", file)

@@ -13,8 +13,9 @@ import (
 	"testing"
 )
 
-// balancerOf returns the configuration for a load balancer in docs/deploying.md, with other addresses: those of ready for the first
-// replica there, of unready for the others, and free ones for clients.
+// balancerOf returns the configuration for a load balancer in docs/deploying.md, with other
+// addresses: those of ready for the first replica there, of unready for the others, and free ones
+// for clients.
 func balancerOf(t *testing.T, program string, ready, unready *replica) (config, tcp, http string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
@@ -54,10 +55,12 @@ func readyAndNot(t *testing.T) (ready, unready *replica) {
 	return ready, unready
 }
 
-// servesAll returns an error unless 12 requests in a row are answered 200, which is more than one round over all replicas.
+// servesAll returns an error unless 12 requests in a row are answered 200, which is more than one
+// round over all replicas.
 func servesAll(l *lookupd) error {
 	for range 12 {
-		if a, err := request(l.client, http.MethodGet, "http://"+l.http+"/topics", ""); err != nil || a.Status != http.StatusOK {
+		if a, err := request(l.client, http.MethodGet, "http://"+l.http+"/topics", ""); err != nil ||
+			a.Status != http.StatusOK {
 			return errors.Join(err, fmt.Errorf("%d %s", a.Status, a.Body))
 		}
 	}
@@ -71,7 +74,8 @@ func TestHAProxy(t *testing.T) {
 	for _, check := range []string{"httpchk GET /readyz", "httpchk /readyz"} {
 		config, tcp, http := balancerOf(t, "haproxy", ready, unready)
 		file := filepath.Join(t.TempDir(), "haproxy.cfg")
-		if err := os.WriteFile(file, []byte(strings.ReplaceAll(config, "httpchk GET /readyz", check)), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(strings.ReplaceAll(config, "httpchk GET /readyz", check)),
+			0o600); err != nil {
 			t.Fatal(err)
 		}
 		proxy := startProcess(t, "haproxy", "haproxy", "-db", "-f", file)
@@ -94,8 +98,11 @@ func TestHAProxy(t *testing.T) {
 		}
 		got, err := ready.lookup("t" + fmt.Sprint(len(check)))
 		for _, name := range want {
-			if err != nil || !slices.ContainsFunc(got.Producers, func(p producer) bool { return p.BroadcastAddress == name }) {
-				t.Errorf("option %s: %s is not at the replica that is ready: %v, %v", check, name, keys(got.Producers), err)
+			if err != nil || !slices.ContainsFunc(got.Producers, func(p producer) bool {
+				return p.BroadcastAddress == name
+			}) {
+				t.Errorf("option %s: %s is not at the replica that is ready: %v, %v",
+					check, name, keys(got.Producers), err)
 			}
 		}
 	}

@@ -33,23 +33,62 @@ func setupsThatServe() []setup {
 		return append([]string{"-tcp-address=TCP", "-http-address=HTTP", "-broadcast-address=127.0.0.1"}, more...)
 	}
 	return []setup{
-		{name: "a key with a dash", file: "log-level = \"info\"\n" + addressesInFile, warns: "line 1: log-level: taken as log_level"},
-		{name: "keys of others", file: addressesInFile + "pid_dir = \"/run/x\"\nmax_topics_per_user = 3\n", warns: "pid_dir (line 3), max_topics_per_user (line 4)"},
-		{name: "tables of others", file: addressesInFile + "[nsqd]\ndata_path = \"/x\"\n[a.b.c]\nd = [{e = 1}]\n", warns: "nsqd (line 3), a (line 5)"},
-		{name: "milliseconds", file: "replica_grace = 45000\n" + addressesInFile, warns: `replica_grace: 45000 has no unit and means 45s`},
+		{
+			name:  "a key with a dash",
+			file:  "log-level = \"info\"\n" + addressesInFile,
+			warns: "line 1: log-level: taken as log_level",
+		},
+		{
+			name:  "keys of others",
+			file:  addressesInFile + "pid_dir = \"/run/x\"\nmax_topics_per_user = 3\n",
+			warns: "pid_dir (line 3), max_topics_per_user (line 4)",
+		},
+		{
+			name:  "tables of others",
+			file:  addressesInFile + "[nsqd]\ndata_path = \"/x\"\n[a.b.c]\nd = [{e = 1}]\n",
+			warns: "nsqd (line 3), a (line 5)",
+		},
+		{
+			name:  "milliseconds",
+			file:  "replica_grace = 45000\n" + addressesInFile,
+			warns: `replica_grace: 45000 has no unit and means 45s`,
+		},
 		{name: "a byte order mark", file: "\ufeff" + addressesInFile},
 		{name: "a switch and a word", args: flags("--verbose", "true"), warns: "write --verbose=true"},
 		{name: "a word", args: flags("start"), warns: `["start"]`},
-		{name: "what a shell would do", args: flags(">>/var/log/lookup.log", "2>&1", "&"), warns: `[">>/var/log/lookup.log" "2>&1" "&"]`},
+		{
+			name:  "what a shell would do",
+			args:  flags(">>/var/log/lookup.log", "2>&1", "&"),
+			warns: `[">>/var/log/lookup.log" "2>&1" "&"]`,
+		},
 		{name: "an empty word", args: flags(""), warns: `[""]`},
 		{name: "an empty value", args: flags("--broadcast-address="), warns: "--broadcast-address: is empty"},
 		{name: "an empty file name", args: flags("-config=", "/etc/none.cfg"), warns: `["/etc/none.cfg"]`},
-		{name: "the program's name twice", args: append([]string{"/nsqlookupd"}, flags()...), warns: `["/nsqlookupd"]`, oursOnly: true},
-		{name: "quotes of an env file", args: flags(), env: []string{`RAFTLOOKUPD_TOMBSTONE_LIFETIME="30s"`}, warns: "RAFTLOOKUPD_TOMBSTONE_LIFETIME: the quotes"},
-		{name: "a link of Docker", args: flags(), env: []string{"RAFTLOOKUPD_NAME=/web/raftlookupd", "RAFTLOOKUPD_PORT_4160_TCP=tcp://172.17.0.2:4160", "RAFTLOOKUPD_ENV_PATH=/bin"}},
+		{
+			name:     "the program's name twice",
+			args:     append([]string{"/nsqlookupd"}, flags()...),
+			warns:    `["/nsqlookupd"]`,
+			oursOnly: true,
+		},
+		{
+			name:  "quotes of an env file",
+			args:  flags(),
+			env:   []string{`RAFTLOOKUPD_TOMBSTONE_LIFETIME="30s"`},
+			warns: "RAFTLOOKUPD_TOMBSTONE_LIFETIME: the quotes",
+		},
+		{
+			name: "a link of Docker",
+			args: flags(),
+			env: []string{"RAFTLOOKUPD_NAME=/web/raftlookupd", "RAFTLOOKUPD_PORT_4160_TCP=tcp://172.17.0.2:4160",
+				"RAFTLOOKUPD_ENV_PATH=/bin"},
+		},
 		{name: "a URL", args: flags("-broadcast-address=http://127.0.0.1:4161"), warns: "is taken as 127.0.0.1"},
 		{name: "a port", args: flags("-broadcast-address=127.0.0.1:4160"), warns: "is taken as 127.0.0.1"},
-		{name: "a short timeout", args: flags("-inactive-producer-timeout=20s"), warns: "nsqds send a PING every 15 seconds"},
+		{
+			name:  "a short timeout",
+			args:  flags("-inactive-producer-timeout=20s"),
+			warns: "nsqds send a PING every 15 seconds",
+		},
 	}
 }
 
@@ -59,7 +98,8 @@ func TestSetupsThatServe(t *testing.T) {
 	t.Parallel()
 	for _, s := range setupsThatServe() {
 		t.Run(s.name, func(t *testing.T) {
-			l := s.start(t, newRaftlookupd(t), "-name=r1", "-data-path="+t.TempDir(), "-cluster-address="+freeAddress(t), "-gossip-address="+freeAddress(t))
+			l := s.start(t, newRaftlookupd(t), "-name=r1", "-data-path="+t.TempDir(),
+				"-cluster-address="+freeAddress(t), "-gossip-address="+freeAddress(t))
 			discovers(t, l)
 			wantWarning(t, l, s.warns)
 			if !s.oursOnly {
@@ -114,33 +154,74 @@ func wantWarning(t *testing.T, l *lookupd, text string) {
 	}
 }
 
-// TestSetupsThatAreRefused expects a line that says where the mistake is, and what to write. `config` and doctor say the same.
+// TestSetupsThatAreRefused expects a line that says where the mistake is, and what to write.
+// `config` and doctor say the same.
 func TestSetupsThatAreRefused(t *testing.T) {
 	oursOnly(t)
 	t.Parallel()
 	for _, s := range []setup{
-		{name: "a protection with a typing error", file: "\nallow_nsdq = \"10.0.0.0/8\"", warns: "line 2: allow_nsdq: did you mean allow_nsqd?"},
-		{name: "a flag with a typing error", args: []string{"-allow-nsdq=10.0.0.0/8"}, warns: "-allow-nsdq: no such flag: did you mean -allow-nsqd?"},
-		{name: "a variable with a typing error", env: []string{"RAFTLOOKUPD_ALLOW_NSDQ=x"}, warns: "did you mean RAFTLOOKUPD_ALLOW_NSQD?"},
-		{name: "no quotes", file: "http_address = 127.0.0.1:4161", warns: `line 1: put the value in quotes, because settings are TOML: write http_address = "127.0.0.1:4161"`},
-		{name: "YAML", file: "http_address: 127.0.0.1:4161", warns: `line 1: this is YAML, and settings are TOML: write http_address = "127.0.0.1:4161"`},
-		{name: "a home directory", args: []string{"-data-path=~/x"}, env: []string{"HOME=/home/me"}, warns: "-data-path: ~ is not expanded here: write /home/me/x"},
-		{name: "a variable of a shell", env: []string{"RAFTLOOKUPD_DATA_PATH=$HOME/x", "HOME=/home/me"}, warns: "RAFTLOOKUPD_DATA_PATH: $HOME is not expanded here: write /home/me/x"},
-		{name: "a blank", args: []string{"-data-path=x "}, warns: `-data-path: there is a blank at an end of "x ": write x`},
-		{name: "a command", args: []string{"-broadcast-address=$(hostname)"}, warns: "-broadcast-address: $(hostname) is not expanded here: write "},
+		{
+			name:  "a protection with a typing error",
+			file:  "\nallow_nsdq = \"10.0.0.0/8\"",
+			warns: "line 2: allow_nsdq: did you mean allow_nsqd?",
+		},
+		{
+			name:  "a flag with a typing error",
+			args:  []string{"-allow-nsdq=10.0.0.0/8"},
+			warns: "-allow-nsdq: no such flag: did you mean -allow-nsqd?",
+		},
+		{
+			name:  "a variable with a typing error",
+			env:   []string{"RAFTLOOKUPD_ALLOW_NSDQ=x"},
+			warns: "did you mean RAFTLOOKUPD_ALLOW_NSQD?",
+		},
+		{
+			name:  "no quotes",
+			file:  "http_address = 127.0.0.1:4161",
+			warns: `line 1: put the value in quotes, because settings are TOML: write http_address = "127.0.0.1:4161"`,
+		},
+		{
+			name:  "YAML",
+			file:  "http_address: 127.0.0.1:4161",
+			warns: `line 1: this is YAML, and settings are TOML: write http_address = "127.0.0.1:4161"`,
+		},
+		{
+			name:  "a home directory",
+			args:  []string{"-data-path=~/x"},
+			env:   []string{"HOME=/home/me"},
+			warns: "-data-path: ~ is not expanded here: write /home/me/x",
+		},
+		{
+			name:  "a variable of a shell",
+			env:   []string{"RAFTLOOKUPD_DATA_PATH=$HOME/x", "HOME=/home/me"},
+			warns: "RAFTLOOKUPD_DATA_PATH: $HOME is not expanded here: write /home/me/x",
+		},
+		{
+			name:  "a blank",
+			args:  []string{"-data-path=x "},
+			warns: `-data-path: there is a blank at an end of "x ": write x`,
+		},
+		{
+			name:  "a command",
+			args:  []string{"-broadcast-address=$(hostname)"},
+			warns: "-broadcast-address: $(hostname) is not expanded here: write ",
+		},
 		{name: "a protection in other words", file: "auth_path = \"a\"", warns: "did you mean auth_file?"},
 		{name: "an en dash", args: []string{"–auth-file", "a"}, warns: "did you mean -auth-file?"},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			const free = "127.0.0.1:0"
-			args := append([]string{"-tcp-address", free, "-http-address", free, "-cluster-address", free, "-gossip-address", free}, s.args...)
+			args := append([]string{"-tcp-address", free, "-http-address", free, "-cluster-address",
+				free, "-gossip-address", free}, s.args...)
 			if s.file != "" {
 				args = append(args, "-config", writeFile(t, s.file))
 			}
 			for _, command := range [][]string{nil, {"config"}} {
-				expectFailure(t, startProcessEnv(t, s.env, "raftlookupd", programs.raftlookupd, append(command, args...)...), wrongSettings, s.warns)
+				expectFailure(t, startProcessEnv(t, s.env, "raftlookupd", programs.raftlookupd,
+					append(command, args...)...), wrongSettings, s.warns)
 			}
-			doctor := startProcessEnv(t, s.env, "doctor", programs.lookupctl, append([]string{"doctor", "--"}, args...)...)
+			doctor := startProcessEnv(t, s.env, "doctor", programs.lookupctl,
+				append([]string{"doctor", "--"}, args...)...)
 			if code := doctor.exitCode(t); code != 1 || !strings.Contains(doctor.stdout.String(), s.warns) {
 				t.Errorf("doctor: exit code %d, %s", code, doctor.stdout.String())
 			}
@@ -161,8 +242,9 @@ func examplesOf(t *testing.T, version string) string {
 
 var exampleKey = regexp.MustCompile(`(?m)^(?:# ?)?([a-z0-9_-]+) = `)
 
-// TestExampleFilesOfNSQ starts a replica with the example file of each release. It also takes the keys of nsqd's and nsqadmin's
-// files for those of others, because people have one file for all programs.
+// TestExampleFilesOfNSQ starts a replica with the example file of each release. It also takes the
+// keys of nsqd's and nsqadmin's files for those of others, because people have one file for all
+// programs.
 func TestExampleFilesOfNSQ(t *testing.T) {
 	oursOnly(t)
 	t.Parallel()
@@ -226,7 +308,8 @@ func TestConfigCommand(t *testing.T) {
 	write("[[entry]]\nname = \"anonymous\"\n")
 	start := startProcess(t, "raftlookupd", programs.raftlookupd, args[1:]...)
 	code := start.exitCode(t)
-	if broken := startProcess(t, "config", programs.raftlookupd, args...); code == 0 || broken.exitCode(t) != code || !strings.Contains(broken.stderr.String(), "may is empty") {
+	if broken := startProcess(t, "config", programs.raftlookupd, args...); code == 0 ||
+		broken.exitCode(t) != code || !strings.Contains(broken.stderr.String(), "may is empty") {
 		t.Errorf("a start exits with %d; config says %s", code, broken.stderr.String())
 	}
 }

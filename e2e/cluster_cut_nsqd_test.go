@@ -34,8 +34,14 @@ type peer struct {
 }
 
 func newRestless(name string, seed, number uint64, known *ledger, peers ...*peer) *restless {
-	return &restless{name: name, peers: peers, known: known, Rand: rand.New(rand.NewPCG(seed, number)),
-		has: map[string]map[string]bool{"own-" + name: {}}, calm: make(chan struct{})}
+	return &restless{
+		name:  name,
+		peers: peers,
+		known: known,
+		Rand:  rand.New(rand.NewPCG(seed, number)),
+		has:   map[string]map[string]bool{"own-" + name: {}},
+		calm:  make(chan struct{}),
+	}
 }
 
 // start runs the nsqd until the test ends. Soon after busy ends, the nsqd only sends PINGs.

@@ -220,7 +220,9 @@ func TestClusterPause(t *testing.T) {
 			victim.pause(t)
 			end := time.Now().Add(pause)
 			w.recovers(t)
-			throughout(t, time.Until(end), func() error { return w.everywhere(func(l *lookupd) error { return lists(l, w.clients) }) })
+			throughout(t, time.Until(end), func() error {
+				return w.everywhere(func(l *lookupd) error { return lists(l, w.clients) })
+			})
 			victim.resume(t)
 			w.recovers(t)
 		})

@@ -45,7 +45,8 @@ func (w *clientCluster) watch(t *testing.T, topic string, want ...string) (stop 
 				n++
 				var found lookupAnswer
 				if err := json.Unmarshal(a.Body, &found); err != nil || !sameSet(keys(found.Producers), want) {
-					gap(fmt.Sprintf("%s answers %d with %v, %v; want %v", u, a.Status, keys(found.Producers), err, want))
+					gap(fmt.Sprintf("%s answers %d with %v, %v; want %v",
+						u, a.Status, keys(found.Producers), err, want))
 				}
 			}
 			answers += n

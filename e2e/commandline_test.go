@@ -54,9 +54,11 @@ func writeFile(t *testing.T, text string) string {
 func testRecoverInUse(t *testing.T) {
 	r := newReplica(t, "r1")
 	r.start(t)
-	expectFailure(t, startProcess(t, "recover", programs.raftlookupd, "recover", "-data-path", r.data, "-yes"), 1, "in use")
+	expectFailure(t, startProcess(t, "recover", programs.raftlookupd, "recover", "-data-path", r.data, "-yes"),
+		1, "in use")
 	empty := t.TempDir()
-	expectFailure(t, startProcess(t, "recover", programs.raftlookupd, "recover", "-data-path", empty, "-yes"), 1, "holds no replica")
+	expectFailure(t, startProcess(t, "recover", programs.raftlookupd, "recover", "-data-path", empty, "-yes"),
+		1, "holds no replica")
 	if entries, err := os.ReadDir(empty); err != nil || len(entries) > 0 {
 		t.Errorf("it left %v, error %v", entries, err)
 	}
@@ -77,12 +79,14 @@ func testHealthcheck(t *testing.T) {
 		{env: []string{"RAFTLOOKUPD_HTTP_ADDRESS=" + l.http}},
 		{args: []string{"-h"}},
 	} {
-		p := startProcessEnv(t, tt.env, "healthcheck", programs.raftlookupd, append([]string{"healthcheck"}, tt.args...)...)
+		p := startProcessEnv(t, tt.env, "healthcheck", programs.raftlookupd,
+			append([]string{"healthcheck"}, tt.args...)...)
 		if code := p.exitCode(t); code != 0 {
 			t.Errorf("%v %v: exit code %d, %s", tt.env, tt.args, code, p.stderr.String())
 		}
 	}
-	expectFailure(t, startProcess(t, "healthcheck", programs.raftlookupd, "healthcheck", freeAddress(t)), 1, "connection refused")
+	expectFailure(t, startProcess(t, "healthcheck", programs.raftlookupd, "healthcheck", freeAddress(t)),
+		1, "connection refused")
 }
 
 func testBadUsage(t *testing.T) {
@@ -97,20 +101,40 @@ func testBadUsage(t *testing.T) {
 		{name: "negative number", names: "register-window", args: []string{"-register-window", "-1"}},
 		{name: "unknown log level", names: "log-level", args: []string{"-log-level", "loud"}},
 		{name: "address without a port", names: "tcp-address", args: []string{"-tcp-address", "localhost"}},
-		{name: "grace shorter than isolation", names: "replica-grace", args: []string{"-replica-grace", "1s", "-isolation-timeout", "2s"}},
+		{
+			name:  "grace shorter than isolation",
+			names: "replica-grace",
+			args:  []string{"-replica-grace", "1s", "-isolation-timeout", "2s"},
+		},
 		{name: "argument", names: "stray", args: []string{"stray"}},
 		{name: "unknown command", names: "healthcheck and recover", args: []string{"recovr"}},
-		{name: "seconds taken as milliseconds", names: `raft_timeout: must be from 50ms to 10s, not 5ms`, args: []string{"-config", writeFile(t, "raft_timeout = 5\n")}},
+		{
+			name:  "seconds taken as milliseconds",
+			names: `raft_timeout: must be from 50ms to 10s, not 5ms`,
+			args:  []string{"-config", writeFile(t, "raft_timeout = 5\n")},
+		},
 		{name: "healthcheck of no address", names: "is not an address", args: []string{"healthcheck", "a:b:c"}},
 		{name: "recover without a data path", names: "-data-path", args: []string{"recover"}},
 		{name: "recover with an unknown flag", names: "-no-such-flag", args: []string{"recover", "-no-such-flag"}},
-		{name: "recover with an argument", names: "stray", args: []string{"recover", "-data-path", "/nonexistent", "stray"}},
+		{
+			name:  "recover with an argument",
+			names: "stray",
+			args:  []string{"recover", "-data-path", "/nonexistent", "stray"},
+		},
 		{name: "unknown consistency", names: "read-consistency", args: []string{"-read-consistency", "quorum"}},
 		{name: "no such file", names: "nothing.toml", args: []string{"-config", "/nonexistent/nothing.toml"}},
 		{name: "misspelled key", names: "max_topic:", args: []string{"-config", writeFile(t, "max_topic = 1\n")}},
 		{name: "malformed file", names: "config.toml", args: []string{"-config", writeFile(t, "tcp_address = \n")}},
-		{name: "malformed value in the file", names: "tombstone_lifetime", args: []string{"-config", writeFile(t, "tombstone_lifetime = \"soon\"\n")}},
-		{name: "malformed value in the environment", names: "RAFTLOOKUPD_TOMBSTONE_LIFETIME", env: []string{"RAFTLOOKUPD_TOMBSTONE_LIFETIME=soon"}},
+		{
+			name:  "malformed value in the file",
+			names: "tombstone_lifetime",
+			args:  []string{"-config", writeFile(t, "tombstone_lifetime = \"soon\"\n")},
+		},
+		{
+			name:  "malformed value in the environment",
+			names: "RAFTLOOKUPD_TOMBSTONE_LIFETIME",
+			env:   []string{"RAFTLOOKUPD_TOMBSTONE_LIFETIME=soon"},
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -180,7 +204,8 @@ func testSources(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			args := append(tt.args, "-config", config, "-tcp-address", freeAddress(t), "-data-path", t.TempDir(),
-				"-cluster-address", freeAddress(t), "-gossip-address", freeAddress(t), "-broadcast-address", "127.0.0.1")
+				"-cluster-address", freeAddress(t), "-gossip-address", freeAddress(t),
+				"-broadcast-address", "127.0.0.1")
 			p := startProcessEnv(t, tt.env, "raftlookupd", programs.raftlookupd, args...)
 			l := &lookupd{process: p, http: tt.http, client: newHTTPClient(), readyPath: "/readyz"}
 			defer l.client.CloseIdleConnections()

@@ -131,13 +131,15 @@ func (l *lookupd) conforms(t *testing.T, args ...string) (v conformance.Verdict)
 func matrix(columns []string, verdicts []conformance.Verdict) string {
 	row := func(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
 	table := func(last string) string {
-		return row(append([]string{"check", "expected"}, append(columns, last)...)...) + row(strings.Split(strings.Repeat("---,", len(columns)+2)+"---", ",")...)
+		return row(append([]string{"check", "expected"}, append(columns, last)...)...) +
+			row(strings.Split(strings.Repeat("---,", len(columns)+2)+"---", ",")...)
 	}
 	known, required := table("who differs, and how"), table("source in nsqio/nsq")
 	for i, c := range verdicts[0].Checks {
 		cells := []string{c.ID, c.Expected}
 		for _, v := range verdicts {
-			cells = append(cells, map[string]string{conformance.Pass: "yes", conformance.Differs: "no"}[v.Checks[i].Outcome])
+			cells = append(cells,
+				map[string]string{conformance.Pass: "yes", conformance.Differs: "no"}[v.Checks[i].Outcome])
 		}
 		if c.Difference != "" {
 			known += row(append(cells, c.Difference)...)

@@ -71,8 +71,10 @@ func (w *containers) secure(t *testing.T) {
 	w.compose = append(w.compose, "-f", "../deploy/secure/docker-compose.yml")
 	w.must(t, append(w.compose, "up", "-d")...)
 	dir := filepath.Join(t.TempDir(), "certs")
-	w.must(t, "docker", "cp", strings.TrimSpace(w.must(t, append(w.compose, "ps", "-qa", "certificates")...))+":/data", dir)
-	lookupctl := []string{programs.lookupctl, "--addr", strings.TrimPrefix(w.replicas[0].http, "http://"), "--cacert", filepath.Join(dir, "ca.pem")}
+	w.must(t, "docker", "cp", strings.TrimSpace(w.must(t, append(w.compose, "ps", "-qa", "certificates")...))+":/data",
+		dir)
+	lookupctl := []string{programs.lookupctl, "--addr", strings.TrimPrefix(w.replicas[0].http, "http://"),
+		"--cacert", filepath.Join(dir, "ca.pem")}
 	eventually(t, patience, func() error {
 		topics, err := w.run(append(lookupctl, "topics")...)
 		if err == nil && !strings.Contains(topics, "contained") {
@@ -85,7 +87,8 @@ func (w *containers) secure(t *testing.T) {
 		t.Errorf("a change without a certificate: %v", err)
 	}
 	eventually(t, patience, func() error { // there may be no leader yet
-		_, err := w.run(append(change, "--cert", filepath.Join(dir, "admin.pem"), "--key", filepath.Join(dir, "admin-key.pem"))...)
+		_, err := w.run(append(change, "--cert", filepath.Join(dir, "admin.pem"), "--key",
+			filepath.Join(dir, "admin-key.pem"))...)
 		return err
 	})
 }

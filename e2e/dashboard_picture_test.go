@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// TestDashboardPicture draws the picture of docs/monitoring.md from three minutes of a cluster: nsqds come, one of them goes,
-// and the leader is killed and started again. The queries are tested elsewhere, so this runs only with E2E_UPDATE=1.
+// TestDashboardPicture draws the picture of docs/monitoring.md from three minutes of a cluster:
+// nsqds come, one of them goes, and the leader is killed and started again. The queries are tested
+// elsewhere, so this runs only with E2E_UPDATE=1.
 func TestDashboardPicture(t *testing.T) {
 	if os.Getenv(updateWalk) != "1" {
 		t.Skipf("%s=1 draws the picture", updateWalk)
@@ -22,7 +23,8 @@ func TestDashboardPicture(t *testing.T) {
 	queue := func() {
 		first, topic := len(nsqds)%3, fmt.Sprintf("queue%d", len(nsqds))
 		addresses := slices.Concat(c.tcp()[first:], c.tcp()[:first])
-		nsqds = append(nsqds, startClient(t, topic, addresses, "orders archive", "orders mail", "payments archive", topic+" archive", topic+" mail"))
+		nsqds = append(nsqds, startClient(t, topic, addresses, "orders archive", "orders mail",
+			"payments archive", topic+" archive", topic+" mail"))
 	}
 	queue()
 	throughout(t, 25*time.Second, consume) // until rates are known, and nothing of the start is in them
@@ -48,8 +50,8 @@ func TestDashboardPicture(t *testing.T) {
 	}
 }
 
-// consumers returns a check that asks every replica as consumers do, and now and then adds and removes a channel. It never
-// fails, because a replica may just be killed.
+// consumers returns a check that asks every replica as consumers do, and now and then adds and
+// removes a channel. It never fails, because a replica may just be killed.
 func (c *cluster) consumers() func() error {
 	ticks := 0
 	return func() error {

@@ -51,7 +51,8 @@ func newConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *arrivals)
 	// With less than 2,500 messages in flight for each nsqd, go-nsq sometimes gives a further nsqd its share only after
 	// 5 s (consumer.go, updateRDY).
 	config.MaxInFlight = 10_000
-	config.OutputBufferTimeout = 25 * time.Millisecond // the minimum; an nsqd waits that long for more messages, by default 250 ms
+	// the minimum; an nsqd waits that long for more messages, by default 250 ms
+	config.OutputBufferTimeout = 25 * time.Millisecond
 	c, err := nsq.NewConsumer(topic, channel, config)
 	if err != nil {
 		t.Fatal(err)
@@ -71,8 +72,12 @@ func discover(t *testing.T, topic, channel string, lookupds ...*lookupd) (*arriv
 	t.Helper()
 	c, in := newConsumer(t, topic, channel)
 	said := &output{}
-	cfg := discovery.Config{Topic: topic, AlreadyConnected: nsq.ErrAlreadyConnected, PollInterval: time.Second,
-		Logger: slog.New(slog.NewTextHandler(said, nil))}
+	cfg := discovery.Config{
+		Topic:            topic,
+		AlreadyConnected: nsq.ErrAlreadyConnected,
+		PollInterval:     time.Second,
+		Logger:           slog.New(slog.NewTextHandler(said, nil)),
+	}
 	for _, l := range lookupds {
 		cfg.Addresses = append(cfg.Addresses, "http://"+l.http)
 	}
@@ -97,7 +102,8 @@ func discover(t *testing.T, topic, channel string, lookupds ...*lookupd) (*arriv
 
 // followed returns the address of the replica that the discovery follows.
 func followed(said *output) (string, error) {
-	_, last, ok := strings.Cut(said.String()[max(0, strings.LastIndex(said.String(), "following a replica")):], "replica=http://")
+	_, last, ok := strings.Cut(said.String()[max(0, strings.LastIndex(said.String(), "following a replica")):],
+		"replica=http://")
 	if !ok {
 		return "", errors.New("it follows nobody")
 	}
@@ -188,7 +194,8 @@ func arrive(t *testing.T, n *nsqd, in *arrivals, message string) {
 		at, err = in.of(message)
 		return err
 	})
-	t.Logf("message %q at a new nsqd: published after %v, with the consumer after %v", message, published.Sub(begin), at.Sub(begin))
+	t.Logf("message %q at a new nsqd: published after %v, with the consumer after %v",
+		message, published.Sub(begin), at.Sub(begin))
 }
 
 // TestExamples sends lines with examples/producer to two nsqds, one of which dies. All lines reach examples/consumer.

@@ -106,7 +106,8 @@ func (ws registrars) goOn(t *testing.T, but ...*replica) {
 			if got := len(w.answered()); got < n+more {
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				return fmt.Errorf("%s was told OK for %d more topics, want %d; its last connection: %v", w.name, got-n, more, w.last)
+				return fmt.Errorf("%s was told OK for %d more topics, want %d; its last connection: %v",
+					w.name, got-n, more, w.last)
 			}
 		}
 		return nil

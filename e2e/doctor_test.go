@@ -43,7 +43,8 @@ func TestDoctor(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		if _, err := conn.identify(strings.Replace(identity("twice", 4150, 4151), `"hostname":"twice"`, `"hostname":"`+host+`"`, 1)); err != nil {
+		if _, err := conn.identify(strings.Replace(identity("twice", 4150, 4151), `"hostname":"twice"`,
+			`"hostname":"`+host+`"`, 1)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := conn.command("PING"); err != nil { // an nsqd that has just connected may only have moved

@@ -156,7 +156,8 @@ func TestDrain(t *testing.T) {
 	c := newCluster(t, 3, defaultTimes...)
 	old, other := startNsqdFor(t, c.tcp()...), startNsqdFor(t, c.tcp()...)
 	for _, n := range []*nsqd{old, other} {
-		if err := errors.Join(n.post("/topic/create?topic=orders", ""), n.post("/channel/create?topic=orders&channel=archive", "")); err != nil {
+		if err := errors.Join(n.post("/topic/create?topic=orders", ""),
+			n.post("/channel/create?topic=orders&channel=archive", "")); err != nil {
 			t.Fatal(err)
 		}
 	}

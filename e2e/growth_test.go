@@ -61,8 +61,9 @@ func TestGrowth(t *testing.T) {
 	}
 	w := &clientCluster{cluster: c}
 	for i := range 6 {
-		w.clients = append(w.clients, startClient(t, fmt.Sprintf("nsqd-%d", i), slices.Concat(addresses[:1+i%3], addresses[:1]),
-			"kept c", fmt.Sprintf("own-%d", i)))
+		w.clients = append(w.clients,
+			startClient(t, fmt.Sprintf("nsqd-%d", i), slices.Concat(addresses[:1+i%3], addresses[:1]),
+				"kept c", fmt.Sprintf("own-%d", i)))
 	}
 	w.recovers(t)
 	var producers []string

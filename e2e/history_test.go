@@ -43,7 +43,8 @@ func TestHistory(t *testing.T) {
 				at + `nsqd ` + n.tcp + ` disconnected from r2; it is not listed any more\n$`,
 			"": "^" + regexp.QuoteMeta(first) + "$",
 		} {
-			if got := r.lookupctl(t, append([]string{"history"}, strings.Fields(args)...)...); !regexp.MustCompile(want).MatchString(got) {
+			if got := r.lookupctl(t,
+				append([]string{"history"}, strings.Fields(args)...)...); !regexp.MustCompile(want).MatchString(got) {
 				t.Errorf("%s: history %s\n%s, want\n%s", r.name, args, got, want)
 			}
 		}

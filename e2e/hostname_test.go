@@ -48,7 +48,8 @@ func TestHostnameIsLoopback(t *testing.T) {
 		if err := n.SetHosts(hosts); err != nil {
 			t.Fatal(err)
 		}
-		p, err := n.Start("raftlookupd", programs.raftlookupd, "-data-path", "data", "-join", "lookup1,lookup2,lookup3", "-bootstrap-expect", "3")
+		p, err := n.Start("raftlookupd", programs.raftlookupd, "-data-path", "data", "-join",
+			"lookup1,lookup2,lookup3", "-bootstrap-expect", "3")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,7 +95,8 @@ func seesAll(client *http.Client, n *netlab.Node, all []*netlab.Node) error {
 	for i, m := range s.Members {
 		want := all[i]
 		if m.Name != want.Name || m.Health != "healthy" || m.Addresses.HTTP != want.Name+":4161" ||
-			!strings.HasPrefix(m.Addresses.Cluster, want.IP+":") || !strings.HasPrefix(m.Addresses.Gossip, want.IP+":") {
+			!strings.HasPrefix(m.Addresses.Cluster, want.IP+":") ||
+			!strings.HasPrefix(m.Addresses.Gossip, want.IP+":") {
 			return fmt.Errorf("%s has member %+v, want %s at %s", n.Name, m, want.Name, want.IP)
 		}
 	}

@@ -10,8 +10,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// TestImageIsHealthyWithoutAMajority runs the HEALTHCHECK of the image for a replica that waits for two others. Docker Swarm would
-// otherwise replace such replicas again and again, which brings no majority back.
+// TestImageIsHealthyWithoutAMajority runs the HEALTHCHECK of the image for a replica that waits for
+// two others. Docker Swarm would otherwise replace such replicas again and again, which brings no
+// majority back.
 func TestImageIsHealthyWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	oursOnly(t)

@@ -19,7 +19,8 @@ const (
 func TestInactiveAndTombstone(t *testing.T) {
 	t.Parallel()
 	for _, start := range []func(*testing.T, ...string) *lookupd{startNsqlookupd, startRaftlookupd} {
-		l := start(t, "-log-level", "warn", "-inactive-producer-timeout", lifetime.String(), "-tombstone-lifetime", lifetime.String())
+		l := start(t, "-log-level", "warn", "-inactive-producer-timeout", lifetime.String(),
+			"-tombstone-lifetime", lifetime.String())
 		t.Run(l.name+" inactive", func(t *testing.T) { testInactive(t, l) })
 		t.Run(l.name+" tombstone", func(t *testing.T) { testTombstone(t, l) })
 	}

@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// TestGoInstall installs the programs with `go install …@version` from a bare clone, which stands for the repository's address, into an
-// empty GOPATH. A replica of these takes an nsqd. Only go.mod can break that, and all is compiled again, so it needs E2E_LONG=1.
+// TestGoInstall installs the programs with `go install …@version` from a bare clone, which stands
+// for the repository's address, into an empty GOPATH. A replica of these takes an nsqd. Only go.mod
+// can break that, and all is compiled again, so it needs E2E_LONG=1.
 func TestGoInstall(t *testing.T) {
 	if os.Getenv("E2E_LONG") != "1" {
 		t.Skip("`make install-check` runs it")
@@ -20,17 +21,21 @@ func TestGoInstall(t *testing.T) {
 	bare, config := filepath.Join(dir, "bare.git"), filepath.Join(dir, "gitconfig")
 	command(t, nil, "git", "clone", "-q", "--bare", "--no-hardlinks", "..", bare)
 	head := strings.TrimSpace(command(t, nil, "git", "--git-dir", bare, "rev-parse", "HEAD"))
-	if err := os.WriteFile(config, []byte("[url \"file://"+bare+"\"]\n\tinsteadOf = https://"+module+"\n[safe]\n\tdirectory = *\n"), 0o600); err != nil {
+	if err := os.WriteFile(config,
+		[]byte("[url \"file://"+bare+"\"]\n\tinsteadOf = https://"+module+"\n[safe]\n\tdirectory = *\n"),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	known := strings.TrimSpace(command(t, nil, "go", "env", "GOMODCACHE")) // so that other modules are downloaded once
 	proxies := strings.TrimSpace(command(t, nil, "go", "env", "GOPROXY"))
-	env := append(os.Environ(), "GOPATH="+filepath.Join(dir, "go"), "GOMODCACHE=", "GOBIN=", "GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", "GIT_CONFIG_GLOBAL="+config, "GOPRIVATE="+module,
+	env := append(os.Environ(), "GOPATH="+filepath.Join(dir, "go"), "GOMODCACHE=", "GOBIN=",
+		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", "GIT_CONFIG_GLOBAL="+config, "GOPRIVATE="+module,
 		"GOPROXY=file://"+filepath.Join(known, "cache", "download")+","+proxies)
 	command(t, env, "go", "install", module+"/cmd/...@"+head)
 
 	bin := filepath.Join(dir, "go", "bin")
-	if said := command(t, nil, filepath.Join(bin, "raftlookupd"), "-version"); !strings.Contains(said, "-"+head[:12]+" (built w/go") {
+	if said := command(t, nil, filepath.Join(bin, "raftlookupd"), "-version"); !strings.Contains(said,
+		"-"+head[:12]+" (built w/go") {
 		t.Errorf("it is version %s, from %s", said, head)
 	}
 	r := newRaftlookupd(t)

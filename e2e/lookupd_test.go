@@ -54,8 +54,14 @@ func newRaftlookupd(t testing.TB, args ...string) *lookupd {
 
 func newLookupd(t testing.TB, name, bin string, args []string) *lookupd {
 	t.Helper()
-	l := &lookupd{name: name, bin: bin, tcp: freeAddress(t), http: freeAddress(t),
-		client: newHTTPClient(), readyPath: "/ping"}
+	l := &lookupd{
+		name:      name,
+		bin:       bin,
+		tcp:       freeAddress(t),
+		http:      freeAddress(t),
+		client:    newHTTPClient(),
+		readyPath: "/ping",
+	}
 	l.args = append(slices.Clone(args), "-broadcast-address", "127.0.0.1",
 		"-tcp-address", l.tcp, "-http-address", l.http)
 	t.Cleanup(l.client.CloseIdleConnections)

@@ -10,11 +10,15 @@ import (
 	"testing"
 )
 
-// limitedGroup returns a control group whose processes may use so much memory. It skips the test where it cannot make one.
+// limitedGroup returns a control group whose processes may use so much memory. It skips the test
+// where it cannot make one.
 func limitedGroup(t *testing.T, bytes int) string {
 	t.Helper()
 	var all error
-	for folder, file := range map[string]string{"/sys/fs/cgroup/memory": "memory.limit_in_bytes", "/sys/fs/cgroup": "memory.max"} {
+	for folder, file := range map[string]string{
+		"/sys/fs/cgroup/memory": "memory.limit_in_bytes",
+		"/sys/fs/cgroup":        "memory.max",
+	} {
 		group, err := os.MkdirTemp(folder, "raftlookupd-e2e-")
 		if err != nil {
 			all = errors.Join(all, err)
@@ -41,7 +45,8 @@ func TestHeapFollowsTheControlGroup(t *testing.T) {
 	group := limitedGroup(t, 200<<20)
 	for variable, want := range map[string]string{"NOTHING=": "1.7825792e+08", "GOMEMLIMIT=100MiB": "1.048576e+08"} {
 		l := newRaftlookupd(t)
-		l.process = startProcessEnv(t, []string{variable}, l.name, "/bin/sh", append([]string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group, l.bin}, l.args...)...)
+		l.process = startProcessEnv(t, []string{variable}, l.name, "/bin/sh",
+			append([]string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group, l.bin}, l.args...)...)
 		eventually(t, patience, l.serves)
 		metrics, err := l.client.Get("http://" + l.http + "/metrics")
 		if err != nil {

@@ -31,7 +31,8 @@ func spoilMemory(t *testing.T, p *process, text string) {
 		if rights != "rw-p" {
 			continue
 		}
-		held, _ := io.ReadAll(io.NewSectionReader(memory, int64(from), int64(to-from))) // unreadable parts do not belong to the program
+		// unreadable parts do not belong to the program
+		held, _ := io.ReadAll(io.NewSectionReader(memory, int64(from), int64(to-from)))
 		for at := 0; ; spoilt++ {
 			next := bytes.Index(held[at:], []byte(text))
 			if next < 0 {

@@ -84,7 +84,8 @@ func startOldWorld(t *testing.T) *migration {
 		n := startNsqdFor(t, m.old[0].tcp, m.old[1].tcp)
 		m.nsqds = append(m.nsqds, n)
 		producers = append(producers, n.tcp)
-		if err := errors.Join(n.post("/topic/create?topic="+flowTopic, ""), n.post("/topic/create?topic=retired", "")); err != nil {
+		if err := errors.Join(n.post("/topic/create?topic="+flowTopic, ""),
+			n.post("/topic/create?topic=retired", "")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -207,7 +208,9 @@ func (m *migration) listBoth(t *testing.T) {
 	t.Helper()
 	m.list(t, append([]string{m.old[0].tcp, m.old[1].tcp}, m.cluster.tcp()...))
 	all := func(l *lookupd) error { return l.hasNodes(m.nsqds[0].tcp, m.nsqds[1].tcp) }
-	eventually(t, patience, func() error { return errors.Join(all(m.old[0]), all(m.old[1]), m.cluster.everywhere(all)) })
+	eventually(t, patience, func() error {
+		return errors.Join(all(m.old[0]), all(m.old[1]), m.cluster.everywhere(all))
+	})
 }
 
 // leavesOld is step 6.

@@ -215,7 +215,8 @@ func (s *adminScene) is(t *testing.T, topic string, ofChannel, paused bool, dept
 				gotPaused, gotDepth = stats.Topics[0].Channels[0].Paused, stats.Topics[0].Channels[0].Depth
 			}
 			if gotPaused != paused || gotDepth != depth {
-				return fmt.Errorf("%s, of the channel %v: paused %v, depth %d, want %v, %d", topic, ofChannel, gotPaused, gotDepth, paused, depth)
+				return fmt.Errorf("%s, of the channel %v: paused %v, depth %d, want %v, %d",
+					topic, ofChannel, gotPaused, gotDepth, paused, depth)
 			}
 		}
 		return nil

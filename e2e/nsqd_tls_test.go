@@ -12,16 +12,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// TestNsqdThatRequiresTLS runs everything that sends requests to nsqds with one that takes them over TLS only, and from clients with a
-// certificate.
+// TestNsqdThatRequiresTLS runs everything that sends requests to nsqds with one that takes them
+// over TLS only, and from clients with a certificate.
 func TestNsqdThatRequiresTLS(t *testing.T) {
 	t.Parallel()
 	oursOnly(t)
 	s := startSecured(t, "-create-missing-channels")
 	ctl := func(stdin string, args ...string) string {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), programs.lookupctl, append([]string{"--addr", s.http, "--timeout", "5s"}, args...)...)
-		cmd.Env = append(subprocess.Environ(), "LOOKUPCTL_CACERT="+s.file("ca.pem"), "LOOKUPCTL_CERT="+s.file("admin.pem"), "LOOKUPCTL_KEY="+s.file("admin-key.pem"))
+		cmd := exec.CommandContext(t.Context(), programs.lookupctl,
+			append([]string{"--addr", s.http, "--timeout", "5s"}, args...)...)
+		cmd.Env = append(subprocess.Environ(), "LOOKUPCTL_CACERT="+s.file("ca.pem"),
+			"LOOKUPCTL_CERT="+s.file("admin.pem"), "LOOKUPCTL_KEY="+s.file("admin-key.pem"))
 		cmd.Stdin = strings.NewReader(stdin)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
@@ -33,9 +35,12 @@ func TestNsqdThatRequiresTLS(t *testing.T) {
 
 	n := &nsqd{tcp: freeAddress(t), http: freeAddress(t), client: s.trusting(t)}
 	secure := freeAddress(t)
-	n.process = startProcess(t, "nsqd", program("nsqd"), "-tcp-address", n.tcp, "-http-address", n.http, "-https-address", secure, "-broadcast-address", "127.0.0.1",
-		"-data-path", t.TempDir(), "-lookupd-tcp-address", s.tcp, "-tls-required", "-tls-client-auth-policy", "require-verify",
-		"-tls-cert", s.file("lookup1.pem"), "-tls-key", s.file("lookup1-key.pem"), "-tls-root-ca-file", s.file("ca.pem"))
+	n.process = startProcess(t, "nsqd", program("nsqd"), "-tcp-address", n.tcp, "-http-address",
+		n.http, "-https-address", secure, "-broadcast-address", "127.0.0.1",
+		"-data-path", t.TempDir(), "-lookupd-tcp-address", s.tcp, "-tls-required",
+		"-tls-client-auth-policy", "require-verify",
+		"-tls-cert", s.file("lookup1.pem"), "-tls-key", s.file("lookup1-key.pem"), "-tls-root-ca-file",
+		s.file("ca.pem"))
 	admin, err := tls.LoadX509KeyPair(s.file("admin.pem"), s.file("admin-key.pem"))
 	if err != nil {
 		t.Fatal(err)

@@ -98,7 +98,8 @@ func nsqCreateTopic(t *testing.T, l *lookupd) {
 
 func nsqDeleteTopic(t *testing.T, l *lookupd) {
 	l.refuses(t, "/topic/delete", 400, "MISSING_ARG_TOPIC")
-	for _, create := range []string{"/topic/create?topic=sampletopicA2", "/channel/create?topic=sampletopicA2&channel=foobar"} {
+	for _, create := range []string{"/topic/create?topic=sampletopicA2",
+		"/channel/create?topic=sampletopicA2&channel=foobar"} {
 		l.expect(t, http.MethodPost, create, 200, "")
 		l.expect(t, http.MethodPost, "/topic/delete?topic=sampletopicA2", 200, "")
 		l.expect(t, http.MethodGet, "/lookup?topic=sampletopicA2", 404, `{"message":"TOPIC_NOT_FOUND"}`)
@@ -154,7 +155,8 @@ func nsqBasicLookupd(t *testing.T, l *lookupd) {
 	if _, err := c.identify(identity("ip.address", 5000, 5555)); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(c.expectOK("REGISTER "+topic+" channel1"), l.hasNodes(key), l.hasProducers(topic, key)); err != nil {
+	if err := errors.Join(c.expectOK("REGISTER "+topic+" channel1"), l.hasNodes(key),
+		l.hasProducers(topic, key)); err != nil {
 		t.Error(err)
 	}
 	if topics, err := l.topics(); err != nil || !slices.Contains(topics, topic) {
@@ -164,7 +166,8 @@ func nsqBasicLookupd(t *testing.T, l *lookupd) {
 		t.Errorf("/lookup: %+v, %v", a, err)
 	}
 	c.leave(t, l, key)
-	if a, err := l.lookup(topic); err != nil || len(a.Producers) != 0 || !slices.Equal(a.Channels, []string{"channel1"}) {
+	if a, err := l.lookup(topic); err != nil || len(a.Producers) != 0 ||
+		!slices.Equal(a.Channels, []string{"channel1"}) {
 		t.Errorf("/lookup after the nsqd left: %+v, %v", a, err)
 	}
 }

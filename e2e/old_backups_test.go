@@ -17,7 +17,8 @@ func TestBackupsOfEarlierReleases(t *testing.T) {
 			backup := filepath.Join(t.TempDir(), "backup")
 			run := func(program string, r *replica, args ...string) {
 				t.Helper()
-				if out, err := exec.CommandContext(t.Context(), program, append([]string{"--addr", "http://" + r.http}, args...)...).CombinedOutput(); err != nil {
+				if out, err := exec.CommandContext(t.Context(), program,
+					append([]string{"--addr", "http://" + r.http}, args...)...).CombinedOutput(); err != nil {
 					t.Fatalf("lookupctl %v: %v\n%s", args, err, out)
 				}
 			}

@@ -22,10 +22,13 @@ import (
 // oldCommands are what scripts call, in this order. NODE is an nsqd with the topic used.
 var oldCommands = []string{
 	"version", "status", "members", "verify", "topics", "channels used", "lookup used", "nodes",
-	"topic create made", "channel create made c", "topics", "channel delete made c", "channel delete made c", "topic delete made", "topic delete made",
+	"topic create made", "channel create made c", "topics", "channel delete made c",
+	"channel delete made c", "topic delete made", "topic delete made",
 	"topic tombstone used NODE", "topic tombstone never NODE", "lookup used", "nodes", "lookup never", "channels never",
-	"snapshot save file", "snapshot save file", "snapshot inspect file", "snapshot restore file", "transfer", "remove nobody", "leave",
-	"history --limit 3", "apply -f topics.toml", "export", "drain NODE", "nodes", "drain NODE --undo", "doctor", "can-restart", "keyring status", "bogus", "topics --bogus",
+	"snapshot save file", "snapshot save file", "snapshot inspect file", "snapshot restore file",
+	"transfer", "remove nobody", "leave",
+	"history --limit 3", "apply -f topics.toml", "export", "drain NODE", "nodes", "drain NODE --undo",
+	"doctor", "can-restart", "keyring status", "bogus", "topics --bogus",
 }
 
 // oldTopics is the file for apply. Only a topic with an nsqd gets a channel: 0.3.0 raises a warning for
@@ -35,8 +38,8 @@ const oldTopics = "[topics]\napplied = []\nused = [\"c\"]\n"
 // sameText are commands whose whole output must be the same, because nothing in it depends on the replica.
 var sameText = []string{"version", "topics", "channels", "export", "topic", "channel"}
 
-// Each command of an earlier lookupctl does the same with today's replica as with one of its own release: it ends with the same exit
-// code, and prints every field of that time.
+// Each command of an earlier lookupctl does the same with today's replica as with one of its own
+// release: it ends with the same exit code, and prints every field of that time.
 func TestOldLookupctl(t *testing.T) {
 	t.Parallel()
 	for _, tag := range releases.All() {
@@ -54,16 +57,19 @@ func TestOldLookupctl(t *testing.T) {
 			}
 			for _, r := range []*replica{old, present} {
 				eventually(t, patience, func() error { return r.lists(n, "used") })
-				if err := os.WriteFile(filepath.Join(filepath.Dir(r.data), "topics.toml"), []byte(oldTopics), 0o600); err != nil {
+				if err := os.WriteFile(filepath.Join(filepath.Dir(r.data), "topics.toml"),
+					[]byte(oldTopics), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
 			for _, format := range []string{"table", "json"} {
 				for _, line := range oldCommands {
-					args := append([]string{"-o", format}, strings.Fields(strings.ReplaceAll(line, "NODE", n.node()))...)
+					args := append([]string{"-o", format},
+						strings.Fields(strings.ReplaceAll(line, "NODE", n.node()))...)
 					want, got := runOld(t, lookupctl, old, args), runOld(t, lookupctl, present, args)
 					if err := got.serves(want, line, format); err != nil {
-						t.Errorf("lookupctl %s: %v\nat a replica of %s: %s\nat today's: %s", strings.Join(args, " "), err, tag, want, got)
+						t.Errorf("lookupctl %s: %v\nat a replica of %s: %s\nat today's: %s",
+							strings.Join(args, " "), err, tag, want, got)
 					}
 				}
 			}
@@ -139,7 +145,8 @@ func (c called) serves(want called, line, format string) error {
 	if c.code != want.code {
 		return errors.New("another exit code")
 	}
-	if command, _, _ := strings.Cut(line, " "); slices.Contains(sameText, command) && !strings.Contains(line, "tombstone") && c.stdout != want.stdout {
+	if command, _, _ := strings.Cut(line, " "); slices.Contains(sameText, command) &&
+		!strings.Contains(line, "tombstone") && c.stdout != want.stdout {
 		return errors.New("another output")
 	}
 	if format != "json" {
@@ -158,8 +165,8 @@ func (c called) serves(want called, line, format string) error {
 	return nil
 }
 
-// hasFields returns an error unless a JSON value has all fields of another one, with their types, and empty ones only where the other
-// has them.
+// hasFields returns an error unless a JSON value has all fields of another one, with their types,
+// and empty ones only where the other has them.
 func hasFields(is, was any, path string) error {
 	switch was := was.(type) {
 	case map[string]any:
@@ -184,7 +191,8 @@ func hasFields(is, was any, path string) error {
 		return nil
 	}
 	empty := func(v any) bool { return v == nil || reflect.ValueOf(v).IsZero() }
-	if reflect.TypeOf(is) != reflect.TypeOf(was) || empty(is) && !empty(was) { // lookupctl prints 0 for a field that a replica lacks
+	// lookupctl prints 0 for a field that a replica lacks
+	if reflect.TypeOf(is) != reflect.TypeOf(was) || empty(is) && !empty(was) {
 		return fmt.Errorf("%s is %#v, and was %#v", path, is, was)
 	}
 	return nil

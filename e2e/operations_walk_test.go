@@ -15,7 +15,8 @@ import (
 )
 
 // walkedPages are the documents with commands to run.
-var walkedPages = []string{operationsPage, emergenciesPage, "../docs/migrating.md", "../docs/upgrading.md", "../docs/zones.md", "../docs/topics.md", "../docs/reads.md"}
+var walkedPages = []string{operationsPage, emergenciesPage, "../docs/migrating.md",
+	"../docs/upgrading.md", "../docs/zones.md", "../docs/topics.md", "../docs/reads.md"}
 
 const (
 	operationsPage  = "../docs/operations.md"
@@ -36,8 +37,9 @@ const (
 )
 
 // onlyLooks matches commands that change nothing, and so may be repeated.
-var onlyLooks = regexp.MustCompile(`^(lookupctl (--addr \S+ |-o \S+ )*(status|members|verify|topics|channels|lookup|nodes|snapshot inspect|(tls|keyring) status)\b` +
-	`|curl -s '?[a-z0-9.:/]\S*(; echo)?$|(grep|tail|cat|ls) )`)
+var onlyLooks = regexp.MustCompile(
+	`^(lookupctl (--addr \S+ |-o \S+ )*(status|members|verify|topics|channels|lookup|nodes|snapshot inspect|(tls|keyring) status)\b` +
+		`|curl -s '?[a-z0-9.:/]\S*(; echo)?$|(grep|tail|cat|ls) )`)
 
 // ends matches commands that only stop replicas.
 var ends = regexp.MustCompile(`^kill (-9 )?\$[^&]*$`)

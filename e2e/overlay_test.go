@@ -52,7 +52,8 @@ func TestWithoutQuorum(t *testing.T) {
 	eventually(t, patience, func() error { return left.hasProducers("late", late.tcp) })
 
 	c.comeBack(t, lost, left, func(l *lookupd) error {
-		return errors.Join(l.hasProducers("before", before.tcp), l.hasProducers("new", fresh.tcp), l.hasProducers("late", late.tcp))
+		return errors.Join(l.hasProducers("before", before.tcp), l.hasProducers("new", fresh.tcp),
+			l.hasProducers("late", late.tcp))
 	})
 	late.stop(t, syscall.SIGTERM)
 	eventually(t, patience, func() error {

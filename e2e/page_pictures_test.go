@@ -25,7 +25,8 @@ func TestStatusPagePictures(t *testing.T) {
 		r.useAddress(&r.http, fmt.Sprintf("127.0.0.1:%d", 4161+10*i))
 	}
 	c.form(t)
-	for i, topics := range []string{"clicks searches", "orders payments refunds", "invoices shipments", "signups logins emails"} {
+	for i, topics := range []string{"clicks searches", "orders payments refunds", "invoices shipments",
+		"signups logins emails"} {
 		var registrations []string
 		for topic := range strings.FieldsSeq(topics) {
 			registrations = append(registrations, topic+" archive", topic+" "+strings.TrimSuffix(topic, "s")+"-worker")

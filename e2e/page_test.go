@@ -46,7 +46,8 @@ func TestStatusPage(t *testing.T) {
 	p.Shows("#summary", "It works, but r3 ", "2 of 3 voters are healthy, and no other may fail")
 	p.Shows("#findings", "r3 ", "sudo systemctl restart raftlookupd", "lookupctl --addr http://"+r.http+" remove r3")
 	c.replicas[1].stop(t, syscall.SIGKILL)
-	p.Shows("#summary", "Changes are stopped, lookups go on", "1 of 3 voters is healthy, and changes need 2. There is no leader.")
+	p.Shows("#summary", "Changes are stopped, lookups go on",
+		"1 of 3 voters is healthy, and changes need 2. There is no leader.")
 	p.Shows("#topics", "orders")
 	if got := p.Eval("document.body.dataset.level"); got != "problem" {
 		t.Errorf("the page has the level %s", got)

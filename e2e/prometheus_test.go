@@ -57,9 +57,12 @@ scrape_configs:
 	}
 	p := &prometheus{http: freeAddress(t), client: newHTTPClient()}
 	t.Cleanup(p.client.CloseIdleConnections)
-	startProcess(t, "prometheus", "prometheus", "--config.file="+filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path="+filepath.Join(dir, "data"),
+	startProcess(t, "prometheus", "prometheus", "--config.file="+filepath.Join(dir, "prometheus.yaml"),
+		"--storage.tsdb.path="+filepath.Join(dir, "data"),
 		"--web.listen-address="+p.http)
-	eventually(t, patience, func() error { return call(p.client, http.MethodGet, "http://"+p.http+"/-/ready", "", nil) })
+	eventually(t, patience, func() error {
+		return call(p.client, http.MethodGet, "http://"+p.http+"/-/ready", "", nil)
+	})
 	return p
 }
 
@@ -99,7 +102,12 @@ func (p *prometheus) during(query string, over dashboard.Period) ([]dashboard.Se
 	var answer struct {
 		Data struct{ Result []dashboard.Series }
 	}
-	values := url.Values{"query": {query}, "start": {over.From.Format(time.RFC3339)}, "end": {over.To.Format(time.RFC3339)}, "step": {over.Step.String()}}
+	values := url.Values{
+		"query": {query},
+		"start": {over.From.Format(time.RFC3339)},
+		"end":   {over.To.Format(time.RFC3339)},
+		"step":  {over.Step.String()},
+	}
 	err := call(p.client, http.MethodGet, "http://"+p.http+"/api/v1/query_range?"+values.Encode(), "", &answer)
 	return answer.Data.Result, err
 }
@@ -172,9 +180,12 @@ func TestPrometheus(t *testing.T) {
 	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=3")
 	wrong := c.follower(t)
 	c.differs(t, wrong)
-	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=3", "RaftlookupdFailureToleranceZero=1", "RaftlookupdNotReady=1", "RaftlookupdRegistryDiverged=1")
+	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=3", "RaftlookupdFailureToleranceZero=1",
+		"RaftlookupdNotReady=1", "RaftlookupdRegistryDiverged=1")
 	wrong.Kill()
-	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=2", "RaftlookupdFailureToleranceZero=1", "RaftlookupdInsufficientReplicas=1")
+	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=2", "RaftlookupdFailureToleranceZero=1",
+		"RaftlookupdInsufficientReplicas=1")
 	c.settle(t).Kill()
-	p.shows(t, `count by (alertname) (ALERTS{alertstate="firing",alertname="RaftlookupdNoLeader"})`, "alertname", "RaftlookupdNoLeader=1")
+	p.shows(t, `count by (alertname) (ALERTS{alertstate="firing",alertname="RaftlookupdNoLeader"})`,
+		"alertname", "RaftlookupdNoLeader=1")
 }

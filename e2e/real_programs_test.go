@@ -61,7 +61,12 @@ func TestRealPrograms(t *testing.T) {
 
 func testPrograms(t *testing.T, nsqd, nsqadmin string) {
 	l := startRaftlookupd(t)
-	w := &world{lookupd: l, one: startNsqdOf(t, nsqd, l.tcp), two: startNsqdOf(t, nsqd, l.tcp), admin: startNsqadminOf(t, nsqadmin, l)}
+	w := &world{
+		lookupd: l,
+		one:     startNsqdOf(t, nsqd, l.tcp),
+		two:     startNsqdOf(t, nsqd, l.tcp),
+		admin:   startNsqadminOf(t, nsqadmin, l),
+	}
 	eventually(t, patience, func() error { return l.hasNodes(w.one.tcp, w.two.tcp) })
 	t.Run("consumers find all messages", w.testConsumers)
 	t.Run("a new topic is found", w.testNewTopic)
@@ -138,7 +143,8 @@ func (w *world) testConsumers(t *testing.T) {
 	}
 	// An nsqd copies a message only to the channels that exist at that time.
 	eventually(t, patience, func() error {
-		return errors.Join(w.one.hasChannels(topic, "archive", "workers"), w.two.hasChannels(topic, "archive", "workers"))
+		return errors.Join(w.one.hasChannels(topic, "archive", "workers"),
+			w.two.hasChannels(topic, "archive", "workers"))
 	})
 	var sent []string
 	for i := range 100 {

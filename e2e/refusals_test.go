@@ -15,7 +15,8 @@ func TestOldLookupctlReadsRefusals(t *testing.T) {
 	for _, tag := range releases.All() {
 		lookupctl := filepath.Join(filepath.Dir(release(t, tag)), "lookupctl")
 		for _, command := range []string{"lookup t", "nodes", "topics", "channels t"} {
-			if got := runOld(t, lookupctl, unready, strings.Fields(command)); got.code != 1 || !strings.Contains(got.stderr, "answers NOT_READY: ") {
+			if got := runOld(t, lookupctl, unready, strings.Fields(command)); got.code != 1 ||
+				!strings.Contains(got.stderr, "answers NOT_READY: ") {
 				t.Errorf("lookupctl %s of %s: %s", command, tag, got)
 			}
 		}

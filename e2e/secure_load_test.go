@@ -49,9 +49,14 @@ func startLoad(t *testing.T, w *walk) *load {
 	t.Helper()
 	at := func(port string) string { return "127.0.0.1:" + w.shift.there(port) }
 	l := &load{
-		dir: w.dir, replicas: []string{at("4161"), at("4171"), at("4181")}, faults: make(chan error, 100),
-		client: &http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true,
-			DialTLSContext: certs.Files{CA: filepath.Join(w.dir, "certs/ca.pem")}.DialTLS}},
+		dir:      w.dir,
+		replicas: []string{at("4161"), at("4171"), at("4181")},
+		faults:   make(chan error, 100),
+		client: &http.Client{
+			Timeout: patience,
+			Transport: &http.Transport{DisableKeepAlives: true,
+				DialTLSContext: certs.Files{CA: filepath.Join(w.dir, "certs/ca.pem")}.DialTLS},
+		},
 		real: &nsqd{tcp: at("4150"), http: at("4151"), client: newHTTPClient()},
 	}
 	t.Cleanup(l.real.client.CloseIdleConnections)
@@ -182,7 +187,8 @@ func (l *load) createTopic() error {
 func (l *load) isListed(topic string) error {
 	have := 0
 	for _, replica := range l.replicas {
-		if a, err := l.request(http.MethodGet, replica, "/channels?topic="+topic); err == nil && strings.Contains(string(a.Body), `"kept"`) {
+		if a, err := l.request(http.MethodGet, replica, "/channels?topic="+topic); err == nil &&
+			strings.Contains(string(a.Body), `"kept"`) {
 			have++
 		}
 	}
@@ -220,7 +226,8 @@ func (l *load) ask(method, path string) (answer, error) {
 
 // isDown reports whether an error means that the process is stopping or stopped.
 func isDown(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || strings.HasSuffix(err.Error(), "EOF") ||
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) ||
+		strings.HasSuffix(err.Error(), "EOF") ||
 		strings.HasSuffix(err.Error(), "server closed idle connection") // it had not read the request yet
 }
 

@@ -43,7 +43,8 @@ func needsStrace(t *testing.T) {
 // strace attaches to all threads of a running process, and returns when it is attached.
 func strace(t *testing.T, p *process, args ...string) (*process, error) {
 	t.Helper()
-	args = append([]string{"-f", "-p", fmt.Sprint(p.Cmd.Process.Pid), "-o", filepath.Join(t.TempDir(), "trace")}, args...)
+	args = append([]string{"-f", "-p", fmt.Sprint(p.Cmd.Process.Pid), "-o", filepath.Join(t.TempDir(), "trace")},
+		args...)
 	s := startProcess(t, "strace", "strace", args...)
 	err := poll(patience, func() error {
 		said := s.stderr.String()

@@ -321,7 +321,8 @@ func TestLogOnAFullDisk(t *testing.T) {
 	eventually(t, patience, func() error {
 		text, err := os.ReadFile(log)
 		if err != nil || strings.Count(string(text), "topic=full-") != 100 {
-			return fmt.Errorf("%d of 100 lines are in the log, error %v", strings.Count(string(text), "topic=full-"), err)
+			return fmt.Errorf("%d of 100 lines are in the log, error %v",
+				strings.Count(string(text), "topic=full-"), err)
 		}
 		return nil
 	})

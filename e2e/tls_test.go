@@ -29,7 +29,8 @@ func (s *secured) file(name string) string { return filepath.Join(s.dir, name) }
 func startSecured(t *testing.T, args ...string) *secured {
 	t.Helper()
 	s := &secured{dir: t.TempDir()}
-	if out, err := exec.Command(programs.lookupctl, "tls", "init", "lookup1", "--client", "admin", "--dir", s.dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command(programs.lookupctl, "tls", "init", "lookup1", "--client", "admin",
+		"--dir", s.dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	keys, err := filepath.Glob(s.file("*-key.pem"))
@@ -44,8 +45,9 @@ func startSecured(t *testing.T, args ...string) *secured {
 		logscan.Keep(string(key))
 	}
 	s.env = []string{"SSL_CERT_FILE=" + s.file("ca.pem")}
-	s.lookupd = newRaftlookupd(t, append(args, "-tls-cert", s.file("lookup1.pem"), "-tls-key", s.file("lookup1-key.pem"),
-		"-tls-root-ca-file", s.file("ca.pem"), "-tls-required")...)
+	s.lookupd = newRaftlookupd(t,
+		append(args, "-tls-cert", s.file("lookup1.pem"), "-tls-key", s.file("lookup1-key.pem"),
+			"-tls-root-ca-file", s.file("ca.pem"), "-tls-required")...)
 	s.readyPath = "/readyz" // without TLS
 	s.start(t)
 	return s
@@ -98,8 +100,10 @@ func TestTLSWithNSQ(t *testing.T) {
 	}
 
 	files := t.TempDir()
-	archiver := startProcessEnv(t, s.env, "nsq_to_file", program("nsq_to_file"), "-topic", "events", "-channel", "archive",
-		"-lookupd-http-address", s.http, "-output-dir", files, "-sync-interval", "100ms", "-consumer-opt", "lookupd_poll_interval,100ms")
+	archiver := startProcessEnv(t, s.env, "nsq_to_file", program("nsq_to_file"), "-topic",
+		"events", "-channel", "archive",
+		"-lookupd-http-address", s.http, "-output-dir", files, "-sync-interval", "100ms",
+		"-consumer-opt", "lookupd_poll_interval,100ms")
 	eventually(t, patience, func() error { return linesIn(files).has([]string{"first"}) })
 	if code := archiver.stop(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code of nsq_to_file %d", code)
@@ -107,8 +111,10 @@ func TestTLSWithNSQ(t *testing.T) {
 
 	a := &nsqadmin{http: freeAddress(t), client: newHTTPClient()}
 	t.Cleanup(a.client.CloseIdleConnections)
-	a.process = startProcess(t, "nsqadmin", program("nsqadmin"), "-http-address", a.http, "-lookupd-http-address", s.http,
-		"-http-client-tls-root-ca-file", s.file("ca.pem"), "-http-client-tls-cert", s.file("admin.pem"), "-http-client-tls-key", s.file("admin-key.pem"))
+	a.process = startProcess(t, "nsqadmin", program("nsqadmin"), "-http-address", a.http,
+		"-lookupd-http-address", s.http,
+		"-http-client-tls-root-ca-file", s.file("ca.pem"), "-http-client-tls-cert", s.file("admin.pem"),
+		"-http-client-tls-key", s.file("admin-key.pem"))
 	eventually(t, patience, func() error { return call(a.client, http.MethodGet, "http://"+a.http+"/ping", "", nil) })
 	if err := a.do(http.MethodPost, "/api/topics", `{"topic":"made","channel":"there"}`, nil); err != nil {
 		t.Error(err)
@@ -157,7 +163,8 @@ func TestNsqdWithoutTheCA(t *testing.T) {
 		return nil
 	})
 	eventually(t, patience, func() error { // the log may be later than the status
-		if log := s.stderr.String(); strings.Count(log, "does not get the channels") != 1 || !strings.Contains(log, "SSL_CERT_FILE") || !strings.Contains(log, n.http) {
+		if log := s.stderr.String(); strings.Count(log, "does not get the channels") != 1 ||
+			!strings.Contains(log, "SSL_CERT_FILE") || !strings.Contains(log, n.http) {
 			return errors.New("the replica does not say once what to do")
 		}
 		return nil
@@ -183,8 +190,9 @@ func TestTokensWithNSQ(t *testing.T) {
 		"query":  {"-lookupd-http-address", "https://" + s.http + "/?access_token=" + made.Token},
 	} {
 		files := t.TempDir()
-		startProcessEnv(t, s.env, "nsq_to_file", program("nsq_to_file"), append(access, "-topic", "events", "-channel", channel,
-			"-output-dir", files, "-sync-interval", "100ms", "-consumer-opt", "lookupd_poll_interval,100ms")...)
+		startProcessEnv(t, s.env, "nsq_to_file", program("nsq_to_file"),
+			append(access, "-topic", "events", "-channel", channel,
+				"-output-dir", files, "-sync-interval", "100ms", "-consumer-opt", "lookupd_poll_interval,100ms")...)
 		eventually(t, patience, func() error {
 			if err := n.publish("events", channel); err != nil { // only the first channel gets the earlier messages
 				return err
@@ -195,8 +203,10 @@ func TestTokensWithNSQ(t *testing.T) {
 			return nil
 		})
 	}
-	for _, query := range []string{"access_token=" + made.Token, "access%5Ftoken=" + made.Token, "access_token=" + made.Token + "%zz"} {
-		_ = call(s.trusting(t), http.MethodPost, "https://"+s.http+"/topic/create?topic=t&"+query, "", nil) // the token permits only reads
+	for _, query := range []string{"access_token=" + made.Token, "access%5Ftoken=" + made.Token,
+		"access_token=" + made.Token + "%zz"} {
+		// the token permits only reads
+		_ = call(s.trusting(t), http.MethodPost, "https://"+s.http+"/topic/create?topic=t&"+query, "", nil)
 	}
 	if !strings.Contains(s.stderr.String(), "access_token=hidden") {
 		t.Error("the log does not have the requests")

@@ -92,7 +92,8 @@ func numbered(prefix string) (messages []string) {
 func TestMissingChannels(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, "-create-missing-channels")
-	for _, channel := range []string{"orders&channel=billing", "clicks&channel=a", "clicks&channel=b", "clicks&channel=tail%23ephemeral"} {
+	for _, channel := range []string{"orders&channel=billing", "clicks&channel=a", "clicks&channel=b",
+		"clicks&channel=tail%23ephemeral"} {
 		if err := c.replicas[0].post("/channel/create?topic=" + channel); err != nil {
 			t.Fatal(err)
 		}
@@ -163,7 +164,9 @@ func TestEnroll(t *testing.T) {
 	if err := n.post("/topic/create?topic=seen", ""); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, patience, func() error { return c.everywhere(func(l *lookupd) error { return l.hasProducers("seen", n.tcp) }) })
+	eventually(t, patience, func() error {
+		return c.everywhere(func(l *lookupd) error { return l.hasProducers("seen", n.tcp) })
+	})
 	out := c.replicas[1].lookupctl(t, "enroll", "--all")
 	// The nsqd closes the connection to the proxy only after it has opened others.
 	eventually(t, patience, func() error {
@@ -185,7 +188,9 @@ func TestEnroll(t *testing.T) {
 	// The nsqd must work with the replicas that it did not know before.
 	c.replicas[0].stop(t, syscall.SIGKILL)
 	eventually(t, clusterPatience, func() error { return n.post("/topic/create?topic=new", "") })
-	eventually(t, clusterPatience, func() error { return c.everywhere(func(l *lookupd) error { return l.hasProducers("new", n.tcp) }) })
+	eventually(t, clusterPatience, func() error {
+		return c.everywhere(func(l *lookupd) error { return l.hasProducers("new", n.tcp) })
+	})
 }
 
 // TestShadow compares a cluster with two nsqlookupds that have the same nsqd.
@@ -198,7 +203,8 @@ func TestShadow(t *testing.T) {
 		t.Fatal(err)
 	}
 	shadow := func() (string, error) {
-		return c.replicas[0].tryLookupctl(t, "shadow", "--from", strings.Join(addressesOf(old), ","), "--for", "2s", "--every", "200ms")
+		return c.replicas[0].tryLookupctl(t, "shadow", "--from", strings.Join(addressesOf(old), ","),
+			"--for", "2s", "--every", "200ms")
 	}
 	if out, err := shadow(); err != nil || out != "0 differences in 2 s, safe to cut over\n" {
 		t.Errorf("%s%v", out, err)
@@ -206,7 +212,8 @@ func TestShadow(t *testing.T) {
 	if err := old[1].post("/topic/create?topic=forgotten"); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := shadow(); err == nil || !strings.Contains(out, "nsqlookupd  topic forgotten in /topics") || !strings.Contains(out, "1 difference in 2 s") {
+	if out, err := shadow(); err == nil || !strings.Contains(out, "nsqlookupd  topic forgotten in /topics") ||
+		!strings.Contains(out, "1 difference in 2 s") {
 		t.Errorf("%s%v", out, err)
 	}
 }
@@ -218,8 +225,10 @@ func TestExportToNsqlookupd(t *testing.T) {
 	l, stock := startRaftlookupd(t), startNsqlookupd(t)
 	n := startNsqdFor(t, stock.tcp)
 	for _, err := range []error{
-		l.post("/channel/create?topic=ahead&channel=archive"), l.post("/topic/create?topic=orders.eu"), stock.post("/topic/create?topic=old"),
-		n.post("/topic/create?topic=used", ""), n.post("/channel/create?topic=used&channel=c", ""), n.post("/topic/create?topic=ahead", ""),
+		l.post("/channel/create?topic=ahead&channel=archive"), l.post("/topic/create?topic=orders.eu"),
+		stock.post("/topic/create?topic=old"),
+		n.post("/topic/create?topic=used", ""), n.post("/channel/create?topic=used&channel=c", ""),
+		n.post("/topic/create?topic=ahead", ""),
 	} {
 		if err != nil {
 			t.Fatal(err)
@@ -233,7 +242,9 @@ func TestExportToNsqlookupd(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := control(t, strings.NewReader(file), stock.http, "apply", "--prune", "-f", "-")
-	want := "+ channel archive of topic ahead, also at " + n.node() + "\n- topic old\n+ topic orders.eu\n! topic used is not in the file, but at " + n.node() + "\n2 created, 1 deleted\n"
+	want := "+ channel archive of topic ahead, also at " + n.node() +
+		"\n- topic old\n+ topic orders.eu\n! topic used is not in the file, but at " + n.node() +
+		"\n2 created, 1 deleted\n"
 	var exit *exec.ExitError
 	if out != want || !errors.As(err, &exit) || exit.ExitCode() != 1 {
 		t.Errorf("%v\n%s", err, out)
@@ -242,7 +253,8 @@ func TestExportToNsqlookupd(t *testing.T) {
 		t.Error(err)
 	}
 	names, err := namesOf(stock)
-	if want := []string{"ahead", "ahead:archive", "orders.eu", "used", "used:c"}; err != nil || !slices.Equal(names, want) {
+	if want := []string{"ahead", "ahead:archive", "orders.eu", "used", "used:c"}; err != nil ||
+		!slices.Equal(names, want) {
 		t.Errorf("the nsqlookupd has %q, want %q; %v", names, want, err)
 	}
 }

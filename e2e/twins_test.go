@@ -16,7 +16,8 @@ import (
 type difference struct{ to, nsqlookupd, raftlookupd string }
 
 func (d *difference) Error() string {
-	return fmt.Sprintf("answers to %s differ\n--- nsqlookupd\n%s\n--- raftlookupd\n%s", d.to, d.nsqlookupd, d.raftlookupd)
+	return fmt.Sprintf("answers to %s differ\n--- nsqlookupd\n%s\n--- raftlookupd\n%s",
+		d.to, d.nsqlookupd, d.raftlookupd)
 }
 
 // compare returns a *difference, or nil.

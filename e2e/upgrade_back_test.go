@@ -31,7 +31,8 @@ func TestUpgradeWayBack(t *testing.T) {
 	}
 	since := filepath.Join(t.TempDir(), "since.snap")
 	newer.lookupctl(t, "snapshot", "save", since)
-	if out, err := older.tryLookupctl(t, "snapshot", "restore", since, "--force"); err == nil || !strings.Contains(err.Error(), "newer version") {
+	if out, err := older.tryLookupctl(t, "snapshot", "restore", since, "--force"); err == nil ||
+		!strings.Contains(err.Error(), "newer version") {
 		t.Errorf("%s takes a file of a newer format: %v %s", firstRelease, err, out)
 	}
 	older.lookupctl(t, "import", "--from", newer.http)

@@ -15,8 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// TestUpgradeOverTwoReleases upgrades a cluster of the first release by way of the second one. The first release is refused
-// afterwards.
+// TestUpgradeOverTwoReleases upgrades a cluster of the first release by way of the second one. The
+// first release is refused afterwards.
 func TestUpgradeOverTwoReleases(t *testing.T) {
 	t.Parallel()
 	c := newClusterOf(t, firstRelease)
@@ -39,8 +39,8 @@ func TestUpgradeOverTwoReleases(t *testing.T) {
 	}
 }
 
-// leavesFirst replaces the first release by the second one. That may take its own data path for an older copy at its first start, and
-// exit. Then it is started again, as a service manager does.
+// leavesFirst replaces the first release by the second one. That may take its own data path for an
+// older copy at its first start, and exit. Then it is started again, as a service manager does.
 func (c *cluster) leavesFirst(t *testing.T, r *replica) {
 	t.Helper()
 	c.stopAll(t, r)
@@ -55,8 +55,8 @@ func (c *cluster) leavesFirst(t *testing.T, r *replica) {
 	})
 }
 
-// pausesUnderNsqd pauses a replica until an nsqd closes the connection, because it got no answer. The nsqd stays listed, which
-// the returned function checks.
+// pausesUnderNsqd pauses a replica until an nsqd closes the connection, because it got no answer.
+// The nsqd stays listed, which the returned function checks.
 func (c *cluster) pausesUnderNsqd(t *testing.T, r *replica) (listed func() error) {
 	t.Helper()
 	nsqd := mustConnect(t, r.lookupd, "nsqd-paused", "paused c")
@@ -91,7 +91,8 @@ func (c *cluster) refusesOlder(t *testing.T, older string) {
 		r.launch(t)
 		eventually(t, clusterPatience, func() error {
 			if !tooOld.MatchString(r.stderr.String()) {
-				return fmt.Errorf("%s on a data path of a newer format does not say that it is too old: %s", firstRelease, r.lastLine())
+				return fmt.Errorf("%s on a data path of a newer format does not say that it is too old: %s",
+					firstRelease, r.lastLine())
 			}
 			return nil
 		})
@@ -130,7 +131,8 @@ func (c *cluster) saysTooOld(t *testing.T, r *replica) {
 	eventually(t, clusterPatience, func() error {
 		for _, other := range c.up() {
 			for line := range strings.Lines(other.stderr.String()) {
-				about := strings.Contains(line, "name="+r.name) || strings.Contains(line, "release 0.1.0") // its greeting does not name it
+				// its greeting does not name it
+				about := strings.Contains(line, "name="+r.name) || strings.Contains(line, "release 0.1.0")
 				if about && tooOld.MatchString(line) {
 					t.Logf("%s says: %s", other.name, strings.TrimSpace(line))
 					return nil
@@ -141,8 +143,9 @@ func (c *cluster) saysTooOld(t *testing.T, r *replica) {
 	})
 }
 
-// TestUpgradeLeavesOneBehind removes a dead replica during an upgrade over two releases. The cluster must refuse its old
-// program when it returns with its data, and continue. After its upgrade the replica needs an empty data path.
+// TestUpgradeLeavesOneBehind removes a dead replica during an upgrade over two releases. The
+// cluster must refuse its old program when it returns with its data, and continue. After its
+// upgrade the replica needs an empty data path.
 func TestUpgradeLeavesOneBehind(t *testing.T) {
 	t.Parallel()
 	c := newClusterOf(t, firstRelease)

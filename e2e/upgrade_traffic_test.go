@@ -43,7 +43,11 @@ func startTraffic(t *testing.T, c *cluster) *traffic {
 			t.Fatal(err)
 		}
 		stay = append(stay, n.tcp)
-		w.changing = append(w.changing, &changingNsqd{name: fmt.Sprintf("changing-%d", i), addresses: addresses, topics: map[string]bool{}})
+		w.changing = append(w.changing, &changingNsqd{
+			name:      fmt.Sprintf("changing-%d", i),
+			addresses: addresses,
+			topics:    map[string]bool{},
+		})
 	}
 	eventually(t, patience, func() error {
 		return c.everywhere(func(l *lookupd) error { return l.hasProducers(keptTopic, stay...) })

@@ -11,7 +11,8 @@ import (
 // TestOperationsFacts compares the text of two pages with the code: the defaults of flags, and the last line of a
 // replica whose disk is broken.
 func TestOperationsFacts(t *testing.T) {
-	page, defaults := readText(t, operationsPage)+readText(t, emergenciesPage), readText(t, "../docs/raftlookupd.example.toml")
+	page, defaults := readText(t, operationsPage)+readText(t, emergenciesPage),
+		readText(t, "../docs/raftlookupd.example.toml")
 	rows := regexp.MustCompile("(?m)^\\| `-([a-z-]+)` \\| ([^ |]+) \\|").FindAllStringSubmatch(page, -1)
 	if len(rows) < 5 {
 		t.Errorf("flags with a default: %v", rows)

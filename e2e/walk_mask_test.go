@@ -50,7 +50,9 @@ func freeShift(t *testing.T, document string) portShift {
 	used = slices.Compact(used)
 	for range walkBases {
 		shift := portShift(firstWalkBase + (os.Getpid()+int(nextWalkBase.Add(1)))%walkBases*walkPorts - firstWalkPort)
-		if !slices.ContainsFunc(used, func(port string) bool { return !subprocess.IsFree("127.0.0.1:" + shift.there(port)) }) {
+		if !slices.ContainsFunc(used, func(port string) bool {
+			return !subprocess.IsFree("127.0.0.1:" + shift.there(port))
+		}) {
 			return shift
 		}
 	}
@@ -81,7 +83,8 @@ func (s portShift) back(output string) string {
 // jobs.
 var chanceLines = regexp.MustCompile(`^(catching up: |waiting: |bash: line \d+: +\d+ (Killed|Terminated) )`)
 
-// normalize returns an output in the form that documents show. Of the repeated progress lines of a join it keeps the first.
+// normalize returns an output in the form that documents show. Of the repeated progress lines of a
+// join it keeps the first.
 func normalize(output string) string {
 	var b strings.Builder
 	before := ""
@@ -107,7 +110,8 @@ var masks = []struct {
 	{regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b`), "<date>"},
 	{regexp.MustCompile(`\b[0-9dhms]+ ago\b`), "<duration> ago"},
 	{regexp.MustCompile(`\b(term|entry|[Ii]ndex|at|up to) +\d+\b`), "$1 <number>"},
-	{regexp.MustCompile(`\bfrom \d+ sessions?\b`), "from <number> sessions"}, // depends on which nsqds are connected again after a restart
+	{regexp.MustCompile(`\bfrom \d+ sessions?\b`),
+		"from <number> sessions"}, // depends on which nsqds are connected again after a restart
 	{regexp.MustCompile(`\bcaught up: \d+ of \d+$`), "caught up: <number>"},
 	{regexp.MustCompile(`\b(version|raftlookupd|lookupctl) v?\d+\.\d+\.\d+\S*`), "$1 <version>"},
 	{regexp.MustCompile(`\b\d+(\.\d+)? (B|KiB|MiB)\b`), "<size>"},

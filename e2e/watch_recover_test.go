@@ -14,7 +14,8 @@ import (
 // firstEvents returns the kinds of the events up to ready, and the id of the last one.
 func (r *replica) firstEvents(t *testing.T, lastID string) (kinds, id string) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+r.http+"/watch?heartbeat=10s", nil) // with a parameter that makes the ids name the cluster
+	// with a parameter that makes the ids name the cluster
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+r.http+"/watch?heartbeat=10s", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,8 @@ func TestWrongPorts(t *testing.T) {
 	a := &lookupd{http: l.tcp}
 	admin := startNsqadmin(t, a)
 	eventually(t, patience, func() error {
-		_ = call(admin.client, http.MethodGet, "http://"+admin.http+"/api/topics", "", nil) // makes nsqadmin send a request
+		// makes nsqadmin send a request
+		_ = call(admin.client, http.MethodGet, "http://"+admin.http+"/api/topics", "", nil)
 		return errors.Join(
 			says(n.process, "parsing response - E_BAD_PROTOCOL nsqds must connect to "+l.tcp),
 			says(admin.process, "this port is for nsqds: HTTP is at "+l.http),

@@ -49,7 +49,8 @@ func TestZones(t *testing.T) {
 	l := withNetworks(t, "[\"127.0.1.0/24\"]\nzone = \"a\"\n[\"127.0.2.0/24\"]\nzone = \"b\"\n")
 	nsqds := map[string]*nsqd{"a": startNsqdIn(t, l, "127.0.1.1"), "b": startNsqdIn(t, l, "127.0.2.1")}
 	for _, n := range nsqds {
-		if err := errors.Join(n.post("/topic/create?topic=orders", ""), n.post("/channel/create?topic=orders&channel=billing", "")); err != nil {
+		if err := errors.Join(n.post("/topic/create?topic=orders", ""),
+			n.post("/channel/create?topic=orders&channel=billing", "")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -90,14 +91,17 @@ func TestZones(t *testing.T) {
 	})
 }
 
-// TestNAT has an nsqd that announces an address where only clients inside could reach it. A stock consumer and a stock nsqadmin
-// outside work with it all the same.
+// TestNAT has an nsqd that announces an address where only clients inside could reach it. A stock
+// consumer and a stock nsqadmin outside work with it all the same.
 func TestNAT(t *testing.T) {
 	t.Parallel()
 	const announced = "127.0.77.7"
 	tcp, admin := freeAddress(t), freeAddress(t)
-	l := withNetworks(t, fmt.Sprintf("[\"127.0.9.0/24\"]\n[\"127.0.0.0/8\".addresses]\n\"%s:4150\" = %q\n\"%s:4151\" = %q\n", announced, tcp, announced, admin))
-	n := startNsqdAt(t, l, tcp, admin, "-broadcast-address", announced, "-broadcast-tcp-port", "4150", "-broadcast-http-port", "4151")
+	l := withNetworks(t,
+		fmt.Sprintf("[\"127.0.9.0/24\"]\n[\"127.0.0.0/8\".addresses]\n\"%s:4150\" = %q\n\"%s:4151\" = %q\n",
+			announced, tcp, announced, admin))
+	n := startNsqdAt(t, l, tcp, admin, "-broadcast-address", announced, "-broadcast-tcp-port",
+		"4150", "-broadcast-http-port", "4151")
 	for _, topic := range []string{"orders", "retired"} {
 		if err := n.post("/topic/create?topic="+topic, ""); err != nil {
 			t.Fatal(err)
@@ -105,11 +109,15 @@ func TestNAT(t *testing.T) {
 		eventually(t, patience, func() error { return errors.Join(l.hasProducers(topic, tcp), l.hasNodes(tcp)) })
 	}
 
-	inside := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 9, 1)}}).DialContext(ctx, network, address)
-	}}}
+	inside := &http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 9, 1)}}).DialContext(ctx, network, address)
+		},
+	}}
 	var seen lookupAnswer
-	if err := call(inside, http.MethodGet, "http://"+l.http+"/lookup?topic=orders", "", &seen); err != nil || !sameSet(keys(seen.Producers), []string{announced + ":4150"}) {
+	if err := call(inside, http.MethodGet, "http://"+l.http+"/lookup?topic=orders", "", &seen); err != nil ||
+		!sameSet(keys(seen.Producers), []string{announced + ":4150"}) {
 		t.Errorf("inside: %+v, %v", seen, err)
 	}
 
@@ -120,7 +128,8 @@ func TestNAT(t *testing.T) {
 	eventually(t, patience, func() error { return in.has([]string{"hello"}) })
 
 	a := startNsqadmin(t, l)
-	if err := a.do(http.MethodDelete, "/api/nodes/"+n.node(), `{"topic":"retired"}`, nil); err == nil || !strings.Contains(err.Error(), announced) {
+	if err := a.do(http.MethodDelete, "/api/nodes/"+n.node(), `{"topic":"retired"}`, nil); err == nil ||
+		!strings.Contains(err.Error(), announced) {
 		t.Errorf("nsqadmin hides a node: %v; it used to ask the nsqd for its address, which docs/zones.md says", err)
 	}
 	if err := l.hasProducers("retired"); err != nil {

@@ -31,8 +31,14 @@ func storm(producers, topics int, shared bool) [][]byte {
 	sessions := make([]uint64, producers)
 	for p := range producers {
 		sessions[p] = number
-		add(OpenSession(ProducerInfo{RemoteAddress: fmt.Sprintf("10.0.0.1:%d", p), Hostname: "host",
-			BroadcastAddress: fmt.Sprintf("host-%d", p), TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}))
+		add(OpenSession(ProducerInfo{
+			RemoteAddress:    fmt.Sprintf("10.0.0.1:%d", p),
+			Hostname:         "host",
+			BroadcastAddress: fmt.Sprintf("host-%d", p),
+			TCPPort:          4150,
+			HTTPPort:         4151,
+			Version:          "1.3.0",
+		}))
 	}
 	for t := range topics {
 		for p := range producers {

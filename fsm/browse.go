@@ -26,8 +26,9 @@ type TopicRow struct {
 	Hidden    int    `json:"hidden"`    // producers with a tombstone
 }
 
-// FindTopics returns a page of the topics, by name, and how many match in all. With idle it finds only those that no nsqd
-// has. A search reads the name of every topic, which takes up to 16 ms for 100,000.
+// FindTopics returns a page of the topics, by name, and how many match in all. With idle it finds
+// only those that no nsqd has. A search reads the name of every topic, which takes up to 16 ms for
+// 100,000.
 func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
 	rows, q.Text = []TopicRow{}, strings.ToLower(q.Text)
 	all := q.Text == "" && q.Visible == nil && !idle
@@ -37,7 +38,12 @@ func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
 			return true
 		}
 		if q.has(found) {
-			rows = append(rows, TopicRow{Topic: name, Channels: len(t.channels), Producers: len(s.visible(t)), Hidden: len(t.tombstones)})
+			rows = append(rows, TopicRow{
+				Topic:     name,
+				Channels:  len(t.channels),
+				Producers: len(s.visible(t)),
+				Hidden:    len(t.tombstones),
+			})
 		}
 		found++
 		return !all || found < q.Skip+q.Limit
@@ -65,15 +71,16 @@ type SessionRow struct {
 	Orphan     bool   `json:"orphan"`
 }
 
-// FindProducers returns a page of the nsqds, by address, and how many match in all. The text may be a part of their address,
-// host name, version, zone or region.
+// FindProducers returns a page of the nsqds, by address, and how many match in all. The text may be
+// a part of their address, host name, version, zone or region.
 func (s *State) FindProducers(q Search) (rows []ProducerRow, found int) {
 	rows, q.Text = []ProducerRow{}, strings.ToLower(q.Text)
 	visible := s.ProducersOf(q.Visible)
 	s.producers.Scan(func(p *producer) bool {
 		info := p.primary().info
 		if q.Visible != nil && !visible[p.key] || q.Text != "" && !q.matches(strings.Join(
-			[]string{p.key.String(), info.node(), info.Hostname, info.Version, info.TopologyZone, info.TopologyRegion}, "\n")) {
+			[]string{p.key.String(), info.node(), info.Hostname, info.Version, info.TopologyZone, info.TopologyRegion},
+			"\n")) {
 			return true
 		}
 		if q.has(found) {
@@ -92,7 +99,13 @@ func (s *State) producerRow(p *producer) ProducerRow {
 	}
 	for _, o := range p.sessions {
 		by, _ := s.Replica(o.key.Replica)
-		row.Sessions = append(row.Sessions, SessionRow{SessionKey: o.key, Replica: by.Name, From: o.info.RemoteAddress, Hostname: o.info.Hostname, Orphan: o.orphan})
+		row.Sessions = append(row.Sessions, SessionRow{
+			SessionKey: o.key,
+			Replica:    by.Name,
+			From:       o.info.RemoteAddress,
+			Hostname:   o.info.Hostname,
+			Orphan:     o.orphan,
+		})
 	}
 	return row
 }

@@ -14,7 +14,8 @@ func TestFindTopics(t *testing.T) {
 	l := newTape(t)
 	j := l.journal("r1")
 	a, b := j.identify(nsqd("a")), j.identify(nsqd("b"))
-	j.send(Register(a, "orders", "billing"), Register(b, "orders", "archive"), Register(a, "Old-orders", ""), CreateTopic("idle"), CreateTopic("z"),
+	j.send(Register(a, "orders", "billing"), Register(b, "orders", "archive"), Register(a, "Old-orders", ""),
+		CreateTopic("idle"), CreateTopic("z"),
 		Tombstone("orders", "b:4151"))
 	state := l.r.State()
 	for _, c := range []struct {

@@ -66,9 +66,10 @@ type Change struct {
 	Replica     string       // LoseReplica, ExpireReplica, ExpireOrphans: the replica's id
 	Incarnation uint64       // LoseReplica, ExpireReplica, ExpireOrphans
 	Producer    ProducerKey  // ClearTombstone
-	ID          uint64       // ClearTombstone: the tombstone's id; Checkpoint, ExpireOrphans: an index; RaiseFormat: the format
-	Fingerprint Fingerprint  // Checkpoint: the registry's fingerprint at that index
-	By          Requester    // of any change of a journal
+	// ClearTombstone: the tombstone's id; Checkpoint, ExpireOrphans: an index; RaiseFormat: the format
+	ID          uint64
+	Fingerprint Fingerprint // Checkpoint: the registry's fingerprint at that index
+	By          Requester   // of any change of a journal
 }
 
 // OpenReplica begins a new incarnation of the replica that sends the batch. It must be change number 1 of
@@ -125,8 +126,9 @@ func Tombstone(topic, node string) Change {
 	return Change{Kind: KindTombstone, Topic: topic, Name: node}
 }
 
-// Drain leaves the nsqds whose broadcast_address:http_port is node out of Publishers, until Undrain. Lookups still show them.
-// An empty reason keeps the one that the nsqd was drained for before.
+// Drain leaves the nsqds whose broadcast_address:http_port is node out of Publishers, until
+// Undrain. Lookups still show them. An empty reason keeps the one that the nsqd was drained for
+// before.
 func Drain(node, reason string) Change { return Change{Kind: KindDrain, Name: node, Reason: reason} }
 
 // Undrain ends what Drain has begun.

@@ -42,10 +42,12 @@ func TestChangedSince(t *testing.T) {
 				for _, name := range topicNames {
 					in := slices.Contains(changed, name)
 					if before[name] != after[name] && !in {
-						t.Fatalf("%s has changed between %d and %d, and is not among %v", name, older.Index(), newer.Index(), changed)
+						t.Fatalf("%s has changed between %d and %d, and is not among %v",
+							name, older.Index(), newer.Index(), changed)
 					}
 					if after[name] != "" && in != (newer.Modified(WatchKey{Topic: name}) > older.Index()) {
-						t.Fatalf("%s, modified at %d, is among the changed since %d: %v", name, newer.Modified(WatchKey{Topic: name}), older.Index(), in)
+						t.Fatalf("%s, modified at %d, is among the changed since %d: %v",
+							name, newer.Modified(WatchKey{Topic: name}), older.Index(), in)
 					}
 				}
 				checkModifiedSince(t, newer, older.Index(), changed, after)

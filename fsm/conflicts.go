@@ -42,8 +42,9 @@ func (p *producer) claims() []Claim {
 	return claims
 }
 
-// sameMachine reports whether two sessions may be of one machine. An nsqd has one connection to each replica. So two at the
-// same replica, from different IP addresses, are of machines that have the same hostname, like clones or containers.
+// sameMachine reports whether two sessions may be of one machine. An nsqd has one connection to
+// each replica. So two at the same replica, from different IP addresses, are of machines that have
+// the same hostname, like clones or containers.
 func (c Claim) sameMachine(o Claim) bool {
 	return c.Info.Hostname == o.Info.Hostname && (c.Session.Replica != o.Session.Replica || c.Info.ip() == o.Info.ip())
 }

@@ -113,11 +113,13 @@ func TestRefusals(t *testing.T) {
 				t.Fatalf("outcome %+v, want refusal %v", o, test.want)
 			}
 			if o.Replica != test.header.Replica || o.Incarnation != test.header.Incarnation {
-				t.Fatalf("refusal of %s/%d, want %s/%d", o.Replica, o.Incarnation, test.header.Replica, test.header.Incarnation)
+				t.Fatalf("refusal of %s/%d, want %s/%d",
+					o.Replica, o.Incarnation, test.header.Replica, test.header.Incarnation)
 			}
 			after := l.r.State()
 			if after.Fingerprint() != before.Fingerprint() || after.Index() != before.Index()+1 {
-				t.Fatalf("refused entry changed %s to %s, index %d", before.Fingerprint(), after.Fingerprint(), after.Index())
+				t.Fatalf("refused entry changed %s to %s, index %d",
+					before.Fingerprint(), after.Fingerprint(), after.Index())
 			}
 			if d := ask(after, []string{"t", "never"}).diff(ask(before, []string{"t", "never"})); d != "" {
 				t.Fatalf("refused entry changed %s", d)

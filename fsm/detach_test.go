@@ -170,7 +170,8 @@ func TestExpireOrphansIsOfAGroup(t *testing.T) {
 	group := OrphanGroup{"a", 1, l.index}
 	a.send(Detach(second))
 	b.send(Detach(other))
-	for _, g := range []OrphanGroup{{"a", 1, group.Since - 1}, {"a", 1, 0}, {"a", 2, group.Since}, {"b", 1, group.Since},
+	for _, g := range []OrphanGroup{{"a", 1, group.Since - 1}, {"a", 1, 0}, {"a", 2, group.Since},
+		{"b", 1, group.Since},
 		{"", 1, group.Since}, {"none", 1, group.Since}, {"a", 0, group.Since}} {
 		wantEvents(t, l.decide(ExpireOrphans(g)))
 	}
@@ -279,7 +280,11 @@ func TestOrphansAreSorted(t *testing.T) {
 // TestFingerprintOfDetached: since and detached are part of the content.
 func TestFingerprintOfDetached(t *testing.T) {
 	var h hasher
-	o := &session{identity: &identity{key: SessionKey{"a", 1, 2}, serial: 1, info: nsqd("h")}, active: true, orphan: true}
+	o := &session{
+		identity: &identity{key: SessionKey{"a", 1, 2}, serial: 1, info: nsqd("h")},
+		active:   true,
+		orphan:   true,
+	}
 	seen := map[Fingerprint]string{}
 	for _, since := range []uint64{0, 1, 2, 300} {
 		for _, detached := range []bool{false, true} {

@@ -1,8 +1,9 @@
 // Package fsm holds the registry of topics, channels, sessions, producers and tombstones. It is the state
 // machine that the Raft log drives.
 //
-// AppendEntry and EncodeCommands encode Changes into a log entry. Registry.Apply applies it. State answers reads, and Head
-// describes the registry where no topics are needed. State.WriteTo and Registry.Restore write and read a snapshot.
+// AppendEntry and EncodeCommands encode Changes into a log entry. Registry.Apply applies it. State
+// answers reads, and Head describes the registry where no topics are needed. State.WriteTo and
+// Registry.Restore write and read a snapshot.
 //
 // The package knows nothing of time, network, disk or Raft. Its callers decide when an nsqd is inactive, a
 // tombstone old or a replica lost, and send the decision as an entry. They check names from clients (with
@@ -14,8 +15,9 @@
 // The package starts no goroutine. Only one goroutine at a time may call Apply, ApplyAt and Restore. Any goroutine may
 // call all other functions at any time, and may keep a State.
 //
-// WriteTo and Restore block as their writer or reader does. All other functions block only for short locks. State may have to
-// wait for the entry that is being applied, unless that is a long one.
+// WriteTo and Restore block as their writer or reader does. All other functions block only for
+// short locks. State may have to wait for the entry that is being applied, unless that is a long
+// one.
 //
 // # Guarantees
 //

@@ -30,7 +30,8 @@ func wantPublishers(t *testing.T, r *Registry, topic, want string) {
 	}
 }
 
-// TestDrain drains one of two nsqds. That lasts while it is gone, covers topics that come later, and hides it from no lookup.
+// TestDrain drains one of two nsqds. That lasts while it is gone, covers topics that come later,
+// and hides it from no lookup.
 func TestDrain(t *testing.T) {
 	l := newTape(t)
 	l.decide(RaiseFormat(2))
@@ -39,7 +40,8 @@ func TestDrain(t *testing.T) {
 	a.send(Register(one, "t", "c"))
 	wantPublishers(t, l.r, "t", "h1* h2")
 	wantPublishers(t, l.r, "new", "h1 h2")
-	a.send(Drain("h1:4151", "the disk is old").AskedBy(Requester{"10.0.0.9", "ci"}), Register(one, "later", ""), Register(two, "t", ""))
+	a.send(Drain("h1:4151", "the disk is old").AskedBy(Requester{"10.0.0.9", "ci"}),
+		Register(one, "later", ""), Register(two, "t", ""))
 	for _, topic := range []string{"", "t", "later", "new"} {
 		if got := strings.Trim(publishers(l.r, topic), "*"); got != "h2" {
 			t.Errorf("publishers of %q are %q", topic, got)

@@ -159,7 +159,9 @@ func (e *entry) decode(data []byte, all bool) error {
 // isQuick reports whether the entry only connects nsqds and registers topics, so that it takes less than a millisecond.
 // Other changes may concern all topics of an nsqd, or all of the registry.
 func (e *entry) isQuick() bool {
-	return !slices.ContainsFunc(e.changes, func(c Change) bool { return c.Kind != KindRegister && c.Kind != KindOpenSession })
+	return !slices.ContainsFunc(e.changes, func(c Change) bool {
+		return c.Kind != KindRegister && c.Kind != KindOpenSession
+	})
 }
 
 // EntryFormat returns the newest format of the kinds in an entry. A leader proposes the entry only when that

@@ -208,23 +208,26 @@ func TestMalformed(t *testing.T) {
 	good := AppendChange(nil, new(CreateTopic("good")))
 	raw := func(count int, changes ...byte) []byte { return h.AppendEntry(nil, count, changes) }
 	tests := map[string][]byte{
-		"command in a journal":           journalEntry(h, CreateTopic("good"), LoseReplica("a", 1)),
-		"checkpoint in a journal":        journalEntry(h, CreateTopic("good"), Checkpoint(1, Fingerprint{})),
-		"numbered among commands":        EncodeCommands(ExpireReplica("a", 1), CreateTopic("good")),
-		"Prune among commands":           EncodeCommands(ExpireReplica("a", 1), Prune("t")),
-		"Detach among commands":          EncodeCommands(ExpireReplica("a", 1), Detach(2)),
-		"ExpireOrphans in a journal":     journalEntry(h, CreateTopic("good"), ExpireOrphans(OrphanGroup{"a", 1, 1})),
-		"RaiseFormat in a journal":       journalEntry(h, CreateTopic("good"), RaiseFormat(1)),
-		"OpenReplica among commands":     EncodeCommands(OpenReplica("a")),
-		"OpenReplica not first":          journalEntry(h, CreateTopic("good"), OpenReplica("a")),
-		"fewer changes than it has":      raw(0, good...),
-		"more changes than it has":       raw(2, good...),
-		"a byte too many":                raw(1, append(slices.Clone(good), 0)...),
-		"a count of -1":                  raw(-1, good...),
-		"a flag of 2":                    raw(1, byte(KindSetActive), 2, 2),
-		"a number of 11 bytes":           raw(1, append([]byte{byte(KindSettle)}, strings.Repeat("\x80", 10)+"\x01"...)...),
-		"a number over 64 bits":          raw(1, append([]byte{byte(KindSettle)}, strings.Repeat("\xff", 9)+"\x02"...)...),
-		"a fingerprint of 15 bytes":      seal(append([]byte{1, originLeader, 1, byte(KindCheckpoint), 1}, make([]byte, 15)...)),
+		"command in a journal":       journalEntry(h, CreateTopic("good"), LoseReplica("a", 1)),
+		"checkpoint in a journal":    journalEntry(h, CreateTopic("good"), Checkpoint(1, Fingerprint{})),
+		"numbered among commands":    EncodeCommands(ExpireReplica("a", 1), CreateTopic("good")),
+		"Prune among commands":       EncodeCommands(ExpireReplica("a", 1), Prune("t")),
+		"Detach among commands":      EncodeCommands(ExpireReplica("a", 1), Detach(2)),
+		"ExpireOrphans in a journal": journalEntry(h, CreateTopic("good"), ExpireOrphans(OrphanGroup{"a", 1, 1})),
+		"RaiseFormat in a journal":   journalEntry(h, CreateTopic("good"), RaiseFormat(1)),
+		"OpenReplica among commands": EncodeCommands(OpenReplica("a")),
+		"OpenReplica not first":      journalEntry(h, CreateTopic("good"), OpenReplica("a")),
+		"fewer changes than it has":  raw(0, good...),
+		"more changes than it has":   raw(2, good...),
+		"a byte too many":            raw(1, append(slices.Clone(good), 0)...),
+		"a count of -1":              raw(-1, good...),
+		"a flag of 2":                raw(1, byte(KindSetActive), 2, 2),
+		"a number of 11 bytes": raw(1,
+			append([]byte{byte(KindSettle)}, strings.Repeat("\x80", 10)+"\x01"...)...),
+		"a number over 64 bits": raw(1,
+			append([]byte{byte(KindSettle)}, strings.Repeat("\xff", 9)+"\x02"...)...),
+		"a fingerprint of 15 bytes": seal(append([]byte{1, originLeader, 1, byte(KindCheckpoint), 1},
+			make([]byte, 15)...)),
 		"no count":                       seal([]byte{encodingVersion, originLeader}),
 		"an id that ends early":          seal([]byte{encodingVersion, originJournal, 5, 'a'}),
 		"one change over MaxBatch":       raw(MaxBatch+1, slices.Repeat(good, MaxBatch+1)...),
@@ -272,7 +275,8 @@ func TestMaxEntryBytes(t *testing.T) {
 func TestGreatestInfo(t *testing.T) {
 	text := strings.Repeat("x", maxText)
 	info := ProducerInfo{text, text, text, 1, 1, text, text, text}
-	if data := journalEntry(Header{strings.Repeat("i", maxID), 1 << 63, 1 << 63}, OpenSession(info)); len(data) > MaxEntryBytes {
+	if data := journalEntry(Header{strings.Repeat("i", maxID), 1 << 63, 1 << 63},
+		OpenSession(info)); len(data) > MaxEntryBytes {
 		t.Fatalf("entry of %d bytes", len(data))
 	}
 }
@@ -293,7 +297,8 @@ func TestCheckChange(t *testing.T) {
 			t.Errorf("%s with a byte more: %v", s.name, err)
 		}
 	}
-	if err := CheckChange(AppendChange(nil, new(CreateTopic(strings.Repeat("t", MaxNameLength+1))))); !errors.Is(err, errMalformed) {
+	if err := CheckChange(AppendChange(nil, new(CreateTopic(strings.Repeat("t", MaxNameLength+1))))); !errors.Is(err,
+		errMalformed) {
 		t.Error(err)
 	}
 	if err := CheckChange([]byte{200}); !errors.Is(err, ErrTooNew) {

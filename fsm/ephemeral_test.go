@@ -50,7 +50,8 @@ func TestEphemeralTopic(t *testing.T) {
 
 // TestEphemeralTopicsChannelsAreDeleted: the record of a deleted topic ends with its last channel.
 func TestEphemeralTopicsChannelsAreDeleted(t *testing.T) {
-	for _, end := range []Change{DeleteTopic("e#ephemeral"), DeleteTopic(AllTopics), DeleteChannel("e#ephemeral", "c")} {
+	for _, end := range []Change{DeleteTopic("e#ephemeral"), DeleteTopic(AllTopics),
+		DeleteChannel("e#ephemeral", "c")} {
 		l := newTape(t)
 		a := l.journal("a")
 		s := a.identify(nsqd("h"))

@@ -116,8 +116,12 @@ func TestForgedFormats(t *testing.T) {
 		}, nil},
 		"live since an index": {func(s *State) { s.editSession(live, func(o *session) { o.since = 1 }) }, ErrCorrupt},
 		// Its hash would be that of a session that is not detached.
-		"detached in format 0":    {func(s *State) { s.editSession(detached, func(o *session) { o.since = 0 }) }, ErrCorrupt},
-		"detached and live":       {func(s *State) { s.editSession(detached, func(o *session) { o.orphan = false }) }, ErrCorrupt},
+		"detached in format 0": {func(s *State) {
+			s.editSession(detached, func(o *session) { o.since = 0 })
+		}, ErrCorrupt},
+		"detached and live": {func(s *State) {
+			s.editSession(detached, func(o *session) { o.orphan = false })
+		}, ErrCorrupt},
 		"format 0, and orphans":   {func(s *State) { s.replaceFormat(0) }, ErrCorrupt},
 		"a format after the last": {func(s *State) { s.replaceFormat(MaxFormat + 1) }, ErrTooNew},
 	}

@@ -62,15 +62,18 @@ func TestForgedOrder(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
 	one, two := a.identify(nsqd("h1")), a.identify(nsqd("h2"))
-	a.send(Register(one, "t", "c"), Register(one, "t", "d"), Register(two, "t", "c"), Tombstone("t", "h1:4151"), Tombstone("t", "h2:4151"))
+	a.send(Register(one, "t", "c"), Register(one, "t", "d"), Register(two, "t", "c"),
+		Tombstone("t", "h1:4151"), Tombstone("t", "h2:4151"))
 	b.identify(nsqd("h3"))
 	edit := func(edit func(*topic)) func(*State) {
 		return func(s *State) { s.editTopic("t", edit) }
 	}
 	for name, tamper := range map[string]func(*State){
-		"replicas":             func(s *State) { s.replicas = slices.Clone(s.replicas); swap(s.replicas) },
-		"a replica twice":      func(s *State) { s.replicas = twice(s.replicas) },
-		"two sessions' serial": func(s *State) { s.editIdentity(func(o *identity) { o.serial = s.sessionsBySerial()[0].serial }) },
+		"replicas":        func(s *State) { s.replicas = slices.Clone(s.replicas); swap(s.replicas) },
+		"a replica twice": func(s *State) { s.replicas = twice(s.replicas) },
+		"two sessions' serial": func(s *State) {
+			s.editIdentity(func(o *identity) { o.serial = s.sessionsBySerial()[0].serial })
+		},
 		"serial over the last": func(s *State) { s.editIdentity(func(o *identity) { o.serial = s.serial + 1 }) },
 		"two sessions' key":    func(s *State) { s.editIdentity(func(o *identity) { o.key = a.key(one) }) },
 		"channels":             edit(func(t *topic) { swap(t.channels) }),

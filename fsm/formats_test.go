@@ -9,16 +9,17 @@ import (
 // newerEntries returns entries that need format 1, most after a change that needs none.
 func newerEntries(h Header) map[string][]byte {
 	return map[string][]byte{
-		"Detach":           journalEntry(h, CreateTopic("good"), Detach(2)),
-		"Detach first":     journalEntry(h, Detach(2), CreateTopic("good")),
-		"Detach of none":   journalEntry(h, CreateTopic("good"), Detach(99)),
-		"ExpireOrphans":    EncodeCommands(LoseReplica("a", 1), ExpireOrphans(OrphanGroup{Replica: "a", Incarnation: 1})),
+		"Detach":         journalEntry(h, CreateTopic("good"), Detach(2)),
+		"Detach first":   journalEntry(h, Detach(2), CreateTopic("good")),
+		"Detach of none": journalEntry(h, CreateTopic("good"), Detach(99)),
+		"ExpireOrphans": EncodeCommands(LoseReplica("a", 1),
+			ExpireOrphans(OrphanGroup{Replica: "a", Incarnation: 1})),
 		"raised just here": EncodeCommands(RaiseFormat(1), ExpireOrphans(OrphanGroup{Replica: "a", Incarnation: 1})),
 	}
 }
 
-// TestFormatNotInForce: every replica that can read an entry refuses all of it if its format is not in force. Leaders never
-// propose such an entry.
+// TestFormatNotInForce: every replica that can read an entry refuses all of it if its format is not
+// in force. Leaders never propose such an entry.
 func TestFormatNotInForce(t *testing.T) {
 	for name, data := range newerEntries(Header{"a", 1, 4}) {
 		malformedAt(t, name, 0, data)
@@ -76,8 +77,8 @@ func TestRestoreReplacesTheFormat(t *testing.T) {
 	}
 }
 
-// TestVersionOfSnapshots: release 0.1.0 can read snapshots until the format has risen. Then it reports that a newer program
-// has written them.
+// TestVersionOfSnapshots: release 0.1.0 can read snapshots until the format has risen. Then it
+// reports that a newer program has written them.
 func TestVersionOfSnapshots(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -149,7 +150,8 @@ func TestCheckBatchKnowsDetach(t *testing.T) {
 func TestDetachForClose(t *testing.T) {
 	for _, session := range []uint64{0, 2, 300, 1<<64 - 1} {
 		closing, detach := AppendChange(nil, new(CloseSession(session))), AppendChange(nil, new(Detach(session)))
-		if closing[0] != byte(KindCloseSession) || detach[0] != byte(KindDetach) || !bytes.Equal(closing[1:], detach[1:]) {
+		if closing[0] != byte(KindCloseSession) || detach[0] != byte(KindDetach) ||
+			!bytes.Equal(closing[1:], detach[1:]) {
 			t.Errorf("session %d: %x and %x", session, closing, detach)
 		}
 	}

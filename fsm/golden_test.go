@@ -24,8 +24,16 @@ type sampleChange struct {
 }
 
 func sampleChanges() []sampleChange {
-	info := ProducerInfo{RemoteAddress: "10.0.0.1:40000", Hostname: "host", BroadcastAddress: "nsqd-1",
-		TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0", TopologyZone: "z1", TopologyRegion: "r1"}
+	info := ProducerInfo{
+		RemoteAddress:    "10.0.0.1:40000",
+		Hostname:         "host",
+		BroadcastAddress: "nsqd-1",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+		TopologyZone:     "z1",
+		TopologyRegion:   "r1",
+	}
 	return []sampleChange{
 		{"OpenReplica", OpenReplica("r1")},
 		{"OpenSession", OpenSession(info)},
@@ -64,8 +72,13 @@ func sampleRegistry(t testing.TB) *Registry {
 	gone := b.identify(nsqd("h2"))
 	b.send(Register(gone, "t", "c"), Register(gone, "only", ""))
 	b.restart() // its sessions are orphans now
-	s, again := a.identify(nsqd("h1")), a.identify(ProducerInfo{BroadcastAddress: "h1", TCPPort: 4150,
-		HTTPPort: 5151, Version: "1.3.1", TopologyZone: "z"})
+	s, again := a.identify(nsqd("h1")), a.identify(ProducerInfo{
+		BroadcastAddress: "h1",
+		TCPPort:          4150,
+		HTTPPort:         5151,
+		Version:          "1.3.1",
+		TopologyZone:     "z",
+	})
 	a.send(Register(s, "t", "c"), Register(s, "t", "d"), Register(again, "t", "x#ephemeral"), Settle(again),
 		SetActive(s, false), CreateTopic("empty"), CreateChannel("t2", "c"),
 		Register(s, "e#ephemeral", "left"), Unregister(s, "e#ephemeral", ""),
@@ -160,7 +173,9 @@ func TestGoldenIsRead(t *testing.T) {
 	}
 	topics := []string{"t", "t2", "only", "empty", "e#ephemeral"}
 	for name, want := range map[string]*Registry{
-		"snapshot": sampleRegistry(t), "snapshot of format 1": sampleFormat1(t), "snapshot of format 2": sampleDrained(t),
+		"snapshot":             sampleRegistry(t),
+		"snapshot of format 1": sampleFormat1(t),
+		"snapshot of format 2": sampleDrained(t),
 	} {
 		r := New()
 		if err := r.Restore(bytes.NewReader(bytesOf[name])); err != nil {

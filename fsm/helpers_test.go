@@ -111,8 +111,14 @@ func (j *journal) key(session uint64) SessionKey {
 
 // nsqd returns the info of an nsqd on that host with nsqd's default ports.
 func nsqd(host string) ProducerInfo {
-	return ProducerInfo{RemoteAddress: host + ":40000", Hostname: host, BroadcastAddress: host,
-		TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}
+	return ProducerInfo{
+		RemoteAddress:    host + ":40000",
+		Hostname:         host,
+		BroadcastAddress: host,
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}
 }
 
 // producers returns the broadcast addresses in a lookup, or "-" if the topic does not exist.

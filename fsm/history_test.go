@@ -242,7 +242,8 @@ func (w *world) tooEarly(t *rapid.T) {
 		return
 	}
 	if rapid.Bool().Draw(t, "of a journal") {
-		w.deliver(t, batch{Header{id, l.incarnation, uint64(len(l.changes) + 1)}, []Change{CreateTopic("t2"), Detach(2)}})
+		w.deliver(t,
+			batch{Header{id, l.incarnation, uint64(len(l.changes) + 1)}, []Change{CreateTopic("t2"), Detach(2)}})
 		return
 	}
 	w.rule(t, LoseReplica(id, l.incarnation), RaiseFormat(1), ExpireOrphans(w.group(t)))
@@ -292,7 +293,8 @@ func (w *world) change(t *rapid.T, l *life) Change {
 		session = rapid.SampledFrom(opened).Draw(t, "session")
 	}
 	kinds := []Kind{KindOpenSession, KindRegister, KindRegister, KindUnregister, KindSetActive, KindSettle,
-		KindCloseSession, KindCreateTopic, KindDeleteTopic, KindCreateChannel, KindDeleteChannel, KindTombstone, KindPrune}
+		KindCloseSession, KindCreateTopic, KindDeleteTopic, KindCreateChannel, KindDeleteChannel,
+		KindTombstone, KindPrune}
 	if w.m.format > 0 {
 		kinds = append(kinds, KindDetach, KindDetach)
 	}

@@ -86,7 +86,8 @@ func TestStatesWhileEntriesArrive(t *testing.T) {
 			for last := uint64(0); ; {
 				s := l.r.State()
 				if s.Index() < last || s.Counts().Topics%2 != 0 {
-					t.Errorf("the State of entry %d, with %d topics, after that of entry %d", s.Index(), s.Counts().Topics, last)
+					t.Errorf("the State of entry %d, with %d topics, after that of entry %d",
+						s.Index(), s.Counts().Topics, last)
 				}
 				last = s.Index()
 				select {
@@ -115,7 +116,8 @@ func TestEntryWakes(t *testing.T) {
 	other := r.Watch(WatchKey{Topic: "other"})
 	apply := func(index uint64, changes ...Change) {
 		t.Helper()
-		if _, err := r.Apply(index, journalEntry(Header{"a", index, 1}, append([]Change{OpenReplica("a")}, changes...)...)); err != nil {
+		if _, err := r.Apply(index,
+			journalEntry(Header{"a", index, 1}, append([]Change{OpenReplica("a")}, changes...)...)); err != nil {
 			t.Fatal(err)
 		}
 	}

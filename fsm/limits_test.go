@@ -60,7 +60,9 @@ func limitedTexts() []limited {
 		{"Drain reason", MaxReason, one(func(s string) Change { return Drain("h:1", s) })},
 		{"Undrain node", maxText, one(Undrain)},
 		{"ClearTombstone topic", 64, one(func(s string) Change { return ClearTombstone(s, ProducerKey{"h", 1}, 1) })},
-		{"ClearTombstone address", maxText, one(func(s string) Change { return ClearTombstone("t", ProducerKey{s, 1}, 1) })},
+		{"ClearTombstone address", maxText, one(func(s string) Change {
+			return ClearTombstone("t", ProducerKey{s, 1}, 1)
+		})},
 		{"LoseReplica id", maxID, one(func(s string) Change { return LoseReplica(s, 1) })},
 		{"ExpireReplica id", maxID, one(func(s string) Change { return ExpireReplica(s, 1) })},
 		{"ExpireOrphans id", maxID, one(func(s string) Change { return ExpireOrphans(OrphanGroup{s, 1, 1}) })},

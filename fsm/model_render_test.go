@@ -174,7 +174,14 @@ func (m *model) held() string {
 	var b strings.Builder
 	rows := func(k registration, pass func(SessionKey) bool) {
 		for _, s := range m.sorted(pass) {
-			h := Held{Category: k.category, Topic: k.topic, Channel: k.channel, Session: s.key, Info: s.info, Orphan: k.category == "client" && s.orphan}
+			h := Held{
+				Category: k.category,
+				Topic:    k.topic,
+				Channel:  k.channel,
+				Session:  s.key,
+				Info:     s.info,
+				Orphan:   k.category == "client" && s.orphan,
+			}
 			if k.category == "topic" {
 				h.Tombstone = m.stones[stoneKey{k.topic, s.producer()}]
 			}
@@ -191,8 +198,11 @@ func (m *model) held() string {
 }
 
 func (m *model) counts() Counts {
-	c := Counts{Topics: len(m.match("topic", "*", "")), Channels: len(m.match("channel", "*", "*")),
-		Tombstones: len(m.stones)}
+	c := Counts{
+		Topics:     len(m.match("topic", "*", "")),
+		Channels:   len(m.match("channel", "*", "*")),
+		Tombstones: len(m.stones),
+	}
 	producers := map[ProducerKey]bool{}
 	for _, s := range m.sessions {
 		producers[s.producer()] = true

@@ -65,7 +65,8 @@ func TestModifiedOfChannelsWithoutATopic(t *testing.T) {
 	for _, channel := range []string{"c", "d"} {
 		before := l.r.State()
 		a.send(DeleteChannel(name, channel))
-		if was, is := before.Modified(WatchKey{Topic: name}), l.r.State().Modified(WatchKey{Topic: name}); is != l.index {
+		if was, is := before.Modified(WatchKey{Topic: name}),
+			l.r.State().Modified(WatchKey{Topic: name}); is != l.index {
 			t.Errorf("without %s: modified at %d, was at %d, want %d", channel, is, was, l.index)
 		}
 	}

@@ -88,7 +88,8 @@ func (r *Registry) noteSession(kind history.Kind, s *session) {
 	record.Unlisted = p == nil || !p.active()
 }
 
-// noteIdle records that a session was the last one with a topic. The history keeps no more of them than one entry may note.
+// noteIdle records that a session was the last one with a topic. The history keeps no more of them
+// than one entry may note.
 func (r *Registry) noteIdle(topic string, s *session) {
 	if r.notes.idle++; r.notes.idle > history.Kept {
 		return
@@ -114,8 +115,8 @@ func (r *Registry) keepNotes() {
 	r.notes.change, r.notes.replica, r.notes.idle = nil, nil, 0
 }
 
-// History returns the records that the filter chooses, oldest first, up to this state. A state that is kept for long may
-// lack the oldest ones.
+// History returns the records that the filter chooses, oldest first, up to this state. A state that
+// is kept for long may lack the oldest ones.
 func (s *State) History(f history.Filter) []history.Record {
 	f.UpTo = max(1, s.index) // because 0 chooses all
 	return s.history.Find(f)
@@ -146,8 +147,13 @@ func (d *decoder) records() ([]history.Record, error) {
 	d.rest = d.rest[:end]
 	records := []history.Record{}
 	for n := d.number(); n > 0 && !d.failed; n-- {
-		r := history.Record{Index: d.number(), Time: history.At(int64(d.signed())), Kind: history.Kind(d.byte()), Unlisted: d.flag(),
-			Producer: history.Producer(d.producer())}
+		r := history.Record{
+			Index:    d.number(),
+			Time:     history.At(int64(d.signed())),
+			Kind:     history.Kind(d.byte()),
+			Unlisted: d.flag(),
+			Producer: history.Producer(d.producer()),
+		}
 		r.Producer.Address = keep(r.Producer.Address)
 		for _, text := range []*string{&r.Topic, &r.Channel, &r.Replica, &r.Address, &r.Caller} {
 			*text = keep(d.text(maxID))

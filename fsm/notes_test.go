@@ -94,7 +94,8 @@ func TestHistoryOfNsqds(t *testing.T) {
 // The history has the index and the time of the entry.
 func TestHistoryHasIndexAndTime(t *testing.T) {
 	r := New()
-	if _, err := r.ApplyAt(1_700_000_000_123, 7, journalEntry(Header{"a", 1, 1}, OpenReplica("a"), CreateTopic("t"))); err != nil {
+	if _, err := r.ApplyAt(1_700_000_000_123, 7,
+		journalEntry(Header{"a", 1, 1}, OpenReplica("a"), CreateTopic("t"))); err != nil {
 		t.Fatal(err)
 	}
 	got := r.State().History(history.Filter{Topic: "t"})

@@ -222,8 +222,8 @@ func TestLiveSessionSpeaksBeforeAnOrphan(t *testing.T) {
 	wantLookup(t, l.r, "t", `{"channels":[],"producers":[`+firstBody+`}]}`)
 }
 
-// TestUnregisterTakesFromOrphans: UNREGISTER also removes the registration from the producer's orphans, but not from its
-// other live sessions.
+// TestUnregisterTakesFromOrphans: UNREGISTER also removes the registration from the producer's
+// orphans, but not from its other live sessions.
 func TestUnregisterTakesFromOrphans(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")

@@ -5,14 +5,16 @@ import (
 	"testing"
 )
 
-// A client may keep an index and show it to another replica. So a state with more than the log has only indexes of the log.
+// A client may keep an index and show it to another replica. So a state with more than the log has
+// only indexes of the log.
 func TestStateOverTheLog(t *testing.T) {
 	r := New()
 	apply := func(first uint64, changes ...Change) *State {
 		t.Helper()
 		for i, c := range changes {
 			h := Header{Replica: "a", Incarnation: 1, First: first + uint64(i)}
-			if o, err := r.Apply(r.Head().Index()+1, h.AppendEntry(nil, 1, AppendChange(nil, &c))); err != nil || o.Err != nil {
+			if o, err := r.Apply(r.Head().Index()+1, h.AppendEntry(nil, 1, AppendChange(nil, &c))); err != nil ||
+				o.Err != nil {
 				t.Fatal(err, o)
 			}
 		}
@@ -25,17 +27,20 @@ func TestStateOverTheLog(t *testing.T) {
 	if both.Committed() != committed || committed.Committed() != committed {
 		t.Error("not over the state of the log")
 	}
-	if both.Index() != committed.Index() || both.Fingerprint() != committed.Fingerprint() || more.Index() == committed.Index() {
+	if both.Index() != committed.Index() || both.Fingerprint() != committed.Fingerprint() ||
+		more.Index() == committed.Index() {
 		t.Errorf("index %d, of the log %d", both.Index(), committed.Index())
 	}
-	for _, key := range []WatchKey{{Topic: "old"}, {Topic: "both"}, {Topic: "new"}, {Topic: AllTopics}, {Topics: true}, {Nodes: true}, {All: true}} {
+	for _, key := range []WatchKey{{Topic: "old"}, {Topic: "both"}, {Topic: "new"}, {Topic: AllTopics},
+		{Topics: true}, {Nodes: true}, {All: true}} {
 		if got, want := both.Modified(key), committed.Modified(key); got != want {
 			t.Errorf("%+v: modified at %d, in the log at %d", key, got, want)
 		}
 	}
 	for _, topic := range []string{"both", "new", AllTopics} {
 		body, modified, ok := both.LookupModified(topic)
-		if want, _ := more.Lookup(topic); !ok || string(body) != string(want) || modified != committed.Modified(WatchKey{Topic: topic}) {
+		if want, _ := more.Lookup(topic); !ok || string(body) != string(want) ||
+			modified != committed.Modified(WatchKey{Topic: topic}) {
 			t.Errorf("%s: %s at %d, want %s", topic, body, modified, want)
 		}
 	}

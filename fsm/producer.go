@@ -94,7 +94,8 @@ func (p *producer) superseded() bool {
 	})
 }
 
-// Drained is an nsqd that gets no new messages, so that it can be stopped when consumers have finished those that it has.
+// Drained is an nsqd that gets no new messages, so that it can be stopped when consumers have
+// finished those that it has.
 type Drained struct {
 	Producer ProducerKey
 	Node     string // broadcast_address:http_port, as it was drained
@@ -165,9 +166,10 @@ type Publisher struct {
 	HasTopic bool `json:"has_topic"` // false also if no topic was asked for
 }
 
-// Publishers returns the nsqds that take new messages of a topic, which need not exist, or of any topic for "". They are
-// those that Nodes shows, without drained ones and without those that have a tombstone on the topic. They are sorted by
-// producer. The result may change whenever Modified does for the nodes.
+// Publishers returns the nsqds that take new messages of a topic, which need not exist, or of any
+// topic for "". They are those that Nodes shows, without drained ones and without those that have a
+// tombstone on the topic. They are sorted by producer. The result may change whenever Modified does
+// for the nodes.
 func (s *State) Publishers(topic string) []Publisher {
 	having := make(map[ProducerKey]bool)
 	t, exists := s.topics.Get(topic)

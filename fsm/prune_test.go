@@ -42,7 +42,8 @@ func TestPruneWithoutSessions(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h"))
-	a.send(CreateTopic("bare"), CreateChannel("t", "c"), CreateChannel("t", "d"), CreateChannel("x#ephemeral", "y#ephemeral"),
+	a.send(CreateTopic("bare"), CreateChannel("t", "c"), CreateChannel("t", "d"),
+		CreateChannel("x#ephemeral", "y#ephemeral"),
 		Register(s, "e#ephemeral", "left"), Unregister(s, "e#ephemeral", ""))
 	wantContents(t, l.r, "bare[] (e#ephemeral)[left] t[c d] x#ephemeral[y#ephemeral] ")
 	a.pruned(PruneChannel("t", "d"), false)
@@ -73,7 +74,8 @@ func TestPruneWhatASessionHolds(t *testing.T) {
 			l := newTape(t)
 			a, b := l.journal("a"), l.journal("b")
 			s := a.identify(nsqd("h"))
-			a.send(Register(s, "t", "held"), CreateChannel("t", "free"), Register(s, "bare", ""), CreateChannel("bare", "free"))
+			a.send(Register(s, "t", "held"), CreateChannel("t", "free"), Register(s, "bare", ""),
+				CreateChannel("bare", "free"))
 			becomes(a, s)
 			b.pruned(Prune("t"), true)
 			b.pruned(Prune("bare"), true)

@@ -39,7 +39,8 @@ func TestReadersWhileEntriesAreApplied(t *testing.T) {
 						return
 					}
 				}
-				if again := restored(errorOnly{t}, snapshot(errorOnly{t}, s)); again.State().Fingerprint() != s.Fingerprint() {
+				if again := restored(errorOnly{t},
+					snapshot(errorOnly{t}, s)); again.State().Fingerprint() != s.Fingerprint() {
 					t.Errorf("state %d: snapshot differs", s.Index())
 				}
 				if _, err := r.FingerprintAt(s.Index()); err != nil {

@@ -58,9 +58,11 @@ type elements struct {
 
 func newElements() elements {
 	return elements{
-		topics:    newTopicSet(),
-		producers: btree.NewBTreeGOptions(func(a, b *producer) bool { return a.key.compare(b.key) < 0 }, btree.Options{NoLocks: true}),
-		sessions:  make(map[SessionKey]*liveSession),
+		topics: newTopicSet(),
+		producers: btree.NewBTreeGOptions(func(a, b *producer) bool {
+			return a.key.compare(b.key) < 0
+		}, btree.Options{NoLocks: true}),
+		sessions: make(map[SessionKey]*liveSession),
 	}
 }
 

@@ -106,7 +106,8 @@ func releaseSaid(o *Outcome) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%q/%d %d-%d %s %v", o.Replica, o.Incarnation, o.First, o.Last, refusal(o.Err), o.Results)
 	for _, e := range o.Events {
-		fmt.Fprintf(&b, " [%d %d %s %s %v %s/%d", e.Kind, e.ID, e.Topic, e.Producer, e.Session, e.Replica, e.Incarnation)
+		fmt.Fprintf(&b, " [%d %d %s %s %v %s/%d",
+			e.Kind, e.ID, e.Topic, e.Producer, e.Session, e.Replica, e.Incarnation)
 		if e.Kind == Diverged {
 			fmt.Fprintf(&b, " %s %s", e.Have, e.Want)
 		}
@@ -191,11 +192,13 @@ func (w *releaseWriter) step() {
 	case n == 12:
 		w.send(w.sent[w.rnd.IntN(len(w.sent))])
 	case n == 13: // a gap, or an incarnation that has not begun
-		w.send(batch{Header{id, l.incarnation + w.rnd.Uint64N(2), uint64(len(l.changes) + 2)}, []Change{CreateTopic("t")}})
+		w.send(batch{Header{id, l.incarnation + w.rnd.Uint64N(2), uint64(len(l.changes) + 2)},
+			[]Change{CreateTopic("t")}})
 	case n == 14:
 		w.steps = append(w.steps, "restore")
 	case n == 15: // malformed
-		w.entry(journalEntry(Header{id, l.incarnation, uint64(len(l.changes) + 1)}, CreateTopic("t"), LoseReplica(id, 1)))
+		w.entry(journalEntry(Header{id, l.incarnation, uint64(len(l.changes) + 1)}, CreateTopic("t"),
+			LoseReplica(id, 1)))
 	default:
 		w.entry(EncodeCommands(w.command(id, l), w.command(id, l)))
 	}

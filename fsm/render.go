@@ -211,7 +211,8 @@ func (s *State) nodes() []*node {
 	})
 	share := s.topics.Len() / max(1, len(nodes)) // topics of each producer if no two share a topic
 	for _, n := range nodes {
-		n.topics, n.tombstones = make([]byte, 0, share*len(`"a-name-of-usual-length",`)), make([]byte, 0, share*len(`false,`))
+		n.topics, n.tombstones = make([]byte, 0, share*len(`"a-name-of-usual-length",`)),
+			make([]byte, 0, share*len(`false,`))
 	}
 	s.holdings(func(t *topic, session *identity) {
 		if n := of[session]; n != nil && n.last != t {

@@ -75,8 +75,8 @@ func TestSameEntriesSameBytes(t *testing.T) {
 	})
 }
 
-// TestRestoreInTheMiddle: a registry that was restored from a snapshot and then got the other entries equals one that got
-// all entries.
+// TestRestoreInTheMiddle: a registry that was restored from a snapshot and then got the other
+// entries equals one that got all entries.
 func TestRestoreInTheMiddle(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entries := randomLog(t)

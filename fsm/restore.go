@@ -56,7 +56,8 @@ func (b *builder) build() (snapshotHeader, error) {
 	steps := []struct {
 		count uint64
 		read  func(*decoder) error
-	}{{h.replicas, b.replica}, {h.sessions, b.session}, {h.topics, b.topic}, {h.histories, b.history}, {h.drained, b.drained}}
+	}{{h.replicas, b.replica}, {h.sessions, b.session}, {h.topics, b.topic}, {h.histories, b.history},
+		{h.drained, b.drained}}
 	for _, step := range steps {
 		for range step.count {
 			d, err := b.frames.next()

@@ -53,8 +53,9 @@ func TestSnapshotCutShort(t *testing.T) {
 	}
 }
 
-// TestSnapshotBitFlips flips each bit of a snapshot. Restore refuses most of the results. The others differ in an index,
-// which the fingerprint does not cover, or in the length of a number's encoding.
+// TestSnapshotBitFlips flips each bit of a snapshot. Restore refuses most of the results. The
+// others differ in an index, which the fingerprint does not cover, or in the length of a number's
+// encoding.
 func TestSnapshotBitFlips(t *testing.T) {
 	flipBits(t, sampleRegistry(t).State())
 	flipBits(t, sampleFormat1(t).State())
@@ -190,7 +191,8 @@ func TestSnapshotClaims(t *testing.T) {
 		"topics":               slices.Concat(head, header(0, 0, 1<<63), frame(topic)),
 		"channels":             slices.Concat(head, header(0, 0, 1), frame(append(topic, number(1<<62)...))),
 		"holders":              slices.Concat(head, header(0, 0, 1), frame(append(append(topic, 0), number(1<<62)...))),
-		"tombstones":           slices.Concat(head, header(0, 0, 1), frame(append(append(topic, 0, 0), number(1<<62)...))),
+		"tombstones": slices.Concat(head, header(0, 0, 1),
+			frame(append(append(topic, 0, 0), number(1<<62)...))),
 		"empty replica frames": slices.Concat(head, header(1<<63, 0, 0), make([]byte, 1000)),
 	}
 	for name, snap := range tests {

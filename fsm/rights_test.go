@@ -36,8 +36,8 @@ func holdings(s *State) held {
 	return h
 }
 
-// right is an entry of one change, with the states before and after it. Its methods list which changes may end a session
-// or a registration, independently of the registry's code.
+// right is an entry of one change, with the states before and after it. Its methods list which
+// changes may end a session or a registration, independently of the registry's code.
 type right struct {
 	Header
 	Change
@@ -78,8 +78,8 @@ func (e *right) lastLive(actor *session) bool {
 	return true
 }
 
-// superseded reports whether a live, settled and active session replaces the producer's orphans. It may have been so after
-// the entry, or just before the entry's change, when the replica was found.
+// superseded reports whether a live, settled and active session replaces the producer's orphans. It
+// may have been so after the entry, or just before the entry's change, when the replica was found.
 func (e *right) superseded(o *session) bool {
 	if !o.orphan && !e.orphans(o) {
 		return false
@@ -166,8 +166,8 @@ func (h held) wantListed(t *rapid.T, s *State) {
 	}
 }
 
-// singles splits a history into entries of one change each. It draws new groups to expire, because splitting changes the
-// indexes in groups.
+// singles splits a history into entries of one change each. It draws new groups to expire, because
+// splitting changes the indexes in groups.
 func singles(t *rapid.T, entries []logged, apply func(Header, Change, []byte)) {
 	for _, logged := range entries {
 		var e entry
@@ -185,9 +185,9 @@ func singles(t *rapid.T, entries []logged, apply func(Header, Change, []byte)) {
 	}
 }
 
-// TestOnlyListedChangesEnd: only the listed changes end a session or a registration. A registration of a detached session
-// stays listed until its nsqd registers again or unregisters it. It also ends when its group expires, or when the topic
-// is deleted.
+// TestOnlyListedChangesEnd: only the listed changes end a session or a registration. A registration
+// of a detached session stays listed until its nsqd registers again or unregisters it. It also ends
+// when its group expires, or when the topic is deleted.
 func TestOnlyListedChangesEnd(t *testing.T) {
 	ended := map[Kind]int{}
 	rapid.Check(t, func(t *rapid.T) {
@@ -202,7 +202,8 @@ func TestOnlyListedChangesEnd(t *testing.T) {
 			before := r.State()
 			o := mustApply(t, r, index, data)
 			e := right{h, c, holdings(before), holdings(r.State())}
-			if o.Err != nil || o.First > o.Last && h.Replica != "" { // refused, or a repeated batch, which only ends the loss of its replica
+			// refused, or a repeated batch, which only ends the loss of its replica
+			if o.Err != nil || o.First > o.Last && h.Replica != "" {
 				e.Change = Change{Kind: KindOpenSession}
 			}
 			e.check(t)

@@ -45,7 +45,8 @@ func TestFingerprintAt(t *testing.T) {
 		switch n { // the empty registry at index 0 is remembered too
 		case 1, 2, fingerprintsKept - 1:
 			check(n, 0)
-		case fingerprintsKept, fingerprintsKept + 1, fingerprintsKept + 100, 2*fingerprintsKept - 1, 2 * fingerprintsKept, 2*fingerprintsKept + 5:
+		case fingerprintsKept, fingerprintsKept + 1, fingerprintsKept + 100, 2*fingerprintsKept - 1,
+			2 * fingerprintsKept, 2*fingerprintsKept + 5:
 			check(n, n-fingerprintsKept+1)
 		}
 	}

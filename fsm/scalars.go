@@ -140,11 +140,12 @@ func (d *decoder) fingerprint() Fingerprint {
 // keep returns a copy of s that shares no memory with the entry that contained it.
 func keep(s string) string { return strings.Clone(s) }
 
-// keptNames has a copy of some names of channels, because most topics have the same few. Each is at the place that its hash
-// gives it.
+// keptNames has a copy of some names of channels, because most topics have the same few. Each is at
+// the place that its hash gives it.
 type keptNames [256]string
 
-// keepChannel is keep for the name of a channel. It returns the same memory for the same name as long as it remembers it.
+// keepChannel is keep for the name of a channel. It returns the same memory for the same name as
+// long as it remembers it.
 func (n *keptNames) keepChannel(name string) string {
 	known := &n[xxh3.HashString(name)%uint64(len(n))]
 	if *known != name {

@@ -66,8 +66,8 @@ func TestProducerIsAddressAndPort(t *testing.T) {
 	}
 }
 
-// TestInactive: a producer is listed while any of its active sessions has the topic. The info is that of an active session,
-// even if an inactive one is newer.
+// TestInactive: a producer is listed while any of its active sessions has the topic. The info is
+// that of an active session, even if an inactive one is newer.
 func TestInactive(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -90,7 +90,8 @@ func TestUnknownSession(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
 	s := a.identify(nsqd("h"))
-	for _, c := range []Change{Register(s, "t", ""), Unregister(s, "t", ""), SetActive(s, false), Settle(s), CloseSession(s)} {
+	for _, c := range []Change{Register(s, "t", ""), Unregister(s, "t", ""), SetActive(s, false),
+		Settle(s), CloseSession(s)} {
 		if err := b.result(c); !errors.Is(err, ErrSessionUnknown) { // numbers are valid only for the same replica
 			t.Errorf("kind %d: %v", c.Kind, err)
 		}

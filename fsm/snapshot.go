@@ -10,9 +10,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// The encoding of a snapshot: the magic, a version byte, then frames, each preceded by its length. The first frame is the
-// header. The others are replicas, sessions, topics, the history if there is one, and drained nsqds, as many as the
-// header says. Each kind is sorted. A topic refers to sessions and to its own channels by their position.
+// The encoding of a snapshot: the magic, a version byte, then frames, each preceded by its length.
+// The first frame is the header. The others are replicas, sessions, topics, the history if there is
+// one, and drained nsqds, as many as the header says. Each kind is sorted. A topic refers to
+// sessions and to its own channels by their position.
 const (
 	snapshotMagic = "RLKS"
 	// snapshotVersion is the version for a registry of format 0, and the only one that release 0.1.0 reads.
@@ -88,10 +89,17 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 	records := s.History(history.Filter{After: s.notedFrom}) // first, because the registry forgets the oldest
 	sessions := s.sessionsBySerial()
 	h := snapshotHeader{
-		index: s.index, serial: s.serial, fingerprint: s.fingerprint,
-		topicsModified: s.allTopics.modified, nodesModified: s.allNodes.modified,
-		replicas: uint64(len(s.replicas)), sessions: uint64(len(sessions)), topics: uint64(s.topics.Len()),
-		format: s.format, histories: min(s.format, 1), drained: uint64(len(s.drained)),
+		index:          s.index,
+		serial:         s.serial,
+		fingerprint:    s.fingerprint,
+		topicsModified: s.allTopics.modified,
+		nodesModified:  s.allNodes.modified,
+		replicas:       uint64(len(s.replicas)),
+		sessions:       uint64(len(sessions)),
+		topics:         uint64(s.topics.Len()),
+		format:         s.format,
+		histories:      min(s.format, 1),
+		drained:        uint64(len(s.drained)),
 	}
 	_ = f.raw(append([]byte(snapshotMagic), h.version())) // Flush returns the first error
 	_ = f.frame(h.append(f.buf[:0]))
@@ -133,8 +141,11 @@ func appendReplica(b []byte, r Replica) []byte {
 
 func (d *decoder) replica() Replica {
 	return Replica{
-		ID: keep(d.text(maxID)), Name: keep(d.text(maxID)),
-		Incarnation: d.number(), Last: d.number(), Lost: d.flag(),
+		ID:          keep(d.text(maxID)),
+		Name:        keep(d.text(maxID)),
+		Incarnation: d.number(),
+		Last:        d.number(),
+		Lost:        d.flag(),
 	}
 }
 

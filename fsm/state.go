@@ -26,9 +26,9 @@ type State struct {
 	committed *State // see Over; nil for a state of the log
 }
 
-// Over returns s as a state with changes that the log lacks. committed is the state of the log from which s was made. The
-// result has its index and its history, and all indexes from Modified, because clients keep these and show them to other
-// replicas. Neither state changes.
+// Over returns s as a state with changes that the log lacks. committed is the state of the log from
+// which s was made. The result has its index and its history, and all indexes from Modified,
+// because clients keep these and show them to other replicas. Neither state changes.
 func (s *State) Over(committed *State) *State {
 	head, both := *s.Head, *s
 	head.index, head.fingerprint = committed.index, committed.fingerprint
@@ -52,8 +52,8 @@ type listing struct {
 	body     atomic.Pointer[[]byte]
 }
 
-// state returns the State after the last entry, which h describes. It shares what has not changed with before, the State made last, which is
-// nil for none.
+// state returns the State after the last entry, which h describes. It shares what has not changed
+// with before, the State made last, which is nil for none.
 func (r *Registry) state(h *Head, before *State) *State {
 	s := &State{
 		Head:      h,
@@ -194,7 +194,8 @@ func (s *State) Contents(yield func(topic string, exists bool, channels []string
 	})
 }
 
-// Sizes calls yield for every topic, by name, with the number of its channels and that of the producers that Lookup shows.
+// Sizes calls yield for every topic, by name, with the number of its channels and that of the
+// producers that Lookup shows.
 func (s *State) Sizes(yield func(topic string, channels, producers int) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		return !t.registered || yield(name, len(t.channels), len(s.visible(t)))
@@ -229,16 +230,26 @@ func (s *State) Held(yield func(Held) bool) {
 
 func (t *topic) held(yield func(Held) bool) bool {
 	for _, h := range t.holders {
-		row := Held{Category: "topic", Topic: t.name, Session: h.session.key, Info: h.session.info,
-			Tombstone: t.tombstone(h.session.producer)}
+		row := Held{
+			Category:  "topic",
+			Topic:     t.name,
+			Session:   h.session.key,
+			Info:      h.session.info,
+			Tombstone: t.tombstone(h.session.producer),
+		}
 		if !yield(row) {
 			return false
 		}
 	}
 	for _, c := range t.channels {
 		for _, h := range t.holders {
-			row := Held{Category: "channel", Topic: t.name, Channel: c.name,
-				Session: h.session.key, Info: h.session.info}
+			row := Held{
+				Category: "channel",
+				Topic:    t.name,
+				Channel:  c.name,
+				Session:  h.session.key,
+				Info:     h.session.info,
+			}
 			if h.has(c.name) && !yield(row) {
 				return false
 			}

@@ -26,7 +26,8 @@ func TestTake(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	a.send(CreateTopic("t"))
-	one, both, other, all := watchTopics(l.r, "t"), watchTopics(l.r, "t", "u"), watchTopics(l.r, "v"), watchTopics(l.r, AllTopics)
+	one, both, other, all := watchTopics(l.r, "t"), watchTopics(l.r, "t", "u"), watchTopics(l.r, "v"),
+		watchTopics(l.r, AllTopics)
 	watchers := []*Watcher{one, both, other, all}
 	take := func(want ...string) {
 		t.Helper()

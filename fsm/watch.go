@@ -25,8 +25,8 @@ type Watcher struct {
 	changed  map[string]struct{} // topics since the last Take; nil if every one may have changed
 }
 
-// watchers holds the watchers by key. An entry wakes them while it holds the registry's lock, so that Take returns the newest
-// state together with all changes up to it.
+// watchers holds the watchers by key. An entry wakes them while it holds the registry's lock, so
+// that Take returns the newest state together with all changes up to it.
 type watchers struct {
 	mu    sync.Mutex
 	byKey map[WatchKey]map[*Watcher]struct{}

@@ -15,8 +15,8 @@ func woken(w *Watcher) bool {
 	}
 }
 
-// watchTest is a change and the keys whose waiters it wakes. Sessions 2 and 3 belong to h1 and h2; session 2 has topic t with
-// channel c.
+// watchTest is a change and the keys whose waiters it wakes. Sessions 2 and 3 belong to h1 and h2;
+// session 2 has topic t with channel c.
 type watchTest struct {
 	name   string
 	before []Change
@@ -47,8 +47,10 @@ func watchTests() []watchTest {
 		{"an unknown session", nil, CloseSession(99), nil},
 		{"deletes it", nil, DeleteTopic("t"), []string{"topic t", "topics", "nodes"}},
 		{"deletes an unknown topic", nil, DeleteTopic("t2"), nil},
-		{"deletes one without producers", []Change{CreateTopic("t2")}, DeleteTopic("t2"), []string{"topic t2", "topics"}},
-		{"deletes all", []Change{CreateTopic("t2")}, DeleteTopic("*"), []string{"topic t", "topic t2", "topics", "nodes"}},
+		{"deletes one without producers", []Change{CreateTopic("t2")}, DeleteTopic("t2"),
+			[]string{"topic t2", "topics"}},
+		{"deletes all", []Change{CreateTopic("t2")}, DeleteTopic("*"),
+			[]string{"topic t", "topic t2", "topics", "nodes"}},
 		{"deletes a channel", nil, DeleteChannel("t", "c"), []string{"topic t"}},
 		{"tombstone", nil, Tombstone("t", "h1:4151"), []string{"topic t", "nodes"}},
 		{"tombstone of nobody", nil, Tombstone("t", "h2:4151"), nil},
@@ -58,7 +60,11 @@ func watchTests() []watchTest {
 // TestWatch: an entry wakes exactly the waiters for what it changes.
 func TestWatch(t *testing.T) {
 	things := map[string]WatchKey{
-		"topic t": {Topic: "t"}, "topic t2": {Topic: "t2"}, "topics": {Topics: true}, "nodes": {Nodes: true}, "all": {All: true},
+		"topic t":  {Topic: "t"},
+		"topic t2": {Topic: "t2"},
+		"topics":   {Topics: true},
+		"nodes":    {Nodes: true},
+		"all":      {All: true},
 	}
 	for _, test := range watchTests() {
 		t.Run(test.name, func(t *testing.T) {
@@ -87,7 +93,8 @@ func TestWatch(t *testing.T) {
 // TestWatchFirstEntry: an entry that changes nothing wakes no waiter, even if it is the first entry.
 func TestWatchFirstEntry(t *testing.T) {
 	l := newTape(t)
-	topics, nodes, all := l.r.Watch(WatchKey{Topics: true}), l.r.Watch(WatchKey{Nodes: true}), l.r.Watch(WatchKey{All: true})
+	topics, nodes, all := l.r.Watch(WatchKey{Topics: true}), l.r.Watch(WatchKey{Nodes: true}),
+		l.r.Watch(WatchKey{All: true})
 	l.decide()
 	if woken(topics) || woken(nodes) || !woken(all) {
 		t.Fatal("woken:", woken(topics), woken(nodes), woken(all))
@@ -126,7 +133,8 @@ func TestWatchStop(t *testing.T) {
 	}
 }
 
-// TestWatchWakesOnce: a woken waiter that was not stopped is not woken again, because that would close its channel twice.
+// TestWatchWakesOnce: a woken waiter that was not stopped is not woken again, because that would
+// close its channel twice.
 func TestWatchWakesOnce(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -156,8 +164,8 @@ func TestWatchRestoreWakesAll(t *testing.T) {
 	}
 }
 
-// TestWatchThenRead: a state that is read after Watch contains the change, or the change wakes the waiter. A woken waiter
-// finds the change in the newest state.
+// TestWatchThenRead: a state that is read after Watch contains the change, or the change wakes the
+// waiter. A woken waiter finds the change in the newest state.
 func TestWatchThenRead(t *testing.T) {
 	r := New()
 	const last = 2000
@@ -185,7 +193,8 @@ func TestWatchThenRead(t *testing.T) {
 func TestWatchClearTombstone(t *testing.T) {
 	l, a, _ := tombstoned(t)
 	a.send(Tombstone("t", "h1:4151"))
-	topic, other, nodes := l.r.Watch(WatchKey{Topic: "t"}), l.r.Watch(WatchKey{Topic: "t2"}), l.r.Watch(WatchKey{Nodes: true})
+	topic, other, nodes := l.r.Watch(WatchKey{Topic: "t"}), l.r.Watch(WatchKey{Topic: "t2"}),
+		l.r.Watch(WatchKey{Nodes: true})
 	l.decide(ClearTombstone("t", h1, 3))
 	if !woken(topic) || woken(other) || !woken(nodes) {
 		t.Fatal("woken:", woken(topic), woken(other), woken(nodes))

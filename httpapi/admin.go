@@ -12,12 +12,20 @@ import (
 
 func adminEntries() []entry {
 	return []entry{
-		onPost(Admin, "/cluster/join", "Makes this replica join the cluster of the gossip `address` (host[:port]); /cluster/status shows the progress. 409 if it has data of its own.", withQuery((*Server).join)),
-		onPost(Admin, "/cluster/leave", "Removes this replica from its cluster; it has no data then. 409 if the others would have no majority; `force` removes the dead ones first.", withQuery((*Server).leave)),
-		onPost(Admin, "/cluster/remove", "Removes the dead replica `name`, or `id`, from the cluster. 409 if it is alive, or if the others would have no majority; `force` removes the other dead ones first.", withQuery((*Server).remove)),
-		onPost(Admin, "/cluster/transfer", "Moves leadership to the replica `name`, or to the one with the longest log.", withQuery((*Server).transfer)),
-		onGet(Read, "/cluster/keyring", "The fingerprints of the keys that the replicas share, and which replicas lack them.", withQuery((*Server).keyring)),
-		onPost(Admin, "/cluster/keyring", "Changes these keys, as `action` says: rotate replaces all; install makes one more for gossip; use and remove are about the one of gossip with the fingerprint `key`.", withQuery((*Server).keyring)),
+		onPost(Admin, "/cluster/join",
+			"Makes this replica join the cluster of the gossip `address` (host[:port]); /cluster/status shows the progress. 409 if it has data of its own.", withQuery((*Server).join)),
+		onPost(Admin, "/cluster/leave",
+			"Removes this replica from its cluster; it has no data then. 409 if the others would have no majority; `force` removes the dead ones first.", withQuery((*Server).leave)),
+		onPost(Admin, "/cluster/remove",
+			"Removes the dead replica `name`, or `id`, from the cluster. 409 if it is alive, or if the others would have no majority; `force` removes the other dead ones first.", withQuery((*Server).remove)),
+		onPost(Admin, "/cluster/transfer",
+			"Moves leadership to the replica `name`, or to the one with the longest log.",
+			withQuery((*Server).transfer)),
+		onGet(Read, "/cluster/keyring",
+			"The fingerprints of the keys that the replicas share, and which replicas lack them.",
+			withQuery((*Server).keyring)),
+		onPost(Admin, "/cluster/keyring",
+			"Changes these keys, as `action` says: rotate replaces all; install makes one more for gossip; use and remove are about the one of gossip with the fingerprint `key`.", withQuery((*Server).keyring)),
 	}
 }
 

@@ -114,19 +114,22 @@ func TestForcedLeaveReportsRemovals(t *testing.T) {
 }
 
 func keyringOf(action, key string) string {
-	return `{"keys":[{"purpose":"` + action + `","fingerprint":"` + key + `","in_use":false,"installed":0,"used_by":0}],"replicas":0,"replacing":false,"waiting":null}`
+	return `{"keys":[{"purpose":"` + action + `","fingerprint":"` + key +
+		`","in_use":false,"installed":0,"used_by":0}],"replicas":0,"replacing":false,"waiting":null}`
 }
 
 func TestAdministrationThatFails(t *testing.T) {
 	for want, err := range map[string]error{
-		`503 {"message":"NO_LEADER"}`:                           api.ErrNoLeader,
-		`502 {"message":"NO_ANSWER","reason":"x: ask \"r2\""}`:  fmt.Errorf("x: %w", api.Refuse(api.ErrNoAnswer, `ask "r2"`)),
+		`503 {"message":"NO_LEADER"}`: api.ErrNoLeader,
+		`502 {"message":"NO_ANSWER","reason":"x: ask \"r2\""}`: fmt.Errorf("x: %w",
+			api.Refuse(api.ErrNoAnswer, `ask "r2"`)),
 		`500 {"message":"INTERNAL_ERROR"}`:                      errors.New("secret"),
 		`404 {"message":"NO_SUCH_REPLICA","reason":"line one"}`: api.Refuse(api.ErrNoSuchReplica, "line one"),
 	} {
 		s := start(t, Config{Replica: withOperations(t, fakeAdmin{err: err})})
 		code, body, _ := strings.Cut(want, " ")
-		for _, route := range []string{"/cluster/join?address=a", "/cluster/leave?force=true", "/cluster/remove?name=a", "/cluster/transfer", "/cluster/keyring?action=rotate"} {
+		for _, route := range []string{"/cluster/join?address=a", "/cluster/leave?force=true",
+			"/cluster/remove?name=a", "/cluster/transfer", "/cluster/keyring?action=rotate"} {
 			expectAnswer(t, s, "POST "+route, code, body)
 		}
 	}

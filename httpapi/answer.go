@@ -74,10 +74,14 @@ func message(code int, text string) answer {
 
 // refusal returns an answer with a reason for operators beside its message.
 func refusal(code int, text, reason string) answer {
-	return answer{code: code, form: formJSON, body: encodeKnown(struct {
-		Message string `json:"message"`
-		Reason  string `json:"reason"`
-	}{text, reason})}
+	return answer{
+		code: code,
+		form: formJSON,
+		body: encodeKnown(struct {
+			Message string `json:"message"`
+			Reason  string `json:"reason"`
+		}{text, reason}),
+	}
 }
 
 // encodeKnown returns v as JSON. It is for strings, numbers and structs of them, because those always encode.
@@ -97,8 +101,8 @@ func (s *Server) encode(w http.ResponseWriter, v any) answer {
 	return answer{code: http.StatusOK, form: formJSON, body: b}
 }
 
-// requestError returns the answer to a request for which the replica returned an error. It logs the error unless clients
-// cause it.
+// requestError returns the answer to a request for which the replica returned an error. It logs the
+// error unless clients cause it.
 func (s *Server) requestError(r *http.Request, err error) answer {
 	var known *api.Error
 	if r.Context().Err() != nil && !errors.As(err, &known) {
@@ -107,7 +111,8 @@ func (s *Server) requestError(r *http.Request, err error) answer {
 	return s.errorAnswer(err, "method", r.Method, "path", r.URL.Path)
 }
 
-// errorAnswer returns the answer to an error of the replica. It logs an error that it does not know, with the attributes.
+// errorAnswer returns the answer to an error of the replica. It logs an error that it does not
+// know, with the attributes.
 func (s *Server) errorAnswer(err error, attributes ...any) answer {
 	var known *api.Error
 	switch {
@@ -150,14 +155,16 @@ func (a answer) write(w http.ResponseWriter) {
 var listings = map[string]bool{"/lookup": true, "/nodes": true, "/topics": true, channelsPath: true}
 
 // ownParameters are the parameters of listings that nsqlookupd does not have.
-var ownParameters = []string{"consistency", "max_stale", "index", "cluster", "wait", "channels", "zone", "region", "nearest", "access_token"}
+var ownParameters = []string{"consistency", "max_stale", "index", "cluster", "wait", "channels",
+	"zone", "region", "nearest", "access_token"}
 
-// forClient returns the answer in the form that suits the client of a listing. Some clients look at the body alone, and take any JSON
-// object without a list for an empty one. Then they leave all nsqds, or fail. So an error that nsqlookupd does not give is text, unless
-// the client shows that it understands a replica's errors. That includes 500, which nsqlookupd gives only after a panic.
+// forClient returns the answer in the form that suits the client of a listing. Some clients look at
+// the body alone, and take any JSON object without a list for an empty one. Then they leave all
+// nsqds, or fail. So an error that nsqlookupd does not give is text, unless the client shows that
+// it understands a replica's errors. That includes 500, which nsqlookupd gives only after a panic.
 //
-// The text begins with the message, which is a word in capitals. It must not be empty, and not begin as a JSON value does, because
-// JavaNSQClient reads no further than that.
+// The text begins with the message, which is a word in capitals. It must not be empty, and not
+// begin as a JSON value does, because JavaNSQClient reads no further than that.
 func (a answer) forClient(r *http.Request) answer {
 	switch a.code {
 	case http.StatusOK, http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed: // nsqlookupd's
@@ -172,8 +179,9 @@ func (a answer) forClient(r *http.Request) answer {
 	return a
 }
 
-// understandsErrors reports whether a client of a listing looks at the status before the body. All that ask for NSQ's own media type
-// do: go-nsq, nsqd, nsqadmin, pynsq, lookupctl and package discovery.
+// understandsErrors reports whether a client of a listing looks at the status before the body. All
+// that ask for NSQ's own media type do: go-nsq, nsqd, nsqadmin, pynsq, lookupctl and package
+// discovery.
 func understandsErrors(r *http.Request) bool {
 	accept := strings.Join(r.Header["Accept"], ",")
 	if strings.Contains(accept, "application/vnd.nsq") || strings.Contains(accept, "application/json") {
@@ -186,8 +194,8 @@ func understandsErrors(r *http.Request) bool {
 	})
 }
 
-// counted returns h, which then also counts its answers and measures their duration. That leaves out requests that may wait for a
-// change. A long poll counts when it is answered.
+// counted returns h, which then also counts its answers and measures their duration. That leaves
+// out requests that may wait for a change. A long poll counts when it is answered.
 func (s *Server) counted(route *metrics.Route, h handlerFunc) handlerFunc {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) answer {
 		began := route.Clock()

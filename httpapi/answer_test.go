@@ -27,10 +27,12 @@ func TestErrorsOfTheReplica(t *testing.T) {
 	}{
 		{api.ErrNotReady, unavailable("NOT_READY"), false},
 		{fmt.Errorf("propose: %w", api.ErrNoLeader), unavailable("NO_LEADER"), false},
-		{&api.Error{Code: 418, Message: `a "quote"`}, jsonAnswer("418 I'm a teapot", `{"message":"a \"quote\""}`), false},
+		{&api.Error{Code: 418, Message: `a "quote"`}, jsonAnswer("418 I'm a teapot", `{"message":"a \"quote\""}`),
+			false},
 		{fmt.Errorf("apply: %w", fsm.ErrChannelNotFound), notFound("CHANNEL_NOT_FOUND"), false},
 		{fmt.Errorf("ring: %w", fsm.ErrIndexTooOld), jsonAnswer("410 Gone", `{"message":"INDEX_TOO_OLD"}`), false},
-		{fmt.Errorf("ask the leader: %w", context.Canceled), unavailable("REQUEST_CANCELED"), false}, // the replica stops
+		// the replica stops
+		{fmt.Errorf("ask the leader: %w", context.Canceled), unavailable("REQUEST_CANCELED"), false},
 		{errors.New("disk on fire"), jsonAnswer("500 Internal Server Error", `{"message":"INTERNAL_ERROR"}`), true},
 	} {
 		replica := newFakeReplica(t)
@@ -38,7 +40,8 @@ func TestErrorsOfTheReplica(t *testing.T) {
 		log, logged := newLog(slog.LevelError)
 		s := start(t, Config{Replica: replica, Logger: log})
 		for _, line := range []string{
-			"GET /lookup?topic=t&wait=0s", "GET /channels?topic=t&wait=0s", "GET /topics?wait=0s", "GET /nodes?wait=0s", // without wait, as text
+			// without wait, as text
+			"GET /lookup?topic=t&wait=0s", "GET /channels?topic=t&wait=0s", "GET /topics?wait=0s", "GET /nodes?wait=0s",
 			"GET /debug", "GET /cluster/fingerprint",
 			"POST /topic/create?topic=t", "POST /topic/delete?topic=t", "POST /topic/tombstone?topic=t&node=n:1",
 			"POST /channel/create?topic=t&channel=c", "POST /channel/delete?topic=t&channel=c",
@@ -168,8 +171,14 @@ func (w nullWriter) WriteHeader(int)             {}
 func readServer(t testing.TB) *Server {
 	t.Helper()
 	replica := newFakeReplica(t)
-	session := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{RemoteAddress: "10.0.0.1:5000",
-		Hostname: "h", BroadcastAddress: "a", TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}))
+	session := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+		RemoteAddress:    "10.0.0.1:5000",
+		Hostname:         "h",
+		BroadcastAddress: "a",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}))
 	replica.apply(t, fsm.Register(session, "t", "c"))
 	log, _ := newLog(slog.LevelWarn)
 	return New(Config{Replica: replica, Logger: log})
@@ -179,8 +188,14 @@ func readServer(t testing.TB) *Server {
 func TestReadsAllocateLittle(t *testing.T) {
 	s := readServer(t)
 	w := nullWriter{http.Header{}}
-	for path, most := range map[string]float64{"/lookup?topic=t": 2, "/lookup?topic=none": 1, "/topics": 2, "/nodes": 2, "/ping": 0,
-		"/channels?topic=t&consistency=local": 2} {
+	for path, most := range map[string]float64{
+		"/lookup?topic=t":                     2,
+		"/lookup?topic=none":                  1,
+		"/topics":                             2,
+		"/nodes":                              2,
+		"/ping":                               0,
+		"/channels?topic=t&consistency=local": 2,
+	} {
 		r := httptest.NewRequest(http.MethodGet, path, nil)
 		if n := testing.AllocsPerRun(100, func() { s.handler.ServeHTTP(w, r) }); n > most {
 			t.Errorf("%s: %v allocations", path, n)

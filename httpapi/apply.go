@@ -97,10 +97,14 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) answer {
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	return answer{code: http.StatusOK, form: formJSON, body: encodeKnown(struct {
-		Message string `json:"message"`
-		Changes int    `json:"changes"`
-	}{"APPLIED", changes.count})}
+	return answer{
+		code: http.StatusOK,
+		form: formJSON,
+		body: encodeKnown(struct {
+			Message string `json:"message"`
+			Changes int    `json:"changes"`
+		}{"APPLIED", changes.count}),
+	}
 }
 
 // applyLines makes the change for each line of a changeSet. After an error it starts no more, but

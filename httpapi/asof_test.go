@@ -117,7 +117,8 @@ func TestStaleReadThatWaits(t *testing.T) {
 	f := newAging(t)
 	s := start(t, Config{Replica: f})
 	stale := `{"message":"STALE"}`
-	await(t, later(t, s, "/topics?index=2&wait=10m&max_stale=1h"), "the answer").expect(t, "from the beginning", 503, stale)
+	await(t, later(t, s, "/topics?index=2&wait=10m&max_stale=1h"), "the answer").expect(t,
+		"from the beginning", 503, stale)
 	answered := later(t, s, "/topics?index=2&wait=10m&max_stale=99h59m")
 	waits(t, f.fakeReplica, answered, 1)
 	f.lose()
@@ -169,7 +170,8 @@ func TestLeaderReadIsFreshAfterItsWait(t *testing.T) {
 		f.contact = 0
 		return nil
 	}
-	get(t, start(t, Config{Replica: f}), "/topics?consistency=leader&max_stale=1m").expect(t, "topics", 200, `{"topics":[]}`)
+	get(t, start(t, Config{Replica: f}), "/topics?consistency=leader&max_stale=1m").expect(t,
+		"topics", 200, `{"topics":[]}`)
 }
 
 // A read at any level takes one state.
@@ -187,8 +189,8 @@ func TestReadsTakeOneState(t *testing.T) {
 	}
 }
 
-// The leader answers however little age a client accepts, while its lease holds. Its registry is some milliseconds behind its log
-// under load.
+// The leader answers however little age a client accepts, while its lease holds. Its registry is
+// some milliseconds behind its log under load.
 func TestMaxStaleOfTheLeader(t *testing.T) {
 	for _, c := range []struct {
 		name, leader string

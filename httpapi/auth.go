@@ -19,8 +19,8 @@ import (
 // callerKey is the key of the auth.Caller in a request's context.
 type callerKey struct{}
 
-// authorize returns a handler that refuses clients without the permission for a route. Without an auth file everything is
-// allowed, as in nsqlookupd.
+// authorize returns a handler that refuses clients without the permission for a route. Without an
+// auth file everything is allowed, as in nsqlookupd.
 func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 	if s.cfg.Auth == nil || openToAll[e.Path] {
 		return next
@@ -41,7 +41,10 @@ func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 				s.cfg.Channels.Refused(r.RemoteAddr)
 			}
 			if result == "allowed" {
-				result = map[int]string{http.StatusUnauthorized: "unauthorized", http.StatusForbidden: "forbidden"}[a.code]
+				result = map[int]string{
+					http.StatusUnauthorized: "unauthorized",
+					http.StatusForbidden:    "forbidden",
+				}[a.code]
 			}
 			s.cfg.Counters.Add(counters.Auth, "http", result)
 			refused := s.audited(e, func(*Server, http.ResponseWriter, *http.Request) answer { return a })
@@ -70,8 +73,9 @@ func (s *Server) audited(e entry, h handlerFunc) handlerFunc {
 	}
 }
 
-// refusalAnswer returns 401 for a client without a valid token or a certificate, and otherwise 403. nsqd never gets a 403,
-// because it has neither, and would take the answer for a redirect to port 0.
+// refusalAnswer returns 401 for a client without a valid token or a certificate, and otherwise 403.
+// nsqd never gets a 403, because it has neither, and would take the answer for a redirect to port
+// 0.
 func refusalAnswer(w http.ResponseWriter, shown auth.Credentials, err error) answer {
 	code, word := http.StatusForbidden, "FORBIDDEN"
 	if errors.As(err, new(*auth.UnauthorizedError)) || shown.Token == "" && shown.Certificate == nil {
@@ -81,8 +85,8 @@ func refusalAnswer(w http.ResponseWriter, shown auth.Credentials, err error) ans
 	return refusal(code, word, err.Error())
 }
 
-// credentialsOf returns what a request shows of its client. The token is in Authorization, as Bearer or as the user name of
-// Basic, or in ?access_token= for clients that cannot set a header.
+// credentialsOf returns what a request shows of its client. The token is in Authorization, as
+// Bearer or as the user name of Basic, or in ?access_token= for clients that cannot set a header.
 func credentialsOf(r *http.Request) auth.Credentials {
 	c := auth.Credentials{Token: r.URL.Query().Get("access_token")}
 	if kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(kind, "Bearer") {
@@ -108,8 +112,8 @@ func visibleTopics(r *http.Request) func(topic string) bool {
 	return caller.Visible(auth.Read)
 }
 
-// authorizeAgain returns what visibleTopics returns under the present rules, or an error if the client of a long read may not
-// go on with it.
+// authorizeAgain returns what visibleTopics returns under the present rules, or an error if the
+// client of a long read may not go on with it.
 func (s *Server) authorizeAgain(r *http.Request) (visible func(topic string) bool, err error) {
 	if s.cfg.Auth == nil {
 		return nil, nil
@@ -121,8 +125,8 @@ func (s *Server) authorizeAgain(r *http.Request) (visible func(topic string) boo
 	return caller.Visible(auth.Read), caller.May(auth.Read, r.URL.Query()["topic"]...)
 }
 
-// loggedURI returns the path and the query of a request for the log, without its token. It leaves out what is malformed,
-// because that may have a token too.
+// loggedURI returns the path and the query of a request for the log, without its token. It leaves
+// out what is malformed, because that may have a token too.
 func loggedURI(r *http.Request) string {
 	if !strings.ContainsAny(r.URL.RawQuery, "%;") && !strings.Contains(r.URL.RawQuery, "access_token") {
 		return r.URL.RequestURI()

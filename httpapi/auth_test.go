@@ -26,17 +26,23 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// authFile has one token for each permission, which is its name, one of a team with topics of its own, and one that is any for a
-// pattern that all topics match. A certificate for admin may do everything.
+// authFile has one token for each permission, which is its name, one of a team with topics of its
+// own, and one that is any for a pattern that all topics match. A certificate for admin may do
+// everything.
 func authFile(t *testing.T) *auth.File {
 	t.Helper()
 	var text strings.Builder
 	for _, name := range []string{"read", "write", "admin", "debug"} {
-		fmt.Fprintf(&text, "[[entry]]\nname = %q\ntoken_sha256 = \"%x\"\nmay = [%q]\n", name, sha256.Sum256([]byte(name)), name)
+		fmt.Fprintf(&text, "[[entry]]\nname = %q\ntoken_sha256 = \"%x\"\nmay = [%q]\n",
+			name, sha256.Sum256([]byte(name)), name)
 	}
-	fmt.Fprintf(&text, "[[entry]]\nname = \"team\"\ntoken_sha256 = \"%x\"\nmay = [\"read\", \"write\"]\ntopics = [\"team-*\"]\n", sha256.Sum256([]byte("team")))
-	fmt.Fprintf(&text, "[[entry]]\nname = \"any\"\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\ntopics = [\"*\"]\n", sha256.Sum256([]byte("any")))
-	text.WriteString("[[entry]]\nname = \"operators\"\ncertificate = \"admin\"\nmay = [\"read\", \"write\", \"admin\", \"debug\"]\n")
+	fmt.Fprintf(&text,
+		"[[entry]]\nname = \"team\"\ntoken_sha256 = \"%x\"\nmay = [\"read\", \"write\"]\ntopics = [\"team-*\"]\n",
+		sha256.Sum256([]byte("team")))
+	fmt.Fprintf(&text, "[[entry]]\nname = \"any\"\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\ntopics = [\"*\"]\n",
+		sha256.Sum256([]byte("any")))
+	text.WriteString(
+		"[[entry]]\nname = \"operators\"\ncertificate = \"admin\"\nmay = [\"read\", \"write\", \"admin\", \"debug\"]\n")
 	path := filepath.Join(t.TempDir(), "auth.toml")
 	if err := os.WriteFile(path, []byte(text.String()), 0o600); err != nil {
 		t.Fatal(err)
@@ -76,18 +82,22 @@ func TestEveryRouteObeysItsKind(t *testing.T) {
 			show func(*http.Request)
 			want int // 0 for allowed
 		}{
-			"nobody":                  {func(*http.Request) {}, http.StatusUnauthorized},
-			"unknown token":           {withToken("guess"), http.StatusUnauthorized},
-			"token in the query":      {func(r *http.Request) { r.URL.RawQuery += "&access_token=" + route.Kind.String() }, 0},
-			"token as a user name":    {func(r *http.Request) { r.SetBasicAuth(route.Kind.String(), "") }, 0},
-			"token":                   {withToken(route.Kind.String()), 0},
-			"token for another kind":  {withToken(map[bool]string{true: "debug", false: "read"}[route.Kind == Read]), http.StatusForbidden},
+			"nobody":        {func(*http.Request) {}, http.StatusUnauthorized},
+			"unknown token": {withToken("guess"), http.StatusUnauthorized},
+			"token in the query": {func(r *http.Request) {
+				r.URL.RawQuery += "&access_token=" + route.Kind.String()
+			}, 0},
+			"token as a user name": {func(r *http.Request) { r.SetBasicAuth(route.Kind.String(), "") }, 0},
+			"token":                {withToken(route.Kind.String()), 0},
+			"token for another kind": {withToken(map[bool]string{true: "debug", false: "read"}[route.Kind == Read]),
+				http.StatusForbidden},
 			"certificate":             {withCertificate("admin", true), 0},
 			"unknown certificate":     {withCertificate("other", true), http.StatusUnauthorized},
 			"certificate, unverified": {withCertificate("admin", false), http.StatusUnauthorized},
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond) // ends /watch
-			r := httptest.NewRequestWithContext(ctx, route.Method, route.Path+"?topic=t&channel=c&node=n:1&address=a&name=n", nil)
+			r := httptest.NewRequestWithContext(ctx, route.Method,
+				route.Path+"?topic=t&channel=c&node=n:1&address=a&name=n", nil)
 			c.show(r)
 			w := httptest.NewRecorder()
 			s.handler.ServeHTTP(w, r)
@@ -107,7 +117,8 @@ func TestRefusedRequestsAreCounted(t *testing.T) {
 	var counted counters.Set
 	s := New(Config{Replica: newFakeReplica(t), Auth: authFile(t), Counters: &counted})
 	defer func() { _ = s.Close(t.Context()) }()
-	for _, show := range []func(*http.Request){withToken("guess"), func(*http.Request) {}, withToken("write"), withToken("read")} {
+	for _, show := range []func(*http.Request){withToken("guess"), func(*http.Request) {},
+		withToken("write"), withToken("read")} {
 		r := httptest.NewRequest("GET", "/topics", nil)
 		show(r)
 		s.handler.ServeHTTP(httptest.NewRecorder(), r)
@@ -127,8 +138,13 @@ func TestRefusedRequestsAreCounted(t *testing.T) {
 func TestNsqdsWithoutChannelsAreNoticed(t *testing.T) {
 	rules := authFile(t)
 	synctest.Test(t, func(t *testing.T) {
-		check := channelcheck.New(channelcheck.Config{Logger: slog.New(slog.DiscardHandler), Counters: &counters.Set{},
-			Nsqds: func() map[netip.Addr]string { return map[netip.Addr]string{netip.MustParseAddr("192.0.2.1"): "nsqd"} }})
+		check := channelcheck.New(channelcheck.Config{
+			Logger:   slog.New(slog.DiscardHandler),
+			Counters: &counters.Set{},
+			Nsqds: func() map[netip.Addr]string {
+				return map[netip.Addr]string{netip.MustParseAddr("192.0.2.1"): "nsqd"}
+			},
+		})
 		go func() { _ = check.Run(t.Context()) }()
 		f := newFakeReplica(t)
 		f.status = func(context.Context) api.Status { return api.Status{} }
@@ -198,7 +214,8 @@ func TestOnlyVisibleTopics(t *testing.T) {
 		w := httptest.NewRecorder()
 		s.handler.ServeHTTP(w, r)
 		cancel()
-		if body := w.Body.String(); !strings.Contains(body, want) || want != "FORBIDDEN" && (strings.Contains(body, "other") || strings.Contains(body, `"two"`)) {
+		if body := w.Body.String(); !strings.Contains(body, want) ||
+			want != "FORBIDDEN" && (strings.Contains(body, "other") || strings.Contains(body, `"two"`)) {
 			t.Errorf("%s: %s, want %s and nothing of others", path, body, want)
 		}
 	}
@@ -209,25 +226,34 @@ func TestChannelsOfAnEmptyTopic(t *testing.T) {
 	s := New(Config{Replica: newFakeReplica(t), Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
 	for _, token := range []string{"read", "any"} {
-		if w := askWithToken(s, token, "/channels?topic=", ""); w.Code != http.StatusOK || w.Body.String() != noChannels {
+		if w := askWithToken(s, token, "/channels?topic=", ""); w.Code != http.StatusOK ||
+			w.Body.String() != noChannels {
 			t.Errorf("%s: %d %s", token, w.Code, w.Body)
 		}
 	}
 }
 
-// A list without the topics that a client may not read has no ETag. Else the client would keep it after it may read all.
+// A list without the topics that a client may not read has no ETag. Else the client would keep it
+// after it may read all.
 func TestTagsOfWhatIsLeftOut(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("team-a"))
 	f.apply(t, fsm.CreateTopic("other"))
 	s := New(Config{Replica: f, Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
-	for path, want := range map[string]int{"/topics": 200, "/topics?channels=true": 200, "/nodes": 200, "/publishers": 200,
-		"/lookup?topic=team-a": 304, "/channels?topic=team-a": 304} {
+	for path, want := range map[string]int{
+		"/topics":                200,
+		"/topics?channels=true":  200,
+		"/nodes":                 200,
+		"/publishers":            200,
+		"/lookup?topic=team-a":   304,
+		"/channels?topic=team-a": 304,
+	} {
 		tag := askWithToken(s, "team", path, "").Header().Get(headerTag)
 		for _, token := range []string{"team", "read"} {
 			if w := askWithToken(s, token, path, tag); w.Code != want {
-				t.Errorf("%s with the tag %s of a client with patterns, and the token %s: %d, want %d", path, tag, token, w.Code, want)
+				t.Errorf("%s with the tag %s of a client with patterns, and the token %s: %d, want %d",
+					path, tag, token, w.Code, want)
 			}
 		}
 	}
@@ -247,7 +273,8 @@ func askWithToken(s *Server, token, path, tag string) *httptest.ResponseRecorder
 func TestRevokedTokenEndsStream(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "auth.toml")
 	allow := func(token string) {
-		text := fmt.Sprintf("[[entry]]\nname = %q\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\n", token, sha256.Sum256([]byte(token)))
+		text := fmt.Sprintf("[[entry]]\nname = %q\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\n",
+			token, sha256.Sum256([]byte(token)))
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -293,7 +320,8 @@ func TestAuditAndSecrets(t *testing.T) {
 	s := New(Config{Replica: newFakeReplica(t), Auth: authFile(t), Logger: log})
 	defer func() { _ = s.Close(t.Context()) }()
 	for _, token := range []string{"write", "team"} {
-		s.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("POST", "/topic/create?topic=t&access_token="+token, nil))
+		s.handler.ServeHTTP(httptest.NewRecorder(),
+			httptest.NewRequest("POST", "/topic/create?topic=t&access_token="+token, nil))
 	}
 	s.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/topics?access_token=topsecret", nil))
 	text := logged.String()
@@ -305,14 +333,16 @@ func TestAuditAndSecrets(t *testing.T) {
 			t.Errorf("the log lacks %s:\n%s", want, text)
 		}
 	}
-	if strings.Count(text, "msg=audit") != 2 || strings.Contains(text, "access_token=write") || strings.Contains(text, "topsecret") {
+	if strings.Count(text, "msg=audit") != 2 || strings.Contains(text, "access_token=write") ||
+		strings.Contains(text, "topsecret") {
 		t.Errorf("the log has a token, or an audit record of a read:\n%s", text)
 	}
 }
 
 // A key may be escaped, and a value may be malformed. The log hides the token all the same.
 func TestLogHidesEveryToken(t *testing.T) {
-	for _, query := range []string{"access_token=secret", "access%5Ftoken=secret", "%61ccess_token=secret&topic=t", "access_token=secret%zz", "a=b;access_token=secret",
+	for _, query := range []string{"access_token=secret", "access%5Ftoken=secret",
+		"%61ccess_token=secret&topic=t", "access_token=secret%zz", "a=b;access_token=secret",
 		"access%5Ftoken=secret%zz"} {
 		r := httptest.NewRequest("GET", "/topics", nil)
 		r.URL.RawQuery = query
@@ -320,7 +350,8 @@ func TestLogHidesEveryToken(t *testing.T) {
 			t.Errorf("%s is logged as %s", query, got)
 		}
 	}
-	if got := loggedURI(httptest.NewRequest("GET", "/lookup?topic=a%23ephemeral", nil)); got != "/lookup?topic=a%23ephemeral" {
+	if got := loggedURI(httptest.NewRequest("GET", "/lookup?topic=a%23ephemeral",
+		nil)); got != "/lookup?topic=a%23ephemeral" {
 		t.Errorf("a request without a token is logged as %s", got)
 	}
 }
@@ -328,7 +359,8 @@ func TestLogHidesEveryToken(t *testing.T) {
 // nsqd dials port 0 after a 403 without https_port, and it has neither a token nor a certificate.
 func TestForbiddenIsForClientsWithCredentials(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "auth.toml")
-	if err := os.WriteFile(path, []byte("[[entry]]\nname = \"anonymous\"\nmay = [\"read\"]\ntopics = [\"public\"]"), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte("[[entry]]\nname = \"anonymous\"\nmay = [\"read\"]\ntopics = [\"public\"]"),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	f, err := auth.Open(path)

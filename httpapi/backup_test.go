@@ -43,7 +43,12 @@ func (f *fakeBackups) Backup(context.Context) (uint64, func(io.Writer) error, er
 	}, f.backupErr
 }
 
-func (f *fakeBackups) RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.RestoreReport, error) {
+func (f *fakeBackups) RestoreBackup(
+	ctx context.Context,
+	by fsm.Requester,
+	body io.Reader,
+	foreign bool,
+) (api.RestoreReport, error) {
 	if f.restoreErr != nil {
 		return api.RestoreReport{}, f.restoreErr
 	}
@@ -150,7 +155,8 @@ func TestSnapshotIsRefused(t *testing.T) {
 	f := newFakeBackups()
 	f.backupErr = api.ErrNotReady
 	s := startBackups(t, f, nil)
-	if got, want := exchange(t, s.addr, "GET /cluster/snapshot", ""), jsonAnswer("503 Service Unavailable", `{"message":"NOT_READY"}`); got != want {
+	if got, want := exchange(t, s.addr, "GET /cluster/snapshot", ""),
+		jsonAnswer("503 Service Unavailable", `{"message":"NOT_READY"}`); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -230,8 +236,13 @@ func TestRestoreIsRefused(t *testing.T) {
 		query        string
 		status, body string
 	}{
-		{&api.Error{Code: 400, Message: "BAD_SNAPSHOT", Reason: "damaged"}, "", "400 Bad Request", `{"message":"BAD_SNAPSHOT","reason":"damaged"}`},
-		{&api.Error{Code: 409, Message: "FOREIGN_SNAPSHOT", Reason: "whose"}, "", "409 Conflict", `{"message":"FOREIGN_SNAPSHOT","reason":"whose"}`},
+		{&api.Error{Code: 400, Message: "BAD_SNAPSHOT", Reason: "damaged"}, "", "400 Bad Request",
+			`{"message":"BAD_SNAPSHOT","reason":"damaged"}`},
+		{&api.Error{
+			Code:    409,
+			Message: "FOREIGN_SNAPSHOT",
+			Reason:  "whose",
+		}, "", "409 Conflict", `{"message":"FOREIGN_SNAPSHOT","reason":"whose"}`},
 		{errors.New("x"), "", "500 Internal Server Error", `{"message":"INTERNAL_ERROR"}`},
 		{nil, "?force=maybe", "400 Bad Request", `{"message":"INVALID_ARG_FORCE"}`},
 		{nil, "?force=%zz", "400 Bad Request", `{"message":"INVALID_REQUEST"}`},
@@ -239,7 +250,8 @@ func TestRestoreIsRefused(t *testing.T) {
 		f := newFakeBackups()
 		f.restoreErr = c.err
 		s := startBackups(t, f, nil)
-		if got, want := exchange(t, s.addr, "POST /cluster/restore"+c.query, chunked("text")), jsonAnswer(c.status, c.body); got != want {
+		if got, want := exchange(t, s.addr, "POST /cluster/restore"+c.query, chunked("text")),
+			jsonAnswer(c.status, c.body); got != want {
 			t.Errorf("%v %s: got %q, want %q", c.err, c.query, got, want)
 		}
 	}
@@ -248,11 +260,14 @@ func TestRestoreIsRefused(t *testing.T) {
 func TestRestoreOfTooMuch(t *testing.T) {
 	f := newFakeBackups()
 	s := startBackups(t, f, func(c *Config) { c.MaxSnapshotBytes = 1000 })
-	if got := exchange(t, s.addr, "POST /cluster/restore", chunked(strings.Repeat("x", 1000))); got != okJSON(restored) {
+	if got := exchange(t, s.addr, "POST /cluster/restore",
+		chunked(strings.Repeat("x", 1000))); got != okJSON(restored) {
 		t.Errorf("at the limit: got %q", got)
 	}
 	got := exchange(t, s.addr, "POST /cluster/restore", chunked(strings.Repeat("x", 1001)))
-	if !strings.HasPrefix(got, "HTTP/1.1 413 ") || !strings.Contains(got, `{"message":"TOO_LARGE","reason":"nothing was restored: the request body exceeds the limit of 1000 bytes"}`) {
+	if !strings.HasPrefix(got, "HTTP/1.1 413 ") ||
+		!strings.Contains(got,
+			`{"message":"TOO_LARGE","reason":"nothing was restored: the request body exceeds the limit of 1000 bytes"}`) {
 		t.Errorf("above the limit: got %q", got)
 	}
 }
@@ -263,7 +278,8 @@ func TestRestoreOfASlowClient(t *testing.T) {
 	s := startBackups(t, f, func(c *Config) { c.BodyTimeout = ample })
 	c := dial(t, s.addr)
 	const pieces = 16
-	c.send(fmt.Sprintf("POST /cluster/restore HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: %d\r\n\r\n", pieces*chunkBytes))
+	c.send(fmt.Sprintf("POST /cluster/restore HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: %d\r\n\r\n",
+		pieces*chunkBytes))
 	for range pieces {
 		c.send(strings.Repeat("x", chunkBytes))
 		busyFor(ample / 8) // twice as long as one piece may take
@@ -297,7 +313,8 @@ func TestRestoreThatTakesItsTime(t *testing.T) {
 	f := newFakeBackups()
 	f.lasts = ample + short
 	s := startBackups(t, f, func(c *Config) { c.BodyTimeout, c.WriteTimeout = ample, ample })
-	if got := exchange(t, s.addr, "POST /cluster/restore", chunked(strings.Repeat("x", 3*chunkBytes))); got != okJSON(restored) {
+	if got := exchange(t, s.addr, "POST /cluster/restore",
+		chunked(strings.Repeat("x", 3*chunkBytes))); got != okJSON(restored) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -47,8 +47,8 @@ func (c *meteredConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// No route reads more than its limits, or waits for a body for longer than BodyTimeout, whether it needs the body or not.
-// Lingering is off, because it discards input by time and not by size.
+// No route reads more than its limits, or waits for a body for longer than BodyTimeout, whether it
+// needs the body or not. Lingering is off, because it discards input by time and not by size.
 func TestEveryRouteIsBounded(t *testing.T) {
 	const (
 		maxHeader, maxBody = 4 << 10, 64 << 10
@@ -63,8 +63,18 @@ func TestEveryRouteIsBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := &meteredListener{Listener: below}
-		s := &running{Server: New(Config{Replica: f, TLSRequired: required, MaxHeaderBytes: maxHeader, MaxBodyBytes: maxBody, MaxSnapshotBytes: maxBody,
-			BodyTimeout: short, LingerTimeout: time.Nanosecond}), addr: below.Addr().String()}
+		s := &running{
+			Server: New(Config{
+				Replica:          f,
+				TLSRequired:      required,
+				MaxHeaderBytes:   maxHeader,
+				MaxBodyBytes:     maxBody,
+				MaxSnapshotBytes: maxBody,
+				BodyTimeout:      short,
+				LingerTimeout:    time.Nanosecond,
+			}),
+			addr: below.Addr().String(),
+		}
 		go func() { _ = s.Serve(l) }()
 		t.Cleanup(s.shut)
 		check := func(request string) {
@@ -84,7 +94,8 @@ func TestEveryRouteIsBounded(t *testing.T) {
 			}
 		}
 		var all sync.WaitGroup // net/http waits for half a second before it closes such a connection
-		for _, route := range append(Routes(), Route{Method: http.MethodGet, Path: "/none"}, Route{Method: http.MethodPut, Path: "/topics"}) {
+		for _, route := range append(Routes(), Route{Method: http.MethodGet, Path: "/none"},
+			Route{Method: http.MethodPut, Path: "/topics"}) {
 			query := "?topic=t&channel=c&node=n:1&address=a&name=n"
 			if route.Path == "/debug/pprof/profile" {
 				query += "&seconds=1"

@@ -24,7 +24,8 @@ func TestManyChangesInOneRequest(t *testing.T) {
 	f.apply(t, fsm.CreateChannel("kept", "gone"))
 	log, lines := newLog(slog.LevelInfo)
 	s := start(t, Config{Replica: f, Logger: log})
-	body := `{"action":"delete","topic":"old"}{"action":"delete","topic":"kept","channel":"gone"}` + "\n" + `{"action":"delete","topic":"kept","channel":"never"}`
+	body := `{"action":"delete","topic":"old"}{"action":"delete","topic":"kept","channel":"gone"}` +
+		"\n" + `{"action":"delete","topic":"kept","channel":"never"}`
 	const n = 2000
 	for i := range n {
 		body += fmt.Sprintf(`{"action":"create","topic":"t%04d","channel":"","nsqds":[]}`, i)
@@ -33,7 +34,8 @@ func TestManyChangesInOneRequest(t *testing.T) {
 	if got := bodyOf(t, postChanges(t, s, body)); got != fmt.Sprintf(`{"message":"APPLIED","changes":%d}`, n+4) {
 		t.Fatal(got)
 	}
-	if logged := strings.Count(lines.String(), "200 POST"); logged != 1 || strings.Count(lines.String(), "\n") != 2 { // and that it listens
+	// and that it listens
+	if logged := strings.Count(lines.String(), "200 POST"); logged != 1 || strings.Count(lines.String(), "\n") != 2 {
 		t.Errorf("the log has\n%.1000s", lines.String())
 	}
 	if c := f.registry.State().Counts(); c.Topics != n+2 || c.Channels != 1 {
@@ -78,7 +80,8 @@ func TestChangesOfOthersTopics(t *testing.T) {
 	s := New(Config{Replica: f, Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
 	for topic, want := range map[string]int{"other": http.StatusForbidden, "team-b": http.StatusOK} {
-		r := httptest.NewRequest("POST", "/topics/apply", strings.NewReader(`{"action":"create","topic":"team-a"}{"action":"create","topic":"`+topic+`"}`))
+		r := httptest.NewRequest("POST", "/topics/apply",
+			strings.NewReader(`{"action":"create","topic":"team-a"}{"action":"create","topic":"`+topic+`"}`))
 		withToken("team")(r)
 		w := httptest.NewRecorder()
 		s.handler.ServeHTTP(w, r)
@@ -101,5 +104,6 @@ func TestTopicsWithTheirChannels(t *testing.T) {
 	answered := later(t, s, "/topics?channels=true&index=4&wait=10m")
 	waits(t, f, answered, 1)
 	f.apply(t, fsm.CreateChannel("b", "z")) // the list of topics stays as it is
-	await(t, answered, "the change").expect(t, "after a change", http.StatusOK, `{"topics":["a","b"],"channels":{"a":["x","y"],"b":["z"]}}`)
+	await(t, answered, "the change").expect(t, "after a change", http.StatusOK,
+		`{"topics":["a","b"],"channels":{"a":["x","y"],"b":["z"]}}`)
 }

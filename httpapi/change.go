@@ -44,7 +44,8 @@ func (s *Server) tombstone(w http.ResponseWriter, r *http.Request, q query, topi
 	return s.change(w, r, fsm.Tombstone(topic, announced))
 }
 
-// announced returns a node as its nsqd has announced it, because nsqadmin sends the address that a listing has shown it.
+// announced returns a node as its nsqd has announced it, because nsqadmin sends the address that a
+// listing has shown it.
 func (s *Server) announced(r *http.Request, node string) (announced string, err error) {
 	announced = s.Networks.Announced(r.RemoteAddr, node, func(yield func(networks.Nsqd) bool) {
 		var state *fsm.State
@@ -61,7 +62,8 @@ var (
 	answerInvalidUndo = message(http.StatusBadRequest, "INVALID_ARG_UNDO")
 )
 
-// drain drains an nsqd, or ends that. It concerns all topics, also those to come, so the client must be allowed to change all.
+// drain drains an nsqd, or ends that. It concerns all topics, also those to come, so the client
+// must be allowed to change all.
 func (s *Server) drain(w http.ResponseWriter, r *http.Request, q query) answer {
 	node, ok := q.get("node")
 	if !ok {
@@ -113,8 +115,8 @@ const maxNodeLength = 4 << 10
 // /topic/delete and /topic/tombstone; a change of a topic that cannot exist is not proposed.
 func mayExist(topic string) bool { return topic == fsm.AllTopics || fsm.ValidName(topic) }
 
-// withChannel returns a handler that makes a change of a channel. It checks the topic first, as nsqlookupd does (nsqio/nsq,
-// internal/http_api/topic_channel_args.go).
+// withChannel returns a handler that makes a change of a channel. It checks the topic first, as
+// nsqlookupd does (nsqio/nsq, internal/http_api/topic_channel_args.go).
 func withChannel(change func(topic, channel string) fsm.Change) handlerFunc {
 	return withTopic(func(s *Server, w http.ResponseWriter, r *http.Request, q query, topic string) answer {
 		channel, ok := q.get("channel")

@@ -81,17 +81,21 @@ func (s *Server) verboseReady(ok bool, reason string) answer {
 	if why := s.cfg.Replica.WaitingFor(); why != "" {
 		body = fmt.Appendf(body, "waiting for: %s\n", why)
 	}
-	return answer{code: code, form: formPlain, body: fmt.Appendf(body,
-		"cluster: %s\nleader: %s\ncaught up with the leader: %s\napplied index: %d\n",
-		cmp.Or(cluster, "none"), cmp.Or(leader, "none is known"), caughtUp, applied)}
+	return answer{
+		code: code,
+		form: formPlain,
+		body: fmt.Appendf(body,
+			"cluster: %s\nleader: %s\ncaught up with the leader: %s\napplied index: %d\n",
+			cmp.Or(cluster, "none"), cmp.Or(leader, "none is known"), caughtUp, applied),
+	}
 }
 
 func (s *Server) status(w http.ResponseWriter, r *http.Request) answer {
 	return s.encode(w, s.currentStatus(r))
 }
 
-// catchUpWait is how long a status waits until this replica has applied what the leader has. So it shows what the last command has
-// done, at whichever replica.
+// catchUpWait is how long a status waits until this replica has applied what the leader has. So it
+// shows what the last command has done, at whichever replica.
 const catchUpWait = 250 * time.Millisecond
 
 // currentStatus returns the status without findings that name topics which the client may not read.
@@ -105,7 +109,8 @@ func (s *Server) currentStatus(r *http.Request) api.Status {
 	status.Registry.WithoutChannels = s.cfg.Channels.Lacking()
 	if visible := visibleTopics(r); visible != nil {
 		status.Findings = slices.DeleteFunc(status.Findings, func(f api.Finding) bool {
-			return findings.NamesNsqds(f) && len(f.Topics) == 0 || slices.ContainsFunc(f.Topics, func(topic string) bool { return !visible(topic) })
+			return findings.NamesNsqds(f) && len(f.Topics) == 0 ||
+				slices.ContainsFunc(f.Topics, func(topic string) bool { return !visible(topic) })
 		})
 		status.Summary = findings.Summarize(&status)
 		for i := range status.Members {
@@ -221,8 +226,10 @@ func (s *Server) showTopicMetrics(w http.ResponseWriter, r *http.Request) answer
 		return s.requestError(r, err)
 	}
 	visible := visibleTopics(r)
-	channels := []byte("# HELP raftlookupd_topic_channels Channels of a topic.\n# TYPE raftlookupd_topic_channels gauge\n")
-	producers := []byte("# HELP raftlookupd_topic_producers Producers that a lookup of the topic shows.\n# TYPE raftlookupd_topic_producers gauge\n")
+	channels := []byte(
+		"# HELP raftlookupd_topic_channels Channels of a topic.\n# TYPE raftlookupd_topic_channels gauge\n")
+	producers := []byte(
+		"# HELP raftlookupd_topic_producers Producers that a lookup of the topic shows.\n# TYPE raftlookupd_topic_producers gauge\n")
 	state.Sizes(func(topic string, ofChannels, ofProducers int) bool {
 		if visible == nil || visible(topic) {
 			channels = fmt.Appendf(channels, "raftlookupd_topic_channels{topic=%q} %d\n", topic, ofChannels)
@@ -240,8 +247,8 @@ type target struct {
 	Labels  map[string]string `json:"labels"`
 }
 
-// discoverNsqds returns a group for each nsqd. While this replica is not ready it returns an error, because Prometheus then keeps
-// what it has.
+// discoverNsqds returns a group for each nsqd. While this replica is not ready it returns an error,
+// because Prometheus then keeps what it has.
 func (s *Server) discoverNsqds(w http.ResponseWriter, r *http.Request) answer {
 	if ok, _ := s.cfg.Replica.Ready(); !ok {
 		return answerNotReady
@@ -250,7 +257,11 @@ func (s *Server) discoverNsqds(w http.ResponseWriter, r *http.Request) answer {
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	o := readOptions{resource: resource{WatchKey: fsm.WatchKey{Nodes: true}}, client: networks.Client{Remote: r.RemoteAddr}, visible: visibleTopics(r)}
+	o := readOptions{
+		resource: resource{WatchKey: fsm.WatchKey{Nodes: true}},
+		client:   networks.Client{Remote: r.RemoteAddr},
+		visible:  visibleTopics(r),
+	}
 	body, _, _ := s.bodyFor(&o, state)
 	var nodes struct {
 		Producers []fsm.ProducerInfo `json:"producers"`
@@ -258,9 +269,10 @@ func (s *Server) discoverNsqds(w http.ResponseWriter, r *http.Request) answer {
 	_ = json.Unmarshal(body, &nodes) // this server has written it
 	targets := make([]target, 0, len(nodes.Producers))
 	for _, p := range nodes.Producers {
-		targets = append(targets, target{[]string{net.JoinHostPort(p.BroadcastAddress, strconv.Itoa(p.HTTPPort))}, map[string]string{
-			"__meta_nsqd_version": p.Version, "__meta_nsqd_hostname": p.Hostname,
-			"__meta_nsqd_zone": p.TopologyZone, "__meta_nsqd_region": p.TopologyRegion}})
+		targets = append(targets,
+			target{[]string{net.JoinHostPort(p.BroadcastAddress, strconv.Itoa(p.HTTPPort))}, map[string]string{
+				"__meta_nsqd_version": p.Version, "__meta_nsqd_hostname": p.Hostname,
+				"__meta_nsqd_zone": p.TopologyZone, "__meta_nsqd_region": p.TopologyRegion}})
 	}
 	return s.encode(w, targets)
 }
@@ -289,7 +301,8 @@ type listing[T any] struct {
 
 type nsqdRow struct {
 	fsm.ProducerRow
-	// SilentMS is the time since this replica last heard the nsqd, in milliseconds; -1 if it has no connection to this one.
+	// SilentMS is the time since this replica last heard the nsqd, in milliseconds; -1 if it has no
+	// connection to this one.
 	SilentMS int64 `json:"silent_ms"`
 }
 
@@ -306,7 +319,8 @@ func (s *Server) hidden(state *fsm.State, visible func(topic string) bool) *list
 	state.Tombstones(func(e fsm.Event) bool {
 		if visible == nil || visible(e.Topic) {
 			_, until := s.cfg.Replica.Tombstone(e.ID)
-			all.Rows = append(all.Rows, hiddenRow{e.Topic, e.Producer.String(), max(0, time.Until(until).Milliseconds())})
+			all.Rows = append(all.Rows,
+				hiddenRow{e.Topic, e.Producer.String(), max(0, time.Until(until).Milliseconds())})
 		}
 		return true
 	})

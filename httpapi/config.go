@@ -75,8 +75,8 @@ type Config struct {
 	// MaxHeaderBytes is the highest size of a request line and header; net/http allows 4 KiB more.
 	// The default fits a /watch of 1,000 topics with the longest names.
 	MaxHeaderBytes int
-	// MaxBodyBytes is the highest size of a body, except those of /cluster/restore and /topics/apply. No other route uses its
-	// body.
+	// MaxBodyBytes is the highest size of a body, except those of /cluster/restore and
+	// /topics/apply. No other route uses its body.
 	MaxBodyBytes int64
 	// MaxSnapshotBytes is the highest size of the file that /cluster/restore takes.
 	MaxSnapshotBytes int64

@@ -45,6 +45,6 @@ func parseCursor(text string) (cursor, error) {
 	return cursor{cluster: cluster, index: index}, nil
 }
 
-// isOf reports whether the cursor names the cluster with that id, by its whole id or the beginning of it. One that names no
-// cluster means whichever is asked.
+// isOf reports whether the cursor names the cluster with that id, by its whole id or the beginning
+// of it. One that names no cluster means whichever is asked.
 func (c cursor) isOf(clusterID string) bool { return strings.HasPrefix(clusterID, c.cluster) }

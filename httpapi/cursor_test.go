@@ -23,7 +23,8 @@ func TestCursor(t *testing.T) {
 			t.Errorf("%+v is written %q, which is %+v, %v", got, got, again, err)
 		}
 	}
-	for _, text := range []string{"", "-", "01234567-", "01234567-x", "01234567--1", "01234567-1-2", "x", "+1", "18446744073709551616"} {
+	for _, text := range []string{"", "-", "01234567-", "01234567-x", "01234567--1", "01234567-1-2",
+		"x", "+1", "18446744073709551616"} {
 		if got, err := parseCursor(text); err == nil {
 			t.Errorf("%q is %+v", text, got)
 		}

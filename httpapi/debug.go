@@ -40,7 +40,8 @@ func (s *Server) debug(w http.ResponseWriter, r *http.Request) answer {
 	return s.encode(w, rows)
 }
 
-// newDebugRow returns the row of an nsqd's registration. Its times are numbers, as nsqlookupd's (wall clock: people read them).
+// newDebugRow returns the row of an nsqd's registration. Its times are numbers, as nsqlookupd's
+// (wall clock: people read them).
 func newDebugRow(h fsm.Held, replica Replica) debugRow {
 	var lastUpdate int64
 	if at := replica.LastUpdate(h.Session); !at.IsZero() {
@@ -78,13 +79,22 @@ func (s *Server) nsqds(w http.ResponseWriter, r *http.Request) answer {
 	having := state.ProducersOf(visible)
 	for _, d := range state.Drained() {
 		if visible == nil || having[d.Producer] {
-			all.Drained = append(all.Drained, api.Drained{Node: d.Node, Producer: d.Producer.String(), Reason: d.Reason})
+			all.Drained = append(all.Drained, api.Drained{
+				Node:     d.Node,
+				Producer: d.Producer.String(),
+				Reason:   d.Reason,
+			})
 		}
 	}
 	for _, p := range rows {
 		n := api.Nsqd{BroadcastAddress: p.BroadcastAddress, TCPPort: p.TCPPort, HTTPPort: p.HTTPPort}
 		for _, is := range p.Sessions {
-			n.Sessions = append(n.Sessions, api.Session{Replica: is.Replica, RemoteAddress: is.From, Hostname: is.Hostname, Orphan: is.Orphan})
+			n.Sessions = append(n.Sessions, api.Session{
+				Replica:       is.Replica,
+				RemoteAddress: is.From,
+				Hostname:      is.Hostname,
+				Orphan:        is.Orphan,
+			})
 		}
 		all.Nsqds = append(all.Nsqds, n)
 	}

@@ -31,7 +31,12 @@ func withTwoNsqds(t *testing.T) *fakeReplica {
 	f := newFakeReplica(t)
 	f.raise(t)
 	f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "one", TCPPort: 4150, HTTPPort: 4151}))
-	two := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "two", TCPPort: 4150, HTTPPort: 4151, TopologyZone: "z"}))
+	two := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+		BroadcastAddress: "two",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		TopologyZone:     "z",
+	}))
 	f.apply(t, fsm.Register(two, "orders", "c"))
 	return f
 }
@@ -54,7 +59,8 @@ func TestPublishers(t *testing.T) {
 	expect("", `{"publishers":[`+one+","+fmt.Sprintf(two, false)+`]}`)
 	expect("?topic=no!", `{"message":"INVALID_ARG_TOPIC"}`)
 	expect("?max_stale=x", `{"message":"INVALID_ARG_MAX_STALE"}`)
-	if got := exchange(t, s.addr, "POST /producer/drain?node=two:4151&reason=old%20disk", ""); !strings.HasPrefix(got, "HTTP/1.1 200") {
+	if got := exchange(t, s.addr, "POST /producer/drain?node=two:4151&reason=old%20disk",
+		""); !strings.HasPrefix(got, "HTTP/1.1 200") {
 		t.Fatal(got)
 	}
 	expect("?topic=orders", `{"publishers":[`+one+`]}`)
@@ -132,7 +138,8 @@ func TestDrainedIsShown(t *testing.T) {
 	if after := unchunk(t, exchange(t, s.addr, "GET /nodes", "")); after != before {
 		t.Errorf("/nodes was %s, is %s", before, after)
 	}
-	if got := unchunk(t, exchange(t, s.addr, "GET /cluster/nsqds", "")); !strings.Contains(got, `"drained":[{"node":"two:4151","producer":"two:4150","reason":"old disk"}]`) {
+	if got := unchunk(t, exchange(t, s.addr, "GET /cluster/nsqds", "")); !strings.Contains(got,
+		`"drained":[{"node":"two:4151","producer":"two:4150","reason":"old disk"}]`) {
 		t.Errorf("/cluster/nsqds: %s", got)
 	}
 	f.status = func(context.Context) api.Status { return api.Status{} }
@@ -140,7 +147,8 @@ func TestDrainedIsShown(t *testing.T) {
 	if err := json.Unmarshal([]byte(unchunk(t, exchange(t, s.addr, "GET "+overviewPath, ""))), &o); err != nil {
 		t.Fatal(err)
 	}
-	if rows := o.Nsqds.Rows; len(rows) != 2 || rows[0].Drained != nil || rows[1].Drained == nil || *rows[1].Drained != "old disk" {
+	if rows := o.Nsqds.Rows; len(rows) != 2 || rows[0].Drained != nil || rows[1].Drained == nil ||
+		*rows[1].Drained != "old disk" {
 		t.Errorf("overview %+v", rows)
 	}
 }
@@ -164,7 +172,8 @@ func TestDrainNeedsAllTopics(t *testing.T) {
 	if got := ask(http.MethodGet, "/publishers"); !strings.Contains(got, `"one"`) || strings.Contains(got, `"two"`) {
 		t.Errorf("publishers of all topics that it may read: %s", got)
 	}
-	if got := ask(http.MethodGet, "/publishers?topic=team-new"); !strings.Contains(got, `"one"`) || !strings.Contains(got, `"two"`) {
+	if got := ask(http.MethodGet, "/publishers?topic=team-new"); !strings.Contains(got, `"one"`) ||
+		!strings.Contains(got, `"two"`) {
 		t.Errorf("publishers of a new topic: %s", got)
 	}
 	if got := ask(http.MethodGet, "/publishers?topic=orders"); !strings.Contains(got, `"FORBIDDEN"`) {

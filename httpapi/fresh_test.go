@@ -64,16 +64,23 @@ func TestReadsSayHowFreshTheyAre(t *testing.T) {
 		"/lookup?topic=none": "4", "/lookup?topic=*": "4",
 	} {
 		g := get(t, s, target)
-		want := map[string]string{headerIndex: index, headerApplied: "4", headerLeader: "r2", headerCluster: "0123456789abcdef"}
+		want := map[string]string{
+			headerIndex:   index,
+			headerApplied: "4",
+			headerLeader:  "r2",
+			headerCluster: "0123456789abcdef",
+		}
 		for name, value := range want {
 			if is := g.header.Get(name); is != value {
 				t.Errorf("%s: %s %q, want %q", target, name, is, value)
 			}
 		}
-		if age := number(t, g.header.Get(headerContact)); age < 3600000 || age > 3600000+uint64(patience.Milliseconds()) {
+		if age := number(t, g.header.Get(headerContact)); age < 3600000 ||
+			age > 3600000+uint64(patience.Milliseconds()) {
 			t.Errorf("%s: last contact %d ms ago", target, age)
 		}
-		if level := g.header.Get(headerConsistency); (level == "linearizable") != strings.HasPrefix(target, "/channels") {
+		if level := g.header.Get(headerConsistency); (level == "linearizable") != strings.HasPrefix(target,
+			"/channels") {
 			t.Errorf("%s is %s", target, level)
 		}
 		if tag := g.header.Get("ETag"); (g.code == 200) != (tag != "") {
@@ -85,16 +92,23 @@ func TestReadsSayHowFreshTheyAre(t *testing.T) {
 func TestDemandsThatMakeNoSense(t *testing.T) {
 	s := start(t, Config{Replica: newFakeReplica(t)})
 	for query, word := range map[string]string{
-		"consistency=": "INVALID_ARG_CONSISTENCY", "consistency=quorum": "INVALID_ARG_CONSISTENCY",
-		"max_stale=5": "INVALID_ARG_MAX_STALE", "max_stale=-1s": "INVALID_ARG_MAX_STALE",
-		"index=-1": "INVALID_ARG_INDEX", "index=x": "INVALID_ARG_INDEX", "index=18446744073709551616": "INVALID_ARG_INDEX",
-		"index=1&wait=": "INVALID_ARG_WAIT", "index=1&wait=-1s": "INVALID_ARG_WAIT", "index=1&wait=1": "INVALID_ARG_WAIT",
+		"consistency=":               "INVALID_ARG_CONSISTENCY",
+		"consistency=quorum":         "INVALID_ARG_CONSISTENCY",
+		"max_stale=5":                "INVALID_ARG_MAX_STALE",
+		"max_stale=-1s":              "INVALID_ARG_MAX_STALE",
+		"index=-1":                   "INVALID_ARG_INDEX",
+		"index=x":                    "INVALID_ARG_INDEX",
+		"index=18446744073709551616": "INVALID_ARG_INDEX",
+		"index=1&wait=":              "INVALID_ARG_WAIT",
+		"index=1&wait=-1s":           "INVALID_ARG_WAIT",
+		"index=1&wait=1":             "INVALID_ARG_WAIT",
 	} {
 		for _, path := range []string{"/topics?", "/nodes?", "/lookup?topic=t&", "/channels?topic=t&"} {
 			get(t, s, path+query).expect(t, path+query, 400, `{"message":"`+word+`"}`)
 		}
 	}
-	for _, target := range []string{"/topics?consistency=quorum&%zz", "/nodes?wait=%zz"} { // no query at all, as for nsqlookupd
+	// no query at all, as for nsqlookupd
+	for _, target := range []string{"/topics?consistency=quorum&%zz", "/nodes?wait=%zz"} {
 		if g := get(t, s, target); g.code != 200 {
 			t.Errorf("%s: %d", target, g.code)
 		}
@@ -142,7 +156,8 @@ func TestConsistency(t *testing.T) {
 		asked, fail = nil, c.fail
 		s := start(t, Config{Replica: f, Consistency: c.byDefault})
 		g := get(t, s, c.target)
-		if is, want := g.header.Get(headerUnconfirmed), c.fail && strings.HasSuffix(c.target, "full") && g.code == 200; (is == "true") != want {
+		if is, want := g.header.Get(headerUnconfirmed), c.fail && strings.HasSuffix(c.target, "full") &&
+			g.code == 200; (is == "true") != want {
 			t.Errorf("%+v: unconfirmed %q", c, is)
 		}
 		if is := fmt.Sprint(asked); g.code != c.code || g.header.Get(headerConsistency) != c.level || is != c.asked {
@@ -153,13 +168,19 @@ func TestConsistency(t *testing.T) {
 
 func TestMaxStale(t *testing.T) {
 	f := newFakeReplica(t)
-	for contact, codes := range map[time.Duration][2]int{0: {200, 200}, time.Minute: {200, 503}, time.Hour: {503, 503}, -1: {503, 503}} {
+	for contact, codes := range map[time.Duration][2]int{
+		0:           {200, 200},
+		time.Minute: {200, 503},
+		time.Hour:   {503, 503},
+		-1:          {503, 503},
+	} {
 		f.contact = contact
 		s := start(t, Config{Replica: f})
 		for i, query := range []string{"max_stale=30m", "max_stale=1m"} { // some time goes by before the answer
 			for _, more := range []string{"", "&index=1&wait=1ms", "&consistency=leader"} {
 				g := get(t, s, "/topics?"+query+more)
-				if g.code != codes[i] && !(contact == 0 && g.code == 200) || g.code == 503 && g.body != `{"message":"STALE"}` {
+				if g.code != codes[i] && !(contact == 0 && g.code == 200) ||
+					g.code == 503 && g.body != `{"message":"STALE"}` {
 					t.Errorf("%s, last contact %s: %d %s", query+more, contact, g.code, g.body)
 				}
 			}
@@ -367,7 +388,8 @@ func TestAuthorizationIsNotRefused(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t"))
 	s := start(t, Config{Replica: f})
-	get(t, s, "/lookup?topic=t", "Authorization", "Bearer secret").expect(t, "lookup", 200, `{"channels":[],"producers":[]}`)
+	get(t, s, "/lookup?topic=t", "Authorization", "Bearer secret").expect(t, "lookup", 200,
+		`{"channels":[],"producers":[]}`)
 }
 
 func TestReadyInWords(t *testing.T) {

@@ -76,7 +76,8 @@ func TestChangesHaveRequesters(t *testing.T) {
 	replica := newFakeReplica(t)
 	s := start(t, Config{Replica: replica, Auth: authFile(t)})
 	for token, want := range map[string]string{"write": "write", "team": "team"} {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+s.addr+"/topic/create?topic=team-a", nil)
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			"http://"+s.addr+"/topic/create?topic=team-a", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +94,8 @@ func TestChangesHaveRequesters(t *testing.T) {
 	http.DefaultClient.CloseIdleConnections()
 	replica.apply(t, fsm.CreateTopic("other"))
 	body := unchunk(t, exchange(t, s.addr, "GET /cluster/history?access_token=team", ""))
-	if !strings.Contains(body, "team-a") || strings.Contains(body, "other") || strings.Contains(body, "replica_started") {
+	if !strings.Contains(body, "team-a") || strings.Contains(body, "other") ||
+		strings.Contains(body, "replica_started") {
 		t.Errorf("a client that may read only the topics team-* gets %s", body)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// consumers has what clients of nsqlookupd do with an answer that is not 200. keeps reports whether the client keeps its
-// connections, and goes on asking. Each rule is that of the client's source.
+// consumers has what clients of nsqlookupd do with an answer that is not 200. keeps reports whether
+// the client keeps its connections, and goes on asking. Each rule is that of the client's source.
 var consumers = []struct {
 	name  string
 	keeps func(status int, body string) bool
@@ -26,7 +26,8 @@ var consumers = []struct {
 		_, text := value.(string)
 		return !object && !text
 	}},
-	{"JavaNSQClient", func(status int, body string) bool { // DefaultNSQLookup.java: any value without producers ends the lookups
+	// DefaultNSQLookup.java: any value without producers ends the lookups
+	{"JavaNSQClient", func(status int, body string) bool {
 		if status >= http.StatusBadRequest { // Java's URL.openStream fails
 			return true
 		}
@@ -40,7 +41,10 @@ var consumers = []struct {
 func refusing(t *testing.T) map[int]*running {
 	t.Helper()
 	servers := make(map[int]*running)
-	for status, err := range map[int]error{http.StatusServiceUnavailable: api.ErrNotReady, http.StatusInternalServerError: errors.New("x")} {
+	for status, err := range map[int]error{
+		http.StatusServiceUnavailable:  api.ErrNotReady,
+		http.StatusInternalServerError: errors.New("x"),
+	} {
 		f := newFakeReplica(t)
 		f.readErr = err
 		servers[status] = start(t, Config{Replica: f})
@@ -72,7 +76,8 @@ func TestErrorsForThoseWhoUnderstand(t *testing.T) {
 	words := map[int]string{503: "NOT_READY", 500: "INTERNAL_ERROR", 401: "UNAUTHORIZED", 308: "TLS_REQUIRED"}
 	for status, s := range refusing(t) {
 		for name, c := range map[string]struct{ path, accept string }{
-			"lookupctl and package discovery of all releases, go-nsq, nsqd, nsqadmin": {"/lookup?topic=t", "application/vnd.nsq; version=1.0"},
+			"lookupctl and package discovery of all releases, go-nsq, nsqd, nsqadmin": {"/lookup?topic=t",
+				"application/vnd.nsq; version=1.0"},
 			"a script that asks for JSON":             {"/nodes", "application/json"},
 			"a script that uses a parameter of reads": {"/topics?consistency=leader", "*/*"},
 			"a script that uses a zone":               {"/lookup?topic=t&zone=a", "*/*"},

@@ -125,7 +125,14 @@ func (w *pollWriter) WriteHeader(code int) { w.code = code }
 // Write implements http.ResponseWriter. Call it once, with the whole body.
 func (w *pollWriter) Write(body []byte) (int, error) {
 	w.header.Set("Date", time.Now().UTC().Format(http.TimeFormat))
-	response := http.Response{StatusCode: w.code, ProtoMajor: 1, ProtoMinor: 1, Header: w.header, Close: true,
-		Body: io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body))}
+	response := http.Response{
+		StatusCode:    w.code,
+		ProtoMajor:    1,
+		ProtoMinor:    1,
+		Header:        w.header,
+		Close:         true,
+		Body:          io.NopCloser(bytes.NewReader(body)),
+		ContentLength: int64(len(body)),
+	}
 	return len(body), response.Write(w.conn)
 }

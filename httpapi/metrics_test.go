@@ -20,8 +20,14 @@ func withNsqds(t *testing.T, topics ...string) *fakeReplica {
 	t.Helper()
 	replica := newFakeReplica(t)
 	for i, topic := range topics {
-		session := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: fmt.Sprint("web", i+1), Hostname: "h",
-			TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0", TopologyZone: "a"}))
+		session := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+			BroadcastAddress: fmt.Sprint("web", i+1),
+			Hostname:         "h",
+			TCPPort:          4150,
+			HTTPPort:         4151,
+			Version:          "1.3.0",
+			TopologyZone:     "a",
+		}))
 		replica.apply(t, fsm.Register(session, topic, "one"))
 	}
 	return replica
@@ -61,7 +67,8 @@ func TestMetricsOfTopics(t *testing.T) {
 	s := New(Config{Replica: withNsqds(t, "greetings", "orders")})
 	defer func() { _ = s.Close(t.Context()) }()
 	_, body := ask(s, "/metrics/topics", "")
-	for _, line := range []string{`raftlookupd_topic_channels{topic="greetings"} 1`, `raftlookupd_topic_producers{topic="orders"} 1`} {
+	for _, line := range []string{`raftlookupd_topic_channels{topic="greetings"} 1`,
+		`raftlookupd_topic_producers{topic="orders"} 1`} {
 		if !strings.Contains(body, "\n"+line+"\n") {
 			t.Errorf("%s lacks %s", body, line)
 		}
@@ -75,7 +82,8 @@ func TestMetricsShowOnlyVisibleTopics(t *testing.T) {
 	for _, path := range []string{"/metrics/topics", "/sd/nsqd"} {
 		_, all := ask(s, path, "read")
 		_, some := ask(s, path, "team")
-		if !strings.Contains(all, "secret") && !strings.Contains(all, "web2") || strings.Contains(some, "secret") || strings.Contains(some, "web2") ||
+		if !strings.Contains(all, "secret") && !strings.Contains(all, "web2") ||
+			strings.Contains(some, "secret") || strings.Contains(some, "web2") ||
 			!strings.Contains(some, "team-a") && !strings.Contains(some, "web1") {
 			t.Errorf("%s: all %s\nsome %s", path, all, some)
 		}
@@ -105,12 +113,14 @@ func TestWaitingRequestsAreCounted(t *testing.T) {
 	index := replica.registry.State().Modified(fsm.WatchKey{Topics: true})
 	poll.send(fmt.Sprintf("GET /topics?index=%d&wait=1m HTTP/1.1\r\nHost: h\r\n\r\n", index))
 	stream.send("GET /watch HTTP/1.1\r\nHost: h\r\n\r\n")
-	shows("raftlookupd_waiting_reads 1", "raftlookupd_watch_streams 1", `raftlookupd_http_requests_total{code="200",method="GET",path="/topics"} 0`)
+	shows("raftlookupd_waiting_reads 1", "raftlookupd_watch_streams 1",
+		`raftlookupd_http_requests_total{code="200",method="GET",path="/topics"} 0`)
 	_, _ = poll.Close(), stream.Close()
 	shows("raftlookupd_waiting_reads 0", "raftlookupd_watch_streams 0")
 	// The end of the connection has ended the wait with an answer.
 	exchange(t, s.addr, "GET /topics?index=1&wait=1ms", "")
-	shows(`raftlookupd_http_requests_total{code="200",method="GET",path="/topics"} 2`, `raftlookupd_http_request_duration_seconds_count{path="/topics"} 0`,
+	shows(`raftlookupd_http_requests_total{code="200",method="GET",path="/topics"} 2`,
+		`raftlookupd_http_request_duration_seconds_count{path="/topics"} 0`,
 		`raftlookupd_http_request_duration_seconds_count{path="/watch"} 0`)
 }
 

@@ -11,8 +11,10 @@ func TestHealthHasOneStatusForAllMethods(t *testing.T) {
 	well, ill := newFakeReplica(t), newFakeReplica(t)
 	ill.notReady = "is stopping"
 	for name, s := range map[string]*Server{
-		"ready": New(Config{Replica: well}), "not ready": New(Config{Replica: ill}),
-		"with an auth file": New(Config{Replica: well, Auth: authFile(t)}), "with TLS": New(Config{Replica: ill, TLSRequired: true}),
+		"ready":             New(Config{Replica: well}),
+		"not ready":         New(Config{Replica: ill}),
+		"with an auth file": New(Config{Replica: well, Auth: authFile(t)}),
+		"with TLS":          New(Config{Replica: ill, TLSRequired: true}),
 	} {
 		defer func() { _ = s.Close(t.Context()) }()
 		ask := func(method, path string) *httptest.ResponseRecorder {

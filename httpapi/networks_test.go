@@ -36,8 +36,14 @@ func placedServer(t *testing.T) (*Server, *fakeReplica) {
 	}
 	replica := newFakeReplica(t)
 	for _, host := range []string{"10.1.0.1", "10.2.0.1"} {
-		session := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{RemoteAddress: host + ":5000", Hostname: "h",
-			BroadcastAddress: host, TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}))
+		session := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+			RemoteAddress:    host + ":5000",
+			Hostname:         "h",
+			BroadcastAddress: host,
+			TCPPort:          4150,
+			HTTPPort:         4151,
+			Version:          "1.3.0",
+		}))
 		replica.apply(t, fsm.Register(session, "t", ""))
 	}
 	s := New(Config{Replica: replica})
@@ -121,12 +127,14 @@ func TestClientsSeeTheirNetwork(t *testing.T) {
 		t.Errorf("Prometheus outside gets %s", w.Body)
 	}
 	for _, path := range []string{"/topics", "/channels?topic=t&zone=b&nearest=x"} {
-		if in, out := askFrom(s, inB, "GET "+path, ""), askFrom(s, elsewhere, "GET "+path, ""); in.Body.String() != out.Body.String() || in.Code != http.StatusOK {
+		if in, out := askFrom(s, inB, "GET "+path, ""),
+			askFrom(s, elsewhere, "GET "+path, ""); in.Body.String() != out.Body.String() || in.Code != http.StatusOK {
 			t.Errorf("%s: %d %s", path, in.Code, in.Body)
 		}
 	}
 	for _, wrong := range []string{"x", "-1", ""} {
-		if w := askFrom(s, inB, "GET /lookup?topic=t&nearest="+wrong, ""); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "INVALID_ARG_NEAREST") {
+		if w := askFrom(s, inB, "GET /lookup?topic=t&nearest="+wrong, ""); w.Code != http.StatusBadRequest ||
+			!strings.Contains(w.Body.String(), "INVALID_ARG_NEAREST") {
 			t.Errorf("nearest=%s: %d %s", wrong, w.Code, w.Body)
 		}
 	}
@@ -141,7 +149,8 @@ func TestWaitingClientsSeeTheirNetwork(t *testing.T) {
 		go func() { answers <- askFrom(s, "203.0.113.9", line, "") }()
 	}
 	eventually.True(t, patience, "two reads wait", func() error {
-		if text := askFrom(s, "203.0.113.9", "GET /metrics", "").Body.String(); !strings.Contains(text, "waiting_reads 2") {
+		if text := askFrom(s, "203.0.113.9", "GET /metrics", "").Body.String(); !strings.Contains(text,
+			"waiting_reads 2") {
 			return errors.New("they do not")
 		}
 		return nil
@@ -169,7 +178,8 @@ func TestTombstoneByATranslatedAddress(t *testing.T) {
 	}
 	s, replica := placedServer(t)
 	replica.readErr = http.ErrAbortHandler
-	if w := askFrom(s, "203.0.113.9", "POST /topic/tombstone?topic=t&node=nsq.example.com:14151", ""); w.Code != http.StatusInternalServerError {
+	if w := askFrom(s, "203.0.113.9", "POST /topic/tombstone?topic=t&node=nsq.example.com:14151",
+		""); w.Code != http.StatusInternalServerError {
 		t.Errorf("nobody knows which nsqd is meant, and the answer is %d", w.Code)
 	}
 	if left := replica.takeProposed(); len(left) > 0 {
@@ -193,15 +203,24 @@ func TestNetworksAllocateLittle(t *testing.T) {
 func TestPatternsLeaveKeptAnswers(t *testing.T) {
 	s, replica := placedServer(t)
 	for i := range 50 {
-		large := fsm.ProducerInfo{Hostname: strings.Repeat("h", 8<<10), BroadcastAddress: "large", TCPPort: i + 1, HTTPPort: 1}
+		large := fsm.ProducerInfo{
+			Hostname:         strings.Repeat("h", 8<<10),
+			BroadcastAddress: "large",
+			TCPPort:          i + 1,
+			HTTPPort:         1,
+		}
 		replica.apply(t, fsm.Register(replica.apply(t, fsm.OpenSession(large)), "t", ""))
 	}
-	all := readOptions{resource: resource{WatchKey: fsm.WatchKey{Nodes: true}}, client: networks.Client{Remote: "203.0.113.9:5000"}}
+	all := readOptions{
+		resource: resource{WatchKey: fsm.WatchKey{Nodes: true}},
+		client:   networks.Client{Remote: "203.0.113.9:5000"},
+	}
 	some := all
 	some.visible = func(topic string) bool { return topic == "t" }
 	kept, _, _ := s.bodyFor(&all, replica.registry.State())
 	for range 50 {
-		if body, _, _ := s.bodyFor(&some, replica.registry.State()); !strings.Contains(string(body), "nsq.example.com") {
+		if body, _, _ := s.bodyFor(&some, replica.registry.State()); !strings.Contains(string(body),
+			"nsq.example.com") {
 			t.Fatalf("a client with patterns gets %.1000s", body)
 		}
 	}
@@ -212,7 +231,16 @@ func TestPatternsLeaveKeptAnswers(t *testing.T) {
 
 // An nsqd of package networks is shown as the registry shows it.
 func TestNsqdsAreShownAlike(t *testing.T) {
-	info := fsm.ProducerInfo{RemoteAddress: "a", Hostname: "b", BroadcastAddress: "c", TCPPort: 1, HTTPPort: 2, Version: "d", TopologyZone: "e", TopologyRegion: "f"}
+	info := fsm.ProducerInfo{
+		RemoteAddress:    "a",
+		Hostname:         "b",
+		BroadcastAddress: "c",
+		TCPPort:          1,
+		HTTPPort:         2,
+		Version:          "d",
+		TopologyZone:     "e",
+		TopologyRegion:   "f",
+	}
 	for _, i := range []fsm.ProducerInfo{info, {}} {
 		if want, got := string(encodeKnown(i)), string(encodeKnown(networks.Nsqd(i))); got != want {
 			t.Errorf("%s, want %s", got, want)

@@ -210,17 +210,32 @@ func TestInfo(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	s = start(t, Config{Replica: newFakeReplica(t), Info: Info{Version: "1.2.3", Name: "r1", ID: "x"}})
-	if got, want := exchange(t, s.addr, "GET /info", ""), okJSON(`{"version":"1.2.3","name":"r1","id":"x"}`); got != want {
+	if got, want := exchange(t, s.addr, "GET /info", ""),
+		okJSON(`{"version":"1.2.3","name":"r1","id":"x"}`); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestProducers(t *testing.T) {
 	replica := newFakeReplica(t)
-	a := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{RemoteAddress: "10.0.0.1:5000", Hostname: "h<a>",
-		BroadcastAddress: "a", TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}))
-	b := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{RemoteAddress: "10.0.0.2:5000", Hostname: "hb",
-		BroadcastAddress: "b", TCPPort: 4150, HTTPPort: 4151, Version: "1.4.0", TopologyZone: "z", TopologyRegion: "r"}))
+	a := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+		RemoteAddress:    "10.0.0.1:5000",
+		Hostname:         "h<a>",
+		BroadcastAddress: "a",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}))
+	b := replica.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+		RemoteAddress:    "10.0.0.2:5000",
+		Hostname:         "hb",
+		BroadcastAddress: "b",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.4.0",
+		TopologyZone:     "z",
+		TopologyRegion:   "r",
+	}))
 	replica.apply(t, fsm.Register(a, "t", "c"))
 	replica.apply(t, fsm.Register(a, "t-u", ""))
 	replica.apply(t, fsm.Register(b, "t", ""))
@@ -251,9 +266,11 @@ func TestProducers(t *testing.T) {
 	row := func(n uint64, tombstoned string) string {
 		switch n {
 		case a:
-			return fmt.Sprintf(`{"broadcast_address":"a","hostname":"h\u003ca\u003e","http_port":4151,"id":"10.0.0.1:5000","last_update":%d,"tcp_port":4150,%s,"version":"1.3.0"}`, 1700000000000000000+n, tombstoned)
+			return fmt.Sprintf(
+				`{"broadcast_address":"a","hostname":"h\u003ca\u003e","http_port":4151,"id":"10.0.0.1:5000","last_update":%d,"tcp_port":4150,%s,"version":"1.3.0"}`, 1700000000000000000+n, tombstoned)
 		default:
-			return fmt.Sprintf(`{"broadcast_address":"b","hostname":"hb","http_port":4151,"id":"10.0.0.2:5000","last_update":%d,"tcp_port":4150,%s,"topology_region":"r","topology_zone":"z","version":"1.4.0"}`, 1700000000000000000+n, tombstoned)
+			return fmt.Sprintf(
+				`{"broadcast_address":"b","hostname":"hb","http_port":4151,"id":"10.0.0.2:5000","last_update":%d,"tcp_port":4150,%s,"topology_region":"r","topology_zone":"z","version":"1.4.0"}`, 1700000000000000000+n, tombstoned)
 		}
 	}
 	const alive = `"tombstoned":false,"tombstoned_at":-6795364578871345152`
@@ -304,7 +321,8 @@ func TestRoutingIsNsqlookupds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		path := rapid.SampledFrom(paths).Draw(t, "path")
 		cut := rapid.IntRange(0, len(path)).Draw(t, "cut")
-		path = path[:cut] + rapid.SampledFrom([]string{"", "/", "//", "/..", "s", "x", "/.", "/create"}).Draw(t, "middle") +
+		path = path[:cut] +
+			rapid.SampledFrom([]string{"", "/", "//", "/..", "s", "x", "/.", "/create"}).Draw(t, "middle") +
 			path[rapid.IntRange(cut, len(path)).Draw(t, "resume"):]
 		if rapid.Bool().Draw(t, "upper") {
 			path = strings.ToUpper(path)

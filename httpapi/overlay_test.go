@@ -48,11 +48,13 @@ func TestAnswersWithMoreThanTheLog(t *testing.T) {
 	} {
 		a := get(t, s, target, "If-None-Match", plain.header.Get(headerTag)+", *")
 		a.expect(t, target, 200, want)
-		if a.header.Get(headerOverlay) != "true" || a.header.Get(headerTag) != "" || a.header.Get(headerIndex) != "2" || a.header.Get(headerApplied) != "2" {
+		if a.header.Get(headerOverlay) != "true" || a.header.Get(headerTag) != "" ||
+			a.header.Get(headerIndex) != "2" || a.header.Get(headerApplied) != "2" {
 			t.Errorf("%s: header %v", target, a.header)
 		}
 	}
-	if body := exchange(t, s.addr, "GET /readyz?verbose", ""); !strings.Contains(body, "ready: yes: answers with more\n") {
+	if body := exchange(t, s.addr, "GET /readyz?verbose", ""); !strings.Contains(body,
+		"ready: yes: answers with more\n") {
 		t.Error(body)
 	}
 }

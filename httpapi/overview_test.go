@@ -27,7 +27,8 @@ func TestOverview(t *testing.T) {
 	s := start(t, Config{Replica: f, Logger: logger})
 	ask := func(query string) (o overview) {
 		t.Helper()
-		if err := json.Unmarshal([]byte(unchunk(t, exchange(t, s.addr, "GET "+overviewPath+query, ""))), &o); err != nil {
+		if err := json.Unmarshal([]byte(unchunk(t, exchange(t, s.addr, "GET "+overviewPath+query, ""))),
+			&o); err != nil {
 			t.Fatal(err)
 		}
 		return o
@@ -56,8 +57,8 @@ func TestOverview(t *testing.T) {
 	}
 }
 
-// A browser gets the page without a token, because it cannot send one with an address that is typed. All that the page shows
-// needs one. Other clients get what nsqlookupd answers.
+// A browser gets the page without a token, because it cannot send one with an address that is
+// typed. All that the page shows needs one. Other clients get what nsqlookupd answers.
 func TestPageNeedsNoToken(t *testing.T) {
 	f := newFakeReplica(t)
 	f.status = func(context.Context) api.Status { return api.Status{} }

@@ -9,7 +9,8 @@ import (
 func FuzzQuery(f *testing.F) {
 	for _, raw := range []string{
 		"", "topic=t", "topic", "topic=", "=t", "&", "&&topic=t&", "topic=a&topic=b", "topic=a=b", "topics=a&topic=b",
-		"topic=a%20b", "topic=a+b", "%74opic=t", "topic=%", "topic=t&x=%zz", "topic=t;", "a;b&topic=t", "topic=\x00\xff",
+		"topic=a%20b", "topic=a+b", "%74opic=t", "topic=%", "topic=t&x=%zz", "topic=t;",
+		"a;b&topic=t", "topic=\x00\xff",
 		"node=a:4151&topic=t", "channel=c%23ephemeral&topic=t#", strings.Repeat("&", maxPlainPairs) + "topic=t",
 		strings.Repeat("&", 10000) + "topic=t", strings.Repeat("a&", 9999) + "topic=t",
 	} {

@@ -147,7 +147,8 @@ func (o *readOptions) parseClient(r *http.Request, q query) (problem *answer) {
 	}
 	zone, _ := q.get("zone")
 	region, _ := q.get("region")
-	o.client.Zone, o.client.Region = strings.Clone(zone), strings.Clone(region) // not the whole request, should this wait
+	// not the whole request, should this wait
+	o.client.Zone, o.client.Region = strings.Clone(zone), strings.Clone(region)
 	if text, ok := q.get("nearest"); ok {
 		var err error
 		if o.client.Nearest, err = strconv.Atoi(text); err != nil || o.client.Nearest < 0 {

@@ -27,8 +27,9 @@ func (r resource) waitsFor() string {
 // once, and every log has the cluster's first configuration at index 1.
 func (r resource) modified(s *fsm.State) uint64 { return max(1, s.Modified(r.WatchKey)) }
 
-// bodyFor returns the body as the client should see it, and the index of the resource's last change. The body is nil if the topic
-// does not exist. seen is what the client's network adds to the ETag.
+// bodyFor returns the body as the client should see it, and the index of the resource's last
+// change. The body is nil if the topic does not exist. seen is what the client's network adds to
+// the ETag.
 func (s *Server) bodyFor(o *readOptions, state *fsm.State) (body []byte, modified uint64, seen string) {
 	switch {
 	case o.Topics:
@@ -81,8 +82,8 @@ func onlyTopics(body []byte, visible func(topic string) bool) []byte {
 	return encodeKnown(list)
 }
 
-// onlyNodes returns the body of /nodes without the topics that a client may not read, and without the producers that have no
-// other.
+// onlyNodes returns the body of /nodes without the topics that a client may not read, and without
+// the producers that have no other.
 func onlyNodes(body []byte, visible func(topic string) bool) []byte {
 	if visible == nil {
 		return body
@@ -106,8 +107,9 @@ func onlyNodes(body []byte, visible func(topic string) bool) []byte {
 	return encodeKnown(nodes)
 }
 
-// renderPublishers returns the body of /publishers: the nsqds that take new messages of a topic, or of any for "". To a client that
-// may read only some topics and asks for none, it shows only the nsqds of these.
+// renderPublishers returns the body of /publishers: the nsqds that take new messages of a topic, or
+// of any for "". To a client that may read only some topics and asks for none, it shows only the
+// nsqds of these.
 func renderPublishers(s *fsm.State, topic string, visible func(topic string) bool) []byte {
 	found := s.Publishers(topic)
 	if topic == "" && visible != nil {
@@ -119,8 +121,8 @@ func renderPublishers(s *fsm.State, topic string, visible func(topic string) boo
 	return body
 }
 
-// preferred compares two publishers, the better one first. A message for an nsqd that does not have its topic yet waits until
-// consumers have found that nsqd.
+// preferred compares two publishers, the better one first. A message for an nsqd that does not have
+// its topic yet waits until consumers have found that nsqd.
 func preferred(a, b fsm.Publisher) int {
 	switch {
 	case a.HasTopic == b.HasTopic:

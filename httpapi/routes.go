@@ -69,7 +69,8 @@ func Routes() []Route {
 }
 
 func table() []entry {
-	return slices.Concat(readEntries(), changeEntries(), clusterEntries(), adminEntries(), backupEntries(), watchEntries(), debugEntries())
+	return slices.Concat(readEntries(), changeEntries(), clusterEntries(), adminEntries(),
+		backupEntries(), watchEntries(), debugEntries())
 }
 
 // channelsPath is where an nsqd asks for the channels of a new topic.
@@ -90,42 +91,64 @@ func onPost(kind Kind, path, doc string, h handlerFunc) entry {
 func readEntries() []entry {
 	return []entry{
 		onGet(Read, "/ping", "OK, as plain text, while the process runs.", (*Server).ping),
-		onGet(Read, "/info", "The version of the compatible nsqlookupd, that of raftlookupd, and this replica's name, id and process id.", (*Server).showInfo),
+		onGet(Read, "/info",
+			"The version of the compatible nsqlookupd, that of raftlookupd, and this replica's name, id and process id.", (*Server).showInfo),
 		onGet(Read, "/lookup", "The channels and the producers of `topic`; 404 TOPIC_NOT_FOUND if it does not exist. "+
-			"The nsqds of `zone` and `region` come first; `nearest` leaves out the others if so many remain."+asReads, withTopic((*Server).lookup)),
-		onGet(Read, "/topics", "All topics, and with `channels=true` also the channels of each."+asReads, (*Server).topics),
-		onGet(Read, channelsPath, "The channels of `topic`; linearizable if that is possible in half a second."+asReads, withTopic((*Server).channels)),
-		onGet(Read, "/nodes", "All producers, with their topics and whether each is tombstoned."+asReads, (*Server).nodes),
-		onGet(Read, "/publishers", "The nsqds that take new messages, those that have `topic` first; drained ones are left out."+asReads, withQuery((*Server).publishers)),
+			"The nsqds of `zone` and `region` come first; `nearest` leaves out the others if so many remain."+asReads,
+			withTopic((*Server).lookup)),
+		onGet(Read, "/topics", "All topics, and with `channels=true` also the channels of each."+asReads,
+			(*Server).topics),
+		onGet(Read, channelsPath, "The channels of `topic`; linearizable if that is possible in half a second."+asReads,
+			withTopic((*Server).channels)),
+		onGet(Read, "/nodes", "All producers, with their topics and whether each is tombstoned."+asReads,
+			(*Server).nodes),
+		onGet(Read, "/publishers",
+			"The nsqds that take new messages, those that have `topic` first; drained ones are left out."+asReads,
+			withQuery((*Server).publishers)),
 	}
 }
 
 func changeEntries() []entry {
 	return []entry{
 		onPost(Write, "/topic/create", "Creates `topic`.", withTopic((*Server).createTopic)),
-		onPost(Write, "/topic/delete", "Deletes `topic`, its channels and all registrations of them.", withTopic((*Server).deleteTopic)),
-		onPost(Write, "/topic/tombstone", "Hides the producer `node` (broadcast_address:http_port) of `topic` from lookups of that topic for a while.", withTopic((*Server).tombstone)),
-		onPost(Write, "/producer/drain", "Leaves the nsqd `node` (broadcast_address:http_port) out of /publishers, for the `reason`, until the same request with `undo`.", withQuery((*Server).drain)),
-		onPost(Write, "/channel/create", "Creates `channel` of `topic`, and the topic.", withChannel(fsm.CreateChannel)),
-		onPost(Write, "/channel/delete", "Deletes `channel` of `topic`; 404 CHANNEL_NOT_FOUND if it does not exist.", withChannel(fsm.DeleteChannel)),
-		onPost(Write, applyPath, "Creates and deletes the topics and channels in the body, which has a JSON object for each, with action, topic and channel.", (*Server).apply),
+		onPost(Write, "/topic/delete", "Deletes `topic`, its channels and all registrations of them.",
+			withTopic((*Server).deleteTopic)),
+		onPost(Write, "/topic/tombstone",
+			"Hides the producer `node` (broadcast_address:http_port) of `topic` from lookups of that topic for a while.", withTopic((*Server).tombstone)),
+		onPost(Write, "/producer/drain",
+			"Leaves the nsqd `node` (broadcast_address:http_port) out of /publishers, for the `reason`, until the same request with `undo`.", withQuery((*Server).drain)),
+		onPost(Write, "/channel/create", "Creates `channel` of `topic`, and the topic.",
+			withChannel(fsm.CreateChannel)),
+		onPost(Write, "/channel/delete", "Deletes `channel` of `topic`; 404 CHANNEL_NOT_FOUND if it does not exist.",
+			withChannel(fsm.DeleteChannel)),
+		onPost(Write, applyPath,
+			"Creates and deletes the topics and channels in the body, which has a JSON object for each, with action, topic and channel.", (*Server).apply),
 	}
 }
 
 func clusterEntries() []entry {
 	return []entry{
 		onGet(Read, "/livez", "OK while the process runs.", (*Server).live),
-		onGet(Read, "/readyz", "OK if this replica should get requests, else 503 with the reason; with `verbose` all that this depends on, as text. "+
-			"With `tolerate`, the cluster must also survive the loss of that many voters.", (*Server).ready),
+		onGet(Read, "/readyz",
+			"OK if this replica should get requests, else 503 with the reason; with `verbose` all that this depends on, as text. "+
+				"With `tolerate`, the cluster must also survive the loss of that many voters.", (*Server).ready),
 		onGet(Read, "/cluster/status", "This replica, its registry and the members of the cluster.", (*Server).status),
 		onGet(Read, "/metrics", "Metrics of this replica, as text for Prometheus.", (*Server).showMetrics),
-		onGet(Read, "/metrics/topics", "The number of channels and producers of each topic, as text for Prometheus.", (*Server).showTopicMetrics),
+		onGet(Read, "/metrics/topics", "The number of channels and producers of each topic, as text for Prometheus.",
+			(*Server).showTopicMetrics),
 		onGet(Read, "/sd/nsqd", "All nsqds, for the HTTP service discovery of Prometheus.", (*Server).discoverNsqds),
-		onGet(Read, "/cluster/history", "The newest changes: what was created and deleted, which nsqds came and went, and through whom. Takes `topic`, `producer`, `kind`, `limit`, `index` and `wait`.", withQuery((*Server).history)),
-		onGet(Read, "/cluster/fingerprint", "The registry's fingerprint at the recent applied `index`, or at the newest one; 410 if the index is too old.", withQuery((*Server).fingerprint)),
+		onGet(Read, "/cluster/history",
+			"The newest changes: what was created and deleted, which nsqds came and went, and through whom. Takes `topic`, `producer`, `kind`, `limit`, `index` and `wait`.", withQuery((*Server).history)),
+		onGet(Read, "/cluster/fingerprint",
+			"The registry's fingerprint at the recent applied `index`, or at the newest one; 410 if the index is too old.", withQuery((*Server).fingerprint)),
 		onGet(Read, "/cluster/nsqds", "To which replicas each nsqd is connected.", (*Server).nsqds),
-		{Route: Route{http.MethodGet, overviewPath, Read, "What the status page shows: the answer of /cluster/status, a page of the topics that `topics` and `idle` choose " +
-			"from `topics_from` on, and of the nsqds that `nsqds` chooses from `nsqds_from` on."}, answer: (*Server).overview, quiet: true},
+		{
+			Route: Route{http.MethodGet, overviewPath, Read,
+				"What the status page shows: the answer of /cluster/status, a page of the topics that `topics` and `idle` choose " +
+					"from `topics_from` on, and of the nsqds that `nsqds` chooses from `nsqds_from` on."},
+			answer: (*Server).overview,
+			quiet:  true,
+		},
 	}
 }
 
@@ -139,18 +162,24 @@ func debugEntries() []entry {
 		onGet(Debug, "/debug", "Every registration with the sessions that hold it.", (*Server).debug),
 		raw(http.MethodGet, "/debug/pprof", "An index of profiles.", http.HandlerFunc(pprof.Index)),
 		raw(http.MethodGet, "/debug/pprof/cmdline", "The command line.", http.HandlerFunc(pprof.Cmdline)),
-		raw(http.MethodGet, symbolPath, "The functions at the program counters in the query.", http.HandlerFunc(pprof.Symbol)),
-		raw(http.MethodPost, symbolPath, "The functions at the program counters in the body.", http.HandlerFunc(pprof.Symbol)),
-		raw(http.MethodGet, "/debug/pprof/profile", "A CPU profile of `seconds`, 30 by default.", http.HandlerFunc(pprof.Profile)),
+		raw(http.MethodGet, symbolPath, "The functions at the program counters in the query.",
+			http.HandlerFunc(pprof.Symbol)),
+		raw(http.MethodPost, symbolPath, "The functions at the program counters in the body.",
+			http.HandlerFunc(pprof.Symbol)),
+		raw(http.MethodGet, "/debug/pprof/profile", "A CPU profile of `seconds`, 30 by default.",
+			http.HandlerFunc(pprof.Profile)),
 		raw(http.MethodGet, "/debug/pprof/heap", "A profile of the heap."+seconds, pprof.Handler("heap")),
-		raw(http.MethodGet, "/debug/pprof/goroutine", "The stacks of all goroutines."+seconds, pprof.Handler("goroutine")),
+		raw(http.MethodGet, "/debug/pprof/goroutine", "The stacks of all goroutines."+seconds,
+			pprof.Handler("goroutine")),
 		raw(http.MethodGet, "/debug/pprof/block", "Where goroutines block."+seconds, pprof.Handler("block")),
-		raw(http.MethodGet, "/debug/pprof/threadcreate", "What has created threads."+seconds, pprof.Handler("threadcreate")),
+		raw(http.MethodGet, "/debug/pprof/threadcreate", "What has created threads."+seconds,
+			pprof.Handler("threadcreate")),
 	}
 }
 
-// monitored are the routes that answer HEAD and OPTIONS with the status of GET, because load balancers and monitors ask so: HAProxy's
-// `option httpchk` sends OPTIONS. /ping answers them as in nsqlookupd.
+// monitored are the routes that answer HEAD and OPTIONS with the status of GET, because load
+// balancers and monitors ask so: HAProxy's `option httpchk` sends OPTIONS. /ping answers them as in
+// nsqlookupd.
 var monitored = map[string]bool{"/livez": true, "/readyz": true, "/metrics": true}
 
 // newRouter returns a router that is set up as nsqlookupd's (nsqio/nsq, nsqlookupd/http.go). So its redirects and its
@@ -158,7 +187,8 @@ var monitored = map[string]bool{"/livez": true, "/readyz": true, "/metrics": tru
 func (s *Server) newRouter() *httprouter.Router {
 	router := httprouter.New()
 	router.HandleMethodNotAllowed = true
-	router.NotFound = statuspage.Handler(s.always(answerNotFound)) // no route of its own, so that programs see no difference
+	// no route of its own, so that programs see no difference
+	router.NotFound = statuspage.Handler(s.always(answerNotFound))
 	router.MethodNotAllowed = s.always(answerMethodNotAllowed)
 	internalError := s.always(answerInternalError)
 	router.PanicHandler = func(w http.ResponseWriter, r *http.Request, p any) {
@@ -188,6 +218,8 @@ func (s *Server) newRouter() *httprouter.Router {
 }
 
 func (s *Server) always(a answer) http.Handler {
-	h := s.handle(s.counted(s.metrics.Route("", ""), func(*Server, http.ResponseWriter, *http.Request) answer { return a }))
+	h := s.handle(s.counted(s.metrics.Route("", ""), func(*Server, http.ResponseWriter, *http.Request) answer {
+		return a
+	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h(w, r, nil) })
 }

@@ -44,11 +44,13 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 func TestKindsOfRoutes(t *testing.T) {
 	want := map[Kind][]string{
 		Read: {"GET /ping", "GET /info", "GET /lookup", "GET /topics", "GET /channels", "GET /nodes", "GET /publishers",
-			"GET /watch", "GET /livez", "GET /readyz", "GET /cluster/status", "GET /cluster/fingerprint", "GET /cluster/keyring", "GET /cluster/nsqds", "GET /cluster/history",
+			"GET /watch", "GET /livez", "GET /readyz", "GET /cluster/status", "GET /cluster/fingerprint",
+			"GET /cluster/keyring", "GET /cluster/nsqds", "GET /cluster/history",
 			"GET /metrics", "GET /metrics/topics", "GET /sd/nsqd", "GET /cluster/overview"},
 		Write: {"POST /topic/create", "POST /topic/delete", "POST /topic/tombstone", "POST /producer/drain",
 			"POST /channel/create", "POST /channel/delete", "POST /topics/apply"},
-		Admin: {"POST /cluster/keyring", "POST /cluster/join", "POST /cluster/leave", "POST /cluster/remove", "POST /cluster/transfer",
+		Admin: {"POST /cluster/keyring", "POST /cluster/join", "POST /cluster/leave",
+			"POST /cluster/remove", "POST /cluster/transfer",
 			"GET /cluster/snapshot", "POST /cluster/restore",
 			"POST /cluster/restore/preview"},
 	}
@@ -78,7 +80,8 @@ func TestProfiles(t *testing.T) {
 	expectProfile(t, s, "/debug/pprof/block?debug=1", "contention")
 	expectProfile(t, s, "/debug/pprof/threadcreate?debug=1", "threadcreate profile:")
 	expectProfile(t, s, "/debug/pprof/heap?debug=1", "heap profile:")
-	if got := exchange(t, s.addr, "POST /debug/pprof/symbol", "3\r\n0x1\r\n0\r\n\r\n"); !strings.Contains(got, "num_symbols: 1") {
+	if got := exchange(t, s.addr, "POST /debug/pprof/symbol", "3\r\n0x1\r\n0\r\n\r\n"); !strings.Contains(got,
+		"num_symbols: 1") {
 		t.Errorf("symbol: %q", got)
 	}
 }

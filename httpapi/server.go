@@ -24,8 +24,8 @@ var ErrStuck = errors.New("HTTP handlers did not stop")
 type Server struct {
 	// Networks decides how each client sees nsqds. To use a networks file, set it before Serve.
 	Networks *networks.File
-	// CAFile is the file with which clients on this machine trust its certificate, nil or "" if they need none. The status page
-	// adds it to commands.
+	// CAFile is the file with which clients on this machine trust its certificate, nil or "" if
+	// they need none. The status page adds it to commands.
 	CAFile atomic.Pointer[string]
 
 	cfg     Config

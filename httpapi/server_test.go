@@ -216,7 +216,8 @@ func TestPanicEndsOneRequestOnly(t *testing.T) {
 	if got := exchange(t, s.addr, "GET /lookup?topic=t&wait=0s", ""); got != want {
 		t.Errorf("got %q", got)
 	}
-	for _, part := range []string{"level=ERROR", "no such luck", "TestPanicEndsOneRequestOnly", "500 GET /lookup?topic=t"} {
+	for _, part := range []string{"level=ERROR", "no such luck", "TestPanicEndsOneRequestOnly",
+		"500 GET /lookup?topic=t"} {
 		if !strings.Contains(logged.String(), part) {
 			t.Errorf("no %q in the log: %s", part, logged)
 		}
@@ -233,7 +234,8 @@ func TestWriteTimeoutStartsWhenTheAnswerIsRendered(t *testing.T) {
 		return api.Status{}
 	}
 	s := start(t, Config{Replica: replica, WriteTimeout: ample})
-	if got := exchange(t, s.addr, "GET /cluster/status", ""); !strings.HasPrefix(got, "HTTP/1.1 200 ") || !strings.HasSuffix(got, "}") {
+	if got := exchange(t, s.addr, "GET /cluster/status", ""); !strings.HasPrefix(got, "HTTP/1.1 200 ") ||
+		!strings.HasSuffix(got, "}") {
 		t.Errorf("got %q", got)
 	}
 }

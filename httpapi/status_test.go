@@ -22,8 +22,12 @@ import (
 func TestFindingsForATeam(t *testing.T) {
 	f := newFakeReplica(t)
 	f.status = func(context.Context) api.Status {
-		return api.Status{Verdict: api.Verdict{Summary: api.Summary{Title: "four"}, Findings: []api.Finding{
-			{Kind: "1"}, {Kind: "2", Topics: []string{"team-a"}}, {Kind: "3", Topics: []string{"team-a", "other"}}, {Kind: findings.NsqdGone}}}}
+		return api.Status{Verdict: api.Verdict{
+			Summary: api.Summary{Title: "four"},
+			Findings: []api.Finding{
+				{Kind: "1"}, {Kind: "2", Topics: []string{"team-a"}},
+				{Kind: "3", Topics: []string{"team-a", "other"}}, {Kind: findings.NsqdGone}},
+		}}
 	}
 	s := start(t, Config{Replica: f, Auth: authFile(t)})
 	for token, want := range map[string]string{"read": "1 2 3 " + findings.NsqdGone, "team": "1 2"} {
@@ -65,7 +69,8 @@ func (hiding) Tombstone(id uint64) (since, until time.Time) {
 	return time.Time{}, time.Now().Add(time.Hour - time.Duration(id)*time.Minute)
 }
 
-// The page shows the tombstones that end next, on topics that the client may read, and the file that trusts the certificate.
+// The page shows the tombstones that end next, on topics that the client may read, and the file
+// that trusts the certificate.
 func TestHiddenInTheOverview(t *testing.T) {
 	f := newFakeReplica(t)
 	f.status = func(context.Context) api.Status { return api.Status{} }
@@ -86,14 +91,15 @@ func TestHiddenInTheOverview(t *testing.T) {
 		for _, row := range o.Hidden.Rows {
 			topics = append(topics, row.Topic)
 		}
-		if got := strings.Join(topics, " "); got != want || o.Hidden.Found != len(topics) || o.CAFile != file || o.Hidden.Rows[0].LeftMS <= 0 {
+		if got := strings.Join(topics, " "); got != want || o.Hidden.Found != len(topics) ||
+			o.CAFile != file || o.Hidden.Rows[0].LeftMS <= 0 {
 			t.Errorf("%s: %+v, file %q; want %s", token, o.Hidden, o.CAFile, want)
 		}
 	}
 }
 
-// A read that waits takes one of the places for that, and gives it back, also if its connection stays with net/http, as one of HTTP/2
-// does.
+// A read that waits takes one of the places for that, and gives it back, also if its connection
+// stays with net/http, as one of HTTP/2 does.
 func TestWaitingReadsGiveTheirPlaceBack(t *testing.T) {
 	f := newFakeReplica(t)
 	watches := gate.NewWatches(1, slog.New(slog.DiscardHandler), nil)

@@ -8,12 +8,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/channelcheck"
 )
 
-// openToAll has the routes that answer without TLS and without a token, whatever is required, because health checks often
-// have neither. They show nothing of the registry.
+// openToAll has the routes that answer without TLS and without a token, whatever is required,
+// because health checks often have neither. They show nothing of the registry.
 var openToAll = map[string]bool{"/ping": true, "/livez": true, "/readyz": true}
 
-// requireTLS redirects plain requests to the same address with HTTPS. The status is 308, because NSQ's programs and client
-// libraries follow it with the method and the header that they had. They do not all follow nsqd's own 403 with https_port.
+// requireTLS redirects plain requests to the same address with HTTPS. The status is 308, because
+// NSQ's programs and client libraries follow it with the method and the header that they had. They
+// do not all follow nsqd's own 403 with https_port.
 func requireTLS(next http.Handler, channels *channelcheck.Check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil || openToAll[r.URL.Path] {
@@ -32,10 +33,14 @@ func requireTLS(next http.Handler, channels *channelcheck.Check) http.Handler {
 			host = "localhost:" + strconv.Itoa(port)
 		}
 		w.Header().Set("Location", "https://"+host+r.URL.RequestURI())
-		a := answer{code: http.StatusPermanentRedirect, form: formJSON, body: encodeKnown(struct {
-			Message string `json:"message"`
-			Port    int    `json:"https_port"`
-		}{"TLS_REQUIRED", port})}
+		a := answer{
+			code: http.StatusPermanentRedirect,
+			form: formJSON,
+			body: encodeKnown(struct {
+				Message string `json:"message"`
+				Port    int    `json:"https_port"`
+			}{"TLS_REQUIRED", port}),
+		}
 		a.forClient(r).write(w)
 	})
 }

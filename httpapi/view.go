@@ -17,7 +17,8 @@ const (
 	// when it creates a topic (nsqio/nsq, nsqd/nsqd.go, GetTopic). A channel that is missing then gets no messages
 	// until a consumer subscribes.
 	channelsWait = 500 * time.Millisecond
-	// leaseWait is how long a leader has to apply what it has committed, for a client that accepts nothing older than that.
+	// leaseWait is how long a leader has to apply what it has committed, for a client that accepts
+	// nothing older than that.
 	leaseWait = 250 * time.Millisecond
 )
 
@@ -28,8 +29,8 @@ var (
 
 // readNow answers a read with the freshness that its parameters ask for.
 func (s *Server) readNow(r *http.Request, o *readOptions) answer {
-	// The server's context, because the request's ends when the client closes its side of the connection. The client may
-	// still read the answer.
+	// The server's context, because the request's ends when the client closes its side of the
+	// connection. The client may still read the answer.
 	v, err := s.view(s.base, o)
 	if err != nil {
 		return s.requestError(r, err)
@@ -91,15 +92,18 @@ func (s *Server) view(ctx context.Context, o *readOptions) (view, error) {
 	return v, err
 }
 
-// viewAt reads the state at a level. It asks for the state's age first, because the replica may catch up after the read.
+// viewAt reads the state at a level. It asks for the state's age first, because the replica may
+// catch up after the read.
 func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOptions) (v view, err error) {
 	v.level, v.maxStale, v.asOf = level, o.maxStale, s.cfg.Replica.FreshAsOf()
 	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
-	if err == nil && level == consistency.Leader && v.tooStale() { // the read may have waited for a leader: it is fresher now
+	// the read may have waited for a leader: it is fresher now
+	if err == nil && level == consistency.Leader && v.tooStale() {
 		v.asOf = s.cfg.Replica.FreshAsOf()
 		v.state, err = s.cfg.Replica.ReadFresh(ctx, consistency.Local, o.waitsFor())
 	}
-	if err == nil && o.maxStale >= 0 && level != consistency.Linearizable && isTooStale(v.age()+leaseWait, o.maxStale) && s.leads() {
+	if err == nil && o.maxStale >= 0 && level != consistency.Linearizable &&
+		isTooStale(v.age()+leaseWait, o.maxStale) && s.leads() {
 		v = s.currentView(ctx, v, o)
 	}
 	if err != nil {
@@ -114,8 +118,9 @@ func (s *Server) leads() bool {
 	return leader != "" && leader == s.cfg.Info.Name
 }
 
-// currentView returns a view with all that is committed now, for a client that accepts so little age that v may exceed it while
-// the answer is made. Only the leader can give one without asking others. Without its lease it returns v.
+// currentView returns a view with all that is committed now, for a client that accepts so little
+// age that v may exceed it while the answer is made. Only the leader can give one without asking
+// others. Without its lease it returns v.
 func (s *Server) currentView(ctx context.Context, v view, o *readOptions) view {
 	ctx, cancel := context.WithTimeout(ctx, leaseWait)
 	defer cancel()
@@ -141,9 +146,16 @@ func (s *Server) answerFrom(v view, o *readOptions) answer {
 		return answerStale
 	}
 	a := answer{code: http.StatusOK, form: formJSON, body: body}
-	fresh := freshHeader{index: modified, applied: max(applied, v.state.Index()),
-		cluster: cluster, leader: leader, contact: v.age(), level: v.level, unconfirmed: v.unconfirmed,
-		overlay: v.state.Committed() != v.state}
+	fresh := freshHeader{
+		index:       modified,
+		applied:     max(applied, v.state.Index()),
+		cluster:     cluster,
+		leader:      leader,
+		contact:     v.age(),
+		level:       v.level,
+		unconfirmed: v.unconfirmed,
+		overlay:     v.state.Committed() != v.state,
+	}
 	switch {
 	case body == nil:
 		a = answerTopicNotFound
@@ -157,8 +169,9 @@ func (s *Server) answerFrom(v view, o *readOptions) answer {
 	return a
 }
 
-// entityTag returns the ETag. It is the same at all replicas of a cluster, because equal indexes mean equal bytes. seen is
-// what Server.bodyFor has returned, because clients may see the same index differently.
+// entityTag returns the ETag. It is the same at all replicas of a cluster, because equal indexes
+// mean equal bytes. seen is what Server.bodyFor has returned, because clients may see the same
+// index differently.
 func entityTag(cluster string, modified uint64, seen string) string {
 	return `"` + cursorAt(cluster, modified).cluster + "-" + strconv.FormatUint(modified, 16) + seen + `"`
 }
@@ -221,7 +234,8 @@ func (f *freshHeader) write(h http.Header) {
 	}
 	values := [...]string{strconv.FormatUint(f.index, 10), strconv.FormatUint(f.applied, 10), f.cluster, f.leader,
 		strconv.FormatInt(contact, 10), f.level.String(), f.tag}
-	for i, name := range [...]string{headerIndex, headerApplied, headerCluster, headerLeader, headerContact, headerConsistency, headerTag} {
+	for i, name := range [...]string{headerIndex, headerApplied, headerCluster, headerLeader,
+		headerContact, headerConsistency, headerTag} {
 		if values[i] != "" || name == headerLeader {
 			h[name] = values[i : i+1 : i+1] // one allocation for all of them
 		}

@@ -82,7 +82,8 @@ func TestBlockingQueryFromAnotherHistory(t *testing.T) {
 func TestNoAnswerHasIndexZero(t *testing.T) {
 	f := newFakeReplica(t)
 	s := start(t, Config{Replica: f})
-	for i, target := range []string{"/topics?", "/nodes?", "/lookup?topic=t&", "/channels?topic=t&", "/lookup?topic=*&"} {
+	for i, target := range []string{"/topics?", "/nodes?", "/lookup?topic=t&", "/channels?topic=t&",
+		"/lookup?topic=*&"} {
 		index := get(t, s, target+"index=0").header.Get(headerIndex)
 		if number(t, index) == 0 {
 			t.Errorf("%s has index %s", target, index)
@@ -206,14 +207,22 @@ func TestWhenToLookAgain(t *testing.T) {
 		behind    bool
 		min, most time.Duration
 	}{
-		"behind":                 {view{asOf: now, maxStale: time.Hour}, true, behindPeriod, behindPeriod},
-		"confirmed":              {view{level: consistency.Linearizable, maxStale: -1}, false, confirmPeriod, confirmPeriod},
-		"of the leader":          {view{asOf: now, level: consistency.Leader, maxStale: -1}, false, confirmPeriod, confirmPeriod},
-		"of the leader, fresh":   {view{asOf: now, level: consistency.Leader, maxStale: time.Second}, false, leastPeriod, time.Second},
-		"of any age":             {view{asOf: now, maxStale: -1}, false, maxWait, maxWait},
-		"fresh as of now":        {view{asOf: now, maxStale: 0}, false, leastPeriod, leastPeriod},
-		"an hour old, two asked": {view{asOf: now.Add(-time.Hour), maxStale: 2 * time.Hour}, false, leastPeriod, time.Hour},
-		"too old":                {view{asOf: now.Add(-time.Hour), maxStale: time.Minute}, false, leastPeriod, leastPeriod},
+		"behind": {view{asOf: now, maxStale: time.Hour}, true, behindPeriod, behindPeriod},
+		"confirmed": {view{level: consistency.Linearizable, maxStale: -1}, false,
+			confirmPeriod, confirmPeriod},
+		"of the leader": {view{asOf: now, level: consistency.Leader, maxStale: -1},
+			false, confirmPeriod, confirmPeriod},
+		"of the leader, fresh": {view{
+			asOf:     now,
+			level:    consistency.Leader,
+			maxStale: time.Second,
+		}, false, leastPeriod, time.Second},
+		"of any age":      {view{asOf: now, maxStale: -1}, false, maxWait, maxWait},
+		"fresh as of now": {view{asOf: now, maxStale: 0}, false, leastPeriod, leastPeriod},
+		"an hour old, two asked": {view{asOf: now.Add(-time.Hour), maxStale: 2 * time.Hour},
+			false, leastPeriod, time.Hour},
+		"too old": {view{asOf: now.Add(-time.Hour), maxStale: time.Minute}, false,
+			leastPeriod, leastPeriod},
 	} {
 		if got := c.v.lasts(c.behind); got < c.min || got > c.most {
 			t.Errorf("%s: %s, want %s to %s", name, got, c.min, c.most)

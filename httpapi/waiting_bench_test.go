@@ -27,7 +27,8 @@ func BenchmarkWaiting(b *testing.B) {
 				b.Fatal(err)
 			}
 			conns[i] = c
-			if _, err := io.WriteString(c, "GET /lookup?topic=t&index=2&wait=10m HTTP/1.1\r\nHost: h\r\nUser-Agent: bench\r\n\r\n"); err != nil {
+			if _, err := io.WriteString(c,
+				"GET /lookup?topic=t&index=2&wait=10m HTTP/1.1\r\nHost: h\r\nUser-Agent: bench\r\n\r\n"); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -58,8 +58,9 @@ var (
 )
 
 func watchEntries() []entry {
-	return []entry{onGet(Read, watchPath, "The topics `topic` (up to 1,000; all without one), and then each change of them, as server-sent events: "+
-		"topic, gone, ready once everything was sent, resync before everything is sent again. The header Last-Event-ID resumes.", (*Server).watch)}
+	return []entry{onGet(Read, watchPath,
+		"The topics `topic` (up to 1,000; all without one), and then each change of them, as server-sent events: "+
+			"topic, gone, ready once everything was sent, resync before everything is sent again. The header Last-Event-ID resumes.", (*Server).watch)}
 }
 
 func (s *Server) watch(w http.ResponseWriter, r *http.Request) answer {
@@ -83,8 +84,14 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) answer {
 	s.metrics.Streams.Inc()
 	defer s.metrics.Streams.Dec()
 	_, clusterID, _, _ := s.cfg.Replica.Position()
-	c := &watcher{s: s, out: eventWriter{s: s, w: w}, client: r.RemoteAddr, stale: q.stale, visible: visibleTopics(r),
-		authorize: func() (func(string) bool, error) { return s.authorizeAgain(r) }}
+	c := &watcher{
+		s:         s,
+		out:       eventWriter{s: s, w: w},
+		client:    r.RemoteAddr,
+		stale:     q.stale,
+		visible:   visibleTopics(r),
+		authorize: func() (func(string) bool, error) { return s.authorizeAgain(r) },
+	}
 	if q.namesCluster() {
 		c.cluster = clusterID
 	}
@@ -117,8 +124,8 @@ type watchQuery struct {
 	last      cursor // id of the last event that the client has seen, if it resumes
 }
 
-// namesCluster reports whether the ids of events name the cluster. A client that sends nothing but topics and a number, as
-// release 0.1.0 wrote them, gets numbers, because it may compare them.
+// namesCluster reports whether the ids of events name the cluster. A client that sends nothing but
+// topics and a number, as release 0.1.0 wrote them, gets numbers, because it may compare them.
 func (q watchQuery) namesCluster() bool { return q.modern || q.last.cluster != "" }
 
 // parseWatchQuery returns the parameters of a request for /watch. If problem is not nil, it is the answer.

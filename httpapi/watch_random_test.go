@@ -132,7 +132,14 @@ func readInPieces(t *testing.T, s *running, r *reader, query string, most int, r
 
 // changeAtRandom makes random changes, and returns the last index.
 func changeAtRandom(t *testing.T, f *fakeReplica, random *rand.Rand, names []string, changes int) uint64 {
-	info := fsm.ProducerInfo{RemoteAddress: "h:1", Hostname: "h", BroadcastAddress: "h", TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}
+	info := fsm.ProducerInfo{
+		RemoteAddress:    "h:1",
+		Hostname:         "h",
+		BroadcastAddress: "h",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}
 	session := f.apply(t, fsm.OpenSession(info))
 	few := len(names) < watchPage // with many names, no change may cause a resync, because that would hide lost events
 	for range changes {
@@ -153,7 +160,8 @@ func changeAtRandom(t *testing.T, f *fakeReplica, random *rand.Rand, names []str
 		if few {
 			kinds = append(kinds, fsm.SetActive(session, random.IntN(2) == 0))
 		}
-		if _, err := f.applyChange(kinds[random.IntN(len(kinds))]); err != nil && !errors.Is(err, fsm.ErrChannelNotFound) {
+		if _, err := f.applyChange(kinds[random.IntN(len(kinds))]); err != nil &&
+			!errors.Is(err, fsm.ErrChannelNotFound) {
 			t.Error(err)
 		}
 	}
@@ -236,8 +244,12 @@ func BenchmarkWatch(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	s := &running{Server: New(Config{Replica: f,
-		Watch: WatchConfig{Interval: time.Nanosecond}}), addr: l.Addr().String(), served: make(chan error, 1)}
+	s := &running{
+		Server: New(Config{Replica: f,
+			Watch: WatchConfig{Interval: time.Nanosecond}}),
+		addr:   l.Addr().String(),
+		served: make(chan error, 1),
+	}
 	go func() { s.served <- s.Serve(l) }()
 	b.Cleanup(func() { _ = s.Close(context.Background()) })
 	i := 0

@@ -35,8 +35,8 @@ func resumptionAfter(last cursor, clusterID string, index uint64, confirmed bool
 	return resumeElsewhere
 }
 
-// resumption returns how a stream continues after the last event that its client has seen. It asks the leader how far the
-// log goes, but only if the client is ahead of this replica.
+// resumption returns how a stream continues after the last event that its client has seen. It asks
+// the leader how far the log goes, but only if the client is ahead of this replica.
 func (s *Server) resumption(ctx context.Context, q watchQuery, clusterID string) resumption {
 	if !q.resumes {
 		return resumeFromStart

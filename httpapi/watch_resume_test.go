@@ -116,5 +116,6 @@ func TestWatchAheadOfTheReplica(t *testing.T) {
 	}
 
 	catchUp = func(context.Context) error { return nil }
-	openWatch(t, s, "?topic=a", seen(5)).expect(`0 resync {}`, `0 topic {"topic":"a","index":2,`+nobody, `4 ready {"index":4}`)
+	openWatch(t, s, "?topic=a", seen(5)).expect(`0 resync {}`, `0 topic {"topic":"a","index":2,`+nobody,
+		`4 ready {"index":4}`)
 }

@@ -81,7 +81,12 @@ func TestWatchOfAStaleReplica(t *testing.T) {
 // TestWatchHeartbeat: a client may choose the time between heartbeats, and a header tells it the time that it gets.
 func TestWatchHeartbeat(t *testing.T) {
 	s := start(t, Config{Replica: newFakeReplica(t)})
-	for query, want := range map[string]string{"": "10000", "?heartbeat=1s": "1000", "?heartbeat=1ns": "500", "?heartbeat=1h": "60000"} {
+	for query, want := range map[string]string{
+		"":               "10000",
+		"?heartbeat=1s":  "1000",
+		"?heartbeat=1ns": "500",
+		"?heartbeat=1h":  "60000",
+	} {
 		c := openWatch(t, s, query, "")
 		if got := c.header.Get("X-Raftlookup-Heartbeat"); got != want {
 			t.Errorf("%q: a heartbeat each %q ms, want %s", query, got, want)
@@ -91,7 +96,8 @@ func TestWatchHeartbeat(t *testing.T) {
 	c := openWatch(t, s, "?topic=a&heartbeat=500ms", "")
 	c.expect(`0 gone {"topic":"a","index":0}`, `1 ready {"index":1}`)
 	c.expectLines(": heartbeat", "")
-	if q, problem := s.parseWatchQuery(httptest.NewRequest("GET", watchPath+"?max_stale=0", nil)); problem != nil || q.stale.limit != 0 || !q.stale.requested {
+	if q, problem := s.parseWatchQuery(httptest.NewRequest("GET", watchPath+"?max_stale=0", nil)); problem != nil ||
+		q.stale.limit != 0 || !q.stale.requested {
 		t.Errorf("max_stale=0 is %+v, problem %+v", q.stale, problem)
 	}
 	for _, query := range []string{"heartbeat=x", "heartbeat=0", "heartbeat=-1s", "max_stale=x", "max_stale=-1s"} {

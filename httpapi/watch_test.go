@@ -29,7 +29,8 @@ func TestWatchOrder(t *testing.T) {
 	f.apply(t, fsm.CreateTopic("a"))
 	s := start(t, quick(f))
 	all, one := openWatch(t, s, "", ""), openWatch(t, s, "?topic=b&topic=none&topic=b", "")
-	all.expect(`0 topic {"topic":"a","index":3,`+nobody, `0 topic {"topic":"b","index":2,`+nobody, `3 ready {"index":3}`)
+	all.expect(`0 topic {"topic":"a","index":3,`+nobody, `0 topic {"topic":"b","index":2,`+nobody,
+		`3 ready {"index":3}`)
 	one.expect(`0 topic {"topic":"b","index":2,`+nobody, `0 gone {"topic":"none","index":3}`, `3 ready {"index":3}`)
 
 	f.apply(t, fsm.CreateChannel("b", "c"))
@@ -42,7 +43,11 @@ func TestWatchOrder(t *testing.T) {
 	all.expect(`6 topic {"topic":"none","index":6,` + nobody)
 	one.expect(`6 topic {"topic":"none","index":6,` + nobody)
 
-	for name, want := range map[string]string{"Content-Type": "text/event-stream", "Cache-Control": "no-store", "X-Accel-Buffering": "no"} {
+	for name, want := range map[string]string{
+		"Content-Type":      "text/event-stream",
+		"Cache-Control":     "no-store",
+		"X-Accel-Buffering": "no",
+	} {
 		if got := all.header.Get(name); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
@@ -70,7 +75,14 @@ func TestWatchTellsNothingElse(t *testing.T) {
 // A channel may outlive its ephemeral topic. Its end is no event, because the topic was deleted before.
 func TestWatchTellsOnceThatATopicIsGone(t *testing.T) {
 	f := newFakeReplica(t)
-	session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{RemoteAddress: "h:1", Hostname: "h", BroadcastAddress: "h", TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}))
+	session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+		RemoteAddress:    "h:1",
+		Hostname:         "h",
+		BroadcastAddress: "h",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}))
 	f.apply(t, fsm.CreateChannel("e#ephemeral", "c"))
 	c := openWatch(t, start(t, quick(f)), "", seen(3))
 	c.expect(`3 ready {"index":3}`)
@@ -104,7 +116,8 @@ func TestWatchResumes(t *testing.T) {
 	openWatch(t, s, "?topic=a", seen(4)).expect(`4 gone {"topic":"a","index":5}`, `5 ready {"index":5}`)
 	f.apply(t, fsm.CreateChannel("b", "d"))
 	restoreItself(t, f)
-	openWatch(t, s, "", seen(5)).expect(`5 topic {"topic":"b","index":6,"channels":["c","d"],"producers":[]}`, `6 ready {"index":6}`)
+	openWatch(t, s, "", seen(5)).expect(`5 topic {"topic":"b","index":6,"channels":["c","d"],"producers":[]}`,
+		`6 ready {"index":6}`)
 }
 
 // restoreItself restores the registry from its own snapshot. It is the same then, but does not know what has changed.
@@ -162,7 +175,13 @@ func TestWatchOutlivesTheWriteTimeout(t *testing.T) {
 	c.expect(`1 ready {"index":1}`)
 	busyFor(2 * short)
 	const n = 20 // more than a buffer holds, from one entry
-	f.apply(t, fsm.OpenSession(fsm.ProducerInfo{RemoteAddress: "h:1", Hostname: strings.Repeat("h", 8<<10), BroadcastAddress: "h", TCPPort: 1, HTTPPort: 1}))
+	f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+		RemoteAddress:    "h:1",
+		Hostname:         strings.Repeat("h", 8<<10),
+		BroadcastAddress: "h",
+		TCPPort:          1,
+		HTTPPort:         1,
+	}))
 	for i := range n {
 		f.apply(t, fsm.Register(2, fmt.Sprint("t", i), ""))
 	}

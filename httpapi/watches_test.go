@@ -25,7 +25,8 @@ func TestLimitOfWatches(t *testing.T) {
 	room := func() { // for one that waits
 		t.Helper()
 		eventually.True(t, patience, "there is room", func() error {
-			if got := exchange(t, s.addr, "GET /lookup?topic=t&index=2&wait=1ms", ""); !strings.HasPrefix(got, "HTTP/1.1 200") {
+			if got := exchange(t, s.addr, "GET /lookup?topic=t&index=2&wait=1ms",
+				""); !strings.HasPrefix(got, "HTTP/1.1 200") {
 				return errors.New(got)
 			}
 			return nil
@@ -42,7 +43,8 @@ func TestLimitOfWatches(t *testing.T) {
 			return nil
 		})
 		for _, other := range []string{waiting, stream} {
-			if got := exchange(t, s.addr, other, ""); !strings.Contains(got, `{"message":"LIMIT_REACHED","reason":"this replica has 1 `) {
+			if got := exchange(t, s.addr, other, ""); !strings.Contains(got,
+				`{"message":"LIMIT_REACHED","reason":"this replica has 1 `) {
 				t.Errorf("%s beside %s: %s", other, open, got)
 			}
 		}
@@ -57,10 +59,11 @@ func TestLimitOfWatches(t *testing.T) {
 	}
 }
 
-// BenchmarkWatchMemory reports what a waiting read and a stream keep in memory, plain and with TLS. The default of -max-watches
-// follows from it.
+// BenchmarkWatchMemory reports what a waiting read and a stream keep in memory, plain and with TLS.
+// The default of -max-watches follows from it.
 func BenchmarkWatchMemory(b *testing.B) {
-	for _, c := range []struct{ name, path string }{{"read", "/lookup?topic=t&index=2&wait=10m"}, {"stream", "/watch?topic=t&heartbeat=1m"}} {
+	for _, c := range []struct{ name, path string }{{"read", "/lookup?topic=t&index=2&wait=10m"},
+		{"stream", "/watch?topic=t&heartbeat=1m"}} {
 		for _, secure := range []bool{false, true} {
 			b.Run(fmt.Sprintf("%s/tls=%v", c.name, secure), func(b *testing.B) {
 				for range b.N {
@@ -71,8 +74,8 @@ func BenchmarkWatchMemory(b *testing.B) {
 	}
 }
 
-// watchMemory returns the memory that a server keeps for each of many requests that stay open. With TLS it includes that of
-// the clients.
+// watchMemory returns the memory that a server keeps for each of many requests that stay open. With
+// TLS it includes that of the clients.
 func watchMemory(b *testing.B, path string, secure bool) float64 {
 	const clients = 2000
 	f := newFakeReplica(b)

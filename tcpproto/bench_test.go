@@ -81,8 +81,8 @@ func benchmarkCommand(b *testing.B, command string) {
 	}
 }
 
-// BenchmarkIdleConnection reports the heap and the stack of an identified, idle connection, including its client's end in
-// this process.
+// BenchmarkIdleConnection reports the heap and the stack of an identified, idle connection,
+// including its client's end in this process.
 func BenchmarkIdleConnection(b *testing.B) {
 	const n = 1000
 	for b.Loop() {

@@ -64,7 +64,8 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 		apply = c.session.Unregister
 	}
 	pending, err := apply(topic, channel)
-	if errors.Is(err, api.ErrLimit) { // not fatal, because the nsqd would connect and register everything again and again
+	// not fatal, because the nsqd would connect and register everything again and again
+	if errors.Is(err, api.ErrLimit) {
 		return nil, &protocolError{code: codeLimit, text: command + " was not taken: " + err.Error()}
 	}
 	if err != nil {

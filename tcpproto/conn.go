@@ -148,7 +148,8 @@ func (c *conn) answerError(perr *protocolError) error {
 	if perr.code != codeLimit {
 		c.srv.log.Warn("answered with an error", "client", c.remote, "error", printable(perr.Error()))
 	} else if skipped, ok := c.srv.refusals.Pass(time.Now(), hostaddr.HostOf(c.remote)); ok {
-		c.srv.log.Warn("answered with an error", "client", c.remote, "error", printable(perr.Error()), "left_out", skipped)
+		c.srv.log.Warn("answered with an error",
+			"client", c.remote, "error", printable(perr.Error()), "left_out", skipped)
 	}
 	return c.write(frame(perr.Error()))
 }
@@ -196,9 +197,11 @@ func (c *conn) answerFatal(err error) (answered bool) {
 		cause = printable(perr.cause.Error())
 	}
 	if !perr.http {
-		c.srv.log.Error("answered with a fatal error", "client", c.remote, "error", printable(perr.Error()), "cause", cause)
+		c.srv.log.Error("answered with a fatal error",
+			"client", c.remote, "error", printable(perr.Error()), "cause", cause)
 	} else if skipped, ok := c.srv.refusals.Pass(time.Now(), "HTTP "+hostaddr.HostOf(c.remote)); ok {
-		c.srv.log.Warn("answered an HTTP request with an error", "client", c.remote, "error", printable(perr.text), "left_out", skipped)
+		c.srv.log.Warn("answered an HTTP request with an error",
+			"client", c.remote, "error", printable(perr.text), "left_out", skipped)
 	}
 	return c.write(perr.framed()) == nil
 }

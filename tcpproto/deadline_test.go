@@ -36,7 +36,8 @@ func TestSilentConnectionsGoAway(t *testing.T) {
 		after     time.Duration
 	}{
 		{"nothing", "", nil, 5 * time.Second},
-		{"half a magic", "  V", []string{"E_BAD_PROTOCOL a client must send the protocol magic within 5s of connecting"}, 5 * time.Second},
+		{"half a magic", "  V",
+			[]string{"E_BAD_PROTOCOL a client must send the protocol magic within 5s of connecting"}, 5 * time.Second},
 		{"only magic", "  V1", []string{silent}, 15 * time.Second},
 		{"half a line", "  V1PI", []string{silent}, 15 * time.Second},
 		{"pings do not help", "  V1PING\nPING\n", []string{"OK", "OK", silent}, 15 * time.Second},
@@ -171,7 +172,8 @@ func TestAcceptErrorsThatPass(t *testing.T) {
 	op := func(err error) error { return &net.OpError{Op: "accept", Err: err} }
 	synctest.Test(t, func(t *testing.T) {
 		l := newPipeListener()
-		for _, err := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ECONNABORTED, syscall.ENOBUFS, syscall.ENOMEM} {
+		for _, err := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ECONNABORTED,
+			syscall.ENOBUFS, syscall.ENOMEM} {
 			l.errs <- op(err)
 		}
 		begin := time.Now()
@@ -255,11 +257,14 @@ func TestAcceptDuringClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newPipeListener()
 		var s *Server
-		s = serve(t, Config{Open: (&fakeReplica{}).open, Admit: func() bool {
-			go func() { _ = s.Close() }()
-			<-s.running.Done()
-			return true
-		}}, l)
+		s = serve(t, Config{
+			Open: (&fakeReplica{}).open,
+			Admit: func() bool {
+				go func() { _ = s.Close() }()
+				<-s.running.Done()
+				return true
+			},
+		}, l)
 		endsAfter(t, l.dial(t), time.Now(), 0)
 	})
 }

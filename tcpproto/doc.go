@@ -51,9 +51,9 @@
 // tracks from accept on. It blocks only on its socket and its Session. Server.Close waits for all of them and
 // for Serve.
 //
-// A connection has a buffer of 512 bytes, and a longer line one of its own. Its stack has 4 KiB once the garbage collector has shrunk it. While IDENTIFY is read, the
-// body and the decoded strings are added: under 1 MiB for the largest body. PING allocates
-// nothing, REGISTER its names.
+// A connection has a buffer of 512 bytes, and a longer line one of its own. Its stack has 4 KiB
+// once the garbage collector has shrunk it. While IDENTIFY is read, the body and the decoded
+// strings are added: under 1 MiB for the largest body. PING allocates nothing, REGISTER its names.
 //
 // # Logging
 //

@@ -19,19 +19,24 @@ func TestMeaning(t *testing.T) {
 		endFacts
 		want cause
 	}{
-		"the client hangs up":              {endFacts{eof: true}, causeNone},
-		"evicted":                          {endFacts{evicted: true}, causeEvicted},
-		"evicted as it hung up":            {endFacts{evicted: true, eof: true}, causeEvicted},
-		"refused":                          {endFacts{unavailable: true}, causeUnavailable},
-		"reset, timeout or write error":    {endFacts{}, causeBroken},
-		"late":                             {endFacts{eof: true, last: answerLate}, causeLate},
-		"pending":                          {endFacts{eof: true, last: answerPending}, causePending},
-		"paused":                           {endFacts{eof: true, paused: true}, causePaused},
-		"the last answer unread":           {endFacts{eof: true, unread: true}, causeUnread},
-		"a broken protocol":                {endFacts{invalid: true}, causeNone},
-		"a broken protocol after a pause":  {endFacts{invalid: true, paused: true, last: answerLate}, causeNone},
-		"a broken protocol, but evicted":   {endFacts{invalid: true, evicted: true}, causeEvicted},
-		"everything that speaks for doubt": {endFacts{eof: true, last: answerPending, paused: true, unread: true}, causePending},
+		"the client hangs up":             {endFacts{eof: true}, causeNone},
+		"evicted":                         {endFacts{evicted: true}, causeEvicted},
+		"evicted as it hung up":           {endFacts{evicted: true, eof: true}, causeEvicted},
+		"refused":                         {endFacts{unavailable: true}, causeUnavailable},
+		"reset, timeout or write error":   {endFacts{}, causeBroken},
+		"late":                            {endFacts{eof: true, last: answerLate}, causeLate},
+		"pending":                         {endFacts{eof: true, last: answerPending}, causePending},
+		"paused":                          {endFacts{eof: true, paused: true}, causePaused},
+		"the last answer unread":          {endFacts{eof: true, unread: true}, causeUnread},
+		"a broken protocol":               {endFacts{invalid: true}, causeNone},
+		"a broken protocol after a pause": {endFacts{invalid: true, paused: true, last: answerLate}, causeNone},
+		"a broken protocol, but evicted":  {endFacts{invalid: true, evicted: true}, causeEvicted},
+		"everything that speaks for doubt": {endFacts{
+			eof:    true,
+			last:   answerPending,
+			paused: true,
+			unread: true,
+		}, causePending},
 	} {
 		if got := detachCause(tc.endFacts); got != tc.want {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
@@ -48,7 +53,8 @@ func TestDefaultsOfEndings(t *testing.T) {
 }
 
 func TestBrokenProtocolCloses(t *testing.T) {
-	for _, say := range []string{"NOP\n", "IDENTIFY\n", "REGISTER\n", "REGISTER $\n", "REGISTER t $\n", strings.Repeat("x", 5000)} {
+	for _, say := range []string{"NOP\n", "IDENTIFY\n", "REGISTER\n", "REGISTER $\n",
+		"REGISTER t $\n", strings.Repeat("x", 5000)} {
 		r := &fakeReplica{opened: make(chan *fakeSession, 1)}
 		_, addr := start(t, Config{Open: r.open, Paused: func(time.Time) bool { return true }})
 		nc := dialIdentified(t, addr)
@@ -85,12 +91,15 @@ func TestLastAnswer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l, n := newPipeListener(), 0
-				r := &fakeReplica{opened: make(chan *fakeSession, 1), change: func(string) (bool, error) {
-					s := tc.steps[n]
-					n++
-					time.Sleep(s.took)
-					return s.pending, s.err
-				}}
+				r := &fakeReplica{
+					opened: make(chan *fakeSession, 1),
+					change: func(string) (bool, error) {
+						s := tc.steps[n]
+						n++
+						time.Sleep(s.took)
+						return s.pending, s.err
+					},
+				}
 				serve(t, Config{Open: r.open, lateAnswer: lateAnswer}, l)
 				nc := l.dial(t)
 				send(t, nc, magicV1+identify(identifyBody))

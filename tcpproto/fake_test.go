@@ -23,7 +23,13 @@ const testTimeout = 20 * time.Second
 const identifyBody = `{"broadcast_address":"10.0.0.1","hostname":"h1","http_port":4151,"tcp_port":4150,"version":"1.3.0"}`
 
 var (
-	testGreeting     = Greeting{BroadcastAddress: "b<1>", Hostname: "host", HTTPPort: 4161, TCPPort: 4160, Version: "0.1.0"}
+	testGreeting = Greeting{
+		BroadcastAddress: "b<1>",
+		Hostname:         "host",
+		HTTPPort:         4161,
+		TCPPort:          4160,
+		Version:          "0.1.0",
+	}
 	testGreetingJSON = `{"broadcast_address":"b\u003c1\u003e","hostname":"host","http_port":4161,"tcp_port":4160,"version":"0.1.0"}`
 	errFake          = errors.New("fake failure")
 )

@@ -89,17 +89,19 @@ func (c *conn) identify() ([]byte, *protocolError) {
 	return c.srv.greeting, nil
 }
 
-// checkAddress warns once a day of an nsqd that announces an address at which consumers cannot reach it. An nsqd on this machine
-// may announce a loopback address.
+// checkAddress warns once a day of an nsqd that announces an address at which consumers cannot
+// reach it. An nsqd on this machine may announce a loopback address.
 func (c *conn) checkAddress(info fsm.ProducerInfo) {
 	fault := hostaddr.Fault(info.BroadcastAddress)
 	from := hostaddr.HostOf(c.remote)
-	if fault == "" || hostaddr.IsLoopback(info.BroadcastAddress) && (hostaddr.IsLoopback(from) || from == hostaddr.HostOf(c.nc.LocalAddr().String())) {
+	if fault == "" || hostaddr.IsLoopback(info.BroadcastAddress) &&
+		(hostaddr.IsLoopback(from) || from == hostaddr.HostOf(c.nc.LocalAddr().String())) {
 		return
 	}
 	if _, ok := c.srv.unreachable.Pass(time.Now(), from+" "+info.Producer().String()); ok {
 		c.srv.log.Warn("consumers cannot reach this nsqd: start it with another -broadcast-address", "client", c.remote,
-			"hostname", printable(info.Hostname), "broadcast_address", printable(info.BroadcastAddress), "reason", fault)
+			"hostname", printable(info.Hostname), "broadcast_address", printable(info.BroadcastAddress),
+			"reason", fault)
 	}
 }
 

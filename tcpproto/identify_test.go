@@ -85,7 +85,13 @@ func TestBadIdentify(t *testing.T) {
 }
 
 func TestGoodIdentify(t *testing.T) {
-	full := fsm.ProducerInfo{Hostname: "h1", BroadcastAddress: "10.0.0.1", TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}
+	full := fsm.ProducerInfo{
+		Hostname:         "h1",
+		BroadcastAddress: "10.0.0.1",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}
 	with := func(alter func(*fsm.ProducerInfo)) fsm.ProducerInfo {
 		info := full
 		alter(&info)

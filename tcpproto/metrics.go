@@ -20,8 +20,13 @@ const (
 	unregisterCommand
 )
 
-var commandNames = [...]string{otherCommand: "other", pingCommand: "PING", identifyCommand: "IDENTIFY", registerCommand: "REGISTER",
-	unregisterCommand: "UNREGISTER"}
+var commandNames = [...]string{
+	otherCommand:      "other",
+	pingCommand:       "PING",
+	identifyCommand:   "IDENTIFY",
+	registerCommand:   "REGISTER",
+	unregisterCommand: "UNREGISTER",
+}
 
 // result is how a command was answered.
 type result uint8
@@ -33,7 +38,12 @@ const (
 	resultFailed         // an error that ends the connection
 )
 
-var resultNames = [...]string{resultOK: "ok", resultPending: "pending", resultRefused: "refused", resultFailed: "failed"}
+var resultNames = [...]string{
+	resultOK:      "ok",
+	resultPending: "pending",
+	resultRefused: "refused",
+	resultFailed:  "failed",
+}
 
 // resultOf returns the result for an answer.
 func resultOf(err *protocolError) result {
@@ -62,8 +72,11 @@ func newMetrics(to prometheus.Registerer, connections func() int) *serverMetrics
 	commands := with.NewCounterVec(prometheus.CounterOpts{Name: "raftlookupd_tcp_commands_total",
 		Help: "Commands of nsqds by their result: ok, pending for E_PENDING, refused by a limit, or failed if that ended the connection."},
 		[]string{"command", "result"})
-	durations := with.NewHistogramVec(prometheus.HistogramOpts{Name: "raftlookupd_tcp_command_duration_seconds", Buckets: metrics.Buckets,
-		Help: "Time from a command of an nsqd to its answer."}, []string{"command"})
+	durations := with.NewHistogramVec(prometheus.HistogramOpts{
+		Name:    "raftlookupd_tcp_command_duration_seconds",
+		Buckets: metrics.Buckets,
+		Help:    "Time from a command of an nsqd to its answer.",
+	}, []string{"command"})
 	m := &serverMetrics{errors: with.NewCounterVec(prometheus.CounterOpts{Name: "raftlookupd_tcp_protocol_errors_total",
 		Help: "Errors that were answered to nsqds, by their code."}, []string{"reason"})}
 	for c, name := range commandNames {
@@ -72,7 +85,8 @@ func newMetrics(to prometheus.Registerer, connections func() int) *serverMetrics
 			m.commands[c][r] = commands.WithLabelValues(name, result)
 		}
 	}
-	for _, code := range []string{codeBadProtocol, codeInvalid, codeBadBody, codeBadTopic, codeBadChannel, codePending, codeUnavailable, codeLimit} {
+	for _, code := range []string{codeBadProtocol, codeInvalid, codeBadBody, codeBadTopic,
+		codeBadChannel, codePending, codeUnavailable, codeLimit} {
 		m.errors.WithLabelValues(code)
 	}
 	return m

@@ -50,14 +50,26 @@ func goodChanges() []exchange {
 		{name: "channel", say: "REGISTER t c\r\n", answers: ok, calls: []string{"REGISTER t|c"}},
 		{name: "empty channel", say: "REGISTER t  c\n", answers: ok, calls: []string{"REGISTER t|"}},
 		{name: "extra params", say: "REGISTER t c $ $\n", answers: ok, calls: []string{"REGISTER t|c"}},
-		{name: "ephemeral", say: "REGISTER t#ephemeral c#ephemeral\n", answers: ok,
-			calls: []string{"REGISTER t#ephemeral|c#ephemeral"}},
-		{name: "longest names", say: "UNREGISTER " + name64 + " " + name64 + "\n", answers: ok,
-			calls: []string{"UNREGISTER " + name64 + "|" + name64}},
+		{
+			name:    "ephemeral",
+			say:     "REGISTER t#ephemeral c#ephemeral\n",
+			answers: ok,
+			calls:   []string{"REGISTER t#ephemeral|c#ephemeral"},
+		},
+		{
+			name:    "longest names",
+			say:     "UNREGISTER " + name64 + " " + name64 + "\n",
+			answers: ok,
+			calls:   []string{"UNREGISTER " + name64 + "|" + name64},
+		},
 		{name: "unregister topic", say: "UNREGISTER t\n", answers: ok, calls: []string{"UNREGISTER t|"}},
 		{name: "unregister channel", say: "UNREGISTER t c x\n", answers: ok, calls: []string{"UNREGISTER t|c"}},
-		{name: "many", say: "REGISTER a\nPING\nUNREGISTER a\nREGISTER b c\n", answers: []string{"OK", "OK", "OK", "OK"},
-			calls: []string{"REGISTER a|", "PING", "UNREGISTER a|", "REGISTER b|c"}},
+		{
+			name:    "many",
+			say:     "REGISTER a\nPING\nUNREGISTER a\nREGISTER b c\n",
+			answers: []string{"OK", "OK", "OK", "OK"},
+			calls:   []string{"REGISTER a|", "PING", "UNREGISTER a|", "REGISTER b|c"},
+		},
 		{name: "unfinished line", say: "REGISTER a\nREGISTER b", answers: ok, calls: []string{"REGISTER a|"}},
 	}
 }
@@ -130,15 +142,26 @@ func TestOutcomesOfChanges(t *testing.T) {
 		answers []string
 		calls   []string
 	}{
-		{name: "pending is not fatal", pending: true,
-			answers: []string{"E_PENDING REGISTER is queued but not yet committed", "E_PENDING UNREGISTER is queued but not yet committed", "OK"},
-			calls:   []string{"REGISTER t|c", "UNREGISTER t|c", "PING", "CLOSE"}},
-		{name: "not taken is fatal", err: errFake,
+		{
+			name:    "pending is not fatal",
+			pending: true,
+			answers: []string{"E_PENDING REGISTER is queued but not yet committed",
+				"E_PENDING UNREGISTER is queued but not yet committed", "OK"},
+			calls: []string{"REGISTER t|c", "UNREGISTER t|c", "PING", "CLOSE"},
+		},
+		{
+			name:    "not taken is fatal",
+			err:     errFake,
 			answers: []string{"E_UNAVAILABLE REGISTER was not taken"},
-			calls:   []string{"REGISTER t|c", "DETACH"}},
-		{name: "an error outweighs pending", pending: true, err: errFake,
+			calls:   []string{"REGISTER t|c", "DETACH"},
+		},
+		{
+			name:    "an error outweighs pending",
+			pending: true,
+			err:     errFake,
 			answers: []string{"E_UNAVAILABLE REGISTER was not taken"},
-			calls:   []string{"REGISTER t|c", "DETACH"}},
+			calls:   []string{"REGISTER t|c", "DETACH"},
+		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := &fakeReplica{change: func(string) (bool, error) { return tc.pending, tc.err }}

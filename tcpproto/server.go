@@ -93,7 +93,8 @@ type Server struct {
 	ok       []byte // framed; all connections share it, and none modifies it
 	greeting []byte // likewise
 	metrics  *serverMetrics
-	refusals logging.Repeats // lines about registrations beyond a limit, and about HTTP requests, by the client's IP address
+	// lines about registrations beyond a limit, and about HTTP requests, by the client's IP address
+	refusals logging.Repeats
 
 	unreachable logging.Repeats // lines about nsqds that consumers cannot reach, by nsqd
 
@@ -109,8 +110,8 @@ func Refusal() []byte {
 	return frame(codeUnavailable + " no connection is accepted from this address now")
 }
 
-// WrongPort returns the answer to an nsqd that has connected to another port. right is the address (host:port) for nsqds. nsqd
-// logs the text.
+// WrongPort returns the answer to an nsqd that has connected to another port. right is the address
+// (host:port) for nsqds. nsqd logs the text.
 func WrongPort(right string) []byte {
 	return frame(codeBadProtocol + " nsqds must connect to " + right)
 }

@@ -40,12 +40,15 @@ func TestCloseWithSilentConnections(t *testing.T) {
 	const n = 1000
 	var admitted atomic.Int64
 	all := make(chan struct{})
-	s, addr := start(t, Config{Open: (&fakeReplica{}).open, Admit: func() bool {
-		if admitted.Add(1) == n {
-			close(all)
-		}
-		return true
-	}})
+	s, addr := start(t, Config{
+		Open: (&fakeReplica{}).open,
+		Admit: func() bool {
+			if admitted.Add(1) == n {
+				close(all)
+			}
+			return true
+		},
+	})
 	conns := make([]net.Conn, n)
 	for i := range conns {
 		conns[i] = dial(t, addr)
@@ -242,7 +245,9 @@ func TestCloseDuringEverything(t *testing.T) {
 // An nsqd with many topics beyond a limit must not fill the log.
 func TestRefusedRegistrationsAreLoggedOnce(t *testing.T) {
 	var out output.Text
-	r := &fakeReplica{change: func(string) (bool, error) { return false, api.Refuse(api.ErrLimit, "there are 7 topics already") }}
+	r := &fakeReplica{
+		change: func(string) (bool, error) { return false, api.Refuse(api.ErrLimit, "there are 7 topics already") },
+	}
 	_, addr := start(t, Config{Open: r.open, Logger: slog.New(slog.NewTextHandler(&out, nil))})
 	answers := talk(t, addr, magicV1+identify(identifyBody)+strings.Repeat("REGISTER t\n", 3))
 	if len(answers) != 4 || answers[3] != "E_LIMIT REGISTER was not taken: there are 7 topics already" {
@@ -259,13 +264,15 @@ func TestHTTPRequest(t *testing.T) {
 	_, addr := start(t, Config{Open: (&fakeReplica{}).open, Logger: slog.New(slog.NewTextHandler(&out, nil))})
 	const want = "this port is for nsqds: HTTP is at b<1>:4161"
 	for range 3 {
-		resp, err := http.Post("http://"+addr+"/topic/create?topic=t", "", strings.NewReader(strings.Repeat("x", 100_000)))
+		resp, err := http.Post("http://"+addr+"/topic/create?topic=t", "",
+			strings.NewReader(strings.Repeat("x", 100_000)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		var answer struct{ Message, Reason string }
 		err = json.NewDecoder(resp.Body).Decode(&answer)
-		if resp.StatusCode != http.StatusBadRequest || err != nil || answer.Message != "WRONG_PORT" || answer.Reason != want {
+		if resp.StatusCode != http.StatusBadRequest || err != nil || answer.Message != "WRONG_PORT" ||
+			answer.Reason != want {
 			t.Errorf("%s %+v %v", resp.Status, answer, err)
 		}
 		_ = resp.Body.Close()
@@ -291,7 +298,9 @@ func TestUnreachableNsqds(t *testing.T) {
 		var out output.Text
 		s := New(Config{Open: (&fakeReplica{}).open, Logger: slog.New(slog.NewTextHandler(&out, nil))})
 		for range 2 {
-			nc := addressed{newScript([]byte(magicV1+identify(strings.Replace(identifyBody, "10.0.0.1", tc.address, 1))), 1000), tc.remote, tc.local}
+			nc := addressed{
+				newScript([]byte(magicV1+identify(strings.Replace(identifyBody, "10.0.0.1", tc.address, 1))), 1000),
+				tc.remote, tc.local}
 			s.conns.Add(nc)
 			newConn(s, nc).run()
 		}
@@ -322,7 +331,10 @@ func (a address) String() string { return string(a) }
 func TestLog(t *testing.T) {
 	var out output.Text
 	r := &fakeReplica{opened: make(chan *fakeSession, 1)}
-	s, addr := start(t, Config{Open: r.open, Logger: slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))})
+	s, addr := start(t, Config{
+		Open:   r.open,
+		Logger: slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})),
+	})
 	talk(t, addr, magicV1+identify(identifyBody)+"PING\nREGISTER t c\nREGISTER \x1b[31m"+strings.Repeat("x", 1000)+"\n")
 	wait(t, (<-r.opened).closed, "session closes")
 	closeSoon(t, s)

@@ -84,9 +84,15 @@ func TestAnswerThatTheClientDidNotRead(t *testing.T) {
 			}
 			_ = nc.Close()
 		}, "CLOSE"},
-		"closes after IDENTIFY":    {func(_ *testing.T, nc *net.TCPConn) { _ = nc.Close() }, "CLOSE"},
-		"closes in the middle":     {func(t *testing.T, nc *net.TCPConn) { send(t, nc, "PI"); _ = nc.Close() }, "CLOSE"},
-		"does not read its answer": {func(t *testing.T, nc *net.TCPConn) { send(t, nc, "PING\n"); _ = nc.Close() }, "DETACH"},
+		"closes after IDENTIFY": {func(_ *testing.T, nc *net.TCPConn) { _ = nc.Close() }, "CLOSE"},
+		"closes in the middle": {func(t *testing.T, nc *net.TCPConn) {
+			send(t, nc, "PI")
+			_ = nc.Close()
+		}, "CLOSE"},
+		"does not read its answer": {func(t *testing.T, nc *net.TCPConn) {
+			send(t, nc, "PING\n")
+			_ = nc.Close()
+		}, "DETACH"},
 		"does not read its last answer": {func(t *testing.T, nc *net.TCPConn) {
 			send(t, nc, "PING\n")
 			expect(t, nc, "OK")

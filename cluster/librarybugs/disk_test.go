@@ -16,8 +16,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
-// hashicorp/raft issues 503 and 666: a leader whose disk hangs goes on sending heartbeats. It stays the leader, and commits
-// nothing.
+// hashicorp/raft issues 503 and 666: a leader whose disk hangs goes on sending heartbeats. It stays
+// the leader, and commits nothing.
 func TestPlainLeaderWithAHungLogGoesOnLeading(t *testing.T) {
 	proof(t)
 	leader, follower := plainraft.Pair(t, plainraft.Wire)
@@ -65,7 +65,11 @@ func TestPlainLogFailsInSilence(t *testing.T) {
 func TestPlainNodeCountsRemovedEntries(t *testing.T) {
 	proof(t)
 	node, leader := plainraft.Start(t, plainraft.Options{}), plainraft.NewClient(t)
-	if !leader.Append(node, &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("a"), Term: 1, Entries: plainraft.EntriesOf(1, 1, 16)}).Success {
+	if !leader.Append(node, &raft.AppendEntriesRequest{
+		RPCHeader: plainraft.HeaderOf("a"),
+		Term:      1,
+		Entries:   plainraft.EntriesOf(1, 1, 16),
+	}).Success {
 		t.Fatal("the entries were refused")
 	}
 	writes := 0
@@ -75,8 +79,13 @@ func TestPlainNodeCountsRemovedEntries(t *testing.T) {
 		}
 		return plainraft.ErrInjected
 	})
-	leader.Append(node, &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("b"), Term: 2, PrevLogEntry: 12, PrevLogTerm: 1,
-		Entries: plainraft.EntriesOf(2, 13, 14)})
+	leader.Append(node, &raft.AppendEntriesRequest{
+		RPCHeader:    plainraft.HeaderOf("b"),
+		Term:         2,
+		PrevLogEntry: 12,
+		PrevLogTerm:  1,
+		Entries:      plainraft.EntriesOf(2, 13, 14),
+	})
 	node.Log.SetFault(nil)
 	if last, err := node.Log.LastIndex(); err != nil || last != 12 || node.LastIndex() != 16 {
 		t.Errorf("the log ends at %d, and the node takes it to end at %d (error %v)", last, node.LastIndex(), err)
@@ -118,9 +127,12 @@ func TestPlainRaftTakesAnOlderSnapshot(t *testing.T) {
 func TestPlainLimitsCountEntries(t *testing.T) {
 	proof(t)
 	snapshots := &countedSnapshots{SnapshotStore: raft.NewInmemSnapshotStore()}
-	node := plainraft.Start(t, plainraft.Options{Snapshots: snapshots, Config: func(c *raft.Config) {
-		c.SnapshotInterval, c.SnapshotThreshold = 5*time.Millisecond, 64
-	}})
+	node := plainraft.Start(t, plainraft.Options{
+		Snapshots: snapshots,
+		Config: func(c *raft.Config) {
+			c.SnapshotInterval, c.SnapshotThreshold = 5*time.Millisecond, 64
+		},
+	})
 	node.Lead()
 	for range 32 {
 		if err := node.Apply(make([]byte, 1<<20), eventually.Soon).Error(); err != nil {

@@ -74,7 +74,11 @@ func TestPlainFutureNeverResolves(t *testing.T) {
 
 // overwriteFirst returns a message from the leader of another cluster that replaces the first entry.
 func overwriteFirst(from string) *raft.AppendEntriesRequest {
-	return &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf(from), Term: 100, Entries: plainraft.EntriesOf(100, 1, 1)}
+	return &raft.AppendEntriesRequest{
+		RPCHeader: plainraft.HeaderOf(from),
+		Term:      100,
+		Entries:   plainraft.EntriesOf(100, 1, 1),
+	}
 }
 
 // hashicorp/raft issue 643: servers do not know their cluster. If the address of a server now belongs to one of another
@@ -110,7 +114,10 @@ func (c *countedSnapshots) Create(v raft.SnapshotVersion, index, term uint64, co
 
 // deposedFollower returns a leader and a follower that was a leader before. The follower's log has uncommitted entries
 // that reach beyond the leader's snapshot.
-func deposedFollower(t *testing.T, config func(*raft.Config)) (leader, follower *plainraft.Node, installed *countedSnapshots) {
+func deposedFollower(
+	t *testing.T,
+	config func(*raft.Config),
+) (leader, follower *plainraft.Node, installed *countedSnapshots) {
 	leader = plainraft.Start(t, plainraft.Options{ID: "leader", Config: config})
 	leader.Lead()
 	var first raft.Log

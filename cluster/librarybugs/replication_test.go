@@ -96,7 +96,8 @@ func TestPlainHeartbeatOvertakesAWrite(t *testing.T) {
 	proof(t)
 	saw := plainraft.HeartbeatDuringAWrite(t, plainraft.Wire)
 	if !saw.Answered || saw.Term != 2 {
-		t.Errorf("the heartbeat was answered: %v, term %d; it waited for the main loop: is the library's fast path fixed?",
+		t.Errorf(
+			"the heartbeat was answered: %v, term %d; it waited for the main loop: is the library's fast path fixed?",
 			saw.Answered, saw.Term)
 	}
 	if !saw.Entry.Success || saw.Entry.Term != 1 {

@@ -24,8 +24,14 @@ func TestPlainFollowerWaitsForASnapshot(t *testing.T) {
 	data, sending := io.Pipe()
 	installed, answered := make(chan error, 1), make(chan struct{})
 	go func() {
-		installed <- leader.InstallSnapshot(node.ID, node.Address, &raft.InstallSnapshotRequest{RPCHeader: plainraft.HeaderOf("a"),
-			SnapshotVersion: 1, Term: 1, LastLogIndex: 7, Size: 1 << 20, Configuration: raft.EncodeConfiguration(raft.Configuration{})}, new(raft.InstallSnapshotResponse), data)
+		installed <- leader.InstallSnapshot(node.ID, node.Address, &raft.InstallSnapshotRequest{
+			RPCHeader:       plainraft.HeaderOf("a"),
+			SnapshotVersion: 1,
+			Term:            1,
+			LastLogIndex:    7,
+			Size:            1 << 20,
+			Configuration:   raft.EncodeConfiguration(raft.Configuration{}),
+		}, new(raft.InstallSnapshotResponse), data)
 	}()
 	if _, err := sending.Write(make([]byte, 64<<10)); err != nil {
 		t.Fatal(err)
@@ -37,7 +43,11 @@ func TestPlainFollowerWaitsForASnapshot(t *testing.T) {
 		return nil
 	})
 	go func() {
-		other.Append(node, &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("a"), Term: 1, Entries: plainraft.EntriesOf(1, 1, 1)})
+		other.Append(node, &raft.AppendEntriesRequest{
+			RPCHeader: plainraft.HeaderOf("a"),
+			Term:      1,
+			Entries:   plainraft.EntriesOf(1, 1, 1),
+		})
 		close(answered)
 	}()
 	if plainraft.BecomesTrue(time.Second, func() bool { return isClosed(answered) }) {
@@ -57,17 +67,24 @@ func TestPlainNodeEndsWithABrokenRequest(t *testing.T) {
 	if os.Getenv(child) == "" {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestPlainNodeEndsWithABrokenRequest$")
 		cmd.Env = append(os.Environ(), child+"=1")
-		if said, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(said), "failed to decode configuration") {
+		if said, err := cmd.CombinedOutput(); err == nil ||
+			!strings.Contains(string(said), "failed to decode configuration") {
 			t.Errorf("it ends with %v and says %s: does it bear the request?", err, said)
 		}
 		return
 	}
 	node, leader := plainraft.Start(t, plainraft.Options{}), plainraft.NewClient(t)
-	_ = leader.InstallSnapshot(node.ID, node.Address, &raft.InstallSnapshotRequest{RPCHeader: plainraft.HeaderOf("a"), SnapshotVersion: 1,
-		Term: 1, LastLogIndex: 7, Size: 1}, new(raft.InstallSnapshotResponse), strings.NewReader("x"))
+	_ = leader.InstallSnapshot(node.ID, node.Address, &raft.InstallSnapshotRequest{
+		RPCHeader:       plainraft.HeaderOf("a"),
+		SnapshotVersion: 1,
+		Term:            1,
+		LastLogIndex:    7,
+		Size:            1,
+	}, new(raft.InstallSnapshotResponse), strings.NewReader("x"))
 }
 
-// After failed calls a leader waits longer and longer before it sends to a follower again, though the network has healed.
+// After failed calls a leader waits longer and longer before it sends to a follower again, though
+// the network has healed.
 func TestPlainReplicationPausesAfterFailures(t *testing.T) {
 	proof(t)
 	var cut atomic.Bool
@@ -90,7 +107,12 @@ type failing struct {
 	cut *atomic.Bool
 }
 
-func (f failing) AppendEntries(id raft.ServerID, to raft.ServerAddress, r *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
+func (f failing) AppendEntries(
+	id raft.ServerID,
+	to raft.ServerAddress,
+	r *raft.AppendEntriesRequest,
+	a *raft.AppendEntriesResponse,
+) error {
 	if f.cut.Load() {
 		return plainraft.ErrInjected
 	}

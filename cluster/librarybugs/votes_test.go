@@ -40,7 +40,8 @@ func (c *crashing) SetUint64(key []byte, n uint64) error {
 // whose log lacks the node's entries, asks for its vote in term 4, and must not get it.
 func staleVote(t *testing.T, parts int, wrap func(raft.StableStore) raft.StableStore) (granted bool) {
 	log, disk := raft.NewInmemStore(), raft.NewInmemStore()
-	if err := errors.Join(log.StoreLogs(plainraft.EntriesOf(3, 1, 5)), disk.SetUint64([]byte("CurrentTerm"), 3)); err != nil {
+	if err := errors.Join(log.StoreLogs(plainraft.EntriesOf(3, 1, 5)),
+		disk.SetUint64([]byte("CurrentTerm"), 3)); err != nil {
 		t.Fatal(err)
 	}
 	s := plainraft.NewClient(t)
@@ -57,7 +58,12 @@ func staleVote(t *testing.T, parts int, wrap func(raft.StableStore) raft.StableS
 		return granted
 	}
 	request := func(from string, term, lastIndex, lastTerm uint64) raft.RequestVoteRequest {
-		return raft.RequestVoteRequest{RPCHeader: plainraft.HeaderOf(from), Term: term, LastLogIndex: lastIndex, LastLogTerm: lastTerm}
+		return raft.RequestVoteRequest{
+			RPCHeader:    plainraft.HeaderOf(from),
+			Term:         term,
+			LastLogIndex: lastIndex,
+			LastLogTerm:  lastTerm,
+		}
 	}
 	if !ask(disk, request("a", 3, 5, 3)) {
 		t.Fatal("no vote for a in term 3")

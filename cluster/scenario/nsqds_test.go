@@ -30,8 +30,14 @@ type nsqd struct {
 }
 
 func (n *nsqd) info() fsm.ProducerInfo {
-	return fsm.ProducerInfo{RemoteAddress: "10.0.0.1:50000", Hostname: n.name, BroadcastAddress: "nsqd-" + n.name, TCPPort: 4150,
-		HTTPPort: 4151, Version: "1.3.0"}
+	return fsm.ProducerInfo{
+		RemoteAddress:    "10.0.0.1:50000",
+		Hostname:         n.name,
+		BroadcastAddress: "nsqd-" + n.name,
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}
 }
 
 // nsqd returns the nsqd with that name.
@@ -72,8 +78,9 @@ func (w *world) register(name, at, topic string) error {
 	return nil
 }
 
-// hangUp closes the connections of an nsqd, and returns nil when it is unlisted. A replica that was busy for a second cannot
-// know who has closed a connection, and keeps an orphan. Then the nsqd comes back and hangs up again.
+// hangUp closes the connections of an nsqd, and returns nil when it is unlisted. A replica that was
+// busy for a second cannot know who has closed a connection, and keeps an orphan. Then the nsqd
+// comes back and hangs up again.
 func (w *world) hangUp(name string) error {
 	n := w.nsqd(name)
 	for at, s := range n.at {

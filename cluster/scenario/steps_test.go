@@ -14,14 +14,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// step is a sentence that a story may use. do gets the words in the place of the groups. It is repeated until it returns nil.
+// step is a sentence that a story may use. do gets the words in the place of the groups. It is
+// repeated until it returns nil.
 type step struct {
 	sentence *regexp.Regexp
 	do       func(w *world, word []string) error
 }
 
 func say(sentence string, do func(*world, []string) error) step {
-	sentence = strings.NewReplacer("REPLICA", `(\w+)`, "NSQD", `(\w+)`, "TOPIC", `(\S+)`, "LENGTH", `(\S+)`).Replace(sentence)
+	sentence = strings.NewReplacer("REPLICA", `(\w+)`, "NSQD", `(\w+)`, "TOPIC", `(\S+)`,
+		"LENGTH", `(\S+)`).Replace(sentence)
 	return step{regexp.MustCompile("^" + sentence + "$"), do}
 }
 
@@ -32,13 +34,17 @@ var steps = []step{
 	say("let (\\w+) be a follower", func(w *world, a []string) error { return w.nameFollower(a[0]) }),
 
 	// Nsqds.
-	say("nsqd NSQD connects to REPLICA and registers TOPIC", func(w *world, a []string) error { return w.connect(a[0], a[1], a[2]) }),
+	say("nsqd NSQD connects to REPLICA and registers TOPIC", func(w *world, a []string) error {
+		return w.connect(a[0], a[1], a[2])
+	}),
 	say("nsqd NSQD connects to REPLICA and registers TOPIC, but sends no PING", func(w *world, a []string) error {
 		return w.register(a[0], a[1], a[2])
 	}),
 	say("nsqd NSQD hangs up", func(w *world, a []string) error { return w.hangUp(a[0]) }),
 	say("nsqd NSQD hangs up at REPLICA", func(w *world, a []string) error { return w.hangUpAt(a[0], a[1]) }),
-	say("the connection of nsqd NSQD to REPLICA breaks", func(w *world, a []string) error { return w.breakAt(a[0], a[1]) }),
+	say("the connection of nsqd NSQD to REPLICA breaks", func(w *world, a []string) error {
+		return w.breakAt(a[0], a[1])
+	}),
 	say("REPLICA sends nsqd NSQD away", func(w *world, a []string) error { return w.awaitEviction(a[0], a[1]) }),
 
 	// Replicas and their network.
@@ -51,16 +57,23 @@ var steps = []step{
 	}),
 	say("stop REPLICA", func(w *world, a []string) error { return w.stop(a[0]) }),
 	say("stop all replicas", func(w *world, _ []string) error { return w.each(w.stop) }),
-	say("start all replicas", func(w *world, _ []string) error { return w.each(func(name string) error { return w.start(name) }) }),
+	say("start all replicas", func(w *world, _ []string) error {
+		return w.each(func(name string) error { return w.start(name) })
+	}),
 	say("delete the data of REPLICA", func(w *world, a []string) error { return w.wipe(a[0]) }),
 	say("copy the data of REPLICA", func(w *world, a []string) error { return w.copyData(a[0]) }),
 	say("copy the data of all replicas", func(w *world, _ []string) error { return w.each(w.copyData) }),
 	say("put the copy back at REPLICA", func(w *world, a []string) error { return w.putBack(a[0]) }),
 	say("put the copies back at all replicas", func(w *world, _ []string) error { return w.each(w.putBack) }),
-	say("REPLICA starts and ends, because it is \"(.+)\"", func(w *world, a []string) error { return w.ends(a[0], a[1]) }),
+	say("REPLICA starts and ends, because it is \"(.+)\"", func(w *world, a []string) error {
+		return w.ends(a[0], a[1])
+	}),
 	say("recover the cluster from REPLICA", func(w *world, a []string) error { return w.recover(a[0]) }),
 	say("cut off REPLICA", func(w *world, a []string) error { w.cutOff(a[0]); return nil }),
-	say("cut the link between REPLICA and REPLICA", func(w *world, a []string) error { w.cutLink(a[0], a[1]); return nil }),
+	say("cut the link between REPLICA and REPLICA", func(w *world, a []string) error {
+		w.cutLink(a[0], a[1])
+		return nil
+	}),
 	say("heal the network", func(w *world, _ []string) error { w.heal(); return nil }),
 
 	// What operators and other clients do.
@@ -98,7 +111,10 @@ var steps = []step{
 	say("every registration is there", func(w *world, _ []string) error { return w.calm() }),
 	say("REPLICA waits, because it is \"(.+)\"", func(w *world, a []string) error { return w.waits(a[0], a[1]) }),
 	say("no replica lists NSQD under TOPIC", func(w *world, a []string) error { return w.lists(a[0], a[1], false) }),
-	say("from now on every replica lists NSQD under TOPIC", func(w *world, a []string) error { w.watch(a[0], a[1]); return nil }),
+	say("from now on every replica lists NSQD under TOPIC", func(w *world, a []string) error {
+		w.watch(a[0], a[1])
+		return nil
+	}),
 	say("every replica has TOPIC", func(w *world, a []string) error { return w.has(a[0], true) }),
 	say("no replica has TOPIC", func(w *world, a []string) error { return w.has(a[0], false) }),
 	say("fresh reads miss nothing", func(w *world, _ []string) error { return w.readFresh() }),

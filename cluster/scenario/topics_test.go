@@ -45,8 +45,8 @@ func (w *world) readFresh() error {
 	return nil
 }
 
-// idle sends PINGs of all nsqds for a second, and returns an error if the log has grown. An election writes too, so it may have to
-// be called again.
+// idle sends PINGs of all nsqds for a second, and returns an error if the log has grown. An
+// election writes too, so it may have to be called again.
 func (w *world) idle() error {
 	before, _, _, _ := w.running()[0].Position()
 	for range 20 {
@@ -110,7 +110,8 @@ func (w *world) dismiss() error {
 	return nil
 }
 
-// deleteTopics deletes all topics one by one. After "*" replicas would take each later deletion for one that they have just made.
+// deleteTopics deletes all topics one by one. After "*" replicas would take each later deletion for
+// one that they have just made.
 func (w *world) deleteTopics() error {
 	r := w.running()[0]
 	s, err := r.Read(w.t.Context(), "")

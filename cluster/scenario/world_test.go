@@ -48,8 +48,17 @@ var founders = []string{"r1", "r2", "r3"}
 // newWorld starts a cluster of three replicas.
 func newWorld(t testing.TB, alter func(*cluster.Config)) *world {
 	t.Helper()
-	w := &world{t: t, dir: t.TempDir(), alter: alter, nsqds: make(map[string]*nsqd), named: make(map[string]string),
-		replicas: make(map[string]*cluster.Replica), ids: make(map[string]string), cut: make(map[string]bool), links: make(map[[2]string]bool)}
+	w := &world{
+		t:        t,
+		dir:      t.TempDir(),
+		alter:    alter,
+		nsqds:    make(map[string]*nsqd),
+		named:    make(map[string]string),
+		replicas: make(map[string]*cluster.Replica),
+		ids:      make(map[string]string),
+		cut:      make(map[string]bool),
+		links:    make(map[[2]string]bool),
+	}
 	t.Cleanup(w.close)
 	for _, name := range founders {
 		if err := w.start(name); err != nil {
@@ -110,10 +119,18 @@ func (w *world) start(name string, alter ...func(*cluster.Config)) error {
 		return fmt.Errorf("%s runs already", name)
 	}
 	cfg := cluster.Config{
-		Name: name, DataPath: filepath.Join(w.dir, name), Version: "0.0.0", Limits: cluster.Limits{RegisterWindow: 256},
-		CommitTimeout: eventually.Soon, ReplicaGrace: time.Hour, IsolationTimeout: time.Hour, RaftTimeout: pace.Of(500 * time.Millisecond),
-		InactiveTimeout: time.Hour, TombstoneLifetime: time.Hour, DeadAfter: time.Hour,
-		Logger: slog.New(slog.NewTextHandler(w, nil)).With("replica", name),
+		Name:              name,
+		DataPath:          filepath.Join(w.dir, name),
+		Version:           "0.0.0",
+		Limits:            cluster.Limits{RegisterWindow: 256},
+		CommitTimeout:     eventually.Soon,
+		ReplicaGrace:      time.Hour,
+		IsolationTimeout:  time.Hour,
+		RaftTimeout:       pace.Of(500 * time.Millisecond),
+		InactiveTimeout:   time.Hour,
+		TombstoneLifetime: time.Hour,
+		DeadAfter:         time.Hour,
+		Logger:            slog.New(slog.NewTextHandler(w, nil)).With("replica", name),
 	}
 	port, gossip := ports.Pair()
 	cfg.Listener, cfg.ClusterAdvertise = listener{port, w}, "127.0.0.1"
@@ -158,7 +175,8 @@ func (w *world) stop(name string) error {
 // wipe deletes the data of a stopped replica.
 func (w *world) wipe(name string) error { return os.RemoveAll(filepath.Join(w.dir, name)) }
 
-// reopen waits until a replica asks for a restart, and restarts it as the daemon does. alone says that it looks for no others.
+// reopen waits until a replica asks for a restart, and restarts it as the daemon does. alone says
+// that it looks for no others.
 func (w *world) reopen(name string, alone bool) error {
 	r := w.replica(name)
 	select {
@@ -244,7 +262,8 @@ func (w *world) leader() (*cluster.Replica, error) {
 		if _, _, leader, _ := r.Position(); leader != r.Name() {
 			continue
 		}
-		if _, err := r.ReadFresh(w.t.Context(), consistency.Linearizable, ""); err == nil { // a majority has confirmed it
+		// a majority has confirmed it
+		if _, err := r.ReadFresh(w.t.Context(), consistency.Linearizable, ""); err == nil {
 			return r, nil
 		}
 	}

@@ -1,7 +1,8 @@
 // Command lookupctl shows and changes a cluster of raftlookupd. `lookupctl help` explains its commands.
 //
-// main only passes the command line, the environment and the streams to cmd/lookupctl/ctl, so tests run the same program without a process. The
-// first SIGINT or SIGTERM cancels, and the second one ends the process, because what hangs after a cancel must end too.
+// main only passes the command line, the environment and the streams to cmd/lookupctl/ctl, so tests
+// run the same program without a process. The first SIGINT or SIGTERM cancels, and the second one
+// ends the process, because what hangs after a cancel must end too.
 package main
 
 import (

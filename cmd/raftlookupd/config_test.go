@@ -30,9 +30,11 @@ func TestShowConfig(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := write("r.toml", []byte("tls_cert = '"+write("cert", pair.Cert)+"'\ntls_key = '"+write("key", pair.Key)+"'\n"))
+	file := write("r.toml",
+		[]byte("tls_cert = '"+write("cert", pair.Cert)+"'\ntls_key = '"+write("key", pair.Key)+"'\n"))
 	var out, stderr strings.Builder
-	if err := showConfig([]string{file}, nil, &out, &stderr); err != nil || !strings.Contains(stderr.String(), "has expired") || !strings.Contains(out.String(), "\ntls_key = ") {
+	if err := showConfig([]string{file}, nil, &out, &stderr); err != nil ||
+		!strings.Contains(stderr.String(), "has expired") || !strings.Contains(out.String(), "\ntls_key = ") {
 		t.Errorf("%v, %s\n%s", err, stderr.String(), out.String())
 	}
 	if strings.Contains(out.String(), "PRIVATE") {

@@ -41,7 +41,8 @@ func healthcheck(args, environ []string, out io.Writer) error {
 	}
 	if err := ready(h); err != nil {
 		if !h.Given {
-			err = fmt.Errorf("%w; if the replica has another -http-address, give that here too, or set RAFTLOOKUPD_HTTP_ADDRESS for both", err)
+			err = fmt.Errorf(
+				"%w; if the replica has another -http-address, give that here too, or set RAFTLOOKUPD_HTTP_ADDRESS for both", err)
 		}
 		return fmt.Errorf("healthcheck: %w", err)
 	}
@@ -65,7 +66,9 @@ func ready(h config.Health) error {
 		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(token))
 	}
 	files := certs.Files{CA: h.CA, Cert: h.Cert, Key: h.Key} // read only if the URL, or a redirect, is https
-	resp, err := (&http.Client{Transport: &http.Transport{DialTLSContext: files.DialTLS, DisableKeepAlives: true}}).Do(req)
+	resp, err := (&http.Client{
+		Transport: &http.Transport{DialTLSContext: files.DialTLS, DisableKeepAlives: true},
+	}).Do(req)
 	if err != nil {
 		return fmt.Errorf("%w%s", err, adviceOnTLS(err))
 	}
@@ -76,7 +79,8 @@ func ready(h config.Health) error {
 	case http.StatusOK:
 		return nil
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return fmt.Errorf("%s answers %s: give a token with -token-file, or ask /readyz, which needs none", h.URL, resp.Status)
+		return fmt.Errorf("%s answers %s: give a token with -token-file, or ask /readyz, which needs none",
+			h.URL, resp.Status)
 	}
 	return fmt.Errorf("%s answers %s", h.URL, resp.Status)
 }

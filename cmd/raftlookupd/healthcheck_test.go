@@ -18,8 +18,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// startSecured starts a replica that demands TLS, client certificates and tokens. It returns its address, and the directory of
-// the files ca, cert, key and token.
+// startSecured starts a replica that demands TLS, client certificates and tokens. It returns its
+// address, and the directory of the files ca, cert, key and token.
 func startSecured(t *testing.T) (address, dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -40,12 +40,16 @@ func startSecured(t *testing.T) (address, dir string) {
 	}
 	write("token", []byte("secret\n"))
 	c := config.Default("r1")
-	c.TCPAddress, c.HTTPAddress, c.ClusterAddress, c.GossipAddress = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+	c.TCPAddress, c.HTTPAddress, c.ClusterAddress, c.GossipAddress = "127.0.0.1:0", "127.0.0.1:0",
+		"127.0.0.1:0", "127.0.0.1:0"
 	c.BroadcastAddress, c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "127.0.0.1", "127.0.0.1", "127.0.0.1"
 	c.DataPath = filepath.Join(dir, "data")
-	c.Security.Cert, c.Security.Key, c.Security.CA = write("cert", pair.Cert), write("key", pair.Key), write("ca", root.Cert)
+	c.Security.Cert, c.Security.Key, c.Security.CA = write("cert", pair.Cert), write("key", pair.Key),
+		write("ca", root.Cert)
 	c.Security.Required, c.Security.ClientAuth = "true", "require-verify"
-	c.Security.AuthFile = write("auth.toml", fmt.Appendf(nil, "[[entry]]\nname = \"probe\"\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\n", sha256.Sum256([]byte("secret"))))
+	c.Security.AuthFile = write("auth.toml",
+		fmt.Appendf(nil, "[[entry]]\nname = \"probe\"\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\n",
+			sha256.Sum256([]byte("secret"))))
 	d := daemon.New(c, slog.New(slog.DiscardHandler))
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -75,12 +79,16 @@ func TestHealthcheckOverTLS(t *testing.T) {
 	}{
 		{[]string{ca, cert, key, "https://" + address}, "", ""},
 		{[]string{cert, key, "https://" + address}, "RAFTLOOKUPD_TLS_ROOT_CA_FILE=" + dir + "/ca", ""},
-		{[]string{cert, key, "https://" + address}, "", "; give the CA that signed its certificate with -tls-root-ca-file"},
+		{[]string{cert, key, "https://" + address}, "",
+			"; give the CA that signed its certificate with -tls-root-ca-file"},
 		{[]string{ca, "https://" + address}, "", "certificate required"},
-		{[]string{ca, cert, key, "https://" + strings.Replace(address, "127.0.0.1", "localhost", 1)}, "", "; give the address as the certificate has it"},
-		{[]string{ca, cert, key, "https://" + address + "/cluster/status"}, "", "401 Unauthorized: give a token with -token-file"},
+		{[]string{ca, cert, key, "https://" + strings.Replace(address, "127.0.0.1", "localhost", 1)},
+			"", "; give the address as the certificate has it"},
+		{[]string{ca, cert, key, "https://" + address + "/cluster/status"}, "",
+			"401 Unauthorized: give a token with -token-file"},
 		{[]string{ca, cert, key, "-token-file=" + dir + "/token", "https://" + address + "/cluster/status"}, "", ""},
-		{[]string{ca, cert, key, "-token-file=" + dir + "/token", "http://" + address + "/cluster/status"}, "", ""}, // redirected
+		// redirected
+		{[]string{ca, cert, key, "-token-file=" + dir + "/token", "http://" + address + "/cluster/status"}, "", ""},
 		{[]string{"-token-file=" + dir + "/none", address}, "", "-token-file: "},
 	} {
 		err := healthcheck(c.args, []string{c.env}, nil)

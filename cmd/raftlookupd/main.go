@@ -1,7 +1,8 @@
 // Command raftlookupd is a drop-in replacement for nsqlookupd, NSQ's discovery service, that keeps
 // its registry in a replicated log. Its flags are in -help and in docs/.
 //
-// main reads the configuration, makes the logger, and runs cmd/raftlookupd/daemon until a signal. So tests start the same daemon without a process.
+// main reads the configuration, makes the logger, and runs cmd/raftlookupd/daemon until a signal.
+// So tests start the same daemon without a process.
 //   - Errors are one line on stderr, whatever the log's level is.
 //   - A logging.Buffer writes stderr. main waits up to a second for its last lines, and only main ends the process. What a crash of Go's
 //     runtime prints does not go through the Buffer.

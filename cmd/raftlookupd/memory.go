@@ -11,23 +11,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// heapPercent of the memory limit is for Go's heap. The rest is for the log's pages, which the kernel maps, and for the program.
+// heapPercent of the memory limit is for Go's heap. The rest is for the log's pages, which the
+// kernel maps, and for the program.
 const heapPercent = 85
 
-// limitHeap makes Go collect garbage before the process reaches the memory limit of its control group, unless GOMEMLIMIT is set.
-// Go itself lets the heap grow to twice what lives, whatever the limit.
+// limitHeap makes Go collect garbage before the process reaches the memory limit of its control
+// group, unless GOMEMLIMIT is set. Go itself lets the heap grow to twice what lives, whatever the
+// limit.
 func limitHeap(log *slog.Logger) {
 	if _, set := os.LookupEnv("GOMEMLIMIT"); set {
 		return
 	}
 	if limit := platform.MemoryLimit(); limit < math.MaxInt64 {
 		debug.SetMemoryLimit(limit / 100 * heapPercent)
-		log.Info("the memory limit of this process is that of its control group", "bytes", limit, "heap_percent", heapPercent)
+		log.Info("the memory limit of this process is that of its control group",
+			"bytes", limit, "heap_percent", heapPercent)
 	}
 }
 
-// ballastBytes is how much more garbage Go leaves in a small heap before it collects. Without ballast a replica with few nsqds
-// collects dozens of times a second under many lookups, which takes a tenth of their processor time.
+// ballastBytes is how much more garbage Go leaves in a small heap before it collects. Without
+// ballast a replica with few nsqds collects dozens of times a second under many lookups, which
+// takes a tenth of their processor time.
 const ballastBytes = 16 << 20
 
 // minBallastLimit is the smallest memory limit that leaves room for the ballast. Go counts the
@@ -43,8 +47,9 @@ func newBallast() []byte {
 	return make([]byte, ballastBytes)
 }
 
-// keepBallast keeps memory that nothing uses, until the heap is larger than that. Go collects when the heap has grown by what was
-// alive, so the ballast counts. It takes no real memory, because nothing touches it.
+// keepBallast keeps memory that nothing uses, until the heap is larger than that. Go collects when
+// the heap has grown by what was alive, so the ballast counts. It takes no real memory, because
+// nothing touches it.
 func keepBallast(ballast []byte) {
 	alive := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(alive)

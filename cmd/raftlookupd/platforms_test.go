@@ -20,8 +20,8 @@ type programs struct {
 	emulator []string // command that runs them, empty on their own platform
 }
 
-// TestPrograms runs the released programs of this platform. `make smoke` also runs those for linux/arm64 under QEMU, which takes
-// minutes to compile them once.
+// TestPrograms runs the released programs of this platform. `make smoke` also runs those for
+// linux/arm64 under QEMU, which takes minutes to compile them once.
 func TestPrograms(t *testing.T) {
 	const qemu = "qemu-aarch64-static"
 	t.Run("native", func(t *testing.T) { build(t, runtime.GOOS, runtime.GOARCH).walk(t) })
@@ -43,7 +43,8 @@ func TestPrograms(t *testing.T) {
 func build(t *testing.T, goos, goarch string, emulator ...string) programs {
 	t.Helper()
 	p := programs{t.TempDir(), emulator}
-	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", p.dir+string(filepath.Separator), "../...")
+	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o",
+		p.dir+string(filepath.Separator), "../...")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+goos, "GOARCH="+goarch)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -95,7 +96,8 @@ func (p programs) walk(t *testing.T) {
 		return errors.Join(err, resp.Body.Close())
 	})
 	second, _ := p.start(t, data)
-	if code, err := second.ExitCode(eventually.Soon); code != exitFailed || err != nil || !strings.Contains(second.Tail(1), "in use by another process") {
+	if code, err := second.ExitCode(eventually.Soon); code != exitFailed || err != nil ||
+		!strings.Contains(second.Tail(1), "in use by another process") {
 		t.Errorf("a second process with the same data path: exit code %d, %v, %s", code, err, second.Tail(1))
 	}
 	if err := replica.Interrupt(); err != nil {

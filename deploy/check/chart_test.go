@@ -27,7 +27,8 @@ const chart = deploy + "/helm"
 
 var update = flag.Bool("update", false, "write the manifests that come from the chart")
 
-// render returns what `helm template raftlookupd -n nsq` makes of the chart, by template. Templates that make nothing are absent.
+// render returns what `helm template raftlookupd -n nsq` makes of the chart, by template. Templates
+// that make nothing are absent.
 func render(values chartutil.Values) (map[string]string, error) {
 	c, err := loader.LoadDir(chart)
 	if err != nil {
@@ -111,7 +112,8 @@ func TestManifestsComeFromTheChart(t *testing.T) {
 	}
 }
 
-// valuesFiles returns the sets of values to test: those in the chart's folder ci, where Helm's own tools look too, and the examples.
+// valuesFiles returns the sets of values to test: those in the chart's folder ci, where Helm's own
+// tools look too, and the examples.
 func valuesFiles(t *testing.T) map[string]chartutil.Values {
 	t.Helper()
 	secured, err := securedValues()
@@ -167,7 +169,8 @@ func TestChartArchive(t *testing.T) {
 		t.Errorf("the archive differs from the folder: %v", err)
 	}
 	if c.Metadata.Version != version.Binary || c.Metadata.AppVersion != version.Binary {
-		t.Errorf("Chart.yaml has the versions %s and %s, want %s", c.Metadata.Version, c.Metadata.AppVersion, version.Binary)
+		t.Errorf("Chart.yaml has the versions %s and %s, want %s",
+			c.Metadata.Version, c.Metadata.AppVersion, version.Binary)
 	}
 	if !chartutil.IsCompatibleRange(c.Metadata.KubeVersion, "v1.30.4-gke.1348000") {
 		t.Errorf("Helm refuses the chart for Kubernetes 1.30, because it wants %s", c.Metadata.KubeVersion)
@@ -211,12 +214,15 @@ func TestChartRefusesWhatCannotWork(t *testing.T) {
 // their template changes.
 func TestAddingReplicasRestartsNone(t *testing.T) {
 	three, err := manifestsOf(nil)
-	five, fiveErr := manifestsOf(chartutil.Values{"nsqlookupd": map[string]any{"replicaCount": 5, "bootstrapExpect": 3}})
+	five, fiveErr := manifestsOf(chartutil.Values{
+		"nsqlookupd": map[string]any{"replicaCount": 5, "bootstrapExpect": 3},
+	})
 	if err := errors.Join(err, fiveErr); err != nil {
 		t.Fatal(err)
 	}
 	if *five.set.Spec.Replicas != 5 || !reflect.DeepEqual(three.set.Spec.Template, five.set.Spec.Template) {
-		t.Errorf("the pods of %d replicas differ: %v and %v", *five.set.Spec.Replicas, five.set.Spec.Template, three.set.Spec.Template)
+		t.Errorf("the pods of %d replicas differ: %v and %v",
+			*five.set.Spec.Replicas, five.set.Spec.Template, three.set.Spec.Template)
 	}
 }
 

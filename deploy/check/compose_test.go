@@ -18,7 +18,8 @@ const composeFile = root + "/docker-compose.yml"
 // compose reads compose files as `docker compose` does, one over the other.
 func compose(t *testing.T, files ...string) *types.Project {
 	t.Helper()
-	options, err := cli.NewProjectOptions(append([]string{composeFile}, files...), cli.WithName("check"), cli.WithWorkingDirectory(root),
+	options, err := cli.NewProjectOptions(append([]string{composeFile}, files...), cli.WithName("check"),
+		cli.WithWorkingDirectory(root),
 		cli.WithProfiles([]string{"*"}))
 	if err != nil {
 		t.Fatal(err)
@@ -30,9 +31,11 @@ func compose(t *testing.T, files ...string) *types.Project {
 	return project
 }
 
-// TestComposeFiles holds that the files are valid in each combination that documents name, and that what they mount is there.
+// TestComposeFiles holds that the files are valid in each combination that documents name, and that
+// what they mount is there.
 func TestComposeFiles(t *testing.T) {
-	for _, files := range [][]string{nil, {deploy + "/secure/docker-compose.yml"}, {root + "/examples/monitoring/docker-compose.yml"}} {
+	for _, files := range [][]string{nil, {deploy + "/secure/docker-compose.yml"},
+		{root + "/examples/monitoring/docker-compose.yml"}} {
 		for _, service := range compose(t, files...).Services {
 			for _, v := range service.Volumes {
 				if _, err := os.Stat(v.Source); v.Type == types.VolumeTypeBind && err != nil {

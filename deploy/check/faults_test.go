@@ -16,7 +16,10 @@ import (
 func stopLimit(t *testing.T) time.Duration {
 	t.Helper()
 	var sum time.Duration
-	for file, name := range map[string]string{"cmd/raftlookupd/daemon/daemon.go": "stopLimit", "cmd/raftlookupd/main.go": "flushTimeout"} {
+	for file, name := range map[string]string{
+		"cmd/raftlookupd/daemon/daemon.go": "stopLimit",
+		"cmd/raftlookupd/main.go":          "flushTimeout",
+	} {
 		text, err := os.ReadFile(filepath.Join(root, file))
 		_, value, _ := strings.Cut(string(text), "\nconst "+name+" = ")
 		seconds, _, _ := strings.Cut(value, " * time.Second\n")
@@ -42,7 +45,8 @@ func TestDeployment(t *testing.T) {
 // faults are changes of one line, and a part of the error that each must give.
 var faults = []struct{ file, old, new, want string }{
 	{"systemd/raftlookupd.service", "-data-path=", "-data-paths=", "-data-paths"},
-	{"systemd/raftlookupd.service", "StateDirectory=raftlookupd", "StateDirectory=other", "may write to /var/lib/other only"},
+	{"systemd/raftlookupd.service", "StateDirectory=raftlookupd", "StateDirectory=other",
+		"may write to /var/lib/other only"},
 	{"systemd/raftlookupd.service", "User=raftlookupd", "User=other", "does not make the user other"},
 	{"systemd/raftlookupd.service", "TimeoutStopSec=30", "TimeoutStopSec=23", "a stop takes up to 23s"},
 	{"systemd/raftlookupd.default", "#RAFTLOOKUPD_JOIN=", "#RAFTLOOKUPD_JOINS=", "RAFTLOOKUPD_JOINS: ignored"},
@@ -59,18 +63,22 @@ var faults = []struct{ file, old, new, want string }{
 	{"kubernetes/statefulset.yaml", "- name: POD_IP", "- name: RAFTLOOKUPD_IP", "$(POD_IP) is not expanded"},
 	{"kubernetes/statefulset.yaml", "status.podIP", "status.hostIP", "does not advertise"},
 	{"kubernetes/statefulset.yaml", "mountPath: /data", "mountPath: /tmp", "where no volume is mounted"},
-	{"kubernetes/statefulset.yaml", "terminationGracePeriodSeconds: 40", "terminationGracePeriodSeconds: 28", "a stop takes up to 28s"},
+	{"kubernetes/statefulset.yaml", "terminationGracePeriodSeconds: 40", "terminationGracePeriodSeconds: 28",
+		"a stop takes up to 28s"},
 	{"kubernetes/poddisruptionbudget.yaml", "maxUnavailable: 1", "maxUnavailable: 50%", "lets 2 of 3 replicas go"},
 
 	{"kubernetes/statefulset.yaml", "containerPort: 4162", "containerPort: 4150", "the container has the ports"},
 	{"kubernetes/statefulset.yaml", "port: http", "port: tcp", "a probe does not ask"},
 	{"kubernetes/services.yaml", "port: 4161", "port: 80", "port 80/TCP leads to http"},
-	{"kubernetes/services.yaml", "publishNotReadyAddresses: true", "publishNotReadyAddresses: false", "raftlookupd-peers: want only"},
+	{"kubernetes/services.yaml", "publishNotReadyAddresses: true", "publishNotReadyAddresses: false",
+		"raftlookupd-peers: want only"},
 	{"kubernetes/networkpolicy.yaml", "port: http", "port: http\n    - port: cluster", "the NetworkPolicy opens"},
 	{"kubernetes/networkpolicy.yaml", "      protocol: UDP\n", "", "the NetworkPolicy opens"},
 
-	{"kubernetes/services.yaml", "  selector:\n    app.kubernetes.io/name: raftlookupd", "  selector:\n    app.kubernetes.io/name: other", "does not select the pods"},
-	{"kubernetes/poddisruptionbudget.yaml", "      app.kubernetes.io/name: raftlookupd", "      app: raftlookupd", "does not select the pods"},
+	{"kubernetes/services.yaml", "  selector:\n    app.kubernetes.io/name: raftlookupd",
+		"  selector:\n    app.kubernetes.io/name: other", "does not select the pods"},
+	{"kubernetes/poddisruptionbudget.yaml", "      app.kubernetes.io/name: raftlookupd",
+		"      app: raftlookupd", "does not select the pods"},
 	{"kubernetes/statefulset.yaml", "runAsNonRoot: true", "runAsNonRoot: false", "runAsNonRoot"},
 	{"kubernetes/statefulset.yaml", "drop: [ALL]", "drop: [NET_RAW]", "unrestricted capabilities"},
 }
@@ -79,14 +87,16 @@ func TestFaultsAreFound(t *testing.T) {
 	stops := stopLimit(t)
 	for _, f := range faults {
 		dir := t.TempDir()
-		if err := errors.Join(os.CopyFS(dir+"/systemd", os.DirFS(deploy+"/systemd")), os.CopyFS(dir+"/kubernetes", os.DirFS(deploy+"/kubernetes"))); err != nil {
+		if err := errors.Join(os.CopyFS(dir+"/systemd", os.DirFS(deploy+"/systemd")),
+			os.CopyFS(dir+"/kubernetes", os.DirFS(deploy+"/kubernetes"))); err != nil {
 			t.Fatal(err)
 		}
 		text, err := os.ReadFile(filepath.Join(dir, f.file))
 		if err != nil || !strings.Contains(string(text), f.old) {
 			t.Fatalf("%s lacks %q: %v", f.file, f.old, err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, f.file), []byte(strings.Replace(string(text), f.old, f.new, 1)), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, f.file), []byte(strings.Replace(string(text), f.old, f.new, 1)),
+			0o600); err != nil {
 			t.Fatal(err)
 		}
 		if err := check(dir, stops); err == nil || !strings.Contains(err.Error(), f.want) {
@@ -97,7 +107,8 @@ func TestFaultsAreFound(t *testing.T) {
 
 // TestKustomize builds deploy/kubernetes as `kubectl apply -k` does.
 func TestKustomize(t *testing.T) {
-	if _, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), deploy+"/kubernetes"); err != nil {
+	if _, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(),
+		deploy+"/kubernetes"); err != nil {
 		t.Error(err)
 	}
 }

@@ -41,9 +41,12 @@ func (m manifests) check(stops time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(m.checkFormation(program), m.checkPorts(program), m.checkSelectors(), m.checkEnds(stops), m.checkFiles(env), m.checkMonitor(),
+	return errors.Join(m.checkFormation(program), m.checkPorts(program), m.checkSelectors(),
+		m.checkEnds(stops), m.checkFiles(env), m.checkMonitor(),
 		checkRestricted(pod), m.checkBackup(),
-		unless(slices.ContainsFunc(c.VolumeMounts, func(v corev1.VolumeMount) bool { return v.MountPath == program.DataPath }),
+		unless(slices.ContainsFunc(c.VolumeMounts, func(v corev1.VolumeMount) bool {
+			return v.MountPath == program.DataPath
+		}),
 			"-data-path is %s, where no volume is mounted", program.DataPath))
 }
 
@@ -60,7 +63,11 @@ func checkRestricted(pod corev1.PodTemplateSpec) error {
 
 // commandLine returns flags and environment of the pod with that number, as the kubelet fills them in.
 func (m manifests) commandLine(number int) (args, env []string) {
-	fields := map[string]string{"metadata.name": fmt.Sprintf("%s-%d", m.set.Name, number), "metadata.namespace": "nsq", "status.podIP": "127.0.0.1"}
+	fields := map[string]string{
+		"metadata.name":      fmt.Sprintf("%s-%d", m.set.Name, number),
+		"metadata.namespace": "nsq",
+		"status.podIP":       "127.0.0.1",
+	}
 	c := m.set.Spec.Template.Spec.Containers[0]
 	var fill []string
 	for _, e := range c.Env {
@@ -98,18 +105,26 @@ func (m manifests) checkFormation(program config.Config) error {
 			"the PodDisruptionBudget lets %d of %d replicas go: want some, and a majority left", gone, replicas))
 	}
 	return errors.Join(err,
-		unless(program.BootstrapExpect == replicas, "-bootstrap-expect is %d, but there are %d replicas", program.BootstrapExpect, replicas),
+		unless(program.BootstrapExpect == replicas, "-bootstrap-expect is %d, but there are %d replicas",
+			program.BootstrapExpect, replicas),
 		unless(slices.Equal(program.Join, seeds), "-join is %q, but the first replicas are %q", program.Join, seeds),
-		unless(program.BroadcastAddress == announced, "-broadcast-address is %s, but with -without-quorum=%s it must be %s",
+		unless(program.BroadcastAddress == announced,
+			"-broadcast-address is %s, but with -without-quorum=%s it must be %s",
 			program.BroadcastAddress, program.Reads.WithoutQuorum, announced),
-		unless(program.ClusterAdvertiseAddress == "127.0.0.1" && program.GossipAdvertiseAddress == "127.0.0.1", "a replica does not advertise its pod's address"))
+		unless(program.ClusterAdvertiseAddress == "127.0.0.1" && program.GossipAdvertiseAddress == "127.0.0.1",
+			"a replica does not advertise its pod's address"))
 }
 
 // checkPorts compares the program's ports with those of the container, and these with what names them.
 func (m manifests) checkPorts(program config.Config) error {
 	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
-	want := map[string]string{"tcp": port(program.TCPAddress) + "/TCP", "http": port(program.HTTPAddress) + "/TCP",
-		"cluster": port(program.ClusterAddress) + "/TCP", "gossip": port(program.GossipAddress) + "/TCP", "gossip-udp": port(program.GossipAddress) + "/UDP"}
+	want := map[string]string{
+		"tcp":        port(program.TCPAddress) + "/TCP",
+		"http":       port(program.HTTPAddress) + "/TCP",
+		"cluster":    port(program.ClusterAddress) + "/TCP",
+		"gossip":     port(program.GossipAddress) + "/TCP",
+		"gossip-udp": port(program.GossipAddress) + "/UDP",
+	}
 	c := m.set.Spec.Template.Spec.Containers[0]
 	has := map[string]string{}
 	for _, p := range c.Ports {
@@ -122,19 +137,23 @@ func (m manifests) checkPorts(program config.Config) error {
 	}
 	for _, s := range m.services {
 		peers := s.Name == m.set.Spec.ServiceName
-		err = errors.Join(err, unless(peers == (s.Spec.ClusterIP == corev1.ClusterIPNone) && peers == s.Spec.PublishNotReadyAddresses,
-			"Service %s: want only the one that names the replicas to be headless, and to have those that are not ready", s.Name),
-			unless(!peers || len(s.Spec.Ports) == len(want), "Service %s has %d ports, but the program %d", s.Name, len(s.Spec.Ports), len(want)))
+		err = errors.Join(err,
+			unless(peers == (s.Spec.ClusterIP == corev1.ClusterIPNone) && peers == s.Spec.PublishNotReadyAddresses,
+				"Service %s: want only the one that names the replicas to be headless, and to have those that are not ready", s.Name),
+			unless(!peers || len(s.Spec.Ports) == len(want), "Service %s has %d ports, but the program %d",
+				s.Name, len(s.Spec.Ports), len(want)))
 		for _, p := range s.Spec.Ports {
 			at := fmt.Sprintf("%d/%s", p.Port, orTCP(p.Protocol))
-			err = errors.Join(err, unless(want[p.TargetPort.String()] == at, "Service %s: port %s leads to %s", s.Name, at, p.TargetPort.String()))
+			err = errors.Join(err, unless(want[p.TargetPort.String()] == at, "Service %s: port %s leads to %s",
+				s.Name, at, p.TargetPort.String()))
 			if !peers {
 				open[p.Name+"/"+orTCP(p.Protocol)] = true
 			}
 		}
 	}
 	for _, probe := range []*corev1.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
-		err = errors.Join(err, unless(probe != nil && probe.HTTPGet != nil && probe.HTTPGet.Port.String() == "http", "a probe does not ask the port http"))
+		err = errors.Join(err, unless(probe != nil && probe.HTTPGet != nil && probe.HTTPGet.Port.String() == "http",
+			"a probe does not ask the port http"))
 	}
 	if m.network == nil {
 		return err
@@ -146,7 +165,8 @@ func (m manifests) checkPorts(program config.Config) error {
 			opened[name] = opened[name] || len(rule.From) == 0
 		}
 	}
-	return errors.Join(err, unless(maps.Equal(opened, open), "the NetworkPolicy opens (true: to everybody) %v, want %v", opened, open))
+	return errors.Join(err,
+		unless(maps.Equal(opened, open), "the NetworkPolicy opens (true: to everybody) %v, want %v", opened, open))
 }
 
 // orTCP returns the protocol of a port, which is TCP unless the manifest says otherwise.
@@ -174,18 +194,22 @@ func (m manifests) checkSelectors() (err error) {
 	}
 	for _, s := range all {
 		selector, bad := metav1.LabelSelectorAsSelector(s)
-		err = errors.Join(err, bad, unless(bad != nil || !selector.Empty() && selector.Matches(labels.Set(m.set.Spec.Template.Labels)),
-			"the selector %s does not select the pods", metav1.FormatLabelSelector(s)))
+		err = errors.Join(err, bad,
+			unless(bad != nil || !selector.Empty() && selector.Matches(labels.Set(m.set.Spec.Template.Labels)),
+				"the selector %s does not select the pods", metav1.FormatLabelSelector(s)))
 	}
 	return err
 }
 
-// checkFiles returns an error for each file in the environment that no volume has, and for certificates that clients refuse.
+// checkFiles returns an error for each file in the environment that no volume has, and for
+// certificates that clients refuse.
 func (m manifests) checkFiles(env []string) (err error) {
 	pod := m.set.Spec.Template.Spec
 	for _, setting := range env {
 		_, file, _ := strings.Cut(setting, "=")
-		mounted := slices.ContainsFunc(pod.Containers[0].VolumeMounts, func(v corev1.VolumeMount) bool { return v.MountPath == path.Dir(file) })
+		mounted := slices.ContainsFunc(pod.Containers[0].VolumeMounts, func(v corev1.VolumeMount) bool {
+			return v.MountPath == path.Dir(file)
+		})
 		err = errors.Join(err, unless(!strings.HasPrefix(file, "/") || mounted, "%s is in no volume", setting))
 	}
 	if len(m.certs) > 0 {
@@ -202,9 +226,11 @@ func (m manifests) checkMonitor() (err error) {
 	selector, err := metav1.LabelSelectorAsSelector(&m.monitor.Spec.Selector)
 	for _, s := range m.services {
 		selected := err == nil && selector.Matches(labels.Set(s.Labels))
-		err = errors.Join(err, unless(selected == (s.Name == m.set.Spec.ServiceName), "the ServiceMonitor selects Service %s: %v", s.Name, selected))
+		err = errors.Join(err, unless(selected == (s.Name == m.set.Spec.ServiceName),
+			"the ServiceMonitor selects Service %s: %v", s.Name, selected))
 	}
-	return errors.Join(err, unless(len(m.monitor.Spec.Endpoints) == 1 && m.monitor.Spec.Endpoints[0].Port == "http", "the ServiceMonitor does not ask the port http"))
+	return errors.Join(err, unless(len(m.monitor.Spec.Endpoints) == 1 && m.monitor.Spec.Endpoints[0].Port == "http",
+		"the ServiceMonitor does not ask the port http"))
 }
 
 // checkEnds compares the time that Kubernetes gives a pod to end with what it needs.
@@ -213,6 +239,7 @@ func (m manifests) checkEnds(stops time.Duration) error {
 	if l := pod.Containers[0].Lifecycle; l != nil && l.PreStop != nil && l.PreStop.Sleep != nil {
 		stops += time.Duration(l.PreStop.Sleep.Seconds) * time.Second
 	}
-	grace := time.Duration(ptr.Deref(pod.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds)) * time.Second
+	grace := time.Duration(ptr.Deref(pod.TerminationGracePeriodSeconds,
+		corev1.DefaultTerminationGracePeriodSeconds)) * time.Second
 	return unless(grace > stops, "terminationGracePeriodSeconds is %v, but a stop takes up to %v", grace, stops)
 }

@@ -52,7 +52,8 @@ func readManifests(dir string) (manifests, error) {
 // addAll adds the documents of a file.
 func (m *manifests) addAll(file string, text []byte) (err error) {
 	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{appsv1.AddToScheme, batchv1.AddToScheme, corev1.AddToScheme, networkingv1.AddToScheme,
+	for _, add := range []func(*runtime.Scheme) error{appsv1.AddToScheme, batchv1.AddToScheme,
+		corev1.AddToScheme, networkingv1.AddToScheme,
 		policyv1.AddToScheme, certmanager.AddToScheme, monitoring.AddToScheme} {
 		err = errors.Join(err, add(scheme))
 	}

@@ -29,8 +29,8 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// TestGrafanaKnowsTheDashboard reads the dashboard as Grafana's own library does. That one also wants every option that has a
-// default.
+// TestGrafanaKnowsTheDashboard reads the dashboard as Grafana's own library does. That one also
+// wants every option that has a default.
 func TestGrafanaKnowsTheDashboard(t *testing.T) {
 	plugins.RegisterDefaultPlugins()
 	text, err := os.ReadFile(deploy + "/monitoring/dashboard.json")
@@ -71,11 +71,14 @@ func TestPodMonitorFindsTheReplicas(t *testing.T) {
 		t.Fatal(err)
 	}
 	pod := m.set.Spec.Template
-	if s, err := metav1.LabelSelectorAsSelector(&monitor.Spec.Selector); err != nil || !s.Matches(labels.Set(pod.Labels)) {
+	if s, err := metav1.LabelSelectorAsSelector(&monitor.Spec.Selector); err != nil ||
+		!s.Matches(labels.Set(pod.Labels)) {
 		t.Errorf("it does not select the pods: %v", err)
 	}
 	for _, e := range monitor.Spec.PodMetricsEndpoints {
-		if !slices.ContainsFunc(pod.Spec.Containers[0].Ports, func(p corev1.ContainerPort) bool { return p.Name == e.Port && p.ContainerPort == 4161 }) {
+		if !slices.ContainsFunc(pod.Spec.Containers[0].Ports, func(p corev1.ContainerPort) bool {
+			return p.Name == e.Port && p.ContainerPort == 4161
+		}) {
 			t.Errorf("port %s is not that of HTTP", e.Port)
 		}
 	}

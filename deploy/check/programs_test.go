@@ -59,11 +59,14 @@ func start(t *testing.T, bin string, args, env []string, gossip ...string) *repl
 	t.Helper()
 	at := addresses(t, 4)
 	if len(gossip) > 0 {
-		args = append(slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-join=") }), "-join="+strings.Join(gossip, ","))
+		args = append(slices.DeleteFunc(args, func(arg string) bool {
+			return strings.HasPrefix(arg, "-join=")
+		}), "-join="+strings.Join(gossip, ","))
 		at[3] = gossip[0]
 	}
-	cmd := exec.Command(bin, append(args, "-tcp-address="+at[0], "-http-address="+at[1], "-cluster-address="+at[2], "-gossip-address="+at[3],
-		"-broadcast-address=127.0.0.1", "-data-path="+filepath.Join(t.TempDir(), "data"))...)
+	cmd := exec.Command(bin,
+		append(args, "-tcp-address="+at[0], "-http-address="+at[1], "-cluster-address="+at[2], "-gossip-address="+at[3],
+			"-broadcast-address=127.0.0.1", "-data-path="+filepath.Join(t.TempDir(), "data"))...)
 	cmd.Dir, cmd.Env = t.TempDir(), append(subprocess.Environ(), env...)
 	p, err := subprocess.StartLogged("raftlookupd", cmd)
 	if err != nil {
@@ -122,8 +125,8 @@ func theUnit(t *testing.T) unit {
 	return u
 }
 
-// TestUnitStarts also compares exit codes with the one after which systemd does not try again: that of wrong settings and files, and
-// that of a crash.
+// TestUnitStarts also compares exit codes with the one after which systemd does not try again: that
+// of wrong settings and files, and that of a crash.
 func TestUnitStarts(t *testing.T) {
 	t.Parallel()
 	u := theUnit(t)
@@ -134,8 +137,10 @@ func TestUnitStarts(t *testing.T) {
 	if err := os.WriteFile(broken, []byte("["), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, wrong := range []string{"LOG_LEVEL=loud", "CONFIG=" + broken, "AUTH_FILE=" + broken, "NETWORKS_FILE=" + broken, "GOSSIP_KEY_FILE=" + broken} {
-		code, err := start(t, raftlookupd, u.args(), append(u["Environment"], "RAFTLOOKUPD_"+wrong)).ExitCode(eventually.Soon)
+	for _, wrong := range []string{"LOG_LEVEL=loud", "CONFIG=" + broken, "AUTH_FILE=" + broken,
+		"NETWORKS_FILE=" + broken, "GOSSIP_KEY_FILE=" + broken} {
+		code, err := start(t, raftlookupd, u.args(),
+			append(u["Environment"], "RAFTLOOKUPD_"+wrong)).ExitCode(eventually.Soon)
 		if want := u["RestartPreventExitStatus"][0]; err != nil || fmt.Sprint(code) != want {
 			t.Errorf("%s: exit code %d, %v; want %s", wrong, code, err, want)
 		}
@@ -144,7 +149,8 @@ func TestUnitStarts(t *testing.T) {
 	r.answers(t, "/readyz")
 	err := r.Cmd.Process.Signal(syscall.SIGABRT) // ends it as a panic does
 	code, exitErr := r.ExitCode(eventually.Soon)
-	if err := errors.Join(err, exitErr); err != nil || code == 0 || fmt.Sprint(code) == u["RestartPreventExitStatus"][0] {
+	if err := errors.Join(err, exitErr); err != nil || code == 0 ||
+		fmt.Sprint(code) == u["RestartPreventExitStatus"][0] {
 		t.Errorf("a crash: exit code %d, %v, after which systemd does not restart it", code, err)
 	}
 }

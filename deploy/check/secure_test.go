@@ -27,7 +27,8 @@ import (
 // secured is the command line of a replica in one of the variants of deploy/secure.
 type secured struct{ args, env []string }
 
-// variants returns the command lines of all variants in a copy of the folder deploy, and what is wrong with their files.
+// variants returns the command lines of all variants in a copy of the folder deploy, and what is
+// wrong with their files.
 func variants(dir string, stops time.Duration) (map[string]secured, error) {
 	all := map[string]secured{}
 	var errs [3]error
@@ -68,7 +69,8 @@ func securedPod(dir string, stops time.Duration) (s secured, err error) {
 	return s, m.check(stops)
 }
 
-// checkCertificates compares the names for which cert-manager makes the replicas' certificate with those that clients use.
+// checkCertificates compares the names for which cert-manager makes the replicas' certificate with
+// those that clients use.
 func checkCertificates(m manifests, pod corev1.PodSpec) (err error) {
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Secret != nil })
 	if i < 0 {
@@ -127,13 +129,16 @@ func checkSecure(dir string, stops time.Duration) error {
 			continue
 		}
 		s := program.Security
-		err = errors.Join(err, unless(s.Cert != "" && s.CA != "" && s.Required == "true" && path.Base(s.AuthFile) == "auth.toml" && s.MaxConnections*s.MaxTopics > 0,
-			"%s: want TLS, the auth file and limits, not %+v", name, s))
+		err = errors.Join(err,
+			unless(s.Cert != "" && s.CA != "" && s.Required == "true" && path.Base(s.AuthFile) == "auth.toml" &&
+				s.MaxConnections*s.MaxTopics > 0,
+				"%s: want TLS, the auth file and limits, not %+v", name, s))
 		s.Cert, s.Key, s.CA, s.AuthFile = "", "", "", ""
 		if first.Required == "" {
 			first = s
 		}
-		err = errors.Join(err, unless(fmt.Sprint(s) == fmt.Sprint(first), "%s has other limits than another variant: %+v and %+v", name, s, first))
+		err = errors.Join(err, unless(fmt.Sprint(s) == fmt.Sprint(first),
+			"%s has other limits than another variant: %+v and %+v", name, s, first))
 	}
 	return err
 }
@@ -146,9 +151,11 @@ func TestSecuredVariants(t *testing.T) {
 	for _, f := range []struct{ file, old, new, want string }{
 		{"secure/systemd.conf", "RAFTLOOKUPD_TLS_CERT=", "RAFTLOOKUPD_TLS_CERTS=", "RAFTLOOKUPD_TLS_CERTS"},
 		{"secure/systemd.conf", "MAX_TOPICS=10000", "MAX_TOPICS=1000", "other limits"},
-		{"secure/docker-compose.yml", `RAFTLOOKUPD_TLS_REQUIRED: "true"`, `RAFTLOOKUPD_TLS_REQUIRED: "false"`, "compose: want TLS"},
+		{"secure/docker-compose.yml", `RAFTLOOKUPD_TLS_REQUIRED: "true"`, `RAFTLOOKUPD_TLS_REQUIRED: "false"`,
+			"compose: want TLS"},
 		{"secure/kubernetes.yaml", "mountPath: /certs", "mountPath: /other", "/certs/tls.crt is in no volume"},
-		{"secure/kubernetes.yaml", "secretName: raftlookupd-tls\n          defaultMode", "secretName: other\n          defaultMode", "no Certificate makes the secret other"},
+		{"secure/kubernetes.yaml", "secretName: raftlookupd-tls\n          defaultMode",
+			"secretName: other\n          defaultMode", "no Certificate makes the secret other"},
 		{"secure/kubernetes.yaml", `"*.raftlookupd-peers`, `"*.raftlookupd`, "raftlookupd-2.raftlookupd-peers.nsq.svc"},
 		{"secure/kubernetes.yaml", "dnsNames:", "dnsName:", "dnsName"},
 	} {
@@ -160,7 +167,8 @@ func TestSecuredVariants(t *testing.T) {
 		text, readErr := os.ReadFile(filepath.Join(dir, f.file))
 		if err := errors.Join(err, readErr, unless(strings.Contains(string(text), f.old), "%s lacks %s", f.file, f.old),
 			os.WriteFile(filepath.Join(dir, "../docker-compose.yml"), compose, 0o600),
-			os.WriteFile(filepath.Join(dir, f.file), []byte(strings.Replace(string(text), f.old, f.new, 1)), 0o600)); err != nil {
+			os.WriteFile(filepath.Join(dir, f.file), []byte(strings.Replace(string(text), f.old, f.new, 1)),
+				0o600)); err != nil {
 			t.Fatal(err)
 		}
 		if err := checkSecure(dir, stops); err == nil || !strings.Contains(err.Error(), f.want) {
@@ -183,8 +191,8 @@ func TestComposeUnderstandsTheSecuredFile(t *testing.T) {
 	}
 }
 
-// TestSecuredVariantsStart starts each variant's command line with files of its own. Everybody may read, and only the certificate of
-// an operator allows a change.
+// TestSecuredVariantsStart starts each variant's command line with files of its own. Everybody may
+// read, and only the certificate of an operator allows a change.
 func TestSecuredVariantsStart(t *testing.T) {
 	t.Parallel()
 	all, err := variants(deploy, stopLimit(t))
@@ -207,7 +215,12 @@ func TestSecuredVariantsStart(t *testing.T) {
 			{nil, http.MethodPost, "/topic/create?topic=t", http.StatusUnauthorized},
 			{[]tls.Certificate{operator}, http.MethodPost, "/topic/create?topic=t", http.StatusOK},
 		} {
-			client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted, Certificates: c.certificates}, DisableKeepAlives: true}}
+			client := &http.Client{
+				Transport: &http.Transport{
+					TLSClientConfig:   &tls.Config{RootCAs: trusted, Certificates: c.certificates},
+					DisableKeepAlives: true,
+				},
+			}
 			request, err := http.NewRequest(c.method, "http://"+r.http+c.path, nil) // which is redirected to HTTPS
 			if err != nil {
 				t.Fatal(err)
@@ -232,15 +245,25 @@ func credentials(t *testing.T) (files []string, trusted *x509.CertPool, operator
 	if err := errors.Join(rulesErr, err); err != nil {
 		t.Fatal(err)
 	}
-	server, serverErr := ca.Issue(certs.Leaf{Name: "r1", Hosts: []string{"127.0.0.1", certs.RoleOf("raftlookupd")}}, time.Now())
+	server, serverErr := ca.Issue(certs.Leaf{
+		Name:  "r1",
+		Hosts: []string{"127.0.0.1", certs.RoleOf("raftlookupd")},
+	}, time.Now())
 	admin, adminErr := ca.Issue(certs.Leaf{Name: "admin"}, time.Now())
 	operator, err = tls.X509KeyPair(admin.Cert, admin.Key)
 	if err := errors.Join(serverErr, adminErr, err); err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	for setting, text := range map[string][]byte{"TLS_CERT": server.Cert, "TLS_KEY": server.Key, "TLS_ROOT_CA_FILE": authority.Cert, "AUTH_FILE": rules,
-		"CLUSTER_TLS_CERT": server.Cert, "CLUSTER_TLS_KEY": server.Key, "CLUSTER_TLS_CA": authority.Cert} {
+	for setting, text := range map[string][]byte{
+		"TLS_CERT":         server.Cert,
+		"TLS_KEY":          server.Key,
+		"TLS_ROOT_CA_FILE": authority.Cert,
+		"AUTH_FILE":        rules,
+		"CLUSTER_TLS_CERT": server.Cert,
+		"CLUSTER_TLS_KEY":  server.Key,
+		"CLUSTER_TLS_CA":   authority.Cert,
+	} {
 		file := filepath.Join(dir, setting)
 		if err := os.WriteFile(file, text, 0o600); err != nil {
 			t.Fatal(err)

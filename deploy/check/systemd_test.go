@@ -37,7 +37,8 @@ func installed(t *testing.T) string {
 	}
 	path := filepath.Join(t.TempDir(), "raftlookupd.service")
 	dropIn, err := os.ReadFile(deploy + "/secure/systemd.conf")
-	if err := errors.Join(err, os.Mkdir(path+".d", 0o700), os.WriteFile(path+".d/secure.conf", dropIn, 0o600)); err != nil {
+	if err := errors.Join(err, os.Mkdir(path+".d", 0o700),
+		os.WriteFile(path+".d/secure.conf", dropIn, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	text = bytes.Replace(text, []byte("/usr/local/bin/raftlookupd"), []byte(raftlookupd), 1)
@@ -55,7 +56,8 @@ func TestSystemdUnderstandsTheUnit(t *testing.T) {
 	if err != nil || bytes.Contains(out, []byte("raftlookupd")) {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 	}
-	out, err = exec.Command("systemd-analyze", "security", "--offline=true", "--threshold="+mostExposed, installed(t)).CombinedOutput()
+	out, err = exec.Command("systemd-analyze", "security", "--offline=true", "--threshold="+mostExposed,
+		installed(t)).CombinedOutput()
 	if err != nil {
 		t.Errorf("systemd-analyze security: %v\n%s", err, out)
 	}
@@ -84,7 +86,8 @@ func TestSystemCallsAreAllowed(t *testing.T) {
 	}
 	trace := filepath.Join(t.TempDir(), "trace")
 	// -D: the traced process is this one's child, and gets its signals.
-	p := start(t, "strace", append([]string{"-D", "-f", "-c", "-S", "name", "-U", "name", "-o", trace, raftlookupd}, theUnit(t).args()...), nil)
+	p := start(t, "strace", append([]string{"-D", "-f", "-c", "-S", "name", "-U", "name", "-o", trace, raftlookupd},
+		theUnit(t).args()...), nil)
 	p.answers(t, "/readyz")
 	resp, err := http.Post("http://"+p.http+"/topic/create?topic=a", "", nil)
 	if err != nil {

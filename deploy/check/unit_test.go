@@ -50,12 +50,15 @@ func checkSystemd(dir string, stops time.Duration) error {
 	state, user := "/var/lib/"+u["StateDirectory"][0], u["User"][0]
 	timeout, timeoutErr := time.ParseDuration(u["TimeoutStopSec"][0] + "s")
 	return errors.Join(usersErr, settingsErr, parseErr, timeoutErr,
-		unless(parseErr != nil || c.DataPath == state, "-data-path is %s, but the unit may write to %s only", c.DataPath, state),
-		unless(slices.Contains(strings.Fields(string(users)), user), "raftlookupd.sysusers does not make the user %s", user),
+		unless(parseErr != nil || c.DataPath == state, "-data-path is %s, but the unit may write to %s only",
+			c.DataPath, state),
+		unless(slices.Contains(strings.Fields(string(users)), user), "raftlookupd.sysusers does not make the user %s",
+			user),
 		unless(timeout > stops, "TimeoutStopSec is %v, but a stop takes up to %v", timeout, stops))
 }
 
-// parsed returns the settings of a replica. It returns an error if one of them is ignored, which the program itself only warns of.
+// parsed returns the settings of a replica. It returns an error if one of them is ignored, which
+// the program itself only warns of.
 func parsed(args, env []string) (config.Config, error) {
 	c, err := config.Parse(args, env, io.Discard)
 	for _, warning := range c.Log.Warnings {
@@ -64,14 +67,15 @@ func parsed(args, env []string) (config.Config, error) {
 	return c, err
 }
 
-// readSettings returns the variables of an EnvironmentFile, with those that are commented out. The file that one of them names is on no
-// machine yet, so the documented example takes its place.
+// readSettings returns the variables of an EnvironmentFile, with those that are commented out. The
+// file that one of them names is on no machine yet, so the documented example takes its place.
 func readSettings(path string) ([]string, error) {
 	text, err := os.ReadFile(path)
 	var settings []string
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimPrefix(strings.TrimSpace(line), "#"); strings.HasPrefix(line, "RAFTLOOKUPD_") {
-			settings = append(settings, strings.Replace(line, "=/etc/raftlookupd.toml", "="+root+"/docs/raftlookupd.example.toml", 1))
+			settings = append(settings,
+				strings.Replace(line, "=/etc/raftlookupd.toml", "="+root+"/docs/raftlookupd.example.toml", 1))
 		}
 	}
 	return settings, err

@@ -148,7 +148,8 @@ func licences(modules []module) []byte {
 	var b bytes.Buffer
 	b.WriteString("raftlookupd and lookupctl contain code of these projects.\n")
 	for _, m := range modules {
-		fmt.Fprintf(&b, "\n%s\n%s %s\nLicence: %s\nSource: %s\n", strings.Repeat("=", 80), m.Path, m.Version, strings.Join(m.ids, ", "), m.source())
+		fmt.Fprintf(&b, "\n%s\n%s %s\nLicence: %s\nSource: %s\n",
+			strings.Repeat("=", 80), m.Path, m.Version, strings.Join(m.ids, ", "), m.source())
 		names := slices.SortedFunc(maps.Keys(m.files), func(a, b string) int {
 			return cmp.Or(cmp.Compare(strings.Count(a, "/"), strings.Count(b, "/")), cmp.Compare(a, b))
 		})

@@ -14,8 +14,15 @@ import (
 // pack makes a package of what Make has staged in work, as nfpm.yaml says. The format is deb or rpm.
 func (r Release) pack(work, arch, format string) error {
 	here := filepath.Join(r.Root, "deploy/release")
-	values := map[string]string{"VERSION": r.Version, "ARCH": arch, "WORK": work, "PROGRAMS": filepath.Join(work, "linux-"+arch)}
-	config, err := nfpm.ParseFileWithEnvMapping(filepath.Join(here, "nfpm.yaml"), func(name string) string { return values[name] })
+	values := map[string]string{
+		"VERSION":  r.Version,
+		"ARCH":     arch,
+		"WORK":     work,
+		"PROGRAMS": filepath.Join(work, "linux-"+arch),
+	}
+	config, err := nfpm.ParseFileWithEnvMapping(filepath.Join(here, "nfpm.yaml"), func(name string) string {
+		return values[name]
+	})
 	if err != nil {
 		return fmt.Errorf("nfpm.yaml: %w", err)
 	}

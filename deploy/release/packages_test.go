@@ -45,8 +45,10 @@ func TestPackages(t *testing.T) {
 	for _, format := range []string{"deb", "rpm"} {
 		t.Run(format, func(t *testing.T) {
 			// The machine changes nothing in the folder. It ends with the script, and with the same exit code.
-			run(t, "systemd-nspawn", "--directory="+debian, "--volatile=overlay", "--private-network", "--register=no", "--keep-unit",
-				"--bind-ro="+first+":/v0.1.0", "--bind-ro="+now+":/now", "--bind-ro="+next+":/next", "--bind-ro="+script+":/test.sh",
+			run(t, "systemd-nspawn", "--directory="+debian, "--volatile=overlay", "--private-network",
+				"--register=no", "--keep-unit",
+				"--bind-ro="+first+":/v0.1.0", "--bind-ro="+now+":/now", "--bind-ro="+next+":/next",
+				"--bind-ro="+script+":/test.sh",
 				"--boot", "systemd.show_status=no", "systemd.run=timeout 200 bash /test.sh "+format)
 		})
 	}

@@ -24,7 +24,8 @@ func (t Target) String() string { return t.OS + "/" + t.Arch }
 
 // Targets returns the platforms for which NSQ is released.
 func Targets() []Target {
-	return []Target{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "amd64"}, {"darwin", "arm64"}, {"freebsd", "amd64"}, {"windows", "amd64"}}
+	return []Target{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "amd64"}, {"darwin", "arm64"},
+		{"freebsd", "amd64"}, {"windows", "amd64"}}
 }
 
 // Release is what a release is made from.
@@ -59,7 +60,9 @@ func (r Release) Make() error {
 		folders := []string{programs, filepath.Join(work, "common")}
 		if t.OS == "linux" {
 			folders = append(folders, filepath.Join(work, "linux"))
-			packs = append(packs, func() error { return r.pack(work, t.Arch, "deb") }, func() error { return r.pack(work, t.Arch, "rpm") })
+			packs = append(packs, func() error {
+				return r.pack(work, t.Arch, "deb")
+			}, func() error { return r.pack(work, t.Arch, "rpm") })
 		}
 		packs = append(packs, func() error { return r.archive(t, folders) })
 	}
@@ -87,8 +90,8 @@ func atOnce(tasks []func() error) error {
 	return errors.Join(errs...)
 }
 
-// stage writes the files that go with the programs of every platform to work/common, those for Linux to work/linux, and those for packages
-// to work/packaged. It also writes the SBOM.
+// stage writes the files that go with the programs of every platform to work/common, those for
+// Linux to work/linux, and those for packages to work/packaged. It also writes the SBOM.
 func (r Release) stage(work string) error {
 	modules, err := r.modules()
 	if err != nil {
@@ -120,11 +123,13 @@ func (r Release) stage(work string) error {
 			}
 		}
 	}
-	return errors.Join(write(filepath.Join(work, "common/THIRD-PARTY-LICENSES.txt"), licences(modules)), r.writeSBOM(modules),
+	return errors.Join(write(filepath.Join(work, "common/THIRD-PARTY-LICENSES.txt"), licences(modules)),
+		r.writeSBOM(modules),
 		r.stageDocuments(work), r.stageCompletions(work))
 }
 
-// stageDocuments writes the documents of archives beside the other files, and those of packages to work/packaged/documents.
+// stageDocuments writes the documents of archives beside the other files, and those of packages to
+// work/packaged/documents.
 func (r Release) stageDocuments(work string) error {
 	archived, archivedErr := documents.Archived(r.Root)
 	installed, installedErr := documents.Installed(r.Root)
@@ -144,7 +149,11 @@ func (r Release) stageCompletions(work string) error {
 	if err := r.goBuild(Target{}, host, "./cmd/lookupctl"); err != nil {
 		return err
 	}
-	for shell, file := range map[string]string{"bash": "lookupctl.bash", "zsh": "_lookupctl", "fish": "lookupctl.fish"} {
+	for shell, file := range map[string]string{
+		"bash": "lookupctl.bash",
+		"zsh":  "_lookupctl",
+		"fish": "lookupctl.fish",
+	} {
 		text, err := output(exec.Command(filepath.Join(host, "lookupctl"), "completion", shell))
 		if err := errors.Join(err, write(filepath.Join(work, "common/completions", file), text)); err != nil {
 			return err
@@ -158,7 +167,8 @@ func (r Release) goBuild(t Target, out, packages string) error {
 	if err := os.MkdirAll(out, 0o755); err != nil {
 		return err
 	}
-	_, err := output(r.command(t, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", out+string(filepath.Separator), packages))
+	_, err := output(r.command(t, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w",
+		"-o", out+string(filepath.Separator), packages))
 	return err
 }
 
@@ -166,7 +176,8 @@ func (r Release) goBuild(t Target, out, packages string) error {
 func (r Release) command(t Target, args ...string) *exec.Cmd {
 	cmd := exec.Command("go", args...)
 	cmd.Dir = r.Root
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOEXPERIMENT=", "GOAMD64=v1", "GOARM64=v8.0", "GOOS="+t.OS, "GOARCH="+t.Arch)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOEXPERIMENT=", "GOAMD64=v1",
+		"GOARM64=v8.0", "GOOS="+t.OS, "GOARCH="+t.Arch)
 	return cmd
 }
 

@@ -23,7 +23,9 @@ const root = "../.."
 func checkout(t *testing.T) string {
 	t.Helper()
 	to := t.TempDir()
-	out, err := exec.Command("sh", "-c", `cd "$0" && git ls-files -z -co --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$1"`, root, to).CombinedOutput()
+	out, err := exec.Command("sh", "-c",
+		`cd "$0" && git ls-files -z -co --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T - | tar -x -C "$1"`,
+		root, to).CombinedOutput()
 	if err != nil {
 		t.Fatalf("copy the repository: %v\n%s", err, out)
 	}
@@ -66,8 +68,10 @@ func TestTwoBuildsAreTheSame(t *testing.T) {
 func checkArchives(t *testing.T, dir string) {
 	t.Helper()
 	top := "raftlookupd-" + version.Binary
-	common := []string{"CHANGELOG.md", "LICENSE", "README.md", "THIRD-PARTY-LICENSES.txt", "completions/_lookupctl", "completions/lookupctl.bash",
-		"completions/lookupctl.fish", "docs/operations.md", "man/lookupctl.1", "man/raftlookupd.8", "monitoring/dashboard.json",
+	common := []string{"CHANGELOG.md", "LICENSE", "README.md", "THIRD-PARTY-LICENSES.txt",
+		"completions/_lookupctl", "completions/lookupctl.bash",
+		"completions/lookupctl.fish", "docs/operations.md", "man/lookupctl.1", "man/raftlookupd.8",
+		"monitoring/dashboard.json",
 		"monitoring/rules.yaml", "raftlookupd.example.toml", "secure/auth.toml"}
 	for name, want := range map[string][]string{
 		top + ".linux-amd64.tar.gz": append([]string{"lookupctl", "raftlookupd", "secure/systemd.conf", "systemd/raftlookupd.default",
@@ -123,7 +127,8 @@ func checkLicences(t *testing.T, text string) {
 	t.Helper()
 	for _, want := range []string{
 		"Licence: MPL-2.0\nSource: https://pkg.go.dev/github.com/hashicorp/raft@v",
-		"github.com/hashicorp/go-metrics v0.7.0\n", "github.com/inconshreveable/mousetrap ", "https://pkg.go.dev/github.com/BurntSushi/toml@v",
+		"github.com/hashicorp/go-metrics v0.7.0\n", "github.com/inconshreveable/mousetrap ",
+		"https://pkg.go.dev/github.com/BurntSushi/toml@v",
 		"\nstd 1.", "Mozilla Public License",
 	} {
 		if !strings.Contains(text, want) {

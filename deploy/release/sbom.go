@@ -11,15 +11,27 @@ import (
 
 // writeSBOM writes the list of the modules in the form of CycloneDX.
 func (r Release) writeSBOM(modules []module) error {
-	self := cdx.Component{Type: cdx.ComponentTypeApplication, Name: "raftlookupd", Version: r.Version, Licenses: licenceIDs("MIT"),
-		BOMRef: packageURL("github.com/raftlookupd/raftlookupd", "v"+r.Version)}
+	self := cdx.Component{
+		Type:     cdx.ComponentTypeApplication,
+		Name:     "raftlookupd",
+		Version:  r.Version,
+		Licenses: licenceIDs("MIT"),
+		BOMRef:   packageURL("github.com/raftlookupd/raftlookupd", "v"+r.Version),
+	}
 	self.PackageURL = self.BOMRef
 	components, refs := []cdx.Component{}, []string{}
 	for _, m := range modules {
 		url := packageURL(m.Path, m.Version)
 		refs = append(refs, url)
-		components = append(components, cdx.Component{Type: cdx.ComponentTypeLibrary, Name: m.Path, Version: m.Version, BOMRef: url, PackageURL: url,
-			Licenses: licenceIDs(m.ids...), ExternalReferences: &[]cdx.ExternalReference{{Type: cdx.ERTypeDistribution, URL: m.source()}}})
+		components = append(components, cdx.Component{
+			Type:               cdx.ComponentTypeLibrary,
+			Name:               m.Path,
+			Version:            m.Version,
+			BOMRef:             url,
+			PackageURL:         url,
+			Licenses:           licenceIDs(m.ids...),
+			ExternalReferences: &[]cdx.ExternalReference{{Type: cdx.ERTypeDistribution, URL: m.source()}},
+		})
 	}
 	bom := cdx.NewBOM()
 	bom.Metadata = &cdx.Metadata{Timestamp: r.Time.UTC().Format(time.RFC3339), Component: &self}
@@ -30,7 +42,8 @@ func (r Release) writeSBOM(modules []module) error {
 		return err
 	}
 	// Not the newest version, because scanners follow later.
-	return errors.Join(cdx.NewBOMEncoder(f, cdx.BOMFileFormatJSON).SetPretty(true).EncodeVersion(bom, cdx.SpecVersion1_5), f.Close())
+	return errors.Join(cdx.NewBOMEncoder(f, cdx.BOMFileFormatJSON).SetPretty(true).EncodeVersion(bom,
+		cdx.SpecVersion1_5), f.Close())
 }
 
 func packageURL(path, version string) string { return "pkg:golang/" + path + "@" + version }

@@ -128,7 +128,9 @@ func (p *Page) until(selector string, shown bool, texts []string) {
 // Dark switches the page to dark mode.
 func (p *Page) Dark() {
 	p.t.Helper()
-	dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}}
+	dark := emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}},
+	}
 	if _, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia, dark); err != nil {
 		p.t.Fatalf("browser: %v", err)
 	}

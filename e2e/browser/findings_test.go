@@ -23,35 +23,56 @@ func (r *replica) leaderless(ms int64) {
 // fillDisk makes the disk of the third replica full.
 func (r *replica) fillDisk() {
 	r.status.Members[2].Health = "its disk is full"
-	r.says["id3"] = findings.Report{UptimeMS: time.Hour.Milliseconds(), Fault: findings.DiskFull, DataPath: "/var/lib/raftlookupd"}
+	r.says["id3"] = findings.Report{
+		UptimeMS: time.Hour.Milliseconds(),
+		Fault:    findings.DiskFull,
+		DataPath: "/var/lib/raftlookupd",
+	}
 }
 
-// faults are what the page has to show, each with its color, its title and the texts about it. PICTURES names a folder for a picture
-// of each.
+// faults are what the page has to show, each with its color, its title and the texts about it.
+// PICTURES names a folder for a picture of each.
 var faults = map[string]struct {
 	make           func(r *replica)
 	level, summary string
 	says           []string
 	health         string // of the third replica
 }{
-	"down": {func(r *replica) { lose(&r.status.Members[2]) }, "problem", "It works, but lookup3 is down\n\n2 of 3 voters are healthy, and no other may fail. lookup2 leads.",
-		[]string{"lookup3 is down\n", "The cluster goes on, but changes stop when one more voter fails. This was first seen at ",
-			"On lookup3, if systemd runs it there:\n\nsudo systemctl restart raftlookupd\nCopy", "Only if lookup3 never comes back:\n\nlookupctl --addr http://127.0.0.1:", " remove lookup3\n"}, "gone (3 min)"},
+	"down": {func(r *replica) {
+		lose(&r.status.Members[2])
+	}, "problem", "It works, but lookup3 is down\n\n2 of 3 voters are healthy, and no other may fail. lookup2 leads.",
+		[]string{"lookup3 is down\n",
+			"The cluster goes on, but changes stop when one more voter fails. This was first seen at ",
+			"On lookup3, if systemd runs it there:\n\nsudo systemctl restart raftlookupd\nCopy",
+			"Only if lookup3 never comes back:\n\nlookupctl --addr http://127.0.0.1:", " remove lookup3\n"},
+		"gone (3 min)"},
 	"two-down": {func(r *replica) {
 		lose(&r.status.Members[1])
 		lose(&r.status.Members[2])
 		r.leaderless(200_000)
-	}, "problem", "Changes are stopped, lookups go on", []string{"lookup2 and lookup3 are down", "Changes are stopped, because they need 2 voters. Lookups go on."}, "gone (3 min)"},
+	}, "problem", "Changes are stopped, lookups go on",
+		[]string{"lookup2 and lookup3 are down", "Changes are stopped, because they need 2 voters. Lookups go on."},
+		"gone (3 min)"},
 	"disk-full": {(*replica).fillDisk, "problem", "It works, but the disk of lookup3 is full",
-		[]string{"The disk of lookup3 is full\n", "Make room, and it goes on by itself. On lookup3:\n\ndf -h /var/lib/raftlookupd"}, "its disk is full"},
+		[]string{"The disk of lookup3 is full\n",
+			"Make room, and it goes on by itself. On lookup3:\n\ndf -h /var/lib/raftlookupd"}, "its disk is full"},
 	"slow-disk": {func(r *replica) { r.status.Members[2].WriteMS = 412 }, "warning", "It works, but look at this soon",
-		[]string{"The disk of lookup3 is slow: a write takes 412ms", "When another voter fails", "iostat -x 5"}, "healthy, but see above"},
+		[]string{"The disk of lookup3 is slow: a write takes 412ms", "When another voter fails", "iostat -x 5"},
+		"healthy, but see above"},
 	"election": {func(r *replica) { r.leaderless(900) }, "warning", "A new leader is being elected", nil, "healthy"},
 	"one-address": {func(r *replica) {
-		r.status.Registry.Conflicts = []api.Conflict{{Producer: "queue1:4150", Claims: []api.Claim{{Hostname: "web1", RemoteAddress: "10.0.0.5:9", Replica: "lookup1"}, {Hostname: "web2", RemoteAddress: "10.0.0.6:9", Replica: "lookup1"}}}}
+		r.status.Registry.Conflicts = []api.Conflict{{
+			Producer: "queue1:4150",
+			Claims: []api.Claim{{
+				Hostname:      "web1",
+				RemoteAddress: "10.0.0.5:9",
+				Replica:       "lookup1",
+			}, {Hostname: "web2", RemoteAddress: "10.0.0.6:9", Replica: "lookup1"}},
+		}}
 	}, "warning", "soon", []string{"web1 (10.0.0.5:9, at lookup1) and web2"}, "healthy"},
 	"no-cluster": {func(r *replica) {
-		r.status.Role, r.status.Leader, r.status.WaitingFor, r.status.Members = "none", "", "2 of 3 replicas are there", r.status.Members[:1]
+		r.status.Role, r.status.Leader, r.status.WaitingFor, r.status.Members = "none", "",
+			"2 of 3 replicas are there", r.status.Members[:1]
 		r.status.Members[0].Role = "none"
 	}, "problem", "lookup1 is part of no cluster", []string{"2 of 3 replicas are there", " join ADDRESS"}, ""},
 }
@@ -99,7 +120,9 @@ func TestCommandsReachASecuredReplica(t *testing.T) {
 	t.Cleanup(secured.Close)
 	p := Open(t, secured.URL, 1060, 800)
 	p.Type("#token", "rl_secret\n")
-	p.Shows("#findings", "export LOOKUPCTL_TOKEN_FILE=FILE", "Only if lookup3 never comes back, on lookup1:\n\nlookupctl --addr "+secured.URL+" --cacert '/etc/raftlookupd/my ca.pem' remove lookup3\n",
+	p.Shows("#findings", "export LOOKUPCTL_TOKEN_FILE=FILE",
+		"Only if lookup3 never comes back, on lookup1:\n\nlookupctl --addr "+secured.URL+
+			" --cacert '/etc/raftlookupd/my ca.pem' remove lookup3\n",
 		"here the CA's key is:\n\nlookupctl tls renew\n")
 	p.Click("#findings article:last-child button")
 	if got := p.Eval("getSelection().toString()"); got != "lookupctl tls renew" {

@@ -35,18 +35,58 @@ type replica struct {
 // healthy returns a cluster of three without any problem.
 func healthy(t testing.TB) *replica {
 	t.Helper()
-	r := &replica{says: make(map[string]findings.Report), status: api.Status{Name: "lookup1", ID: "id1", Role: "voter", Leader: "lookup2", Term: 4, Ready: true, Version: "0.2.0",
-		Registry: api.RegistryStatus{Index: 4711, Fingerprint: "258ab6870f51e2da94fd5a8a216c339e", Topics: 2, Channels: 3, Producers: 1, Sessions: 1}}}
+	r := &replica{
+		says: make(map[string]findings.Report),
+		status: api.Status{
+			Name:    "lookup1",
+			ID:      "id1",
+			Role:    "voter",
+			Leader:  "lookup2",
+			Term:    4,
+			Ready:   true,
+			Version: "0.2.0",
+			Registry: api.RegistryStatus{
+				Index:       4711,
+				Fingerprint: "258ab6870f51e2da94fd5a8a216c339e",
+				Topics:      2,
+				Channels:    3,
+				Producers:   1,
+				Sessions:    1,
+			},
+		},
+	}
 	for i := range 3 {
 		name := fmt.Sprintf("lookup%d", i+1)
 		r.says[fmt.Sprintf("id%d", i+1)] = findings.Report{UptimeMS: time.Hour.Milliseconds()}
-		r.status.Members = append(r.status.Members, api.Member{Name: name, ID: fmt.Sprintf("id%d", i+1), Role: "voter", Alive: true, Health: "healthy",
-			AppliedIndex: 4711, Version: "0.2.0", Addresses: api.Addresses{HTTP: name + ":4161"}, ClusterTLS: api.ClusterTLS{Mode: "off"}})
+		r.status.Members = append(r.status.Members, api.Member{
+			Name:         name,
+			ID:           fmt.Sprintf("id%d", i+1),
+			Role:         "voter",
+			Alive:        true,
+			Health:       "healthy",
+			AppliedIndex: 4711,
+			Version:      "0.2.0",
+			Addresses:    api.Addresses{HTTP: name + ":4161"},
+			ClusterTLS:   api.ClusterTLS{Mode: "off"},
+		})
 	}
 	r.status.Members[1].Role, r.status.Members[1].LedMS = "leader", (50 * time.Hour).Milliseconds()
-	r.topics = []object{{"topic": "clicks", "channels": 1, "producers": 1, "hidden": 0}, {"topic": "orders", "channels": 2, "producers": 0, "hidden": 0}}
+	r.topics = []object{{
+		"topic":     "clicks",
+		"channels":  1,
+		"producers": 1,
+		"hidden":    0,
+	}, {"topic": "orders", "channels": 2, "producers": 0, "hidden": 0}}
 	r.nsqds = []object{nsqd("queue1")}
-	r.history = []object{{"index": 4711, "time": time.Now(), "kind": "topic_deleted", "topic": "invoices", "replica": "lookup2", "address": "10.0.0.9:51312", "caller": "ops"}}
+	r.history = []object{{
+		"index":   4711,
+		"time":    time.Now(),
+		"kind":    "topic_deleted",
+		"topic":   "invoices",
+		"replica": "lookup2",
+		"address": "10.0.0.9:51312",
+		"caller":  "ops",
+	}}
 	r.Server = httptest.NewServer(statuspage.Handler(http.HandlerFunc(r.answer)))
 	t.Cleanup(r.Close)
 	return r
@@ -65,8 +105,18 @@ func (r *replica) judged() api.Status {
 }
 
 func nsqd(host string) object {
-	return object{"broadcast_address": host, "tcp_port": 4150, "http_port": 4151, "hostname": host, "version": "1.3.0", "active": true, "silent_ms": 1200,
-		"topology_zone": "", "topology_region": "", "sessions": []object{{"replica": "lookup1", "from": "10.0.0.5:52708", "orphan": false}}}
+	return object{
+		"broadcast_address": host,
+		"tcp_port":          4150,
+		"http_port":         4151,
+		"hostname":          host,
+		"version":           "1.3.0",
+		"active":            true,
+		"silent_ms":         1200,
+		"topology_zone":     "",
+		"topology_region":   "",
+		"sessions":          []object{{"replica": "lookup1", "from": "10.0.0.5:52708", "orphan": false}},
+	}
 }
 
 func (r *replica) answer(w http.ResponseWriter, q *http.Request) {
@@ -75,8 +125,15 @@ func (r *replica) answer(w http.ResponseWriter, q *http.Request) {
 	var body any
 	switch q.URL.Path {
 	case "/cluster/overview":
-		body = object{"status": r.judged(), "cacert": r.cacert, "auth": r.token != "", "topics": object{"found": len(r.topics), "rows": r.topics}, "nsqds": object{"found": len(r.nsqds), "rows": r.nsqds},
-			"hidden": object{"found": len(r.hidden), "rows": r.hidden}, "changes": r.history}
+		body = object{
+			"status":  r.judged(),
+			"cacert":  r.cacert,
+			"auth":    r.token != "",
+			"topics":  object{"found": len(r.topics), "rows": r.topics},
+			"nsqds":   object{"found": len(r.nsqds), "rows": r.nsqds},
+			"hidden":  object{"found": len(r.hidden), "rows": r.hidden},
+			"changes": r.history,
+		}
 	case "/lookup":
 		body = object{"channels": []string{"archive", q.URL.Query().Get("topic")}, "producers": []object{}}
 	default:
@@ -125,12 +182,14 @@ func TestPageShowsTombstones(t *testing.T) {
 }
 
 // hostile is a name that an attacker could register. Unescaped, it runs as HTML, and as a word in a shell.
-const hostile = `<img src=x onerror="window.hit=1"><script>window.hit=1</script>'"; touch hit; $(touch hit) -- ` + "\u202e\n"
+const hostile = `<img src=x onerror="window.hit=1"><script>window.hit=1</script>'"; touch hit; $(touch hit) -- ` +
+	"\u202e\n"
 
 func TestNamesAreOnlyText(t *testing.T) {
 	r := healthy(t)
 	s := &r.status
-	s.Name, s.Leader, s.Reason, s.WaitingFor, s.Ready, s.Registry.Fingerprint = hostile, hostile, hostile, hostile, false, hostile
+	s.Name, s.Leader, s.Reason, s.WaitingFor, s.Ready, s.Registry.Fingerprint = hostile, hostile,
+		hostile, hostile, false, hostile
 	for i := range s.Members {
 		m := &s.Members[i]
 		m.Name, m.Health, m.Version, m.Role = hostile, hostile, hostile, "voter"
@@ -139,9 +198,11 @@ func TestNamesAreOnlyText(t *testing.T) {
 	s.Members[2].Alive = false
 	r.topics[0]["topic"] = hostile
 	n := nsqd(hostile)
-	n["version"], n["topology_zone"], n["sessions"] = hostile, hostile, []object{{"replica": hostile, "from": hostile, "orphan": false}}
+	n["version"], n["topology_zone"], n["sessions"] = hostile, hostile,
+		[]object{{"replica": hostile, "from": hostile, "orphan": false}}
 	r.nsqds = []object{n}
-	r.history[0]["kind"], r.history[0]["topic"], r.history[0]["time"], r.history[0]["caller"] = hostile, hostile, hostile, hostile
+	r.history[0]["kind"], r.history[0]["topic"], r.history[0]["time"], r.history[0]["caller"] = hostile,
+		hostile, hostile, hostile
 
 	p := Open(t, r.URL, 1280, 900)
 	for _, list := range []string{"#summary", "#findings", "#members", "#topics", "#nsqds", "#changes"} {
@@ -155,9 +216,11 @@ func TestNamesAreOnlyText(t *testing.T) {
 	if got := p.Console(); len(got) > 0 {
 		t.Errorf("console: %q", got)
 	}
-	remove := p.Eval(`[...document.querySelectorAll(".command code")].map(e => e.textContent).find(c => c.includes(" remove "))`)
+	remove := p.Eval(
+		`[...document.querySelectorAll(".command code")].map(e => e.textContent).find(c => c.includes(" remove "))`)
 	_, word, _ := strings.Cut(remove, " remove ")
-	if want := "'" + strings.ReplaceAll(strings.NewReplacer("\u202e", "?", "\n", "?").Replace(hostile), "'", `'\''`) + "'"; word != want {
+	if want := "'" + strings.ReplaceAll(strings.NewReplacer("\u202e", "?", "\n", "?").Replace(hostile), "'", `'\''`) +
+		"'"; word != want {
 		t.Errorf("the command is %s, want the name as %s", remove, want)
 	}
 }
@@ -171,7 +234,8 @@ func TestSignIn(t *testing.T) {
 	p.Shows("#refusal", "the token is unknown")
 	p.Type("#token", "rl_secret\n")
 	p.Shows("#summary", "All is well")
-	if got := p.Eval(`[localStorage.length, sessionStorage.length, document.cookie, location.href.includes("secret"), document.documentElement.outerHTML.includes("rl_secret")]`); got != "0,0,,false,false" {
+	if got := p.Eval(
+		`[localStorage.length, sessionStorage.length, document.cookie, location.href.includes("secret"), document.documentElement.outerHTML.includes("rl_secret")]`); got != "0,0,,false,false" {
 		t.Errorf("the token is kept: %s", got)
 	}
 }

@@ -1,5 +1,6 @@
-// Package dashboard draws the Grafana dashboard of deploy/monitoring from its JSON and the answers of a Prometheus, because
-// tests have no Grafana. So the documents can show it, and each panel is known to have data.
+// Package dashboard draws the Grafana dashboard of deploy/monitoring from its JSON and the answers
+// of a Prometheus, because tests have no Grafana. So the documents can show it, and each panel is
+// known to have data.
 package dashboard
 
 import (
@@ -91,7 +92,8 @@ func (ask Ask) find(query string, p Period) ([]Series, error) {
 	return nil, fmt.Errorf("no data for %s", query)
 }
 
-// Fill asks for the data of all panels, also of those in collapsed rows. It returns an error for each query that has none.
+// Fill asks for the data of all panels, also of those in collapsed rows. It returns an error for
+// each query that has none.
 func (d *Dashboard) Fill(p Period, ask Ask) error {
 	variables := strings.NewReplacer("$cluster", "raftlookupd", "$instance", ".+", "$__rate_interval", "10s")
 	var missing []error

@@ -22,7 +22,9 @@ func TestPictureShowsTheDashboard(t *testing.T) {
 	for _, p := range d.Panels {
 		_, after, found := strings.Cut(left, html.EscapeString(p.Title)+"</text>")
 		if !found {
-			t.Fatalf("the picture lacks %q at its place. Draw it in e2e: E2E_UPDATE=1 go test -run TestDashboardPicture", p.Title)
+			t.Fatalf(
+				"the picture lacks %q at its place. Draw it in e2e: E2E_UPDATE=1 go test -run TestDashboardPicture",
+				p.Title)
 		}
 		left = after
 	}
@@ -35,7 +37,10 @@ func TestFill(t *testing.T) {
 		if strings.HasSuffix(query, " > 0") {
 			return nil, nil
 		}
-		return []Series{{Metric: map[string]string{"instance": "lookup7:4161"}, Values: [][2]any{{1000.0, "2e+06"}, {1010.0, "NaN"}, {1040.0, "2e+06"}}}}, nil
+		return []Series{{
+			Metric: map[string]string{"instance": "lookup7:4161"},
+			Values: [][2]any{{1000.0, "2e+06"}, {1010.0, "NaN"}, {1040.0, "2e+06"}},
+		}}, nil
 	}
 	d, err := Read(published)
 	if err != nil {
@@ -62,7 +67,8 @@ func TestFill(t *testing.T) {
 		}
 		return idle(query, p)
 	})
-	for _, want := range []string{"no data for max(changes(raftlookupd_term", `"Elections" is empty`, "no data for sum by (level, result)"} {
+	for _, want := range []string{"no data for max(changes(raftlookupd_term", `"Elections" is empty`,
+		"no data for sum by (level, result)"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("no error %q in %v", want, err)
 		}

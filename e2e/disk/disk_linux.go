@@ -49,7 +49,8 @@ func New(dir string, size int64) (*Disk, error) {
 		return nil, err
 	}
 	image, at := filepath.Join(dir, "image"), filepath.Join(dir, "mounted")
-	if err := errors.Join(os.MkdirAll(at, 0o755), os.WriteFile(image, nil, 0o600), os.Truncate(image, size)); err != nil {
+	if err := errors.Join(os.MkdirAll(at, 0o755), os.WriteFile(image, nil, 0o600),
+		os.Truncate(image, size)); err != nil {
 		return nil, err
 	}
 	if out, err := exec.Command("mkfs.ext4", "-q", "-F", image).CombinedOutput(); err != nil {

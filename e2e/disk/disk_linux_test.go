@@ -135,7 +135,8 @@ func TestFreeze(t *testing.T) {
 
 func TestLosePowerEndsAFreeze(t *testing.T) {
 	d := disk(t)
-	if err := errors.Join(d.Freeze(), d.Freeze(), d.LosePower(), write(filepath.Join(d.Dir, "file"), true), d.Thaw(), d.Thaw()); err != nil {
+	if err := errors.Join(d.Freeze(), d.Freeze(), d.LosePower(), write(filepath.Join(d.Dir, "file"), true),
+		d.Thaw(), d.Thaw()); err != nil {
 		t.Error(err)
 	}
 }

@@ -15,7 +15,11 @@ const backPatience = 20 * time.Second
 // must not claim before that that its answers are fresh.
 func TestBackAfterCut(t *testing.T) {
 	t.Parallel()
-	for name, cut := range map[string]time.Duration{"3s": 3 * time.Second, "8s": 8 * time.Second, "25s": 25 * time.Second} {
+	for name, cut := range map[string]time.Duration{
+		"3s":  3 * time.Second,
+		"8s":  8 * time.Second,
+		"25s": 25 * time.Second,
+	} {
 		t.Run(name, func(t *testing.T) { backAfterCut(t, cut) })
 	}
 }
@@ -41,9 +45,13 @@ func backAfterCut(t *testing.T, cut time.Duration) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		s.within("a follower's own change goes through", time.Second, backPatience, func() error { return s.commits(follower) })
+		s.within("a follower's own change goes through", time.Second, backPatience, func() error {
+			return s.commits(follower)
+		})
 	}()
-	s.within("a follower has what was made without it", time.Second, backPatience, func() error { return s.hasMade(follower) })
+	s.within("a follower has what was made without it", time.Second, backPatience, func() error {
+		return s.hasMade(follower)
+	})
 	<-done
 	s.hold(2 * time.Second)
 	s.judge(fresh, healed)
@@ -77,7 +85,9 @@ func TestBackAfterKill(t *testing.T) {
 			if err := s.hasMade(follower); err != nil {
 				s.Errorf("ready without what was made before: %v", err)
 			}
-			s.within("its own change goes through", time.Second, backPatience, func() error { return s.commits(follower) })
+			s.within("its own change goes through", time.Second, backPatience, func() error {
+				return s.commits(follower)
+			})
 			s.hold(time.Second)
 			s.judge(fresh, started)
 			s.noneMissing()

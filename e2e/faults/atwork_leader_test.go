@@ -14,9 +14,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestHandOver cuts only the link between the leader and one follower. Leadership must move once, to the replica that
-// both reach, and the follower's nsqd must stay listed. The grace and the isolation timeout are short, so that the cut
-// lasts longer than both together. A leader keeps its lease for a second, because a busy machine may take it away sooner.
+// TestHandOver cuts only the link between the leader and one follower. Leadership must move once,
+// to the replica that both reach, and the follower's nsqd must stay listed. The grace and the
+// isolation timeout are short, so that the cut lasts longer than both together. A leader keeps its
+// lease for a second, because a busy machine may take it away sooner.
 func TestHandOver(t *testing.T) {
 	handOver(t, 22*time.Second, "-replica-grace", "10s", "-isolation-timeout", "5s", "-raft-timeout", "1s")
 }

@@ -32,9 +32,13 @@ func TestMajorityCommits(t *testing.T) {
 			s.hold(2 * time.Second)
 			heal()
 			s.pause(r2)
-			s.within("two of three commit", 1500*time.Millisecond, backPatience, func() error { return s.commits(r1, r3) })
+			s.within("two of three commit", 1500*time.Millisecond, backPatience, func() error {
+				return s.commits(r1, r3)
+			})
 			s.resume(r2)
-			s.within("all three commit", 1500*time.Millisecond, backPatience, func() error { return s.commits(s.Replicas...) })
+			s.within("all three commit", 1500*time.Millisecond, backPatience, func() error {
+				return s.commits(s.Replicas...)
+			})
 			s.noneMissing()
 		})
 	}

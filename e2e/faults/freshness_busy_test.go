@@ -36,7 +36,8 @@ func TestMaxStaleUnderWrites(t *testing.T) {
 	}
 	cancel()
 	loops.Wait()
-	s.row("answers older than max_stale=1s, of all with 200", "%d of %d, by up to %s", topics.old, topics.answers, seconds(topics.worst))
+	s.row("answers older than max_stale=1s, of all with 200", "%d of %d, by up to %s",
+		topics.old, topics.answers, seconds(topics.worst))
 	if topics.old > 0 || topics.answers == 0 {
 		s.Errorf("%d of %d answers were older than asked for", topics.old, topics.answers)
 	}

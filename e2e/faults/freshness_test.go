@@ -108,7 +108,8 @@ func (f *freshness) channels(ctx context.Context) {
 	}
 	f.count(fmt.Sprint("channels ", a.Status))
 	var body struct{ Channels []string }
-	if a.Status == http.StatusOK && (json.Unmarshal(a.Body, &body) != nil || !slices.Contains(body.Channels, madeChannel)) {
+	if a.Status == http.StatusOK &&
+		(json.Unmarshal(a.Body, &body) != nil || !slices.Contains(body.Channels, madeChannel)) {
 		f.count(falselyEmpty)
 	}
 }

@@ -71,7 +71,8 @@ func TestPauseTwo(t *testing.T) {
 func TestPauses(t *testing.T) {
 	labtest.Long(t)
 	t.Parallel()
-	for _, pause := range []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second,
+	for _, pause := range []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second,
+		5 * time.Second, 10 * time.Second,
 		20 * time.Second, 31 * time.Second, 45 * time.Second, 55 * time.Second} {
 		for _, count := range []int{1, 2} {
 			t.Run(pause.String()+[]string{"", " one", " two"}[count], func(t *testing.T) {

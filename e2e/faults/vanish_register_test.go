@@ -42,9 +42,10 @@ func TestRegisterDuringFault(t *testing.T) {
 			s.hold(4 * time.Second)
 			heal()
 			all.Wait()
-			s.within("all list what was registered during the fault", pingInterval+time.Second, afterwards, func() error {
-				return s.producersOf(late, len(nsqds))
-			})
+			s.within("all list what was registered during the fault", pingInterval+time.Second,
+				afterwards, func() error {
+					return s.producersOf(late, len(nsqds))
+				})
 			s.hold(pingInterval)
 			s.noneMissing()
 		})

@@ -63,7 +63,9 @@ func terminate(ctx context.Context, r *fleet.Replica) error {
 func TestNsqdEnds(t *testing.T) {
 	s := newScene(t, 3)
 	for _, replicas := range [][]*fleet.Replica{s.Replicas, s.Replicas[:1]} {
-		s.gone("SIGTERM", s.nsqds(3, replicas...), func(n *fleet.Nsqd) error { return n.Process.Signal(syscall.SIGTERM) })
+		s.gone("SIGTERM", s.nsqds(3, replicas...), func(n *fleet.Nsqd) error {
+			return n.Process.Signal(syscall.SIGTERM)
+		})
 		s.gone("kill -9", s.nsqds(3, replicas...), func(n *fleet.Nsqd) error { n.Process.Kill(); return nil })
 	}
 	s.noneMissing()
@@ -97,7 +99,8 @@ func (s *scene) wasPaused(n *fleet.Nsqd) bool {
 		text, err := os.ReadFile(r.Process.LogPath)
 		s.must(err)
 		for line := range strings.Lines(string(text)) {
-			if strings.Contains(line, "client="+n.IP+":") && strings.Contains(line, "detached: this process was paused") {
+			if strings.Contains(line, "client="+n.IP+":") &&
+				strings.Contains(line, "detached: this process was paused") {
 				return true
 			}
 		}

@@ -9,15 +9,21 @@ import (
 	"path/filepath"
 )
 
-// Built is the variable with a directory that has all programs already, so that each package of tests need not build them.
+// Built is the variable with a directory that has all programs already, so that each package of
+// tests need not build them.
 const Built = "E2E_PROGRAMS"
 
 // Build puts raftlookupd, lookupctl and the programs of NSQ into dir. The caller must be in the module e2e. root is
 // the directory of raftlookupd's module, and flags are for building it, such as -race.
 func Build(dir, root string, flags ...string) (Programs, error) {
-	p := Programs{Raftlookupd: filepath.Join(dir, "raftlookupd"), Lookupctl: filepath.Join(dir, "lookupctl"),
-		Nsqd: filepath.Join(dir, "nsqd"), Nsqadmin: filepath.Join(dir, "nsqadmin"), NsqToFile: filepath.Join(dir, "nsq_to_file"),
-		Nsqlookupd: filepath.Join(dir, "nsqlookupd")}
+	p := Programs{
+		Raftlookupd: filepath.Join(dir, "raftlookupd"),
+		Lookupctl:   filepath.Join(dir, "lookupctl"),
+		Nsqd:        filepath.Join(dir, "nsqd"),
+		Nsqadmin:    filepath.Join(dir, "nsqadmin"),
+		NsqToFile:   filepath.Join(dir, "nsq_to_file"),
+		Nsqlookupd:  filepath.Join(dir, "nsqlookupd"),
+	}
 	if built := os.Getenv(Built); built != "" && len(flags) == 0 {
 		return p, link(built, dir)
 	}
@@ -25,7 +31,8 @@ func Build(dir, root string, flags ...string) (Programs, error) {
 	if len(flags) > 0 {
 		env = append(env, "CGO_ENABLED=1") // -race needs it
 	}
-	return p, errors.Join(run(".", nil, "build", "-o", dir, "tool"), run(root, nil, "build", "-o", dir, "./cmd/lookupctl"),
+	return p, errors.Join(run(".", nil, "build", "-o", dir, "tool"),
+		run(root, nil, "build", "-o", dir, "./cmd/lookupctl"),
 		run(root, env, append(append([]string{"build", "-o", dir}, flags...), "./cmd/raftlookupd")...))
 }
 

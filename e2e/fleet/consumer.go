@@ -67,7 +67,8 @@ func (c *Consumer) Messages() ([]string, error) {
 
 // Publish sends the nsqd a message without spaces.
 func (n *Nsqd) Publish(ctx context.Context, topic, message string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+n.IP+":"+nsqdHTTP+"/pub?topic="+url.QueryEscape(topic), strings.NewReader(message))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
+		"http://"+n.IP+":"+nsqdHTTP+"/pub?topic="+url.QueryEscape(topic), strings.NewReader(message))
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,8 @@ func New(lab *netlab.Lab, programs Programs, n int, args ...string) (*Fleet, err
 		addresses = append(addresses, node.IP)
 	}
 	for _, r := range f.Replicas {
-		r.args = append([]string{"-name", r.Name(), "-data-path", "data", "-bootstrap-expect", strconv.Itoa(n)}, args...)
+		r.args = append([]string{"-name", r.Name(), "-data-path", "data", "-bootstrap-expect", strconv.Itoa(n)},
+			args...)
 		r.at = []string{"-broadcast-address", r.IP, "-join", strings.Join(addresses, ",")}
 	}
 	return f, nil
@@ -144,7 +145,8 @@ func (f *Fleet) FormatInForce(ctx context.Context) error {
 		}
 		for _, m := range s.Members {
 			if m.LogLevel > s.Registry.LogLevel {
-				return fmt.Errorf("%s: format %d is in force, a member knows %d", r.Name(), s.Registry.LogLevel, m.LogLevel)
+				return fmt.Errorf("%s: format %d is in force, a member knows %d",
+					r.Name(), s.Registry.LogLevel, m.LogLevel)
 			}
 		}
 	}

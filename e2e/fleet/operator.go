@@ -40,5 +40,9 @@ func (f *Fleet) Spare() (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Replica{Node: node, fleet: f, args: []string{"-name", node.Name, "-broadcast-address", node.IP, "-data-path", "data"}}, nil
+	return &Replica{
+		Node:  node,
+		fleet: f,
+		args:  []string{"-name", node.Name, "-broadcast-address", node.IP, "-data-path", "data"},
+	}, nil
 }

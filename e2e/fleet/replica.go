@@ -46,8 +46,8 @@ func (r *Replica) Name() string { return r.Node.Name }
 // Start starts the replica, and does not wait.
 func (r *Replica) Start() error { return r.StartAs(cmp.Or(r.Program, r.fleet.programs.Raftlookupd)) }
 
-// StartAs starts another program on the replica's data path, with more flags. Only the fleet's own program gets the flags of
-// Security.
+// StartAs starts another program on the replica's data path, with more flags. Only the fleet's own
+// program gets the flags of Security.
 func (r *Replica) StartAs(program string, more ...string) (err error) {
 	args, s := slices.Concat(r.at, r.args, more), r.fleet.Security
 	r.secured.Store(s != nil && program == r.fleet.programs.Raftlookupd)

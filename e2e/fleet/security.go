@@ -28,8 +28,10 @@ import (
 // secureFlags demand TLS and a token from clients, and TLS from other replicas. The files are in the replica's
 // directory.
 var secureFlags = []string{
-	"-tls-cert", "server.pem", "-tls-key", "server-key.pem", "-tls-root-ca-file", "ca.pem", "-tls-required", "-auth-file", "auth.toml",
-	"-cluster-tls", "require", "-cluster-tls-ca", "ca.pem", "-cluster-tls-cert", "peer.pem", "-cluster-tls-key", "peer-key.pem",
+	"-tls-cert", "server.pem", "-tls-key", "server-key.pem", "-tls-root-ca-file", "ca.pem",
+	"-tls-required", "-auth-file", "auth.toml",
+	"-cluster-tls", "require", "-cluster-tls-ca", "ca.pem", "-cluster-tls-cert", "peer.pem",
+	"-cluster-tls-key", "peer-key.pem",
 }
 
 // Papers describe the certificates of the replicas, and what the replicas accept. There are two CAs, 0 and 1.
@@ -66,7 +68,12 @@ type certificates struct{ server, peer certs.Pair }
 // Secure makes the replicas demand TLS and tokens, and makes all clients use both. Call it before the first replica
 // starts.
 func (f *Fleet) Secure() error {
-	s := &Security{fleet: f, dir: filepath.Join(filepath.Dir(f.Replicas[0].Dir), "clients"), roots: x509.NewCertPool(), shown: map[*Replica]certificates{}}
+	s := &Security{
+		fleet: f,
+		dir:   filepath.Join(filepath.Dir(f.Replicas[0].Dir), "clients"),
+		roots: x509.NewCertPool(),
+		shown: map[*Replica]certificates{},
+	}
 	if err := os.MkdirAll(s.dir, 0o755); err != nil {
 		return err
 	}
@@ -156,7 +163,8 @@ func (s *Security) equip(r *Replica) error {
 		trusted.Write(s.cas[ca].pem)
 	}
 	for i, token := range s.papers.Tokens {
-		fmt.Fprintf(&auth, "[[entry]]\nname = \"client %d\"\ntoken_sha256 = \"%x\"\nmay = [\"read\", \"write\", \"admin\", \"debug\"]\n", i, sha256.Sum256([]byte(token)))
+		fmt.Fprintf(&auth,
+			"[[entry]]\nname = \"client %d\"\ntoken_sha256 = \"%x\"\nmay = [\"read\", \"write\", \"admin\", \"debug\"]\n", i, sha256.Sum256([]byte(token)))
 	}
 	fmt.Fprintf(&auth, "[[entry]]\nname = \"programs of NSQ\"\nnetwork = %q\nmay = [\"read\"]\n", netlab.Network)
 	logscan.Keep(string(server.Key))
@@ -164,8 +172,10 @@ func (s *Security) equip(r *Replica) error {
 	s.shown[r] = certificates{server, peer}
 	return errors.Join(
 		replaceFile(filepath.Join(r.Dir, "ca.pem"), trusted.Bytes()),
-		replaceFile(filepath.Join(r.Dir, "server-key.pem"), server.Key), replaceFile(filepath.Join(r.Dir, "server.pem"), server.Cert),
-		replaceFile(filepath.Join(r.Dir, "peer-key.pem"), peer.Key), replaceFile(filepath.Join(r.Dir, "peer.pem"), peer.Cert),
+		replaceFile(filepath.Join(r.Dir, "server-key.pem"), server.Key),
+		replaceFile(filepath.Join(r.Dir, "server.pem"), server.Cert),
+		replaceFile(filepath.Join(r.Dir, "peer-key.pem"), peer.Key),
+		replaceFile(filepath.Join(r.Dir, "peer.pem"), peer.Cert),
 		replaceFile(filepath.Join(r.Dir, "auth.toml"), auth.Bytes()))
 }
 
@@ -239,7 +249,8 @@ func (s *Security) InForce(ctx context.Context) error {
 		s.mu.Lock()
 		given, former := s.shown[r], s.former
 		s.mu.Unlock()
-		if err := errors.Join(s.shows(ctx, r, replicaHTTP, given, given.server), s.shows(ctx, r, clusterPort, given, given.peer)); err != nil {
+		if err := errors.Join(s.shows(ctx, r, replicaHTTP, given, given.server),
+			s.shows(ctx, r, clusterPort, given, given.peer)); err != nil {
 			return err
 		}
 		for _, token := range papers.Tokens {
@@ -269,7 +280,8 @@ func (s *Security) shows(ctx context.Context, r *Replica, port string, given cer
 		return err
 	}
 	defer raw.Close()
-	conn := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{own}}) // compared below
+	// compared below
+	conn := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{own}})
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return fmt.Errorf("port %s of %s: %w", port, r.Name(), err)
 	}

@@ -38,5 +38,10 @@ func (f *Fleet) Stock(name string) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Replica{Node: node, fleet: f, Program: f.programs.Nsqlookupd, args: []string{"-broadcast-address", node.IP}}, nil
+	return &Replica{
+		Node:    node,
+		fleet:   f,
+		Program: f.programs.Nsqlookupd,
+		args:    []string{"-broadcast-address", node.IP},
+	}, nil
 }

@@ -20,8 +20,8 @@ func (f *Fleet) UseNames() (*netlab.NameServer, error) {
 	return f.Lab.ServeNames()
 }
 
-// Translate puts each replica behind a 1:1 NAT, before the first start. The replicas join each other by hostnames, which lead to
-// the outer addresses, and are given no other address.
+// Translate puts each replica behind a 1:1 NAT, before the first start. The replicas join each
+// other by hostnames, which lead to the outer addresses, and are given no other address.
 func (f *Fleet) Translate() error {
 	outer, err := f.Lab.Translate(Nodes(f.Replicas...)...)
 	hosts, names := "127.0.0.1 localhost\n", make([]string, 0, len(f.Replicas))

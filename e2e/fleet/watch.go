@@ -56,8 +56,14 @@ func (a Absence) String() string {
 // Watch starts a watcher, which expects no nsqds yet.
 func (f *Fleet) Watch(ctx context.Context) *Watcher {
 	ctx, cancel := context.WithCancel(ctx)
-	w := &Watcher{fleet: f, start: time.Now(), since: map[*Nsqd]time.Time{}, ended: map[*Nsqd]time.Time{},
-		seen: map[*Nsqd]time.Time{}, gaps: map[place]*gap{}}
+	w := &Watcher{
+		fleet: f,
+		start: time.Now(),
+		since: map[*Nsqd]time.Time{},
+		ended: map[*Nsqd]time.Time{},
+		seen:  map[*Nsqd]time.Time{},
+		gaps:  map[place]*gap{},
+	}
 	var all sync.WaitGroup
 	for _, r := range f.Replicas {
 		all.Go(func() { w.follow(ctx, r) })
@@ -170,8 +176,13 @@ func (w *Watcher) note(r *Replica, listing string, rows listed, asked, now time.
 func (w *Watcher) close(at place, end time.Time) {
 	first := w.gaps[at].first
 	delete(w.gaps, at)
-	w.absences = append(w.absences, Absence{Nsqd: at.nsqd.Node.Name, Replica: at.replica.Name(), Listing: at.listing,
-		After: first.Sub(w.start), Length: end.Sub(first)})
+	w.absences = append(w.absences, Absence{
+		Nsqd:    at.nsqd.Node.Name,
+		Replica: at.replica.Name(),
+		Listing: at.listing,
+		After:   first.Sub(w.start),
+		Length:  end.Sub(first),
+	})
 }
 
 // Sightings has the results of a Watcher.

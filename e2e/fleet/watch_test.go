@@ -30,17 +30,25 @@ func TestWatcherNotes(t *testing.T) {
 			{13, "/lookup", without}, {14, "/lookup", with}}, []int{2, 1}},
 		{"missing until the end", 0, []answer{{10, "/lookup", without}, {13, "/lookup", without}}, []int{3}},
 		{"missing once at the end", 0, []answer{{10, "/lookup", without}}, []int{0}},
-		{"a topic is missing", 0, []answer{{10, "/lookup", partly}, {11, "/nodes", partly}, {12, "/nodes", with}}, []int{1}},
+		{"a topic is missing", 0, []answer{{10, "/lookup", partly}, {11, "/nodes", partly}, {12, "/nodes", with}},
+			[]int{1}},
 		{"released", 20, []answer{{10, "/lookup", with}, {21, "/lookup", without}}, nil},
-		{"missing before it is released", 20, []answer{{15, "/lookup", without}, {16, "/lookup", without}, {30, "/lookup", without}}, []int{1}},
+		{"missing before it is released", 20,
+			[]answer{{15, "/lookup", without}, {16, "/lookup", without}, {30, "/lookup", without}}, []int{1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			start := time.Now()
 			second := func(n int) time.Time { return start.Add(time.Duration(n) * time.Second) }
 			n := &Nsqd{Node: &netlab.Node{Name: "n1", IP: "10.99.0.4"}}
 			r := &Replica{Node: &netlab.Node{Name: "r1"}}
-			w := &Watcher{start: start, stop: func() {}, since: map[*Nsqd]time.Time{n: second(5)}, ended: map[*Nsqd]time.Time{},
-				seen: map[*Nsqd]time.Time{}, gaps: map[place]*gap{}}
+			w := &Watcher{
+				start: start,
+				stop:  func() {},
+				since: map[*Nsqd]time.Time{n: second(5)},
+				ended: map[*Nsqd]time.Time{},
+				seen:  map[*Nsqd]time.Time{},
+				gaps:  map[place]*gap{},
+			}
 			if c.release > 0 {
 				w.ended[n] = second(c.release)
 			}

@@ -34,7 +34,8 @@ func Keep(text string) {
 		if line = strings.TrimSpace(line); len(line) < shortest || strings.HasPrefix(line, "-----") {
 			continue
 		}
-		forms := []string{line, url.QueryEscape(line), hex.EncodeToString([]byte(line)), base64.StdEncoding.EncodeToString([]byte(line))}
+		forms := []string{line, url.QueryEscape(line), hex.EncodeToString([]byte(line)),
+			base64.StdEncoding.EncodeToString([]byte(line))}
 		if raw, err := base64.StdEncoding.DecodeString(line); err == nil {
 			forms = append(forms, hex.EncodeToString(raw))
 		}

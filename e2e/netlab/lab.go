@@ -76,7 +76,13 @@ func (l *Lab) Add(name string) (*Node, error) {
 	if number > maxNodes {
 		return nil, fmt.Errorf("a lab has at most %d nodes", maxNodes)
 	}
-	n := &Node{Name: name, IP: fmt.Sprint(subnet, number), Dir: filepath.Join(l.dir, name), mac: mac(number), namespace: l.prefix + name}
+	n := &Node{
+		Name:      name,
+		IP:        fmt.Sprint(subnet, number),
+		Dir:       filepath.Join(l.dir, name),
+		mac:       mac(number),
+		namespace: l.prefix + name,
+	}
 	if err := os.MkdirAll(n.Dir, 0o755); err != nil {
 		return nil, err
 	}

@@ -61,7 +61,8 @@ func sweepGroups() error {
 	all, err := filepath.Glob(filepath.Join(groups, mark+"-*"))
 	for _, group := range all {
 		if abandoned(filepath.Base(group)) {
-			if gone := os.Remove(group); !errors.Is(gone, os.ErrNotExist) { // another process may sweep at the same time
+			// another process may sweep at the same time
+			if gone := os.Remove(group); !errors.Is(gone, os.ErrNotExist) {
 				err = errors.Join(err, gone)
 			}
 		}

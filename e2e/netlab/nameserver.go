@@ -44,8 +44,8 @@ func (l *Lab) ServeNames() (*NameServer, error) {
 	return s, l.useNames()
 }
 
-// useNames makes programs that nodes start later ask the lab's name server. Programs at the bridge know all nodes without it, as
-// clients. The caller holds the lock.
+// useNames makes programs that nodes start later ask the lab's name server. Programs at the bridge
+// know all nodes without it, as clients. The caller holds the lock.
 func (l *Lab) useNames() (err error) {
 	hosts := "127.0.0.1 localhost\n"
 	for _, n := range l.nodes {

@@ -229,10 +229,12 @@ func TestProcess(t *testing.T) {
 
 func TestSweepRemovesOnlyLeftovers(t *testing.T) {
 	l, _ := lab(t)
-	dead := process{pid: os.Getpid(), start: "1"}.prefix() + "x-hub" // the pid of this process, but of an earlier process with the same pid
+	// the pid of this process, but of an earlier process with the same pid
+	dead := process{pid: os.Getpid(), start: "1"}.prefix() + "x-hub"
 	gone := process{pid: 1 << 30, start: "1"}.prefix() + "x-hub"
 	for _, name := range []string{dead, gone} {
-		if err := errors.Join(ip("netns", "add", name), os.Mkdir(filepath.Join(os.TempDir(), name), 0o700)); err != nil {
+		if err := errors.Join(ip("netns", "add", name),
+			os.Mkdir(filepath.Join(os.TempDir(), name), 0o700)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -30,7 +30,8 @@ type Node struct {
 
 // wire connects the node to the hub's bridge by a pair of interfaces, and gives it its address.
 func (n *Node) wire(hub, port string) error {
-	if err := ip("link", "add", "name", port, "netns", hub, "type", "veth", "peer", "name", "eth0", "address", n.mac, "netns", n.namespace); err != nil {
+	if err := ip("link", "add", "name", port, "netns", hub, "type", "veth", "peer", "name",
+		"eth0", "address", n.mac, "netns", n.namespace); err != nil {
 		return err
 	}
 	return n.connect(hub, port)

@@ -35,7 +35,8 @@ func Check() error {
 		return fmt.Errorf("%w: %w", ErrNotPermitted, err)
 	}
 	defer ip("netns", "delete", trial)
-	if out, err := exec.Command("ip", "netns", "exec", trial, "nft", "add", "table", "inet", "lab").CombinedOutput(); err != nil {
+	if out, err := exec.Command("ip", "netns", "exec", trial, "nft", "add", "table", "inet",
+		"lab").CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: nft: %w: %s", ErrNotPermitted, err, out)
 	}
 	return nil

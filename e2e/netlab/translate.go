@@ -6,9 +6,9 @@ import (
 	"fmt"
 )
 
-// Translate puts each of the nodes behind a 1:1 NAT, as clouds and branch offices have them. It returns the outer address of
-// each node. From then on these nodes reach each other only there, and none of them has that address itself. Other nodes and
-// Lab.Client still use Node.IP.
+// Translate puts each of the nodes behind a 1:1 NAT, as clouds and branch offices have them. It
+// returns the outer address of each node. From then on these nodes reach each other only there, and
+// none of them has that address itself. Other nodes and Lab.Client still use Node.IP.
 func (l *Lab) Translate(nodes ...*Node) (outer []string, err error) {
 	var in, out, inner bytes.Buffer
 	for _, n := range nodes {
@@ -24,10 +24,14 @@ func (l *Lab) Translate(nodes ...*Node) (outer []string, err error) {
 	if text, failed := hub.command("sh", "-c", forward).CombinedOutput(); failed != nil {
 		err = errors.Join(err, fmt.Errorf("forward at the hub: %w: %s", failed, text))
 	}
-	err = errors.Join(err, hub.filter([]byte("table ip translated {\n chain in {\n  type nat hook prerouting priority dstnat;\n"+in.String()+
-		" }\n chain out {\n  type nat hook postrouting priority srcnat;\n"+out.String()+" }\n}\n")))
+	err = errors.Join(err,
+		hub.filter([]byte("table ip translated {\n chain in {\n  type nat hook prerouting priority dstnat;\n"+
+			in.String()+
+			" }\n chain out {\n  type nat hook postrouting priority srcnat;\n"+out.String()+" }\n}\n")))
 	for _, n := range nodes {
-		err = errors.Join(err, n.filter([]byte("table ip translated {\n chain in {\n  type filter hook input priority 0;\n"+inner.String()+" }\n}\n")))
+		err = errors.Join(err,
+			n.filter([]byte("table ip translated {\n chain in {\n  type filter hook input priority 0;\n"+
+				inner.String()+" }\n}\n")))
 	}
 	return outer, err
 }

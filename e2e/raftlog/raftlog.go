@@ -18,7 +18,8 @@ const lockWait = 5 * time.Second
 // Open opens the log in a data path.
 func Open(dataPath string, readOnly bool) (*raftboltdb.BoltStore, error) {
 	return raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dataPath, "raft.db"),
-		BoltOptions: &bbolt.Options{ReadOnly: readOnly, Timeout: lockWait, NoFreelistSync: true}}) // as raftlookupd opens it
+		// as raftlookupd opens it
+		BoltOptions: &bbolt.Options{ReadOnly: readOnly, Timeout: lockWait, NoFreelistSync: true}})
 }
 
 // Last returns the newest entry in a data path.
@@ -55,7 +56,12 @@ func Lengthen(entries int, dataPaths ...string) error {
 	}
 	more := make([]*raft.Log, entries)
 	for i := range more {
-		more[i] = &raft.Log{Index: newest.Index + 1 + uint64(i), Term: newest.Term, Type: raft.LogCommand, Data: fsm.EncodeCommands()}
+		more[i] = &raft.Log{
+			Index: newest.Index + 1 + uint64(i),
+			Term:  newest.Term,
+			Type:  raft.LogCommand,
+			Data:  fsm.EncodeCommands(),
+		}
 	}
 	return errors.Join(store.StoreLogs(more), store.Close())
 }

@@ -25,7 +25,8 @@ const (
 func All() []string { return []string{First, Second, Last} }
 
 // ErrNoHistory means that the repository has no history.
-var ErrNoHistory = errors.New("the repository's history is not here: clone with git, whole (in a shallow clone: git fetch --unshallow)")
+var ErrNoHistory = errors.New(
+	"the repository's history is not here: clone with git, whole (in a shallow clone: git fetch --unshallow)")
 
 // Cache returns the folder for built programs: below the user's cache, or else below dir.
 func Cache(dir string) string {
@@ -35,14 +36,15 @@ func Cache(dir string) string {
 	return filepath.Join(dir, "raftlookupd-e2e")
 }
 
-// Build returns the path of a release's raftlookupd below cache, with its lookupctl beside it. It builds them if they are
-// missing. root is the repository.
+// Build returns the path of a release's raftlookupd below cache, with its lookupctl beside it. It
+// builds them if they are missing. root is the repository.
 func Build(list, root, cache, tag string) (string, error) {
 	commit, err := Commit(list, tag)
 	if err != nil {
 		return "", err
 	}
-	place := filepath.Join(cache, fmt.Sprintf("%s-%s-%s-%s-all", commit, runtime.Version(), runtime.GOOS, runtime.GOARCH))
+	place := filepath.Join(cache,
+		fmt.Sprintf("%s-%s-%s-%s-all", commit, runtime.Version(), runtime.GOOS, runtime.GOARCH))
 	bin := filepath.Join(place, "raftlookupd")
 	if _, err := os.Stat(bin); err == nil {
 		return bin, nil

@@ -76,7 +76,9 @@ func TestLeaderLostBesideSlowDisk(t *testing.T) {
 		lose, end func(*fleet.Replica) error
 	}{
 		{"killed", func(r *fleet.Replica) error { r.Process.Kill(); return nil }, (*fleet.Replica).Start},
-		{"paused", func(r *fleet.Replica) error { return r.Process.Pause() }, func(r *fleet.Replica) error { return r.Process.Resume() }},
+		{"paused", func(r *fleet.Replica) error {
+			return r.Process.Pause()
+		}, func(r *fleet.Replica) error { return r.Process.Resume() }},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			leader := leaders[i]

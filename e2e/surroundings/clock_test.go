@@ -11,11 +11,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/labtest"
 )
 
-// replaced is the time for another leader on a busy machine. It is shorter than idle connections last, after which Raft would notice.
+// replaced is the time for another leader on a busy machine. It is shorter than idle connections
+// last, after which Raft would notice.
 const replaced = 20 * time.Second
 
-// The clock of a leader leaves the time of all certificates, so that it refuses new connections. It keeps those of Raft, but the
-// others have none yet for their changes. Another replica leads then.
+// The clock of a leader leaves the time of all certificates, so that it refuses new connections. It
+// keeps those of Raft, but the others have none yet for their changes. Another replica leads then.
 func TestLeaderClockLeavesCertificates(t *testing.T) {
 	if runtime.GOARCH != "amd64" {
 		t.Skip("SetWallClock needs amd64")
@@ -25,7 +26,9 @@ func TestLeaderClockLeavesCertificates(t *testing.T) {
 	if err := errors.Join(f.Secure(), f.Form(ctx)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := fleet.Until(ctx, patience, func() error { return errors.Join(f.AllVote(ctx), f.FormatInForce(ctx)) }); err != nil {
+	if _, err := fleet.Until(ctx, patience, func() error {
+		return errors.Join(f.AllVote(ctx), f.FormatInForce(ctx))
+	}); err != nil {
 		t.Fatal(err)
 	}
 	leader, err := f.Leader(ctx)
@@ -34,7 +37,9 @@ func TestLeaderClockLeavesCertificates(t *testing.T) {
 	}
 	set := func(ahead time.Duration) {
 		t.Helper()
-		if _, err := fleet.Until(ctx, patience, func() error { return leader.Process.SetWallClock(ahead) }); err != nil {
+		if _, err := fleet.Until(ctx, patience, func() error {
+			return leader.Process.SetWallClock(ahead)
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}

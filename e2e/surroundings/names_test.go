@@ -15,12 +15,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// withoutNames is less than what name servers cost if a replica waits for them on the way of anything: Go asks for ten seconds.
+// withoutNames is less than what name servers cost if a replica waits for them on the way of
+// anything: Go asks for ten seconds.
 const withoutNames = 8 * time.Second
 
-// Replicas that know each other by names go on without name servers, or with wrong ones: they elect a leader, stop, and start again.
+// Replicas that know each other by names go on without name servers, or with wrong ones: they elect
+// a leader, stop, and start again.
 func TestNameServerFails(t *testing.T) {
-	for name, fault := range map[string]netlab.NameFault{"silent": netlab.NamesSilent, "unknown": netlab.NamesUnknown, "swapped": netlab.NamesSwapped} {
+	for name, fault := range map[string]netlab.NameFault{
+		"silent":  netlab.NamesSilent,
+		"unknown": netlab.NamesUnknown,
+		"swapped": netlab.NamesSwapped,
+	} {
 		t.Run(name, func(t *testing.T) {
 			f := labtest.New(t, 3)
 			ctx := t.Context()

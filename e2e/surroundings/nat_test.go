@@ -36,7 +36,8 @@ func TestGivenHostnameIsLoopback(t *testing.T) {
 		for _, other := range f.Others(r) {
 			hosts += other.IP + " " + other.Name() + "\n"
 		}
-		if err := errors.Join(r.SetHosts(hosts), r.StartAs(f.Programs().Raftlookupd, "-broadcast-address", r.Name())); err != nil {
+		if err := errors.Join(r.SetHosts(hosts),
+			r.StartAs(f.Programs().Raftlookupd, "-broadcast-address", r.Name())); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -44,14 +45,16 @@ func TestGivenHostnameIsLoopback(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range f.Replicas {
-		if s, err := r.Status(t.Context()); err != nil || s.Addresses.Cluster != r.Name()+":4162" || s.Addresses.Gossip != r.IP+":4163" {
+		if s, err := r.Status(t.Context()); err != nil || s.Addresses.Cluster != r.Name()+":4162" ||
+			s.Addresses.Gossip != r.IP+":4163" {
 			t.Errorf("%s announces %+v (%v)", r.Name(), s.Addresses, err)
 		}
 	}
 }
 
-// TestUpgradeBehindNAT upgrades three replicas one by one from release 0.2.0 to this one, while nsqds register topics. Each
-// replica is behind a 1:1 NAT and joins the others by their hostnames. Release 0.2.0 needs flags to announce the hostname.
+// TestUpgradeBehindNAT upgrades three replicas one by one from release 0.2.0 to this one, while
+// nsqds register topics. Each replica is behind a 1:1 NAT and joins the others by their hostnames.
+// Release 0.2.0 needs flags to announce the hostname.
 func TestUpgradeBehindNAT(t *testing.T) {
 	program, err := releases.Build("../../releases", "../..", releases.Cache(os.TempDir()), releases.Second)
 	labtest.Needs(t, err)
@@ -65,7 +68,8 @@ func TestUpgradeBehindNAT(t *testing.T) {
 	must(f.Translate())
 	ctx := t.Context()
 	for _, r := range f.Replicas {
-		must(r.StartAs(program, "-cluster-advertise-address", r.Name()+":4162", "-gossip-advertise-address", r.Name()+":4163"))
+		must(r.StartAs(program, "-cluster-advertise-address", r.Name()+":4162", "-gossip-advertise-address",
+			r.Name()+":4163"))
 	}
 	together := func(when string) {
 		t.Helper()

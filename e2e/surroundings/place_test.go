@@ -14,15 +14,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/labtest"
 )
 
-// TestBareStart starts a replica as a unit for nsqlookupd does: without flags, in the root directory, as a user who can write
-// nowhere, beside an nsqd that uses the ports for replicas. It serves that nsqd, and says what it lacks.
+// TestBareStart starts a replica as a unit for nsqlookupd does: without flags, in the root
+// directory, as a user who can write nowhere, beside an nsqd that uses the ports for replicas. It
+// serves that nsqd, and says what it lacks.
 func TestBareStart(t *testing.T) {
 	f := labtest.New(t, 1)
 	r, programs := f.Replicas[0], f.Programs()
 	if err := os.Chmod(filepath.Dir(programs.Raftlookupd), 0o711); err != nil { // so that the other user can run it
 		t.Fatal(err)
 	}
-	_, err := r.Node.Start("nsqd", programs.Nsqd, "-tcp-address", "0.0.0.0:4162", "-http-address", "0.0.0.0:4163", "-data-path", r.Dir,
+	_, err := r.Node.Start("nsqd", programs.Nsqd, "-tcp-address", "0.0.0.0:4162", "-http-address",
+		"0.0.0.0:4163", "-data-path", r.Dir,
 		"-broadcast-address", r.IP, "-lookupd-tcp-address", "127.0.0.1:4160")
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +36,8 @@ func TestBareStart(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		return errors.Join(answer.Body.Close(), map[bool]error{true: fmt.Errorf("nsqd: %s", answer.Status)}[answer.StatusCode != http.StatusOK])
+		return errors.Join(answer.Body.Close(),
+			map[bool]error{true: fmt.Errorf("nsqd: %s", answer.Status)}[answer.StatusCode != http.StatusOK])
 	}
 	if _, err := fleet.Until(t.Context(), patience, create); err != nil {
 		t.Fatal(err)
@@ -43,7 +46,9 @@ func TestBareStart(t *testing.T) {
 	if r.Process, err = r.Node.Start("raftlookupd", "sh", "-c", asNobody, programs.Raftlookupd); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := fleet.Until(t.Context(), patience, func() error { return listed(t.Context(), f, "orders") }); err != nil {
+	if _, err := fleet.Until(t.Context(), patience, func() error {
+		return listed(t.Context(), f, "orders")
+	}); err != nil {
 		t.Fatal(err)
 	}
 	status, err := r.Get(t.Context(), "/cluster/status")

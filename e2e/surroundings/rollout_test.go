@@ -14,9 +14,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestRollOutInPlace replaces three nsqlookupds on their machines, one after another, while messages flow. Each machine gets the same
-// flags, and nobody touches the nsqds, the consumer or nsqadmin. After the first step it goes back once. No message may be lost, nor a topic that
-// only an nsqlookupd knows.
+// TestRollOutInPlace replaces three nsqlookupds on their machines, one after another, while
+// messages flow. Each machine gets the same flags, and nobody touches the nsqds, the consumer or
+// nsqadmin. After the first step it goes back once. No message may be lost, nor a topic that only
+// an nsqlookupd knows.
 func TestRollOutInPlace(t *testing.T) {
 	f := labtest.New(t, 3)
 	ctx := t.Context()
@@ -55,7 +56,9 @@ func TestRollOutInPlace(t *testing.T) {
 		if err := r.Start(); err != nil {
 			t.Fatal(err)
 		}
-		soon(t, r.Name()+" has everything", func() error { return errors.Join(r.Ready(ctx), lists(ctx, r, "ahead"), hasNsqds(ctx, r, 2)) })
+		soon(t, r.Name()+" has everything", func() error {
+			return errors.Join(r.Ready(ctx), lists(ctx, r, "ahead"), hasNsqds(ctx, r, 2))
+		})
 		soon(t, "nsqadmin sees all", admin)
 	}
 	replace(f.Replicas[0])
@@ -77,7 +80,8 @@ func TestRollOutInPlace(t *testing.T) {
 	})
 }
 
-// startAdmin starts an nsqadmin that knows the three machines. It returns a function that asks it for the common topic and its nsqds.
+// startAdmin starts an nsqadmin that knows the three machines. It returns a function that asks it
+// for the common topic and its nsqds.
 func startAdmin(t *testing.T, f *fleet.Fleet) (seesAll func() error) {
 	t.Helper()
 	node, err := f.Lab.Add("admin")

@@ -64,7 +64,8 @@ func (all disks) remove(replicas []*fleet.Replica) error {
 			continue
 		}
 		errs = append(errs, os.Remove(r.DataPath()))
-		if out, err := exec.Command("cp", "-a", filepath.Join(d.Dir, "data"), r.DataPath()).CombinedOutput(); err != nil {
+		if out, err := exec.Command("cp", "-a", filepath.Join(d.Dir, "data"),
+			r.DataPath()).CombinedOutput(); err != nil {
 			errs = append(errs, fmt.Errorf("copy the data of %s: %w: %s", r.Name(), err, out))
 		}
 		errs = append(errs, d.Close(), os.RemoveAll(filepath.Join(r.Dir, "disk")))

@@ -12,7 +12,15 @@ import (
 func (r *run) noteAbsences(saw fleet.Sightings) {
 	offset := saw.Start.Sub(r.begin)
 	for _, a := range saw.Absences {
-		r.out.Add(history.Absence{Nsqd: a.Nsqd, Knows: r.knows[a.Nsqd], Shared: a.Nsqd == r.shared, Replica: a.Replica, Listing: a.Listing, Start: offset + a.After, Length: a.Length})
+		r.out.Add(history.Absence{
+			Nsqd:    a.Nsqd,
+			Knows:   r.knows[a.Nsqd],
+			Shared:  a.Nsqd == r.shared,
+			Replica: a.Replica,
+			Listing: a.Listing,
+			Start:   offset + a.After,
+			Length:  a.Length,
+		})
 	}
 }
 

@@ -76,7 +76,8 @@ type onTop struct {
 // newOnTop returns all such kinds.
 func newOnTop(seed uint64) []onTop {
 	source := func(number uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, number)) }
-	return []onTop{{fault.Secrets, source(17), 1}, {fault.SlowDisk, source(20), 2}, {fault.Names, source(21), 3}, {fault.Clocks, source(22), 4}}
+	return []onTop{{fault.Secrets, source(17), 1}, {fault.SlowDisk, source(20), 2},
+		{fault.Names, source(21), 3}, {fault.Clocks, source(22), 4}}
 }
 
 // Run starts a cluster, injects faults for the configured time, ends them, and writes the records. It returns an error
@@ -107,10 +108,24 @@ func Run(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
-	r := &run{Config: c, out: out, begin: time.Now(), chance: rand.New(rand.NewPCG(uint64(c.Seed), 0)), knows: map[string][]string{},
-		onTop: newOnTop(uint64(c.Seed))}
+	r := &run{
+		Config: c,
+		out:    out,
+		begin:  time.Now(),
+		chance: rand.New(rand.NewPCG(uint64(c.Seed), 0)),
+		knows:  map[string][]string{},
+		onTop:  newOnTop(uint64(c.Seed)),
+	}
 	r.traffic = traffic.Start(ctx, f, out, r.begin, c.Length, uint64(c.Seed))
-	r.scene = &fault.Scene{Fleet: f, Restarted: r.traffic.Restarted, Restore: r.traffic.Restore, Import: r.traffic.Import, Longest: c.Longest, Disks: own, Names: names}
+	r.scene = &fault.Scene{
+		Fleet:     f,
+		Restarted: r.traffic.Restarted,
+		Restore:   r.traffic.Restore,
+		Import:    r.traffic.Import,
+		Longest:   c.Longest,
+		Disks:     own,
+		Names:     names,
+	}
 	balancer, err := f.Balance(ctx)
 	if err != nil {
 		return err
@@ -132,7 +147,8 @@ func Run(ctx context.Context, c Config) (err error) {
 	}
 	r.noteNoises()
 	if rate := float64(r.traffic.Answered()) / time.Since(r.begin).Seconds(); rate < minRate {
-		broken = errors.Join(broken, fmt.Errorf("only %.1f operations a second were answered: the run proves nothing", rate))
+		broken = errors.Join(broken,
+			fmt.Errorf("only %.1f operations a second were answered: the run proves nothing", rate))
 	}
 	return broken
 }
@@ -239,7 +255,13 @@ func (r *run) group(ctx context.Context) error {
 // make begins a fault, and ends it.
 func (r *run) make(ctx context.Context, f fault.Fault) error {
 	f.Kind = cmp.Or(f.Kind, r.Scenario)
-	record := history.Fault{Kind: f.Kind, What: f.What, Replicas: f.Replicas, Joins: f.Joins, Start: time.Since(r.begin)}
+	record := history.Fault{
+		Kind:     f.Kind,
+		What:     f.What,
+		Replicas: f.Replicas,
+		Joins:    f.Joins,
+		Start:    time.Since(r.begin),
+	}
 	r.Log.Info("break", "fault", f.Kind, "what", f.What, "for", f.Length.Round(time.Millisecond).String())
 	end, err := f.Begin(ctx)
 	if end == nil {
@@ -315,7 +337,9 @@ func (r *run) whole(ctx context.Context) error {
 		return nil
 	}
 	record := history.Recovery{Start: time.Since(r.begin), Votes: true}
-	took, err := fleet.Until(ctx, recoverPatience, func() error { return errors.Join(r.scene.Revive(), r.scene.AllVote(ctx)) })
+	took, err := fleet.Until(ctx, recoverPatience, func() error {
+		return errors.Join(r.scene.Revive(), r.scene.AllVote(ctx))
+	})
 	record.Took = took
 	if err != nil {
 		record.Error = err.Error()

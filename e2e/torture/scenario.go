@@ -19,16 +19,40 @@ type scenario struct {
 
 // scenarios lists the scenarios, in the order in which they run.
 var scenarios = []scenario{
-	{name: "absence", what: "a replica is away for 31,000 log entries, gets a snapshot, and is started twice more", play: stayAway},
+	{
+		name: "absence",
+		what: "a replica is away for 31,000 log entries, gets a snapshot, and is started twice more",
+		play: stayAway,
+	},
 	{name: "vanish", what: "the only replica that an nsqd knows is cut off, and paused, for 1 to 35 s", play: vanish},
 	{name: "sleep", what: "a topic changes there and back while a blocking query waits for it", play: thereAndBack},
 	{name: "frozen", what: "a follower is cut off for 25 s, and has to catch up at once", play: comeBack},
 	{name: "copy", what: "an older copy of its data path is put in the place of a replica's", play: copyBack},
-	{name: "stucklog", what: "the leader's log is blocked, and a follower is lost", play: stickLog, flags: []string{"-log-level", "debug"}},
+	{
+		name:  "stucklog",
+		what:  "the leader's log is blocked, and a follower is lost",
+		play:  stickLog,
+		flags: []string{"-log-level", "debug"},
+	},
 	{name: "hungdisk", what: "the disk with the leader's data and log hangs", play: hangDisk},
-	{name: "linkcut", what: "one link of three is cut, between the leader and a follower", play: cutLink, flags: []string{"-replica-grace", "10s", "-isolation-timeout", "5s"}},
-	{name: "overlay", what: "two of three replicas are killed for 40 s, and the third goes on with -without-quorum=overlay", play: leaveOne, flags: []string{"-without-quorum", "overlay"}},
-	{name: "upgrade", what: "the last release is replaced by this version, one replica after another", play: upgrade, older: true},
+	{
+		name:  "linkcut",
+		what:  "one link of three is cut, between the leader and a follower",
+		play:  cutLink,
+		flags: []string{"-replica-grace", "10s", "-isolation-timeout", "5s"},
+	},
+	{
+		name:  "overlay",
+		what:  "two of three replicas are killed for 40 s, and the third goes on with -without-quorum=overlay",
+		play:  leaveOne,
+		flags: []string{"-without-quorum", "overlay"},
+	},
+	{
+		name:  "upgrade",
+		what:  "the last release is replaced by this version, one replica after another",
+		play:  upgrade,
+		older: true,
+	},
 }
 
 // Scenarios returns the names of the scenarios, each with a description.

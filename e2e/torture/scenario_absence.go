@@ -67,7 +67,8 @@ func truncated(ctx context.Context, victim *fleet.Replica, others []*fleet.Repli
 				to, _ = strconv.ParseUint(line[1], 10, 64)
 			}
 			if to <= last.Index {
-				return fmt.Errorf("the log of %s is truncated up to %d, and %s has %d", r.Name(), to, victim.Name(), last.Index)
+				return fmt.Errorf("the log of %s is truncated up to %d, and %s has %d",
+					r.Name(), to, victim.Name(), last.Index)
 			}
 		}
 		return nil

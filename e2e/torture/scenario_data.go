@@ -15,7 +15,12 @@ func copyBack(r *run, ctx context.Context) error {
 	victim, knowing, behind := r.scene.Replicas[1], r.scene.Replicas[0], r.scene.Replicas[2]
 	f := fault.OlderCopy(r.scene, victim, knowing, behind, func() error {
 		_, err := fleet.Until(ctx, goOnPatience, func() error {
-			o := r.traffic.Ask(ctx, history.Operation{Client: "keeper", Replica: knowing.Name(), Action: history.CreateTopic, Topic: "t-kept"})
+			o := r.traffic.Ask(ctx, history.Operation{
+				Client:  "keeper",
+				Replica: knowing.Name(),
+				Action:  history.CreateTopic,
+				Topic:   "t-kept",
+			})
 			if o.Status != http.StatusOK {
 				return fmt.Errorf("make a topic: %d %s", o.Status, o.Message)
 			}

@@ -34,7 +34,8 @@ func leaveOne(r *run, ctx context.Context) error {
 // everywhere.
 func vanish(r *run, ctx context.Context) error {
 	victim := r.scene.Replicas[0]
-	for _, cut := range []time.Duration{time.Second, 3 * time.Second, 35 * time.Second} { // the isolation timeout is 30 s
+	// the isolation timeout is 30 s
+	for _, cut := range []time.Duration{time.Second, 3 * time.Second, 35 * time.Second} {
 		f := fault.CutOff(r.scene, victim)
 		f.Length = cut
 		if err := r.step(ctx, f, nil); err != nil {

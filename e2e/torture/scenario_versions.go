@@ -19,8 +19,8 @@ func beginOlder(f *fleet.Fleet) error {
 	return err
 }
 
-// upgrade replaces the programs in a random order, the first one back and forth, with a fault at each mixture. Afterwards
-// no replica can go back to the first release.
+// upgrade replaces the programs in a random order, the first one back and forth, with a fault at
+// each mixture. Afterwards no replica can go back to the first release.
 func upgrade(r *run, ctx context.Context) error {
 	order := slices.Clone(r.scene.Replicas)
 	r.chance.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })

@@ -31,7 +31,11 @@ func thereAndBack(r *run, ctx context.Context) error {
 	defer waiting.Wait()
 	for i, topic := range topics {
 		ask("maker", leader, history.Operation{Action: history.CreateTopic, Topic: topic})
-		waiter, o := fmt.Sprint("waiter-", i+1), history.Operation{Action: history.Lookup, Topic: topic, Level: "linearizable"}
+		waiter, o := fmt.Sprint("waiter-", i+1), history.Operation{
+			Action: history.Lookup,
+			Topic:  topic,
+			Level:  "linearizable",
+		}
 		if known := ask(waiter, asked, o); known.Answer != nil {
 			o.Level, o.AfterIndex, o.Wait = "", known.Answer.Index, wait
 			waiting.Go(func() { ask(waiter, asked, o) })

@@ -30,18 +30,22 @@ func (s *scene) changeKeys() error {
 	text, failed := os.ReadFile(file)
 	text = checksum.ReplaceAll(text, nil)
 	other := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte("k"), 32))
-	return errors.Join(err, failed, os.WriteFile(file, sharedKey.ReplaceAll(text, []byte(`"`+other+`"`)), 0o600), r.Start())
+	return errors.Join(err, failed, os.WriteFile(file, sharedKey.ReplaceAll(text, []byte(`"`+other+`"`)), 0o600),
+		r.Start())
 }
 
-// changeLog changes an entry in the log of the third replica, as faulty memory does before the checksum is made. Then another
-// replica leads, and all compare their registries with its own.
+// changeLog changes an entry in the log of the third replica, as faulty memory does before the
+// checksum is made. Then another replica leads, and all compare their registries with its own.
 func (s *scene) changeLog() error {
 	const right, wrong = "made-right", "made-wrong"
 	r := s.Replicas[2]
 	if err := s.Replicas[0].Create(s.ctx, right); err != nil {
 		return err
 	}
-	if _, err := fleet.Until(s.ctx, patience, func() error { _, err := r.Producers(s.ctx, right); return err }); err != nil {
+	if _, err := fleet.Until(s.ctx, patience, func() error {
+		_, err := r.Producers(s.ctx, right)
+		return err
+	}); err != nil {
 		return err
 	}
 	r.Process.Kill()

@@ -74,7 +74,8 @@ func setClock(number int, ahead time.Duration) func(*scene) error {
 
 // mayOpen limits the open files of a replica that runs.
 func (s *scene) mayOpen(number, files int) error {
-	out, err := exec.Command("prlimit", fmt.Sprintf("--nofile=%d:", files), "--pid", fmt.Sprint(s.Replicas[number-1].Process.Pid())).CombinedOutput()
+	out, err := exec.Command("prlimit", fmt.Sprintf("--nofile=%d:", files), "--pid",
+		fmt.Sprint(s.Replicas[number-1].Process.Pid())).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("prlimit: %w: %s", err, out)
 	}

@@ -37,7 +37,8 @@ type fault struct {
 	end     func(*scene) error // what people do besides typing the command of the finding; nil for nothing
 }
 
-// follow types the first command of a finding at the last replica that is named before it, and starts the replicas that have ended.
+// follow types the first command of a finding at the last replica that is named before it, and
+// starts the replicas that have ended.
 func (s *scene) follow(f api.Finding) error {
 	where, rest, _ := strings.Cut(f.Do, "`")
 	command, _, _ := strings.Cut(rest, "`")
@@ -57,7 +58,8 @@ func (s *scene) follow(f api.Finding) error {
 	return err
 }
 
-// enter runs a command at the machine of a replica. It finds systemctl and others in tools, which act on this replica only.
+// enter runs a command at the machine of a replica. It finds systemctl and others in tools, which
+// act on this replica only.
 func (s *scene) enter(r *fleet.Replica, command string) error {
 	if strings.HasPrefix(command, "raftlookupd ") || strings.HasPrefix(command, "lookupctl tls ") {
 		return nil // fault.end does that
@@ -90,7 +92,9 @@ type scene struct {
 
 // telling returns the replicas that can tell something. Those of an earlier release do not.
 func (s *scene) telling() []*fleet.Replica {
-	return slices.DeleteFunc(slices.Clone(s.Replicas), func(r *fleet.Replica) bool { return r.Process.HasExited() || r == s.hung || r.Program != "" })
+	return slices.DeleteFunc(slices.Clone(s.Replicas), func(r *fleet.Replica) bool {
+		return r.Process.HasExited() || r == s.hung || r.Program != ""
+	})
 }
 
 func newScene(t *testing.T) *scene {
@@ -119,7 +123,8 @@ func (s *scene) form(t *testing.T) {
 	}
 }
 
-// suffer makes the faults, one after another. Every replica must tell of each of them, and of nothing else, until it is mended.
+// suffer makes the faults, one after another. Every replica must tell of each of them, and of
+// nothing else, until it is mended.
 func (s *scene) suffer(t *testing.T, faults []fault) {
 	t.Helper()
 	for _, f := range faults {
@@ -161,7 +166,8 @@ func (s *scene) allForgotten() error {
 	return nil
 }
 
-// tell waits until every living replica tells of one finding, or of none if want is "". It returns that of the first replica.
+// tell waits until every living replica tells of one finding, or of none if want is "". It returns
+// that of the first replica.
 func (s *scene) tell(t *testing.T, want string, mayFail int) (found api.Finding) {
 	t.Helper()
 	var before error // the last look that was not right
@@ -228,7 +234,8 @@ func (s *scene) says(r *fleet.Replica, want string, mayFail int) (found api.Find
 	}
 	for at, s := range map[string]api.Status{"status": status, "overview": overview.Status} {
 		if got := list(s.Findings); got != want || s.Voting.MayFail != mayFail {
-			return found, fmt.Errorf("the %s of %s tells of %q, and that %d may fail, not %q and %d", at, r.Name(), got, s.Voting.MayFail, want, mayFail)
+			return found, fmt.Errorf("the %s of %s tells of %q, and that %d may fail, not %q and %d",
+				at, r.Name(), got, s.Voting.MayFail, want, mayFail)
 		}
 	}
 	if want == "" {
@@ -265,7 +272,8 @@ func (s *scene) measures(r *fleet.Replica, f api.Finding) error {
 	}
 	value := map[string]int{"warning": 1, "problem": 2}[f.Severity]
 	for _, name := range where {
-		if line := fmt.Sprintf("raftlookupd_finding{kind=%q,replica=%q} %d\n", f.Kind, name, value); !strings.Contains(string(a.Body), line) {
+		if line := fmt.Sprintf("raftlookupd_finding{kind=%q,replica=%q} %d\n",
+			f.Kind, name, value); !strings.Contains(string(a.Body), line) {
 			return errors.Join(err, fmt.Errorf("the metrics of %s lack %s", r.Name(), line))
 		}
 	}

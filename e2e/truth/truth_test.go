@@ -64,7 +64,10 @@ func TestLinks(t *testing.T) {
 			s.end, err = s.Lab.Cut(netlab.Between(s.Replicas[0].Node, s.Replicas[1].Node))
 			return err
 		}, (*scene).ends},
-		{"name servers are silent", "warning silent_name_servers r1 r2 r3", 1, func(*scene) error { names.SetFault(netlab.NamesSilent); return nil },
+		{"name servers are silent", "warning silent_name_servers r1 r2 r3", 1, func(*scene) error {
+			names.SetFault(netlab.NamesSilent)
+			return nil
+		},
 			func(*scene) error { names.SetFault(netlab.NamesRight); return nil }},
 	})
 }
@@ -79,15 +82,24 @@ func TestRegistry(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.suffer(t, []fault{
-		{"an older version", "warning different_versions r3", 1, func(*scene) error { return nil }, func(s *scene) error {
+		{"an older version", "warning different_versions r3", 1, func(*scene) error {
+			return nil
+		}, func(s *scene) error {
 			s.Replicas[2].Program = ""
 			return s.restart(3)
 		}},
 		{"a registry differs", "problem registry_differs r3", 0, (*scene).changeLog, nil},
-		{"few files may be open", "warning few_open_files r3", 1, func(s *scene) error { return s.mayOpen(3, 1024) }, nil},
-		{"a topic is deleted here only", "warning deleted_topic", 1, func(s *scene) error { return s.Replicas[1].Post(s.ctx, "/topic/delete?topic="+n.Own()) },
+		{"few files may be open", "warning few_open_files r3", 1, func(s *scene) error {
+			return s.mayOpen(3, 1024)
+		}, nil},
+		{"a topic is deleted here only", "warning deleted_topic", 1, func(s *scene) error {
+			return s.Replicas[1].Post(s.ctx, "/topic/delete?topic="+n.Own())
+		},
 			saveAndRestore(filepath.Join(t.TempDir(), "now.snap"))},
-		{"an nsqd went", "warning nsqd_gone", 1, func(*scene) error { n.Process.Kill(); return nil }, func(*scene) error { return n.Start() }},
+		{"an nsqd went", "warning nsqd_gone", 1, func(*scene) error {
+			n.Process.Kill()
+			return nil
+		}, func(*scene) error { return n.Start() }},
 		{"an even number votes", "warning number_of_voters", 1, (*scene).grow, (*scene).grow},
 	})
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
-// olderNumber builds the present program with an older version number, because the last release may have the present one.
+// olderNumber builds the present program with an older version number, because the last release may
+// have the present one.
 func olderNumber(t *testing.T) (program string) {
 	t.Helper()
 	file, err := filepath.Abs("../../internal/version/version.go")
@@ -24,13 +25,16 @@ func olderNumber(t *testing.T) (program string) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	changed, overlay, program := filepath.Join(dir, "version.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "raftlookupd")
+	changed, overlay, program := filepath.Join(dir, "version.go"), filepath.Join(dir, "overlay.json"),
+		filepath.Join(dir, "raftlookupd")
 	replace, err := json.Marshal(map[string]any{"Replace": map[string]string{file: changed}})
 	older := strings.Replace(string(source), `"`+version.Binary+`"`, `"0.0.1"`, 1)
-	if err := errors.Join(err, os.WriteFile(changed, []byte(older), 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {
+	if err := errors.Join(err, os.WriteFile(changed, []byte(older), 0o600),
+		os.WriteFile(overlay, replace, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-overlay", overlay, "-o", program, "./cmd/raftlookupd")
+	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-overlay",
+		overlay, "-o", program, "./cmd/raftlookupd")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

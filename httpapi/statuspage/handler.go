@@ -50,7 +50,8 @@ func build() page {
 	return page{
 		plain:      []byte(html),
 		compressed: b.Bytes(),
-		policy: "default-src 'none'; connect-src 'self'; img-src data:; style-src " + hash(style) + "; script-src " + hash(script) +
+		policy: "default-src 'none'; connect-src 'self'; img-src data:; style-src " + hash(style) +
+			"; script-src " + hash(script) +
 			"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
 		tag: `W/"` + hash(html)[len("'sha256-"):][:16] + `"`,
 	}

@@ -61,7 +61,8 @@ func TestPageIsOneSmallDocument(t *testing.T) {
 	if strings.Contains(html, "{{") {
 		t.Error("a part of the page is missing")
 	}
-	if found := regexp.MustCompile(`(?i)(src|href)="(?:https?:)?//|@import|url\(|innerHTML|insertAdjacentHTML|document\.write|\son\w+=|style="|eval\(`).FindString(html); found != "" {
+	if found := regexp.MustCompile(
+		`(?i)(src|href)="(?:https?:)?//|@import|url\(|innerHTML|insertAdjacentHTML|document\.write|\son\w+=|style="|eval\(`).FindString(html); found != "" {
 		t.Errorf("the page has %q: it loads nothing, and sets what it gets as text", found)
 	}
 	policy := answer.Header.Get("Content-Security-Policy")
@@ -86,7 +87,8 @@ func TestPageIsCompressedAndCached(t *testing.T) {
 	if body(t, z) != plain {
 		t.Error("the compressed page is another one")
 	}
-	if got := ask(t, "GET", "/", "Accept", browser, "If-None-Match", answer.Header.Get("Etag")).StatusCode; got != http.StatusNotModified {
+	if got := ask(t, "GET", "/", "Accept", browser, "If-None-Match",
+		answer.Header.Get("Etag")).StatusCode; got != http.StatusNotModified {
 		t.Errorf("a page that the browser has is answered %d", got)
 	}
 }

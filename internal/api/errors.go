@@ -51,15 +51,16 @@ var (
 	ErrTooLarge     = unavailable("TOO_LARGE", "the change is larger than the log takes")
 	ErrClosed       = unavailable("CLOSED", "this replica is stopping")
 	ErrIsolated     = unavailable("ISOLATED", "this replica has heard no leader for too long and takes no nsqds")
-	ErrUnanswered   = unavailable("ISOLATED", "the leader has not answered this replica for too long, so it takes no nsqds")
-	ErrLeft         = unavailable("ISOLATED", "this replica leaves its cluster, or has left it, and takes no nsqds")
+	ErrUnanswered   = unavailable("ISOLATED",
+		"the leader has not answered this replica for too long, so it takes no nsqds")
+	ErrLeft = unavailable("ISOLATED", "this replica leaves its cluster, or has left it, and takes no nsqds")
 )
 
 // ErrLimit is the kind of refusal of a change that would exceed a limit for clients; see Refuse.
 var ErrLimit = &Error{Code: http.StatusTooManyRequests, Message: "LIMIT_REACHED"}
 
-// The kinds of refusals of an operation on the cluster; see Refuse. HTTP answers ErrRefused with the operation before it, as
-// in JOIN_REFUSED.
+// The kinds of refusals of an operation on the cluster; see Refuse. HTTP answers ErrRefused with
+// the operation before it, as in JOIN_REFUSED.
 var (
 	ErrRefused       = &Error{Code: http.StatusConflict, Message: "REFUSED"}
 	ErrNoSuchReplica = &Error{Code: http.StatusNotFound, Message: "NO_SUCH_REPLICA"}
@@ -71,9 +72,11 @@ var (
 	// ErrBadBackup wraps what is wrong with the file, an error of package snapfile or fsm.
 	ErrBadBackup = &Error{http.StatusBadRequest, "BAD_SNAPSHOT", "nothing was restored"}
 	// ErrForeignBackup means that the file is of another cluster.
-	ErrForeignBackup = &Error{http.StatusConflict, "FOREIGN_SNAPSHOT", "nothing was restored: the file is of another cluster, and is taken only with force"}
+	ErrForeignBackup = &Error{http.StatusConflict, "FOREIGN_SNAPSHOT",
+		"nothing was restored: the file is of another cluster, and is taken only with force"}
 	// ErrRestoring means that another restore is under way at this replica.
-	ErrRestoring = &Error{http.StatusConflict, "RESTORING", "nothing was restored: this replica is restoring already, try again when that is done"}
+	ErrRestoring = &Error{http.StatusConflict, "RESTORING",
+		"nothing was restored: this replica is restoring already, try again when that is done"}
 )
 
 // OneLine returns an error's text without line breaks.

@@ -83,22 +83,25 @@ const (
 
 // Progress says how much of the log a replica has.
 type Progress struct {
-	CommitIndex   uint64 `json:"commit_index"`
-	AppliedIndex  uint64 `json:"applied_index"`
-	LastContactMS int64  `json:"last_contact_ms"` // since it was last known to have caught up; 0 on the leader, -1 when never
+	CommitIndex  uint64 `json:"commit_index"`
+	AppliedIndex uint64 `json:"applied_index"`
+	// since it was last known to have caught up; 0 on the leader, -1 when never
+	LastContactMS int64 `json:"last_contact_ms"`
 }
 
-// Finding is something that is wrong, or will be. Those in the status are the same at every replica. Package findings makes them.
+// Finding is something that is wrong, or will be. Those in the status are the same at every
+// replica. Package findings makes them.
 type Finding struct {
-	Severity string    `json:"severity"`        // problem, warning or note
-	Check    string    `json:"check,omitempty"` // the check of lookupctl doctor that has found it; the status has none
-	Kind     string    `json:"kind"`            // such as slow_disk
-	Where    []string  `json:"where"`           // names of the replicas
-	Topics   []string  `json:"topics"`          // that the text names; only clients that may read all of them see the finding
-	Since    time.Time `json:"since,omitzero"`  // when it was first found; only the status has it
-	What     string    `json:"what"`
-	Why      string    `json:"why"` // why it matters
-	Do       string    `json:"do"`  // what to do; commands stand between backticks
+	Severity string   `json:"severity"`        // problem, warning or note
+	Check    string   `json:"check,omitempty"` // the check of lookupctl doctor that has found it; the status has none
+	Kind     string   `json:"kind"`            // such as slow_disk
+	Where    []string `json:"where"`           // names of the replicas
+	// that the text names; only clients that may read all of them see the finding
+	Topics []string  `json:"topics"`
+	Since  time.Time `json:"since,omitzero"` // when it was first found; only the status has it
+	What   string    `json:"what"`
+	Why    string    `json:"why"` // why it matters
+	Do     string    `json:"do"`  // what to do; commands stand between backticks
 }
 
 // History is the answer of /cluster/history.
@@ -117,10 +120,12 @@ type RegistryStatus struct {
 	Sessions    int    `json:"sessions"` // without orphans
 	Orphans     int    `json:"orphans"`
 	Tombstones  int    `json:"tombstones"`
-	Pending     int    `json:"pending"`               // changes of this replica that are not applied
-	Overlay     bool   `json:"overlay"`               // reads include the pending changes, because no majority commits them
-	EntryFormat uint64 `json:"entry_format,omitzero"` // the format of log entries in force; release 0.2.0 has only log_level
-	LogLevel    uint64 `json:"log_level"`             // the same, for programs that know this name
+	Pending     int    `json:"pending"` // changes of this replica that are not applied
+	// reads include the pending changes, because no majority commits them
+	Overlay bool `json:"overlay"`
+	// the format of log entries in force; release 0.2.0 has only log_level
+	EntryFormat uint64 `json:"entry_format,omitzero"`
+	LogLevel    uint64 `json:"log_level"` // the same, for programs that know this name
 	// WithoutChannels counts the nsqds that did not get the channels of their last new topic from this replica. They do
 	// not follow to HTTPS, or may not read.
 	WithoutChannels int `json:"nsqds_without_channels"`
@@ -143,15 +148,17 @@ type Claim struct {
 
 // Member is a replica as the one that is asked sees it.
 type Member struct {
-	Name          string    `json:"name"`
-	ID            string    `json:"id"`
-	Role          string    `json:"role"`
-	Alive         bool      `json:"alive"`
-	Health        string    `json:"health"`
-	AppliedIndex  uint64    `json:"applied_index"`
-	Lag           uint64    `json:"lag"`             // entries behind the newest that is known; 0 also when it does not answer
-	LastContactMS int64     `json:"last_contact_ms"` // since it was last known to have caught up; 0 on the leader, -1 when that is not known
-	Divergences   int64     `json:"divergences"`     // checkpoints that its registry did not match, since its start
+	Name         string `json:"name"`
+	ID           string `json:"id"`
+	Role         string `json:"role"`
+	Alive        bool   `json:"alive"`
+	Health       string `json:"health"`
+	AppliedIndex uint64 `json:"applied_index"`
+	// entries behind the newest that is known; 0 also when it does not answer
+	Lag uint64 `json:"lag"`
+	// since it was last known to have caught up; 0 on the leader, -1 when that is not known
+	LastContactMS int64     `json:"last_contact_ms"`
+	Divergences   int64     `json:"divergences"` // checkpoints that its registry did not match, since its start
 	Version       string    `json:"version"`
 	EntryFormat   uint64    `json:"entry_format,omitzero"` // newest format of log entries that it is known to know
 	LogLevel      uint64    `json:"log_level"`             // the same, for programs that know this name
@@ -167,19 +174,21 @@ type Member struct {
 	LedMS      int64      `json:"led_ms"` // for how long it has been the leader, 0 for others
 	ClusterTLS ClusterTLS `json:"cluster_tls"`
 	ClientTLS  ClientTLS  `json:"client_tls,omitzero"`
-	Key        string     `json:"key"` // fingerprint of the key with which it proves to be part of the cluster, "" without one
+	// fingerprint of the key with which it proves to be part of the cluster, "" without one
+	Key string `json:"key"`
 	Fitness
 }
 
 // Fitness says how fast a replica is, and whether it could lead.
 type Fitness struct {
-	WriteMS     int64  `json:"write_ms"`      // how long a write of its log takes
-	RoundTripMS int64  `json:"round_trip_ms"` // of a message from the replica that is asked, rounded up; 0 if not known
-	CannotLead  string `json:"cannot_lead"`   // why it could not win an election in time, "" if it could; see findings.CannotLead
+	WriteMS     int64 `json:"write_ms"`      // how long a write of its log takes
+	RoundTripMS int64 `json:"round_trip_ms"` // of a message from the replica that is asked, rounded up; 0 if not known
+	// why it could not win an election in time, "" if it could; see findings.CannotLead
+	CannotLead string `json:"cannot_lead"`
 }
 
-// ClusterTLS says how a replica connects to others. One that does not answer has only a Mode, as it was heard last. Release
-// 0.1.0 has none.
+// ClusterTLS says how a replica connects to others. One that does not answer has only a Mode, as it
+// was heard last. Release 0.1.0 has none.
 type ClusterTLS struct {
 	Mode   string    `json:"mode"`        // off, prefer or require, as in -cluster-tls
 	Cert   string    `json:"certificate"` // common name of its certificate

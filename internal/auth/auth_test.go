@@ -72,21 +72,31 @@ func TestWhatCallersMay(t *testing.T) {
 		want       string // part of the error; "" for allowed
 		forbidden  bool
 	}{
-		"token":                         {Credentials{Token: "secret"}, Read, nil, "", false},
-		"token, its topics":             {Credentials{Token: "secret"}, Write, []string{"ci-1", "shared"}, "", false},
-		"token, another topic":          {Credentials{Token: "secret"}, Write, []string{"ci-1", "other"}, `token "ci" may not write topic other`, true},
-		"token, another permission":     {Credentials{Token: "secret"}, Admin, nil, `token "ci" may not do this: it needs the permission admin`, true},
-		"token and network":             {Credentials{Token: "secret", Address: office}, Read, []string{"public"}, "", false},
-		"the network may only read":     {Credentials{Token: "secret", Address: office}, Write, []string{"public"}, "may not write topic public", true},
-		"unknown token":                 {Credentials{Token: "guess", Address: office}, Read, nil, "the token is unknown", false},
-		"expired token":                 {Credentials{Token: "old"}, Admin, nil, `token "former" has expired`, false},
-		"certificate":                   {Credentials{Certificate: admin}, Admin, nil, "", false},
-		"certificate, by DNS name":      {Credentials{Certificate: bySAN}, Write, []string{"any"}, "", false},
-		"unknown certificate":           {Credentials{Certificate: &x509.Certificate{}}, Read, nil, "Send a token", false},
-		"certificate without an entry":  {Credentials{Certificate: &x509.Certificate{Subject: pkix.Name{CommonName: "old"}}}, Read, nil, `a client with the certificate "old", which has no entry, may not do this`, false},
-		"network":                       {Credentials{Address: office}, Read, []string{"public"}, "", false},
-		"network, another topic":        {Credentials{Address: office}, Read, []string{"other"}, `network "office" may not read topic other`, true},
-		"another network":               {Credentials{Address: netip.MustParseAddr("11.0.0.1")}, Read, nil, "a client without a token may not do this", false},
+		"token":             {Credentials{Token: "secret"}, Read, nil, "", false},
+		"token, its topics": {Credentials{Token: "secret"}, Write, []string{"ci-1", "shared"}, "", false},
+		"token, another topic": {Credentials{Token: "secret"}, Write, []string{"ci-1", "other"},
+			`token "ci" may not write topic other`, true},
+		"token, another permission": {Credentials{Token: "secret"}, Admin, nil,
+			`token "ci" may not do this: it needs the permission admin`, true},
+		"token and network": {Credentials{Token: "secret", Address: office}, Read,
+			[]string{"public"}, "", false},
+		"the network may only read": {Credentials{Token: "secret", Address: office}, Write,
+			[]string{"public"}, "may not write topic public", true},
+		"unknown token": {Credentials{Token: "guess", Address: office}, Read,
+			nil, "the token is unknown", false},
+		"expired token":            {Credentials{Token: "old"}, Admin, nil, `token "former" has expired`, false},
+		"certificate":              {Credentials{Certificate: admin}, Admin, nil, "", false},
+		"certificate, by DNS name": {Credentials{Certificate: bySAN}, Write, []string{"any"}, "", false},
+		"unknown certificate": {Credentials{Certificate: &x509.Certificate{}}, Read,
+			nil, "Send a token", false},
+		"certificate without an entry": {Credentials{
+			Certificate: &x509.Certificate{Subject: pkix.Name{CommonName: "old"}},
+		}, Read, nil, `a client with the certificate "old", which has no entry, may not do this`, false},
+		"network": {Credentials{Address: office}, Read, []string{"public"}, "", false},
+		"network, another topic": {Credentials{Address: office}, Read, []string{"other"},
+			`network "office" may not read topic other`, true},
+		"another network": {Credentials{Address: netip.MustParseAddr("11.0.0.1")},
+			Read, nil, "a client without a token may not do this", false},
 		"anonymous may what it says":    {Credentials{}, Debug, nil, "", false},
 		"the empty token is no token":   {Credentials{Token: ""}, Read, nil, "Send a token", false},
 		"everyone may as anonymous may": {Credentials{Token: "secret"}, Debug, nil, "", false},
@@ -107,7 +117,8 @@ func TestWhatCallersMay(t *testing.T) {
 func TestNetworks(t *testing.T) {
 	for network, address := range map[string]string{"fe80::/10": "fe80::1%eth0", "::ffff:10.0.0.0/104": "10.1.2.3"} {
 		f, _ := open(t, strings.Replace(rules, "10.0.0.0/8", network, 1))
-		if caller, _ := f.Identify(Credentials{Address: netip.MustParseAddr(address)}, time.Now()); caller.Name() != "office" {
+		if caller, _ := f.Identify(Credentials{Address: netip.MustParseAddr(address)},
+			time.Now()); caller.Name() != "office" {
 			t.Errorf("%s is not in %s", address, network)
 		}
 	}
@@ -115,12 +126,22 @@ func TestNetworks(t *testing.T) {
 
 // A list may be written as one text, and blanks at the ends do not count.
 func TestLists(t *testing.T) {
-	f, _ := open(t, "\ufeff"+strings.NewReplacer(`"ci-*", "shared"`, `"ci-*, ab-* ", "[x, y]*"`, `"read", "write"`, `"read,write"`, `"ci"`, `" ci "`, "\n", "\r\n").Replace(rules))
+	f, _ := open(t,
+		"\ufeff"+
+			strings.NewReplacer(`"ci-*", "shared"`, `"ci-*, ab-* ", "[x, y]*"`, `"read", "write"`,
+				`"read,write"`, `"ci"`, `" ci "`, "\n", "\r\n").Replace(rules))
 	ci, err := f.Identify(Credentials{Token: "secret"}, time.Now())
 	if err != nil || ci.Name() != "ci" {
 		t.Fatal(ci, err)
 	}
-	for topic, want := range map[string]bool{"ci-1": true, "ab-1": true, "x1": true, "y1": true, "ci": false, "z": false} {
+	for topic, want := range map[string]bool{
+		"ci-1": true,
+		"ab-1": true,
+		"x1":   true,
+		"y1":   true,
+		"ci":   false,
+		"z":    false,
+	} {
 		if err := ci.May(Write, topic); (err == nil) != want {
 			t.Errorf("%s: %v", topic, err)
 		}
@@ -133,7 +154,8 @@ func TestExpiredToken(t *testing.T) {
 	if _, err := f.Identify(Credentials{Token: "secret"}, end); err != nil {
 		t.Errorf("at its end: %v", err)
 	}
-	if _, err := f.Identify(Credentials{Token: "secret"}, end.Add(1)); err == nil || !strings.Contains(err.Error(), `token "ci" has expired`) {
+	if _, err := f.Identify(Credentials{Token: "secret"}, end.Add(1)); err == nil ||
+		!strings.Contains(err.Error(), `token "ci" has expired`) {
 		t.Errorf("after its end: %v", err)
 	}
 }
@@ -141,14 +163,17 @@ func TestExpiredToken(t *testing.T) {
 // A time without a zone is in UTC, so that all replicas refuse a token at the same moment.
 func TestTimeWithoutAZone(t *testing.T) {
 	want := time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)
-	for _, text := range []string{"2030-01-02", "2030-01-02T00:00:00", "2030-01-02T05:00:00+05:00", `"2030-01-02T05:00:00+05:00"`} {
+	for _, text := range []string{"2030-01-02", "2030-01-02T00:00:00", "2030-01-02T05:00:00+05:00",
+		`"2030-01-02T05:00:00+05:00"`} {
 		f, _ := open(t, strings.Replace(rules, "2020-01-01", text, 1))
 		if end := (*f.Current())[1].NotAfter; !end.Equal(want) {
 			t.Errorf("%s is %s", text, end)
 		}
 	}
 	var m Moment
-	if err := m.UnmarshalTOML(time.Date(2030, 1, 2, 0, 0, 0, 0, time.FixedZone("date-local", 5*3600))); err != nil || !m.Equal(want) { // as on a machine east of UTC
+	// as on a machine east of UTC
+	if err := m.UnmarshalTOML(time.Date(2030, 1, 2, 0, 0, 0, 0, time.FixedZone("date-local", 5*3600))); err != nil ||
+		!m.Equal(want) {
 		t.Error(m, err)
 	}
 }
@@ -159,7 +184,10 @@ func TestVisible(t *testing.T) {
 	if see := ci.Visible(Read); see == nil || !see("ci-1") || see("public") {
 		t.Error("the topics of the token are wrong")
 	}
-	admin, _ := f.Identify(Credentials{Certificate: &x509.Certificate{DNSNames: []string{"admin"}}, Address: netip.MustParseAddr("10.0.0.1")}, time.Now())
+	admin, _ := f.Identify(Credentials{
+		Certificate: &x509.Certificate{DNSNames: []string{"admin"}},
+		Address:     netip.MustParseAddr("10.0.0.1"),
+	}, time.Now())
 	if admin.Visible(Read) != nil {
 		t.Error("a network limits what a certificate may read")
 	}
@@ -194,7 +222,8 @@ func TestManyClients(t *testing.T) {
 	const clients, most = 100_000 / share, 150 << 20 / share
 	var text strings.Builder
 	for i := range clients {
-		fmt.Fprintf(&text, "[[entry]]\nname = \"client-%d\"\ntoken_sha256 = \"%064x\"\nmay = [\"read\", \"write\"]\ntopics = [\"team-%d-*\", \"shared\"]\n\n", i, i, i)
+		fmt.Fprintf(&text,
+			"[[entry]]\nname = \"client-%d\"\ntoken_sha256 = \"%064x\"\nmay = [\"read\", \"write\"]\ntopics = [\"team-%d-*\", \"shared\"]\n\n", i, i, i)
 	}
 	if all := text.Len() * share; all > textfile.Large {
 		t.Errorf("the file has %d bytes, more than may be read", all)
@@ -244,7 +273,9 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		file := &File{File: reload.File[[]Entry]{Path: os.DevNull, Parse: func(string) ([]Entry, error) { return entries, nil }}}
+		file := &File{
+			File: reload.File[[]Entry]{Path: os.DevNull, Parse: func(string) ([]Entry, error) { return entries, nil }},
+		}
 		if _, err := file.Reload(); err != nil {
 			t.Fatal(err)
 		}

@@ -37,8 +37,8 @@ type ForbiddenError struct{ text string }
 
 func (e *ForbiddenError) Error() string { return e.text }
 
-// Identify returns the Caller for a client. It returns an UnauthorizedError for a token that is unknown or has expired. All
-// tokens are compared in constant time.
+// Identify returns the Caller for a client. It returns an UnauthorizedError for a token that is
+// unknown or has expired. All tokens are compared in constant time.
 func (f *File) Identify(c Credentials, now time.Time) (Caller, error) {
 	entries := *f.Current()
 	var caller Caller
@@ -55,7 +55,9 @@ func (f *File) Identify(c Credentials, now time.Time) (Caller, error) {
 			matches = subtle.ConstantTimeCompare(digest[:], e.digest) == 1 && c.Token != ""
 		case e.Certificate != "":
 			matches = c.Certificate != nil && (c.Certificate.Subject.CommonName == e.Certificate ||
-				slices.ContainsFunc(c.Certificate.DNSNames, func(name string) bool { return strings.EqualFold(name, e.Certificate) }))
+				slices.ContainsFunc(c.Certificate.DNSNames, func(name string) bool {
+					return strings.EqualFold(name, e.Certificate)
+				}))
 		case e.Network != "":
 			matches = hostaddr.Contains(e.network, c.Address)
 		}
@@ -126,7 +128,8 @@ func (c Caller) May(permission string, topics ...string) error {
 	if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return slices.Contains(e.May, permission) }) {
 		text := fmt.Sprintf("%s may not do this: it needs the permission %s", c, permission)
 		if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return e.rank() < 2 }) {
-			return &UnauthorizedError{text + ". Send a token as Authorization: Bearer TOKEN, or use a client certificate"}
+			return &UnauthorizedError{text +
+				". Send a token as Authorization: Bearer TOKEN, or use a client certificate"}
 		}
 		return &ForbiddenError{text}
 	}
@@ -139,8 +142,8 @@ func (c Caller) May(permission string, topics ...string) error {
 	return nil
 }
 
-// Visible returns a function that reports whether the caller has a permission for a topic. It is nil if that holds for all
-// topics.
+// Visible returns a function that reports whether the caller has a permission for a topic. It is
+// nil if that holds for all topics.
 func (c Caller) Visible(permission string) func(topic string) bool {
 	var patterns []string
 	for _, e := range c.entries {

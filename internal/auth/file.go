@@ -48,7 +48,8 @@ type Moment struct{ time.Time }
 func (m *Moment) UnmarshalTOML(value any) (err error) {
 	switch v := value.(type) {
 	case time.Time:
-		if m.Time = v; strings.HasSuffix(v.Location().String(), "-local") { // package toml takes the zone of the machine
+		// package toml takes the zone of the machine
+		if m.Time = v; strings.HasSuffix(v.Location().String(), "-local") {
 			_, offset := v.Zone()
 			m.Time = v.Add(time.Duration(offset) * time.Second).UTC()
 		}
@@ -73,7 +74,8 @@ func Open(path string) (*File, error) {
 	return f, err
 }
 
-// Parse returns the entries of an auth file, in their order. The error lists what is wrong, with the numbers of the lines.
+// Parse returns the entries of an auth file, in their order. The error lists what is wrong, with
+// the numbers of the lines.
 func Parse(text string) ([]Entry, error) {
 	var file struct {
 		Entries []Entry `toml:"entry"`
@@ -146,12 +148,14 @@ func (e *Entry) prepare() (problems []string) {
 		}
 	}
 	if want := map[bool]int{true: 0, false: 1}[e.Name == Anonymous]; given != want {
-		problems = append(problems, "it needs one of token_sha256, certificate and network; only the entry named anonymous has none")
+		problems = append(problems,
+			"it needs one of token_sha256, certificate and network; only the entry named anonymous has none")
 	}
 	var err error
 	if e.TokenSHA256 != "" {
 		if e.digest, err = hex.DecodeString(e.TokenSHA256); err != nil || len(e.digest) != sha256.Size {
-			problems = append(problems, "token_sha256 must be 64 hexadecimal digits; lookupctl token create prints them")
+			problems = append(problems,
+				"token_sha256 must be 64 hexadecimal digits; lookupctl token create prints them")
 		}
 	}
 	if e.Network != "" {
@@ -164,7 +168,8 @@ func (e *Entry) prepare() (problems []string) {
 	}
 	for _, permission := range e.May {
 		if !slices.Contains([]string{Read, Write, Admin, Debug}, permission) {
-			problems = append(problems, fmt.Sprintf("may has %q, but there are only read, write, admin and debug", permission))
+			problems = append(problems,
+				fmt.Sprintf("may has %q, but there are only read, write, admin and debug", permission))
 		} else if len(e.Topics) > 0 && permission != Read && permission != Write {
 			problems = append(problems, "topics limits only read and write: use another entry for "+permission)
 		}

@@ -6,8 +6,9 @@ import (
 	"sync/atomic"
 )
 
-// Progress is a number that grows, such as the index of the last applied entry. Goroutines can wait for it to reach a value. The
-// zero value is ready. Its methods may be called from any goroutine; only Wait blocks.
+// Progress is a number that grows, such as the index of the last applied entry. Goroutines can wait
+// for it to reach a value. The zero value is ready. Its methods may be called from any goroutine;
+// only Wait blocks.
 type Progress struct {
 	at atomic.Uint64
 
@@ -44,7 +45,8 @@ func (p *Progress) Wait(ctx context.Context, at uint64) error {
 	}
 }
 
-// until returns nil if the number is at least the given one. Otherwise it returns a channel that is closed when it changes.
+// until returns nil if the number is at least the given one. Otherwise it returns a channel that is
+// closed when it changes.
 func (p *Progress) until(at uint64) <-chan struct{} {
 	if p.Load() >= at {
 		return nil

@@ -39,8 +39,13 @@ type Pair struct{ Cert, Key []byte }
 // NewAuthority makes a CA with the given common name.
 func NewAuthority(name string, now time.Time) (*Authority, Pair, error) {
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-backdate), NotAfter: now.Add(AuthorityValidity),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		Subject:               pkix.Name{CommonName: name},
+		NotBefore:             now.Add(-backdate),
+		NotAfter:              now.Add(AuthorityValidity),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	pair, err := sign(template, nil)
 	if err != nil {
@@ -72,8 +77,11 @@ type Leaf struct {
 // Issue makes a certificate, which is valid for a server if it has Hosts, and always for a client.
 func (a *Authority) Issue(l Leaf, now time.Time) (Pair, error) {
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: l.Name}, NotBefore: now.Add(-backdate), NotAfter: now.Add(LeafValidity),
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		Subject:     pkix.Name{CommonName: l.Name},
+		NotBefore:   now.Add(-backdate),
+		NotAfter:    now.Add(LeafValidity),
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	if len(l.Hosts) > 0 {
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)

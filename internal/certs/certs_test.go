@@ -96,7 +96,11 @@ func clientOf(t *testing.T, ca []byte, pair *Pair) *tls.Config {
 func files(t *testing.T, pair Pair, ca []byte) Files {
 	t.Helper()
 	dir := t.TempDir()
-	f := Files{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), CA: filepath.Join(dir, "ca.pem")}
+	f := Files{
+		Cert: filepath.Join(dir, "cert.pem"),
+		Key:  filepath.Join(dir, "key.pem"),
+		CA:   filepath.Join(dir, "ca.pem"),
+	}
 	write(t, f.Cert, pair.Cert)
 	write(t, f.Key, pair.Key)
 	write(t, f.CA, ca)
@@ -112,7 +116,8 @@ func TestExplain(t *testing.T) {
 		t.Fatal(err)
 	}
 	good := issue(t, ca, time.Now())
-	expired, future, foreign := issue(t, ca, time.Now().Add(-2*LeafValidity)), issue(t, ca, time.Now().Add(2*backdate)), issue(t, other, time.Now())
+	expired, future, foreign := issue(t, ca, time.Now().Add(-2*LeafValidity)),
+		issue(t, ca, time.Now().Add(2*backdate)), issue(t, other, time.Now())
 	old := clientOf(t, root, &good)
 	old.MaxVersion = tls.VersionTLS12
 	for name, c := range map[string]struct {
@@ -143,7 +148,8 @@ func TestExplain(t *testing.T) {
 // Both sides know that a certificate counts as expired, and whose it is.
 func TestHasExpired(t *testing.T) {
 	ca, root := authority(t, "ours")
-	good, expired, future := issue(t, ca, time.Now(), "lookup1"), issue(t, ca, time.Now().Add(-2*LeafValidity), "lookup1"), issue(t, ca, time.Now().Add(2*backdate), "lookup1")
+	good, expired, future := issue(t, ca, time.Now(), "lookup1"),
+		issue(t, ca, time.Now().Add(-2*LeafValidity), "lookup1"), issue(t, ca, time.Now().Add(2*backdate), "lookup1")
 	for name, c := range map[string]struct {
 		server, client Pair
 		theirs, ours   bool
@@ -175,7 +181,8 @@ func TestExplainBrokenHandshake(t *testing.T) {
 		_, _ = there.Write([]byte{0x16, 3, 1})
 		_ = there.Close()
 	}()
-	if err := tls.Server(here, s.Config()).Handshake(); err == nil || !strings.Contains(explained(err), "ended the handshake") {
+	if err := tls.Server(here, s.Config()).Handshake(); err == nil ||
+		!strings.Contains(explained(err), "ended the handshake") {
 		t.Errorf("half a handshake: %v", err)
 	}
 }
@@ -260,7 +267,8 @@ func TestExpiry(t *testing.T) {
 		days float64 // before the end
 		want string
 	}{
-		{31, ""}, {30, "expires in 720 hours"}, {29, ""}, {7, "expires in 168 hours"}, {6, ""}, {0.5, "expires in 12 hours"}, {0.4, ""}, {-1, "has expired"}, {-2, ""},
+		{31, ""}, {30, "expires in 720 hours"}, {29, ""}, {7, "expires in 168 hours"}, {6, ""},
+		{0.5, "expires in 12 hours"}, {0.4, ""}, {-1, "has expired"}, {-2, ""},
 	} {
 		got := e.Check(end, end.Add(-time.Duration(c.days*24*float64(time.Hour))))
 		if c.want == "" && got != "" || !strings.HasPrefix(got, c.want) {

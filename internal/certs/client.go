@@ -8,8 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
 )
 
-// Client reads the files and returns a configuration for tls.Client. CA has the CAs of servers, and is "" for those of the
-// system. Cert and Key are for servers that ask for a certificate.
+// Client reads the files and returns a configuration for tls.Client. CA has the CAs of servers, and
+// is "" for those of the system. Cert and Key are for servers that ask for a certificate.
 func (f Files) Client() (*tls.Config, error) {
 	read, _, err := f.read()
 	if err != nil {

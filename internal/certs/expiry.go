@@ -8,7 +8,8 @@ import (
 // warnBefore has the times before the end of a certificate at which Expiry warns. The first is the end itself.
 var warnBefore = []time.Duration{1, 24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 * time.Hour}
 
-// Expiry warns of the end of a certificate: 30 days, 7 days and one day before, and when it is over. The zero value is ready.
+// Expiry warns of the end of a certificate: 30 days, 7 days and one day before, and when it is
+// over. The zero value is ready.
 type Expiry struct {
 	end    time.Time     // of the certificate that was warned of
 	warned time.Duration // the shortest of warnBefore so far; 0 for none

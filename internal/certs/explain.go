@@ -27,28 +27,43 @@ type Wording struct {
 
 // Wordings of the ports.
 var (
-	ForClients = Wording{CA: "-tls-root-ca-file", Cert: "-tls-cert", ClientAuth: "-tls-client-auth-policy", MinVersion: "-tls-min-version",
-		TLSOnly: "-tls-required demands it", Distrusted: "give it the CA that signed -tls-cert, and connect to a name or an address that the certificate has"}
-	ForReplicas = Wording{CA: "-cluster-tls-ca", Cert: "-cluster-tls-cert", ClientAuth: "-cluster-tls", MinVersion: "-cluster-tls",
-		TLSOnly: "-cluster-tls=require demands it: start the other replica with -cluster-tls=prefer and a certificate of the same CA", Distrusted: "its log has the reason",
-		NoTLS: "start it with -cluster-tls=prefer"}
+	ForClients = Wording{
+		CA:         "-tls-root-ca-file",
+		Cert:       "-tls-cert",
+		ClientAuth: "-tls-client-auth-policy",
+		MinVersion: "-tls-min-version",
+		TLSOnly:    "-tls-required demands it",
+		Distrusted: "give it the CA that signed -tls-cert, and connect to a name or an address that the certificate has",
+	}
+	ForReplicas = Wording{
+		CA:         "-cluster-tls-ca",
+		Cert:       "-cluster-tls-cert",
+		ClientAuth: "-cluster-tls",
+		MinVersion: "-cluster-tls",
+		TLSOnly:    "-cluster-tls=require demands it: start the other replica with -cluster-tls=prefer and a certificate of the same CA",
+		Distrusted: "its log has the reason",
+		NoTLS:      "start it with -cluster-tls=prefer",
+	}
 )
 
 // CauseInterrupted is the cause that Explain returns when the client hung up or timed out.
 const CauseInterrupted = "interrupted"
 
-// Explain returns why the handshake of a listener with a client failed, and what to do, on one line. cause is one of a few words
-// for that, for counting.
+// Explain returns why the handshake of a listener with a client failed, and what to do, on one
+// line. cause is one of a few words for that, for counting.
 func (w Wording) Explain(err error) (cause, reason string) {
 	var bad *tls.CertificateVerificationError
 	if errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0 {
-		return "certificate", fmt.Sprintf("the client's certificate is refused: %s; it is %s", w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0]))
+		return "certificate", fmt.Sprintf("the client's certificate is refused: %s; it is %s",
+			w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0]))
 	}
 	switch text := err.Error(); {
 	case strings.Contains(text, "didn't provide a certificate"):
 		return "no_certificate", "the client has sent no certificate, and " + w.ClientAuth + " requires one"
-	case strings.Contains(text, "remote error: tls: unknown certificate authority"), strings.Contains(text, "remote error: tls: bad certificate"),
-		strings.Contains(text, "remote error: tls: unknown certificate"), strings.Contains(text, "remote error: tls: expired certificate"),
+	case strings.Contains(text, "remote error: tls: unknown certificate authority"),
+		strings.Contains(text, "remote error: tls: bad certificate"),
+		strings.Contains(text, "remote error: tls: unknown certificate"),
+		strings.Contains(text, "remote error: tls: expired certificate"),
 		strings.Contains(text, "bad record MAC"): // OpenSSL sends that alert in plain
 		return "distrusted", "the client does not trust this replica's certificate: " + w.Distrusted
 	case strings.Contains(text, "unsupported versions"):
@@ -60,15 +75,16 @@ func (w Wording) Explain(err error) (cause, reason string) {
 	}
 }
 
-// ExplainServer returns why the handshake with a server failed, and what to do, on one line. speaksTLS is false if the server
-// has not begun one.
+// ExplainServer returns why the handshake with a server failed, and what to do, on one line.
+// speaksTLS is false if the server has not begun one.
 func (w Wording) ExplainServer(err error) (reason string, speaksTLS bool) {
 	var bad *tls.CertificateVerificationError
 	var record tls.RecordHeaderError
 	alert := alertOf(err)
 	switch {
 	case errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0:
-		return fmt.Sprintf("its certificate is refused: %s; it is %s", w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0])), true
+		return fmt.Sprintf("its certificate is refused: %s; it is %s",
+			w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0])), true
 	case alert != nil:
 		return fmt.Sprintf("it refuses the certificate of %s (%v): its log has the reason", w.Cert, alert), true
 	case errors.As(err, &record), isInterrupted(err):
@@ -77,12 +93,14 @@ func (w Wording) ExplainServer(err error) (reason string, speaksTLS bool) {
 	return err.Error(), true
 }
 
-// HasExpired reports whether the handshake with a server failed because one side takes the certificate of the other as expired or not
-// valid yet: theirs is that of the server, ours the own one.
+// HasExpired reports whether the handshake with a server failed because one side takes the
+// certificate of the other as expired or not valid yet: theirs is that of the server, ours the own
+// one.
 func HasExpired(err error) (theirs, ours bool) {
 	var invalid x509.CertificateInvalidError
 	alert := alertOf(err)
-	return errors.As(err, &invalid) && invalid.Reason == x509.Expired, alert != nil && strings.Contains(alert.Error(), "expired certificate")
+	return errors.As(err, &invalid) && invalid.Reason == x509.Expired, alert != nil &&
+		strings.Contains(alert.Error(), "expired certificate")
 }
 
 // IsAlert reports whether the other side has refused a TLS connection.
@@ -109,7 +127,8 @@ func (w Wording) rule(err error) string {
 	var authority x509.UnknownAuthorityError
 	var host x509.HostnameError
 	switch {
-	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil && time.Now().Before(invalid.Cert.NotBefore):
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil &&
+		time.Now().Before(invalid.Cert.NotBefore):
 		return "it is not valid yet: check the clocks"
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return "it has expired: renew it"
@@ -120,7 +139,8 @@ func (w Wording) rule(err error) string {
 	case errors.As(err, &authority):
 		return "no CA in " + w.CA + " has signed it: add its issuer there, or replace it"
 	case errors.As(err, &host):
-		return fmt.Sprintf("it is not that of a replica, which has the DNS name %s: see 'lookupctl tls init --help' and -cluster-tls-name", host.Host)
+		return fmt.Sprintf(
+			"it is not that of a replica, which has the DNS name %s: see 'lookupctl tls init --help' and -cluster-tls-name", host.Host)
 	}
 	return err.Error()
 }

@@ -33,12 +33,14 @@ const (
 	needsPair = "this one needs the CA of that cluster (-cluster-tls-ca), and a certificate that this CA has signed (-cluster-tls-cert, -cluster-tls-key)"
 )
 
-// Obstacle shakes hands with the replica whose cluster port has an address (host:port), and returns what is wrong. It returns none if
-// no replica speaks TLS there. p may be nil, for a replica without certificate. Obstacle may block for two seconds.
+// Obstacle shakes hands with the replica whose cluster port has an address (host:port), and returns
+// what is wrong. It returns none if no replica speaks TLS there. p may be nil, for a replica
+// without certificate. Obstacle may block for two seconds.
 func (p *Peers) Obstacle(ctx context.Context, address string) Obstacle {
 	ctx, cancel := context.WithTimeout(ctx, obstacleWait)
 	defer cancel()
-	with := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: x509.NewCertPool(), ServerName: RoleOf("")} // trusts no certificate
+	// trusts no certificate
+	with := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: x509.NewCertPool(), ServerName: RoleOf("")}
 	if p != nil {
 		with = p.Client()
 	}
@@ -52,7 +54,8 @@ func (p *Peers) Obstacle(ctx context.Context, address string) Obstacle {
 		if _, ours := HasExpired(err); ours {
 			do = "renew it, or check the clocks"
 		}
-		return Obstacle{fmt.Sprintf("the replica at %s refuses the certificate of this one (%v), which is %s", address, alert, Describe(p.Leaf())), do}
+		return Obstacle{fmt.Sprintf("the replica at %s refuses the certificate of this one (%v), which is %s",
+			address, alert, Describe(p.Leaf())), do}
 	}
 	return Obstacle{}
 }
@@ -65,11 +68,15 @@ func (p *Peers) obstacleOf(address string, refused *tls.CertificateVerificationE
 	case !slices.ContainsFunc(leaf.DNSNames, func(name string) bool { return strings.HasPrefix(name, RoleOf("")) }):
 		return Obstacle{} // another server
 	case p == nil:
-		return Obstacle{fmt.Sprintf("the replica at %s speaks TLS with others, and this one has no certificate", address), "start this one with -cluster-tls=require, the CA of that cluster (-cluster-tls-ca), and a certificate that this CA has signed (-cluster-tls-cert, -cluster-tls-key)"}
+		return Obstacle{fmt.Sprintf("the replica at %s speaks TLS with others, and this one has no certificate",
+			address),
+			"start this one with -cluster-tls=require, the CA of that cluster (-cluster-tls-ca), and a certificate that this CA has signed (-cluster-tls-cert, -cluster-tls-key)"}
 	case errors.As(refused.Err, &authority):
-		return Obstacle{fmt.Sprintf("the certificate of the replica at %s is of another CA than those in -cluster-tls-ca", address), needsPair}
+		return Obstacle{fmt.Sprintf(
+			"the certificate of the replica at %s is of another CA than those in -cluster-tls-ca", address), needsPair}
 	}
-	return Obstacle{fmt.Sprintf("the certificate of the replica at %s is refused, which is %s", address, Describe(leaf)), ForReplicas.rule(refused.Err)}
+	return Obstacle{fmt.Sprintf("the certificate of the replica at %s is refused, which is %s",
+		address, Describe(leaf)), ForReplicas.rule(refused.Err)}
 }
 
 // shakeHands connects to an address with TLS, and waits until the other side has judged the certificate of this one.

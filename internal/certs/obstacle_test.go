@@ -64,14 +64,16 @@ func TestObstacle(t *testing.T) {
 		at    string
 		want  string // "" for no obstacle
 	}{
-		"right":               {ours.Peers(t, true), port, ""},
-		"none":                {nil, port, "this one has no certificate: start this one with -cluster-tls=require"},
-		"another CA":          {other.Peers(t, true), port, "is of another CA than those in -cluster-tls-ca: this one needs the CA of that cluster"},
-		"trusts, not trusted": {with(both), port, "refuses the certificate of this one (tls: unknown certificate authority)"},
-		"expired":             {with(expired), port, "renew it, or check the clocks"},
-		"another cluster":     {ofAnother, port, "which has the DNS name replica.elsewhere"},
-		"no TLS there":        {ours.Peers(t, true), serve(t, nil), ""},
-		"no replica there":    {nil, serve(t, serverOf(t, ours)), ""},
+		"right": {ours.Peers(t, true), port, ""},
+		"none":  {nil, port, "this one has no certificate: start this one with -cluster-tls=require"},
+		"another CA": {other.Peers(t, true), port,
+			"is of another CA than those in -cluster-tls-ca: this one needs the CA of that cluster"},
+		"trusts, not trusted": {with(both), port,
+			"refuses the certificate of this one (tls: unknown certificate authority)"},
+		"expired":          {with(expired), port, "renew it, or check the clocks"},
+		"another cluster":  {ofAnother, port, "which has the DNS name replica.elsewhere"},
+		"no TLS there":     {ours.Peers(t, true), serve(t, nil), ""},
+		"no replica there": {nil, serve(t, serverOf(t, ours)), ""},
 	} {
 		got := c.peers.Obstacle(t.Context(), c.at).String()
 		if c.want == "" && got != "" || !strings.Contains(got, c.want) || got != "" && !strings.Contains(got, c.at) {

@@ -13,9 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// Peers holds the TLS settings of connections between replicas. Each side shows a certificate that a common CA has signed,
-// and that has the DNS name of RoleOf. Addresses are not checked, because they may change. The methods may be called from any
-// goroutine.
+// Peers holds the TLS settings of connections between replicas. Each side shows a certificate that
+// a common CA has signed, and that has the DNS name of RoleOf. Addresses are not checked, because
+// they may change. The methods may be called from any goroutine.
 type Peers struct {
 	Required bool          // plain connections are refused
 	Counters *counters.Set // counts failed handshakes; nil for none
@@ -69,23 +69,34 @@ func NewPeers(files Files, cluster string) (*Peers, error) {
 
 // Server returns the configuration for accepted connections. Each handshake uses the files as they were read last.
 func (p *Peers) Server() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		return p.current.Load(), nil
-	}}
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			return p.current.Load(), nil
+		},
+	}
 }
 
 // Client returns the configuration for one connection to another replica.
 func (p *Peers) Client() *tls.Config {
 	now := p.current.Load()
-	return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: now.ClientCAs, ServerName: p.role,
-		// Certificates would leave out one that the server does not trust, and then the server could not tell what is wrong.
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &now.Certificates[0], nil }}
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13,
+		RootCAs:    now.ClientCAs,
+		ServerName: p.role,
+		// Certificates would leave out one that the server does not trust, and then the server
+		// could not tell what is wrong.
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return &now.Certificates[0], nil
+		},
+	}
 }
 
 // Leaf returns the certificate of this replica.
 func (p *Peers) Leaf() *x509.Certificate { return p.current.Load().Certificates[0].Leaf }
 
-// Reload reads the files again and reports whether they have changed. After an error the settings of before stay in use.
+// Reload reads the files again and reports whether they have changed. After an error the settings
+// of before stay in use.
 func (p *Peers) Reload() (changed bool, err error) {
 	p.reloading.Lock()
 	defer p.reloading.Unlock()
@@ -94,11 +105,18 @@ func (p *Peers) Reload() (changed bool, err error) {
 		return false, err
 	}
 	if err := p.check(l); err != nil {
-		return false, fmt.Errorf("use certificate %s for replicas: %s; it is %s", p.files.Cert, ForReplicas.rule(err), Describe(l.pair.Leaf))
+		return false, fmt.Errorf("use certificate %s for replicas: %s; it is %s",
+			p.files.Cert, ForReplicas.rule(err), Describe(l.pair.Leaf))
 	}
 	p.sum = l.sum
-	p.current.Store(&tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{l.pair}, ClientCAs: l.roots,
-		ClientAuth: tls.RequireAndVerifyClientCert, VerifyConnection: p.checkRole, SessionTicketsDisabled: true})
+	p.current.Store(&tls.Config{
+		MinVersion:             tls.VersionTLS13,
+		Certificates:           []tls.Certificate{l.pair},
+		ClientCAs:              l.roots,
+		ClientAuth:             tls.RequireAndVerifyClientCert,
+		VerifyConnection:       p.checkRole,
+		SessionTicketsDisabled: true,
+	})
 	return true, nil
 }
 
@@ -120,7 +138,12 @@ func (p *Peers) check(l *loaded) error {
 		}
 	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth} {
-		_, err := l.pair.Leaf.Verify(x509.VerifyOptions{DNSName: p.role, Roots: l.roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{usage}})
+		_, err := l.pair.Leaf.Verify(x509.VerifyOptions{
+			DNSName:       p.role,
+			Roots:         l.roots,
+			Intermediates: between,
+			KeyUsages:     []x509.ExtKeyUsage{usage},
+		})
 		var invalid x509.CertificateInvalidError
 		if errors.As(err, &invalid) && invalid.Reason == x509.Expired && time.Now().After(l.pair.Leaf.NotAfter) {
 			return nil

@@ -17,16 +17,18 @@ func TestPeersCheckTheirOwnCertificate(t *testing.T) {
 		pair certs.Pair
 		want string
 	}{
-		"good":         {ca.Issue(t, now, "lookup1", role), ""},
-		"expired":      {ca.Issue(t, now.Add(-2*certs.LeafValidity), role), ""},
-		"another role": {ca.Issue(t, now, "lookup1"), "it is not that of a replica, which has the DNS name replica.test"},
-		"a client":     {ca.Issue(t, now), "it is not that of a replica"},
-		"another CA":   {certstest.New(t, "another").Issue(t, now, role), "no CA in -cluster-tls-ca has signed it"},
+		"good":    {ca.Issue(t, now, "lookup1", role), ""},
+		"expired": {ca.Issue(t, now.Add(-2*certs.LeafValidity), role), ""},
+		"another role": {ca.Issue(t, now, "lookup1"),
+			"it is not that of a replica, which has the DNS name replica.test"},
+		"a client":   {ca.Issue(t, now), "it is not that of a replica"},
+		"another CA": {certstest.New(t, "another").Issue(t, now, role), "no CA in -cluster-tls-ca has signed it"},
 	} {
 		f := ca.Replica(t)
 		certstest.Write(t, f, c.pair, nil)
 		p, err := certs.NewPeers(f, certstest.Cluster)
-		if c.want == "" && (err != nil || p.Leaf() == nil) || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
+		if c.want == "" && (err != nil || p.Leaf() == nil) ||
+			c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -46,7 +48,8 @@ func TestPeersKeepWhatTheyHave(t *testing.T) {
 	}
 	next := ca.Issue(t, time.Now(), certs.RoleOf(certstest.Cluster))
 	certstest.Write(t, f, next, []byte("broken"))
-	if changed, err := p.Reload(); changed || err == nil || !strings.Contains(err.Error(), f.CA) || !p.Leaf().Equal(first) {
+	if changed, err := p.Reload(); changed || err == nil || !strings.Contains(err.Error(), f.CA) ||
+		!p.Leaf().Equal(first) {
 		t.Errorf("a broken CA file: changed %v, %v", changed, err)
 	}
 	certstest.Write(t, f, next, ca.Cert)

@@ -52,12 +52,16 @@ func NewServer(files Files, clientAuth tls.ClientAuthType, minVersion uint16) (*
 
 // Config returns a configuration for tls.Server. Each handshake uses the files as they were read last.
 func (s *Server) Config() *tls.Config {
-	return &tls.Config{MinVersion: s.minVersion, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		return s.current.Load(), nil
-	}}
+	return &tls.Config{
+		MinVersion: s.minVersion,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			return s.current.Load(), nil
+		},
+	}
 }
 
-// Reload reads the files again and reports whether they have changed. After an error the settings of before stay in use.
+// Reload reads the files again and reports whether they have changed. After an error the settings
+// of before stay in use.
 func (s *Server) Reload() (changed bool, err error) {
 	s.reloading.Lock()
 	defer s.reloading.Unlock()
@@ -66,15 +70,20 @@ func (s *Server) Reload() (changed bool, err error) {
 		return false, err
 	}
 	s.sum = l.sum
-	s.current.Store(&tls.Config{MinVersion: s.minVersion, ClientAuth: s.clientAuth, Certificates: []tls.Certificate{l.pair}, ClientCAs: l.roots})
+	s.current.Store(&tls.Config{
+		MinVersion:   s.minVersion,
+		ClientAuth:   s.clientAuth,
+		Certificates: []tls.Certificate{l.pair},
+		ClientCAs:    l.roots,
+	})
 	return true, nil
 }
 
 // Leaf returns the certificate that the listener shows.
 func (s *Server) Leaf() *x509.Certificate { return s.current.Load().Certificates[0].Leaf }
 
-// CAFile returns the first of the files whose CAs make a client trust the certificate, as an absolute path. It returns "" if the CAs of
-// the system do, and if none of the files does.
+// CAFile returns the first of the files whose CAs make a client trust the certificate, as an
+// absolute path. It returns "" if the CAs of the system do, and if none of the files does.
 func (s *Server) CAFile(files ...string) string {
 	pair := s.current.Load().Certificates[0]
 	with := x509.VerifyOptions{Intermediates: x509.NewCertPool()}

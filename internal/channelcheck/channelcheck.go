@@ -1,8 +1,10 @@
-// Package channelcheck sees to it that nsqds get the channels of new topics. An nsqd asks for them over plain HTTP. If it is
-// redirected to HTTPS and does not trust the certificate, or if it is refused, it creates the topic without them. It does the
-// same if no lookupd answers, or if it has not connected to one yet. Then the first messages miss the channels.
+// Package channelcheck sees to it that nsqds get the channels of new topics. An nsqd asks for them
+// over plain HTTP. If it is redirected to HTTPS and does not trust the certificate, or if it is
+// refused, it creates the topic without them. It does the same if no lookupd answers, or if it has
+// not connected to one yet. Then the first messages miss the channels.
 //
-// The package warns of nsqds that cannot ask. If it is told to, it also creates the channels that an nsqd lacks (create.go).
+// The package warns of nsqds that cannot ask. If it is told to, it also creates the channels that
+// an nsqd lacks (create.go).
 //
 // Check.Run ends with its context, and then ends the goroutines that create channels.
 package channelcheck
@@ -41,8 +43,9 @@ type Config struct {
 	TLS      certs.Files // for nsqds that require TLS, as nsqdapi.NewHTTP takes them
 }
 
-// Check notes what happens to requests for channels. It knows clients by their IP address, so nsqds behind one address count as
-// one. A nil Check notes nothing. Its methods may be called from any goroutine.
+// Check notes what happens to requests for channels. It knows clients by their IP address, so nsqds
+// behind one address count as one. A nil Check notes nothing. Its methods may be called from any
+// goroutine.
 type Check struct {
 	cfg     Config
 	creator *creator
@@ -65,12 +68,18 @@ var (
 	notFollowed = &problem{"tls", "it was redirected to HTTPS and did not follow: " +
 		"start it with SSL_CERT_FILE set to the CA of this replica's certificate; " +
 		"if -tls-client-auth-policy requires a certificate, set -tls-required=false, because nsqd cannot present one"}
-	refused = &problem{"permission", "the auth file does not allow it: give its network, or the entry anonymous, the permission read"}
+	refused = &problem{"permission",
+		"the auth file does not allow it: give its network, or the entry anonymous, the permission read"}
 )
 
 // New returns a Check. Call Run.
 func New(cfg Config) *Check {
-	return &Check{cfg: cfg, creator: newCreator(cfg.TLS), asked: make(map[netip.Addr]asked), lacking: make(map[netip.Addr]bool)}
+	return &Check{
+		cfg:     cfg,
+		creator: newCreator(cfg.TLS),
+		asked:   make(map[netip.Addr]asked),
+		lacking: make(map[netip.Addr]bool),
+	}
 }
 
 // Redirected notes a request that was redirected to HTTPS. client is host:port.

@@ -21,8 +21,16 @@ func TestCheck(t *testing.T) {
 		var log bytes.Buffer
 		var counted counters.Set
 		var mu sync.Mutex // of nsqds
-		nsqds := map[netip.Addr]string{netip.MustParseAddr("10.0.0.1"): "a:4151", netip.MustParseAddr("10.0.0.2"): "b:4151", netip.MustParseAddr("10.0.0.3"): "c:4151"}
-		c := New(Config{Nsqds: func() map[netip.Addr]string { mu.Lock(); defer mu.Unlock(); return maps.Clone(nsqds) }, Logger: slog.New(slog.NewTextHandler(&log, nil)), Counters: &counted})
+		nsqds := map[netip.Addr]string{
+			netip.MustParseAddr("10.0.0.1"): "a:4151",
+			netip.MustParseAddr("10.0.0.2"): "b:4151",
+			netip.MustParseAddr("10.0.0.3"): "c:4151",
+		}
+		c := New(Config{
+			Nsqds:    func() map[netip.Addr]string { mu.Lock(); defer mu.Unlock(); return maps.Clone(nsqds) },
+			Logger:   slog.New(slog.NewTextHandler(&log, nil)),
+			Counters: &counted,
+		})
 		ctx, stop := context.WithCancel(t.Context())
 		defer synctest.Wait()
 		defer stop()

@@ -55,14 +55,21 @@ func (c *creator) close() {
 	c.nsqds.HTTP.CloseIdleConnections()
 }
 
-// Watch returns the session of an nsqd with that HTTP address. When the nsqd has registered a topic without channels that the
-// registry has, they are created there, once for each topic of a session. An nsqd that is connected to several replicas gets the
-// same requests from each, which have the effect of one. Without Config.Registry, Watch returns s.
+// Watch returns the session of an nsqd with that HTTP address. When the nsqd has registered a topic
+// without channels that the registry has, they are created there, once for each topic of a session.
+// An nsqd that is connected to several replicas gets the same requests from each, which have the
+// effect of one. Without Config.Registry, Watch returns s.
 func (c *Check) Watch(nsqd string, s Session) Session {
 	if c.cfg.Registry == nil {
 		return s
 	}
-	return &session{Session: s, check: c, nsqd: nsqd, done: make(map[string]bool), waiting: make(map[string]*registered)}
+	return &session{
+		Session: s,
+		check:   c,
+		nsqd:    nsqd,
+		done:    make(map[string]bool),
+		waiting: make(map[string]*registered),
+	}
 }
 
 // session notes what an nsqd registers.
@@ -112,7 +119,8 @@ func (s *session) note(topic, channel string) {
 	}
 }
 
-// Unregister leaves the channel among those registered, so that a channel that was deleted at the nsqd is not created again.
+// Unregister leaves the channel among those registered, so that a channel that was deleted at the
+// nsqd is not created again.
 func (s *session) Unregister(topic, channel string) (pending bool, err error) {
 	if channel == "" {
 		s.mu.Lock()
@@ -187,8 +195,8 @@ func (s *session) putBack(failed map[string]*registered) {
 	}
 }
 
-// create creates at the nsqd what the topics lack. It returns those for which that must be tried again. After a failure it
-// tries no other topic.
+// create creates at the nsqd what the topics lack. It returns those for which that must be tried
+// again. After a failure it tries no other topic.
 func (s *session) create(topics map[string]*registered) (failed map[string]*registered) {
 	ctx, cancel := context.WithTimeout(s.check.creator.ctx, requestTime)
 	defer cancel()
@@ -225,7 +233,8 @@ func (s *session) createAll(topic string, channels []string) error {
 	s.mu.Lock()
 	s.warned = false
 	s.mu.Unlock()
-	s.check.cfg.Logger.Info("created the channels that an nsqd lacked", "nsqd", s.nsqd, "topic", topic, "channels", channels)
+	s.check.cfg.Logger.Info("created the channels that an nsqd lacked",
+		"nsqd", s.nsqd, "topic", topic, "channels", channels)
 	return nil
 }
 
@@ -236,7 +245,8 @@ func (s *session) warn(topic string, channels []string, err error) {
 	s.warned = true
 	s.mu.Unlock()
 	if !warned && s.check.creator.ctx.Err() == nil {
-		s.check.cfg.Logger.Warn("an nsqd lacks channels, and they cannot be created there, so messages miss them: "+advice(err)+
+		s.check.cfg.Logger.Warn("an nsqd lacks channels, and they cannot be created there, so messages miss them: "+
+			advice(err)+
 			", or create them with nsqadmin", "nsqd", s.nsqd, "topic", topic, "channels", channels, "reason", err)
 	}
 }

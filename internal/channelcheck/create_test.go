@@ -54,7 +54,12 @@ func (f *fixture) RoundTrip(r *http.Request) (*http.Response, error) {
 	if f.status == http.StatusOK {
 		f.created = append(f.created, r.URL.Host+" "+r.URL.Query().Get("topic")+" "+r.URL.Query().Get("channel"))
 	}
-	return &http.Response{StatusCode: f.status, Status: http.StatusText(f.status), Body: io.NopCloser(strings.NewReader("")), Request: r}, nil
+	return &http.Response{
+		StatusCode: f.status,
+		Status:     http.StatusText(f.status),
+		Body:       io.NopCloser(strings.NewReader("")),
+		Request:    r,
+	}, nil
 }
 
 func (f *fixture) registry(context.Context) (func(string) []string, error) {
@@ -99,7 +104,11 @@ func (f *fixture) expect(after time.Duration, want ...string) {
 func withNsqd(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{t: t, status: http.StatusOK, pass: func(d time.Duration) { time.Sleep(d); synctest.Wait() }}
-		c := New(Config{Logger: slog.New(slog.NewTextHandler(&f.log, nil)), Counters: &counters.Set{}, Registry: f.registry})
+		c := New(Config{
+			Logger:   slog.New(slog.NewTextHandler(&f.log, nil)),
+			Counters: &counters.Set{},
+			Registry: f.registry,
+		})
 		c.creator.nsqds.HTTP.Transport = f
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
@@ -150,7 +159,8 @@ func TestFailuresAreLoggedOnceAndTriedAgain(t *testing.T) {
 		f.set(0, false)
 		f.registers("clicks", "")
 		f.expect(time.Minute)
-		if log := f.log.String(); strings.Count(log, "level=WARN") != 1 || !strings.Contains(log, "connection refused") {
+		if log := f.log.String(); strings.Count(log, "level=WARN") != 1 ||
+			!strings.Contains(log, "connection refused") {
 			t.Errorf("the log is\n%s", log)
 		}
 		f.set(http.StatusOK, true)
@@ -194,13 +204,16 @@ func TestWithoutRegistryNothingIsWatched(t *testing.T) {
 
 func TestAdvice(t *testing.T) {
 	for want, err := range map[string]error{
-		"-tls-root-ca-file":  &url.Error{Err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}},
-		"-broadcast-address": &tls.CertificateVerificationError{Err: x509.HostnameError{Certificate: &x509.Certificate{}, Host: "n1"}},
-		"a -tls-cert that":   &net.OpError{Op: "remote error", Err: errors.New("tls: certificate required")},
-		"the log of":         &nsqdapi.Error{Nsqd: "n1:4151", Status: http.StatusInternalServerError},
-		"reachable":          errors.New("connection refused"),
+		"-tls-root-ca-file": &url.Error{Err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}},
+		"-broadcast-address": &tls.CertificateVerificationError{
+			Err: x509.HostnameError{Certificate: &x509.Certificate{}, Host: "n1"},
+		},
+		"a -tls-cert that": &net.OpError{Op: "remote error", Err: errors.New("tls: certificate required")},
+		"the log of":       &nsqdapi.Error{Nsqd: "n1:4151", Status: http.StatusInternalServerError},
+		"reachable":        errors.New("connection refused"),
 	} {
-		if got := advice(fmt.Errorf("nsqd n1:4151: %w", err)); !strings.Contains(got, want) || strings.Contains(got, "reachable") != (want == "reachable") {
+		if got := advice(fmt.Errorf("nsqd n1:4151: %w", err)); !strings.Contains(got, want) ||
+			strings.Contains(got, "reachable") != (want == "reachable") {
 			t.Errorf("%v: %s", err, got)
 		}
 	}

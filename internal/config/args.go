@@ -44,8 +44,8 @@ func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, erro
 	return line, nil
 }
 
-// readFlags returns the values on the command line by option name, and the words that belong to no flag. Flags count wherever
-// they stand, because one behind a stray word may protect something.
+// readFlags returns the values on the command line by option name, and the words that belong to no
+// flag. Flags count wherever they stand, because one behind a stray word may protect something.
 func (p *parser) readFlags(args []string) (line map[string]typed, words []string, err error) {
 	line = map[string]typed{}
 	for len(args) > 0 {
@@ -140,6 +140,7 @@ func (p *parser) next(o option, dashed string, args []string) (value string, res
 	if len(args) == 0 || !slices.Contains(values, strings.ToLower(args[0])) {
 		return "true", args, nil
 	}
-	p.warn("%s: write %[1]s=%s, because nsqlookupd ignores the word behind a switch, and all flags after it", dashed, args[0])
+	p.warn("%s: write %[1]s=%s, because nsqlookupd ignores the word behind a switch, and all flags after it",
+		dashed, args[0])
 	return args[0], args[1:], nil
 }

@@ -10,8 +10,9 @@ import (
 // flagOrQuoted finds flags in the messages of Validate, and the quoted values, which may look like flags.
 var flagOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|(?:^| )-[a-z]+(?:-[a-z]+)*`)
 
-// asTyped returns the error of Validate with each setting in the form in which the operator has given it. The first one in each
-// line has its place too. A setting that is not given looks like that one.
+// asTyped returns the error of Validate with each setting in the form in which the operator has
+// given it. The first one in each line has its place too. A setting that is not given looks like
+// that one.
 func (p *parser) asTyped(err error) error {
 	if err == nil {
 		return nil

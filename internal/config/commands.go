@@ -18,6 +18,7 @@ func commands() []string {
 func unknownCommand(name string) error {
 	all := commands()
 	last := len(all) - 1
-	return fmt.Errorf("unknown command %q: the commands are %s; without one, flags alone start a replica (%s -help lists both)",
+	return fmt.Errorf(
+		"unknown command %q: the commands are %s; without one, flags alone start a replica (%s -help lists both)",
 		name, strings.Join(all[:last], ", ")+" and "+all[last], program)
 }

@@ -36,8 +36,8 @@ type Nsqds struct {
 	CreateChannels  bool          // create at them the channels that they lack
 }
 
-// Security holds the settings of who may connect to the ports for clients and nsqds, and do what. Files are PEM files unless
-// said otherwise; a number of 0 means no limit.
+// Security holds the settings of who may connect to the ports for clients and nsqds, and do what.
+// Files are PEM files unless said otherwise; a number of 0 means no limit.
 type Security struct {
 	Cert       string // without it, there is no TLS
 	Key        string

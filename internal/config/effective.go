@@ -8,11 +8,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
-// Effective returns the settings as a file for -config, with the place of each. What is not given is a comment with the default,
-// so that the file means the same as what it was made from.
+// Effective returns the settings as a file for -config, with the place of each. What is not given
+// is a comment with the default, so that the file means the same as what it was made from.
 func (c *Config) Effective() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# The settings of %s with the place of each. Lines that begin with # have defaults.\n", version.String(program))
+	fmt.Fprintf(&b, "# The settings of %s with the place of each. Lines that begin with # have defaults.\n",
+		version.String(program))
 	group := ""
 	for _, o := range options() {
 		if _, none := o.field.(ignored); none {

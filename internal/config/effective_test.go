@@ -10,14 +10,17 @@ import (
 // TestEffective expects that what is printed means the same as what it was made from.
 func TestEffective(t *testing.T) {
 	path := file(t, "join = [\"a\", \"b\"]\nreplica_grace = 90000")
-	c, err := Parse([]string{"-config", path, "-log-prefix=a\"\\\x1b\t\u007fé ", "-tls-cert=c", "-tls-key=k", "--tls-required"}, []string{"RAFTLOOKUPD_RAFT_TIMEOUT=1s"}, io.Discard)
+	c, err := Parse([]string{"-config", path, "-log-prefix=a\"\\\x1b\t\u007fé ", "-tls-cert=c",
+		"-tls-key=k", "--tls-required"}, []string{"RAFTLOOKUPD_RAFT_TIMEOUT=1s"}, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := c.Effective()
 	for _, want := range []string{
-		"\njoin = [\"a\", \"b\"] # " + path + ", line 1: join\n", "\nreplica_grace = \"1m30s\" # " + path + ", line 2: replica_grace\n",
-		"\nraft_timeout = \"1s\" # RAFTLOOKUPD_RAFT_TIMEOUT\n", "\ntls_required = \"true\" # --tls-required\n", "\n# tcp_address = \"0.0.0.0:4160\"\n",
+		"\njoin = [\"a\", \"b\"] # " + path + ", line 1: join\n",
+		"\nreplica_grace = \"1m30s\" # " + path + ", line 2: replica_grace\n",
+		"\nraft_timeout = \"1s\" # RAFTLOOKUPD_RAFT_TIMEOUT\n", "\ntls_required = \"true\" # --tls-required\n",
+		"\n# tcp_address = \"0.0.0.0:4160\"\n",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)

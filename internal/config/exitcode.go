@@ -2,8 +2,9 @@ package config
 
 import "strconv"
 
-// ExitCode returns the exit code of a start with wrong settings or files that the operator has chosen, or preset. It reads only
-// the command line and the environment, as far as they can be read.
+// ExitCode returns the exit code of a start with wrong settings or files that the operator has
+// chosen, or preset. It reads only the command line and the environment, as far as they can be
+// read.
 func ExitCode(args, environ []string, preset int) int {
 	const name = "settings-exit-code"
 	p := newParser()

@@ -69,7 +69,8 @@ func (f wordField) set(c *Config, value any) error {
 
 func (f wordField) show(c *Config) string { return textField(f).show(c) }
 
-// tlsRequiredField is a switch with a third value, all. It also has the name tcp-https, which is a weaker value in nsqd.
+// tlsRequiredField is a switch with a third value, all. It also has the name tcp-https, which is a
+// weaker value in nsqd.
 type tlsRequiredField func(*Config) *string
 
 func (f tlsRequiredField) set(c *Config, value any) error {
@@ -199,7 +200,9 @@ func splitList(s string) []string {
 		s = found[1]
 	}
 	var list []string
-	for part := range strings.FieldsFuncSeq(s, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
+	for part := range strings.FieldsFuncSeq(s, func(r rune) bool {
+		return r == ',' || r == ';' || unicode.IsSpace(r)
+	}) {
 		if part = strings.Trim(part, `"'`); part != "" {
 			list = append(list, part)
 		}

@@ -97,8 +97,9 @@ func (p *parser) applyFile(path string) map[string]typed {
 // mostForeign is how many ignored keys a warning names.
 const mostForeign = 20
 
-// addForeign adds a key that is no setting to those that a warning names, because nsqlookupd ignores such keys. If the key was
-// probably meant to be one of the settings that nsqlookupd does not have, that is an error: it may protect something.
+// addForeign adds a key that is no setting to those that a warning names, because nsqlookupd
+// ignores such keys. If the key was probably meant to be one of the settings that nsqlookupd does
+// not have, that is an error: it may protect something.
 func (p *parser) addForeign(foreign []string, at place, value any) []string {
 	o, near := p.meantBy(at.name)
 	if _, table := value.(map[string]any); table {
@@ -128,13 +129,16 @@ func (p *parser) noteSlip(at place, candidates []option) {
 	p.slips = append(p.slips, slip{at: at, candidates: candidates, spell: option.key})
 }
 
-// checkTable refuses a setting in a table, where it has no effect. Those that nsqlookupd and nsqd have too may belong to them.
+// checkTable refuses a setting in a table, where it has no effect. Those that nsqlookupd and nsqd
+// have too may belong to them.
 func (p *parser) checkTable(f settingsFile, key toml.Key) {
 	last := strings.ReplaceAll(key[len(key)-1], "-", "_")
 	for _, o := range p.options {
 		ours := !o.nsqlookupds() && !o.nsqds() && strings.Contains(last, "_")
-		if o.inFile() && last == o.key() && (ours || key[0] == program) || strings.Join(key, "_") == o.key() && !o.nsqlookupds() {
-			p.fail("%s: has no effect in the table [%s]: write %s = … above the first table", f.place(key[len(key)-1]), key[0], o.key())
+		if o.inFile() && last == o.key() && (ours || key[0] == program) ||
+			strings.Join(key, "_") == o.key() && !o.nsqlookupds() {
+			p.fail("%s: has no effect in the table [%s]: write %s = … above the first table",
+				f.place(key[len(key)-1]), key[0], o.key())
 			return
 		}
 	}
@@ -156,7 +160,8 @@ func (p *parser) checkTable(f settingsFile, key toml.Key) {
 }
 
 // oneSetting finds a name and what is behind it, in TOML, YAML, JSON, and on a command line.
-var oneSetting = regexp.MustCompile(`^[ \t{]*-{0,2}["']?([A-Za-z][A-Za-z0-9_-]*)["']?[ \t\x{a0}]*([:=]?)[ \t]*(.*?)[ \t,}]*( #.*)?$`)
+var oneSetting = regexp.MustCompile(
+	`^[ \t{]*-{0,2}["']?([A-Za-z][A-Za-z0-9_-]*)["']?[ \t\x{a0}]*([:=]?)[ \t]*(.*?)[ \t,}]*( #.*)?$`)
 
 // syntax returns an error that says what to write in the place of a text that is no TOML.
 func (f settingsFile) syntax(wrong toml.ParseError) error {
@@ -181,10 +186,12 @@ func (f settingsFile) syntax(wrong toml.ParseError) error {
 			what = "put the value in quotes, because settings are TOML"
 		}
 		value := strings.Trim(parts[3], "\"'“”\u00a0 ")
-		if _, err := strconv.Atoi(value); err != nil && value != "true" && value != "false" && !strings.HasPrefix(value, "[") {
+		if _, err := strconv.Atoi(value); err != nil && value != "true" && value != "false" &&
+			!strings.HasPrefix(value, "[") {
 			value = strconv.Quote(value)
 		}
-		return fmt.Errorf("%s, line %d: %s: write %s = %s", f.path, at+i, what, strings.ReplaceAll(parts[1], "-", "_"), value)
+		return fmt.Errorf("%s, line %d: %s: write %s = %s",
+			f.path, at+i, what, strings.ReplaceAll(parts[1], "-", "_"), value)
 	}
 	return fmt.Errorf("%s, line %d: this is no TOML: %s", f.path, at, wrong.Message)
 }

@@ -9,23 +9,25 @@ import (
 
 func TestTextThatIsNoTOML(t *testing.T) {
 	for text, want := range map[string]string{
-		"tcp_address = 127.0.0.1:4160 # x\n":                       `line 1: put the value in quotes, because settings are TOML: write tcp_address = "127.0.0.1:4160"`,
-		"# x\nlog_level = info":                                    `line 2: put the value in quotes, because settings are TOML: write log_level = "info"`,
-		"---\ntcp_address: 127.0.0.1:4160":                         `line 2: this is YAML, and settings are TOML: write tcp_address = "127.0.0.1:4160"`,
-		"register_window: 5":                                       `this is YAML, and settings are TOML: write register_window = 5`,
-		"{\n  \"tcp_address\": \"127.0.0.1:4160\",\n}":             `line 2: this is JSON, and settings are TOML: write tcp_address = "127.0.0.1:4160"`,
-		`{"log-level":"info"}`:                                     `line 1: this is JSON, and settings are TOML: write log_level = "info"`,
-		"--tcp-address 127.0.0.1:4160":                             `this is no TOML: write tcp_address = "127.0.0.1:4160"`,
-		"log_level = \"info\"\nlog_level = \"warn\"":               `line 2: this is no TOML: Key 'log_level' has already been defined`,
-		"log_level\u00a0= \"info\"":                                `there is a no-break space, which is no blank: write log_level = "info"`,
-		"log_level = “info”":                                       `put the value in quotes, because settings are TOML: write log_level = "info"`,
-		"; x":                                                      "line 1: this is no TOML: ",
-		"log_prefix = \"\"\"\ntcp_address = \"x\"\n":               "this is no TOML: ",
-		"a = " + strings.Repeat("[", 50) + strings.Repeat("]", 50): "line 1: too many tables or lists within each other",
+		"tcp_address = 127.0.0.1:4160 # x\n":           `line 1: put the value in quotes, because settings are TOML: write tcp_address = "127.0.0.1:4160"`,
+		"# x\nlog_level = info":                        `line 2: put the value in quotes, because settings are TOML: write log_level = "info"`,
+		"---\ntcp_address: 127.0.0.1:4160":             `line 2: this is YAML, and settings are TOML: write tcp_address = "127.0.0.1:4160"`,
+		"register_window: 5":                           `this is YAML, and settings are TOML: write register_window = 5`,
+		"{\n  \"tcp_address\": \"127.0.0.1:4160\",\n}": `line 2: this is JSON, and settings are TOML: write tcp_address = "127.0.0.1:4160"`,
+		`{"log-level":"info"}`:                         `line 1: this is JSON, and settings are TOML: write log_level = "info"`,
+		"--tcp-address 127.0.0.1:4160":                 `this is no TOML: write tcp_address = "127.0.0.1:4160"`,
+		"log_level = \"info\"\nlog_level = \"warn\"":   `line 2: this is no TOML: Key 'log_level' has already been defined`,
+		"log_level\u00a0= \"info\"":                    `there is a no-break space, which is no blank: write log_level = "info"`,
+		"log_level = “info”":                           `put the value in quotes, because settings are TOML: write log_level = "info"`,
+		"; x":                                          "line 1: this is no TOML: ",
+		"log_prefix = \"\"\"\ntcp_address = \"x\"\n":   "this is no TOML: ",
+		"a = " + strings.Repeat("[", 50) +
+			strings.Repeat("]", 50): "line 1: too many tables or lists within each other",
 	} {
 		path := file(t, text)
 		_, err := Parse([]string{"-config", path}, nil, io.Discard)
-		if err == nil || !strings.HasPrefix(err.Error(), path+", line ") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
+		if err == nil || !strings.HasPrefix(err.Error(), path+", line ") ||
+			!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%.60s: %v, want %s", text, err, want)
 		}
 	}
@@ -33,8 +35,10 @@ func TestTextThatIsNoTOML(t *testing.T) {
 
 // TestFilesOfOtherEditors has files as editors of Windows save them.
 func TestFilesOfOtherEditors(t *testing.T) {
-	for _, text := range []string{"\xef\xbb\xbflog_level = \"warn\"\r\n", "\xff\xfel\x00o\x00g\x00_\x00l\x00e\x00v\x00e\x00l\x00=\x00'\x00w\x00a\x00r\x00n\x00'\x00"} {
-		if c, err := Parse([]string{"-config", file(t, text)}, nil, io.Discard); err != nil || c.Log.Level != "warn" || len(c.Log.Warnings) > 0 {
+	for _, text := range []string{"\xef\xbb\xbflog_level = \"warn\"\r\n",
+		"\xff\xfel\x00o\x00g\x00_\x00l\x00e\x00v\x00e\x00l\x00=\x00'\x00w\x00a\x00r\x00n\x00'\x00"} {
+		if c, err := Parse([]string{"-config", file(t, text)}, nil, io.Discard); err != nil ||
+			c.Log.Level != "warn" || len(c.Log.Warnings) > 0 {
 			t.Errorf("%q: %s, %v, %q", text, c.Log.Level, err, c.Log.Warnings)
 		}
 	}
@@ -66,11 +70,26 @@ func TestMessagesUseTheFormOfTheSource(t *testing.T) {
 		args, env []string
 		want      string
 	}{
-		{args: []string{"--isolation-timeout=2m"}, want: "--isolation-timeout:" + tail + "-replica-grace (1m0s), not 2m0s"},
-		{env: []string{"RAFTLOOKUPD_ISOLATION_TIMEOUT=2m"}, want: "RAFTLOOKUPD_ISOLATION_TIMEOUT:" + tail + "RAFTLOOKUPD_REPLICA_GRACE (1m0s), not 2m0s"},
-		{args: []string{"-config=" + path}, want: path + ", line 1: isolation_timeout:" + tail + "replica_grace (1m0s), not 2m0s"},
-		{args: []string{"-config=" + path, "-replica-grace=50s"}, want: path + ", line 1: isolation_timeout:" + tail + "-replica-grace (50s), not 2m0s"},
-		{args: []string{"-log-level= -tcp-address"}, want: `-log-level: must be one of debug, info, warn, error, fatal, not "-tcp-address"`},
+		{
+			args: []string{"--isolation-timeout=2m"},
+			want: "--isolation-timeout:" + tail + "-replica-grace (1m0s), not 2m0s",
+		},
+		{
+			env:  []string{"RAFTLOOKUPD_ISOLATION_TIMEOUT=2m"},
+			want: "RAFTLOOKUPD_ISOLATION_TIMEOUT:" + tail + "RAFTLOOKUPD_REPLICA_GRACE (1m0s), not 2m0s",
+		},
+		{
+			args: []string{"-config=" + path},
+			want: path + ", line 1: isolation_timeout:" + tail + "replica_grace (1m0s), not 2m0s",
+		},
+		{
+			args: []string{"-config=" + path, "-replica-grace=50s"},
+			want: path + ", line 1: isolation_timeout:" + tail + "-replica-grace (50s), not 2m0s",
+		},
+		{
+			args: []string{"-log-level= -tcp-address"},
+			want: `-log-level: must be one of debug, info, warn, error, fatal, not "-tcp-address"`,
+		},
 	} {
 		if _, err := Parse(c.args, c.env, io.Discard); err == nil || err.Error() != c.want {
 			t.Errorf("%v, want %s", err, c.want)

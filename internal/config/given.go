@@ -19,7 +19,8 @@ func (p place) String() string {
 	return fmt.Sprintf("%s, line %d: %s", p.file, p.line, p.name)
 }
 
-// typed is a value as the operator has written it. Flags and the environment give strings; TOML gives also int64, bool and []any.
+// typed is a value as the operator has written it. Flags and the environment give strings; TOML
+// gives also int64, bool and []any.
 type typed struct {
 	value any
 	at    place
@@ -34,8 +35,8 @@ func (g given) Given(name string) bool {
 	return ok
 }
 
-// Place returns where the setting with that flag was given, in the form in which it was written there. It is the flag if it was
-// not given.
+// Place returns where the setting with that flag was given, in the form in which it was written
+// there. It is the flag if it was not given.
 func (g given) Place(name string) string {
 	if at, ok := g[name]; ok {
 		return at.String()

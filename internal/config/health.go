@@ -13,16 +13,19 @@ import (
 type Health struct {
 	URL   string
 	Given bool // false when the address is the default
-	// CA, Cert and Key are the files of -tls-root-ca-file, -tls-cert and -tls-key, "" for none. They are for https URLs.
+	// CA, Cert and Key are the files of -tls-root-ca-file, -tls-cert and -tls-key, "" for none.
+	// They are for https URLs.
 	CA, Cert, Key string
 	TokenFile     string // "" for none
 }
 
-// ParseHealth returns the Health of a command line. Its URL comes from the one argument, which is a URL, host:port, host or
-// :port, or else from -http-address. An argument that is only a path replaces /readyz.
+// ParseHealth returns the Health of a command line. Its URL comes from the one argument, which is a
+// URL, host:port, host or :port, or else from -http-address. An argument that is only a path
+// replaces /readyz.
 //
-// That flag and those of TLS, their environment variables and their keys in the file are read as Parse reads them. Other
-// settings are ignored, so that the flags of the daemon may be repeated. After -help the error is flag.ErrHelp.
+// That flag and those of TLS, their environment variables and their keys in the file are read as
+// Parse reads them. Other settings are ignored, so that the flags of the daemon may be repeated.
+// After -help the error is flag.ErrHelp.
 func ParseHealth(args, environ []string) (h Health, err error) {
 	p := newParser()
 	p.takesArgument = true
@@ -55,8 +58,8 @@ func ParseHealth(args, environ []string) (h Health, err error) {
 	return h, err
 }
 
-// find sets each of the settings, which are texts, to the value of the strongest source that has it. It does not change those
-// that no source has.
+// find sets each of the settings, which are texts, to the value of the strongest source that has
+// it. It does not change those that no source has.
 func (p *parser) find(settings map[string]*string, line, env map[string]typed) error {
 	var file settingsFile
 	path, err := p.fileNamed(line, env)
@@ -87,8 +90,8 @@ func withPath(url string) string {
 	return url
 }
 
-// urlAt returns the URL of a path for an address that a replica listens on, or that a client dials. For an address that means
-// every interface it is a loopback address.
+// urlAt returns the URL of a path for an address that a replica listens on, or that a client dials.
+// For an address that means every interface it is a loopback address.
 func urlAt(address, path string) (string, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil { // no port
@@ -100,7 +103,8 @@ func urlAt(address, path string) (string, error) {
 		return "", fmt.Errorf("%q is not an address: give HOST:PORT or a URL", address)
 	}
 	if number == 0 {
-		return "", errors.New("-http-address has port 0, which picks a free port: give the HOST:PORT that the replica logs")
+		return "",
+			errors.New("-http-address has port 0, which picks a free port: give the HOST:PORT that the replica logs")
 	}
 	switch host {
 	case "", "0.0.0.0":

@@ -34,7 +34,8 @@ func TestParseHealth(t *testing.T) {
 		{"", `RAFTLOOKUPD_CONFIG="` + path + `"`, "http://127.0.0.1:3/readyz"},
 	} {
 		got, err := ParseHealth(strings.Fields(c.args), []string{c.env})
-		if got.URL != c.want || err != nil || got.Given != (c.args != "" && c.args != "/livez" || strings.Contains(c.want, ":3/")) {
+		if got.URL != c.want || err != nil ||
+			got.Given != (c.args != "" && c.args != "/livez" || strings.Contains(c.want, ":3/")) {
 			t.Errorf("%s, %s: %+v, %v; want %s", c.args, c.env, got, err, c.want)
 		}
 	}
@@ -54,8 +55,16 @@ func TestParseHealth(t *testing.T) {
 // The files of TLS come from the sources that the daemon has them from.
 func TestHealthOverTLS(t *testing.T) {
 	path := file(t, "tls_root_ca_file = \"ca-in-file\"\ntls_cert = \"cert-in-file\"\ntls_key = \"key\"")
-	got, err := ParseHealth([]string{"-config", path, "-tls-root-ca-file=ca", "-token-file=t", "https://h:1/info"}, []string{"RAFTLOOKUPD_TLS_CERT=cert"})
-	if want := (Health{URL: "https://h:1/info", Given: true, CA: "ca", Cert: "cert", Key: "key", TokenFile: "t"}); got != want || err != nil {
+	got, err := ParseHealth([]string{"-config", path, "-tls-root-ca-file=ca", "-token-file=t", "https://h:1/info"},
+		[]string{"RAFTLOOKUPD_TLS_CERT=cert"})
+	if want := (Health{
+		URL:       "https://h:1/info",
+		Given:     true,
+		CA:        "ca",
+		Cert:      "cert",
+		Key:       "key",
+		TokenFile: "t",
+	}); got != want || err != nil {
 		t.Errorf("%+v, %v; want %+v", got, err, want)
 	}
 }

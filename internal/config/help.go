@@ -20,7 +20,8 @@ type Use struct{ Line, Does string }
 // Words returns the command lines of the commands beside the daemon.
 func Words() []Use {
 	return []Use{
-		{"raftlookupd config [FILE] [flags]", "print the settings with the source of each, and check the files that they name"},
+		{"raftlookupd config [FILE] [flags]",
+			"print the settings with the source of each, and check the files that they name"},
 		{"raftlookupd healthcheck [HOST:PORT]", "exit with code 0 if the replica at that address is ready"},
 		{"raftlookupd recover -data-path DIR", "restart a cluster whose majority is lost for good"},
 	}

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// meant returns a text without what was only to protect or to separate it where it was written. It refuses what a shell would
-// have replaced, and a secret in the place of its file.
+// meant returns a text without what was only to protect or to separate it where it was written. It
+// refuses what a shell would have replaced, and a secret in the place of its file.
 func (p *parser) meant(o option, text string, at place) (string, error) {
 	if o.name == "log-prefix" && at.name != o.env() {
 		return text, nil // any text is one
@@ -30,7 +30,9 @@ func (p *parser) meant(o option, text string, at place) (string, error) {
 		return text, nil
 	}
 	if o.isPath() && isSecret(o, inner) {
-		return "", errors.New("this is a key, and not the name of its file: write the key into a file that only the replica's user can read")
+		return "",
+			errors.New(
+				"this is a key, and not the name of its file: write the key into a file that only the replica's user can read")
 	}
 	if err := unexpanded(inner); err != nil {
 		return "", err

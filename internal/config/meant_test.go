@@ -21,7 +21,8 @@ func TestWhatWasMeant(t *testing.T) {
 		{"data-path", "${DIR}/lookup", "${DIR} is not expanded here: write what it stands for"},
 		{"data-path", "~me/x", "~me is not expanded here: write what it stands for"},
 		{"data-path", "/data ", `there is a blank at an end of "/data ": write /data`},
-		{"data-path", "/var/lib/raftlookupd/replica/one1", `"/var/lib/raftlookupd/replica/one1"`}, // 32 characters of base64
+		{"data-path", "/var/lib/raftlookupd/replica/one1",
+			`"/var/lib/raftlookupd/replica/one1"`}, // 32 characters of base64
 		{"auth-file", "/etc/a b$.toml", `"/etc/a b$.toml"`},
 		{"gossip-key-file", "Ql0aIMVe2dVCqkGBfDyf2A==", "this is a key"},
 		{"tls-key", pem, "this is a key"},
@@ -88,10 +89,12 @@ func saidOf(t *testing.T, name, at, value string) string {
 
 func TestQuotesOfEnvFiles(t *testing.T) {
 	c, err := Parse(nil, []string{`RAFTLOOKUPD_LOG_PREFIX="[x] "`, `RAFTLOOKUPD_RAFT_TIMEOUT='1s'`}, io.Discard)
-	if _, err := Parse([]string{"-config=~/none"}, nil, io.Discard); err == nil || !strings.HasPrefix(err.Error(), "-config: ~ is not expanded here: write ") {
+	if _, err := Parse([]string{"-config=~/none"}, nil, io.Discard); err == nil ||
+		!strings.HasPrefix(err.Error(), "-config: ~ is not expanded here: write ") {
 		t.Errorf("-config: %v", err)
 	}
-	if c, err := Parse(nil, []string{`RAFTLOOKUPD_CONFIG="` + file(t, "max_topics = 7") + `"`}, io.Discard); err != nil || c.Security.MaxTopics != 7 || len(c.Log.Warnings) != 1 {
+	if c, err := Parse(nil, []string{`RAFTLOOKUPD_CONFIG="` + file(t, "max_topics = 7") + `"`},
+		io.Discard); err != nil || c.Security.MaxTopics != 7 || len(c.Log.Warnings) != 1 {
 		t.Errorf("RAFTLOOKUPD_CONFIG: %v, %q", err, c.Log.Warnings)
 	}
 	if err != nil || c.Log.Prefix != "[x] " || c.RaftTimeout.String() != "1s" || len(c.Log.Warnings) != 2 {
@@ -132,11 +135,13 @@ func TestWordsBesideFlags(t *testing.T) {
 		{[]string{"-http-address=:1", "-reader="}, "-reader: is empty"},
 	} {
 		got, err := Parse(c.args, nil, io.Discard)
-		if err != nil || got.HTTPAddress != ":1" || got.TCPAddress != "0.0.0.0:4160" || len(got.Log.Warnings) != 1 || !strings.Contains(got.Log.Warnings[0], c.warn) {
+		if err != nil || got.HTTPAddress != ":1" || got.TCPAddress != "0.0.0.0:4160" ||
+			len(got.Log.Warnings) != 1 || !strings.Contains(got.Log.Warnings[0], c.warn) {
 			t.Errorf("%q: %v, warnings %q", c.args, err, got.Log.Warnings)
 		}
 	}
-	got, err := Parse([]string{"-reader", "false", "-tls-cert=c", "-tls-key=k", "-tls-required", "tcp-https", "-max-topics=5"}, nil, io.Discard)
+	got, err := Parse([]string{"-reader", "false", "-tls-cert=c", "-tls-key=k", "-tls-required",
+		"tcp-https", "-max-topics=5"}, nil, io.Discard)
 	if err != nil || got.Reader || got.Security.Required != "tcp-https" || got.Security.MaxTopics != 5 {
 		t.Errorf("words that are values: %+v, %v", got, err)
 	}

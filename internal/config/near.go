@@ -32,8 +32,8 @@ func (p *parser) meantBy(name string) (meant option, ok bool) {
 	return option{}, false
 }
 
-// sameWords reports whether a name is that of an option with more words behind it (tls-cert-file), or with up to half of its
-// words left out behind the first (tls-ca-file).
+// sameWords reports whether a name is that of an option with more words behind it (tls-cert-file),
+// or with up to half of its words left out behind the first (tls-ca-file).
 func sameWords(name, option string) bool {
 	if strings.HasPrefix(name, option+"-") {
 		return true
@@ -54,7 +54,8 @@ func sameWords(name, option string) bool {
 	return true
 }
 
-// distance returns how many letters have to be changed, added, taken away or swapped with the next one to get from a to b.
+// distance returns how many letters have to be changed, added, taken away or swapped with the next
+// one to get from a to b.
 func distance(a, b string) int {
 	if len(a) > len(b)+typingErrors || len(b) > len(a)+typingErrors {
 		return typingErrors + 1

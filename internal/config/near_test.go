@@ -16,10 +16,19 @@ func TestNearMisses(t *testing.T) {
 		{file: "tls_cert_file = \"a\"", want: "did you mean tls_cert?"},
 		{file: "tls_ca_file = \"a\"", want: "did you mean tls_root_ca_file?"},
 		{file: "auth = \"a\"", want: "did you mean auth_file?"},
-		{file: "[security]\nauth_file = \"a\"", want: "line 2: auth_file: has no effect in the table [security]: write auth_file = … above the first table"},
-		{file: "[tls]\ncert = \"a\"", want: "line 2: cert: has no effect in the table [tls]: write tls_cert = … above the first table"},
+		{
+			file: "[security]\nauth_file = \"a\"",
+			want: "line 2: auth_file: has no effect in the table [security]: write auth_file = … above the first table",
+		},
+		{
+			file: "[tls]\ncert = \"a\"",
+			want: "line 2: cert: has no effect in the table [tls]: write tls_cert = … above the first table",
+		},
 		{file: "[raftlookupd]\nname = \"a\"", want: "line 2: name: has no effect in the table [raftlookupd]"},
-		{env: "RAFTLOOKUPD_ALLOW_NSQDS=10.0.0.0/8", want: "RAFTLOOKUPD_ALLOW_NSQDS: no such setting in the environment: did you mean RAFTLOOKUPD_ALLOW_NSQD?"},
+		{
+			env:  "RAFTLOOKUPD_ALLOW_NSQDS=10.0.0.0/8",
+			want: "RAFTLOOKUPD_ALLOW_NSQDS: no such setting in the environment: did you mean RAFTLOOKUPD_ALLOW_NSQD?",
+		},
 		{args: "--tcp_address=:1", want: "--tcp_address: no such flag: did you mean -tcp-address?"},
 		{args: "-tls-certs x", want: "-tls-certs: no such flag: did you mean -tls-cert?"},
 		{args: "-xyz", want: "-xyz: no such flag (raft"},
@@ -35,7 +44,8 @@ func TestNearMisses(t *testing.T) {
 	}
 }
 
-// TestForeignKeys has keys as nsqlookupd's files have them beside its own. It names them in one warning, and ignores them.
+// TestForeignKeys has keys as nsqlookupd's files have them beside its own. It names them in one
+// warning, and ignores them.
 func TestForeignKeys(t *testing.T) {
 	c, err := Parse([]string{"-config", file(t, `log-level = "warn"
 https_address = "x"
@@ -54,19 +64,22 @@ name = "x"
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Log.Level != "warn" || c.DataPath != "raftlookupd.data" || c.TCPAddress != "0.0.0.0:4160" || len(c.Log.Warnings) != 2 {
+	if c.Log.Level != "warn" || c.DataPath != "raftlookupd.data" || c.TCPAddress != "0.0.0.0:4160" ||
+		len(c.Log.Warnings) != 2 {
 		t.Errorf("%+v", c)
 	}
 	const names = "https_address (line 2; did you mean http_address?), max_topics_per_host (line 3), log_dir (line 4), cluster (line 5), " +
 		"http_adress (line 6; did you mean http_address?), a (line 7), nsqd (line 8), list (line 12)"
-	if all := strings.Join(c.Log.Warnings, "\n"); !strings.Contains(all, "line 1: log-level: taken as log_level") || !strings.HasSuffix(all, "no such setting: "+names) {
+	if all := strings.Join(c.Log.Warnings, "\n"); !strings.Contains(all, "line 1: log-level: taken as log_level") ||
+		!strings.HasSuffix(all, "no such setting: "+names) {
 		t.Errorf("warnings:\n%s", all)
 	}
 	many := "log-level = \"warn\"\nlog_level = \"error\"\n"
 	for i := range 100 {
 		many += fmt.Sprintf("foreign%d = 1\n", i)
 	}
-	if c, err := Parse([]string{"-config", file(t, many)}, nil, io.Discard); err != nil || c.Log.Level != "error" || len(c.Log.Warnings) != 1 || len(c.Log.Warnings[0]) > 1000 {
+	if c, err := Parse([]string{"-config", file(t, many)}, nil, io.Discard); err != nil ||
+		c.Log.Level != "error" || len(c.Log.Warnings) != 1 || len(c.Log.Warnings[0]) > 1000 {
 		t.Errorf("both spellings, and many keys: %s, %v, %q", c.Log.Level, err, c.Log.Warnings)
 	}
 }

@@ -146,7 +146,8 @@ func (p *parser) unknownVariable(key, value string) {
 
 // ofService has the forms of the variables that Kubernetes sets in each container for a service named raftlookupd or
 // raftlookupd-…, and Docker for a link to a container of such a name.
-var ofService = regexp.MustCompile(`^[^=]*(_SERVICE_(HOST|PORT)|_PORT_[0-9]+(_|=)|_PORT=.*://|_ENV_|_NAME=/[^/]+/[^/]+$)`)
+var ofService = regexp.MustCompile(
+	`^[^=]*(_SERVICE_(HOST|PORT)|_PORT_[0-9]+(_|=)|_PORT=.*://|_ENV_|_NAME=/[^/]+/[^/]+$)`)
 
 // serviceVariable reports whether another program has made a variable, for a service of the name raftlookupd.
 func serviceVariable(key, value string) bool { return ofService.MatchString(key + "=" + value) }

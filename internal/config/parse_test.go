@@ -55,26 +55,54 @@ func TestParse(t *testing.T) {
 		{name: "nothing"},
 		{name: "one dash", args: []string{"-tcp-address=:1"}, want: func(c *Config) { c.TCPAddress = ":1" }},
 		{name: "two dashes", args: []string{"--tcp-address", ":1"}, want: func(c *Config) { c.TCPAddress = ":1" }},
-		{name: "environment", env: []string{"RAFTLOOKUPD_RAFT_TIMEOUT=1s"}, want: func(c *Config) { c.RaftTimeout = time.Second }},
+		{
+			name: "environment",
+			env:  []string{"RAFTLOOKUPD_RAFT_TIMEOUT=1s"},
+			want: func(c *Config) { c.RaftTimeout = time.Second },
+		},
 		{name: "file", file: `raft_timeout = "1s"`, want: func(c *Config) { c.RaftTimeout = time.Second }},
-		{name: "environment over file", env: []string{"RAFTLOOKUPD_DATA_PATH=e"}, file: `data_path = "f"`,
-			want: func(c *Config) { c.DataPath = "e" }},
-		{name: "flag over both", args: []string{"-data-path=l"}, env: []string{"RAFTLOOKUPD_DATA_PATH=e"}, file: `data_path = "f"`,
-			want: func(c *Config) { c.DataPath = "l" }},
+		{
+			name: "environment over file",
+			env:  []string{"RAFTLOOKUPD_DATA_PATH=e"},
+			file: `data_path = "f"`,
+			want: func(c *Config) { c.DataPath = "e" },
+		},
+		{
+			name: "flag over both",
+			args: []string{"-data-path=l"},
+			env:  []string{"RAFTLOOKUPD_DATA_PATH=e"},
+			file: `data_path = "f"`,
+			want: func(c *Config) { c.DataPath = "l" },
+		},
 		{name: "a flag that says the default", args: []string{"-register-window=256"}, file: `register_window = 0`},
-		{name: "the last flag wins", args: []string{"-data-path=a", "-data-path=b"}, want: func(c *Config) { c.DataPath = "b" }},
+		{
+			name: "the last flag wins",
+			args: []string{"-data-path=a", "-data-path=b"},
+			want: func(c *Config) { c.DataPath = "b" },
+		},
 		{name: "empty environment is unset", env: []string{"RAFTLOOKUPD_DATA_PATH=", "RAFTLOOKUPD_JOIN="}},
 		{name: "other environment", env: []string{"RAFTLOOKUPDX=1", "LOOKUPCTL_ADDR=x", "PATH", "=C:=x"}},
 		{name: "the name is given in the file", file: `name = "r1"`, want: func(c *Config) { c.Name = "r1" }},
 		{name: "an empty name in the file is not given", file: `name = ""`},
-		{name: "advertise as broadcast", args: []string{"-broadcast-address=b"}, want: func(c *Config) {
-			c.BroadcastAddress, c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "b", "b", "b"
-		}},
-		{name: "own advertise", args: []string{"-broadcast-address=b", "-cluster-advertise-address=[::1]:0"}, want: func(c *Config) {
-			c.BroadcastAddress, c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "b", "[::1]:0", "b"
-		}},
-		{name: "words in any case", args: []string{"-log-level=WaRn", "-log-format=JSON"},
-			want: func(c *Config) { c.Log.Level, c.Log.Format = "warn", "json" }},
+		{
+			name: "advertise as broadcast",
+			args: []string{"-broadcast-address=b"},
+			want: func(c *Config) {
+				c.BroadcastAddress, c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "b", "b", "b"
+			},
+		},
+		{
+			name: "own advertise",
+			args: []string{"-broadcast-address=b", "-cluster-advertise-address=[::1]:0"},
+			want: func(c *Config) {
+				c.BroadcastAddress, c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "b", "[::1]:0", "b"
+			},
+		},
+		{
+			name: "words in any case",
+			args: []string{"-log-level=WaRn", "-log-format=JSON"},
+			want: func(c *Config) { c.Log.Level, c.Log.Format = "warn", "json" },
+		},
 		{name: "bootstrap alone", args: []string{"-bootstrap-expect=1", "-reader=false"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -143,23 +171,44 @@ func TestParseRefuses(t *testing.T) {
 		want []string // parts of the error's lines, in order
 	}{
 		{name: "unknown flag", args: []string{"-nope"}, want: []string{"-nope"}},
-		{name: "a list with blanks", args: []string{"-join", "a,", "b"}, want: []string{`-join: the list ends before "b"`}},
+		{
+			name: "a list with blanks",
+			args: []string{"-join", "a,", "b"},
+			want: []string{`-join: the list ends before "b"`},
+		},
 		{name: "missing value", args: []string{"-tcp-address"}, want: []string{"-tcp-address"}},
 		{name: "bad switch", args: []string{"-verbose=maybe"}, want: []string{"verbose"}},
-		{name: "bad values", args: []string{"-raft-timeout=5", "-register-window=x"},
-			want: []string{"-register-window: must be a whole number", "-raft-timeout: must be a duration"}},
+		{
+			name: "bad values",
+			args: []string{"-raft-timeout=5", "-register-window=x"},
+			want: []string{"-register-window: must be a whole number", "-raft-timeout: must be a duration"},
+		},
 		{name: "huge count", args: []string{"-register-window=99999999999"}, want: []string{"-register-window"}},
-		{name: "environment", env: []string{"RAFTLOOKUPD_NAMES=1", "RAFTLOOKUPD_COMMIT_TIMEOUT=fast"},
-			want: []string{"RAFTLOOKUPD_COMMIT_TIMEOUT: must be"}},
-		{name: "file types", file: "tcp_address = 4160\ncommit_timeout = 0.5\nreader = 1\nregister_window = true\njoin = [1]",
-			want: []string{"line 1: tcp_address: must be a string", "line 5: join: must be a list", "line 3: reader: must be true or false",
-				"line 4: register_window: must be a whole number", "line 2: commit_timeout: must be a duration"}},
-		{name: "file overflow", file: "raft_timeout = 9223372036854775807\nregister_window = 9223372036854775807",
-			want: []string{"register_window: is out of range", "raft_timeout: is out of range"}},
+		{
+			name: "environment",
+			env:  []string{"RAFTLOOKUPD_NAMES=1", "RAFTLOOKUPD_COMMIT_TIMEOUT=fast"},
+			want: []string{"RAFTLOOKUPD_COMMIT_TIMEOUT: must be"},
+		},
+		{
+			name: "file types",
+			file: "tcp_address = 4160\ncommit_timeout = 0.5\nreader = 1\nregister_window = true\njoin = [1]",
+			want: []string{"line 1: tcp_address: must be a string", "line 5: join: must be a list",
+				"line 3: reader: must be true or false",
+				"line 4: register_window: must be a whole number", "line 2: commit_timeout: must be a duration"},
+		},
+		{
+			name: "file overflow",
+			file: "raft_timeout = 9223372036854775807\nregister_window = 9223372036854775807",
+			want: []string{"register_window: is out of range", "raft_timeout: is out of range"},
+		},
 		{name: "not TOML", file: "tcp_address", want: []string{"line 1: this is no TOML"}},
 		{name: "understood, and of no use", args: []string{"-tcp-address=nowhere"}, want: []string{"-tcp-address: "}},
-		{name: "a wrong value below a right one", args: []string{"-log-prefix=x"}, file: "log_prefix = 5",
-			want: []string{"log_prefix: must be a string"}},
+		{
+			name: "a wrong value below a right one",
+			args: []string{"-log-prefix=x"},
+			file: "log_prefix = 5",
+			want: []string{"log_prefix: must be a string"},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			env := c.env
@@ -296,7 +345,8 @@ func TestHelp(t *testing.T) {
 				t.Errorf("%s does not show -%s and its meaning", dash, o.name)
 			}
 		}
-		for _, want := range []string{"Examples:", "RAFTLOOKUPD_", "(default 0.0.0.0:4160)", "(default 5m)", "(default " + hostnameDefault + ")"} {
+		for _, want := range []string{"Examples:", "RAFTLOOKUPD_", "(default 0.0.0.0:4160)",
+			"(default 5m)", "(default " + hostnameDefault + ")"} {
 			if !strings.Contains(out.String(), want) {
 				t.Errorf("%s does not say %q", dash, want)
 			}

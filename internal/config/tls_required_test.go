@@ -22,12 +22,15 @@ func TestTLSRequired(t *testing.T) {
 		"-tls-client-auth-policy=require -tls-required=false": {"false", ""},
 		"-tls-client-auth-policy=require -tls-required=all":   {"all", ""},
 	} {
-		c, err := Parse(append(strings.Fields(args), "-tls-cert=c", "-tls-key=k", "-tls-root-ca-file=ca"), nil, io.Discard)
-		if got := strings.Join(c.Log.Warnings, "\n"); err != nil || c.Security.Required != want.required || !strings.HasPrefix(got, want.warning) || want.warning == "" && got != "" {
+		c, err := Parse(append(strings.Fields(args), "-tls-cert=c", "-tls-key=k", "-tls-root-ca-file=ca"),
+			nil, io.Discard)
+		if got := strings.Join(c.Log.Warnings, "\n"); err != nil || c.Security.Required != want.required ||
+			!strings.HasPrefix(got, want.warning) || want.warning == "" && got != "" {
 			t.Errorf("%q: %s, %v, warnings %q", args, c.Security.Required, err, got)
 		}
 	}
-	if _, err := Parse([]string{"-tls-client-auth-policy=require"}, nil, io.Discard); err == nil || strings.Contains(err.Error(), "tls-required") {
+	if _, err := Parse([]string{"-tls-client-auth-policy=require"}, nil, io.Discard); err == nil ||
+		strings.Contains(err.Error(), "tls-required") {
 		t.Errorf("a policy without a certificate: %v", err)
 	}
 }

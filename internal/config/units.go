@@ -17,7 +17,8 @@ const twoPings = 30 * time.Second
 // doubts warns of settings that are valid, but may not mean what the operator wanted.
 func (c *Config) doubts(warn func(format string, args ...any)) {
 	if at, ok := c.given["inactive-producer-timeout"]; ok && c.Nsqds.InactiveTimeout < twoPings {
-		warn("%s: nsqds send a PING every 15 seconds, so with %v lookups leave out some that live: write 30s or more", at, c.Nsqds.InactiveTimeout)
+		warn("%s: nsqds send a PING every 15 seconds, so with %v lookups leave out some that live: write 30s or more",
+			at, c.Nsqds.InactiveTimeout)
 	}
 	if c.Security.RequiresClientCertificate() && !c.Given("tls-required") {
 		warn("%s: %s also closes plain HTTP. nsqd cannot present a certificate, so it will create new topics without "+
@@ -26,6 +27,7 @@ func (c *Config) doubts(warn func(format string, args ...any)) {
 	}
 	if c.Security.Required == "tcp-https" { // nsqio/nsq, apps/nsqd/options.go
 		warn("%s: tcp-https refuses each nsqd that has no TLS client beside it, because nsqd speaks plain TCP to lookupds, and it redirects plain HTTP. "+
-			"In nsqd it is the weaker value: write true to only redirect HTTP, or all to refuse such nsqds too", c.given.Place("tls-required"))
+			"In nsqd it is the weaker value: write true to only redirect HTTP, or all to refuse such nsqds too",
+			c.given.Place("tls-required"))
 	}
 }

@@ -10,7 +10,8 @@ import (
 func TestNumbersWithoutAUnit(t *testing.T) {
 	const own = "commit_timeout = 500\ndead_after = 600000\nisolation_timeout = 30000\nraft_timeout = 300\nreplica_grace = 60000"
 	old, err := Parse([]string{"-config=" + file(t, own)}, nil, io.Discard)
-	if want := (Timing{256, Default("h").Reads, 500 * time.Millisecond, time.Minute, 10 * time.Minute, 30 * time.Second, 300 * time.Millisecond}); err != nil || old.Timing != want || len(old.Log.Warnings) != 5 {
+	if want := (Timing{256, Default("h").Reads, 500 * time.Millisecond, time.Minute, 10 * time.Minute,
+		30 * time.Second, 300 * time.Millisecond}); err != nil || old.Timing != want || len(old.Log.Warnings) != 5 {
 		t.Errorf("%+v, %v, warnings %q", old.Timing, err, old.Log.Warnings)
 	}
 
@@ -19,10 +20,12 @@ func TestNumbersWithoutAUnit(t *testing.T) {
 	if err != nil || c.Nsqds.InactiveTimeout != time.Minute {
 		t.Errorf("nsqlookupd's own: %v, %v", c.Nsqds.InactiveTimeout, err)
 	}
-	if w := c.Log.Warnings; len(w) != 1 || !strings.Contains(w[0], `inactive_producer_timeout: 60000 has no unit and means 1m0s`) {
+	if w := c.Log.Warnings; len(w) != 1 ||
+		!strings.Contains(w[0], `inactive_producer_timeout: 60000 has no unit and means 1m0s`) {
 		t.Errorf("warnings %q", w)
 	}
-	if c, _ := Parse([]string{"-config=" + file(t, `tombstone_lifetime = "5s"`)}, nil, io.Discard); len(c.Log.Warnings) != 0 {
+	if c, _ := Parse([]string{"-config=" + file(t, `tombstone_lifetime = "5s"`)}, nil,
+		io.Discard); len(c.Log.Warnings) != 0 {
 		t.Errorf("warnings %q about a duration with a unit", c.Log.Warnings)
 	}
 }
@@ -31,7 +34,9 @@ func TestNumbersWithoutAUnit(t *testing.T) {
 func TestShortInactiveTimeout(t *testing.T) {
 	for given, want := range map[string]int{"29s": 1, "30s": 0} {
 		c, err := Parse([]string{"-inactive-producer-timeout", given}, nil, io.Discard)
-		if err != nil || len(c.Log.Warnings) != want || want > 0 && !strings.HasPrefix(c.Log.Warnings[0], "-inactive-producer-timeout: nsqds send a PING every 15 seconds") {
+		if err != nil || len(c.Log.Warnings) != want ||
+			want > 0 && !strings.HasPrefix(c.Log.Warnings[0],
+				"-inactive-producer-timeout: nsqds send a PING every 15 seconds") {
 			t.Errorf("%s: warnings %q, %v", given, c.Log.Warnings, err)
 		}
 	}
@@ -40,6 +45,7 @@ func TestShortInactiveTimeout(t *testing.T) {
 func TestUnknownCommand(t *testing.T) {
 	for _, args := range [][]string{{"recovr"}, {"recovr", "-help"}, {"help"}, {"version", "-x"}} {
 		_, err := Parse(args, nil, io.Discard)
-		wantLines(t, err, []string{`unknown command "` + args[0] + `": the commands are config, healthcheck and recover`})
+		wantLines(t, err,
+			[]string{`unknown command "` + args[0] + `": the commands are config, healthcheck and recover`})
 	}
 }

@@ -57,8 +57,10 @@ func (c *Config) validateTLS(v *violations) {
 		name  string
 		value int
 	}{
-		{"max-connections", c.Security.MaxConnections}, {"max-connections-per-address", c.Security.MaxConnectionsPerAddress},
-		{"max-watches", c.Security.MaxWatches}, {"max-topics", c.Security.MaxTopics}, {"max-channels-per-topic", c.Security.MaxChannelsPerTopic},
+		{"max-connections", c.Security.MaxConnections},
+		{"max-connections-per-address", c.Security.MaxConnectionsPerAddress},
+		{"max-watches", c.Security.MaxWatches}, {"max-topics", c.Security.MaxTopics},
+		{"max-channels-per-topic", c.Security.MaxChannelsPerTopic},
 		{"max-registrations-per-nsqd", c.Security.MaxRegistrationsPerNsqd},
 	} {
 		if l.value < 0 {
@@ -79,7 +81,8 @@ func (c *Config) validateTLS(v *violations) {
 		return
 	}
 	for _, o := range []struct{ name, value, preset string }{
-		{"tls-root-ca-file", c.Security.CA, ""}, {"tls-client-auth-policy", c.Security.ClientAuth, ""}, {"tls-required", c.Security.Required, "false"},
+		{"tls-root-ca-file", c.Security.CA, ""}, {"tls-client-auth-policy", c.Security.ClientAuth, ""},
+		{"tls-required", c.Security.Required, "false"},
 	} {
 		if o.value != o.preset {
 			v.add("-%s: needs -tls-cert and -tls-key", o.name)
@@ -87,7 +90,8 @@ func (c *Config) validateTLS(v *violations) {
 	}
 }
 
-var validDNSName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`).MatchString
+var validDNSName = regexp.MustCompile(
+	`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`).MatchString
 
 func (c ClusterTLS) validate(v *violations) {
 	v.oneOf("cluster-tls", c.Mode, "off", "prefer", "require")
@@ -127,7 +131,8 @@ func (c *Config) validateAddresses(v *violations) {
 	v.clash("cluster-address", c.ClusterAddress, "gossip-address", c.GossipAddress)
 	if c.BroadcastAddress == "" {
 		v.add("-broadcast-address: must not be empty")
-	} else if host, port := split(c.BroadcastAddress); port != "" || host != strings.Trim(c.BroadcastAddress, "[]") || !validHost(host) {
+	} else if host, port := split(c.BroadcastAddress); port != "" || host != strings.Trim(c.BroadcastAddress, "[]") ||
+		!validHost(host) {
 		v.add("-broadcast-address: must be a host alone, not %q%s", c.BroadcastAddress, write(host))
 	}
 	if c.ClusterAdvertiseAddress != c.BroadcastAddress {
@@ -147,7 +152,8 @@ func (v *violations) listen(name, address, usual string) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || !validPort(port) || strings.ContainsAny(host, " \t/") {
 		host, port = split(address)
-		v.add("-%s: must be host:port, not %q%s", name, address, write(net.JoinHostPort(cmp.Or(host, "0.0.0.0"), cmp.Or(port, usual))))
+		v.add("-%s: must be host:port, not %q%s",
+			name, address, write(net.JoinHostPort(cmp.Or(host, "0.0.0.0"), cmp.Or(port, usual))))
 	}
 }
 
@@ -245,7 +251,8 @@ func (c *Config) validateTiming(v *violations) {
 		v.add("-bootstrap-expect: must not be negative, not %d", c.BootstrapExpect)
 	}
 	if c.CommitTimeout <= 0 || c.CommitTimeout >= nsqdDeadline {
-		v.add("-commit-timeout: must be above 0 and below the %v that nsqd waits, not %v", nsqdDeadline, c.CommitTimeout)
+		v.add("-commit-timeout: must be above 0 and below the %v that nsqd waits, not %v",
+			nsqdDeadline, c.CommitTimeout)
 	}
 	if c.RaftTimeout < 50*time.Millisecond || c.RaftTimeout > 10*time.Second {
 		v.add("-raft-timeout: must be from 50ms to 10s, not %v", c.RaftTimeout)

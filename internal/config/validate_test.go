@@ -26,7 +26,8 @@ func TestValidateAccepts(t *testing.T) {
 		"advertised IPv6":          func(c *Config) { c.GossipAdvertiseAddress = "fe80::1" },
 		"advertised [IPv6]":        func(c *Config) { c.GossipAdvertiseAddress = "[fe80::1]" },
 		"advertised 0.0.0.0": func(c *Config) { // package daemon chooses another
-			c.BroadcastAddress, c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "0.0.0.0", "[::]:4162", "0.0.0.0:4163"
+			c.BroadcastAddress, c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "0.0.0.0",
+				"[::]:4162", "0.0.0.0:4163"
 			c.Join = []string{"h"}
 		},
 		"shortest name": func(c *Config) { c.Name = "-" },
@@ -72,7 +73,9 @@ func TestValidateRefuses(t *testing.T) {
 		"-cluster-address and -gossip-addr": {func(c *Config) { c.GossipAddress = ":4162" }},
 		"-cluster-advertise-address: ": {
 			func(c *Config) { c.ClusterAdvertiseAddress = "" }, func(c *Config) { c.ClusterAdvertiseAddress = ":1" },
-			func(c *Config) { c.ClusterAdvertiseAddress = "h:65536" }, func(c *Config) { c.ClusterAdvertiseAddress = "a:b:c" },
+			func(c *Config) {
+				c.ClusterAdvertiseAddress = "h:65536"
+			}, func(c *Config) { c.ClusterAdvertiseAddress = "a:b:c" },
 		},
 		"-gossip-advertise-address: ":  {func(c *Config) { c.GossipAdvertiseAddress = "two words" }},
 		"-inactive-producer-timeout: ": {func(c *Config) { c.Nsqds.InactiveTimeout = 0 }},
@@ -83,12 +86,16 @@ func TestValidateRefuses(t *testing.T) {
 			func(c *Config) { c.CommitTimeout = 0 }, func(c *Config) { c.CommitTimeout = time.Second },
 		},
 		"-raft-timeout: ": {
-			func(c *Config) { c.RaftTimeout = 50*time.Millisecond - 1 }, func(c *Config) { c.RaftTimeout = 10*time.Second + 1 },
+			func(c *Config) {
+				c.RaftTimeout = 50*time.Millisecond - 1
+			}, func(c *Config) { c.RaftTimeout = 10*time.Second + 1 },
 		},
 		"-read-consistency: must be": {
 			func(c *Config) { c.Reads.Consistency = "" }, func(c *Config) { c.Reads.Consistency = "quorum" },
 		},
-		"-without-quorum: must be one of":           {func(c *Config) { c.Reads.WithoutQuorum = "" }, func(c *Config) { c.Reads.WithoutQuorum = "fail" }},
+		"-without-quorum: must be one of": {func(c *Config) {
+			c.Reads.WithoutQuorum = ""
+		}, func(c *Config) { c.Reads.WithoutQuorum = "fail" }},
 		"-dead-after: ":                             {func(c *Config) { c.DeadAfter = c.RaftTimeout }},
 		"-isolation-timeout: must be above 0":       {func(c *Config) { c.IsolationTimeout = 0 }},
 		"-isolation-timeout: must be above -raft":   {func(c *Config) { c.IsolationTimeout = c.RaftTimeout }},

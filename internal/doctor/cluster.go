@@ -75,11 +75,14 @@ func isAddress(host string) bool {
 	return err == nil
 }
 
-// living returns the members that answer, and that no finding calls a problem. A known cause needs no guesses about what follows.
+// living returns the members that answer, and that no finding calls a problem. A known cause needs
+// no guesses about what follows.
 func (c *Cluster) living() []api.Member {
 	return slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
 		return m.Role == "none" || !m.Alive || m.Addresses.HTTP == "" ||
-			slices.ContainsFunc(c.Status.Findings, func(f Finding) bool { return f.Severity == Problem && slices.Contains(f.Where, m.Name) })
+			slices.ContainsFunc(c.Status.Findings, func(f Finding) bool {
+				return f.Severity == Problem && slices.Contains(f.Where, m.Name)
+			})
 	})
 }
 
@@ -97,8 +100,14 @@ func (c *Cluster) answers(ctx context.Context) []Finding {
 
 func (c *Cluster) judge(m api.Member, a Answer) []Finding {
 	if a.Err != nil {
-		return []Finding{{Severity: Warning, Where: []string{m.Name}, What: fmt.Sprintf("this machine cannot reach the HTTP port of %s at %s: %v", m.Name, m.Addresses.HTTP, a.Err),
-			Why: "other clients and nsqds may have the same trouble; its own cluster reaches it", Do: "look for a firewall, or give the replica another -broadcast-address"}}
+		return []Finding{{
+			Severity: Warning,
+			Where:    []string{m.Name},
+			What: fmt.Sprintf("this machine cannot reach the HTTP port of %s at %s: %v",
+				m.Name, m.Addresses.HTTP, a.Err),
+			Why: "other clients and nsqds may have the same trouble; its own cluster reaches it",
+			Do:  "look for a firewall, or give the replica another -broadcast-address",
+		}}
 	}
 	var found []Finding
 	if !c.found(m, findings.WrongClock) {
@@ -112,7 +121,9 @@ func (c *Cluster) judge(m api.Member, a Answer) []Finding {
 
 // found reports whether the replicas have found a kind about a member.
 func (c *Cluster) found(m api.Member, kind string) bool {
-	return slices.ContainsFunc(c.Status.Findings, func(f Finding) bool { return f.Kind == kind && slices.Contains(f.Where, m.Name) })
+	return slices.ContainsFunc(c.Status.Findings, func(f Finding) bool {
+		return f.Kind == kind && slices.Contains(f.Where, m.Name)
+	})
 }
 
 // expiry returns a finding if a certificate ends soon or has ended. The zero time is no certificate.
@@ -125,7 +136,12 @@ func expiry(now, from, until time.Time, what string) []Finding {
 	case left <= 0:
 		return []Finding{{Severity: Problem, What: what + " has expired", Why: "others refuse it", Do: do}}
 	}
-	return []Finding{{Severity: Warning, What: fmt.Sprintf("%s expires in %s", what, findings.Count(int(left.Hours()/24), "day")), Why: "others will refuse it then", Do: do}}
+	return []Finding{{
+		Severity: Warning,
+		What:     fmt.Sprintf("%s expires in %s", what, findings.Count(int(left.Hours()/24), "day")),
+		Why:      "others will refuse it then",
+		Do:       do,
+	}}
 }
 
 // names resolves the names of the replicas and of the nsqds here.
@@ -143,7 +159,11 @@ func (c *Cluster) names(ctx context.Context) []Finding {
 }
 
 // unresolved returns a finding for each host name without an address. users has the programs that announce it.
-func unresolved(ctx context.Context, resolve func(context.Context, string) ([]string, error), users map[string]string) (found []Finding) {
+func unresolved(
+	ctx context.Context,
+	resolve func(context.Context, string) ([]string, error),
+	users map[string]string,
+) (found []Finding) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, atOnce)
@@ -157,8 +177,13 @@ func unresolved(ctx context.Context, resolve func(context.Context, string) ([]st
 			if _, err := resolve(ctx, host); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
-				found = append(found, Finding{Severity: Warning, What: fmt.Sprintf("the name %s, which %s announces, has no address on this machine", host, user),
-					Why: "consumers and nsqds must resolve it, or they cannot connect", Do: "add it to DNS, or start the program with another -broadcast-address"})
+				found = append(found, Finding{
+					Severity: Warning,
+					What: fmt.Sprintf("the name %s, which %s announces, has no address on this machine",
+						host, user),
+					Why: "consumers and nsqds must resolve it, or they cannot connect",
+					Do:  "add it to DNS, or start the program with another -broadcast-address",
+				})
 			}
 		})
 	}

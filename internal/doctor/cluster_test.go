@@ -22,12 +22,28 @@ var clusters = map[string]struct {
 }{
 	"healthy": {change: func(*Cluster) {}},
 	"what the replicas find": {func(c *Cluster) {
-		c.Status.Findings = []api.Finding{{Severity: Warning, Kind: "slow_disk", Where: []string{"r3"}, What: "the disk of r3 is slow", Why: "w", Do: "d"}}
+		c.Status.Findings = []api.Finding{{
+			Severity: Warning,
+			Kind:     "slow_disk",
+			Where:    []string{"r3"},
+			What:     "the disk of r3 is slow",
+			Why:      "w",
+			Do:       "d",
+		}}
 	}, []string{"warning the disk of r3 is slow"}},
-	"a firewall before one": {func(c *Cluster) { c.unreachable("r2") }, []string{"warning this machine cannot reach the HTTP port of r2 at r2:4161: refused"}},
+	"a firewall before one": {func(c *Cluster) {
+		c.unreachable("r2")
+	}, []string{"warning this machine cannot reach the HTTP port of r2 at r2:4161: refused"}},
 	"a known cause": {func(c *Cluster) {
 		c.unreachable("r2")
-		c.Status.Findings = []api.Finding{{Severity: Problem, Kind: "certificate", Where: []string{"r2"}, What: "certificates have expired", Why: "w", Do: "d"}}
+		c.Status.Findings = []api.Finding{{
+			Severity: Problem,
+			Kind:     "certificate",
+			Where:    []string{"r2"},
+			What:     "certificates have expired",
+			Why:      "w",
+			Do:       "d",
+		}}
 	}, []string{"problem certificates have expired"}},
 	"from outside of the containers": {func(c *Cluster) {
 		c.unreachable("r1", "r2", "r3")
@@ -37,7 +53,8 @@ var clusters = map[string]struct {
 		c.Answer = func(_ context.Context, m api.Member) Answer {
 			return map[string]Answer{"r1": {Ahead: -time.Hour}, "r2": {Until: now.Add(-day)}}[m.Name]
 		}
-	}, []string{"problem r2's certificate for clients has expired", "warning the clock of r1 is 1h0m0s behind that of this machine"}},
+	}, []string{"problem r2's certificate for clients has expired",
+		"warning the clock of r1 is 1h0m0s behind that of this machine"}},
 	"names": {func(c *Cluster) {
 		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3"), nsqd("10.0.0.7", "r1", "r2", "r3")}
 		c.Status.Members[1].Addresses.HTTP = "unknown2:4161"
@@ -46,13 +63,17 @@ var clusters = map[string]struct {
 
 func TestCluster(t *testing.T) {
 	for name, c := range clusters {
-		cluster := &Cluster{Status: three(), Now: now, Answer: func(context.Context, api.Member) Answer { return Answer{} },
+		cluster := &Cluster{
+			Status: three(),
+			Now:    now,
+			Answer: func(context.Context, api.Member) Answer { return Answer{} },
 			Resolve: func(_ context.Context, host string) ([]string, error) {
 				if strings.HasPrefix(host, "unknown") {
 					return nil, errors.New("no such host")
 				}
 				return []string{"10.0.0.1"}, nil
-			}}
+			},
+		}
 		c.change(cluster)
 		r := cluster.Examine(t.Context(), time.Minute)
 		expect(t, name, r, c.want)
@@ -87,6 +108,7 @@ func expect(t *testing.T, name string, r Report, want []string) {
 		}
 	}
 	if !slices.EqualFunc(got, want, strings.HasPrefix) || r.Problems != problems || r.Warnings != len(got)-problems {
-		t.Errorf("%s: %d, %d\n%s\nwant\n%s", name, r.Problems, r.Warnings, strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("%s: %d, %d\n%s\nwant\n%s",
+			name, r.Problems, r.Warnings, strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }

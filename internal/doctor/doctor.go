@@ -1,7 +1,8 @@
 // Package doctor finds problems on a machine before a replica starts there (Machine), and in a cluster that runs
 // (Cluster). It changes nothing, except that it writes a file into the data path for a moment.
 //
-// Each check is a small function that returns what it has found. Checks may block for name servers, disks and other machines.
+// Each check is a small function that returns what it has found. Checks may block for name servers,
+// disks and other machines.
 package doctor
 
 import (

@@ -14,8 +14,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// lockedOut looks for what keeps a replica here from the one whose gossip has an address (ip:port) and accepts connections. That is a
-// certificate, a key, or a firewall. seed is what -join has for it.
+// lockedOut looks for what keeps a replica here from the one whose gossip has an address (ip:port)
+// and accepts connections. That is a certificate, a key, or a firewall. seed is what -join has for
+// it.
 func (m machine) lockedOut(ctx context.Context, ip, address, seed string) []Finding {
 	const why = "this replica cannot join its cluster"
 	secured := m.ClusterTLS.Mode != "off"
@@ -37,17 +38,20 @@ func (m machine) lockedOut(ctx context.Context, ip, address, seed string) []Find
 	case answered && kind == encrypted && m.ClusterTLS.GossipKeys == "":
 		f.What = fmt.Sprintf("gossip at %s of -join (%s) is encrypted, and this replica has no key", address, seed)
 	case answered && kind == encrypted:
-		f.What = fmt.Sprintf("gossip at %s of -join (%s) has another key than %s, or its UDP packets are lost", address, seed, m.ClusterTLS.GossipKeys)
+		f.What = fmt.Sprintf("gossip at %s of -join (%s) has another key than %s, or its UDP packets are lost",
+			address, seed, m.ClusterTLS.GossipKeys)
 	case answered && m.ClusterTLS.GossipKeys != "":
 		f.What = fmt.Sprintf("gossip at %s of -join (%s) is not encrypted, and that of this replica is", address, seed)
 	default:
 		f.What = fmt.Sprintf("%s of -join (%s) answers by TCP, but not by UDP", address, seed)
-		f.Why, f.Do = "replicas notice the loss of each other late, and may call living ones dead", "let UDP packets pass in both directions"
+		f.Why, f.Do = "replicas notice the loss of each other late, and may call living ones dead",
+			"let UDP packets pass in both directions"
 	}
 	return []Finding{f}
 }
 
-// obstacle shakes hands at the cluster port of a replica. That is taken to be the same port as here, or the one before that of gossip.
+// obstacle shakes hands at the cluster port of a replica. That is taken to be the same port as
+// here, or the one before that of gossip.
 func (m machine) obstacle(ctx context.Context, ip, address string) certs.Obstacle {
 	var own *certs.Peers
 	if c := m.ClusterTLS; c.Mode != "off" {
@@ -67,8 +71,8 @@ func (m machine) obstacle(ctx context.Context, ip, address string) certs.Obstacl
 	return certs.Obstacle{}
 }
 
-// ping returns a packet with a ping, encrypted with the first key of -gossip-key-file (hashicorp/memberlist, security.go): the version 1,
-// a nonce, and the result of AES-GCM.
+// ping returns a packet with a ping, encrypted with the first key of -gossip-key-file
+// (hashicorp/memberlist, security.go): the version 1, a nonce, and the result of AES-GCM.
 func (m machine) ping() ([]byte, error) {
 	if m.ClusterTLS.GossipKeys == "" {
 		return []byte(ping), nil
@@ -94,7 +98,8 @@ func (m machine) ping() ([]byte, error) {
 // encrypted is the type of an encrypted message of gossip.
 const encrypted = 10
 
-// answerByTCP sends a plain ping by TCP, and returns the type of the answer. Encrypted gossip answers it with an encrypted error.
+// answerByTCP sends a plain ping by TCP, and returns the type of the answer. Encrypted gossip
+// answers it with an encrypted error.
 func answerByTCP(ctx context.Context, address string) (kind byte, answered bool) {
 	c, err := (&net.Dialer{Timeout: dialWait}).DialContext(ctx, "tcp", address)
 	if err != nil {

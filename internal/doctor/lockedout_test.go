@@ -25,7 +25,8 @@ type replica struct {
 	key             []byte // of gossip, nil for none
 }
 
-// ports listens for a replica. The cluster port is the one before that of gossip, so that the doctor asks no other program.
+// ports listens for a replica. The cluster port is the one before that of gossip, so that the
+// doctor asks no other program.
 func ports(t *testing.T) (cluster, streams net.Listener, packets net.PacketConn) {
 	t.Helper()
 	for {
@@ -136,14 +137,16 @@ func TestLockedOut(t *testing.T) {
 		"wrong key":         {keyed, config.ClusterTLS{Mode: "off", GossipKeys: file(wrong)}, "has another key than "},
 		"no key":            {keyed, config.ClusterTLS{Mode: "off"}, "is encrypted, and this replica has no key"},
 		"plain":             {plain, config.ClusterTLS{Mode: "off"}, ""},
-		"a key too many":    {plain, config.ClusterTLS{Mode: "off", GossipKeys: file(right)}, "is not encrypted, and that of this replica is"},
+		"a key too many": {plain, config.ClusterTLS{Mode: "off", GossipKeys: file(right)},
+			"is not encrypted, and that of this replica is"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := machine{config.Default("r4")}
 			m.ClusterTLS, m.ClusterAddress = c.with, c.at.cluster
 			found := m.lockedOut(t.Context(), "127.0.0.1", c.at.gossip, "lookup1")
-			if c.want == "" && found != nil || c.want != "" && (len(found) != 1 || !strings.Contains(found[0].What, c.want) || found[0].Do == "") {
+			if c.want == "" && found != nil ||
+				c.want != "" && (len(found) != 1 || !strings.Contains(found[0].What, c.want) || found[0].Do == "") {
 				t.Errorf("%+v, want %q", found, c.want)
 			}
 		})

@@ -42,21 +42,34 @@ func Machine(args, environ []string) []Check {
 	}
 	m := machine{cfg}
 	return []Check{
-		{"configuration", always(func() []Finding { return append(doubtful(cfg.Log.Warnings), m.voters()...) })}, {"data path", m.disk}, {"open files", always(m.files)}, {"ports", m.ports},
-		{"certificates and auth file", always(m.security)}, {"broadcast address", m.broadcast}, {"replicas of -join", m.join},
+		{"configuration", always(func() []Finding {
+			return append(doubtful(cfg.Log.Warnings), m.voters()...)
+		})}, {"data path", m.disk}, {"open files", always(m.files)}, {"ports", m.ports},
+		{"certificates and auth file", always(m.security)}, {"broadcast address", m.broadcast},
+		{"replicas of -join", m.join},
 	}
 }
 
 func misconfigured(err error) (found []Finding) {
 	for line := range strings.SplitSeq(err.Error(), "\n") {
-		found = append(found, Finding{Severity: Problem, What: line, Why: "the replica does not start", Do: "correct the setting; 'raftlookupd -help' lists all"})
+		found = append(found, Finding{
+			Severity: Problem,
+			What:     line,
+			Why:      "the replica does not start",
+			Do:       "correct the setting; 'raftlookupd -help' lists all",
+		})
 	}
 	return found
 }
 
 func doubtful(warnings []string) (found []Finding) {
 	for _, warning := range warnings {
-		found = append(found, Finding{Severity: Warning, What: warning, Why: "a setting may not do what it was written for", Do: "correct it; 'raftlookupd config' shows the settings in effect"})
+		found = append(found, Finding{
+			Severity: Warning,
+			What:     warning,
+			Why:      "a setting may not do what it was written for",
+			Do:       "correct it; 'raftlookupd config' shows the settings in effect",
+		})
 	}
 	return found
 }
@@ -82,8 +95,12 @@ func (m machine) disk(ctx context.Context) []Finding {
 		}
 		temporary := false
 		if m.DataPath, temporary = places.Choose(len(m.Join) == 0); temporary {
-			return []Finding{{Severity: Warning, What: "no folder for the data can be written", Why: "a replica here forgets everything when it stops",
-				Do: "give -data-path a directory of the replica's user"}}
+			return []Finding{{
+				Severity: Warning,
+				What:     "no folder for the data can be written",
+				Why:      "a replica here forgets everything when it stops",
+				Do:       "give -data-path a directory of the replica's user",
+			}}
 		}
 	}
 	dir, err := filepath.Abs(m.DataPath)
@@ -120,13 +137,22 @@ func (m machine) disk(ctx context.Context) []Finding {
 		}
 		return append(found, slow(dir, r.times, m.CommitTimeout)...)
 	case <-ctx.Done():
-		return append(found, Finding{Severity: Problem, What: "the disk of " + dir + " does not finish writing", Why: "a replica there commits nothing, and ends", Do: "repair or replace the disk"})
+		return append(found, Finding{
+			Severity: Problem,
+			What:     "the disk of " + dir + " does not finish writing",
+			Why:      "a replica there commits nothing, and ends",
+			Do:       "repair or replace the disk",
+		})
 	}
 }
 
 func unwritable(dir string, err error) []Finding {
-	return []Finding{{Severity: Problem, What: fmt.Sprintf("the data path %s cannot be written: %v", dir, err), Why: "a replica does not start without it",
-		Do: "give -data-path a directory of the replica's user, and run doctor as that user"}}
+	return []Finding{{
+		Severity: Problem,
+		What:     fmt.Sprintf("the data path %s cannot be written: %v", dir, err),
+		Why:      "a replica does not start without it",
+		Do:       "give -data-path a directory of the replica's user, and run doctor as that user",
+	}}
 }
 
 // lowOnSpace returns a finding if the file system of a directory has too few free bytes.
@@ -134,8 +160,12 @@ func lowOnSpace(dir string, free int64) []Finding {
 	if free >= roomNeeded {
 		return nil
 	}
-	return []Finding{{Severity: Problem, What: fmt.Sprintf("%s has only %d MiB left", dir, free>>20), Why: fmt.Sprintf("a replica needs %d MiB, and takes no changes when its disk is full", roomNeeded>>20),
-		Do: "make room, or choose another -data-path"}}
+	return []Finding{{
+		Severity: Problem,
+		What:     fmt.Sprintf("%s has only %d MiB left", dir, free>>20),
+		Why:      fmt.Sprintf("a replica needs %d MiB, and takes no changes when its disk is full", roomNeeded>>20),
+		Do:       "make room, or choose another -data-path",
+	}}
 }
 
 // measureSync writes a file as raft.db is written, and returns how long each write took.
@@ -163,11 +193,17 @@ func measureSync(dir string) (times []time.Duration, err error) {
 func slow(dir string, times []time.Duration, commit time.Duration) []Finding {
 	slices.Sort(times)
 	median, worst := times[len(times)/2], times[len(times)-1]
-	what := fmt.Sprintf("the disk of %s takes %s to store something for good, and up to %s", dir, median.Round(time.Microsecond), worst.Round(time.Microsecond))
+	what := fmt.Sprintf("the disk of %s takes %s to store something for good, and up to %s",
+		dir, median.Round(time.Microsecond), worst.Round(time.Microsecond))
 	const do = "use a local SSD for -data-path, and no disk that others keep busy"
 	switch {
 	case worst >= commit/2: // a change is stored by the leader, and by another replica
-		return []Finding{{Severity: Problem, What: what, Why: "nsqds wait a second for an answer, then disconnect", Do: do}}
+		return []Finding{{
+			Severity: Problem,
+			What:     what,
+			Why:      "nsqds wait a second for an answer, then disconnect",
+			Do:       do,
+		}}
 	case median >= slowSync:
 		return []Finding{{Severity: Warning, What: what, Why: "each change waits for that", Do: do}}
 	}
@@ -186,13 +222,22 @@ func fewFiles(n uint64) []Finding {
 	if n >= filesNeeded {
 		return nil
 	}
-	return []Finding{{Severity: Warning, What: fmt.Sprintf("a process may open only %d files here", n), Why: "each nsqd and each HTTP client needs one",
-		Do: "raise the hard limit: 'ulimit -Hn', or LimitNOFILE of the systemd unit"}}
+	return []Finding{{
+		Severity: Warning,
+		What:     fmt.Sprintf("a process may open only %d files here", n),
+		Why:      "each nsqd and each HTTP client needs one",
+		Do:       "raise the hard limit: 'ulimit -Hn', or LimitNOFILE of the systemd unit",
+	}}
 }
 
 // ports tries to listen as the replica will.
 func (m machine) ports(ctx context.Context) (found []Finding) {
-	addresses := map[string]string{"-tcp-address": m.TCPAddress, "-http-address": m.HTTPAddress, "-cluster-address": m.ClusterAddress, "-gossip-address": m.GossipAddress}
+	addresses := map[string]string{
+		"-tcp-address":     m.TCPAddress,
+		"-http-address":    m.HTTPAddress,
+		"-cluster-address": m.ClusterAddress,
+		"-gossip-address":  m.GossipAddress,
+	}
 	for flag, address := range addresses {
 		var lc net.ListenConfig
 		l, err := lc.Listen(ctx, "tcp", address)
@@ -206,12 +251,21 @@ func (m machine) ports(ctx context.Context) (found []Finding) {
 			}
 		}
 		if err != nil {
-			found = append(found, Finding{Severity: Problem, What: fmt.Sprintf("%s %s cannot be used: %v", flag, address, err), Why: "the replica does not start",
-				Do: "stop the program that uses the port, or give another " + flag})
+			found = append(found, Finding{
+				Severity: Problem,
+				What:     fmt.Sprintf("%s %s cannot be used: %v", flag, address, err),
+				Why:      "the replica does not start",
+				Do:       "stop the program that uses the port, or give another " + flag,
+			})
 		}
 	}
 	if len(found) == len(addresses) {
-		return []Finding{{Severity: Warning, What: "all ports of the replica are in use", Why: "it runs already, or another one does", Do: "nothing if it is to run; a second one needs ports of its own"}}
+		return []Finding{{
+			Severity: Warning,
+			What:     "all ports of the replica are in use",
+			Why:      "it runs already, or another one does",
+			Do:       "nothing if it is to run; a second one needs ports of its own",
+		}}
 	}
 	slices.SortFunc(found, func(a, b Finding) int { return strings.Compare(a.What, b.What) })
 	return found
@@ -221,28 +275,36 @@ func (m machine) ports(ctx context.Context) (found []Finding) {
 func (m machine) security() (found []Finding) {
 	errs, expiring := Files(m.Config)
 	for _, err := range errs {
-		found = append(found, Finding{Severity: Problem, What: err.Error(), Why: "the replica does not start", Do: "repair the file; 'lookupctl tls inspect' shows certificates"})
+		found = append(found, Finding{
+			Severity: Problem,
+			What:     err.Error(),
+			Why:      "the replica does not start",
+			Do:       "repair the file; 'lookupctl tls inspect' shows certificates",
+		})
 	}
 	return append(found, expiring...)
 }
 
-// Files reads the files that a configuration names, as a replica will. It returns why the replica would not start, and what it
-// finds about certificates that end.
+// Files reads the files that a configuration names, as a replica will. It returns why the replica
+// would not start, and what it finds about certificates that end.
 func Files(m config.Config) (errs []error, expiring []Finding) {
 	now := time.Now()
 	bad := func(flag string, err error) { errs = append(errs, fmt.Errorf("%w (%s)", err, m.Place(flag))) }
 	if c := m.Security; c.Cert != "" {
-		if s, err := certs.NewServer(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, tls.NoClientCert, tls.VersionTLS12); err != nil {
+		if s, err := certs.NewServer(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA},
+			tls.NoClientCert, tls.VersionTLS12); err != nil {
 			bad("tls-cert", err)
 		} else {
-			expiring = append(expiring, expiry(now, s.Leaf().NotBefore, s.Leaf().NotAfter, "the certificate "+c.Cert)...)
+			expiring = append(expiring,
+				expiry(now, s.Leaf().NotBefore, s.Leaf().NotAfter, "the certificate "+c.Cert)...)
 		}
 	}
 	if c := m.ClusterTLS; c.Cert != "" {
 		if p, err := certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name); err != nil {
 			bad("cluster-tls-cert", err)
 		} else {
-			expiring = append(expiring, expiry(now, p.Leaf().NotBefore, p.Leaf().NotAfter, "the certificate "+c.Cert)...)
+			expiring = append(expiring,
+				expiry(now, p.Leaf().NotBefore, p.Leaf().NotAfter, "the certificate "+c.Cert)...)
 		}
 	}
 	if m.Security.AuthFile != "" {
@@ -275,7 +337,8 @@ func readGossipKeys(path string) (keys [][]byte, err error) {
 			continue
 		}
 		if !config.IsGossipKey(line) {
-			return nil, fmt.Errorf("%s, line %d: not a key for gossip: it needs 16, 24 or 32 bytes in base64", path, i+1)
+			return nil, fmt.Errorf("%s, line %d: not a key for gossip: it needs 16, 24 or 32 bytes in base64",
+				path, i+1)
 		}
 		key, _ := base64.StdEncoding.DecodeString(line) // IsGossipKey has checked it
 		keys = append(keys, key)
@@ -286,7 +349,8 @@ func readGossipKeys(path string) (keys [][]byte, err error) {
 	return keys, nil
 }
 
-// broadcast looks at the address that nsqds and consumers are told. A replica alone on its machine may announce anything.
+// broadcast looks at the address that nsqds and consumers are told. A replica alone on its machine
+// may announce anything.
 func (m machine) broadcast(ctx context.Context) []Finding {
 	if !slices.ContainsFunc(m.Join, func(a string) bool { return !hostaddr.IsLoopback(a) }) {
 		return nil
@@ -295,7 +359,11 @@ func (m machine) broadcast(ctx context.Context) []Finding {
 }
 
 func announced(ctx context.Context, resolve func(context.Context, string) ([]string, error), host string) []Finding {
-	f := Finding{Severity: Problem, Why: "nsqds ask there for the channels of new topics, and would lose messages", Do: "set -broadcast-address to a name or an address that nsqds reach"}
+	f := Finding{
+		Severity: Problem,
+		Why:      "nsqds ask there for the channels of new topics, and would lose messages",
+		Do:       "set -broadcast-address to a name or an address that nsqds reach",
+	}
 	if fault := hostaddr.Fault(host); fault != "" {
 		f.What = fmt.Sprintf("the broadcast address %s leads nowhere: %s", host, fault)
 		return []Finding{f}

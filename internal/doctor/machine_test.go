@@ -40,24 +40,31 @@ func TestMachine(t *testing.T) {
 		args []string
 		want string // the beginning of a finding
 	}{
-		"wrong configuration":  {[]string{"-raft-timeout", "1h"}, "problem -raft-timeout: must be"},
-		"port in use":          {[]string{"-tcp-address", used.Addr().String()}, "problem -tcp-address " + used.Addr().String() + " cannot be used"},
-		"data path is a file":  {[]string{"-data-path", file}, "problem the data path " + file + " cannot be written"},
-		"below a file":         {[]string{"-data-path", file + "/data"}, "problem the data path " + file + "/data cannot be written"},
-		"certificate":          {[]string{"-tls-cert", file, "-tls-key", file}, "problem use certificate " + file},
-		"auth file":            {[]string{"-auth-file", file}, "problem "},
-		"networks file":        {[]string{"-networks-file", file}, "problem networks file " + file},
-		"gossip keys":          {[]string{"-gossip-key-file", file}, "problem " + file + ", line 1: not a key for gossip"},
-		"no gossip keys":       {[]string{"-gossip-key-file", os.DevNull}, "problem " + os.DevNull + " has no key for gossip"},
-		"an ignored word":      {[]string{"run"}, `warning ignored on the command line, because they are neither flags nor values: ["run"]`},
-		"even number":          {[]string{"-join", free(t), "-bootstrap-expect", "4"}, "warning 4 replicas vote"},
-		"nobody at -join":      {[]string{"-join", free(t)}, "warning nothing answers at 127.0.0.1:"},
-		"announces loopback":   {[]string{"-join", "192.0.2.1:1", "-broadcast-address", "localhost"}, "problem the broadcast address localhost leads nowhere"},
+		"wrong configuration": {[]string{"-raft-timeout", "1h"}, "problem -raft-timeout: must be"},
+		"port in use": {[]string{"-tcp-address", used.Addr().String()},
+			"problem -tcp-address " + used.Addr().String() + " cannot be used"},
+		"data path is a file": {[]string{"-data-path", file}, "problem the data path " + file + " cannot be written"},
+		"below a file": {[]string{"-data-path", file + "/data"},
+			"problem the data path " + file + "/data cannot be written"},
+		"certificate":   {[]string{"-tls-cert", file, "-tls-key", file}, "problem use certificate " + file},
+		"auth file":     {[]string{"-auth-file", file}, "problem "},
+		"networks file": {[]string{"-networks-file", file}, "problem networks file " + file},
+		"gossip keys": {[]string{"-gossip-key-file", file},
+			"problem " + file + ", line 1: not a key for gossip"},
+		"no gossip keys": {[]string{"-gossip-key-file", os.DevNull},
+			"problem " + os.DevNull + " has no key for gossip"},
+		"an ignored word": {[]string{"run"},
+			`warning ignored on the command line, because they are neither flags nor values: ["run"]`},
+		"even number":     {[]string{"-join", free(t), "-bootstrap-expect", "4"}, "warning 4 replicas vote"},
+		"nobody at -join": {[]string{"-join", free(t)}, "warning nothing answers at 127.0.0.1:"},
+		"announces loopback": {[]string{"-join", "192.0.2.1:1", "-broadcast-address", "localhost"},
+			"problem the broadcast address localhost leads nowhere"},
 		"nothing wrong":        {nil, ""},
 		"a data path to come":  {[]string{"-data-path", filepath.Join(t.TempDir(), "a", "b")}, ""},
 		"it finds only itself": {[]string{"-gossip-address", "127.0.0.1:59999", "-join", "127.0.0.1:59999"}, ""},
 	} {
-		args := append([]string{"-data-path", t.TempDir(), "-tcp-address", free(t), "-http-address", free(t), "-cluster-address", free(t), "-gossip-address", free(t)}, c.args...)
+		args := append([]string{"-data-path", t.TempDir(), "-tcp-address", free(t), "-http-address",
+			free(t), "-cluster-address", free(t), "-gossip-address", free(t)}, c.args...)
 		ctx, cancel := context.WithCancel(t.Context())
 		var got []string
 		for _, check := range Machine(args, nil) {
@@ -84,14 +91,16 @@ func TestSlowDisk(t *testing.T) {
 		"warning": {ms, 30 * ms, 30 * ms},
 		"problem": {ms, ms, 400 * ms},
 	} {
-		if got := slow("/data", times, 700*ms); want == "" && got != nil || want != "" && (len(got) != 1 || got[0].Severity != want) {
+		if got := slow("/data", times, 700*ms); want == "" && got != nil ||
+			want != "" && (len(got) != 1 || got[0].Severity != want) {
 			t.Errorf("%v: %+v, want %q", times, got, want)
 		}
 	}
 	if got := fewFiles(1024); len(got) != 1 || fewFiles(4096) != nil {
 		t.Errorf("open files: %+v", got)
 	}
-	if got := lowOnSpace("/data", 7<<20); len(got) != 1 || !strings.Contains(got[0].What, "/data has only 7 MiB left") || lowOnSpace("/data", 200<<20) != nil {
+	if got := lowOnSpace("/data", 7<<20); len(got) != 1 ||
+		!strings.Contains(got[0].What, "/data has only 7 MiB left") || lowOnSpace("/data", 200<<20) != nil {
 		t.Errorf("free space: %+v", got)
 	}
 }
@@ -104,8 +113,14 @@ func TestAnnounced(t *testing.T) {
 		}
 		return ips, nil
 	}
-	for host, want := range map[string]string{"lookup1": "", "debian": "is 127.0.1.1 on this machine", "typo": "has no IP address", "0.0.0.0": "leads nowhere"} {
-		if got := announced(t.Context(), resolve, host); want == "" && got != nil || want != "" && (len(got) != 1 || !strings.Contains(got[0].What, want)) {
+	for host, want := range map[string]string{
+		"lookup1": "",
+		"debian":  "is 127.0.1.1 on this machine",
+		"typo":    "has no IP address",
+		"0.0.0.0": "leads nowhere",
+	} {
+		if got := announced(t.Context(), resolve, host); want == "" && got != nil ||
+			want != "" && (len(got) != 1 || !strings.Contains(got[0].What, want)) {
 			t.Errorf("%s: %+v, want %q", host, got, want)
 		}
 	}
@@ -123,7 +138,8 @@ func TestSeed(t *testing.T) {
 	m := machine{config.Default("r1")}
 	m.HTTPAddress, m.ClusterAddress = s.Listener.Addr().String(), cluster.Addr().String()
 	found := m.seed(t.Context(), gossip.Addr().String())
-	if len(found) != 2 || !strings.Contains(found[0].What, "answers by TCP, but not by UDP") || !strings.Contains(found[1].What, "ahead of") {
+	if len(found) != 2 || !strings.Contains(found[0].What, "answers by TCP, but not by UDP") ||
+		!strings.Contains(found[1].What, "ahead of") {
 		t.Errorf("%+v", found)
 	}
 	m.ClusterTLS.Mode = "require" // then only those with the key get an answer

@@ -63,7 +63,12 @@ func (m machine) seed(ctx context.Context, seed string) (found []Finding) {
 	}
 	ips, err := net.DefaultResolver.LookupHost(ctx, host)
 	if err != nil {
-		return []Finding{{Severity: Problem, What: fmt.Sprintf("the name %s in -join has no IP address on this machine", host), Why: "the replica does not find its cluster there", Do: "correct the name, or add it to DNS"}}
+		return []Finding{{
+			Severity: Problem,
+			What:     fmt.Sprintf("the name %s in -join has no IP address on this machine", host),
+			Why:      "the replica does not find its cluster there",
+			Do:       "correct the name, or add it to DNS",
+		}}
 	}
 	for _, ip := range ips {
 		address := net.JoinHostPort(ip, port)
@@ -71,8 +76,12 @@ func (m machine) seed(ctx context.Context, seed string) (found []Finding) {
 			continue
 		}
 		if err := dial(ctx, address); err != nil {
-			found = append(found, Finding{Severity: Warning, What: fmt.Sprintf("nothing answers at %s of -join (%s): %v", address, seed, err),
-				Why: "if a replica runs there, this one cannot join it", Do: "start that replica, or let this machine reach its ports 4162 (TCP) and 4163 (TCP and UDP)"})
+			found = append(found, Finding{
+				Severity: Warning,
+				What:     fmt.Sprintf("nothing answers at %s of -join (%s): %v", address, seed, err),
+				Why:      "if a replica runs there, this one cannot join it",
+				Do:       "start that replica, or let this machine reach its ports 4162 (TCP) and 4163 (TCP and UDP)",
+			})
 			continue
 		}
 		found = append(found, m.lockedOut(ctx, ip, address, seed)...)
@@ -86,7 +95,10 @@ func (m machine) seed(ctx context.Context, seed string) (found []Finding) {
 
 // plainClient returns a client that keeps no connection, and follows no redirect.
 func plainClient() *http.Client {
-	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return &http.Client{
+		Transport:     &http.Transport{DisableKeepAlives: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }
 
 func dial(ctx context.Context, address string) error {
@@ -97,7 +109,8 @@ func dial(ctx context.Context, address string) error {
 	return c.Close()
 }
 
-// ping is a message of gossip for any node (hashicorp/memberlist, net.go): the type 0, and in MessagePack {"SeqNo": 1, "Node": ""}.
+// ping is a message of gossip for any node (hashicorp/memberlist, net.go): the type 0, and in
+// MessagePack {"SeqNo": 1, "Node": ""}.
 const ping = "\x00\x82\xa5SeqNo\x01\xa4Node\xa0"
 
 // answersPing reports whether the gossip at an address answers a packet with a ping by UDP.
@@ -130,6 +143,11 @@ func skew(name string, ahead time.Duration) []Finding {
 	if ahead < 0 {
 		word = "behind"
 	}
-	return []Finding{{Severity: Warning, What: fmt.Sprintf("the clock of %s is %s %s that of this machine", name, ahead.Abs().Round(time.Second), word),
-		Why: "certificates and tokens begin and end at the wrong time, and logs cannot be compared", Do: "synchronize the clocks of both machines, for example with chrony"}}
+	return []Finding{{
+		Severity: Warning,
+		What: fmt.Sprintf("the clock of %s is %s %s that of this machine",
+			name, ahead.Abs().Round(time.Second), word),
+		Why: "certificates and tokens begin and end at the wrong time, and logs cannot be compared",
+		Do:  "synchronize the clocks of both machines, for example with chrony",
+	}}
 }

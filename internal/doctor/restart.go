@@ -22,8 +22,9 @@ type Restart struct {
 	Reasons []string `json:"reasons"` // why it must not be stopped
 }
 
-// CanRestart looks at what is left without a replica: a majority of voters that could win an election in time, and a connection of
-// each nsqd to another replica. With single it is enough that each nsqd is connected, because the nsqds know only one address.
+// CanRestart looks at what is left without a replica: a majority of voters that could win an
+// election in time, and a connection of each nsqd to another replica. With single it is enough that
+// each nsqd is connected, because the nsqds know only one address.
 func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Restart, error) {
 	r := Restart{Name: name, Leads: s.Leader == name, Reasons: []string{}}
 	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Role != "none" })
@@ -53,7 +54,9 @@ func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Rest
 		}
 	}
 	if needed := voters/2 + 1; votes(s.Members[i]) && healthy < needed {
-		r.Reasons = append(r.Reasons, fmt.Sprintf("without it %s healthy, and changes need %d (%s)", are(healthy, "voter"), needed, cmp.Or(list(others), "no other votes")))
+		r.Reasons = append(r.Reasons,
+			fmt.Sprintf("without it %s healthy, and changes need %d (%s)",
+				are(healthy, "voter"), needed, cmp.Or(list(others), "no other votes")))
 	}
 	if len(r.Reasons) == 0 && slices.Contains(s.Voting.Critical, name) { // the others do not all reach each other
 		r.Reasons = append(r.Reasons, "without it changes stop, because other voters do not reach each other")
@@ -62,9 +65,11 @@ func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Rest
 		alive[name] = true
 	}
 	if lost := cutOff(nsqds, alive); len(lost) > 0 && single {
-		r.Reasons = append(r.Reasons, fmt.Sprintf("%s not connected to any replica: %s", are(len(lost), "nsqd"), list(lost)))
+		r.Reasons = append(r.Reasons,
+			fmt.Sprintf("%s not connected to any replica: %s", are(len(lost), "nsqd"), list(lost)))
 	} else if len(lost) > 0 {
-		r.Reasons = append(r.Reasons, fmt.Sprintf("%s not connected to another replica: %s", are(len(lost), "nsqd"), list(lost)))
+		r.Reasons = append(r.Reasons,
+			fmt.Sprintf("%s not connected to another replica: %s", are(len(lost), "nsqd"), list(lost)))
 	}
 	r.Can = len(r.Reasons) == 0
 	return r, nil

@@ -11,8 +11,19 @@ import (
 func three() api.Status {
 	s := api.Status{Name: "r1", Leader: "r1"}
 	for _, name := range []string{"r1", "r2", "r3"} {
-		s.Members = append(s.Members, api.Member{Name: name, Role: "voter", Alive: true, Health: "healthy", Version: "0.2.0", Addresses: api.Addresses{
-			TCP: name + ":4160", HTTP: name + ":4161", Cluster: "10.0.0." + name[1:] + ":4162", Gossip: "10.0.0." + name[1:] + ":4163"}})
+		s.Members = append(s.Members, api.Member{
+			Name:    name,
+			Role:    "voter",
+			Alive:   true,
+			Health:  "healthy",
+			Version: "0.2.0",
+			Addresses: api.Addresses{
+				TCP:     name + ":4160",
+				HTTP:    name + ":4161",
+				Cluster: "10.0.0." + name[1:] + ":4162",
+				Gossip:  "10.0.0." + name[1:] + ":4163",
+			},
+		})
 	}
 	s.Members[0].Role = "leader"
 	return s
@@ -23,7 +34,12 @@ func nsqd(name string, replicas ...string) api.Nsqd {
 	n := api.Nsqd{BroadcastAddress: name, TCPPort: 4150, HTTPPort: 4151}
 	for _, r := range replicas {
 		r, orphan := strings.CutSuffix(r, " orphan")
-		n.Sessions = append(n.Sessions, api.Session{Replica: r, RemoteAddress: "10.0.0.9:5000", Hostname: name, Orphan: orphan})
+		n.Sessions = append(n.Sessions, api.Session{
+			Replica:       r,
+			RemoteAddress: "10.0.0.9:5000",
+			Hostname:      name,
+			Orphan:        orphan,
+		})
 	}
 	return n
 }
@@ -35,22 +51,54 @@ func TestCanRestart(t *testing.T) {
 		single bool
 		want   string // of the reasons; "" if it can
 	}{
-		"all healthy":              {nsqds: []api.Nsqd{nsqd("a", "r1", "r2"), nsqd("b", "r2", "r3")}},
-		"no leader":                {change: func(s *api.Status) { s.Leader = "" }, want: "no leader is known"},
-		"another is dead":          {change: func(s *api.Status) { s.Members[2].Alive = false }, want: "without it 1 voter is healthy, and changes need 2"},
-		"another is not ready":     {change: func(s *api.Status) { s.Members[2].Health = "its disk is full" }, want: "1 voter is healthy"},
-		"another is far behind":    {change: func(s *api.Status) { s.Members[2].Lag = 5000 }, want: "1 voter is healthy"},
-		"another's disk hangs":     {change: func(s *api.Status) { s.Members[2].WriteMS = 1200 }, want: "without it 1 voter is healthy, and changes need 2 (r3: a write to its disk takes 1.2s)"},
-		"another's disk is slow":   {change: func(s *api.Status) { s.Members[2].WriteMS = 600 }},
-		"a cut link":               {change: func(s *api.Status) { s.Voting.Critical = []string{"r2"} }, want: "other voters do not reach each other"},
-		"it is dead itself":        {change: func(s *api.Status) { s.Members[1].Alive = false }},
-		"a reader":                 {change: func(s *api.Status) { s.Members[1].Role = "reader" }},
-		"only voter":               {change: func(s *api.Status) { s.Members[0].Role, s.Members[2].Role = "reader", "reader" }, want: "0 voters are healthy, and changes need 1"},
-		"an nsqd only there":       {nsqds: []api.Nsqd{nsqd("a", "r2"), nsqd("b", "r1")}, want: "1 nsqd is not connected to another replica: a:4150"},
-		"an orphan elsewhere":      {nsqds: []api.Nsqd{nsqd("a", "r1 orphan", "r2")}, want: "not connected to another replica"},
-		"one address, only there":  {nsqds: []api.Nsqd{nsqd("a", "r2")}, single: true},
-		"one address, not back":    {nsqds: []api.Nsqd{nsqd("a", "r3 orphan")}, single: true, want: "1 nsqd is not connected to any replica: a:4150"},
-		"other replica just died":  {change: func(s *api.Status) { s.Members[0].Role, s.Members[0].Alive = "reader", false }, nsqds: []api.Nsqd{nsqd("a", "r1", "r2")}, want: "a:4150"},
+		"all healthy": {nsqds: []api.Nsqd{nsqd("a", "r1", "r2"), nsqd("b", "r2", "r3")}},
+		"no leader":   {change: func(s *api.Status) { s.Leader = "" }, want: "no leader is known"},
+		"another is dead": {
+			change: func(s *api.Status) { s.Members[2].Alive = false },
+			want:   "without it 1 voter is healthy, and changes need 2",
+		},
+		"another is not ready": {
+			change: func(s *api.Status) { s.Members[2].Health = "its disk is full" },
+			want:   "1 voter is healthy",
+		},
+		"another is far behind": {
+			change: func(s *api.Status) { s.Members[2].Lag = 5000 },
+			want:   "1 voter is healthy",
+		},
+		"another's disk hangs": {
+			change: func(s *api.Status) { s.Members[2].WriteMS = 1200 },
+			want:   "without it 1 voter is healthy, and changes need 2 (r3: a write to its disk takes 1.2s)",
+		},
+		"another's disk is slow": {change: func(s *api.Status) { s.Members[2].WriteMS = 600 }},
+		"a cut link": {
+			change: func(s *api.Status) { s.Voting.Critical = []string{"r2"} },
+			want:   "other voters do not reach each other",
+		},
+		"it is dead itself": {change: func(s *api.Status) { s.Members[1].Alive = false }},
+		"a reader":          {change: func(s *api.Status) { s.Members[1].Role = "reader" }},
+		"only voter": {
+			change: func(s *api.Status) { s.Members[0].Role, s.Members[2].Role = "reader", "reader" },
+			want:   "0 voters are healthy, and changes need 1",
+		},
+		"an nsqd only there": {
+			nsqds: []api.Nsqd{nsqd("a", "r2"), nsqd("b", "r1")},
+			want:  "1 nsqd is not connected to another replica: a:4150",
+		},
+		"an orphan elsewhere": {
+			nsqds: []api.Nsqd{nsqd("a", "r1 orphan", "r2")},
+			want:  "not connected to another replica",
+		},
+		"one address, only there": {nsqds: []api.Nsqd{nsqd("a", "r2")}, single: true},
+		"one address, not back": {
+			nsqds:  []api.Nsqd{nsqd("a", "r3 orphan")},
+			single: true,
+			want:   "1 nsqd is not connected to any replica: a:4150",
+		},
+		"other replica just died": {
+			change: func(s *api.Status) { s.Members[0].Role, s.Members[0].Alive = "reader", false },
+			nsqds:  []api.Nsqd{nsqd("a", "r1", "r2")},
+			want:   "a:4150",
+		},
 		"connected to a dead name": {nsqds: []api.Nsqd{nsqd("a", "r7", "r2")}, want: "a:4150"},
 	} {
 		s := three()

@@ -29,8 +29,8 @@ func RenewalDue(now, from, until time.Time) bool {
 	return until.Sub(now) <= max(margin, 0)
 }
 
-// clocks is about clocks that differ from those of most replicas, or that shut others out. It corrects Now if the own clock does. It
-// compares them by the wall clock: nothing else differs.
+// clocks is about clocks that differ from those of most replicas, or that shut others out. It
+// corrects Now if the own clock does. It compares them by the wall clock: nothing else differs.
 func (j *judge) clocks() {
 	ahead := make(map[string]time.Duration) // of this replica's clock, by id
 	var all []time.Duration                 // without those that are known to be wrong
@@ -49,7 +49,11 @@ func (j *judge) clocks() {
 	if len(all) > 0 {
 		right = all[(len(all)-1)/2]
 	}
-	f := api.Finding{Severity: Warning, Kind: WrongClock, Why: "certificates and tokens begin and end at the wrong time there, and logs cannot be compared"}
+	f := api.Finding{
+		Severity: Warning,
+		Kind:     WrongClock,
+		Why:      "certificates and tokens begin and end at the wrong time there, and logs cannot be compared",
+	}
 	var texts []string
 	for _, m := range j.members {
 		off, known := ahead[m.ID]
@@ -60,11 +64,13 @@ func (j *judge) clocks() {
 		}
 		text := fmt.Sprintf("the clock of %s is wrong", m.Name)
 		if differs {
-			text = fmt.Sprintf("the clock of %s is %s %s", m.Name, lasting(off), map[bool]string{true: "behind", false: "ahead"}[off < 0])
+			text = fmt.Sprintf("the clock of %s is %s %s",
+				m.Name, lasting(off), map[bool]string{true: "behind", false: "ahead"}[off < 0])
 		}
 		f.Where, texts = append(f.Where, m.Name), append(texts, text)
 		if shut[m.ID] || !m.Alive || m.Health != "healthy" {
-			f.Severity, f.Why = Problem, "certificates count as ended or not begun, and connections are refused; "+j.effect()
+			f.Severity, f.Why = Problem,
+				"certificates count as ended or not begun, and connections are refused; "+j.effect()
 			j.known[m.ID] = true
 		}
 	}
@@ -81,8 +87,8 @@ func (j *judge) clocks() {
 	j.add(f)
 }
 
-// untimely returns the ids of replicas whose clocks shut others out, and of those whose certificates for other replicas have expired,
-// by what replicas refuse.
+// untimely returns the ids of replicas whose clocks shut others out, and of those whose
+// certificates for other replicas have expired, by what replicas refuse.
 func (j *judge) untimely() (clocks, certificates map[string]bool) {
 	clocks, certificates = make(map[string]bool), make(map[string]bool)
 	for _, m := range j.members {
@@ -155,8 +161,15 @@ func (j *judge) certificates() {
 				names = append(names, e.whose)
 			}
 		}
-		f := api.Finding{Severity: Problem, Kind: Certificate, Where: names, What: "certificates have expired: " + listed(texts), Why: "new connections are refused; " + j.effect(),
-			Do: fmt.Sprintf("copy new ones to %s, which %s by %s; where the CA's key is: `lookupctl tls renew`", listed(names), verb(len(names), "loads them", "load them"), verb(len(names), "itself", "themselves"))}
+		f := api.Finding{
+			Severity: Problem,
+			Kind:     Certificate,
+			Where:    names,
+			What:     "certificates have expired: " + listed(texts),
+			Why:      "new connections are refused; " + j.effect(),
+			Do: fmt.Sprintf("copy new ones to %s, which %s by %s; where the CA's key is: `lookupctl tls renew`",
+				listed(names), verb(len(names), "loads them", "load them"), verb(len(names), "itself", "themselves")),
+		}
 		if left := some[0].until.Sub(j.Now); left > 0 {
 			f.Severity, f.What = Warning, fmt.Sprintf("certificates expire in %s: %s", lasting(left), listed(texts))
 			f.Why = "connections will be refused then"
@@ -165,7 +178,8 @@ func (j *judge) certificates() {
 	}
 }
 
-// strangers is about replicas that answer this one, but do not trust it, because they have other keys. The keys of most are right.
+// strangers is about replicas that answer this one, but do not trust it, because they have other
+// keys. The keys of most are right.
 func (j *judge) strangers() {
 	owners, own, right := make(map[string]int), "", ""
 	for _, m := range j.members {
@@ -176,13 +190,15 @@ func (j *judge) strangers() {
 	}
 	distrusts := func(m api.Member) bool {
 		r, said := j.Reports[m.ID]
-		return said && r.ClockMS == 0 && m.Key != own && m.Key != "" // what it says of itself is for those that it trusts
+		// what it says of itself is for those that it trusts
+		return said && r.ClockMS == 0 && m.Key != own && m.Key != ""
 	}
 	if own == "" || !slices.ContainsFunc(j.members, distrusts) {
 		return
 	}
 	for _, m := range j.members {
-		if n := owners[m.Key]; m.Key != "" && (n > owners[right] || right == "" || n == owners[right] && m.Name == j.leader) {
+		if n := owners[m.Key]; m.Key != "" &&
+			(n > owners[right] || right == "" || n == owners[right] && m.Name == j.leader) {
 			right = m.Key
 		}
 	}
@@ -196,7 +212,8 @@ func (j *judge) strangers() {
 	j.add(j.refused(OtherKeys, odd))
 }
 
-// keys is about replicas that refuse each other, because of their keys or their certificates. It blames the one with which most do.
+// keys is about replicas that refuse each other, because of their keys or their certificates. It
+// blames the one with which most do.
 func (j *judge) keys() {
 	for _, kind := range []string{OtherKeys, Certificate} {
 		refusals := make(map[string]int)
@@ -249,11 +266,18 @@ func (j *judge) refused(kind string, odd []api.Member) api.Finding {
 			renew = m
 		}
 	}
-	f := api.Finding{Severity: Problem, Kind: kind, Where: names, What: odd[0].Name + " has other keys than the rest of the cluster",
-		Why: "the others refuse its connections; " + j.effect(), Do: j.anew(renew)}
+	f := api.Finding{
+		Severity: Problem,
+		Kind:     kind,
+		Where:    names,
+		What:     odd[0].Name + " has other keys than the rest of the cluster",
+		Why:      "the others refuse its connections; " + j.effect(),
+		Do:       j.anew(renew),
+	}
 	if kind == Certificate {
 		f.What = "the certificates of " + odd[0].Name + " and of the others do not fit together"
-		f.Do = fmt.Sprintf("give it a certificate of the cluster's CA, or the others the CA of its certificate; on %s, its log says what is wrong: `journalctl -u raftlookupd | grep TLS`", listed(names))
+		f.Do = fmt.Sprintf(
+			"give it a certificate of the cluster's CA, or the others the CA of its certificate; on %s, its log says what is wrong: `journalctl -u raftlookupd | grep TLS`", listed(names))
 	}
 	if len(odd) > 1 {
 		f.Why = "they refuse each other's connections; " + j.effect()
@@ -309,8 +333,14 @@ func (j *judge) names() {
 		}
 	}
 	if len(where) > 0 {
-		j.add(api.Finding{Severity: Warning, Kind: SilentNames, Where: where, What: "name servers do not answer " + listed(where),
-			Why: "the replicas go on with the addresses that they know, but new replicas, nsqds and consumers may not find each other",
-			Do:  fmt.Sprintf("repair the name servers, or name others; on %s: `cat /etc/resolv.conf`", listed(where))})
+		j.add(api.Finding{
+			Severity: Warning,
+			Kind:     SilentNames,
+			Where:    where,
+			What:     "name servers do not answer " + listed(where),
+			Why:      "the replicas go on with the addresses that they know, but new replicas, nsqds and consumers may not find each other",
+			Do: fmt.Sprintf("repair the name servers, or name others; on %s: `cat /etc/resolv.conf`",
+				listed(where)),
+		})
 	}
 }

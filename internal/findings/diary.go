@@ -27,7 +27,8 @@ type entry struct {
 	logged  time.Time // last time that Due has returned it; zero for never
 }
 
-// Date notes the findings of now, and sets since when each lasts. What a finding tells of that counts, unless it varies by less than gap.
+// Date notes the findings of now, and sets since when each lasts. What a finding tells of that
+// counts, unless it varies by less than gap.
 func (d *Diary) Date(now time.Time, found []api.Finding) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -59,8 +60,8 @@ func (d *Diary) Date(now time.Time, found []api.Finding) {
 	}
 }
 
-// Due returns the findings that the log should name now, and those that are over and that it has named. concerns reports
-// whether a finding concerns the log.
+// Due returns the findings that the log should name now, and those that are over and that it has
+// named. concerns reports whether a finding concerns the log.
 func (d *Diary) Due(now time.Time, concerns func(api.Finding) bool) (due, over []api.Finding) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

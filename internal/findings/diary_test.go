@@ -8,7 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// The log names a finding once a minute while it lasts, and once when it is over. A figure may fall below its limit in between.
+// The log names a finding once a minute while it lasts, and once when it is over. A figure may fall
+// below its limit in between.
 func TestDiary(t *testing.T) {
 	var d Diary
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -20,7 +21,8 @@ func TestDiary(t *testing.T) {
 			found = append(found, api.Finding{Kind: SlowDisk, Where: []string{"r1"}})
 		}
 		d.Date(now, found)
-		if last := found[len(found)-1]; last.Kind == SlowDisk && !last.Since.Equal(start.Add(10*time.Second)) || !found[0].Since.Equal(start) {
+		if last := found[len(found)-1]; last.Kind == SlowDisk && !last.Since.Equal(start.Add(10*time.Second)) ||
+			!found[0].Since.Equal(start) {
 			t.Errorf("second %d: %+v", second, found)
 		}
 		due, over := d.Due(now, func(f api.Finding) bool { return f.Where[0] == "r1" })

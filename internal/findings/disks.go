@@ -21,9 +21,14 @@ func (j *judge) fullDisks() {
 		if r.DataPath != "" {
 			at = " " + Quote(r.DataPath)
 		}
-		j.add(api.Finding{Severity: Problem, Kind: DiskFull, Where: []string{m.Name}, What: "the disk of " + m.Name + " is full",
-			Why: fmt.Sprintf("%s takes no nsqds and stores no changes; %s", m.Name, j.effect()),
-			Do:  fmt.Sprintf("make room, and it goes on by itself; on %s: `df -h%s`", m.Name, at)})
+		j.add(api.Finding{
+			Severity: Problem,
+			Kind:     DiskFull,
+			Where:    []string{m.Name},
+			What:     "the disk of " + m.Name + " is full",
+			Why:      fmt.Sprintf("%s takes no nsqds and stores no changes; %s", m.Name, j.effect()),
+			Do:       fmt.Sprintf("make room, and it goes on by itself; on %s: `df -h%s`", m.Name, at),
+		})
 	}
 }
 
@@ -33,9 +38,14 @@ func (j *judge) slowDisks() {
 		if !m.Alive || write < j.SlowWrite || j.SlowWrite == 0 || j.known[m.ID] {
 			continue
 		}
-		slow := api.Finding{Severity: Warning, Kind: SlowDisk, Where: []string{m.Name},
-			What: fmt.Sprintf("the disk of %s is slow: a write takes %s", m.Name, write),
-			Do:   fmt.Sprintf("find what else uses that disk, or move the data path to a faster one; on %s: `iostat -x 5`", m.Name)}
+		slow := api.Finding{
+			Severity: Warning,
+			Kind:     SlowDisk,
+			Where:    []string{m.Name},
+			What:     fmt.Sprintf("the disk of %s is slow: a write takes %s", m.Name, write),
+			Do: fmt.Sprintf(
+				"find what else uses that disk, or move the data path to a faster one; on %s: `iostat -x 5`", m.Name),
+		}
 		switch {
 		case m.Role == "leader":
 			slow.Why = m.Name + " leads, so each change takes at least that long"
@@ -61,11 +71,18 @@ func (j *judge) files() {
 		if r.MaxFiles == 0 || r.MaxFiles >= fewFiles && !full {
 			continue
 		}
-		f := api.Finding{Severity: Warning, Kind: FewFiles, Where: []string{m.Name}, What: fmt.Sprintf("%s may open only %d files", m.Name, r.MaxFiles),
-			Why: "each nsqd, each HTTP client and each replica needs one",
-			Do:  fmt.Sprintf("for good, set LimitNOFILE=65536 in its unit; at once, on %s: `sudo prlimit --nofile=65536:65536 --pid $(pidof raftlookupd)`", m.Name)}
+		f := api.Finding{
+			Severity: Warning,
+			Kind:     FewFiles,
+			Where:    []string{m.Name},
+			What:     fmt.Sprintf("%s may open only %d files", m.Name, r.MaxFiles),
+			Why:      "each nsqd, each HTTP client and each replica needs one",
+			Do: fmt.Sprintf(
+				"for good, set LimitNOFILE=65536 in its unit; at once, on %s: `sudo prlimit --nofile=65536:65536 --pid $(pidof raftlookupd)`", m.Name),
+		}
 		if full {
-			f.Severity, f.What = Problem, fmt.Sprintf("%s has %d files open, and may open only %d", m.Name, r.OpenFiles, r.MaxFiles)
+			f.Severity, f.What = Problem,
+				fmt.Sprintf("%s has %d files open, and may open only %d", m.Name, r.OpenFiles, r.MaxFiles)
 			f.Why = "it refuses connections of nsqds, clients and other replicas; each needs one"
 		}
 		j.add(f)

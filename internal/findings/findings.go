@@ -85,8 +85,9 @@ type judge struct {
 	leader  string       // see leaderOf
 	voting  api.Voting
 	found   []api.Finding
-	shutOut bool            // others refuse this replica, so it cannot know how they are
-	known   map[string]bool // ids of replicas with a finding that says why they are down, refuse others, or are not ready
+	shutOut bool // others refuse this replica, so it cannot know how they are
+	// ids of replicas with a finding that says why they are down, refuse others, or are not ready
+	known map[string]bool
 }
 
 // Of returns all findings, problems first. Since is only set if the facts tell it, see Diary.
@@ -94,7 +95,14 @@ type judge struct {
 // Do has what to type between backticks, and before it where or why.
 func Of(f Facts) []api.Finding {
 	f.Status.Voting = VotingOf(f)
-	j := &judge{Facts: f, members: membersOf(&f.Status), leader: leaderOf(&f.Status), voting: f.Status.Voting, known: make(map[string]bool), found: []api.Finding{}}
+	j := &judge{
+		Facts:   f,
+		members: membersOf(&f.Status),
+		leader:  leaderOf(&f.Status),
+		voting:  f.Status.Voting,
+		known:   make(map[string]bool),
+		found:   []api.Finding{},
+	}
 	// A cause is checked before the symptoms that it explains.
 	checks := []func(){
 		j.clocks, j.certificates, j.strangers, j.keys, j.fullDisks, j.registries, j.files, j.checkConditions,
@@ -128,7 +136,8 @@ func membersOf(s *api.Status) []api.Member {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(m api.Member) bool { return m.Role == "none" })
 }
 
-// leaderOf returns the name of the leader, "" for none. A replica that hears no leader may know from others that there is one.
+// leaderOf returns the name of the leader, "" for none. A replica that hears no leader may know
+// from others that there is one.
 func leaderOf(s *api.Status) string {
 	for _, m := range s.Members {
 		if s.Leader == "" && m.Alive && m.LedMS > 0 {

@@ -8,7 +8,12 @@ import (
 
 func TestCannotLead(t *testing.T) {
 	for want, m := range map[string]api.Member{
-		"":                             {Alive: true, Health: "healthy", Lag: FarBehind - 1, Fitness: api.Fitness{WriteMS: 999}},
+		"": {
+			Alive:   true,
+			Health:  "healthy",
+			Lag:     FarBehind - 1,
+			Fitness: api.Fitness{WriteMS: 999},
+		},
 		"does not answer":              {Health: "healthy"},
 		"its disk is full":             {Alive: true, Health: "its disk is full"},
 		"lacks 1000 log entries":       {Alive: true, Health: "healthy", Lag: FarBehind},

@@ -113,8 +113,14 @@ func some(topics []string) string {
 
 func (j *judge) nsqdAddresses() {
 	for _, n := range j.Registry.Addresses[:min(len(j.Registry.Addresses), mostNsqds)] {
-		j.add(api.Finding{Severity: Problem, Kind: NsqdAddress, What: fmt.Sprintf("the nsqd %s on %s announces an address that leads nowhere: %s", n.Name, n.Host, n.Fault),
-			Why: "consumers cannot connect to it, so its messages stay there", Do: "start it with a name or an address that consumers reach: `nsqd -broadcast-address NAME …`"})
+		j.add(api.Finding{
+			Severity: Problem,
+			Kind:     NsqdAddress,
+			What: fmt.Sprintf("the nsqd %s on %s announces an address that leads nowhere: %s",
+				n.Name, n.Host, n.Fault),
+			Why: "consumers cannot connect to it, so its messages stay there",
+			Do:  "start it with a name or an address that consumers reach: `nsqd -broadcast-address NAME …`",
+		})
 	}
 	conflicts := j.Status.Registry.Conflicts
 	for _, c := range conflicts[:min(len(conflicts), mostNsqds)] {
@@ -124,9 +130,15 @@ func (j *judge) nsqdAddresses() {
 			hosts = append(hosts, fmt.Sprintf("%s (%s, at %s)", claim.Hostname, claim.RemoteAddress, claim.Replica))
 		}
 		slices.Sort(where)
-		j.add(api.Finding{Severity: Warning, Kind: NsqdAddress, Where: slices.Compact(where), What: fmt.Sprintf("nsqds on several machines announce the same address %s: %s", c.Producer, listed(hosts)),
+		j.add(api.Finding{
+			Severity: Warning,
+			Kind:     NsqdAddress,
+			Where:    slices.Compact(where),
+			What: fmt.Sprintf("nsqds on several machines announce the same address %s: %s",
+				c.Producer, listed(hosts)),
 			Why: "consumers find only one of them, so messages of the others stay there",
-			Do:  "if one has just moved, wait for a minute; otherwise give each of them an address of its own: `nsqd -broadcast-address NAME …`"})
+			Do:  "if one has just moved, wait for a minute; otherwise give each of them an address of its own: `nsqd -broadcast-address NAME …`",
+		})
 	}
 }
 
@@ -160,8 +172,13 @@ func (j *judge) notEnrolled() {
 		if i < 0 || !j.members[i].Alive || j.known[j.members[i].ID] {
 			continue
 		}
-		j.add(api.Finding{Severity: Warning, Kind: NotEnrolled, Where: []string{name}, What: "no nsqd is connected to " + name + ", though they are to other replicas",
-			Why: "their lists of lookupds lack it, and may still have replicas that were removed; when the others fail, the nsqds are not listed",
-			Do:  "to give all nsqds the present list: `lookupctl enroll --all`"})
+		j.add(api.Finding{
+			Severity: Warning,
+			Kind:     NotEnrolled,
+			Where:    []string{name},
+			What:     "no nsqd is connected to " + name + ", though they are to other replicas",
+			Why:      "their lists of lookupds lack it, and may still have replicas that were removed; when the others fail, the nsqds are not listed",
+			Do:       "to give all nsqds the present list: `lookupctl enroll --all`",
+		})
 	}
 }

@@ -26,15 +26,22 @@ func (j *judge) noCluster() {
 	if up := j.Reports[s.ID].UptimeMS; up > 0 && up < joining.Milliseconds() {
 		return
 	}
-	f := api.Finding{Severity: Problem, Kind: NoCluster, Where: []string{s.Name}, What: s.Name + " is part of no cluster", Why: "it answers no lookups, and takes no nsqds",
-		Do: "once it has what it waits for, it goes on by itself; to make it join a cluster that exists, with the address of one of its replicas: `lookupctl join ADDRESS`"}
+	f := api.Finding{
+		Severity: Problem,
+		Kind:     NoCluster,
+		Where:    []string{s.Name},
+		What:     s.Name + " is part of no cluster",
+		Why:      "it answers no lookups, and takes no nsqds",
+		Do:       "once it has what it waits for, it goes on by itself; to make it join a cluster that exists, with the address of one of its replicas: `lookupctl join ADDRESS`",
+	}
 	if s.WaitingFor != "" {
 		f.What += ": " + s.WaitingFor
 		if j.Reports[s.ID].Fault == NoCluster {
 			f.Do = "waiting does not help: correct what its cluster names, and start it again; there, if systemd runs it: `sudo systemctl restart raftlookupd`"
 		}
 	} else if s.ClusterID != "" {
-		f.What, f.Do = unheard(s.Name), "once a leader reaches it, it goes on by itself; on another replica, this says what keeps it: `lookupctl doctor`"
+		f.What, f.Do = unheard(s.Name),
+			"once a leader reaches it, it goes on by itself; on another replica, this says what keeps it: `lookupctl doctor`"
 	} else if s.Reason != "" {
 		f.What += ": it " + s.Reason
 	}
@@ -55,8 +62,14 @@ func (j *judge) outsiders() {
 		case m.Health == OfAnother:
 			foreign = append(foreign, m.Name)
 		case m.Alive && j.Reports[m.ID].Fault == NoCluster:
-			j.add(api.Finding{Severity: Warning, Kind: NoCluster, Where: []string{m.Name}, What: fmt.Sprintf("%s at %s is to join, but is refused", m.Name, m.Addresses.HTTP),
-				Why: "it answers no lookups, and takes no nsqds", Do: "correct what its own status page and its log name, and start it again"})
+			j.add(api.Finding{
+				Severity: Warning,
+				Kind:     NoCluster,
+				Where:    []string{m.Name},
+				What:     fmt.Sprintf("%s at %s is to join, but is refused", m.Name, m.Addresses.HTTP),
+				Why:      "it answers no lookups, and takes no nsqds",
+				Do:       "correct what its own status page and its log name, and start it again",
+			})
 		}
 	}
 	switch s := &j.Status; {
@@ -64,10 +77,17 @@ func (j *judge) outsiders() {
 	case s.WaitingFor != "" && s.Leader == s.Name: // it is alone, though -join names others
 		do := "here, with the address of the replica that has your topics: `lookupctl join ADDRESS`"
 		if s.Registry.Topics+s.Registry.Producers > 0 { // it does not join another one then
-			do = "if it has your topics, have the others join it; otherwise " + j.anew(api.Member{ID: s.ID, Name: s.Name})
+			do = "if it has your topics, have the others join it; otherwise " +
+				j.anew(api.Member{ID: s.ID, Name: s.Name})
 		}
-		j.add(api.Finding{Severity: Problem, Kind: NoCluster, Where: []string{s.Name}, What: fmt.Sprintf("%s is a cluster of its own, without %s", s.Name, listed(foreign)),
-			Why: "each cluster lists only its own nsqds and topics; perhaps they were started before they had -join", Do: do})
+		j.add(api.Finding{
+			Severity: Problem,
+			Kind:     NoCluster,
+			Where:    []string{s.Name},
+			What:     fmt.Sprintf("%s is a cluster of its own, without %s", s.Name, listed(foreign)),
+			Why:      "each cluster lists only its own nsqds and topics; perhaps they were started before they had -join",
+			Do:       do,
+		})
 	default:
 		// An unrelated cluster may simply have inherited the IP address of a replica that is gone.
 		n := len(foreign)
@@ -111,9 +131,16 @@ func (j *judge) addDown(severity string, down []api.Member) {
 	silent := false
 	for _, m := range down {
 		j.known[m.ID] = true
-		names, longest, silent = append(names, m.Name), max(longest, m.GoneMS), silent || m.Health != "gone" || j.Reports[j.Status.ID].Refused[m.ID] != ""
+		names, longest, silent = append(names, m.Name), max(longest, m.GoneMS), silent ||
+			m.Health != "gone" || j.Reports[j.Status.ID].Refused[m.ID] != ""
 	}
-	f := api.Finding{Severity: severity, Kind: Down, Where: names, What: fmt.Sprintf("%s %s down", listed(names), are(len(names))), Why: j.effect()}
+	f := api.Finding{
+		Severity: severity,
+		Kind:     Down,
+		Where:    names,
+		What:     fmt.Sprintf("%s %s down", listed(names), are(len(names))),
+		Why:      j.effect(),
+	}
 	if silent {
 		f.What = listed(names) + " " + verb(len(names), "does", "do") + " not answer"
 		f.Why = verb(len(names), "it", "they") + " may be down, paused, or cut off; " + f.Why
@@ -154,21 +181,30 @@ func (j *judge) unready() {
 			continue
 		}
 		j.known[m.ID] = true
-		f := api.Finding{Severity: Problem, Kind: NotReady, Where: []string{m.Name}, What: fmt.Sprintf("%s is not ready: it %s", m.Name, m.Health),
-			Why: "it gives no current answers; " + j.effect(), Do: fmt.Sprintf("on %s, its log says more: `journalctl -u raftlookupd -n 50`", m.Name)}
+		f := api.Finding{
+			Severity: Problem,
+			Kind:     NotReady,
+			Where:    []string{m.Name},
+			What:     fmt.Sprintf("%s is not ready: it %s", m.Name, m.Health),
+			Why:      "it gives no current answers; " + j.effect(),
+			Do:       fmt.Sprintf("on %s, its log says more: `journalctl -u raftlookupd -n 50`", m.Name),
+		}
 		if m.LookupsFail {
 			f.Why = "it rejects every lookup; " + j.effect()
 		}
 		if m.Health == "not in gossip" {
 			f.Kind, f.What = CutLink, "gossip does not reach "+m.Name+", though calls do"
 			f.Why = "the others learn late of its faults and of its new addresses"
-			f.Do = fmt.Sprintf("let replicas reach port %s by TCP and UDP; on %s, to see what is closed: `sudo nft list ruleset`", portOf(m.Addresses.Gossip, "4163"), m.Name)
+			f.Do = fmt.Sprintf(
+				"let replicas reach port %s by TCP and UDP; on %s, to see what is closed: `sudo nft list ruleset`",
+				portOf(m.Addresses.Gossip, "4163"), m.Name)
 		}
 		j.add(f)
 	}
 }
 
-// isYoung reports whether a replica may still catch up after its start. One of release 0.2.0 does not tell its start, and counts as old.
+// isYoung reports whether a replica may still catch up after its start. One of release 0.2.0 does
+// not tell its start, and counts as old.
 func (j *judge) isYoung(m api.Member) bool { return j.isYounger(m, starting) }
 
 func (j *judge) isYounger(m api.Member, than time.Duration) bool {
@@ -179,30 +215,50 @@ func (j *judge) isYounger(m api.Member, than time.Duration) bool {
 // leaderless is about a cluster that elects no leader, though enough voters seem to work.
 func (j *judge) leaderless() {
 	s := &j.Status
-	if j.leader != "" || j.shutOut || time.Duration(s.LeaderlessMS)*time.Millisecond < electing || j.voting.Able < j.voting.Needed && len(j.known) > 0 {
+	if j.leader != "" || j.shutOut || time.Duration(s.LeaderlessMS)*time.Millisecond < electing ||
+		j.voting.Able < j.voting.Needed && len(j.known) > 0 {
 		return
 	}
-	f := api.Finding{Severity: Problem, Kind: NoLeader, Where: []string{}, What: "no leader is elected", Since: j.Now.Add(-time.Duration(s.LeaderlessMS) * time.Millisecond).Truncate(time.Second),
-		Why: "changes are stopped, " + lookupState(s) + "; perhaps the replicas do not reach each other's cluster ports",
-		Do:  "to see what each replica says: `lookupctl members`; on each of them: `journalctl -u raftlookupd -n 50`"}
+	f := api.Finding{
+		Severity: Problem,
+		Kind:     NoLeader,
+		Where:    []string{},
+		What:     "no leader is elected",
+		Since:    j.Now.Add(-time.Duration(s.LeaderlessMS) * time.Millisecond).Truncate(time.Second),
+		Why: "changes are stopped, " + lookupState(s) +
+			"; perhaps the replicas do not reach each other's cluster ports",
+		Do: "to see what each replica says: `lookupctl members`; on each of them: `journalctl -u raftlookupd -n 50`",
+	}
 	if s.WaitingFor != "" {
 		f.What += ": " + s.WaitingFor
 	}
 	j.add(f)
 }
 
-// stuck is about replicas whose changes are not committed though there is a leader, and about lookups that include them.
+// stuck is about replicas whose changes are not committed though there is a leader, and about
+// lookups that include them.
 func (j *judge) stuck() {
 	for _, m := range j.members {
 		r := j.Reports[m.ID]
 		if r.Overlay {
-			j.add(api.Finding{Severity: Warning, Kind: Overlay, Where: []string{m.Name}, What: "lookups at " + m.Name + " include what no majority has committed",
-				Why: "with -without-quorum=overlay it goes on accepting nsqds, so other replicas may answer differently until a majority is back",
-				Do:  "bring back the replicas that are down: `lookupctl members`"})
+			j.add(api.Finding{
+				Severity: Warning,
+				Kind:     Overlay,
+				Where:    []string{m.Name},
+				What:     "lookups at " + m.Name + " include what no majority has committed",
+				Why:      "with -without-quorum=overlay it goes on accepting nsqds, so other replicas may answer differently until a majority is back",
+				Do:       "bring back the replicas that are down: `lookupctl members`",
+			})
 		}
 		if time.Duration(r.PendingMS)*time.Millisecond >= stuckFor && !r.Overlay && j.leader != "" && !j.known[m.ID] {
-			j.add(api.Finding{Severity: Warning, Kind: Stuck, Where: []string{m.Name}, What: "changes of " + m.Name + " are not committed",
-				Why: "what nsqds register there is not listed", Do: fmt.Sprintf("on %s, its log says why: `journalctl -u raftlookupd -n 50`", m.Name)})
+			j.add(api.Finding{
+				Severity: Warning,
+				Kind:     Stuck,
+				Where:    []string{m.Name},
+				What:     "changes of " + m.Name + " are not committed",
+				Why:      "what nsqds register there is not listed",
+				Do:       fmt.Sprintf("on %s, its log says why: `journalctl -u raftlookupd -n 50`", m.Name),
+			})
 		}
 	}
 }
@@ -211,9 +267,16 @@ func (j *judge) stuck() {
 func (j *judge) behind() {
 	for _, m := range j.members {
 		if m.Alive && m.Lag >= FarBehind && !j.known[m.ID] && !j.isYoung(m) {
-			j.add(api.Finding{Severity: Warning, Kind: Behind, Where: []string{m.Name}, What: m.Name + " lacks many log entries",
-				Why: "its answers are old, and it cannot replace a lost voter yet",
-				Do:  fmt.Sprintf("if it does not catch up, its machine, its disk or its network is too slow; on %s: `iostat -x 5`", m.Name)})
+			j.add(api.Finding{
+				Severity: Warning,
+				Kind:     Behind,
+				Where:    []string{m.Name},
+				What:     m.Name + " lacks many log entries",
+				Why:      "its answers are old, and it cannot replace a lost voter yet",
+				Do: fmt.Sprintf(
+					"if it does not catch up, its machine, its disk or its network is too slow; on %s: `iostat -x 5`",
+					m.Name),
+			})
 		}
 	}
 }
@@ -225,8 +288,14 @@ func (j *judge) registries() {
 			continue
 		}
 		j.known[m.ID] = true
-		j.add(api.Finding{Severity: Problem, Kind: Differs, Where: []string{m.Name}, What: "the registry of " + m.Name + " differs from the leader's",
-			Why: "its answers are wrong, after an error of its memory or disk, or because of a bug in raftlookupd", Do: j.anew(m)})
+		j.add(api.Finding{
+			Severity: Problem,
+			Kind:     Differs,
+			Where:    []string{m.Name},
+			What:     "the registry of " + m.Name + " differs from the leader's",
+			Why:      "its answers are wrong, after an error of its memory or disk, or because of a bug in raftlookupd",
+			Do:       j.anew(m),
+		})
 	}
 }
 
@@ -236,6 +305,7 @@ func (j *judge) anew(m api.Member) string {
 	if path == "" {
 		path = "/var/lib/raftlookupd"
 	}
-	return fmt.Sprintf("move its data away, and start it again, so that it gets all data from the others; on %s: `sudo sh -c %s`",
+	return fmt.Sprintf(
+		"move its data away, and start it again, so that it gets all data from the others; on %s: `sudo sh -c %s`",
 		m.Name, Quote(fmt.Sprintf("systemctl stop raftlookupd; mv %s %s; systemctl start raftlookupd", Quote(path), Quote(path+".old"))))
 }

@@ -6,11 +6,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Report is what a replica says of itself, besides what api.Member has. Other replicas get it, so fields are only added.
+// Report is what a replica says of itself, besides what api.Member has. Other replicas get it, so
+// fields are only added.
 type Report struct {
-	Fault     string `json:"fault,omitempty"` // kind of finding that says why it is not ready; "" if it is, or for another reason
-	UptimeMS  int64  `json:"uptime_ms"`       // since its start
-	ClockMS   int64  `json:"clock_ms"`        // its wall clock, since 1970
+	// kind of finding that says why it is not ready; "" if it is, or for another reason
+	Fault     string `json:"fault,omitempty"`
+	UptimeMS  int64  `json:"uptime_ms"` // since its start
+	ClockMS   int64  `json:"clock_ms"`  // its wall clock, since 1970
 	DataPath  string `json:"data_path,omitempty"`
 	Temporary bool   `json:"temporary"` // its data path ends with its process
 
@@ -18,11 +20,13 @@ type Report struct {
 	OpenFiles uint64    `json:"open_files,omitempty"`
 	MaxFiles  uint64    `json:"max_files,omitempty"`       // that it may open; 0 if not known
 	SilentFor int64     `json:"names_silent_ms,omitempty"` // since name servers do not answer, in milliseconds
-	PendingMS int64     `json:"pending_ms,omitempty"`      // since none of its changes has been committed, though some wait
-	Overlay   bool      `json:"overlay,omitempty"`         // lookups there include what no majority has committed
-	Lacking   int       `json:"lacking,omitempty"`         // nsqds that did not get the channels of a new topic from it
+	// since none of its changes has been committed, though some wait
+	PendingMS int64 `json:"pending_ms,omitempty"`
+	Overlay   bool  `json:"overlay,omitempty"` // lookups there include what no majority has committed
+	Lacking   int   `json:"lacking,omitempty"` // nsqds that did not get the channels of a new topic from it
 
-	Refused map[string]string `json:"refused,omitempty"` // by id: why it cannot connect to other replicas; a kind of finding, or one of the reasons below
+	// by id: why it cannot connect to other replicas; a kind of finding, or one of the reasons below
+	Refused map[string]string `json:"refused,omitempty"`
 	Deleted []Deleted         `json:"deleted,omitempty"`
 
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
@@ -42,8 +46,9 @@ type Report struct {
 
 // Reasons in Report.Refused that are no kinds of findings, because more than one replica must tell what is wrong.
 const (
-	Silent      = "silent"       // nothing tells whether the other replica lives
-	Expired     = "expired"      // the certificate of the other one has expired or is not valid yet, by the clock of this one
+	Silent = "silent" // nothing tells whether the other replica lives
+	// the certificate of the other one has expired or is not valid yet, by the clock of this one
+	Expired     = "expired"
 	SeenExpired = "seen_expired" // the same the other way round
 )
 

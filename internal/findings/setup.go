@@ -49,10 +49,12 @@ func NumberOfVoters(n int) (f api.Finding, wrong bool) {
 	f = api.Finding{Severity: Warning, Kind: Voters, Do: "add a replica"}
 	switch {
 	case n == 1:
-		f.What, f.Why, f.Do = "there is only one voter", "when it is down, nothing can be changed or looked up", "add two replicas"
+		f.What, f.Why, f.Do = "there is only one voter", "when it is down, nothing can be changed or looked up",
+			"add two replicas"
 	case n > 0 && n%2 == 0:
 		f.What = fmt.Sprintf("%d replicas vote, an even number", n)
-		f.Why = fmt.Sprintf("changes need %d of them, so the cluster survives the loss of %d, as it would with %d", n/2+1, n-n/2-1, n-1)
+		f.Why = fmt.Sprintf("changes need %d of them, so the cluster survives the loss of %d, as it would with %d",
+			n/2+1, n-n/2-1, n-1)
 		if n == 2 {
 			f.Why = "changes need both, so they stop when either one fails"
 		}
@@ -81,10 +83,15 @@ func (j *judge) versions() {
 		}
 	}
 	slices.Sort(where)
-	j.add(api.Finding{Severity: Warning, Kind: Versions, Where: where, What: "the replicas run different versions: " + strings.Join(texts, "; "),
-		Why: "new features wait until all have the newest",
+	j.add(api.Finding{
+		Severity: Warning,
+		Kind:     Versions,
+		Where:    where,
+		What:     "the replicas run different versions: " + strings.Join(texts, "; "),
+		Why:      "new features wait until all have the newest",
 		Do: fmt.Sprintf("install %s on %s, one after another; before each restart, on %s: `lookupctl can-restart %s`",
-			newest, listed(where), by[newest][0], Quote(where[0]))})
+			newest, listed(where), by[newest][0], Quote(where[0])),
+	})
 }
 
 func sorted(by map[string][]string) []string {
@@ -108,24 +115,35 @@ func compareVersions(a, b string) int {
 
 // addresses is about replicas that announce an address at which others cannot reach them, or the same one.
 func (j *judge) addresses() {
-	oneMachine := !slices.ContainsFunc(j.members, func(m api.Member) bool { return m.Addresses.Cluster != "" && !hostaddr.IsLoopback(m.Addresses.Cluster) })
+	oneMachine := !slices.ContainsFunc(j.members, func(m api.Member) bool {
+		return m.Addresses.Cluster != "" && !hostaddr.IsLoopback(m.Addresses.Cluster)
+	})
 	owner := map[string]string{}
 	for _, m := range j.members {
 		for _, a := range []struct{ address, whom, flag string }{
 			{m.Addresses.HTTP, "nsqds, which ask there for the channels of new topics,", "-broadcast-address"},
-			{m.Addresses.Cluster, "the other replicas", "-cluster-advertise-address"}, {m.Addresses.Gossip, "the other replicas", "-gossip-advertise-address"},
+			{m.Addresses.Cluster, "the other replicas", "-cluster-advertise-address"},
+			{m.Addresses.Gossip, "the other replicas", "-gossip-advertise-address"},
 		} {
 			host, _, err := net.SplitHostPort(a.address)
 			if err != nil {
 				continue // not known
 			}
-			f := api.Finding{Severity: Problem, Kind: Address, Where: []string{m.Name}, Do: fmt.Sprintf("start %s with a name or an address that the others reach: `%s NAME`", m.Name, a.flag)}
+			f := api.Finding{
+				Severity: Problem,
+				Kind:     Address,
+				Where:    []string{m.Name},
+				Do: fmt.Sprintf("start %s with a name or an address that the others reach: `%s NAME`",
+					m.Name, a.flag),
+			}
 			if fault := hostaddr.Fault(host); fault != "" && (!oneMachine || !hostaddr.IsLoopback(host)) {
-				f.What, f.Why = fmt.Sprintf("%s announces the address %s: %s", m.Name, a.address, fault), a.whom+" cannot reach it"
+				f.What, f.Why = fmt.Sprintf("%s announces the address %s: %s", m.Name, a.address, fault),
+					a.whom+" cannot reach it"
 				j.add(f)
 			} else if other := owner[a.address]; other != "" && other != m.Name && !j.isSharedName(a.address) {
 				f.Where = []string{other, m.Name}
-				f.What, f.Why = fmt.Sprintf("%s and %s announce the same address, %s", other, m.Name, a.address), a.whom+" reach only one of them"
+				f.What, f.Why = fmt.Sprintf("%s and %s announce the same address, %s", other, m.Name, a.address),
+					a.whom+" reach only one of them"
 				j.add(f)
 			}
 			owner[a.address] = m.Name
@@ -149,8 +167,8 @@ func (j *judge) isSharedName(address string) bool {
 	return owners != 1 || hostaddr.IsLoopback(address)
 }
 
-// shortTimeout adds one finding for all links, because all replicas should have the same -raft-timeout. That of a replica that has
-// not told it counts as too short.
+// shortTimeout adds one finding for all links, because all replicas should have the same
+// -raft-timeout. That of a replica that has not told it counts as too short.
 func (j *judge) shortTimeout() {
 	if len(j.Links) == 0 {
 		return
@@ -173,19 +191,31 @@ func (j *judge) shortTimeout() {
 		return
 	}
 	slices.Sort(short)
-	j.add(api.Finding{Severity: Warning, Kind: ShortTimeout, Where: short,
-		What: fmt.Sprintf("-raft-timeout is too short: a round trip from %s to %s takes %s", longest.From, longest.To, longest.RoundTrip),
-		Why:  "heartbeats and votes come too late, so the leader changes for no reason, or none is elected",
-		Do:   fmt.Sprintf("start %s with this flag, one after another: `-raft-timeout %s`", strings.Join(short, ", "), longest.Needed)})
+	j.add(api.Finding{
+		Severity: Warning,
+		Kind:     ShortTimeout,
+		Where:    short,
+		What: fmt.Sprintf("-raft-timeout is too short: a round trip from %s to %s takes %s",
+			longest.From, longest.To, longest.RoundTrip),
+		Why: "heartbeats and votes come too late, so the leader changes for no reason, or none is elected",
+		Do: fmt.Sprintf("start %s with this flag, one after another: `-raft-timeout %s`",
+			strings.Join(short, ", "), longest.Needed),
+	})
 }
 
 func (j *judge) forgetful() {
 	for _, m := range j.Status.Members {
 		if j.Reports[m.ID].Temporary {
-			j.add(api.Finding{Severity: Warning, Kind: Forgets, Where: []string{m.Name},
-				What: m.Name + " keeps its data in a temporary folder, because it was given no -data-path and found no other place",
-				Why:  "a restart forgets everything that no nsqd registers again: topics and channels made over HTTP, and tombstones",
-				Do:   fmt.Sprintf("start %s with a folder that its user can write: `-data-path /var/lib/raftlookupd`", m.Name)})
+			j.add(api.Finding{
+				Severity: Warning,
+				Kind:     Forgets,
+				Where:    []string{m.Name},
+				What: m.Name +
+					" keeps its data in a temporary folder, because it was given no -data-path and found no other place",
+				Why: "a restart forgets everything that no nsqd registers again: topics and channels made over HTTP, and tombstones",
+				Do: fmt.Sprintf(
+					"start %s with a folder that its user can write: `-data-path /var/lib/raftlookupd`", m.Name),
+			})
 		}
 	}
 }
@@ -194,10 +224,16 @@ func (j *judge) closedPorts() {
 	if j.Closed == "" {
 		return
 	}
-	j.add(api.Finding{Severity: Warning, Kind: ClosedPorts, Where: []string{j.Status.Name},
-		What: fmt.Sprintf("no other replica can join %s, because it cannot use a port for replicas: %s", j.Status.Name, j.Closed),
-		Why:  "it serves alone, so lookups end when it does",
-		Do:   fmt.Sprintf("if it is to have others, start %s with ports that are free: `-cluster-address 0.0.0.0:5162 -gossip-address 0.0.0.0:5163`", j.Status.Name)})
+	j.add(api.Finding{
+		Severity: Warning,
+		Kind:     ClosedPorts,
+		Where:    []string{j.Status.Name},
+		What: fmt.Sprintf("no other replica can join %s, because it cannot use a port for replicas: %s",
+			j.Status.Name, j.Closed),
+		Why: "it serves alone, so lookups end when it does",
+		Do: fmt.Sprintf(
+			"if it is to have others, start %s with ports that are free: `-cluster-address 0.0.0.0:5162 -gossip-address 0.0.0.0:5163`", j.Status.Name),
+	})
 }
 
 // portOf returns the port of an address, or the usual one if that is not known.

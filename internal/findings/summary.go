@@ -14,7 +14,10 @@ import (
 // Summarize says in two sentences how the cluster is. The status must have everything else.
 func Summarize(s *api.Status) api.Summary {
 	v, leader := s.Voting, leaderOf(s)
-	sum := api.Summary{Title: "All is well", Text: fmt.Sprintf("%d of %d voters %s healthy", v.Able, v.Voters, are(v.Able))}
+	sum := api.Summary{
+		Title: "All is well",
+		Text:  fmt.Sprintf("%d of %d voters %s healthy", v.Able, v.Voters, are(v.Able)),
+	}
 	if len(s.Findings) > 0 && s.Findings[0].Severity != Note {
 		sum.Severity = s.Findings[0].Severity
 	}
@@ -71,7 +74,8 @@ func Summarize(s *api.Status) api.Summary {
 
 // isShutOut reports whether the worst finding says why others refuse this replica, and it alone.
 func isShutOut(s *api.Status) bool {
-	return len(s.Findings) > 0 && slices.Contains([]string{WrongClock, Certificate, OtherKeys}, s.Findings[0].Kind) && slices.Equal(s.Findings[0].Where, []string{s.Name})
+	return len(s.Findings) > 0 && slices.Contains([]string{WrongClock, Certificate, OtherKeys}, s.Findings[0].Kind) &&
+		slices.Equal(s.Findings[0].Where, []string{s.Name})
 }
 
 // Sentence makes a sentence of a text that is written as a part of one.
@@ -89,7 +93,8 @@ func Quote(text string) string {
 		return r
 	}, text)
 	if text != "" && strings.IndexFunc(text, func(r rune) bool {
-		return r >= utf8.RuneSelf || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_.:,@%+/[]-", r)
+		return r >= utf8.RuneSelf ||
+			!unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_.:,@%+/[]-", r)
 	}) < 0 {
 		if strings.HasPrefix(text, "-") {
 			return "-- " + text // no flag

@@ -7,7 +7,17 @@ import (
 )
 
 func TestQuote(t *testing.T) {
-	for text, want := range map[string]string{"r1": "r1", "a b": "'a b'", "it's": `'it'\''s'`, "`id`": "'?id?'", "$(id)": "'$(id)'", "": "''", "-x": "-- -x", "a\nb": "'a?b'", "[::1]:4161": "[::1]:4161"} {
+	for text, want := range map[string]string{
+		"r1":         "r1",
+		"a b":        "'a b'",
+		"it's":       `'it'\''s'`,
+		"`id`":       "'?id?'",
+		"$(id)":      "'$(id)'",
+		"":           "''",
+		"-x":         "-- -x",
+		"a\nb":       "'a?b'",
+		"[::1]:4161": "[::1]:4161",
+	} {
 		if got := Quote(text); got != want {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
@@ -23,7 +33,8 @@ func TestLeftBehind(t *testing.T) {
 	f.join("r4", "none").Health = OfAnother
 	f.Status.Members[3].Name = "r2"
 	found := Of(f)
-	if len(found) != 2 || !strings.Contains(found[0].What, "r2 is part of another cluster now, without r1") || !strings.Contains(found[0].Do, "on r1: `sudo sh -c") || found[1].What != "r3 is down" {
+	if len(found) != 2 || !strings.Contains(found[0].What, "r2 is part of another cluster now, without r1") ||
+		!strings.Contains(found[0].Do, "on r1: `sudo sh -c") || found[1].What != "r3 is down" {
 		t.Errorf("%+v", found)
 	}
 }

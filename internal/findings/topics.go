@@ -131,7 +131,8 @@ func (j *judge) checkDeletedTopics() {
 			What: fmt.Sprintf("the topic %s was deleted in the registry: %s still %s it",
 				topic, listed(at), verb(len(at), "has", "have")),
 			Why: "consumers cannot find its messages until it is restored or the nsqds restart",
-			Do: "to get it back with the channels that the nsqds have: `lookupctl topic create " + Quote(topic) + "`; " +
+			Do: "to get it back with the channels that the nsqds have: `lookupctl topic create " +
+				Quote(topic) + "`; " +
 				"then: `lookupctl snapshot save --force now.snap`; then: `lookupctl snapshot restore now.snap`; " +
 				"or see what restoring a backup would change: `lookupctl snapshot restore --dry-run FILE`; " +
 				"only if you meant to delete it with its messages, repeat this for each nsqd: " +

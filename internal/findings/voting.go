@@ -11,7 +11,8 @@ const mostTried = 12
 
 // VotingOf counts the voters, and those that may fail.
 //
-// Changes go on while one voter reaches a majority, itself included, and all of these are able. So a cut link counts too.
+// Changes go on while one voter reaches a majority, itself included, and all of these are able. So
+// a cut link counts too.
 func VotingOf(f Facts) api.Voting {
 	v, leader := api.Voting{Critical: []string{}}, leaderOf(&f.Status)
 	var able []api.Member

@@ -13,13 +13,28 @@ func TestVotingOf(t *testing.T) {
 		change func(*Facts)
 		want   api.Voting
 	}{
-		"three":        {func(*Facts) {}, api.Voting{Voters: 3, Able: 3, Needed: 2, MayFail: 1, Critical: []string{}}},
-		"one is down":  {func(f *Facts) { f.lose(2, "gone") }, api.Voting{Voters: 3, Able: 2, Needed: 2, Critical: []string{"r1", "r2"}}},
-		"one is full":  {func(f *Facts) { f.fail(2, DiskFull, "its disk is full") }, api.Voting{Voters: 3, Able: 2, Needed: 2, Critical: []string{"r1", "r2"}}},
-		"two are down": {func(f *Facts) { f.lose(1, "gone"); f.lose(2, "gone") }, api.Voting{Voters: 3, Able: 1, Needed: 2, Critical: []string{"r1"}}},
-		"a cut link":   {func(f *Facts) { f.cut(CutLink, 0, 1) }, api.Voting{Voters: 3, Able: 3, Needed: 2, Critical: []string{"r3"}}},
-		"one is late":  {func(f *Facts) { f.refuse(0, Silent, 2) }, api.Voting{Voters: 3, Able: 3, Needed: 2, MayFail: 1, Critical: []string{}}},
-		"five":         {func(f *Facts) { f.join("r4", "voter"); f.join("r5", "voter"); f.join("r6", "reader") }, api.Voting{Voters: 5, Able: 5, Needed: 3, MayFail: 2, Critical: []string{}}},
+		"three": {func(*Facts) {}, api.Voting{Voters: 3, Able: 3, Needed: 2, MayFail: 1, Critical: []string{}}},
+		"one is down": {func(f *Facts) {
+			f.lose(2, "gone")
+		}, api.Voting{Voters: 3, Able: 2, Needed: 2, Critical: []string{"r1", "r2"}}},
+		"one is full": {func(f *Facts) {
+			f.fail(2, DiskFull, "its disk is full")
+		}, api.Voting{Voters: 3, Able: 2, Needed: 2, Critical: []string{"r1", "r2"}}},
+		"two are down": {func(f *Facts) {
+			f.lose(1, "gone")
+			f.lose(2, "gone")
+		}, api.Voting{Voters: 3, Able: 1, Needed: 2, Critical: []string{"r1"}}},
+		"a cut link": {func(f *Facts) {
+			f.cut(CutLink, 0, 1)
+		}, api.Voting{Voters: 3, Able: 3, Needed: 2, Critical: []string{"r3"}}},
+		"one is late": {func(f *Facts) {
+			f.refuse(0, Silent, 2)
+		}, api.Voting{Voters: 3, Able: 3, Needed: 2, MayFail: 1, Critical: []string{}}},
+		"five": {func(f *Facts) {
+			f.join("r4", "voter")
+			f.join("r5", "voter")
+			f.join("r6", "reader")
+		}, api.Voting{Voters: 5, Able: 5, Needed: 3, MayFail: 2, Critical: []string{}}},
 		"a ring of four": {func(f *Facts) { f.join("r4", "voter"); f.cut(CutLink, 0, 2); f.cut(CutLink, 1, 3) },
 			api.Voting{Voters: 4, Able: 4, Needed: 3, MayFail: 1, Critical: []string{}}},
 		"none": {func(f *Facts) { f.Status.Members = nil }, api.Voting{Critical: []string{}}},

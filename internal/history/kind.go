@@ -31,7 +31,8 @@ const (
 )
 
 // names are the names of the kinds by number. 0 is that of a newer version.
-var names = [...]string{"unknown", "topic_created", "topic_deleted", "channel_created", "channel_deleted", "tombstoned", "unregistered",
+var names = [...]string{"unknown", "topic_created", "topic_deleted", "channel_created",
+	"channel_deleted", "tombstoned", "unregistered",
 	"nsqd_connected", "nsqd_disconnected", "nsqd_cut", "nsqd_expired", "nsqd_silent", "nsqd_heard",
 	"replica_started", "replica_lost", "replica_back", "nsqd_drained", "nsqd_undrained", "topic_idle"}
 

@@ -49,8 +49,8 @@ func (r *Record) Departure() bool { return r.Kind == NsqdDisconnected || r.Kind 
 // Node returns broadcast_address:http_port of the nsqd in a departure record.
 func (r *Record) Node() string { return r.Producer.Address + ":" + strconv.Itoa(r.Nsqd.HTTPPort) }
 
-// Producer is the broadcast address and the TCP port of an nsqd. It is a struct, because most producers in a Log are never
-// written.
+// Producer is the broadcast address and the TCP port of an nsqd. It is a struct, because most
+// producers in a Log are never written.
 type Producer struct {
 	Address string
 	Port    int

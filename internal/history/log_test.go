@@ -18,7 +18,11 @@ func indexes(records []Record) (found []uint64) {
 
 func TestFind(t *testing.T) {
 	var l Log
-	l.Add(Record{Index: 1, Kind: TopicCreated, Topic: "a"}, Record{Index: 1, Kind: NsqdConnected, Producer: Producer{"h1", 4150}})
+	l.Add(Record{Index: 1, Kind: TopicCreated, Topic: "a"}, Record{
+		Index:    1,
+		Kind:     NsqdConnected,
+		Producer: Producer{"h1", 4150},
+	})
 	l.Add(Record{Index: 2, Kind: TopicCreated, Topic: "b"})
 	l.Add(Record{Index: 3, Kind: TopicDeleted, Topic: "a"})
 	l.Add(Record{Index: 4, Kind: NsqdCut, Producer: Producer{"h2", 4150}})
@@ -71,13 +75,21 @@ func TestStormKeepsOtherKinds(t *testing.T) {
 func TestMemoryIsBounded(t *testing.T) {
 	var l Log
 	long := strings.Repeat("x", 64<<10)
-	l.Add(Record{Index: 1, Kind: NsqdConnected, Producer: Producer{long, 4150}, Replica: long, Address: long, Caller: long})
+	l.Add(Record{
+		Index:    1,
+		Kind:     NsqdConnected,
+		Producer: Producer{long, 4150},
+		Replica:  long,
+		Address:  long,
+		Caller:   long,
+	})
 	r := l.Find(Filter{})[0]
 	if texts := len(r.Producer.Address) + len(r.Replica) + len(r.Address) + len(r.Caller); texts != 4*maxText {
 		t.Errorf("a record keeps texts of %d bytes", texts)
 	}
 	records := Kept * (len(names) - 1)
-	least, most := records*int(unsafe.Sizeof(numbered{}))>>20, records*(int(unsafe.Sizeof(numbered{}))+5*maxText+2*64)>>20
+	least, most := records*int(unsafe.Sizeof(numbered{}))>>20,
+		records*(int(unsafe.Sizeof(numbered{}))+5*maxText+2*64)>>20
 	if least > 3 || most > 27 {
 		t.Errorf("%d records take from %d to %d MiB", records, least, most)
 	}
@@ -109,7 +121,8 @@ func TestKinds(t *testing.T) {
 		t.Error("a kind lacks its name")
 	}
 	encoded, err := json.Marshal(Record{Kind: TopicDeleted, Time: At(1_700_000_000_123)})
-	if text := string(encoded); err != nil || !strings.Contains(text, `"time":"2023-11-14T22:13:20.123Z","kind":"topic_deleted"`) {
+	if text := string(encoded); err != nil ||
+		!strings.Contains(text, `"time":"2023-11-14T22:13:20.123Z","kind":"topic_deleted"`) {
 		t.Errorf("%s, %v", text, err)
 	}
 	if got := fmt.Sprint(Kind(200)); got != "Kind(200)" {

@@ -54,8 +54,8 @@ func (f AddressFacts) Choose() netip.Addr {
 	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 }
 
-// Translated reports whether other machines reach this one at an address that it does not have. Then they should be told the
-// hostname, which leads to that address.
+// Translated reports whether other machines reach this one at an address that it does not have.
+// Then they should be told the hostname, which leads to that address.
 func (f AddressFacts) Translated() bool { return len(f.Outer) > 0 && !f.OneHost && !f.Joined }
 
 // Reachable reports whether other machines can reach this one at such an address.
@@ -176,7 +176,8 @@ func route(ctx context.Context, family, address string) (from, to netip.Addr) {
 		return from, to
 	}
 	defer func() { _ = c.Close() }()
-	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), c.RemoteAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(),
+		c.RemoteAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
 // ofFamily returns the addresses that belong to a network. It does not change all.
@@ -186,8 +187,8 @@ func ofFamily(family string, all []netip.Addr) []netip.Addr {
 	})
 }
 
-// LookUp returns the IP addresses of a host. It returns none if name servers have not answered when the context ends, or after
-// resolveWait.
+// LookUp returns the IP addresses of a host. It returns none if name servers have not answered when
+// the context ends, or after resolveWait.
 func LookUp(ctx context.Context, host string) []netip.Addr {
 	if host == "" {
 		return nil

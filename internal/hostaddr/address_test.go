@@ -20,17 +20,47 @@ func TestChosenAddress(t *testing.T) {
 	}{
 		"nothing is known": {AddressFacts{}, "127.0.0.1"},
 		// The first of -join is this machine's own name, which it resolves to 127.0.1.1.
-		"on the way to others":            {AddressFacts{ToOthers: ips("127.0.0.1", "10.0.0.1"), Hostname: ips("10.9.9.9")}, "10.0.0.1"},
-		"IPv6":                            {AddressFacts{ToOthers: ips("::1", "fe80::1", "fd00::1")}, "fd00::1"},
-		"one host":                        {AddressFacts{OneHost: true, ToOthers: ips("127.0.0.1"), Hostname: ips("10.0.0.1")}, "127.0.0.1"},
-		"one host by IPv6":                {AddressFacts{OneHost: true, ToOthers: ips("::1")}, "::1"},
-		"only its own name":               {AddressFacts{ToOthers: ips("127.0.0.1"), Hostname: ips("127.0.1.1"), Routed: ips("10.0.0.1")}, "10.0.0.1"},
-		"no others, a good name":          {AddressFacts{Hostname: ips("10.0.0.1"), Routed: ips("10.0.0.2")}, "10.0.0.1"},
-		"no route, one interface":         {AddressFacts{Hostname: ips("127.0.1.1"), Routed: append([]netip.Addr{{}}, ips("127.0.0.1", "169.254.0.1", "10.0.0.3")...)}, "10.0.0.3"},
-		"behind a NAT":                    {AddressFacts{ToOthers: ips("10.0.0.1"), Hostname: ips("203.0.113.1"), Outer: ips("203.0.113.1")}, "203.0.113.1"},
-		"joined by its own address":       {AddressFacts{ToOthers: ips("10.0.0.1"), Joined: true, Hostname: ips("203.0.113.1"), Outer: ips("203.0.113.1")}, "10.0.0.1"},
-		"one host, with a name elsewhere": {AddressFacts{OneHost: true, ToOthers: ips("127.0.0.1"), Hostname: ips("203.0.113.1"), Outer: ips("203.0.113.1")}, "127.0.0.1"},
-		"nothing but its loopback":        {AddressFacts{Hostname: ips("127.0.1.1"), Routed: ips("127.0.0.1")}, "127.0.0.1"},
+		"on the way to others": {AddressFacts{
+			ToOthers: ips("127.0.0.1", "10.0.0.1"),
+			Hostname: ips("10.9.9.9"),
+		}, "10.0.0.1"},
+		"IPv6": {AddressFacts{ToOthers: ips("::1", "fe80::1", "fd00::1")}, "fd00::1"},
+		"one host": {AddressFacts{
+			OneHost:  true,
+			ToOthers: ips("127.0.0.1"),
+			Hostname: ips("10.0.0.1"),
+		}, "127.0.0.1"},
+		"one host by IPv6": {AddressFacts{OneHost: true, ToOthers: ips("::1")}, "::1"},
+		"only its own name": {AddressFacts{
+			ToOthers: ips("127.0.0.1"),
+			Hostname: ips("127.0.1.1"),
+			Routed:   ips("10.0.0.1"),
+		}, "10.0.0.1"},
+		"no others, a good name": {AddressFacts{Hostname: ips("10.0.0.1"), Routed: ips("10.0.0.2")},
+			"10.0.0.1"},
+		"no route, one interface": {AddressFacts{
+			Hostname: ips("127.0.1.1"),
+			Routed:   append([]netip.Addr{{}}, ips("127.0.0.1", "169.254.0.1", "10.0.0.3")...),
+		}, "10.0.0.3"},
+		"behind a NAT": {AddressFacts{
+			ToOthers: ips("10.0.0.1"),
+			Hostname: ips("203.0.113.1"),
+			Outer:    ips("203.0.113.1"),
+		}, "203.0.113.1"},
+		"joined by its own address": {AddressFacts{
+			ToOthers: ips("10.0.0.1"),
+			Joined:   true,
+			Hostname: ips("203.0.113.1"),
+			Outer:    ips("203.0.113.1"),
+		}, "10.0.0.1"},
+		"one host, with a name elsewhere": {AddressFacts{
+			OneHost:  true,
+			ToOthers: ips("127.0.0.1"),
+			Hostname: ips("203.0.113.1"),
+			Outer:    ips("203.0.113.1"),
+		}, "127.0.0.1"},
+		"nothing but its loopback": {AddressFacts{Hostname: ips("127.0.1.1"), Routed: ips("127.0.0.1")},
+			"127.0.0.1"},
 	} {
 		if got := c.facts.Choose().String(); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
@@ -40,8 +70,17 @@ func TestChosenAddress(t *testing.T) {
 
 func TestIsLoopback(t *testing.T) {
 	for address, want := range map[string]bool{
-		"localhost": true, "LocalHost": true, "localhost.": true, "localhost:4163": true, "Localhost.:4163": true, "127.0.1.1": true, "[::1]:1": true, "[::1]": true,
-		"localhost.example.com": false, "10.0.0.1:4163": false, "": false,
+		"localhost":             true,
+		"LocalHost":             true,
+		"localhost.":            true,
+		"localhost:4163":        true,
+		"Localhost.:4163":       true,
+		"127.0.1.1":             true,
+		"[::1]:1":               true,
+		"[::1]":                 true,
+		"localhost.example.com": false,
+		"10.0.0.1:4163":         false,
+		"":                      false,
 	} {
 		if got := IsLoopback(address); got != want {
 			t.Errorf("%q: %v, want %v", address, got, want)

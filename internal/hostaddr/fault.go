@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Fault returns why clients on other machines cannot connect to a host that a server announces, and "" if nothing speaks
-// against it. It resolves no name.
+// Fault returns why clients on other machines cannot connect to a host that a server announces, and
+// "" if nothing speaks against it. It resolves no name.
 func Fault(host string) string {
 	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	switch {

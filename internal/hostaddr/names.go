@@ -14,7 +14,8 @@ import (
 const (
 	// lookupLimit bounds a request to the name servers.
 	lookupLimit = 5 * time.Second
-	// answerKept is how long an answer is used for further calls. It is longer than the pause between two attempts to connect.
+	// answerKept is how long an answer is used for further calls. It is longer than the pause
+	// between two attempts to connect.
 	answerKept = time.Second
 	// ownWait is how long LookUpOwn waits for name servers if it knows an earlier answer.
 	ownWait = 500 * time.Millisecond
@@ -22,8 +23,8 @@ const (
 	maxNames = 256
 )
 
-// Names looks up hosts, and remembers where they have led, so that silent name servers stop nobody. Its methods may be called from
-// any goroutine.
+// Names looks up hosts, and remembers where they have led, so that silent name servers stop nobody.
+// Its methods may be called from any goroutine.
 type Names struct {
 	Changed func() // is called when All has changed; must not block; nil for none
 
@@ -82,9 +83,9 @@ func (n *Names) SetGood(host string, ips ...netip.Addr) {
 	}
 }
 
-// LookUp asks name servers for the addresses of a host. The request goes on for lookupLimit when the context ends, and the next call
-// gets its answer. So a caller need not wait for slow name servers, and silent ones get one request at a time. Its errors are
-// ErrUnresolved.
+// LookUp asks name servers for the addresses of a host. The request goes on for lookupLimit when
+// the context ends, and the next call gets its answer. So a caller need not wait for slow name
+// servers, and silent ones get one request at a time. Its errors are ErrUnresolved.
 func (n *Names) LookUp(ctx context.Context, host string) ([]netip.Addr, error) {
 	n.mu.Lock()
 	l, asked := n.lookups[host]
@@ -121,8 +122,9 @@ func (n *Names) ask(servers *net.Resolver, host string, l *lookup) {
 	})
 }
 
-// LookUpOwn returns the addresses of a name of this machine, and remembers them. It returns the earlier ones if name servers do not
-// answer, or if they lead to another machine and the earlier ones do not. It may block until the context ends.
+// LookUpOwn returns the addresses of a name of this machine, and remembers them. It returns the
+// earlier ones if name servers do not answer, or if they lead to another machine and the earlier
+// ones do not. It may block until the context ends.
 func (n *Names) LookUpOwn(ctx context.Context, host string) []netip.Addr {
 	earlier := n.Good(host)
 	if len(earlier) > 0 {

@@ -11,17 +11,20 @@ import (
 	"time"
 )
 
-// silence makes name servers silent, and counts the requests. It changes net.DefaultResolver, so tests with it do not run at the same
-// time.
+// silence makes name servers silent, and counts the requests. It changes net.DefaultResolver, so
+// tests with it do not run at the same time.
 func silence(t *testing.T) (asked chan struct{}) {
 	t.Helper()
 	asked = make(chan struct{}, 1000)
 	before := net.DefaultResolver
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		asked <- struct{}{}
-		<-ctx.Done()
-		return nil, ctx.Err()
-	}}
+	net.DefaultResolver = &net.Resolver{
+		PreferGo: true,
+		Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			asked <- struct{}{}
+			<-ctx.Done()
+			return nil, ctx.Err()
+		},
+	}
 	t.Cleanup(func() { net.DefaultResolver = before })
 	return asked
 }
@@ -36,7 +39,8 @@ func TestNamesOutliveNameServers(t *testing.T) {
 	soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	var unresolved ErrUnresolved
-	if _, err := n.LookUp(soon, "lookup2.example"); !errors.As(err, &unresolved) || !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := n.LookUp(soon, "lookup2.example"); !errors.As(err, &unresolved) ||
+		!errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v", err)
 	}
 	changes := 0
@@ -61,7 +65,8 @@ func TestOwnNameLeadsElsewhere(t *testing.T) {
 	if got := n.LookUpOwn(t.Context(), elsewhere); !slices.Equal(got, here) { // LookUp returns an address as it is
 		t.Errorf("%v", got)
 	}
-	if got := n.LookUpOwn(t.Context(), "127.0.0.2"); !slices.Equal(got, ips("127.0.0.2")) || len(n.Good("127.0.0.2")) != 1 {
+	if got := n.LookUpOwn(t.Context(), "127.0.0.2"); !slices.Equal(got, ips("127.0.0.2")) ||
+		len(n.Good("127.0.0.2")) != 1 {
 		t.Errorf("%v", got)
 	}
 }

@@ -8,7 +8,8 @@ func Contains(network netip.Prefix, address netip.Addr) bool {
 	return Unmap(network).Contains(address.Unmap().WithZone(""))
 }
 
-// Unmap returns the IPv4 network that an IPv6 network such as ::ffff:10.0.0.0/104 means, and any other network as it is.
+// Unmap returns the IPv4 network that an IPv6 network such as ::ffff:10.0.0.0/104 means, and any
+// other network as it is.
 func Unmap(network netip.Prefix) netip.Prefix {
 	const before = 96 // bits before the IPv4 address
 	if network.Addr().Is4In6() && network.Bits() >= before {

@@ -8,13 +8,16 @@ import (
 	"testing"
 )
 
-// wallClock matches the comment that code needs which turns a time into a number or back. Such a number has no monotonic clock. Where
-// it decides something, a clock that is set back makes the decision wrong.
+// wallClock matches the comment that code needs which turns a time into a number or back. Such a
+// number has no monotonic clock. Where it decides something, a clock that is set back makes the
+// decision wrong.
 var wallClock = regexp.MustCompile(`(?m)wall clock: *\S`)
 
 // checkClock reports times that are turned into numbers, or back, without a reason.
 func (s *source) checkClock() {
-	measured := slices.ContainsFunc([]string{"cluster/", "internal/", "tcpproto/", "httpapi/"}, func(dir string) bool { return strings.HasPrefix(s.path, dir) })
+	measured := slices.ContainsFunc([]string{"cluster/", "internal/", "tcpproto/", "httpapi/"}, func(dir string) bool {
+		return strings.HasPrefix(s.path, dir)
+	})
 	if s.isTest() || !measured {
 		return
 	}
@@ -27,7 +30,8 @@ func (s *source) checkClock() {
 			}
 			sel, ok := call.Fun.(*ast.SelectorExpr)
 			if ok && strings.HasPrefix(sel.Sel.Name, "Unix") && !isConstant(call) && !s.explained(call, fn, wallClock) {
-				s.report(call, "%s without `wall clock: why`: keep a time.Time, or a time.Duration since one", sel.Sel.Name)
+				s.report(call, "%s without `wall clock: why`: keep a time.Time, or a time.Duration since one",
+					sel.Sel.Name)
 			}
 			return true
 		})
@@ -42,7 +46,8 @@ func isConstant(call *ast.CallExpr) bool {
 	})
 }
 
-// explained reports whether a comment with a reason is above a node, beside it, or in the description of the function around it.
+// explained reports whether a comment with a reason is above a node, beside it, or in the
+// description of the function around it.
 func (s *source) explained(n ast.Node, fn *ast.FuncDecl, reason *regexp.Regexp) bool {
 	if fn != nil && fn.Doc != nil && reason.MatchString(fn.Doc.Text()) {
 		return true
@@ -62,7 +67,11 @@ func TestWallClocksAreFound(t *testing.T) {
 		"// wall clock: it is shown\nvar n = time.Now().UnixNano()": false,
 		"// f returns it (wall clock: people read it).\nfunc f() int64 { return time.Now().Unix() }": false,
 	} {
-		for path, measured := range map[string]bool{"cluster/a.go": true, "cluster/a_test.go": false, "e2e/a.go": false} {
+		for path, measured := range map[string]bool{
+			"cluster/a.go":      true,
+			"cluster/a_test.go": false,
+			"e2e/a.go":          false,
+		} {
 			s, err := parseSource(path, []byte("package a\nimport \"time\"\n"+text))
 			if err != nil {
 				t.Fatal(err)

@@ -27,42 +27,61 @@ func allowed() map[string][]string {
 	return map[string][]string{
 		"cmd/raftlookupd": {"cmd/raftlookupd/daemon", helper},
 		"cmd/lookupctl":   {"cmd/lookupctl/ctl", "internal/version"},
-		"cmd/lookupctl/ctl": {"internal/api", "internal/auth", "internal/certs", "internal/history", "internal/await", "internal/doctor", "internal/findings", "internal/snapfile", "internal/version",
-			"internal/nsqdapi", "internal/hostaddr", "internal/platform", "internal/files"}, // it uses only the HTTP interface
+		"cmd/lookupctl/ctl": {"internal/api", "internal/auth", "internal/certs", "internal/history",
+			"internal/await", "internal/doctor", "internal/findings", "internal/snapfile", "internal/version",
+			// it uses only the HTTP interface
+			"internal/nsqdapi", "internal/hostaddr", "internal/platform", "internal/files"},
 		"cmd/raftlookupd/daemon": {"httpapi", "tcpproto", "cluster", "fsm", helper},
-		"httpapi":         {"fsm", helper},
-		"tcpproto":        {"fsm", helper},
-		"cluster":         {"fsm", "internal/snapfile", clusterParts, helper},
+		"httpapi":                {"fsm", helper},
+		"tcpproto":               {"fsm", helper},
+		"cluster":                {"fsm", "internal/snapfile", clusterParts, helper},
 		// From the outside in: none of these packages may import one above it.
-		"cluster/internal/membership": {"cluster/internal/journal", "cluster/internal/view", "cluster/internal/servers", "cluster/internal/peers", "cluster/internal/wire", "cluster/internal/gossip", "cluster/internal/keys",
+		"cluster/internal/membership": {"cluster/internal/journal", "cluster/internal/view",
+			"cluster/internal/servers", "cluster/internal/peers", "cluster/internal/wire",
+			"cluster/internal/gossip", "cluster/internal/keys",
 			"cluster/internal/storage", "fsm", helper},
-		"cluster/internal/report": {"cluster/internal/overlay", "cluster/internal/view", "cluster/internal/journal", "cluster/internal/peers", "cluster/internal/wire", "cluster/internal/storage", "fsm", helper},
-		"cluster/internal/reads":  {"cluster/internal/journal", "cluster/internal/overlay", "cluster/internal/view", "cluster/internal/servers", "cluster/internal/peers", "cluster/internal/wire", "fsm", helper},
-		"cluster/internal/duties": {"cluster/internal/view", "cluster/internal/servers", "cluster/internal/journal", "cluster/internal/peers", "cluster/internal/wire",
+		"cluster/internal/report": {"cluster/internal/overlay", "cluster/internal/view",
+			"cluster/internal/journal", "cluster/internal/peers", "cluster/internal/wire",
+			"cluster/internal/storage", "fsm", helper},
+		"cluster/internal/reads": {"cluster/internal/journal", "cluster/internal/overlay",
+			"cluster/internal/view", "cluster/internal/servers", "cluster/internal/peers",
+			"cluster/internal/wire", "fsm", helper},
+		"cluster/internal/duties": {"cluster/internal/view", "cluster/internal/servers",
+			"cluster/internal/journal", "cluster/internal/peers", "cluster/internal/wire",
 			"cluster/internal/gossip", "cluster/internal/keys", "cluster/internal/storage", "fsm", helper},
-		"cluster/internal/view":      {"cluster/internal/servers", "cluster/internal/peers", "cluster/internal/wire", "cluster/internal/gossip", "cluster/internal/keys", "cluster/internal/storage", "fsm", helper},
-		"cluster/internal/servers":   {"cluster/internal/peers", helper},
-		"cluster/internal/elections": {"cluster/internal/view", "cluster/internal/servers", "cluster/internal/peers", "cluster/internal/wire", helper},
-		"cluster/internal/journal":   {"cluster/internal/storage", "fsm", helper},
-		"cluster/internal/overlay":   {"cluster/internal/journal", "fsm", helper},
-		"cluster/internal/wire":      {"cluster/internal/peers", "cluster/internal/gossip", "cluster/internal/keys", "cluster/internal/storage", "fsm", helper},
-		"cluster/internal/peers":     {"cluster/internal/gossip", "cluster/internal/storage", helper},
-		"cluster/internal/gossip":    {"cluster/internal/keys", helper},
-		"cluster/internal/keys":      {"cluster/internal/storage", helper},
-		"cluster/internal/storage":   {"fsm", helper},
-		"fsm":                        {"internal/history"},
-		"discovery":                  {"internal/files"}, // a library for consumers, which uses only the HTTP interface
-		"internal/snapfile":          {},
-		"cluster/internal/measure":   {"cluster/internal/view", "cluster/internal/journal", "cluster/internal/peers", "cluster/internal/wire", "fsm", helper},
-		helper:                       {helper},
-		"internal/testkit":           {helper}, // what tests share
+		"cluster/internal/view": {"cluster/internal/servers", "cluster/internal/peers",
+			"cluster/internal/wire", "cluster/internal/gossip", "cluster/internal/keys",
+			"cluster/internal/storage", "fsm", helper},
+		"cluster/internal/servers": {"cluster/internal/peers", helper},
+		"cluster/internal/elections": {"cluster/internal/view", "cluster/internal/servers",
+			"cluster/internal/peers", "cluster/internal/wire", helper},
+		"cluster/internal/journal": {"cluster/internal/storage", "fsm", helper},
+		"cluster/internal/overlay": {"cluster/internal/journal", "fsm", helper},
+		"cluster/internal/wire": {"cluster/internal/peers", "cluster/internal/gossip",
+			"cluster/internal/keys", "cluster/internal/storage", "fsm", helper},
+		"cluster/internal/peers":   {"cluster/internal/gossip", "cluster/internal/storage", helper},
+		"cluster/internal/gossip":  {"cluster/internal/keys", helper},
+		"cluster/internal/keys":    {"cluster/internal/storage", helper},
+		"cluster/internal/storage": {"fsm", helper},
+		"fsm":                      {"internal/history"},
+		"discovery":                {"internal/files"}, // a library for consumers, which uses only the HTTP interface
+		"internal/snapfile":        {},
+		"cluster/internal/measure": {"cluster/internal/view", "cluster/internal/journal",
+			"cluster/internal/peers", "cluster/internal/wire", "fsm", helper},
+		helper:             {helper},
+		"internal/testkit": {helper}, // what tests share
 	}
 }
 
 // forTests returns for each component what its tests may import in addition.
 func forTests() map[string][]string {
-	return map[string][]string{"fsm": {helper}, "cmd/raftlookupd/daemon": {"discovery"}, "cmd/lookupctl/ctl": {helper}, "cluster/internal/reads": {"cluster/internal/storage"},
-		"cluster/internal/elections": {"cluster/internal/storage"}}
+	return map[string][]string{
+		"fsm":                        {helper},
+		"cmd/raftlookupd/daemon":     {"discovery"},
+		"cmd/lookupctl/ctl":          {helper},
+		"cluster/internal/reads":     {"cluster/internal/storage"},
+		"cluster/internal/elections": {"cluster/internal/storage"},
+	}
 }
 
 // goPackage is the output of `go list -json` for a package.

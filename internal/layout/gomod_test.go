@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// `go install …@version` refuses a module that replaces or excludes others. So go.mod holds raft-boltdb at a version that fits
-// without. Newer ones may fit again: then this test goes, with the comment in go.mod.
+// `go install …@version` refuses a module that replaces or excludes others. So go.mod holds
+// raft-boltdb at a version that fits without. Newer ones may fit again: then this test goes, with
+// the comment in go.mod.
 func TestGoModCanBeInstalled(t *testing.T) {
 	text, err := os.ReadFile("../../go.mod")
 	if err != nil {

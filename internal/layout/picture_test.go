@@ -68,7 +68,8 @@ func TestDesignNamesRealFunctions(t *testing.T) {
 		t.Fatalf("DESIGN.md has %d functions", len(rows))
 	}
 	for _, row := range rows {
-		if !regexp.MustCompile(`(?m)^func (\([^)]*\) )?` + row[1] + `\(`).MatchString(read(t, filepath.Join(root, row[2]))) {
+		if !regexp.MustCompile(`(?m)^func (\([^)]*\) )?` + row[1] + `\(`).MatchString(read(t,
+			filepath.Join(root, row[2]))) {
 			t.Errorf("%s has no function %s", row[2], row[1])
 		}
 	}

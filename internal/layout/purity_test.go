@@ -226,12 +226,15 @@ func TestImpurityIsFound(t *testing.T) {
 		{"slice", "package fsm; func f(s []int) { for range s {} }", ""},
 		{"excused above", fmt.Sprintf(loop, "// The order does not matter: it counts.", ""), ""},
 		{"excused beside", fmt.Sprintf(loop, "", "// order does not matter: it counts"), ""},
-		{"excused by the function", "package fsm\n// order does not matter: it counts.\nfunc f(m map[int]int) { for range m {} }", ""},
+		{"excused by the function",
+			"package fsm\n// order does not matter: it counts.\nfunc f(m map[int]int) { for range m {} }", ""},
 		{"no reason", fmt.Sprintf(loop, "// order does not matter:", ""), "loop over a map"},
 		{"too far above", fmt.Sprintf(loop, "// order does not matter: x\n", ""), "loop over a map"},
 		{"keys", `package fsm; import "maps"; func f(m map[int]int) { for range maps.Keys(m) {} }`, "walk of a map"},
-		{"collected", `package fsm; import ("maps"; "slices"); func f(m map[int]int) []int { return slices.Collect(maps.Values(m)) }`, "walk of a map"},
-		{"sorted", `package fsm; import ("maps"; "slices"); func f(m map[int]int) []int { return slices.Sorted(maps.Keys(m)) }`, ""},
+		{"collected",
+			`package fsm; import ("maps"; "slices"); func f(m map[int]int) []int { return slices.Collect(maps.Values(m)) }`, "walk of a map"},
+		{"sorted",
+			`package fsm; import ("maps"; "slices"); func f(m map[int]int) []int { return slices.Sorted(maps.Keys(m)) }`, ""},
 		{"sync.Map", `package fsm; import "sync"; func f(m *sync.Map) { m.Range(nil) }`, "walk of a map"},
 	} {
 		parsed, err := parseSource("fsm/x.go", []byte(s.text))
@@ -249,7 +252,8 @@ func TestImpurityIsFound(t *testing.T) {
 }
 
 func TestImpureImportsAreFound(t *testing.T) {
-	bad := []string{"time", "math/rand", "math/rand/v2", "net", "net/http", "net/netip", "os", "os/exec", "log", "log/slog",
+	bad := []string{"time", "math/rand", "math/rand/v2", "net", "net/http", "net/netip", "os",
+		"os/exec", "log", "log/slog",
 		"crypto/rand", "hash/maphash", "syscall"}
 	good := []string{"context", "sync", "sync/atomic", "math/bits", "network", "bytes", "github.com/hashicorp/raft"}
 	for _, path := range slices.Concat(bad, good) {

@@ -142,7 +142,8 @@ func eachSource(t *testing.T, visit func(path string, text []byte)) {
 			return err
 		}
 		name := entry.Name()
-		if entry.IsDir() && path != root && (strings.HasPrefix(name, ".") || name == "testdata" || name == "bin" || name == "data") {
+		if entry.IsDir() && path != root &&
+			(strings.HasPrefix(name, ".") || name == "testdata" || name == "bin" || name == "data") {
 			return filepath.SkipDir
 		}
 		if entry.IsDir() || !strings.HasSuffix(name, ".go") {
@@ -198,11 +199,17 @@ func TestBrokenSourceRulesAreFound(t *testing.T) {
 		{"sleep", "a/a_test.go", `package a; import "time"; func f() { time.Sleep(1) }`, "time.Sleep in a test"},
 		{"renamed sleep", "a/a_test.go", `package a; import x "time"; var f = x.Sleep`, "time.Sleep in a test"},
 		{"after", "a/a_test.go", `package a; import "time"; func f() { <-time.After(1) }`, "time.After in a test"},
-		{"after in select", "a/a_test.go", `package a; import "time"; func f() { select { case <-time.After(1): } }`, ""},
-		{"sleep in a bubble", "a/a_test.go", `package a; import ("time"; "testing/synctest"); func f() { synctest.Test(nil, func() { time.Sleep(1) }) }`, ""},
-		{"sleep beside a bubble", "a/a_test.go", `package a; import ("time"; "testing/synctest"); func f() { synctest.Test(); time.Sleep(1) }`, "time.Sleep in a test"},
+		{"after in select", "a/a_test.go", `package a; import "time"; func f() { select { case <-time.After(1): } }`,
+			""},
+		{"sleep in a bubble", "a/a_test.go",
+			`package a; import ("time"; "testing/synctest"); func f() { synctest.Test(nil, func() { time.Sleep(1) }) }`,
+			""},
+		{"sleep beside a bubble", "a/a_test.go",
+			`package a; import ("time"; "testing/synctest"); func f() { synctest.Test(); time.Sleep(1) }`,
+			"time.Sleep in a test"},
 		{"sleep outside tests", "a/a.go", `package a; import "time"; func f() { time.Sleep(1) }`, ""},
-		{"sleep of the helper", "internal/testkit/eventually/a_test.go", `package a; import "time"; var f = time.Sleep`, ""},
+		{"sleep of the helper", "internal/testkit/eventually/a_test.go",
+			`package a; import "time"; var f = time.Sleep`, ""},
 	} {
 		s, err := parseSource(c.path, []byte(c.text))
 		if err != nil {

@@ -14,13 +14,14 @@ const workflows = root + "/.github/workflows/"
 
 var (
 	runs      = regexp.MustCompile(`(?m)^[ -]*run:(.*)$`)
-	callsMake = regexp.MustCompile(`^ (?:sudo -E env "PATH=\$PATH" )?make((?: [a-z0-9-]+)*)(?: \$\{\{ matrix\.target \}\})?$`)
-	matrix    = regexp.MustCompile(`(?m)^ *target: \[(.*)\]$`)
-	uses      = regexp.MustCompile(`(?m)^[ -]*uses: *(.*)$`)
-	pinned    = regexp.MustCompile(`^(?:\./\S+|[\w./-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+)$`)
-	reads     = regexp.MustCompile(`(?m)^permissions:\n  contents: read\n\n`)
-	step      = regexp.MustCompile(`(?m)^\t?(?:step|beside)(?: chrt --idle 0)? make (\S+)`)
-	target    = regexp.MustCompile(`(?m)^([a-z][a-z0-9-]*):`)
+	callsMake = regexp.MustCompile(
+		`^ (?:sudo -E env "PATH=\$PATH" )?make((?: [a-z0-9-]+)*)(?: \$\{\{ matrix\.target \}\})?$`)
+	matrix = regexp.MustCompile(`(?m)^ *target: \[(.*)\]$`)
+	uses   = regexp.MustCompile(`(?m)^[ -]*uses: *(.*)$`)
+	pinned = regexp.MustCompile(`^(?:\./\S+|[\w./-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+)$`)
+	reads  = regexp.MustCompile(`(?m)^permissions:\n  contents: read\n\n`)
+	step   = regexp.MustCompile(`(?m)^\t?(?:step|beside)(?: chrt --idle 0)? make (\S+)`)
+	target = regexp.MustCompile(`(?m)^([a-z][a-z0-9-]*):`)
 )
 
 // workflow returns the targets of make that a workflow calls, with their variables, and its violations.
@@ -80,7 +81,9 @@ func TestWorkflows(t *testing.T) {
 	}
 	inCI, _ := workflow(read(t, workflows+"ci.yml"))
 	for _, s := range step.FindAllStringSubmatch(read(t, root+"/.ci/run"), -1) {
-		if !slices.ContainsFunc(inCI, func(called string) bool { return called == s[1] || strings.HasPrefix(called, s[1]+" ") }) {
+		if !slices.ContainsFunc(inCI, func(called string) bool {
+			return called == s[1] || strings.HasPrefix(called, s[1]+" ")
+		}) {
 			t.Errorf(".ci/run has a step that ci.yml lacks: make %s", s[1])
 		}
 	}
@@ -116,7 +119,8 @@ func TestPublish(t *testing.T) {
 		}
 	}
 	changes := filepath.Join(t.TempDir(), "CHANGELOG.md")
-	released := regexp.MustCompile(`(?m)^## Unreleased \((.*)\)`).ReplaceAllString(read(t, root+"/CHANGELOG.md"), "## $1")
+	released := regexp.MustCompile(`(?m)^## Unreleased \((.*)\)`).ReplaceAllString(read(t, root+"/CHANGELOG.md"),
+		"## $1")
 	if err := os.WriteFile(changes, []byte(released), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +132,8 @@ func TestPublish(t *testing.T) {
 	}
 	version := regexp.MustCompile(`Binary = "(.*)"`).FindStringSubmatch(read(t, root+"/internal/version/version.go"))[1]
 	out, err := publish("v" + version)
-	for _, want := range []string{"release\ncreate\nv" + version + "\n--verify-tag\n", "/blob/v" + version + "/docs/upgrading.md", dir + "/a.tar.gz\n" + dir + "/b.deb\n"} {
+	for _, want := range []string{"release\ncreate\nv" + version + "\n--verify-tag\n",
+		"/blob/v" + version + "/docs/upgrading.md", dir + "/a.tar.gz\n" + dir + "/b.deb\n"} {
 		if err != nil || !strings.Contains(out, want) {
 			t.Errorf("%v; it lacks %q:\n%s", err, want, out)
 		}

@@ -47,8 +47,15 @@ type Buffer struct {
 // NewBuffer returns a buffer of at most limit bytes in front of w, and starts its goroutine. The caller must close
 // it.
 func NewBuffer(w io.Writer, limit int) *Buffer {
-	b := &Buffer{w: w, limit: limit, wake: make(chan struct{}, 1), closing: make(chan struct{}),
-		abandon: make(chan struct{}), done: make(chan struct{}), dropLine: drops.plain}
+	b := &Buffer{
+		w:        w,
+		limit:    limit,
+		wake:     make(chan struct{}, 1),
+		closing:  make(chan struct{}),
+		abandon:  make(chan struct{}),
+		done:     make(chan struct{}),
+		dropLine: drops.plain,
+	}
 	go b.run()
 	return b
 }

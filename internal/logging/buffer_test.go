@@ -156,8 +156,8 @@ func TestLinesPassInOrder(t *testing.T) {
 	}
 }
 
-// A writer that blocks does not block calls that log. Once the writer continues, a line in the logger's format has the number
-// of dropped lines, at their place. That needs no further line.
+// A writer that blocks does not block calls that log. Once the writer continues, a line in the
+// logger's format has the number of dropped lines, at their place. That needs no further line.
 func TestWriterThatBlocksForLong(t *testing.T) {
 	for format, mark := range map[string]string{
 		"text": `WARNING: ` + dropped + ` lines=LOST warnings_and_errors=0`,
@@ -182,10 +182,12 @@ func TestWriterThatBlocksForLong(t *testing.T) {
 		if kept == 0 || kept == n {
 			t.Fatalf("%s: %d lines were kept", format, kept)
 		}
-		if want := strings.Replace(mark, "LOST", strconv.Itoa(n-kept), 1); strings.Count(text, want) != 1 || strings.Count(text, dropped) != 1 {
+		if want := strings.Replace(mark, "LOST", strconv.Itoa(n-kept), 1); strings.Count(text, want) != 1 ||
+			strings.Count(text, dropped) != 1 {
 			t.Errorf("%s: it does not say once %q:\n%s", format, want, text[len(text)-1000:])
 		}
-		order := []int{strings.Index(text, "first"), strings.LastIndex(text, "flood"), strings.Index(text, dropped), strings.Index(text, "after")}
+		order := []int{strings.Index(text, "first"), strings.LastIndex(text, "flood"),
+			strings.Index(text, dropped), strings.Index(text, "after")}
 		for i := range order[1:] {
 			if order[i] >= order[i+1] {
 				t.Errorf("%s: the order is %v", format, order)
@@ -295,7 +297,8 @@ func TestConcurrentLinesAreWrittenOrCounted(t *testing.T) {
 	w.set(false, nil)
 	mustClose(t, b)
 	written, lost := 0, 0
-	form := regexp.MustCompile(`^\[nsqlookupd\] ` + stamp + `(INFO: two\\nlines worker=\d n=\d+|WARNING: ` + dropped + ` lines=(\d+) warnings_and_errors=0)$`)
+	form := regexp.MustCompile(`^\[nsqlookupd\] ` + stamp + `(INFO: two\\nlines worker=\d n=\d+|WARNING: ` +
+		dropped + ` lines=(\d+) warnings_and_errors=0)$`)
 	for line := range strings.Lines(w.String()) {
 		m := form.FindStringSubmatch(strings.TrimSuffix(line, "\n"))
 		switch {

@@ -16,8 +16,12 @@ func HCLog(l *slog.Logger, name string) hclog.Logger {
 	for level < hclog.Off && !l.Enabled(context.Background(), slogLevel(level)) {
 		level++
 	}
-	h := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: name, Level: level, Output: io.Discard,
-		Exclude: func(hclog.Level, string, ...any) bool { return true }}) // so that it formats nothing itself
+	h := hclog.NewInterceptLogger(&hclog.LoggerOptions{
+		Name:    name,
+		Level:   level,
+		Output:  io.Discard,
+		Exclude: func(hclog.Level, string, ...any) bool { return true },
+	}) // so that it formats nothing itself
 	h.RegisterSink(&hclogSink{l})
 	return h
 }

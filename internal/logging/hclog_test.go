@@ -14,7 +14,9 @@ func TestHCLog(t *testing.T) {
 		log  func()
 		want string
 	}{
-		{func() { h.Info("entering leader state", "leader", "r1") }, `INFO: entering leader state component=raft leader=r1`},
+		{func() {
+			h.Info("entering leader state", "leader", "r1")
+		}, `INFO: entering leader state component=raft leader=r1`},
 		{func() { h.Debug("votes", "needed", 1) }, `DEBUG: votes component=raft needed=1`},
 		{func() { h.Warn("w") }, `WARNING: w component=raft`},
 		{func() { h.Error("e") }, `ERROR: e component=raft`},

@@ -4,8 +4,9 @@
 //	http.go       HTTP: requests, their duration, and reads
 //	libraries.go  Libraries: metrics of hashicorp/raft, raft-boltdb and memberlist
 //
-// Each part registers its own metrics in the registry that it is given. Every metric exists from the first scrape on, except
-// those that only a leader knows. No label has the name of a topic, an nsqd or a client, so their number does not grow.
+// Each part registers its own metrics in the registry that it is given. Every metric exists from
+// the first scrape on, except those that only a leader knows. No label has the name of a topic, an
+// nsqd or a client, so their number does not grow.
 //
 // It starts no goroutine.
 package metrics

@@ -46,16 +46,29 @@ func NewHTTP(to prometheus.Registerer, routes [][2]string) *HTTP {
 	with := promauto.With(to)
 	requests := with.NewCounterVec(prometheus.CounterOpts{Name: "raftlookupd_http_requests_total",
 		Help: "HTTP requests that were answered."}, []string{"path", "method", "code"})
-	durations := with.NewHistogramVec(prometheus.HistogramOpts{Name: "raftlookupd_http_request_duration_seconds", Buckets: Buckets,
-		Help: "Time to make an answer, without requests that wait for a change."}, []string{"path"})
+	durations := with.NewHistogramVec(prometheus.HistogramOpts{
+		Name:    "raftlookupd_http_request_duration_seconds",
+		Buckets: Buckets,
+		Help:    "Time to make an answer, without requests that wait for a change.",
+	}, []string{"path"})
 	h := &HTTP{
-		Streams: with.NewGauge(prometheus.GaugeOpts{Name: "raftlookupd_watch_streams", Help: "Open streams of /watch."}),
-		Waiting: with.NewGauge(prometheus.GaugeOpts{Name: "raftlookupd_waiting_reads", Help: "Reads with ?index= that wait for a change."}),
-		routes:  make(map[[2]string]*Route),
+		Streams: with.NewGauge(prometheus.GaugeOpts{
+			Name: "raftlookupd_watch_streams",
+			Help: "Open streams of /watch.",
+		}),
+		Waiting: with.NewGauge(prometheus.GaugeOpts{
+			Name: "raftlookupd_waiting_reads",
+			Help: "Reads with ?index= that wait for a change.",
+		}),
+		routes: make(map[[2]string]*Route),
 	}
 	for _, r := range append(routes, [2]string{"other", "other"}) {
-		of := &Route{requests: requests.MustCurryWith(prometheus.Labels{"method": r[0], "path": r[1]}), duration: durations.WithLabelValues(r[1]),
-			frequent: make(map[int]prometheus.Counter), epoch: time.Now()}
+		of := &Route{
+			requests: requests.MustCurryWith(prometheus.Labels{"method": r[0], "path": r[1]}),
+			duration: durations.WithLabelValues(r[1]),
+			frequent: make(map[int]prometheus.Counter),
+			epoch:    time.Now(),
+		}
 		for _, code := range []int{http.StatusOK, http.StatusNotFound, http.StatusServiceUnavailable} {
 			of.frequent[code] = of.requests.WithLabelValues(strconv.Itoa(code))
 		}
@@ -91,7 +104,8 @@ func (r *Route) Answered(code int) {
 	r.requests.WithLabelValues(strconv.Itoa(code)).Inc()
 }
 
-// Clock returns the present time for Took. It takes half as long as time.Now, because it reads only the monotonic clock.
+// Clock returns the present time for Took. It takes half as long as time.Now, because it reads only
+// the monotonic clock.
 func (r *Route) Clock() time.Duration { return time.Since(r.epoch) }
 
 // Took records the time since Clock has returned began as that of an answer.

@@ -34,13 +34,15 @@ func TestLibrariesMeasureIntoTheRegistry(t *testing.T) {
 	}
 	before := len(gathered(t, r))
 	armon.AddSample([]string{"raft", "leader", "lastContact"}, 500)
-	hashicorp.AddSampleWithLabels([]string{"raft", "leader", "lastContact"}, 1000, []hashicorp.Label{{Name: "peer", Value: "r2"}})
+	hashicorp.AddSampleWithLabels([]string{"raft", "leader", "lastContact"}, 1000,
+		[]hashicorp.Label{{Name: "peer", Value: "r2"}})
 	hashicorp.IncrCounter([]string{"memberlist", "msg", "suspect"}, 2)
 	armon.IncrCounter([]string{"raft", "unknown"}, 1)
 	armon.IncrCounter([]string{"raft", "replication", "appendEntries", "rpc", "r2"}, 1)
 	armon.SetGauge([]string{"raft", "peers"}, 1)
 	all := gathered(t, r)
-	if all["raft_leader_last_contact_seconds"] != 1.5 || all["memberlist_suspect_messages_total"] != 2 || len(all) != before {
+	if all["raft_leader_last_contact_seconds"] != 1.5 || all["memberlist_suspect_messages_total"] != 2 ||
+		len(all) != before {
 		t.Errorf("%v; %d metrics, before %d", all, len(all), before)
 	}
 }

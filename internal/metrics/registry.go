@@ -9,14 +9,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// Buckets are the upper bounds of all durations, in seconds. 0.7 is the default of -commit-timeout, and after 1 s an nsqd gives up.
+// Buckets are the upper bounds of all durations, in seconds. 0.7 is the default of -commit-timeout,
+// and after 1 s an nsqd gives up.
 var Buckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, .7, 1, 2.5}
 
 // NewRegistry returns a registry with the metrics of the process. version is that of this program.
 func NewRegistry(version string, events *counters.Set) *prometheus.Registry {
 	r := prometheus.NewRegistry()
-	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), eventCounts{events},
-		Gauge("raftlookupd_build_info", "1, with the versions of raftlookupd and of Go.", func(show Show) { show(1, version, runtime.Version()) },
+	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		eventCounts{events},
+		Gauge("raftlookupd_build_info", "1, with the versions of raftlookupd and of Go.", func(show Show) {
+			show(1, version, runtime.Version())
+		},
 			"version", "goversion"))
 	return r
 }
@@ -31,8 +35,8 @@ type Reading struct {
 	read func(Show)
 }
 
-// Gauge returns a Reading of something that rises and falls. read must not block. It may show several values if their labels
-// differ, or none if there is nothing to say.
+// Gauge returns a Reading of something that rises and falls. read must not block. It may show
+// several values if their labels differ, or none if there is nothing to say.
 func Gauge(name, help string, read func(Show), labels ...string) Reading {
 	return Reading{prometheus.NewDesc(name, help, labels, nil), prometheus.GaugeValue, read}
 }
@@ -71,7 +75,8 @@ func (r Reading) Collect(out chan<- prometheus.Metric) {
 // eventCounts shows a counters.Set.
 type eventCounts struct{ set *counters.Set }
 
-// Describe implements prometheus.Collector. It sends nothing, because the families are few and have no names in common with others.
+// Describe implements prometheus.Collector. It sends nothing, because the families are few and have
+// no names in common with others.
 func (eventCounts) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.

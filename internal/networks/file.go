@@ -47,13 +47,17 @@ type File struct {
 // Open reads a networks file. The error lists everything that is wrong with it.
 func Open(path string) (*File, error) {
 	f := &File{}
-	f.File = reload.File[[]Network]{What: "networks file", Path: path, Parse: func(text string) ([]Network, error) {
-		all, err := Parse(text)
-		if former := f.Current(); err == nil && len(all) == 0 && former != nil && len(*former) > 0 {
-			return nil, errors.New("it has no network any more; restart the replica if that is meant")
-		}
-		return all, err
-	}}
+	f.File = reload.File[[]Network]{
+		What: "networks file",
+		Path: path,
+		Parse: func(text string) ([]Network, error) {
+			all, err := Parse(text)
+			if former := f.Current(); err == nil && len(all) == 0 && former != nil && len(*former) > 0 {
+				return nil, errors.New("it has no network any more; restart the replica if that is meant")
+			}
+			return all, err
+		},
+	}
 	_, err := f.Reload()
 	return f, err
 }
@@ -73,8 +77,8 @@ func (f *File) Warnings() []string {
 	return warnings
 }
 
-// Parse returns the networks of a networks file, the smallest first. The error lists what is wrong, with the numbers of the
-// lines.
+// Parse returns the networks of a networks file, the smallest first. The error lists what is wrong,
+// with the numbers of the lines.
 func Parse(text string) ([]Network, error) {
 	var tables map[string]Network
 	read, err := tomltext.Decode(text, &tables)
@@ -125,13 +129,16 @@ func (n *Network) parseAddresses(bad func(from, format string, args ...any)) {
 		_, known := n.reach[from]
 		switch host, leads := leadsTo[from.host]; {
 		case !fromOK || !toOK || (from.port == 0) != (to.port == 0):
-			bad(announced, `write "host:port" = "host:port", or "host" = "host" if the ports stay the same, not %q = %q`, announced, n.Addresses[announced])
+			bad(announced,
+				`write "host:port" = "host:port", or "host" = "host" if the ports stay the same, not %q = %q`,
+				announced, n.Addresses[announced])
 		case known:
 			warning := fmt.Sprintf("%s in %s is ignored, because it is listed twice", announced, n.prefix)
 			n.ignored = append(n.ignored, warning)
 			continue
 		case leads && host != to.host:
-			bad(announced, "%s leads to %s and to %s, but an nsqd has one host for both of its ports", from.host, host, to.host)
+			bad(announced, "%s leads to %s and to %s, but an nsqd has one host for both of its ports",
+				from.host, host, to.host)
 		case twice:
 			bad(announced, "%s and %s both lead to %s", former, announced, n.Addresses[announced])
 		}

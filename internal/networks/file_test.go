@@ -73,7 +73,8 @@ func TestErrorsNameTheLine(t *testing.T) {
 		}
 	}
 	_, err := Parse("[\"x\"]\nzones = \"\"\n[\"y\"]")
-	if err == nil || strings.Count(err.Error(), "\n") != 2 || strings.Index(err.Error(), "line 1") > strings.Index(err.Error(), "line 3") {
+	if err == nil || strings.Count(err.Error(), "\n") != 2 ||
+		strings.Index(err.Error(), "line 1") > strings.Index(err.Error(), "line 3") {
 		t.Errorf("not all problems, or not in their order: %v", err)
 	}
 }
@@ -86,7 +87,8 @@ func TestReloadKeepsWhatWasRight(t *testing.T) {
 		changed bool
 		fails   bool
 		zone    string
-	}{{example, false, false, "a"}, {"[", false, true, "a"}, {"\ufeff[\"10.1.0.0/16\"]\r\nzone = \"c\"", true, false, "c"},
+	}{{example, false, false, "a"}, {"[", false, true, "a"},
+		{"\ufeff[\"10.1.0.0/16\"]\r\nzone = \"c\"", true, false, "c"},
 		{"", false, true, "c"}, {"# none", false, true, "c"}, {"[\"::/0\"]", true, false, ""}} {
 		if err := os.WriteFile(path, []byte(step.text), 0o600); err != nil {
 			t.Fatal(err)
@@ -109,7 +111,8 @@ func TestReloadKeepsWhatWasRight(t *testing.T) {
 func TestSmallestNetwork(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		address := rapid.Custom(func(t *rapid.T) netip.Addr {
-			b := [4]byte{10, rapid.Byte().Draw(t, "b")&3 | 64, rapid.Byte().Draw(t, "c") & 129, rapid.Byte().Draw(t, "d") & 3}
+			b := [4]byte{10, rapid.Byte().Draw(t, "b")&3 | 64, rapid.Byte().Draw(t, "c") & 129,
+				rapid.Byte().Draw(t, "d") & 3}
 			if rapid.Bool().Draw(t, "v6") {
 				return netip.AddrFrom16([16]byte{0xfd, 15: b[3], 14: b[2], 1: b[1]})
 			}

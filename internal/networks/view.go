@@ -70,8 +70,8 @@ func (f *File) LookupOnce(c Client, body []byte) (seen []byte, tag string) {
 	return a.body, a.tag
 }
 
-// Translate returns a body with the addresses at which a client reaches the nsqds, which stay in their order. Otherwise it is
-// like Lookup.
+// Translate returns a body with the addresses at which a client reaches the nsqds, which stay in
+// their order. Otherwise it is like Lookup.
 func (f *File) Translate(remote string, body []byte) (seen []byte, tag string) {
 	return f.show(view{through: find(f.Current(), remote).translates()}, body)
 }
@@ -106,8 +106,8 @@ func (n *Network) translates() *Network {
 	return n
 }
 
-// find returns the smallest network that has the address, which is an IP address with or without a port. It returns nil if
-// there is none.
+// find returns the smallest network that has the address, which is an IP address with or without a
+// port. It returns nil if there is none.
 func find(all *[]Network, address string) *Network {
 	if all == nil || len(*all) == 0 {
 		return nil
@@ -154,8 +154,9 @@ func (n *Network) translate(d *Nsqd) {
 	}
 }
 
-// Arrange returns nsqds as a client should see them: the nearest first, and at the addresses at which it reaches them. It
-// changes the elements of all; nsqd returns the part of an element that describes the nsqd.
+// Arrange returns nsqds as a client should see them: the nearest first, and at the addresses at
+// which it reaches them. It changes the elements of all; nsqd returns the part of an element that
+// describes the nsqd.
 func Arrange[T any](f *File, c Client, all []T, nsqd func(*T) *Nsqd) []T {
 	return arrange(f.view(c), all, nsqd)
 }
@@ -182,9 +183,9 @@ func arrange[T any](v view, all []T, nsqd func(*T) *Nsqd) []T {
 	return all
 }
 
-// Announced returns the name in /topic/tombstone of the nsqd that a client knows as node. The client has that from a
-// listing with the addresses of its network. nsqds are those of the registry; they are not asked for if the network has no
-// addresses.
+// Announced returns the name in /topic/tombstone of the nsqd that a client knows as node. The
+// client has that from a listing with the addresses of its network. nsqds are those of the
+// registry; they are not asked for if the network has no addresses.
 func (f *File) Announced(remote, node string, nsqds iter.Seq[Nsqd]) string {
 	through := find(f.Current(), remote).translates()
 	if through == nil {

@@ -75,12 +75,19 @@ func TestPlacesOfNsqds(t *testing.T) {
 }
 
 func TestSpellings(t *testing.T) {
-	f, _ := open(t, "[\" ::ffff:10.0.0.0/104\"]\nzone = \"a \"\nregion = \" eu\"\n[\"0.0.0.0/0\".addresses]\n\"nsqd-1:4150\" = \" Outside:1 \"\n\"NSQD-2. \" = \"outside2\"")
+	f, _ := open(t,
+		"[\" ::ffff:10.0.0.0/104\"]\nzone = \"a \"\nregion = \" eu\"\n[\"0.0.0.0/0\".addresses]\n\"nsqd-1:4150\" = \" Outside:1 \"\n\"NSQD-2. \" = \"outside2\"")
 	if got := f.view(Client{Remote: "10.1.2.3:1"}).from; got != (place{"a", "eu"}) {
 		t.Errorf("%+v", got)
 	}
-	for announced, want := range map[string]string{"NSQD-1": "Outside", "nsqd-1.": "Outside", "nsqd-2": "outside2", "nsqd-3": "nsqd-3"} {
-		if got := Arrange(f, Client{Remote: "192.0.2.1:1"}, []Nsqd{{BroadcastAddress: announced, TCPPort: 4150}}, itself)[0].BroadcastAddress; got != want {
+	for announced, want := range map[string]string{
+		"NSQD-1":  "Outside",
+		"nsqd-1.": "Outside",
+		"nsqd-2":  "outside2",
+		"nsqd-3":  "nsqd-3",
+	} {
+		if got := Arrange(f, Client{Remote: "192.0.2.1:1"}, []Nsqd{{BroadcastAddress: announced, TCPPort: 4150}},
+			itself)[0].BroadcastAddress; got != want {
 			t.Errorf("%s is translated to %s, want %s", announced, got, want)
 		}
 	}
@@ -107,7 +114,8 @@ func TestAddresses(t *testing.T) {
 			if got := fmt.Sprint(seen.BroadcastAddress, " ", seen.TCPPort, " ", seen.HTTPPort); got != want {
 				t.Errorf("%s sees %s as %s, want %s", remote, announced, got, want)
 			}
-			if got := f.Announced(remote, seen.node(), slices.Values([]Nsqd{{BroadcastAddress: "other"}, n})); got != n.node() {
+			if got := f.Announced(remote, seen.node(),
+				slices.Values([]Nsqd{{BroadcastAddress: "other"}, n})); got != n.node() {
 				t.Errorf("%s sends %s, which is taken for %s", remote, seen.node(), got)
 			}
 		}
@@ -125,11 +133,20 @@ func TestNoNsqdIsLost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []Nsqd
 		for i := range rapid.IntRange(0, 12).Draw(t, "nsqds") {
-			all = append(all, Nsqd{Hostname: fmt.Sprint(i), TopologyZone: name.Draw(t, "zone"), TopologyRegion: name.Draw(t, "region"), HTTPPort: 4151,
-				BroadcastAddress: rapid.SampledFrom([]string{"10.1.0.5", "10.2.0.6", "10.9.0.1", "web1"}).Draw(t, "address")})
+			all = append(all, Nsqd{
+				Hostname:       fmt.Sprint(i),
+				TopologyZone:   name.Draw(t, "zone"),
+				TopologyRegion: name.Draw(t, "region"),
+				HTTPPort:       4151,
+				BroadcastAddress: rapid.SampledFrom([]string{"10.1.0.5", "10.2.0.6", "10.9.0.1", "web1"}).Draw(t,
+					"address"),
+			})
 		}
-		c := Client{Remote: rapid.SampledFrom([]string{"10.1.1.1:1", "10.7.1.1:1", "192.0.2.1:1", ""}).Draw(t, "remote"),
-			Zone: name.Draw(t, "own zone"), Region: name.Draw(t, "own region")}
+		c := Client{
+			Remote: rapid.SampledFrom([]string{"10.1.1.1:1", "10.7.1.1:1", "192.0.2.1:1", ""}).Draw(t, "remote"),
+			Zone:   name.Draw(t, "own zone"),
+			Region: name.Draw(t, "own region"),
+		}
 		before := slices.Clone(all)
 		seen := Arrange(f, c, slices.Clone(all), itself)
 		v, last, hosts := f.view(c), [2]int{}, map[string]bool{}
@@ -148,7 +165,8 @@ func TestNoNsqdIsLost(t *testing.T) {
 			t.Fatalf("%+v sees only %+v of %+v", c, seen, before)
 		}
 		c.Nearest = rapid.IntRange(1, 14).Draw(t, "nearest")
-		if near := Arrange(f, c, all, itself); len(near) < min(c.Nearest, len(seen)) || !slices.Equal(near, seen[:len(near)]) {
+		if near := Arrange(f, c, all, itself); len(near) < min(c.Nearest, len(seen)) ||
+			!slices.Equal(near, seen[:len(near)]) {
 			t.Fatalf("%+v sees %+v, without Nearest %+v", c, near, seen)
 		}
 	})
@@ -177,7 +195,8 @@ func TestBodies(t *testing.T) {
 		t.Error("a client inside gets other addresses")
 	}
 	zone, zoneTag := f.Lookup(Client{Zone: "z"}, body)
-	if got, all := rows(zone), rows(body); !slices.Equal(got, []string{all[1], all[0]}) || !strings.HasPrefix(string(zone), `{"channels":["x"],`) {
+	if got, all := rows(zone), rows(body); !slices.Equal(got, []string{all[1], all[0]}) ||
+		!strings.HasPrefix(string(zone), `{"channels":["x"],`) {
 		t.Errorf("%s", zone)
 	}
 	again, _ := f.Lookup(Client{Zone: "z"}, body)
@@ -188,7 +207,9 @@ func TestBodies(t *testing.T) {
 		t.Errorf("equal answers have the tags %s and %s", tag, zoneTag)
 	}
 	outside, tag := f.Lookup(Client{Remote: "192.0.2.1:1"}, body)
-	if want := strings.Replace(lookup, `"broadcast_address":"10.1.0.5","tcp_port":4150,"http_port":4151`, `"broadcast_address":"nsq.example.com","tcp_port":14150,"http_port":14151`, 1); string(outside) != want || tag == zoneTag || tag == "" {
+	if want := strings.Replace(lookup, `"broadcast_address":"10.1.0.5","tcp_port":4150,"http_port":4151`,
+		`"broadcast_address":"nsq.example.com","tcp_port":14150,"http_port":14151`, 1); string(outside) != want ||
+		tag == zoneTag || tag == "" {
 		t.Errorf("tag %s, %s", tag, outside)
 	}
 	nodes := `{"producers":[{"remote_address":"","hostname":"","broadcast_address":"a","tcp_port":1,"http_port":2,"version":"","tombstones":[],"topics":[]},` +
@@ -216,7 +237,8 @@ func TestConcurrentUse(t *testing.T) {
 		clients.Go(func() {
 			for n := range 200 {
 				body := []byte(lookup)
-				if seen, _ := f.Lookup(Client{Remote: "10.1.0.1:1", Zone: fmt.Sprint(n % 7 * i)}, body); len(seen) != len(body) {
+				if seen, _ := f.Lookup(Client{Remote: "10.1.0.1:1", Zone: fmt.Sprint(n % 7 * i)},
+					body); len(seen) != len(body) {
 					t.Errorf("%s", seen)
 				}
 			}

@@ -1,5 +1,5 @@
-// Package nsqdapi sends requests to the HTTP API of nsqds, as nsqadmin does. It has no state and starts no goroutines. An nsqd
-// is named by its HTTP address, host:port.
+// Package nsqdapi sends requests to the HTTP API of nsqds, as nsqadmin does. It has no state and
+// starts no goroutines. An nsqd is named by its HTTP address, host:port.
 package nsqdapi
 
 import (
@@ -53,7 +53,8 @@ func (c Client) Info(ctx context.Context, nsqd string) (Info, error) {
 
 // CreateChannel creates a channel of a topic that the nsqd has. It succeeds if the channel exists already.
 func (c Client) CreateChannel(ctx context.Context, nsqd, topic, channel string) error {
-	return c.do(ctx, http.MethodPost, nsqd, "/channel/create", url.Values{"topic": {topic}, "channel": {channel}}, nil, nil)
+	return c.do(ctx, http.MethodPost, nsqd, "/channel/create", url.Values{"topic": {topic}, "channel": {channel}},
+		nil, nil)
 }
 
 // Lookupds returns the TCP addresses of the lookupds at which the nsqd registers.

@@ -29,10 +29,12 @@ func TestAnswers(t *testing.T) {
 	if got, err := c.Lookupds(t.Context(), nsqd); err != nil || !slices.Equal(got, []string{"a:4160", "b:4160"}) {
 		t.Errorf("%q, %v", got, err)
 	}
-	if err := c.SetLookupds(t.Context(), nsqd, []string{"c:4160"}); err != nil || asked != `PUT /config/nsqlookupd_tcp_addresses ["c:4160"]` {
+	if err := c.SetLookupds(t.Context(), nsqd, []string{"c:4160"}); err != nil ||
+		asked != `PUT /config/nsqlookupd_tcp_addresses ["c:4160"]` {
 		t.Errorf("asked %s, %v", asked, err)
 	}
-	if err := c.CreateChannel(t.Context(), nsqd, "t#ephemeral", "c"); err != nil || asked != "POST /channel/create?channel=c&topic=t%23ephemeral " {
+	if err := c.CreateChannel(t.Context(), nsqd, "t#ephemeral", "c"); err != nil ||
+		asked != "POST /channel/create?channel=c&topic=t%23ephemeral " {
 		t.Errorf("asked %s, %v", asked, err)
 	}
 	body = "<html>"
@@ -41,7 +43,8 @@ func TestAnswers(t *testing.T) {
 	}
 	status, body = http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`
 	var refused *Error
-	if err := c.CreateChannel(t.Context(), nsqd, "t", "c"); !errors.As(err, &refused) || refused.Status != 404 || refused.Message != "TOPIC_NOT_FOUND" {
+	if err := c.CreateChannel(t.Context(), nsqd, "t", "c"); !errors.As(err, &refused) ||
+		refused.Status != 404 || refused.Message != "TOPIC_NOT_FOUND" {
 		t.Errorf("of a topic that is gone: %v", err)
 	}
 	if _, err := c.Info(t.Context(), "evil.example/path?x="); err == nil {

@@ -20,18 +20,22 @@ import (
 // idleTimeout is how long a connection to an nsqd stays open without a request.
 const idleTimeout = 5 * time.Second
 
-// NewHTTP returns a client for nsqds. It speaks TLS with those that require it, whose plain port names the other one. It accepts
-// the certificates of CAs that the system trusts, and of those in files.CA. It shows files.Cert to nsqds that ask for a certificate.
-// The files are read at each handshake.
+// NewHTTP returns a client for nsqds. It speaks TLS with those that require it, whose plain port
+// names the other one. It accepts the certificates of CAs that the system trusts, and of those in
+// files.CA. It shows files.Cert to nsqds that ask for a certificate. The files are read at each
+// handshake.
 func NewHTTP(files certs.Files, timeout time.Duration) *http.Client {
-	return &http.Client{Timeout: timeout, Transport: follower{&http.Transport{IdleConnTimeout: idleTimeout,
-		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			c, err := settings(files)
-			if err != nil {
-				return nil, err
-			}
-			return (&tls.Dialer{Config: c}).DialContext(ctx, network, address)
-		}}}}
+	return &http.Client{
+		Timeout: timeout,
+		Transport: follower{&http.Transport{IdleConnTimeout: idleTimeout,
+			DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+				c, err := settings(files)
+				if err != nil {
+					return nil, err
+				}
+				return (&tls.Dialer{Config: c}).DialContext(ctx, network, address)
+			}}},
+	}
 }
 
 // settings returns the TLS settings of a client with these files.
@@ -83,7 +87,8 @@ func (f follower) RoundTrip(r *http.Request) (*http.Response, error) {
 		return answer, nil
 	}
 	again := r.Clone(r.Context())
-	again.URL.Scheme, again.URL.Host, again.Host = "https", net.JoinHostPort(r.URL.Hostname(), strconv.Itoa(int(refusal.Port))), ""
+	again.URL.Scheme, again.URL.Host, again.Host = "https",
+		net.JoinHostPort(r.URL.Hostname(), strconv.Itoa(int(refusal.Port))), ""
 	if r.GetBody != nil {
 		if again.Body, err = r.GetBody(); err != nil {
 			return nil, err

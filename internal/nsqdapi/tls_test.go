@@ -18,7 +18,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// The e2e tests do this with a real nsqd. This one is about nsqds with other answers, and about what a client may not trust.
+// The e2e tests do this with a real nsqd. This one is about nsqds with other answers, and about
+// what a client may not trust.
 func TestNsqdsThatRequireTLS(t *testing.T) {
 	var asked string
 	secure := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -33,7 +34,8 @@ func TestNsqdsThatRequireTLS(t *testing.T) {
 	}))
 	defer plain.Close()
 	ca := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o600); err != nil {
+	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	nsqd := strings.TrimPrefix(plain.URL, "http://")
@@ -56,7 +58,8 @@ func TestNsqdsThatRequireTLS(t *testing.T) {
 		t.Errorf("without a port: %v", err)
 	}
 	for _, refusal = range []string{`{"message":"FORBIDDEN"}`, "FORBIDDEN"} { // of a proxy
-		if err := set(certs.Files{CA: ca}); !errors.As(err, new(*Error)) || !strings.Contains(err.Error(), "FORBIDDEN") && !strings.Contains(err.Error(), "403") {
+		if err := set(certs.Files{CA: ca}); !errors.As(err, new(*Error)) ||
+			!strings.Contains(err.Error(), "FORBIDDEN") && !strings.Contains(err.Error(), "403") {
 			t.Errorf("%s: %v", refusal, err)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// MemoryLimit returns how many bytes the control groups of this process may use, beyond which the kernel kills it. It returns
-// math.MaxInt64 for no limit, and where there are no control groups.
+// MemoryLimit returns how many bytes the control groups of this process may use, beyond which the
+// kernel kills it. It returns math.MaxInt64 for no limit, and where there are no control groups.
 func MemoryLimit() int64 { return memoryLimit(os.DirFS("/")) }
 
 // memoryLimit reads the limits of both versions of control groups. root is the root of the file system.
@@ -29,7 +29,8 @@ func memoryLimit(root fs.FS) int64 {
 		} else if fields[1] != "" {
 			continue
 		}
-		// The limits of the groups above hold too. In a container, the path may be that of the host, and only the last step exists.
+		// The limits of the groups above hold too. In a container, the path may be that of the
+		// host, and only the last step exists.
 		for group := path.Join("/", fields[2]); ; group = path.Dir(group) {
 			text, _ := fs.ReadFile(root, path.Join(folder, group, file))
 			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {

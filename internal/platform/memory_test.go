@@ -11,15 +11,31 @@ func TestMemoryLimit(t *testing.T) {
 		files map[string]string
 		want  int64
 	}{
-		"not Linux":              {nil, math.MaxInt64},
-		"a container, version 2": {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "134217728\n"}, 128 << 20},
-		"a unit below a slice with less": {map[string]string{"proc/self/cgroup": "0::/a.slice/b.service\n", "sys/fs/cgroup/a.slice/memory.max": "1000\n",
-			"sys/fs/cgroup/a.slice/b.service/memory.max": "2000\n"}, 1000},
-		"no limit, version 2": {map[string]string{"proc/self/cgroup": "0::/a\n", "sys/fs/cgroup/a/memory.max": "max\n"}, math.MaxInt64},
-		"a container, version 1": {map[string]string{"proc/self/cgroup": "5:cpu,cpuacct:/docker/1f\n4:memory:/docker/1f\n0::/docker/1f\n",
-			"sys/fs/cgroup/memory/memory.limit_in_bytes": "134217728\n"}, 128 << 20},
-		"no limit, version 1":                 {map[string]string{"proc/self/cgroup": "4:memory:/\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n"}, math.MaxInt64},
-		"a container in the host's namespace": {map[string]string{"proc/self/cgroup": "0::/../../x\n", "sys/fs/cgroup/memory.max": "5\n"}, 5},
+		"not Linux": {nil, math.MaxInt64},
+		"a container, version 2": {map[string]string{
+			"proc/self/cgroup":         "0::/\n",
+			"sys/fs/cgroup/memory.max": "134217728\n",
+		}, 128 << 20},
+		"a unit below a slice with less": {map[string]string{
+			"proc/self/cgroup":                           "0::/a.slice/b.service\n",
+			"sys/fs/cgroup/a.slice/memory.max":           "1000\n",
+			"sys/fs/cgroup/a.slice/b.service/memory.max": "2000\n",
+		}, 1000},
+		"no limit, version 2": {map[string]string{
+			"proc/self/cgroup":           "0::/a\n",
+			"sys/fs/cgroup/a/memory.max": "max\n",
+		}, math.MaxInt64},
+		"a container, version 1": {
+			map[string]string{"proc/self/cgroup": "5:cpu,cpuacct:/docker/1f\n4:memory:/docker/1f\n0::/docker/1f\n",
+				"sys/fs/cgroup/memory/memory.limit_in_bytes": "134217728\n"}, 128 << 20},
+		"no limit, version 1": {map[string]string{
+			"proc/self/cgroup":                           "4:memory:/\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+		}, math.MaxInt64},
+		"a container in the host's namespace": {map[string]string{
+			"proc/self/cgroup":         "0::/../../x\n",
+			"sys/fs/cgroup/memory.max": "5\n",
+		}, 5},
 	} {
 		root := fstest.MapFS{}
 		for file, text := range c.files {

@@ -14,7 +14,8 @@ func Lacks(goos string) string {
 	case "freebsd":
 		return noAcknowledgements + "; /metrics needs a mounted linprocfs for the figures of the process"
 	case "windows":
-		return noAcknowledgements + "; new files get the rights of their folder, so deny other users the data path; to run as a service it needs a wrapper, such as WinSW"
+		return noAcknowledgements +
+			"; new files get the rights of their folder, so deny other users the data path; to run as a service it needs a wrapper, such as WinSW"
 	default:
 		return noAcknowledgements
 	}

@@ -92,7 +92,8 @@ func TestConnectionErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(server.(*net.TCPConn).SetLinger(0), server.Close(), l.Close()); err != nil { // SetLinger makes Close cut it off
+	// SetLinger makes Close cut it off
+	if err := errors.Join(server.(*net.TCPConn).SetLinger(0), server.Close(), l.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := client.Read(make([]byte, 1)); !IsReset(err) || IsRefused(err) {

@@ -42,8 +42,9 @@ func OpenFiles() (uint64, error) {
 	return uint64(r.Cur), err
 }
 
-// FilesInUse returns about how many files this process has open, and how many it may open. A new file gets the smallest free
-// number, which is the number of open files unless some were closed before others.
+// FilesInUse returns about how many files this process has open, and how many it may open. A new
+// file gets the smallest free number, which is the number of open files unless some were closed
+// before others.
 func FilesInUse() (open, most uint64) {
 	most, err := OpenFiles()
 	if err != nil {

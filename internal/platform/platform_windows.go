@@ -21,8 +21,9 @@ func Lock(f *os.File) error {
 // renamePatience is how long Rename waits until other programs have closed the file that it replaces.
 const renamePatience = 5 * time.Second
 
-// Rename renames a file, and replaces another one of that name. That is durable when it returns. Windows refuses to replace a file that
-// is open, and virus scanners open files for a moment, so Rename tries again for renamePatience.
+// Rename renames a file, and replaces another one of that name. That is durable when it returns.
+// Windows refuses to replace a file that is open, and virus scanners open files for a moment, so
+// Rename tries again for renamePatience.
 func Rename(from, to string) error {
 	old, oldErr := windows.UTF16PtrFromString(from)
 	name, nameErr := windows.UTF16PtrFromString(to)
@@ -42,7 +43,8 @@ func IsInUse(err error) bool {
 	return errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_SHARING_VIOLATION)
 }
 
-// Sync makes a file durable. It does nothing for a folder, because Windows refuses that, and NTFS keeps a journal of the names.
+// Sync makes a file durable. It does nothing for a folder, because Windows refuses that, and NTFS
+// keeps a journal of the names.
 func Sync(f *os.File) error {
 	if info, err := f.Stat(); err != nil || info.IsDir() {
 		return err
@@ -74,7 +76,8 @@ func FullErrors() []error {
 
 // AccessErrors returns the errors of reads that say nothing about the data, because it could not be reached.
 func AccessErrors() []error {
-	return []error{windows.ERROR_ACCESS_DENIED, windows.ERROR_SHARING_VIOLATION, windows.ERROR_LOCK_VIOLATION, windows.ERROR_NOT_READY,
+	return []error{windows.ERROR_ACCESS_DENIED, windows.ERROR_SHARING_VIOLATION,
+		windows.ERROR_LOCK_VIOLATION, windows.ERROR_NOT_READY,
 		windows.ERROR_IO_DEVICE, windows.ERROR_TOO_MANY_OPEN_FILES, windows.ERROR_NOT_ENOUGH_MEMORY}
 }
 

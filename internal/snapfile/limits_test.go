@@ -38,7 +38,8 @@ func TestLengthOfAChunk(t *testing.T) {
 		{"less than there is", chunk(1, "xx") + chunk(0, ""), ErrDamaged},
 		{"nothing at all", "", ErrDamaged},
 	} {
-		if _, _, err := readBytes(seal(`{"format":1}`, c.chunks)); !errors.Is(err, c.want) || c.want == nil && err != nil {
+		if _, _, err := readBytes(seal(`{"format":1}`, c.chunks)); !errors.Is(err, c.want) ||
+			c.want == nil && err != nil {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
 	}
@@ -46,7 +47,12 @@ func TestLengthOfAChunk(t *testing.T) {
 
 func TestLengthOfTheHeader(t *testing.T) {
 	header := `{"format":1}`
-	for length, want := range map[int]error{maxHeader - 1: nil, maxHeader: nil, maxHeader + 1: ErrDamaged, 1 << 20: ErrDamaged} {
+	for length, want := range map[int]error{
+		maxHeader - 1: nil,
+		maxHeader:     nil,
+		maxHeader + 1: ErrDamaged,
+		1 << 20:       ErrDamaged,
+	} {
 		file := seal(header+strings.Repeat(" ", length-len(header)), chunk(0, ""))
 		if _, _, err := readBytes(file); !errors.Is(err, want) || want == nil && err != nil {
 			t.Errorf("read a header of %d: %v, want %v", length, err, want)

@@ -14,9 +14,18 @@ import (
 )
 
 func sample() Header {
-	return Header{ClusterID: "c1", Index: 42, Fingerprint: strings.Repeat("0f", 16),
-		TakenAt: time.Date(2024, 2, 29, 23, 59, 58, 999, time.FixedZone("", 3600)), TakenBy: "r1", Version: "0.1.0",
-		Topics: 1, Channels: 2, Producers: 3, Sessions: 4}
+	return Header{
+		ClusterID:   "c1",
+		Index:       42,
+		Fingerprint: strings.Repeat("0f", 16),
+		TakenAt:     time.Date(2024, 2, 29, 23, 59, 58, 999, time.FixedZone("", 3600)),
+		TakenBy:     "r1",
+		Version:     "0.1.0",
+		Topics:      1,
+		Channels:    2,
+		Producers:   3,
+		Sessions:    4,
+	}
 }
 
 // write returns a file whose body was written in pieces.

@@ -63,7 +63,8 @@ func (c *Canvas) Graph(x, y, width, height float64, g Graph) {
 			switch {
 			case math.IsNaN(p[1]):
 				command = "M"
-			case i > 0 && i < len(points)-1 && points[i-1][1] == p[1] && points[i+1][1] == p[1]: // the line is the same without it
+				// the line is the same without it
+			case i > 0 && i < len(points)-1 && points[i-1][1] == p[1] && points[i+1][1] == p[1]:
 			default:
 				steps = append(steps, command, atX(p[0]), atY(p[1]))
 				command = "L"
@@ -105,7 +106,8 @@ func niceStep(length, parts float64, binary bool) float64 {
 
 func colour(i int) string { return "c" + strconv.Itoa(i%colours) }
 
-// Legend writes the names of curves in lines of at most that width, the last one just above bottom. It returns their height.
+// Legend writes the names of curves in lines of at most that width, the last one just above bottom.
+// It returns their height.
 func (c *Canvas) Legend(x, bottom, width float64, curves []Curve) float64 {
 	const line, letter, key, between = 16.0, 5.9, 14.0, 10.0
 	type place struct{ x, line float64 }

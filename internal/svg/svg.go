@@ -29,7 +29,8 @@ text{fill:#f0f6fc}.card{fill:#0d1117;stroke:#3d444d}.soft{fill:#9198a1}
 }
 `
 
-// Canvas is a picture in the making. Positions are in pixels from its upper left corner, and class holds names from style.
+// Canvas is a picture in the making. Positions are in pixels from its upper left corner, and class
+// holds names from style.
 type Canvas struct {
 	width, height float64
 	title         string // for readers who cannot see the picture
@@ -44,12 +45,14 @@ func New(width, height float64, title string) *Canvas {
 
 // Box draws a rectangle with round corners.
 func (c *Canvas) Box(x, y, width, height float64, class string) {
-	c.add(`<rect x="%s" y="%s" width="%s" height="%s" rx="5" class="%s"/>`, number(x), number(y), number(width), number(height), class)
+	c.add(`<rect x="%s" y="%s" width="%s" height="%s" rx="5" class="%s"/>`,
+		number(x), number(y), number(width), number(height), class)
 }
 
 // Bar draws a rectangle with sharp corners.
 func (c *Canvas) Bar(x, y, width, height float64, class string) {
-	c.add(`<rect x="%s" y="%s" width="%s" height="%s" class="%s"/>`, number(x), number(y), number(width), number(height), class)
+	c.add(`<rect x="%s" y="%s" width="%s" height="%s" class="%s"/>`,
+		number(x), number(y), number(width), number(height), class)
 }
 
 // Text writes a line. y is its base line.
@@ -78,7 +81,8 @@ func (c *Canvas) add(format string, args ...any) {
 // String returns the SVG document.
 func (c *Canvas) String() string {
 	w, h := number(c.width), number(c.height)
-	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%s" height="%s" viewBox="0 0 %[1]s %[2]s" role="img">
+	return fmt.Sprintf(
+		`<svg xmlns="http://www.w3.org/2000/svg" width="%s" height="%s" viewBox="0 0 %[1]s %[2]s" role="img">
 <title>%s</title>
 <style>%s</style>
 <defs><marker id="head" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" markerUnits="userSpaceOnUse" orient="auto"><path class="head" d="M0 0L8 4L0 8z"/></marker></defs>

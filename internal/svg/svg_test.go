@@ -44,7 +44,8 @@ func TestEachColourHasADarkOne(t *testing.T) {
 		t.Fatalf("only %d colours found", len(rules))
 	}
 	for _, r := range rules {
-		if strings.Contains(r[0], "url(#") || slices.Contains([]string{".terminal", ".terminal-soft", ".light", ".code", ".typed"}, r[1]) {
+		if strings.Contains(r[0], "url(#") ||
+			slices.Contains([]string{".terminal", ".terminal-soft", ".light", ".code", ".typed"}, r[1]) {
 			continue
 		}
 		if !strings.Contains(dark, r[1]+"{") {
@@ -56,11 +57,16 @@ func TestEachColourHasADarkOne(t *testing.T) {
 func TestGraph(t *testing.T) {
 	c := New(200, 130, "")
 	gap := math.NaN()
-	c.Graph(0, 0, 152, 124, Graph{Minutes: 10, Marks: []float64{1}, Unit: quantity.Number,
-		Curves: []Curve{{"a", [][2]float64{{0, 0}, {2, 3}, {3, gap}, {4, 4}, {5, 4}, {6, 4}, {7, gap}}}}})
+	c.Graph(0, 0, 152, 124, Graph{
+		Minutes: 10,
+		Marks:   []float64{1},
+		Unit:    quantity.Number,
+		Curves:  []Curve{{"a", [][2]float64{{0, 0}, {2, 3}, {3, gap}, {4, 4}, {5, 4}, {6, 4}, {7, gap}}}},
+	})
 	got := c.String()
 	// A minute has 10 pixels, and a value of 1 has 25.
-	for _, want := range []string{`"curve c0" d="M 52 106 L 72 31 M 92 6 L 112 6"`, `"mark" d="M 62 6 V 106"`, ">4</text>", ">0 min</text>"} {
+	for _, want := range []string{`"curve c0" d="M 52 106 L 72 31 M 92 6 L 112 6"`,
+		`"mark" d="M 62 6 V 106"`, ">4</text>", ">0 min</text>"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %s in\n%s", want, got)
 		}
@@ -72,7 +78,8 @@ func TestNiceStep(t *testing.T) {
 		length, parts float64
 		binary        bool
 		want          float64
-	}{{0, 4, false, 1}, {10, 4, false, 5}, {0.7, 4, false, 0.2}, {39, 4, false, 10}, {97, 1, false, 100}, {5000, 4, true, 2048}} {
+	}{{0, 4, false, 1}, {10, 4, false, 5}, {0.7, 4, false, 0.2}, {39, 4, false, 10},
+		{97, 1, false, 100}, {5000, 4, true, 2048}} {
 		if got := niceStep(c.length, c.parts, c.binary); math.Abs(got-c.want) > 1e-9 {
 			t.Errorf("%+v: %v", c, got)
 		}

@@ -20,8 +20,8 @@ func String(app string) string {
 	return app + " v" + built(info) + " (built w/" + runtime.Version() + ")"
 }
 
-// built returns the version that `go install …@version` has built, which may be one between two releases. It returns Binary for
-// programs that were built from a checkout.
+// built returns the version that `go install …@version` has built, which may be one between two
+// releases. It returns Binary for programs that were built from a checkout.
 func built(info *debug.BuildInfo) string {
 	if info == nil || info.Main.Version == "" || info.Main.Version == "(devel)" || info.Main.Sum == "" {
 		return Binary

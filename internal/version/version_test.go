@@ -22,13 +22,16 @@ func TestBinaryIsSemver(t *testing.T) {
 
 func TestInstalledVersion(t *testing.T) {
 	for want, main := range map[string]debug.Module{
-		"1.2.3": {Version: "v1.2.3", Sum: "h1:x"}, Binary: {Version: "(devel)"}, "0.3.1-0.20260102030405-abcdefabcdef": {Version: "v0.3.1-0.20260102030405-abcdefabcdef", Sum: "h1:x"},
+		"1.2.3":                               {Version: "v1.2.3", Sum: "h1:x"},
+		Binary:                                {Version: "(devel)"},
+		"0.3.1-0.20260102030405-abcdefabcdef": {Version: "v0.3.1-0.20260102030405-abcdefabcdef", Sum: "h1:x"},
 	} {
 		if got := built(&debug.BuildInfo{Main: main}); got != want {
 			t.Errorf("%+v is built as %s, want %s", main, got, want)
 		}
 	}
-	if got := built(&debug.BuildInfo{Main: debug.Module{Version: "v9.9.9"}}); got != Binary || built(nil) != Binary { // git describes a checkout
+	// git describes a checkout
+	if got := built(&debug.BuildInfo{Main: debug.Module{Version: "v9.9.9"}}); got != Binary || built(nil) != Binary {
 		t.Errorf("a checkout is built as %s", got)
 	}
 }

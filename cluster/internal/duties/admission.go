@@ -127,7 +127,11 @@ func (l *Leader) refusal(m gossip.Member) string {
 	if why := tooOld(m.Format, l.view.Registry.Head().Format(), m.Version); why != "" {
 		return why
 	}
-	said := peers.Hello{Replica: peers.Replica{Name: m.Name}, Starts: storage.Starts{Count: m.Start, Nonces: []uint32{m.Nonce}}, Last: math.MaxUint64}
+	said := peers.Hello{
+		Replica: peers.Replica{Name: m.Name},
+		Starts:  storage.Starts{Count: m.Start, Nonces: []uint32{m.Nonce}},
+		Last:    math.MaxUint64,
+	}
 	known, v := l.view.Port.Book.Judge(m.ID, said)
 	return v.Explain(known, said)
 }

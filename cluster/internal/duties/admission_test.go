@@ -38,8 +38,14 @@ func TestStillLeaves(t *testing.T) {
 		left        bool
 		incarnation uint64
 		want        bool
-	}{"gossip does not know it": {false, 3, true}, "gossip knows it": {true, 3, false}, "started again": {false, 4, false}} {
-		if got := stillLeaves(gossip.Member{Meta: gossip.Meta{Left: c.left, Incarnation: c.incarnation}}, 3); got != c.want {
+	}{
+		"gossip does not know it": {false, 3, true},
+		"gossip knows it":         {true, 3, false},
+		"started again":           {false, 4, false},
+	} {
+		if got := stillLeaves(gossip.Member{
+			Meta: gossip.Meta{Left: c.left, Incarnation: c.incarnation},
+		}, 3); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -58,7 +64,8 @@ func TestAfterProbe(t *testing.T) {
 		"silent":                       {false, peers.Unreachable, false, true},
 		"seems alive, does not answer": {false, peers.Alive, false, true},
 	} {
-		if add, waits := afterProbe(c.answered, c.state); add != c.add || (waits.Delayed != "") != c.delayed || waits.refused != "" {
+		if add, waits := afterProbe(c.answered, c.state); add != c.add || (waits.Delayed != "") != c.delayed ||
+			waits.refused != "" {
 			t.Errorf("%s: added %v, %+v", name, add, waits)
 		}
 	}
@@ -68,7 +75,8 @@ func TestTooOld(t *testing.T) {
 	for _, c := range []struct {
 		format, inForce uint64
 		want            string
-	}{{1, 0, ""}, {1, 1, ""}, {1, 2, "(0.9) knows log entries up to format 1, and format 2 is in force"}, {0, 0, "upgrade it to 0.2.0 first"}} {
+	}{{1, 0, ""}, {1, 1, ""}, {1, 2, "(0.9) knows log entries up to format 1, and format 2 is in force"},
+		{0, 0, "upgrade it to 0.2.0 first"}} {
 		if got := tooOld(c.format, c.inForce, "0.9"); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("format %d, %d in force: %q", c.format, c.inForce, got)
 		}
@@ -87,7 +95,8 @@ func TestRemoval(t *testing.T) {
 		"a reader that is alive": {removal{keeps: "is alive", voters: 1}, "is alive"},
 	} {
 		err := c.removal.check()
-		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), c.want)) {
+		if (err == nil) != (c.want == "") ||
+			err != nil && (!errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -98,9 +107,15 @@ func TestCheckTarget(t *testing.T) {
 		name string
 		in   bool
 		want string // "" for no error
-	}{"by id": {"", true, ""}, "both": {"r1", true, ""}, "another name": {"r2", true, "is called r1, not r2"}, "no server": {"r1", false, "has the id a"}} {
+	}{
+		"by id":        {"", true, ""},
+		"both":         {"r1", true, ""},
+		"another name": {"r2", true, "is called r1, not r2"},
+		"no server":    {"r1", false, "has the id a"},
+	} {
 		err := checkTarget(c.name, "a", c.in, "r1")
-		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, api.ErrNoSuchReplica) || !strings.Contains(err.Error(), c.want)) {
+		if (err == nil) != (c.want == "") ||
+			err != nil && (!errors.Is(err, api.ErrNoSuchReplica) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}

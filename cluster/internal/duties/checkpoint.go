@@ -12,12 +12,13 @@ import (
 // longer than that, so that it can compare them.
 const checkpointEvery = 1024
 
-// idleCheckpoint is how long the log may go without an entry. The checkpoint that ends that time is a write on every replica, so
-// that a disk that has become slow is known before it matters, and one that has recovered too.
+// idleCheckpoint is how long the log may go without an entry. The checkpoint that ends that time is
+// a write on every replica, so that a disk that has become slow is known before it matters, and one
+// that has recovered too.
 const idleCheckpoint = 30 * time.Second
 
-// checkpoints commits the registry's fingerprint every checkpointEvery entries, and every idleCheckpoint without an entry, until
-// the context ends.
+// checkpoints commits the registry's fingerprint every checkpointEvery entries, and every
+// idleCheckpoint without an entry, until the context ends.
 func (l *Leader) checkpoints(ctx context.Context) {
 	newest := l.view.Registry.Head().Index()
 	clock := checkpointClock{last: newest, newest: newest} // establish has just committed one
@@ -35,7 +36,8 @@ type checkpointClock struct {
 	idle   time.Duration // since newest has changed
 }
 
-// due reports whether a checkpoint is due at the given index, a time after the last call. If so, that index becomes the last one.
+// due reports whether a checkpoint is due at the given index, a time after the last call. If so,
+// that index becomes the last one.
 func (c *checkpointClock) due(index uint64, step time.Duration) bool {
 	if c.idle += step; index != c.newest {
 		c.newest, c.idle = index, 0

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A checkpoint is due after a number of new entries, or after some time without any. It is an entry itself, but does not cause the
-// next one.
+// A checkpoint is due after a number of new entries, or after some time without any. It is an entry
+// itself, but does not cause the next one.
 func TestCheckpointIsDue(t *testing.T) {
 	var clock checkpointClock
 	for _, c := range []struct {
@@ -15,9 +15,11 @@ func TestCheckpointIsDue(t *testing.T) {
 		want  bool
 	}{
 		{0, 0, false}, {checkpointEvery - 1, 0, false}, {checkpointEvery + 5, 0, true}, {checkpointEvery + 6, 0, false},
-		{2*checkpointEvery + 4, 0, false}, {2*checkpointEvery + 5, 0, true}, {9 * checkpointEvery, 0, true}, {9*checkpointEvery + 1, time.Hour, false},
+		{2*checkpointEvery + 4, 0, false}, {2*checkpointEvery + 5, 0, true}, {9 * checkpointEvery, 0, true},
+		{9*checkpointEvery + 1, time.Hour, false},
 		{9*checkpointEvery + 1, idleCheckpoint - 1, false}, {9*checkpointEvery + 2, 1, false},
-		{9*checkpointEvery + 2, idleCheckpoint, true}, {9*checkpointEvery + 3, 1, false}, {9*checkpointEvery + 3, idleCheckpoint, true},
+		{9*checkpointEvery + 2, idleCheckpoint, true}, {9*checkpointEvery + 3, 1, false},
+		{9*checkpointEvery + 3, idleCheckpoint, true},
 	} {
 		if got := clock.due(c.index, c.step); got != c.want {
 			t.Errorf("at index %d after %s: %v", c.index, c.step, got)

@@ -43,11 +43,12 @@ func (l *Leader) Propose(entry []byte) func(context.Context) error {
 	return l.apply(entry)
 }
 
-// ProposeFor proposes a batch of another replica. It refuses an incarnation that the replica cannot have, because that would
-// lock the replica out for ever.
+// ProposeFor proposes a batch of another replica. It refuses an incarnation that the replica cannot
+// have, because that would lock the replica out for ever.
 func (l *Leader) ProposeFor(h fsm.Header, entry []byte) func(context.Context) error {
 	if known, _ := l.view.Registry.Head().Replica(h.Replica); !storage.CanFollow(known.Incarnation, h.Incarnation) {
-		return wire.Failed(fmt.Errorf("%w: incarnation %d cannot follow %d", wire.ErrRefused, h.Incarnation, known.Incarnation))
+		return wire.Failed(fmt.Errorf("%w: incarnation %d cannot follow %d",
+			wire.ErrRefused, h.Incarnation, known.Incarnation))
 	}
 	return l.Propose(entry)
 }
@@ -84,7 +85,8 @@ func (l *Leader) ProposeCommands(changes ...fsm.Change) bool {
 		err := l.Propose(fsm.EncodeCommands(changes[:n]...))(ctx)
 		cancel()
 		if err != nil {
-			l.view.Log.Warn("commands of the leader were not committed, and are tried again", "commands", len(changes), "error", err)
+			l.view.Log.Warn("commands of the leader were not committed, and are tried again",
+				"commands", len(changes), "error", err)
 			return false
 		}
 		changes = changes[n:]
@@ -96,7 +98,8 @@ func (l *Leader) ProposeCommands(changes ...fsm.Change) bool {
 func commandsThatFit(changes []fsm.Change) int {
 	size := 0
 	for i, c := range changes {
-		if size += len(fsm.AppendChange(nil, &c)); i > 0 && (size > journal.MaxBatchBytes || i >= journal.MaxBatchChanges) {
+		if size += len(fsm.AppendChange(nil, &c)); i > 0 &&
+			(size > journal.MaxBatchBytes || i >= journal.MaxBatchChanges) {
 			return i
 		}
 	}
@@ -106,5 +109,6 @@ func commandsThatFit(changes []fsm.Change) int {
 // RefusedEntry is the state machine's response to an entry that the registry refused as a whole.
 type RefusedEntry struct{ Err error }
 
-// EnqueueWait is how long Propose waits for Raft's main loop to accept an entry. That loop may be writing to a slow disk.
+// EnqueueWait is how long Propose waits for Raft's main loop to accept an entry. That loop may be
+// writing to a slow disk.
 const EnqueueWait = 3 * time.Second

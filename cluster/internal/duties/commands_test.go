@@ -38,7 +38,9 @@ func TestCheckFormat(t *testing.T) {
 func TestCommandsThatFit(t *testing.T) {
 	small := fsm.CreateTopic("topic")
 	large := fsm.OpenReplica(strings.Repeat("x", journal.MaxBatchBytes))
-	fits := fsm.OpenReplica(strings.Repeat("x", journal.MaxBatchBytes-2*len(fsm.AppendChange(nil, &small))-len(fsm.AppendChange(nil, &large))+journal.MaxBatchBytes))
+	fits := fsm.OpenReplica(strings.Repeat("x",
+		journal.MaxBatchBytes-2*len(fsm.AppendChange(nil, &small))-len(fsm.AppendChange(nil, &large))+
+			journal.MaxBatchBytes))
 	many := func(n int) []fsm.Change {
 		all := make([]fsm.Change, n)
 		for i := range all {
@@ -64,7 +66,8 @@ func TestCommandsThatFit(t *testing.T) {
 	}
 }
 
-// unresolved is a future that has no outcome before end is closed. hashicorp/raft leaves such futures behind when it stops.
+// unresolved is a future that has no outcome before end is closed. hashicorp/raft leaves such
+// futures behind when it stops.
 type unresolved struct {
 	raft.ApplyFuture
 	end <-chan struct{}

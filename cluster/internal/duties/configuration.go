@@ -38,7 +38,9 @@ func awaitCommit(change raft.IndexFuture) error {
 
 // removeServer removes a server from Raft's configuration, unless check returns an error.
 func (l *Leader) removeServer(id string, check func() error) error {
-	return l.reconfigure(check, func() raft.IndexFuture { return l.view.Raft.RemoveServer(raft.ServerID(id), 0, configWait) })
+	return l.reconfigure(check, func() raft.IndexFuture {
+		return l.view.Raft.RemoveServer(raft.ServerID(id), 0, configWait)
+	})
 }
 
 // removeLocked removes a server as one step of a larger change. The caller holds l.reconfiguring.
@@ -67,9 +69,15 @@ func checkNonvoter(servers map[string]raft.Server, id string) error {
 	return nil
 }
 
-// AddVoter implements autopilot.Raft. It promotes a non-voter if it answers, and a majority of all voters does with it. For
-// any other id it does nothing, because autopilot asks again for a replica that it has just promoted.
-func (p pilotRaft) AddVoter(id raft.ServerID, address raft.ServerAddress, _ uint64, timeout time.Duration) raft.IndexFuture {
+// AddVoter implements autopilot.Raft. It promotes a non-voter if it answers, and a majority of all
+// voters does with it. For any other id it does nothing, because autopilot asks again for a replica
+// that it has just promoted.
+func (p pilotRaft) AddVoter(
+	id raft.ServerID,
+	address raft.ServerAddress,
+	_ uint64,
+	timeout time.Duration,
+) raft.IndexFuture {
 	err := p.leader.reconfigure(func() error {
 		if err := checkNonvoter(p.leader.view.Servers(), string(id)); err != nil {
 			return err

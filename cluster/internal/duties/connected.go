@@ -31,7 +31,12 @@ const (
 // most voters, and of several the one with the longest log. It has to reach more voters than the leader does, and to be
 // at most healthyLag entries behind last, the end of the leader's log. reached has the voters that the leader reaches,
 // and answers what they answered. ok is false if there is no such voter.
-func bestConnected(leader string, reached, voters []string, answers map[string]reachAnswer, last uint64) (best string, ok bool) {
+func bestConnected(
+	leader string,
+	reached, voters []string,
+	answers map[string]reachAnswer,
+	last uint64,
+) (best string, ok bool) {
 	most := countReached(leader, reached, voters)
 	var longest uint64
 	for _, id := range slices.Sorted(slices.Values(voters)) {
@@ -94,10 +99,11 @@ type placeClock struct {
 	wasSlow bool      // at that time this replica's disk was slow
 }
 
-// due reports whether to look now. slow says that this replica's disk is slow, and found that there was a choice the last time. silent is
-// after which time a voter counts as unreachable.
+// due reports whether to look now. slow says that this replica's disk is slow, and found that there
+// was a choice the last time. silent is after which time a voter counts as unreachable.
 //
-// With a slow disk the leader looks at once, to see whether there is a choice, and again, to see whether that stays the same.
+// With a slow disk the leader looks at once, to see whether there is a choice, and again, to see
+// whether that stays the same.
 func (c *placeClock) due(now time.Time, silent time.Duration, slow, found bool) bool {
 	soon := slow && (!c.wasSlow || found)
 	if !soon && now.Sub(c.looked) < silent/3 {
@@ -144,17 +150,22 @@ func (l *Leader) watchPlace(ctx context.Context) {
 	})
 }
 
-// standAside tells a voter to stand for election at once. A transfer of hashicorp/raft would wait for the main loop, which writes
-// to the slow disk. Raft allows an election at any time, and the voters compare logs. The vote requests depose this leader in any case.
+// standAside tells a voter to stand for election at once. A transfer of hashicorp/raft would wait
+// for the main loop, which writes to the slow disk. Raft allows an election at any time, and the
+// voters compare logs. The vote requests depose this leader in any case.
 //
-// It blocks until this replica is deposed, or the context ends. Meanwhile this replica answers no reads as the leader. Afterwards it
-// does, because the voter may have failed before it asked for votes.
+// It blocks until this replica is deposed, or the context ends. Meanwhile this replica answers no
+// reads as the leader. Afterwards it does, because the voter may have failed before it asked for
+// votes.
 func standAside(ctx context.Context, v *view.View, to string) error {
 	term := v.Term()
 	me := []byte(v.Data.ID) // also its address, see wire.Stream
-	request := raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: me, Addr: me}}
+	request := raft.TimeoutNowRequest{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: me, Addr: me},
+	}
 	defer term.Suspend()()
-	if err := v.Transport.TimeoutNow(raft.ServerID(to), raft.ServerAddress(to), &request, new(raft.TimeoutNowResponse)); err != nil {
+	if err := v.Transport.TimeoutNow(raft.ServerID(to), raft.ServerAddress(to), &request,
+		new(raft.TimeoutNowResponse)); err != nil {
 		return err
 	}
 	select {
@@ -166,16 +177,17 @@ func standAside(ctx context.Context, v *view.View, to string) error {
 
 // BetterPlaced returns the id of the voter that should lead instead of this replica, and why, or "".
 //
-// A voter that the leader does not reach cannot register its nsqds, although another voter may reach it. So the voter should
-// lead that reaches most voters. One that is down is reached by none, so it does not move leadership. Of voters that reach
-// equally many, a much quicker one should lead: see quickest.
+// A voter that the leader does not reach cannot register its nsqds, although another voter may
+// reach it. So the voter should lead that reaches most voters. One that is down is reached by none,
+// so it does not move leadership. Of voters that reach equally many, a much quicker one should
+// lead: see quickest.
 //
 // A voter with which the leader cannot exchange large packets counts as not reached, and then the
 // others must pass probes too.
 //
-// BetterPlaced asks the other voters only if one of them is not reached for the time silent, or if commits are
-// slow. A voter that answers a request instead counts as reached, because one that takes a snapshot answers no heartbeats.
-// BetterPlaced blocks for about a second at most.
+// BetterPlaced asks the other voters only if one of them is not reached for the time silent, or if
+// commits are slow. A voter that answers a request instead counts as reached, because one that
+// takes a snapshot answers no heartbeats. BetterPlaced blocks for about a second at most.
 func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Duration) (id, why string) {
 	others := l.view.OtherVoters()
 	var reached, unheard []string

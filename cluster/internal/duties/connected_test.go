@@ -16,20 +16,37 @@ func TestBestConnected(t *testing.T) {
 		answers         map[string]reachAnswer
 		want            string
 	}{
-		"b reaches c":                         {three, []string{"b"}, map[string]reachAnswer{"b": up("a", "c")}, "b"},
-		"c is down":                           {three, []string{"b"}, map[string]reachAnswer{"b": up("a")}, ""},
-		"b is too old to answer":              {three, []string{"b"}, nil, ""},
-		"b reaches c, but not the leader":     {three, []string{"b"}, map[string]reachAnswer{"b": up("c")}, ""},
-		"b is far behind":                     {three, []string{"b"}, map[string]reachAnswer{"b": {Reached: []string{"a", "c"}, LastIndex: last - healthyLag - 1}}, ""},
-		"b is a little behind":                {three, []string{"b"}, map[string]reachAnswer{"b": {Reached: []string{"a", "c"}, LastIndex: last - healthyLag}}, "b"},
-		"the leader does not reach b":         {three, []string{"c"}, map[string]reachAnswer{"b": up("a", "c"), "c": up("a")}, ""},
-		"others than voters do not count":     {three, []string{"b"}, map[string]reachAnswer{"b": up("a", "x", "y")}, ""},
-		"one that is named twice counts once": {three, []string{"b"}, map[string]reachAnswer{"b": up("a", "a", "b")}, ""},
-		"the most":                            {five, []string{"b", "c"}, map[string]reachAnswer{"b": up("a", "c", "d"), "c": up("a", "b", "d", "e")}, "c"},
-		"equal ones: by id":                   {five, []string{"b", "c"}, map[string]reachAnswer{"c": up("a", "b", "d"), "b": up("a", "c", "d")}, "b"},
-		"equal ones: the longer log first":    {five, []string{"b", "c"}, map[string]reachAnswer{"c": up("a", "b", "d"), "b": {Reached: []string{"a", "c", "d"}, LastIndex: last - 1}}, "c"},
-		"e is down, all reach all others":     {five, []string{"b", "c", "d"}, map[string]reachAnswer{"b": up("a", "c", "d"), "c": up("a", "b", "d"), "d": up("a", "b", "c")}, ""},
-		"another reaches as many, not more":   {five, []string{"b", "c", "d"}, map[string]reachAnswer{"b": up("a", "c", "e")}, ""},
+		"b reaches c":                     {three, []string{"b"}, map[string]reachAnswer{"b": up("a", "c")}, "b"},
+		"c is down":                       {three, []string{"b"}, map[string]reachAnswer{"b": up("a")}, ""},
+		"b is too old to answer":          {three, []string{"b"}, nil, ""},
+		"b reaches c, but not the leader": {three, []string{"b"}, map[string]reachAnswer{"b": up("c")}, ""},
+		"b is far behind": {three, []string{"b"}, map[string]reachAnswer{
+			"b": {Reached: []string{"a", "c"}, LastIndex: last - healthyLag - 1},
+		}, ""},
+		"b is a little behind": {three, []string{"b"}, map[string]reachAnswer{
+			"b": {Reached: []string{"a", "c"}, LastIndex: last - healthyLag},
+		}, "b"},
+		"the leader does not reach b": {three, []string{"c"},
+			map[string]reachAnswer{"b": up("a", "c"), "c": up("a")}, ""},
+		"others than voters do not count": {three, []string{"b"}, map[string]reachAnswer{"b": up("a", "x", "y")},
+			""},
+		"one that is named twice counts once": {three, []string{"b"}, map[string]reachAnswer{"b": up("a", "a", "b")},
+			""},
+		"the most": {five, []string{"b", "c"},
+			map[string]reachAnswer{"b": up("a", "c", "d"), "c": up("a", "b", "d", "e")}, "c"},
+		"equal ones: by id": {five, []string{"b", "c"},
+			map[string]reachAnswer{"c": up("a", "b", "d"), "b": up("a", "c", "d")}, "b"},
+		"equal ones: the longer log first": {five, []string{"b", "c"}, map[string]reachAnswer{
+			"c": up("a", "b", "d"),
+			"b": {Reached: []string{"a", "c", "d"}, LastIndex: last - 1},
+		}, "c"},
+		"e is down, all reach all others": {five, []string{"b", "c", "d"}, map[string]reachAnswer{
+			"b": up("a", "c", "d"),
+			"c": up("a", "b", "d"),
+			"d": up("a", "b", "c"),
+		}, ""},
+		"another reaches as many, not more": {five, []string{"b", "c", "d"},
+			map[string]reachAnswer{"b": up("a", "c", "e")}, ""},
 	} {
 		got, ok := bestConnected("a", c.reached, c.voters, c.answers, last)
 		if got != c.want || ok != (c.want != "") {
@@ -89,8 +106,10 @@ func TestPlaceClock(t *testing.T) {
 		want        bool
 	}{
 		{0, false, false, true}, {1, false, true, false}, {9, false, false, false}, {10, false, false, true},
-		{11, true, false, true}, {12, true, false, false}, {13, true, true, true}, // the disk becomes slow, and then there is a choice
-		{22, true, false, false}, {23, true, false, true}, {24, false, true, false}, {33, false, false, true}, {34, true, false, true},
+		// the disk becomes slow, and then there is a choice
+		{11, true, false, true}, {12, true, false, false}, {13, true, true, true},
+		{22, true, false, false}, {23, true, false, true}, {24, false, true, false},
+		{33, false, false, true}, {34, true, false, true},
 	} {
 		if got := clock.due(start.Add(c.at*time.Second), silent, c.slow, c.found); got != c.want {
 			t.Errorf("%d: at %d s: %v", i, c.at, got)

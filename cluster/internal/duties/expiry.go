@@ -111,7 +111,12 @@ func (l *Leader) WatchOrphans(ctx context.Context) error {
 	await.Tick(ctx, await.Period(l.cfg.ReplicaGrace), func(step time.Duration) {
 		term, state := l.view.Term(), l.view.Registry.State()
 		groups := state.Orphans()
-		watch.step(orphanTick{step: step, groups: groups, isolated: l.view.Isolated.Load(), returned: l.Returned.Take()}, term.HasLeader(), term.Led())
+		watch.step(orphanTick{
+			step:     step,
+			groups:   groups,
+			isolated: l.view.Isolated.Load(),
+			returned: l.Returned.Take(),
+		}, term.HasLeader(), term.Led())
 		if term.Own {
 			l.ProposeCommands(watch.ages.due(l.cfg.ReplicaGrace, state.Format(), groups)...)
 		}

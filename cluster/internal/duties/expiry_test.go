@@ -11,7 +11,8 @@ import (
 // Groups of orphans age on every replica, but those of format 0 only on the leader, in one term.
 func TestOrphanAges(t *testing.T) {
 	const s = time.Second
-	a, a2 := fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 7}, fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 9}
+	a, a2 := fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 7},
+		fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 9}
 	old, oldB := fsm.OrphanGroup{Replica: "a", Incarnation: 1}, fsm.OrphanGroup{Replica: "b", Incarnation: 3}
 	groups := func(g ...fsm.OrphanGroup) []fsm.OrphanGroup { return g }
 	all := groups(old, a, a2, oldB)
@@ -21,15 +22,36 @@ func TestOrphanAges(t *testing.T) {
 		tick   orphanTick
 		want   orphanAges
 	}{
-		"not seen before":             {nil, orphanTick{step: time.Hour, groups: all, hasLeader: true, isLeader: true}, orphanAges{a: 0, a2: 0, old: 0, oldB: 0}},
-		"a leader":                    {was, orphanTick{step: s, groups: all, hasLeader: true, isLeader: true}, orphanAges{a: 6 * s, a2: 4 * s, old: 6 * s, oldB: 4 * s}},
-		"a follower, or a new leader": {was, orphanTick{step: s, groups: all, hasLeader: true}, orphanAges{a: 6 * s, a2: 4 * s, old: 0, oldB: 0}},
-		"no leader for a moment":      {was, orphanTick{step: s, groups: all}, orphanAges{a: 5 * s, a2: 3 * s, old: 0, oldB: 0}},
-		"no leader for long":          {was, orphanTick{step: s, groups: all, isolated: true}, orphanAges{a: 0, a2: 0, old: 0, oldB: 0}},
-		"a replica came back":         {was, orphanTick{step: s, groups: all, hasLeader: true, isLeader: true, returned: map[string]bool{"a": true}}, orphanAges{a: 6 * s, a2: 4 * s, old: 0, oldB: 4 * s}},
-		"a group has gone":            {was, orphanTick{step: s, groups: groups(a2), hasLeader: true, isLeader: true}, orphanAges{a2: 4 * s}},
-		"a group comes again":         {orphanAges{a2: 4 * s}, orphanTick{step: s, groups: groups(a, a2), hasLeader: true}, orphanAges{a: 0, a2: 5 * s}},
-		"none":                        {was, orphanTick{step: s, hasLeader: true, isLeader: true}, orphanAges{}},
+		"not seen before": {nil, orphanTick{
+			step:      time.Hour,
+			groups:    all,
+			hasLeader: true,
+			isLeader:  true,
+		}, orphanAges{a: 0, a2: 0, old: 0, oldB: 0}},
+		"a leader": {was, orphanTick{step: s, groups: all, hasLeader: true, isLeader: true},
+			orphanAges{a: 6 * s, a2: 4 * s, old: 6 * s, oldB: 4 * s}},
+		"a follower, or a new leader": {was, orphanTick{step: s, groups: all, hasLeader: true},
+			orphanAges{a: 6 * s, a2: 4 * s, old: 0, oldB: 0}},
+		"no leader for a moment": {was, orphanTick{step: s, groups: all},
+			orphanAges{a: 5 * s, a2: 3 * s, old: 0, oldB: 0}},
+		"no leader for long": {was, orphanTick{step: s, groups: all, isolated: true},
+			orphanAges{a: 0, a2: 0, old: 0, oldB: 0}},
+		"a replica came back": {was, orphanTick{
+			step:      s,
+			groups:    all,
+			hasLeader: true,
+			isLeader:  true,
+			returned:  map[string]bool{"a": true},
+		}, orphanAges{a: 6 * s, a2: 4 * s, old: 0, oldB: 4 * s}},
+		"a group has gone": {was, orphanTick{
+			step:      s,
+			groups:    groups(a2),
+			hasLeader: true,
+			isLeader:  true,
+		}, orphanAges{a2: 4 * s}},
+		"a group comes again": {orphanAges{a2: 4 * s},
+			orphanTick{step: s, groups: groups(a, a2), hasLeader: true}, orphanAges{a: 0, a2: 5 * s}},
+		"none": {was, orphanTick{step: s, hasLeader: true, isLeader: true}, orphanAges{}},
 	} {
 		if got := tc.before.older(tc.tick); fmt.Sprint(got) != fmt.Sprint(tc.want) {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)
@@ -39,7 +61,8 @@ func TestOrphanAges(t *testing.T) {
 
 func TestDueOrphans(t *testing.T) {
 	const grace = 10 * time.Second
-	a, a2, b := fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 7}, fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 9}, fsm.OrphanGroup{Replica: "b", Incarnation: 7}
+	a, a2, b := fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 7},
+		fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 9}, fsm.OrphanGroup{Replica: "b", Incarnation: 7}
 	seen := orphanAges{a: grace, a2: grace - 1, b: 2 * grace}
 	for name, tc := range map[string]struct {
 		format uint64

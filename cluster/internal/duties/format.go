@@ -80,7 +80,8 @@ func (l *Leader) raise(ctx context.Context, format uint64) {
 	ctx, cancel := context.WithTimeout(ctx, journal.MaxCommitWait)
 	defer cancel()
 	if err := l.apply(fsm.EncodeCommands(fsm.RaiseFormat(format)))(ctx); err != nil {
-		l.view.Log.Warn("the format of log entries was not raised, and will be tried again", "format", format, "error", err)
+		l.view.Log.Warn("the format of log entries was not raised, and will be tried again",
+			"format", format, "error", err)
 		return
 	}
 	l.view.Log.Info("raised the format of log entries, because every replica knows it", "format", format)
@@ -90,9 +91,11 @@ func (l *Leader) raise(ctx context.Context, format uint64) {
 func tooOld(format, inForce uint64, version string) string {
 	switch {
 	case format == 0: // release 0.1.0
-		return fmt.Sprintf("its version (%s) cannot be part of a cluster with this one: upgrade it to 0.2.0 first", version)
+		return fmt.Sprintf("its version (%s) cannot be part of a cluster with this one: upgrade it to 0.2.0 first",
+			version)
 	case format >= inForce:
 		return ""
 	}
-	return fmt.Sprintf("its version (%s) knows log entries up to format %d, and format %d is in force here: upgrade it", version, format, inForce)
+	return fmt.Sprintf("its version (%s) knows log entries up to format %d, and format %d is in force here: upgrade it",
+		version, format, inForce)
 }

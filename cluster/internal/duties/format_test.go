@@ -8,7 +8,8 @@ import (
 )
 
 func TestFormatToRaise(t *testing.T) {
-	knows, old, silent := serverFormat{format: KnownFormat, current: true}, serverFormat{format: 0, current: true}, serverFormat{format: KnownFormat, current: false}
+	knows, old, silent := serverFormat{format: KnownFormat, current: true},
+		serverFormat{format: 0, current: true}, serverFormat{format: KnownFormat, current: false}
 	for name, c := range map[string]struct {
 		inForce uint64
 		servers []serverFormat

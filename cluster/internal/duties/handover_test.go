@@ -28,23 +28,45 @@ func TestTransfer(t *testing.T) {
 		leads  string
 		err    string
 	}{
-		"to one":             {to: "y", leads: "y"},
-		"to the best":        {before: func(_ *testing.T, l *leading) { l.others["y"].stats.WriteMS = storage.SlowWrite.Milliseconds() }, leads: "z"},
-		"to the leader":      {to: "me", leads: "me"},
-		"to nobody known":    {to: "?", leads: "me", err: "no replica of this cluster is called ?"},
-		"to a non-voter":     {to: "new", before: func(t *testing.T, l *leading) { l.newcomer(t, "new"); l.addNonvoter(t, "new") }, leads: "me", err: "does not vote"},
-		"to one that is off": {to: "y", before: func(_ *testing.T, l *leading) { l.cuts("y") }, leads: "me", err: "replica y does not answer"},
-		"to one far behind": {to: "y", before: func(t *testing.T, l *leading) {
-			l.others["y"].Disconnect(l.raft)
-			for range healthyLag + 1 {
-				l.view.Raft.Apply([]byte("entry"), time.Minute)
-			}
-			l.settle(t)
-		}, leads: "me", err: "entries behind"},
-		"while all are off": {before: func(_ *testing.T, l *leading) {
-			delete(l.others, "y")
-			delete(l.others, "z")
-		}, leads: "me", err: "no other replica that votes answers"},
+		"to one": {to: "y", leads: "y"},
+		"to the best": {
+			before: func(_ *testing.T, l *leading) { l.others["y"].stats.WriteMS = storage.SlowWrite.Milliseconds() },
+			leads:  "z",
+		},
+		"to the leader":   {to: "me", leads: "me"},
+		"to nobody known": {to: "?", leads: "me", err: "no replica of this cluster is called ?"},
+		"to a non-voter": {
+			to:     "new",
+			before: func(t *testing.T, l *leading) { l.newcomer(t, "new"); l.addNonvoter(t, "new") },
+			leads:  "me",
+			err:    "does not vote",
+		},
+		"to one that is off": {
+			to:     "y",
+			before: func(_ *testing.T, l *leading) { l.cuts("y") },
+			leads:  "me",
+			err:    "replica y does not answer",
+		},
+		"to one far behind": {
+			to: "y",
+			before: func(t *testing.T, l *leading) {
+				l.others["y"].Disconnect(l.raft)
+				for range healthyLag + 1 {
+					l.view.Raft.Apply([]byte("entry"), time.Minute)
+				}
+				l.settle(t)
+			},
+			leads: "me",
+			err:   "entries behind",
+		},
+		"while all are off": {
+			before: func(_ *testing.T, l *leading) {
+				delete(l.others, "y")
+				delete(l.others, "z")
+			},
+			leads: "me",
+			err:   "no other replica that votes answers",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -53,8 +75,10 @@ func TestTransfer(t *testing.T) {
 					c.before(t, l)
 				}
 				leader, err := l.Transfer(t.Context(), c.to)
-				if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) || err == nil && leader != c.leads || l.view.Term().Leader != c.leads {
-					t.Errorf("%q, error %v, %q leads; want %q, error %q", leader, err, l.view.Term().Leader, c.leads, c.err)
+				if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) ||
+					err == nil && leader != c.leads || l.view.Term().Leader != c.leads {
+					t.Errorf("%q, error %v, %q leads; want %q, error %q",
+						leader, err, l.view.Term().Leader, c.leads, c.err)
 				}
 			})
 		})
@@ -107,7 +131,8 @@ func TestBetterPlaced(t *testing.T) {
 				if c.off {
 					l.cuts("z")
 				}
-				if got, why := l.BetterPlaced(t.Context(), l.view.Term().Number, silent); got != c.want || (why == "") != (c.want == "") {
+				if got, why := l.BetterPlaced(t.Context(), l.view.Term().Number, silent); got != c.want ||
+					(why == "") != (c.want == "") {
 					t.Errorf("%q, %s; want %q", got, why, c.want)
 				}
 				during(t, l.watchPlace, func() { time.Sleep(20 * time.Second) })
@@ -132,7 +157,8 @@ func TestServeReach(t *testing.T) {
 		if err := json.Unmarshal(w.Body.Bytes(), &a); err != nil {
 			t.Fatal(err)
 		}
-		if slices.Sort(a.Reached); !slices.Equal(a.Reached, []string{"x", "y"}) || len(a.TripsMS) != 2 || a.LastIndex != l.view.Raft.LastIndex() {
+		if slices.Sort(a.Reached); !slices.Equal(a.Reached, []string{"x", "y"}) || len(a.TripsMS) != 2 ||
+			a.LastIndex != l.view.Raft.LastIndex() {
 			t.Errorf("%+v", a)
 		}
 	})
@@ -178,7 +204,11 @@ func TestSlowLeaderMakesWay(t *testing.T) {
 		l.view.Transport.Holder.Book = l.view.Port.Book
 		defer func() { _ = l.view.Transport.NetworkTransport.Close() }()
 		for id, other := range map[string]string{"y": "z", "z": "y"} {
-			l.others[id].reach = reachAnswer{Reached: []string{"me", other}, LastIndex: l.view.Raft.LastIndex(), TripsMS: map[string]int64{"me": 1, other: 1}}
+			l.others[id].reach = reachAnswer{
+				Reached:   []string{"me", other},
+				LastIndex: l.view.Raft.LastIndex(),
+				TripsMS:   map[string]int64{"me": 1, other: 1},
+			}
 		}
 		during(t, l.watchPlace, func() {
 			time.Sleep(2 * slowCheck)

@@ -47,52 +47,95 @@ func TestNewReplicas(t *testing.T) {
 		added            bool
 		refused, delayed string
 	}{
-		"one that answers": {arrives: func(t *testing.T, l *leading) { l.newcomer(t, "new") }, added: true, delayed: "the leader cannot connect to its cluster port"},
-		"one that is silent": {arrives: func(t *testing.T, l *leading) {
-			l.newcomer(t, "new")
-			l.cuts("new")
-		}, delayed: "it does not answer at its cluster port"},
-		"of another cluster": {arrives: saying(func(m *gossip.Member) { m.Cluster = "theirs" }), refused: "it is of another cluster, theirs…"},
-		"of the cluster that this one is to join": {arrives: func(t *testing.T, l *leading) {
-			saying(func(m *gossip.Member) { m.Cluster = "theirs" })(t, l)
-			l.JoinsOtherCluster = func() string { return "lookupctl join" }
-		}, refused: "this replica waits: lookupctl join"},
-		"a copy of another's data path": {arrives: func(t *testing.T, l *leading) {
-			saying(func(m *gossip.Member) { m.Start, m.Nonce = 3, 7 })(t, l)
-			l.view.Port.Book.Update("new", func(known *peers.Record) { known.Refused = []storage.Start{{Number: 3, Nonce: 7}} })
-		}, refused: "data path"},
-		"one whose start gossip does not tell": {arrives: func(t *testing.T, l *leading) {
-			saying(func(m *gossip.Member) { m.Start, m.Nonce = 0, 0 })(t, l)
-			l.view.Port.Book.Update("new", func(known *peers.Record) { known.Start = storage.Start{Number: 5, Nonce: 7} })
-		}, added: true, delayed: "cannot connect"},
-		"one that gets no keys": {arrives: func(t *testing.T, l *leading) {
-			l.hasKeys(t)
-			l.newcomer(t, "new")
-		}, delayed: "it does not take the keys of the cluster"},
-		"too old":                  {arrives: saying(func(m *gossip.Member) { m.Format = 0 }), refused: "upgrade it to 0.2.0 first"},
-		"with the name of another": {arrives: func(t *testing.T, l *leading) { l.adds("new", "z", nil) }, refused: "the name z is taken: replica z… of that name is alive"},
-		"with the name of one that may be paused": {arrives: func(t *testing.T, l *leading) {
-			l.cuts("z")
-			l.adds("new", "z", nil)
-		}, delayed: "replica z… of that name does not answer"},
+		"one that answers": {
+			arrives: func(t *testing.T, l *leading) { l.newcomer(t, "new") },
+			added:   true,
+			delayed: "the leader cannot connect to its cluster port",
+		},
+		"one that is silent": {
+			arrives: func(t *testing.T, l *leading) {
+				l.newcomer(t, "new")
+				l.cuts("new")
+			},
+			delayed: "it does not answer at its cluster port",
+		},
+		"of another cluster": {
+			arrives: saying(func(m *gossip.Member) { m.Cluster = "theirs" }),
+			refused: "it is of another cluster, theirs…",
+		},
+		"of the cluster that this one is to join": {
+			arrives: func(t *testing.T, l *leading) {
+				saying(func(m *gossip.Member) { m.Cluster = "theirs" })(t, l)
+				l.JoinsOtherCluster = func() string { return "lookupctl join" }
+			},
+			refused: "this replica waits: lookupctl join",
+		},
+		"a copy of another's data path": {
+			arrives: func(t *testing.T, l *leading) {
+				saying(func(m *gossip.Member) { m.Start, m.Nonce = 3, 7 })(t, l)
+				l.view.Port.Book.Update("new", func(known *peers.Record) {
+					known.Refused = []storage.Start{{Number: 3, Nonce: 7}}
+				})
+			},
+			refused: "data path",
+		},
+		"one whose start gossip does not tell": {
+			arrives: func(t *testing.T, l *leading) {
+				saying(func(m *gossip.Member) { m.Start, m.Nonce = 0, 0 })(t, l)
+				l.view.Port.Book.Update("new", func(known *peers.Record) {
+					known.Start = storage.Start{Number: 5, Nonce: 7}
+				})
+			},
+			added:   true,
+			delayed: "cannot connect",
+		},
+		"one that gets no keys": {
+			arrives: func(t *testing.T, l *leading) {
+				l.hasKeys(t)
+				l.newcomer(t, "new")
+			},
+			delayed: "it does not take the keys of the cluster",
+		},
+		"too old": {
+			arrives: saying(func(m *gossip.Member) { m.Format = 0 }),
+			refused: "upgrade it to 0.2.0 first",
+		},
+		"with the name of another": {
+			arrives: func(t *testing.T, l *leading) { l.adds("new", "z", nil) },
+			refused: "the name z is taken: replica z… of that name is alive",
+		},
+		"with the name of one that may be paused": {
+			arrives: func(t *testing.T, l *leading) {
+				l.cuts("z")
+				l.adds("new", "z", nil)
+			},
+			delayed: "replica z… of that name does not answer",
+		},
 		"one that has just left": {arrives: func(t *testing.T, l *leading) {
 			l.newcomer(t, "new")
 			l.Leaving.Store("new", uint64(1))
 		}},
-		"one that has left and started again": {arrives: func(t *testing.T, l *leading) {
-			l.newcomer(t, "new")
-			l.Leaving.Store("new", uint64(0))
-		}, added: true, delayed: "cannot connect"},
+		"one that has left and started again": {
+			arrives: func(t *testing.T, l *leading) {
+				l.newcomer(t, "new")
+				l.Leaving.Store("new", uint64(0))
+			},
+			added:   true,
+			delayed: "cannot connect",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := leads(t, "y", "z")
 				c.arrives(t, l)
-				during(t, l.reconcileMembers, func() { time.Sleep(2*time.Second + AdmissionPeriod/2) }) // not while it looks
+				// not while it looks
+				during(t, l.reconcileMembers, func() { time.Sleep(2*time.Second + AdmissionPeriod/2) })
 				_, added := l.view.Servers()["new"]
 				a := l.admissionOf(t, "new")
-				if added != c.added || !strings.Contains(a.Refused, c.refused) || (a.Refused == "") != (c.refused == "") ||
-					!strings.Contains(a.Delayed, c.delayed) || (a.Delayed == "") != (c.delayed == "") || a.Leader != "me" {
+				if added != c.added || !strings.Contains(a.Refused, c.refused) ||
+					(a.Refused == "") != (c.refused == "") ||
+					!strings.Contains(a.Delayed, c.delayed) || (a.Delayed == "") != (c.delayed == "") ||
+					a.Leader != "me" {
 					t.Errorf("added %v, %+v; want %v, refused %q, delayed %q", added, a, c.added, c.refused, c.delayed)
 				}
 			})
@@ -120,7 +163,8 @@ func TestNewReplicaWithoutAMajority(t *testing.T) {
 		l.newcomer(t, "new")
 		l.cuts("y")
 		l.cuts("z")
-		if waits := l.ReconcileMember(t.Context(), l.member("new", "new")); waits.Delayed == "" || len(l.newcomers.added) > 0 {
+		if waits := l.ReconcileMember(t.Context(), l.member("new", "new")); waits.Delayed == "" ||
+			len(l.newcomers.added) > 0 {
 			t.Errorf("%+v, added %v", waits, l.newcomers.added)
 		}
 	})

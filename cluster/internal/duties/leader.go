@@ -60,12 +60,21 @@ type Seen struct {
 // NewSeen returns a Seen of an empty log.
 func NewSeen() *Seen { return &Seen{Tombstones: newTombstones()} }
 
-// New returns a Leader. Nothing runs until Run is called. seen is kept up to date with the log, and fail closes the replica with an error.
+// New returns a Leader. Nothing runs until Run is called. seen is kept up to date with the log, and
+// fail closes the replica with an error.
 func New(v *view.View, cfg Config, seen *Seen, logger hclog.Logger, fail func(error)) *Leader {
-	l := &Leader{view: v, cfg: cfg, logger: logger, Seen: seen,
-		keys: keys.NewKeeper(v.Port.Keys, v, v.Port, v.Port.TLS.Use(), v.Log)}
-	l.transfers = &transferWatch{call: v.Port.Book.Wait(wire.TransportTimeout), failed: fail,
-		election: func() time.Duration { return v.Raft.ReloadableConfig().ElectionTimeout }}
+	l := &Leader{
+		view:   v,
+		cfg:    cfg,
+		logger: logger,
+		Seen:   seen,
+		keys:   keys.NewKeeper(v.Port.Keys, v, v.Port, v.Port.TLS.Use(), v.Log),
+	}
+	l.transfers = &transferWatch{
+		call:     v.Port.Book.Wait(wire.TransportTimeout),
+		failed:   fail,
+		election: func() time.Duration { return v.Raft.ReloadableConfig().ElectionTimeout },
+	}
 	l.progress = newProgressWatch(v, cfg.Conditions)
 	l.admissions.Store(new(admissions))
 	return l

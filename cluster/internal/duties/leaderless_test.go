@@ -51,8 +51,12 @@ func TestRequestsToTheLeader(t *testing.T) {
 					return `{"replacing":true}`, c.answer
 				}
 				for what, do := range map[Request]func() error{
-					{Verb: verbTransfer, From: "me"}:                         func() error { return l.TransferAway(t.Context()) },
-					{Verb: verbRemove, ID: "me", Leaving: true, Force: true}: func() error { return l.RemoveSelf(t.Context(), true) },
+					{Verb: verbTransfer, From: "me"}: func() error {
+						return l.TransferAway(t.Context())
+					},
+					{Verb: verbRemove, ID: "me", Leaving: true, Force: true}: func() error {
+						return l.RemoveSelf(t.Context(), true)
+					},
 					{Verb: verbKeyring, Action: "use", Key: "k"}: func() error {
 						k, err := l.Keyring(t.Context(), "use", "k")
 						if err == nil && !k.Replacing {
@@ -64,8 +68,10 @@ func TestRequestsToTheLeader(t *testing.T) {
 					fails := c.fails
 					begun := time.Now()
 					err := do()
-					if took := time.Since(begun); !errors.Is(err, c.err) || took != c.took || c.leader == "z" && !errors.Is(c.answer, errBusy) && asked != what {
-						t.Errorf("%+v: error %v after %s, asked %+v; want %v after %s", what, err, took, asked, c.err, c.took)
+					if took := time.Since(begun); !errors.Is(err, c.err) || took != c.took ||
+						c.leader == "z" && !errors.Is(c.answer, errBusy) && asked != what {
+						t.Errorf("%+v: error %v after %s, asked %+v; want %v after %s",
+							what, err, took, asked, c.err, c.took)
 					}
 					c.fails = fails
 				}

@@ -28,8 +28,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
-// leading is the leader of a cluster whose servers are in memory. Its registry is real. The others answer calls as the test says. The clock
-// is that of synctest, so waiting takes no time.
+// leading is the leader of a cluster whose servers are in memory. Its registry is real. The others
+// answer calls as the test says. The clock is that of synctest, so waiting takes no time.
 type leading struct {
 	*Leader
 	raft *raftleader.Server
@@ -46,7 +46,8 @@ type other struct {
 	asked func(Request) (string, error) // carries out the requests to a leader
 }
 
-// leads returns the replica "me", which leads the given other voters. Their names are their ids. It has to be called in a bubble of synctest.
+// leads returns the replica "me", which leads the given other voters. Their names are their ids. It
+// has to be called in a bubble of synctest.
 func leads(t *testing.T, voters ...string) *leading {
 	t.Helper()
 	l := &leading{others: make(map[string]*other)}
@@ -59,17 +60,39 @@ func leads(t *testing.T, voters ...string) *leading {
 	l.raft = all[0]
 	port := &wire.Port{Book: peers.NewBook(), Keys: new(keys.Store)}
 	v := &view.View{
-		Log: slog.New(slog.DiscardHandler), Raft: l.raft.Raft, Registry: registry, Members: gossip.NewMembers(), Port: port, Caller: wire.NewClient(port),
-		Transport: &wire.Transport{Disk: new(storage.DiskWatch)}, Stores: &storage.Stores{Log: raft.NewInmemStore()},
-		Data: &storage.DataPath{ID: "me", Name: "me"}, Paused: func(time.Time) bool { return false }, Applied: applied,
+		Log:       slog.New(slog.DiscardHandler),
+		Raft:      l.raft.Raft,
+		Registry:  registry,
+		Members:   gossip.NewMembers(),
+		Port:      port,
+		Caller:    wire.NewClient(port),
+		Transport: &wire.Transport{Disk: new(storage.DiskWatch)},
+		Stores:    &storage.Stores{Log: raft.NewInmemStore()},
+		Data:      &storage.DataPath{ID: "me", Name: "me"},
+		Paused:    func(time.Time) bool { return false },
+		Applied:   applied,
 	}
 	v.Caller.HTTP.Transport.(*http.Transport).RegisterProtocol("http", l) // for all kinds of calls
 	v.Configuration = servers.NewConfiguration("me", v.Raft, v.Caller)
 	v.Leadership = servers.NewLeadership("me", v.Raft)
-	go func(of *servers.Leadership) { _ = of.Follow(t.Context(), v.Raft) }(v.Leadership) // a test may put another one in its place
-	v.Lookout = peers.NewLookout(peers.Sources{ID: "me", Own: &ownAnswers{v.Configuration, peers.Stats{ID: "me"}}, Book: port.Book, Members: v.Members, Pinger: deaf{}, Asker: v.Caller})
-	cfg := Config{RaftTimeout: 500 * time.Millisecond, IsolationTimeout: 15 * time.Second, ReplicaGrace: time.Minute, DeadAfter: 30 * time.Second,
-		TombstoneLifetime: 45 * time.Second, KnownFormat: func() uint64 { return KnownFormat }}
+	// a test may put another one in its place
+	go func(of *servers.Leadership) { _ = of.Follow(t.Context(), v.Raft) }(v.Leadership)
+	v.Lookout = peers.NewLookout(peers.Sources{
+		ID:      "me",
+		Own:     &ownAnswers{v.Configuration, peers.Stats{ID: "me"}},
+		Book:    port.Book,
+		Members: v.Members,
+		Pinger:  deaf{},
+		Asker:   v.Caller,
+	})
+	cfg := Config{
+		RaftTimeout:       500 * time.Millisecond,
+		IsolationTimeout:  15 * time.Second,
+		ReplicaGrace:      time.Minute,
+		DeadAfter:         30 * time.Second,
+		TombstoneLifetime: 45 * time.Second,
+		KnownFormat:       func() uint64 { return KnownFormat },
+	}
 	l.Leader = New(v, cfg, NewSeen(), hclog.NewNullLogger(), func(err error) { t.Errorf("closed: %v", err) })
 	l.JoinsOtherCluster = func() string { return "" }
 	v.Members.Put(l.member("me", "me"))
@@ -102,7 +125,12 @@ func (l *leading) adds(id, name string, s *raftleader.Server) *other {
 
 // member returns what gossip says of a new replica of this version.
 func (*leading) member(id, name string) gossip.Member {
-	return gossip.Member{Meta: gossip.Meta{ID: id, Name: name, Format: KnownFormat, Incarnation: 1, Start: 1, Nonce: 1}, Node: id, Gossip: id + ":4163", Alive: true}
+	return gossip.Member{
+		Meta:   gossip.Meta{ID: id, Name: name, Format: KnownFormat, Incarnation: 1, Start: 1, Nonce: 1},
+		Node:   id,
+		Gossip: id + ":4163",
+		Alive:  true,
+	}
 }
 
 // newcomer adds a replica that is part of no cluster.

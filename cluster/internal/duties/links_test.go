@@ -11,10 +11,15 @@ func TestProbeIsDue(t *testing.T) {
 		link                linkState
 		failing, busy, want bool
 	}{
-		"never probed":              {want: true},
-		"probed recently":           {link: linkState{probed: now}},
-		"busy with a transfer":      {busy: true},
-		"replication fails":         {link: linkState{probed: now.Add(-probeAgain)}, failing: true, busy: true, want: true},
+		"never probed":         {want: true},
+		"probed recently":      {link: linkState{probed: now}},
+		"busy with a transfer": {busy: true},
+		"replication fails": {
+			link:    linkState{probed: now.Add(-probeAgain)},
+			failing: true,
+			busy:    true,
+			want:    true,
+		},
 		"fails, but a probe passed": {link: linkState{probed: now}, failing: true},
 		"the replica reconnected":   {link: linkState{probed: now, suspect: true}, want: true},
 		"the last probe was lost":   {link: linkState{probed: now, lost: 1}, want: true},

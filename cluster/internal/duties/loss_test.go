@@ -9,7 +9,8 @@ import (
 )
 
 func TestNewlyLost(t *testing.T) {
-	known := []fsm.Replica{{ID: "leader"}, {ID: "silent"}, {ID: "removed"}, {ID: "removed silent"}, {ID: "lost", Lost: true}, {ID: "lost removed", Lost: true}}
+	known := []fsm.Replica{{ID: "leader"}, {ID: "silent"}, {ID: "removed"}, {ID: "removed silent"},
+		{ID: "lost", Lost: true}, {ID: "lost removed", Lost: true}}
 	servers := map[string]raft.Server{"leader": {}, "silent": {}, "lost": {}, "newcomer": {}}
 	got := ""
 	for _, r := range newlyLost(known, []string{"silent", "removed silent", "lost", "newcomer"}, servers) {

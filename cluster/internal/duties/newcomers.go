@@ -42,7 +42,8 @@ func (n *newcomers) waits(now time.Time) string {
 		return fmt.Sprintf("%d new replicas have not caught up yet, and no more are added meanwhile: "+
 			"it follows when one of them has, or within %s", len(n.behind), newcomerTime)
 	case len(n.added) >= maxAdded:
-		return fmt.Sprintf("%d new replicas were added within %s, and no more are: it follows soon", len(n.added), newcomerTime)
+		return fmt.Sprintf("%d new replicas were added within %s, and no more are: it follows soon",
+			len(n.added), newcomerTime)
 	}
 	return ""
 }
@@ -93,10 +94,12 @@ func (l *Leader) settleNewcomers(ctx context.Context) {
 			return l.view.CheckDead(ctx, id)
 		})
 		if err != nil {
-			l.view.Log.Warn("a new replica does not catch up", "name", l.view.NameOf(id), "id", id, "added_before", newcomerTime, "stays", err)
+			l.view.Log.Warn("a new replica does not catch up",
+				"name", l.view.NameOf(id), "id", id, "added_before", newcomerTime, "stays", err)
 			continue
 		}
-		l.view.Log.Warn("removed a new replica, because it died before it had caught up", "name", l.view.NameOf(id), "id", id)
+		l.view.Log.Warn("removed a new replica, because it died before it had caught up",
+			"name", l.view.NameOf(id), "id", id)
 	}
 }
 

@@ -58,9 +58,13 @@ func (p pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 	term := p.leader.view.Term()
 	for id := range p.leader.view.Servers() {
 		s := &autopilot.Server{
-			ID: raft.ServerID(id), Name: p.leader.view.NameOf(id), Address: raft.ServerAddress(id), RaftVersion: 3,
-			NodeStatus: autopilot.NodeFailed, NodeType: autopilot.NodeVoter,
-			IsLeader: term.Own && id == term.Leader,
+			ID:          raft.ServerID(id),
+			Name:        p.leader.view.NameOf(id),
+			Address:     raft.ServerAddress(id),
+			RaftVersion: 3,
+			NodeStatus:  autopilot.NodeFailed,
+			NodeType:    autopilot.NodeVoter,
+			IsLeader:    term.Own && id == term.Leader,
 		}
 		if p.leader.view.LivenessOf(id).State == peers.Alive {
 			s.NodeStatus = autopilot.NodeAlive
@@ -74,15 +78,21 @@ func (p pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 }
 
 // FetchServerStats implements autopilot.ApplicationIntegration.
-func (p pilot) FetchServerStats(ctx context.Context, servers map[raft.ServerID]*autopilot.Server) map[raft.ServerID]*autopilot.ServerStats {
+func (p pilot) FetchServerStats(
+	ctx context.Context,
+	servers map[raft.ServerID]*autopilot.Server,
+) map[raft.ServerID]*autopilot.ServerStats {
 	var ids []string
 	for id := range servers {
 		ids = append(ids, string(id))
 	}
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for id, s := range p.leader.view.StatsOf(ctx, ids) {
-		stats[raft.ServerID(id)] = &autopilot.ServerStats{LastContact: autopilotContact(s.LastContactMS),
-			LastTerm: s.LastTerm, LastIndex: s.LastIndex}
+		stats[raft.ServerID(id)] = &autopilot.ServerStats{
+			LastContact: autopilotContact(s.LastContactMS),
+			LastTerm:    s.LastTerm,
+			LastIndex:   s.LastIndex,
+		}
 	}
 	return stats
 }

@@ -16,30 +16,43 @@ import (
 // healthy voter has to take over first.
 func TestPromotionsAndDemotions(t *testing.T) {
 	server := func(of autopilot.NodeType, state autopilot.RaftState, healthy bool) *autopilot.ServerState {
-		return &autopilot.ServerState{Server: autopilot.Server{NodeType: of}, State: state, Health: autopilot.ServerHealth{Healthy: healthy}}
+		return &autopilot.ServerState{
+			Server: autopilot.Server{NodeType: of},
+			State:  state,
+			Health: autopilot.ServerHealth{Healthy: healthy},
+		}
 	}
 	for name, c := range map[string]struct {
 		leader raft.ServerID
 		want   autopilot.RaftChanges
 	}{
-		"a voter leads":  {"voter", autopilot.RaftChanges{Promotions: []raft.ServerID{"new"}, Demotions: []raft.ServerID{"reader"}}},
+		"a voter leads": {"voter", autopilot.RaftChanges{
+			Promotions: []raft.ServerID{"new"},
+			Demotions:  []raft.ServerID{"reader"},
+		}},
 		"a reader leads": {"reader", autopilot.RaftChanges{Promotions: []raft.ServerID{"new"}, Leader: "other"}},
 	} {
-		s := &autopilot.State{Leader: c.leader, Voters: []raft.ServerID{"voter", "other", "sick", "reader"}, Servers: map[raft.ServerID]*autopilot.ServerState{
-			"voter":      server(autopilot.NodeVoter, autopilot.RaftVoter, true),
-			"other":      server(autopilot.NodeVoter, autopilot.RaftVoter, true),
-			"sick":       server(autopilot.NodeVoter, autopilot.RaftVoter, false),
-			"reader":     server(nodeReader, autopilot.RaftVoter, true),
-			"new":        server(autopilot.NodeVoter, autopilot.RaftNonVoter, true),
-			"new reader": server(nodeReader, autopilot.RaftNonVoter, true),
-		}}
-		if got := (pilot{}).CalculatePromotionsAndDemotions(&autopilot.Config{}, s); fmt.Sprint(got) != fmt.Sprint(c.want) {
+		s := &autopilot.State{
+			Leader: c.leader,
+			Voters: []raft.ServerID{"voter", "other", "sick", "reader"},
+			Servers: map[raft.ServerID]*autopilot.ServerState{
+				"voter":      server(autopilot.NodeVoter, autopilot.RaftVoter, true),
+				"other":      server(autopilot.NodeVoter, autopilot.RaftVoter, true),
+				"sick":       server(autopilot.NodeVoter, autopilot.RaftVoter, false),
+				"reader":     server(nodeReader, autopilot.RaftVoter, true),
+				"new":        server(autopilot.NodeVoter, autopilot.RaftNonVoter, true),
+				"new reader": server(nodeReader, autopilot.RaftNonVoter, true),
+			},
+		}
+		if got := (pilot{}).CalculatePromotionsAndDemotions(&autopilot.Config{},
+			s); fmt.Sprint(got) != fmt.Sprint(c.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}
 }
 
-// Autopilot sees which servers are alive. One that has never caught up is unhealthy, although its last contact is negative.
+// Autopilot sees which servers are alive. One that has never caught up is unhealthy, although its
+// last contact is negative.
 func TestWhatAutopilotSees(t *testing.T) {
 	l := loneLeader(t)
 	l.view.Own.(*ownAnswers).stats.LastContactMS = -1
@@ -48,12 +61,14 @@ func TestWhatAutopilotSees(t *testing.T) {
 	}
 	p, me := pilot{leader: l}, raft.ServerID(l.view.Data.ID)
 	known := p.KnownServers()
-	for id, want := range map[raft.ServerID]autopilot.NodeStatus{me: autopilot.NodeAlive, "gone": autopilot.NodeFailed} {
+	for id, want := range map[raft.ServerID]autopilot.NodeStatus{me: autopilot.NodeAlive,
+		"gone": autopilot.NodeFailed} {
 		if s := known[id]; s == nil || s.NodeStatus != want || s.IsLeader != (id == me) {
 			t.Errorf("%s: %+v, want %s", id, s, want)
 		}
 	}
-	if s := p.FetchServerStats(t.Context(), map[raft.ServerID]*autopilot.Server{me: nil})[me]; s == nil || s.LastContact < time.Hour {
+	if s := p.FetchServerStats(t.Context(), map[raft.ServerID]*autopilot.Server{me: nil})[me]; s == nil ||
+		s.LastContact < time.Hour {
 		t.Errorf("%+v", s)
 	}
 }

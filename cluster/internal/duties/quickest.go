@@ -14,9 +14,9 @@ const muchQuicker = 3
 // never is the time of a commit that is not possible.
 const never time.Duration = math.MaxInt64
 
-// commits returns how long a commit takes if the replica of this answer leads, and the given voters follow. These are all other
-// voters, or all but one that cannot help. answers has what is known of their disks. It returns never if the replica does not
-// reach enough of them.
+// commits returns how long a commit takes if the replica of this answer leads, and the given voters
+// follow. These are all other voters, or all but one that cannot help. answers has what is known of
+// their disks. It returns never if the replica does not reach enough of them.
 //
 // The leader writes an entry before it sends it. The entry is committed when enough followers have written it too.
 func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer) time.Duration {
@@ -37,10 +37,10 @@ func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer)
 	return time.Duration(a.WriteMS+acks[need-1]) * time.Millisecond
 }
 
-// quickest returns the voter that should lead instead of a slow leader. It has to commit much faster, and without the help of the
-// leader, whose log may be longer and whose disk may hang. It may be at most healthyLag entries behind last, the end of the
-// leader's log. mine is the leader's own answer, and others has the ids of all other voters. ok is false if there is no such
-// voter.
+// quickest returns the voter that should lead instead of a slow leader. It has to commit much
+// faster, and without the help of the leader, whose log may be longer and whose disk may hang. It
+// may be at most healthyLag entries behind last, the end of the leader's log. mine is the leader's
+// own answer, and others has the ids of all other voters. ok is false if there is no such voter.
 func quickest(mine reachAnswer, others []string, answers map[string]reachAnswer, last uint64) (best string, ok bool) {
 	now := mine.commits(others, answers)
 	least := now / muchQuicker

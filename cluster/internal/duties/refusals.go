@@ -35,7 +35,8 @@ func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 		return true
 	})
 	members := l.view.Members.All()
-	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] }) // so that each gets a turn
+	// so that each gets a turn
+	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	for _, m := range members {
 		if ctx.Err() != nil { // the next term waits for this one
 			return
@@ -82,12 +83,15 @@ func (l *Leader) unreachable(ctx context.Context, id string) string {
 		_ = c.Close()
 		return ""
 	}
-	return fmt.Sprintf("it is added to the cluster, but the leader cannot connect to its cluster port (%s): open that port, or set -cluster-advertise-address", api.OneLine(err))
+	return fmt.Sprintf(
+		"it is added to the cluster, but the leader cannot connect to its cluster port (%s): open that port, or set -cluster-advertise-address", api.OneLine(err))
 }
 
 // nameTaken says that a new replica has the name of a living one, and what to do about it.
 func nameTaken(name, holder string, at api.Addresses) string {
-	return fmt.Sprintf("the name %s is taken: replica %.8s… of that name is alive, at %s; start the new one with another -name", name, holder, at.Cluster)
+	return fmt.Sprintf(
+		"the name %s is taken: replica %.8s… of that name is alive, at %s; start the new one with another -name",
+		name, holder, at.Cluster)
 }
 
 // foreign returns why a replica of another cluster is refused. If this replica was started with -join but has formed a

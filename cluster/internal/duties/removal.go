@@ -47,9 +47,11 @@ func (l *Leader) formerMember(name string) string {
 func checkTarget(name, id string, in bool, actual string) error {
 	switch {
 	case !in:
-		return api.Refuse(api.ErrNoSuchReplica, "no replica of this cluster has the id %s: lookupctl members lists them", id)
+		return api.Refuse(api.ErrNoSuchReplica,
+			"no replica of this cluster has the id %s: lookupctl members lists them", id)
 	case name != "" && name != actual:
-		return api.Refuse(api.ErrNoSuchReplica, "the replica with the id %s is called %s, not %s: lookupctl members lists them", id, actual, name)
+		return api.Refuse(api.ErrNoSuchReplica,
+			"the replica with the id %s is called %s, not %s: lookupctl members lists them", id, actual, name)
 	}
 	return nil
 }
@@ -147,7 +149,8 @@ func (r removal) check() error {
 	case r.keeps != "":
 		return api.Refuse(api.ErrRefused, "replica %s %s", r.name, r.keeps)
 	case r.votes && r.voters == 1:
-		return api.Refuse(api.ErrRefused, "replica %s is the only one that votes, and the cluster cannot go on without it", r.name)
+		return api.Refuse(api.ErrRefused,
+			"replica %s is the only one that votes, and the cluster cannot go on without it", r.name)
 	}
 	return nil
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// A replica is removed if it is dead or leaves, and if the others have a majority without it. With force, dead voters go first when too few
-// would remain.
+// A replica is removed if it is dead or leaves, and if the others have a majority without it. With
+// force, dead voters go first when too few would remain.
 func TestRemove(t *testing.T) {
 	dead := func(ids ...string) func(*testing.T, *leading) {
 		return func(t *testing.T, l *leading) {
@@ -33,18 +33,25 @@ func TestRemove(t *testing.T) {
 		servers string // that remain
 		err     string
 	}{
-		"a dead one":                      {all, dead("z"), Request{ID: "z"}, "[w x y]", ""},
-		"by name":                         {all, dead("z"), Request{Name: "z"}, "[w x y]", ""},
-		"one that is alive":               {all, nil, Request{ID: "z"}, "[w x y z]", "remove replica z: replica z is alive"},
-		"one that may be paused":          {all, paused("z"), Request{ID: "z"}, "[w x y z]", "may only be paused"},
-		"no such name":                    {all, nil, Request{Name: "?"}, "[w x y z]", "no replica of this cluster is called ?"},
-		"once more":                       {all, nil, Request{ID: "gone"}, "[w x y z]", ""},
-		"one that leaves":                 {all, nil, Request{ID: "z", Leaving: true}, "[w x y]", ""},
-		"one that leaves too few":         {[]string{"y", "z"}, dead("y"), Request{ID: "z", Leaving: true}, "[y z]", "2 replicas would vote"},
-		"the same, by force":              {[]string{"y", "z"}, dead("y"), Request{ID: "z", Leaving: true, Force: true}, "[]", ""},
-		"by force, beside a paused one":   {[]string{"y", "z"}, paused("y"), Request{ID: "z", Leaving: true, Force: true}, "[y z]", "2 replicas would vote"},
-		"by force, and enough would stay": {all, dead("y"), Request{ID: "z", Leaving: true, Force: true}, "[w x y]", ""},
-		"one that is alive, by force":     {[]string{"y", "z"}, dead("y"), Request{ID: "z", Force: true}, "[y z]", "replica z is alive"},
+		"a dead one": {all, dead("z"), Request{ID: "z"}, "[w x y]", ""},
+		"by name":    {all, dead("z"), Request{Name: "z"}, "[w x y]", ""},
+		"one that is alive": {all, nil, Request{ID: "z"}, "[w x y z]",
+			"remove replica z: replica z is alive"},
+		"one that may be paused": {all, paused("z"), Request{ID: "z"}, "[w x y z]", "may only be paused"},
+		"no such name": {all, nil, Request{Name: "?"}, "[w x y z]",
+			"no replica of this cluster is called ?"},
+		"once more":       {all, nil, Request{ID: "gone"}, "[w x y z]", ""},
+		"one that leaves": {all, nil, Request{ID: "z", Leaving: true}, "[w x y]", ""},
+		"one that leaves too few": {[]string{"y", "z"}, dead("y"), Request{ID: "z", Leaving: true},
+			"[y z]", "2 replicas would vote"},
+		"the same, by force": {[]string{"y", "z"}, dead("y"),
+			Request{ID: "z", Leaving: true, Force: true}, "[]", ""},
+		"by force, beside a paused one": {[]string{"y", "z"}, paused("y"),
+			Request{ID: "z", Leaving: true, Force: true}, "[y z]", "2 replicas would vote"},
+		"by force, and enough would stay": {all, dead("y"), Request{ID: "z", Leaving: true, Force: true},
+			"[w x y]", ""},
+		"one that is alive, by force": {[]string{"y", "z"}, dead("y"), Request{ID: "z", Force: true},
+			"[y z]", "replica z is alive"},
 		"by force, and the dead one is not enough": {
 			[]string{"u", "v", "w", "x", "y", "z"},
 			func(t *testing.T, l *leading) {
@@ -65,7 +72,8 @@ func TestRemove(t *testing.T) {
 				}
 				c.request.Verb = verbRemove
 				id, err := l.handle(t.Context(), c.request)
-				if left := fmt.Sprint(l.view.OtherServers()); left != c.servers || (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
+				if left := fmt.Sprint(l.view.OtherServers()); left != c.servers ||
+					(err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
 					t.Errorf("removed %q, error %v, left are %s; want error %q, %s", id, err, left, c.err, c.servers)
 				}
 				if _, leaves := l.Leaving.Load(c.request.ID); leaves != (c.request.Leaving && err == nil) {
@@ -101,7 +109,8 @@ func TestRemoveByNameOrID(t *testing.T) {
 		for _, c := range []struct {
 			name, id string
 			err      error
-		}{{"y", "z", api.ErrNoSuchReplica}, {"", "?", api.ErrNoSuchReplica}, {"?", "", api.ErrNoSuchReplica}, {"y", "", api.ErrRefused}, {"z", "z", nil}} {
+		}{{"y", "z", api.ErrNoSuchReplica}, {"", "?", api.ErrNoSuchReplica}, {"?", "", api.ErrNoSuchReplica},
+			{"y", "", api.ErrRefused}, {"z", "z", nil}} {
 			removed, err := l.Remove(t.Context(), c.name, c.id)
 			if !errors.Is(err, c.err) || err == nil && removed != "z" {
 				t.Errorf("name %q, id %q: removed %q, error %v; want %v", c.name, c.id, removed, err, c.err)

@@ -18,9 +18,10 @@ import (
 
 // Request asks the leader to change the cluster. Any replica accepts one from its clients and passes it to the leader.
 type Request struct {
-	Verb    string `json:"verb"`    // one of the verbs below
-	ID      string `json:"id"`      // of the replica to remove, or to transfer leadership to
-	Name    string `json:"name"`    // of the same replica, if its id is not known; the leader chooses one if both are ""
+	Verb string `json:"verb"` // one of the verbs below
+	ID   string `json:"id"`   // of the replica to remove, or to transfer leadership to
+	// of the same replica, if its id is not known; the leader chooses one if both are ""
+	Name    string `json:"name"`
 	From    string `json:"from"`    // for a transfer: the id of the leader that is to be replaced
 	Leaving bool   `json:"leaving"` // for a removal: the replica has asked for it itself
 	Force   bool   `json:"force"`   // for a replica that leaves: remove dead voters first if too few would remain
@@ -148,7 +149,8 @@ func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 		raw, err := json.Marshal(has)
 		return string(raw), err
 	}
-	return "", api.Refuse(api.ErrRefused, "the leader, %s, does not know the request %q: is it of an older version?", l.view.Data.Name, r.Verb)
+	return "", api.Refuse(api.ErrRefused, "the leader, %s, does not know the request %q: is it of an older version?",
+		l.view.Data.Name, r.Verb)
 }
 
 // isTransferred reports whether a transfer away from a leader has happened already, because another replica is the

@@ -18,7 +18,8 @@ import (
 func (l *leading) registers(t *testing.T, id string) {
 	t.Helper()
 	var changes []byte
-	for _, c := range []fsm.Change{fsm.OpenReplica(id), fsm.OpenSession(nsqd(1)), fsm.Register(2, "topic", ""), fsm.Tombstone("topic", "nsqd-1:4151")} {
+	for _, c := range []fsm.Change{fsm.OpenReplica(id), fsm.OpenSession(nsqd(1)),
+		fsm.Register(2, "topic", ""), fsm.Tombstone("topic", "nsqd-1:4151")} {
 		changes = fsm.AppendChange(changes, &c)
 	}
 	h := fsm.Header{Replica: id, Incarnation: 1, First: 1}
@@ -27,8 +28,9 @@ func (l *leading) registers(t *testing.T, id string) {
 	}
 }
 
-// In its first minutes, a leader establishes its term, puts the newest format in force, gives a new replica a vote, and declares one
-// lost that does not answer heartbeats. The nsqds of that one stay listed for the grace. It ends tombstones, and commits checkpoints.
+// In its first minutes, a leader establishes its term, puts the newest format in force, gives a new
+// replica a vote, and declares one lost that does not answer heartbeats. The nsqds of that one stay
+// listed for the grace. It ends tombstones, and commits checkpoints.
 func TestRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
@@ -47,7 +49,8 @@ func TestRun(t *testing.T) {
 		}
 		during(t, both, func() {
 			time.Sleep(time.Second)
-			if _, established := l.view.Term().Established(); !established || l.view.Registry.Head().Format() != KnownFormat {
+			if _, established := l.view.Term().Established(); !established ||
+				l.view.Registry.Head().Format() != KnownFormat {
 				t.Errorf("established %v, format %d", established, l.view.Registry.Head().Format())
 			}
 			l.newcomer(t, "new")
@@ -104,7 +107,8 @@ func TestPropose(t *testing.T) {
 			many[i] = fsm.LoseReplica(fmt.Sprint(i), 1)
 		}
 		before := l.view.Registry.Head().Index()
-		if n := l.view.Registry.Head().Index(); !l.ProposeCommands(many...) || l.view.Registry.Head().Index() != before+4 {
+		if n := l.view.Registry.Head().Index(); !l.ProposeCommands(many...) ||
+			l.view.Registry.Head().Index() != before+4 {
 			t.Errorf("%d entries", n-before)
 		}
 		if _, err := l.Transfer(t.Context(), "z"); err != nil {
@@ -140,7 +144,8 @@ func TestPilotRaft(t *testing.T) {
 				l.addNonvoter(t, "new")
 				delete(l.others, c.off)
 				before := l.view.Voters()[c.id]
-				if err := c.change(raft.ServerID(c.id), l).Error(); (err == nil) != c.ok || (l.view.Voters()[c.id] != before) != c.ok {
+				if err := c.change(raft.ServerID(c.id), l).Error(); (err == nil) != c.ok ||
+					(l.view.Voters()[c.id] != before) != c.ok {
 					t.Errorf("error %v, voters %v", err, l.view.Voters())
 				}
 			})

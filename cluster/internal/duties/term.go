@@ -14,7 +14,12 @@ type duty func(context.Context)
 
 // lead runs the duties in each term in which this replica is the leader, as soon as establish has returned true. They
 // have all returned before the next term begins. Lead runs until the context ends.
-func lead(ctx context.Context, of *servers.Leadership, establish func(context.Context, *servers.Term) bool, duties ...duty) {
+func lead(
+	ctx context.Context,
+	of *servers.Leadership,
+	establish func(context.Context, *servers.Term) bool,
+	duties ...duty,
+) {
 	for {
 		term, ok := of.Await(ctx, func(t *servers.Term) bool { return t.Own })
 		if !ok {
@@ -24,7 +29,12 @@ func lead(ctx context.Context, of *servers.Leadership, establish func(context.Co
 	}
 }
 
-func leadOnce(ctx context.Context, term *servers.Term, establish func(context.Context, *servers.Term) bool, duties []duty) {
+func leadOnce(
+	ctx context.Context,
+	term *servers.Term,
+	establish func(context.Context, *servers.Term) bool,
+	duties []duty,
+) {
 	ctx, end := term.Context(ctx)
 	defer end()
 	if !establish(ctx, term) {

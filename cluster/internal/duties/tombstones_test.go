@@ -13,7 +13,14 @@ import (
 )
 
 func nsqd(n int) fsm.ProducerInfo {
-	return fsm.ProducerInfo{RemoteAddress: "10.0.0.1:50000", Hostname: "h", BroadcastAddress: fmt.Sprintf("nsqd-%d", n), TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}
+	return fsm.ProducerInfo{
+		RemoteAddress:    "10.0.0.1:50000",
+		Hostname:         "h",
+		BroadcastAddress: fmt.Sprintf("nsqd-%d", n),
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}
 }
 
 func tombstoneSet(id uint64) fsm.Event {
@@ -54,7 +61,8 @@ func TestTombstonesDue(t *testing.T) {
 				changes, next = ts.due(start.Add(after), life)
 			}
 			if fmt.Sprint(changes) != fmt.Sprint(want.changes) || !next.Equal(start.Add(want.next)) {
-				t.Errorf("after %s: %v, next after %s; want %v, %s", after, changes, next.Sub(start), want.changes, want.next)
+				t.Errorf("after %s: %v, next after %s; want %v, %s",
+					after, changes, next.Sub(start), want.changes, want.next)
 			}
 		}
 		if got := ts.Seen(2); !got.Equal(start.Add(4 * time.Second)) {

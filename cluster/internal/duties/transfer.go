@@ -62,7 +62,8 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 	case id == "":
 		best, ok := l.successor(ctx)
 		if !ok {
-			return "", api.Refuse(api.ErrRefused, "no other replica that votes answers: %s stays the leader", l.view.Data.Name)
+			return "", api.Refuse(api.ErrRefused, "no other replica that votes answers: %s stays the leader",
+				l.view.Data.Name)
 		}
 		id = best
 	case !l.view.Voters()[id]:
@@ -111,13 +112,14 @@ func (l *Leader) TransferTo(ctx context.Context, id string) error {
 	return nil
 }
 
-// successor returns the id of the other voter that should lead. hashicorp/raft would choose one without asking whether it is alive.
+// successor returns the id of the other voter that should lead. hashicorp/raft would choose one
+// without asking whether it is alive.
 func (l *Leader) successor(ctx context.Context) (best string, ok bool) {
 	return bestSuccessor(l.view.StatsOf(ctx, l.view.OtherVoters()))
 }
 
-// bestSuccessor returns the id of the replica with the longest log. One with a fast disk that is at most healthyLag entries shorter is
-// better. ok is false if stats is empty.
+// bestSuccessor returns the id of the replica with the longest log. One with a fast disk that is at
+// most healthyLag entries shorter is better. ok is false if stats is empty.
 func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 	var longest uint64
 	for _, s := range stats {

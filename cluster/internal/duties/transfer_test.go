@@ -32,11 +32,24 @@ func TestBestSuccessor(t *testing.T) {
 		stats map[string]peers.Stats
 		want  string
 	}{
-		"none":                           {nil, ""},
-		"the longest log":                {map[string]peers.Stats{"a": {LastIndex: 5}, "b": {LastIndex: 9}, "c": {LastIndex: 7}}, "b"},
-		"a fast disk":                    {map[string]peers.Stats{"a": {LastIndex: last, WriteMS: slow}, "b": {LastIndex: last - healthyLag}}, "b"},
-		"a fast disk, but far behind":    {map[string]peers.Stats{"a": {LastIndex: last, WriteMS: slow}, "b": {LastIndex: last - healthyLag - 1}}, "a"},
-		"only slow ones: the longer log": {map[string]peers.Stats{"a": {LastIndex: last, WriteMS: slow}, "b": {LastIndex: last - 1, WriteMS: slow}}, "a"},
+		"none": {nil, ""},
+		"the longest log": {map[string]peers.Stats{
+			"a": {LastIndex: 5},
+			"b": {LastIndex: 9},
+			"c": {LastIndex: 7},
+		}, "b"},
+		"a fast disk": {map[string]peers.Stats{
+			"a": {LastIndex: last, WriteMS: slow},
+			"b": {LastIndex: last - healthyLag},
+		}, "b"},
+		"a fast disk, but far behind": {map[string]peers.Stats{
+			"a": {LastIndex: last, WriteMS: slow},
+			"b": {LastIndex: last - healthyLag - 1},
+		}, "a"},
+		"only slow ones: the longer log": {map[string]peers.Stats{
+			"a": {LastIndex: last, WriteMS: slow},
+			"b": {LastIndex: last - 1, WriteMS: slow},
+		}, "a"},
 	} {
 		for range 20 { // because the order of a map is random
 			if id, ok := bestSuccessor(c.stats); id != c.want || ok != (c.want != "") {
@@ -56,9 +69,11 @@ func TestCannotLead(t *testing.T) {
 		"silent":          {peers.Stats{}, false, "does not answer"},
 		"up to date":      {peers.Stats{LastIndex: last}, true, ""},
 		"a little behind": {peers.Stats{LastIndex: last - healthyLag}, true, ""},
-		"far behind":      {peers.Stats{LastIndex: last - healthyLag - 1}, true, fmt.Sprintf("is %d entries behind", healthyLag+1)},
+		"far behind": {peers.Stats{LastIndex: last - healthyLag - 1}, true,
+			fmt.Sprintf("is %d entries behind", healthyLag+1)},
 	} {
-		if got := cannotLead(c.stats, c.answered, last); !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") {
+		if got := cannotLead(c.stats, c.answered, last); !strings.HasPrefix(got, c.want) ||
+			(got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
@@ -135,15 +150,26 @@ func (*ownAnswers) ClusterID() string { return "" }
 func loneLeader(t *testing.T) *Leader {
 	t.Helper()
 	v := &view.View{
-		Log: slog.New(slog.DiscardHandler), Raft: raftleader.Start(t, "me"), Registry: fsm.New(), Members: gossip.NewMembers(),
-		Port: &wire.Port{Book: peers.NewBook(), Keys: new(keys.Store)}, Transport: new(wire.Transport), Stores: &storage.Stores{Log: raft.NewInmemStore()},
-		Data: &storage.DataPath{ID: "me"}, Paused: func(time.Time) bool { return false },
+		Log:       slog.New(slog.DiscardHandler),
+		Raft:      raftleader.Start(t, "me"),
+		Registry:  fsm.New(),
+		Members:   gossip.NewMembers(),
+		Port:      &wire.Port{Book: peers.NewBook(), Keys: new(keys.Store)},
+		Transport: new(wire.Transport),
+		Stores:    &storage.Stores{Log: raft.NewInmemStore()},
+		Data:      &storage.DataPath{ID: "me"},
+		Paused:    func(time.Time) bool { return false },
 	}
 	v.Transport.Holder.Book = v.Port.Book
 	v.Applied = new(await.Progress)
 	v.Configuration = servers.NewConfiguration("me", v.Raft, nil)
 	v.Leadership = servers.NewLeadership("me", v.Raft)
-	v.Lookout = peers.NewLookout(peers.Sources{ID: "me", Own: &ownAnswers{v.Configuration, peers.Stats{ID: "me"}}, Book: v.Port.Book, Members: v.Members})
+	v.Lookout = peers.NewLookout(peers.Sources{
+		ID:      "me",
+		Own:     &ownAnswers{v.Configuration, peers.Stats{ID: "me"}},
+		Book:    v.Port.Book,
+		Members: v.Members,
+	})
 	return New(v, Config{}, NewSeen(), nil, func(err error) { t.Errorf("closed: %v", err) })
 }
 
@@ -167,7 +193,8 @@ func TestTransferIsNotRepeatedAtOnce(t *testing.T) {
 	}
 }
 
-// A request to transfer leadership away from a replica is repeated if its answer was lost. Another replica leads by then.
+// A request to transfer leadership away from a replica is repeated if its answer was lost. Another
+// replica leads by then.
 func TestTransferIsNotDoneTwice(t *testing.T) {
 	l := loneLeader(t)
 	away := Request{Verb: verbTransfer, From: "a former leader"}
@@ -182,8 +209,8 @@ func TestTransferIsNotDoneTwice(t *testing.T) {
 	}
 }
 
-// A leader with a slow disk answers no reads while another voter may be elected. When that voter does nothing, the leader does
-// again.
+// A leader with a slow disk answers no reads while another voter may be elected. When that voter
+// does nothing, the leader does again.
 func TestStandingAsideInVain(t *testing.T) {
 	l := loneLeader(t)
 	network := func() *raft.NetworkTransport {

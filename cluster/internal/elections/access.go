@@ -20,7 +20,8 @@ const (
 	AccessPath = "/access"
 	// accessEvery is the time between two attempts to connect to the leader.
 	accessEvery = 2 * time.Second
-	// accessLimit is how long the attempts fail before the leader counts as closed. It is longer than one attempt takes.
+	// accessLimit is how long the attempts fail before the leader counts as closed. It is longer
+	// than one attempt takes.
 	accessLimit = 3 * time.Second
 )
 
@@ -85,8 +86,8 @@ func (a *Access) connect(ctx context.Context, id string) error {
 	return c.Close()
 }
 
-// Closed returns the id of the leader, and why it has accepted no new connection for accessLimit. err is nil if it has. Closed does
-// not block.
+// Closed returns the id of the leader, and why it has accepted no new connection for accessLimit.
+// err is nil if it has. Closed does not block.
 func (a *Access) Closed() (leader string, err error) {
 	f := a.fault.Load()
 	if f == nil || f.leader != a.view.Term().Leader || time.Since(f.since) < a.view.Port.Book.Wait(accessLimit) {
@@ -95,8 +96,8 @@ func (a *Access) Closed() (leader string, err error) {
 	return f.leader, f.err
 }
 
-// replace makes this replica stand for election if it can connect to a majority, none of that can connect to the leader, and this
-// replica is to follow it.
+// replace makes this replica stand for election if it can connect to a majority, none of that can
+// connect to the leader, and this replica is to follow it.
 func (a *Access) replace(ctx context.Context, leader string) {
 	me, voters := a.view.Data.ID, a.view.Voters()
 	if !voters[me] {
@@ -104,7 +105,8 @@ func (a *Access) replace(ctx context.Context, leader string) {
 	}
 	others := slices.DeleteFunc(a.view.OtherVoters(), func(id string) bool { return id == leader })
 	reached := await.AnswersOf(others, func(id string) (bool, error) { return true, a.connect(ctx, id) })
-	answers := wire.GetEach[accessAnswer](ctx, a.view.Caller, slices.Collect(maps.Keys(reached)), AccessPath+"?id="+url.QueryEscape(leader))
+	answers := wire.GetEach[accessAnswer](ctx, a.view.Caller, slices.Collect(maps.Keys(reached)),
+		AccessPath+"?id="+url.QueryEscape(leader))
 	answers[me] = a.answer(ctx, leader)
 	if nextLeader(len(voters), answers) != me || a.view.Term().Leader != leader {
 		return
@@ -118,8 +120,9 @@ type accessAnswer struct {
 	Follows bool `json:"follows"` // the voter still hears that leader
 }
 
-// nextLeader returns the id of the voter that should replace a leader, "" unless a majority cannot connect to that. It is one that
-// still follows it, because others do not know that they should stand.
+// nextLeader returns the id of the voter that should replace a leader, "" unless a majority cannot
+// connect to that. It is one that still follows it, because others do not know that they should
+// stand.
 func nextLeader(voters int, answers map[string]accessAnswer) string {
 	all, following := make(map[string]answer), make(map[string]answer)
 	for id, a := range answers {

@@ -25,14 +25,15 @@ const (
 
 // Succession elects a new leader when the process of the leader has ended.
 //
-// Raft would wait until it misses heartbeats, for one to two times -raft-timeout. But when a process ends, its connections end
-// too, and its machine refuses new ones. A follower that notices both asks the other voters whether they see the same. If a
-// majority does, the leader can commit nothing, and the voter with the longest log stands for election.
+// Raft would wait until it misses heartbeats, for one to two times -raft-timeout. But when a
+// process ends, its connections end too, and its machine refuses new ones. A follower that notices
+// both asks the other voters whether they see the same. If a majority does, the leader can commit
+// nothing, and the voter with the longest log stands for election.
 //
 // The same happens if the process has started again meanwhile, because it does not lead then.
 //
-// A leader that is paused, hangs, or is cut off refuses no connection. Neither does a machine that has died. Then Raft's own
-// timeout decides.
+// A leader that is paused, hangs, or is cut off refuses no connection. Neither does a machine that
+// has died. Then Raft's own timeout decides.
 type Succession struct {
 	view  *view.View
 	ended chan string // id of a replica that has closed a connection
@@ -68,7 +69,8 @@ func (w *Succession) Run(ctx context.Context) error {
 	}
 }
 
-// succeed makes this replica stand for election if a majority sees that the leader has ended, and this replica is to follow it.
+// succeed makes this replica stand for election if a majority sees that the leader has ended, and
+// this replica is to follow it.
 func (w *Succession) succeed(ctx context.Context, leader string) {
 	id, ok := successor(len(w.view.Voters()), w.ask(ctx, leader))
 	if !ok || id != w.view.Data.ID || w.view.Term().Leader != leader {
@@ -94,8 +96,8 @@ type answer struct {
 	Slow      bool   `json:"slow"` // its disk is, see storage.SlowWrite
 }
 
-// before reports whether a voter with this answer should lead rather than another. The one with the longer log has to, because the
-// other would not get its vote.
+// before reports whether a voter with this answer should lead rather than another. The one with the
+// longer log has to, because the other would not get its vote.
 func (a answer) before(b answer) bool {
 	if a.LastTerm != b.LastTerm || a.LastIndex != b.LastIndex {
 		return a.LastTerm > b.LastTerm || a.LastTerm == b.LastTerm && a.LastIndex > b.LastIndex
@@ -103,8 +105,9 @@ func (a answer) before(b answer) bool {
 	return !a.Slow && b.Slow
 }
 
-// successor returns the id of the voter that should stand for election. Among the voters that say that the leader has
-// ended, it has the longest log, or among several a fast disk, or the lowest id. ok is false unless a majority of all voters says so.
+// successor returns the id of the voter that should stand for election. Among the voters that say
+// that the leader has ended, it has the longest log, or among several a fast disk, or the lowest
+// id. ok is false unless a majority of all voters says so.
 func successor(voters int, answers map[string]answer) (best string, ok bool) {
 	agree := 0
 	for id, a := range answers { // order does not matter: the ids decide between equal logs

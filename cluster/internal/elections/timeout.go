@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// writesInTime is how many writes of a vote fit into an election timeout: the candidate's own, those of the others at
-	// the same time, and as much again for disks that are slower.
+	// writesInTime is how many writes of a vote fit into an election timeout: the candidate's own,
+	// those of the others at the same time, and as much again for disks that are slower.
 	writesInTime = 4
 	// maxTimeout bounds the election timeout.
 	maxTimeout = 10 * time.Second
@@ -20,11 +20,11 @@ const (
 	calmAfter = 3 * time.Second
 )
 
-// Timeout lengthens Raft's election timeout while elections fail. Raft would use the same one each time, and a vote that takes
-// longer would always come too late.
+// Timeout lengthens Raft's election timeout while elections fail. Raft would use the same one each
+// time, and a vote that takes longer would always come too late.
 //
-// The timeout begins before the candidate writes its own vote. So the first election on a slow disk fails, and tells how long
-// the next one takes.
+// The timeout begins before the candidate writes its own vote. So the first election on a slow disk
+// fails, and tells how long the next one takes.
 type Timeout struct {
 	own        string // id of this replica
 	log        *slog.Logger
@@ -35,12 +35,14 @@ type Timeout struct {
 	tries int // elections of this replica since the last leader that lasted
 }
 
-// NewTimeout returns a Timeout for the replica with the id own. t is the transport of its Raft, and configured is -raft-timeout.
+// NewTimeout returns a Timeout for the replica with the id own. t is the transport of its Raft, and
+// configured is -raft-timeout.
 func NewTimeout(own string, t *wire.Transport, configured time.Duration, log *slog.Logger) *Timeout {
 	return &Timeout{own: own, log: log, transport: t, configured: configured}
 }
 
-// Voted lengthens the timeout if this replica has voted for itself. Writing the vote took the time given. It does not block.
+// Voted lengthens the timeout if this replica has voted for itself. Writing the vote took the time
+// given. It does not block.
 func (t *Timeout) Voted(candidate string, took time.Duration) {
 	if candidate != t.own {
 		return
@@ -51,8 +53,8 @@ func (t *Timeout) Voted(candidate string, took time.Duration) {
 	t.set(electionTimeout(t.configured, took, t.tries))
 }
 
-// electionTimeout returns the timeout after a number of elections that have failed one after another. A vote takes the time
-// write.
+// electionTimeout returns the timeout after a number of elections that have failed one after
+// another. A vote takes the time write.
 func electionTimeout(configured, write time.Duration, tries int) time.Duration {
 	timeout := max(configured, writesInTime*write)
 	for ; tries > 0 && timeout < maxTimeout; tries-- {

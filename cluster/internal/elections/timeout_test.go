@@ -29,12 +29,14 @@ func TestElectionTimeout(t *testing.T) {
 		{20 * time.Second, 5 * ms, 1, 20 * time.Second},
 	} {
 		if got := electionTimeout(c.configured, c.write, c.tries); got != c.want {
-			t.Errorf("-raft-timeout %s, a vote in %s, %d elections: %s, want %s", c.configured, c.write, c.tries, got, c.want)
+			t.Errorf("-raft-timeout %s, a vote in %s, %d elections: %s, want %s",
+				c.configured, c.write, c.tries, got, c.want)
 		}
 	}
 }
 
-// A vote for itself lengthens Raft's timeout. A leader that lasts brings the configured one back, and a new leader does not.
+// A vote for itself lengthens Raft's timeout. A leader that lasts brings the configured one back,
+// and a new leader does not.
 func TestTimeoutFollowsElections(t *testing.T) {
 	server, transport := raftleader.Start(t, "me"), new(wire.Transport)
 	leadership := servers.NewLeadership("me", server)

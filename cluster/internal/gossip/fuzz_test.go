@@ -48,14 +48,29 @@ func FuzzMessages(f *testing.F) {
 	n := announcement(f, "b")
 	ping := message(f, pingMsg, struct{ SeqNo uint32 }{1})
 	for _, seed := range [][]byte{
-		ping, message(f, aliveMsg, n), message(f, suspectMsg, accusation{9, "a-1", "b-1"}), message(f, deadMsg, accusation{9, "b-1", "b-1"}),
-		message(f, pushPullMsg, stateHeader{Nodes: 1}, nodeState{Name: n.Node, Addr: n.Addr, Port: 9, Meta: n.Meta, Vsn: n.Vsn}),
+		ping, message(f, aliveMsg, n), message(f, suspectMsg, accusation{9, "a-1", "b-1"}),
+		message(f, deadMsg, accusation{9, "b-1", "b-1"}),
+		message(f, pushPullMsg, stateHeader{Nodes: 1}, nodeState{
+			Name: n.Node,
+			Addr: n.Addr,
+			Port: 9,
+			Meta: n.Meta,
+			Vsn:  n.Vsn,
+		}),
 		message(f, encryptMsg, 1), message(f, ackMsg, 1), compound(ping, ping), {labelMsg, 1, 'l', pingMsg},
 	} {
 		f.Add(seed)
 	}
-	g := &Gossip{members: NewMembers(), log: slog.New(slog.DiscardHandler), name: "a-1", wake: make(chan struct{}, 1),
-		ask: Callbacks{Describe: func() Meta { return Meta{ID: "a", Name: "a", Incarnation: 1} }, Learn: func(Member) {}}}
+	g := &Gossip{
+		members: NewMembers(),
+		log:     slog.New(slog.DiscardHandler),
+		name:    "a-1",
+		wake:    make(chan struct{}, 1),
+		ask: Callbacks{
+			Describe: func() Meta { return Meta{ID: "a", Name: "a", Incarnation: 1} },
+			Learn:    func(Member) {},
+		},
+	}
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.BindAddr, mc.BindPort, mc.AdvertiseAddr, mc.LogOutput = g.name, "127.0.0.1", 0, "127.0.0.1", io.Discard
 	mc.Delegate, mc.Events, mc.Alive, mc.TCPTimeout = g, g, g, time.Second
@@ -70,8 +85,13 @@ func FuzzMessages(f *testing.F) {
 	f.Cleanup(func() { _ = g.List.Shutdown() })
 	f.Fuzz(func(t *testing.T, data []byte) {
 		packed := deflated(t, data, 0)
-		for _, b := range [][]byte{data, packed, withCRC(packed), compound(data[:min(len(data), 1<<15)], ping), append([]byte{labelMsg, 1, 'l'}, data...)} {
-			transport.pass(&memberlist.Packet{Buf: b, From: &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}, Timestamp: time.Now()})
+		for _, b := range [][]byte{data, packed, withCRC(packed), compound(data[:min(len(data), 1<<15)], ping),
+			append([]byte{labelMsg, 1, 'l'}, data...)} {
+			transport.pass(&memberlist.Packet{
+				Buf:       b,
+				From:      &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)},
+				Timestamp: time.Now(),
+			})
 			c := recorded{in: bytes.NewReader(b), closed: make(chan struct{}, 1)}
 			c.Conn, _ = net.Pipe()
 			if err := transport.IngestStream(c); err != nil {

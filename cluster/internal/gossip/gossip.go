@@ -90,8 +90,8 @@ type Callbacks struct {
 	// If not, it returns which certificate or key is missing or wrong, or "". It may block for seconds,
 	// and may be nil.
 	FetchKeys func(ctx context.Context, addresses []string) (found bool, why string)
-	// Diagnose returns which of the addresses have a wrong port, "" for none. It runs when no replica answers there, and
-	// may block for seconds.
+	// Diagnose returns which of the addresses have a wrong port, "" for none. It runs when no
+	// replica answers there, and may block for seconds.
 	Diagnose func(ctx context.Context, addresses []string) string
 	// Migrating reports whether nsqlookupds run at the addresses, which explains why no replica
 	// answers there. It may block for seconds, and may be nil.
@@ -111,7 +111,11 @@ func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, err
 	mc.Name = g.name
 	mc.Delegate, mc.Events, mc.Alive = g, g, g
 	to := logging.HCLog(log, "gossip").StandardWriter(&hclog.StandardLoggerOptions{InferLevels: true})
-	mc.Logger = stdlog.New(&limitedLines{to: to, lines: logging.Repeats{Every: logging.RepeatEvery}, undecrypted: &g.Undecrypted}, "", 0)
+	mc.Logger = stdlog.New(&limitedLines{
+		to:          to,
+		lines:       logging.Repeats{Every: logging.RepeatEvery},
+		undecrypted: &g.Undecrypted,
+	}, "", 0)
 	keyring, err := memberlist.NewKeyring(nil, nil) // Rekey may fill it later
 	if err == nil {
 		err = install(keyring, g.ring())
@@ -177,7 +181,8 @@ func bind(mc *memberlist.Config, cfg Config) error {
 	}
 	ips := hostaddr.LookUp(context.Background(), host)
 	if len(ips) == 0 {
-		return fmt.Errorf("gossip advertise address %s has no IP address: give -gossip-advertise-address one that has", host)
+		return fmt.Errorf("gossip advertise address %s has no IP address: give -gossip-advertise-address one that has",
+			host)
 	}
 	mc.AdvertiseAddr = ips[0].String()
 	return nil
@@ -277,8 +282,8 @@ func (g *Gossip) noteArrival(m Meta) {
 	}
 }
 
-// Answers reports whether the replica with this id answers a ping. It sends two, because a packet may be lost, and blocks
-// until both are answered or have timed out.
+// Answers reports whether the replica with this id answers a ping. It sends two, because a packet
+// may be lost, and blocks until both are answered or have timed out.
 func (g *Gossip) Answers(id string) bool {
 	m, _ := g.members.Get(id)
 	address, err := netip.ParseAddrPort(m.Gossip)

@@ -35,7 +35,8 @@ func TestUpdateSendsTheLatestMeta(t *testing.T) {
 // Gossip does not start with a description that is too long to send. The others would not know the replica.
 func TestTooLongDescription(t *testing.T) {
 	describe := func() Meta { return Meta{ID: "a", Name: strings.Repeat("n", maxMeta)} }
-	g, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, Callbacks{Describe: describe, Learn: func(Member) {}}, NewMembers(), slog.New(slog.DiscardHandler))
+	g, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"},
+		Callbacks{Describe: describe, Learn: func(Member) {}}, NewMembers(), slog.New(slog.DiscardHandler))
 	if err == nil {
 		_ = g.Close()
 	}
@@ -45,13 +46,21 @@ func TestTooLongDescription(t *testing.T) {
 }
 
 func TestBind(t *testing.T) {
-	for address, want := range map[string]string{":1": "", "0.0.0.0:1": "0.0.0.0", "127.0.0.2:1": "127.0.0.2", "localhost:1": "127.0.0.1", "[::1]:1": "::1"} {
+	for address, want := range map[string]string{
+		":1":          "",
+		"0.0.0.0:1":   "0.0.0.0",
+		"127.0.0.2:1": "127.0.0.2",
+		"localhost:1": "127.0.0.1",
+		"[::1]:1":     "::1",
+	} {
 		mc := memberlist.DefaultLANConfig()
-		if err := bind(mc, Config{Bind: address, Advertise: "127.0.0.1"}); err != nil || mc.BindAddr != want || mc.BindPort != 1 {
+		if err := bind(mc, Config{Bind: address, Advertise: "127.0.0.1"}); err != nil ||
+			mc.BindAddr != want || mc.BindPort != 1 {
 			t.Errorf("%s listens on %q port %d (%v), want %q port 1", address, mc.BindAddr, mc.BindPort, err, want)
 		}
 	}
-	if err := bind(memberlist.DefaultLANConfig(), Config{Bind: "no.such.host.invalid:1", Advertise: "127.0.0.1"}); err == nil {
+	if err := bind(memberlist.DefaultLANConfig(),
+		Config{Bind: "no.such.host.invalid:1", Advertise: "127.0.0.1"}); err == nil {
 		t.Error("a name without an address is taken")
 	}
 }

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	// maxStreams and maxStreamsFrom bound the incoming TCP connections at the same time, in all and from one IP address.
-	// A connection takes milliseconds, unless the client is slow. memberlist ends it 4 s after its beginning at the latest.
+	// maxStreams and maxStreamsFrom bound the incoming TCP connections at the same time, in all and
+	// from one IP address. A connection takes milliseconds, unless the client is slow. memberlist
+	// ends it 4 s after its beginning at the latest.
 	maxStreams     = 64
 	maxStreamsFrom = 16
 )
@@ -58,10 +59,22 @@ func listen(mc *memberlist.Config, shuns func(node string) bool, log *slog.Logge
 		mc.BindPort = inner.GetAutoBindPort()
 		mc.AdvertisePort = mc.BindPort
 	}
-	g := &guard{NetTransport: inner, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), log: log,
-		shuns:   shuns,
-		gate:    gate.New(gate.Config{Name: "gossip", Max: maxStreams, MaxPerAddress: maxStreamsFrom, Logger: log}),
-		refused: logging.Repeats{Every: logging.RepeatEvery}, ending: make(chan struct{}), ended: make(chan struct{})}
+	g := &guard{
+		NetTransport: inner,
+		packets:      make(chan *memberlist.Packet),
+		streams:      make(chan net.Conn),
+		log:          log,
+		shuns:        shuns,
+		gate: gate.New(gate.Config{
+			Name:          "gossip",
+			Max:           maxStreams,
+			MaxPerAddress: maxStreamsFrom,
+			Logger:        log,
+		}),
+		refused: logging.Repeats{Every: logging.RepeatEvery},
+		ending:  make(chan struct{}),
+		ended:   make(chan struct{}),
+	}
 	g.running.Go(g.run)
 	mc.Transport = g
 	return g, nil

@@ -30,7 +30,8 @@ func startNode(t testing.TB, id string, alter func(*Callbacks)) *Gossip {
 	if alter != nil {
 		alter(&ask)
 	}
-	g, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, ask, NewMembers(), slog.New(slog.DiscardHandler))
+	g, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, ask, NewMembers(),
+		slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +95,14 @@ func announcement(t testing.TB, id string) aliveNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return aliveNode{Incarnation: 1, Node: nodeName(m), Addr: []byte{127, 0, 0, 1}, Port: 9, Meta: meta, Vsn: versions()}
+	return aliveNode{
+		Incarnation: 1,
+		Node:        nodeName(m),
+		Addr:        []byte{127, 0, 0, 1},
+		Port:        9,
+		Meta:        meta,
+		Vsn:         versions(),
+	}
 }
 
 // Nodes that no replica announces are not listed, but an honest node in the same packet is. Replicas continue to
@@ -160,7 +168,8 @@ func TestForgedNode(t *testing.T) {
 		n.Meta = seal(raw, k.Sign(signed(n.Node, netip.AddrPortFrom(netip.AddrFrom4([4]byte(n.Addr)), n.Port), raw)...))
 		return n
 	}
-	sendPackets(t, g, message(t, aliveMsg, announce("unsigned", keys.Keys{})), message(t, aliveMsg, announce("forged", keys.First("c"))))
+	sendPackets(t, g, message(t, aliveMsg, announce("unsigned", keys.Keys{})),
+		message(t, aliveMsg, announce("forged", keys.First("c"))))
 	eventually.True(t, eventually.Soon, "the honest one is listed", func() error {
 		sendPackets(t, g, message(t, aliveMsg, announce("honest", k)))
 		if _, known := g.members.Get("honest"); !known {
@@ -179,9 +188,17 @@ func TestForgedNode(t *testing.T) {
 func TestListWithABadNode(t *testing.T) {
 	g := startNode(t, "a", nil)
 	good := announcement(t, "good")
-	state := nodeState{Name: good.Node, Addr: good.Addr, Port: good.Port, Meta: good.Meta, Incarnation: 1, Vsn: good.Vsn}
+	state := nodeState{
+		Name:        good.Node,
+		Addr:        good.Addr,
+		Port:        good.Port,
+		Meta:        good.Meta,
+		Incarnation: 1,
+		Vsn:         good.Vsn,
+	}
 	ghost, loud, fat := state, state, state
-	fat.Name, fat.Meta = "fat-1", append(bytes.Replace(state.Meta, []byte("good"), []byte("fat"), 2), make([]byte, maxMeta)...)
+	fat.Name, fat.Meta = "fat-1",
+		append(bytes.Replace(state.Meta, []byte("good"), []byte("fat"), 2), make([]byte, maxMeta)...)
 	for i := range maxMeta {
 		fat.Meta[len(fat.Meta)-1-i] = ' '
 	}
@@ -211,9 +228,12 @@ func TestLongMessages(t *testing.T) {
 	long := message(t, pushPullMsg, stateHeader{Nodes: 1}, nodeState{Name: strings.Repeat("x", 32<<20)})
 	user := message(t, userMsg, struct{ UserMsgLen int }{20 << 20})
 	for name, sent := range map[string][]byte{
-		"many nodes": many, "many nodes, compressed": deflated(t, many, 0), "40 MB of zeros": deflated(t, []byte{pushPullMsg}, 40<<20),
-		"a long name": deflated(t, long, 0), "a message of a user": user,
-		"other bytes": message(t, pushPullMsg, stateHeader{UserStateLen: 20 << 20}),
+		"many nodes":             many,
+		"many nodes, compressed": deflated(t, many, 0),
+		"40 MB of zeros":         deflated(t, []byte{pushPullMsg}, 40<<20),
+		"a long name":            deflated(t, long, 0),
+		"a message of a user":    user,
+		"other bytes":            message(t, pushPullMsg, stateHeader{UserStateLen: 20 << 20}),
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -293,7 +313,14 @@ func TestRefutation(t *testing.T) {
 		wrong.Meta = []byte(strings.Replace(string(wrong.Meta), `"n":"a"`, `"n":"evil"`, 1))
 		sendPackets(t, b, message(t, aliveMsg, wrong), message(t, suspectMsg, accusation{incarnation, "a-1", "b-1"}))
 		sendStream(t, b, message(t, pushPullMsg, stateHeader{Nodes: 1},
-			nodeState{Name: wrong.Node, Addr: wrong.Addr, Port: wrong.Port, Meta: wrong.Meta, Incarnation: incarnation, Vsn: wrong.Vsn}))
+			nodeState{
+				Name:        wrong.Node,
+				Addr:        wrong.Addr,
+				Port:        wrong.Port,
+				Meta:        wrong.Meta,
+				Incarnation: incarnation,
+				Vsn:         wrong.Vsn,
+			}))
 		if incarnation < math.MaxUint32 {
 			eventually.True(t, eventually.Soon, "b believes it", func() error {
 				if m, _ := b.members.Get("a"); m.Name != "evil" {
@@ -349,10 +376,13 @@ func TestMessagesOfReplicasPass(t *testing.T) {
 			for i := range 12 {
 				m := Meta{ID: fmt.Sprint(i), Name: strings.Repeat("n", 400), Incarnation: 1}
 				mc := memberlist.DefaultLANConfig()
-				mc.Name, mc.BindAddr, mc.BindPort, mc.AdvertiseAddr, mc.LogOutput = nodeName(m), "127.0.0.1", 0, "127.0.0.1", io.Discard
+				mc.Name, mc.BindAddr, mc.BindPort, mc.AdvertiseAddr, mc.LogOutput = nodeName(m),
+					"127.0.0.1", 0, "127.0.0.1", io.Discard
 				mc.Delegate = &Gossip{ask: Callbacks{Describe: func() Meta { return m }}}
 				alter(mc)
-				if _, err := listen(mc, func(string) bool { return false }, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+				if _, err := listen(mc, func(string) bool {
+					return false
+				}, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 					t.Fatal(err)
 				}
 				list, err := memberlist.Create(mc)

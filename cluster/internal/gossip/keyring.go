@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 )
 
-// Rekey uses the present keys of Callbacks.Keys. With the first key gossip is encrypted, and plain gossip is ignored from
-// then on. It cannot become plain again before a restart.
+// Rekey uses the present keys of Callbacks.Keys. With the first key gossip is encrypted, and plain
+// gossip is ignored from then on. It cannot become plain again before a restart.
 func (g *Gossip) Rekey() {
 	g.rekeying.Lock()
 	defer g.rekeying.Unlock()

@@ -44,7 +44,9 @@ func TestEncryptedGossip(t *testing.T) {
 	key := keys.Ring{}.With(keys.New())
 	start := func(id string, ring *keys.Store) *Gossip {
 		g, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, Callbacks{
-			Describe: func() Meta { return Meta{ID: id, Name: id} }, Learn: func(Member) {}, Keys: ring,
+			Describe: func() Meta { return Meta{ID: id, Name: id} },
+			Learn:    func(Member) {},
+			Keys:     ring,
 		}, NewMembers(), slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)

@@ -10,9 +10,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// limitedLines limits the log lines of memberlist. Of the lines about one remote address, as of a port scan, it passes on
-// the first, and then one a minute. So it does for each kind of line about a node that others describe wrongly, and for each kind
-// of message that cannot be sent.
+// limitedLines limits the log lines of memberlist. Of the lines about one remote address, as of a
+// port scan, it passes on the first, and then one a minute. So it does for each kind of line about
+// a node that others describe wrongly, and for each kind of message that cannot be sent.
 type limitedLines struct {
 	to    io.Writer
 	lines logging.Repeats
@@ -27,9 +27,11 @@ var fromAddress = regexp.MustCompile(`from=(\S+):\d+`)
 var aboutNode = regexp.MustCompile(`[Ii]gnoring (an )?alive message|Refuting an? \w+ message|Conflicting address`)
 
 // aboutSending matches the lines about messages that fail, such as probes, of which each would give one (its state.go).
-var aboutSending = regexp.MustCompile(`Failed to send( indirect)?( UDP)? \w+|Failed fallback TCP ping|Push/Pull with|Was able to connect to`)
+var aboutSending = regexp.MustCompile(
+	`Failed to send( indirect)?( UDP)? \w+|Failed fallback TCP ping|Push/Pull with|Was able to connect to`)
 
-// aboutKey matches the lines about messages that have a wrong key or none (net.go of memberlist, which counts them nowhere).
+// aboutKey matches the lines about messages that have a wrong key or none (net.go of memberlist,
+// which counts them nowhere).
 var aboutKey = regexp.MustCompile(`could decrypt the message|Decrypt packet failed|state is (not )?encrypted`)
 
 // Write implements io.Writer.

@@ -8,23 +8,29 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// All lines of memberlist about one remote host, as during a port scan, give one line a minute. So do those about nodes that
-// are not believed, and about each kind of message that fails.
+// All lines of memberlist about one remote host, as during a port scan, give one line a minute. So
+// do those about nodes that are not believed, and about each kind of message that fails.
 func TestLogLimit(t *testing.T) {
 	var out strings.Builder
 	log := limitedLines{to: &out, lines: logging.Repeats{Every: time.Minute}}
-	for _, line := range []string{"[DEBUG] memberlist: Stream connection from=10.0.0.9:1000", "[ERR] memberlist: no message from=10.0.0.9:1000",
+	for _, line := range []string{"[DEBUG] memberlist: Stream connection from=10.0.0.9:1000",
+		"[ERR] memberlist: no message from=10.0.0.9:1000",
 		"[DEBUG] memberlist: Stream connection from=10.0.0.9:1001", "[ERR] memberlist: no message from=10.0.0.9:1001",
 		"[ERR] memberlist: no message from=[fd00::9]:1000", "[INFO] memberlist: without an address",
-		"[WARN] memberlist: ignoring alive message for 'a-1': no", "[WARN] memberlist: ignoring alive message for 'b-1': no",
+		"[WARN] memberlist: ignoring alive message for 'a-1': no",
+		"[WARN] memberlist: ignoring alive message for 'b-1': no",
 		"[ERR] memberlist: Failed to send UDP ping: no route", "[ERR] memberlist: Failed to send UDP ping: no route",
-		"[ERR] memberlist: Failed to send UDP compound ping and suspect message to 10.0.0.9:1: no route", "[ERR] memberlist: Failed to send gossip to 10.0.0.9:1: no route",
-		"[ERR] memberlist: Failed fallback TCP ping: timeout 1s: no route", "[ERR] memberlist: Failed fallback TCP ping: timeout 1s: no route"} {
+		"[ERR] memberlist: Failed to send UDP compound ping and suspect message to 10.0.0.9:1: no route",
+		"[ERR] memberlist: Failed to send gossip to 10.0.0.9:1: no route",
+		"[ERR] memberlist: Failed fallback TCP ping: timeout 1s: no route",
+		"[ERR] memberlist: Failed fallback TCP ping: timeout 1s: no route"} {
 		if n, err := log.Write([]byte(line + "\n")); n != len(line)+1 || err != nil {
 			t.Errorf("%d, %v", n, err)
 		}
 	}
-	if got := out.String(); strings.Count(got, "no message") != 2 || strings.Count(got, "Stream") != 2 || strings.Count(got, "ignoring") != 1 || strings.Count(got, "no route") != 4 || !strings.Contains(got, "without") {
+	if got := out.String(); strings.Count(got, "no message") != 2 || strings.Count(got, "Stream") != 2 ||
+		strings.Count(got, "ignoring") != 1 || strings.Count(got, "no route") != 4 ||
+		!strings.Contains(got, "without") {
 		t.Error(got)
 	}
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
 
-// A replica without the key of gossip says what is missing, until it has it. The log does not say that no replica answers.
+// A replica without the key of gossip says what is missing, until it has it. The log does not say
+// that no replica answers.
 func TestReplicaWithoutTheKey(t *testing.T) {
 	key := keys.Ring{}.With(keys.New())
 	var with, late keys.Store
@@ -23,7 +24,9 @@ func TestReplicaWithoutTheKey(t *testing.T) {
 	var reason atomic.Pointer[string]
 	reason.Store(new("the certificate is missing"))
 	b, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, Callbacks{
-		Describe: func() Meta { return Meta{ID: "b", Name: "b"} }, Learn: func(Member) {}, Keys: &late,
+		Describe:  func() Meta { return Meta{ID: "b", Name: "b"} },
+		Learn:     func(Member) {},
+		Keys:      &late,
 		FetchKeys: func(context.Context, []string) (bool, string) { return false, *reason.Load() },
 		Diagnose:  func(context.Context, []string) string { return "" },
 	}, NewMembers(), slog.New(slog.NewTextHandler(&said, nil)))
@@ -54,7 +57,8 @@ func TestReplicaWithoutTheKey(t *testing.T) {
 	if err := errors.Join(<-joined, b.Close()); err != nil { // after that nothing is logged
 		t.Error(err)
 	}
-	if lines := said.String(); strings.Contains(lines, "no replica answers") || strings.Count(lines, "this replica cannot join") != 2 {
+	if lines := said.String(); strings.Contains(lines, "no replica answers") ||
+		strings.Count(lines, "this replica cannot join") != 2 {
 		t.Error(lines)
 	}
 }

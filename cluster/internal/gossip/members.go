@@ -31,8 +31,8 @@ type Member struct {
 	Gone   time.Time // when it stopped to answer; valid unless Alive
 }
 
-// IsOf reports whether the member is part of a cluster, or of none. One with a known id may have moved to another cluster, because
-// raftlookupd recover makes a new one.
+// IsOf reports whether the member is part of a cluster, or of none. One with a known id may have
+// moved to another cluster, because raftlookupd recover makes a new one.
 func (m Meta) IsOf(cluster string) bool { return m.Cluster == "" || m.Cluster == cluster }
 
 // deadKept is how long dead replicas stay in the list.
@@ -40,7 +40,11 @@ const deadKept = 24 * time.Hour
 
 // NewMembers returns an empty list.
 func NewMembers() *Members {
-	return &Members{nodes: make(map[string]Member), Changed: make(chan struct{}, 1), servers: func() map[string]bool { return nil }}
+	return &Members{
+		nodes:   make(map[string]Member),
+		Changed: make(chan struct{}, 1),
+		servers: func() map[string]bool { return nil },
+	}
 }
 
 func (ms *Members) setServers(servers func() map[string]bool) {
@@ -49,8 +53,8 @@ func (ms *Members) setServers(servers func() map[string]bool) {
 	ms.servers = servers
 }
 
-// Put adds or replaces a member. It removes members that have been dead for too long, or for recently if the replica has a
-// newer incarnation.
+// Put adds or replaces a member. It removes members that have been dead for too long, or for
+// recently if the replica has a newer incarnation.
 func (ms *Members) Put(m Member) {
 	ms.mu.Lock()
 	ms.nodes[m.Node] = m
@@ -117,8 +121,8 @@ func (ms *Members) notify() {
 	}
 }
 
-// All returns one member for each id, sorted by name and id. Of several incarnations it returns the newest that is alive,
-// or the newest if all are dead.
+// All returns one member for each id, sorted by name and id. Of several incarnations it returns the
+// newest that is alive, or the newest if all are dead.
 func (ms *Members) All() []Member {
 	ms.mu.Lock()
 	byID := make(map[string]Member)

@@ -12,7 +12,11 @@ import (
 
 // lived returns an incarnation of a replica, as gossip reports it.
 func lived(id string, incarnation uint64) Member {
-	return Member{Meta: Meta{ID: id, Name: "n-" + id, Incarnation: incarnation}, Node: fmt.Sprint(id, "-", incarnation), Alive: true}
+	return Member{
+		Meta:  Meta{ID: id, Name: "n-" + id, Incarnation: incarnation},
+		Node:  fmt.Sprint(id, "-", incarnation),
+		Alive: true,
+	}
 }
 
 // Get returns the newest incarnation that is alive, or the newest if all are dead. Gossip may report the end of one and

@@ -35,11 +35,12 @@ const (
 )
 
 const (
-	// maxPacket bounds a packet. memberlist fills up to 1,402 bytes, the label and the encryption included, and then adds a
-	// checksum of 5.
+	// maxPacket bounds a packet. memberlist fills up to 1,402 bytes, the label and the encryption
+	// included, and then adds a checksum of 5.
 	maxPacket = 1500
-	// maxNodes and maxStream bound a list of nodes that a replica sends over TCP. A node takes up to 700 bytes. A replica
-	// knows the servers of its cluster, maxNonServers others, and those that died within a minute.
+	// maxNodes and maxStream bound a list of nodes that a replica sends over TCP. A node takes up
+	// to 700 bytes. A replica knows the servers of its cluster, maxNonServers others, and those
+	// that died within a minute.
 	maxNodes  = 512
 	maxStream = 512 << 10
 )
@@ -80,8 +81,9 @@ func newestIncarnation(now time.Time) uint32 {
 // errForeign means that a connection is from another program than a replica.
 var errForeign = errors.New("no replica sends this")
 
-// splitPacket returns the messages in a packet that memberlist may see, each without checksum, compression and label. It
-// returns an error if no replica sends such a packet. An encrypted packet begins with 0 or 1, and is returned as it is.
+// splitPacket returns the messages in a packet that memberlist may see, each without checksum,
+// compression and label. It returns an error if no replica sends such a packet. An encrypted packet
+// begins with 0 or 1, and is returned as it is.
 func splitPacket(b []byte, now time.Time) ([][]byte, error) {
 	if len(b) > 5 && b[0] == crcMsg {
 		if crc32.ChecksumIEEE(b[5:]) != binary.BigEndian.Uint32(b[1:]) {
@@ -155,9 +157,9 @@ func inflate(dec *codec.Decoder, limit int64) (*bufio.Reader, error) {
 	return bufio.NewReader(&bounded{lzw.NewReader(bytes.NewReader(c.Buf), lzw.LSB, litWidth), limit}), nil
 }
 
-// readStream reads the beginning of what comes in over a TCP connection, and returns what memberlist may read of it. A
-// list of nodes is read as a whole. An encrypted message is returned as it is, because only a holder of the key can make
-// one that memberlist opens.
+// readStream reads the beginning of what comes in over a TCP connection, and returns what
+// memberlist may read of it. A list of nodes is read as a whole. An encrypted message is returned
+// as it is, because only a holder of the key can make one that memberlist opens.
 func readStream(conn io.Reader, now time.Time) (io.Reader, error) {
 	in := bufio.NewReader(&bounded{conn, maxStream})
 	var out bytes.Buffer
@@ -200,7 +202,8 @@ func copyState(out io.Writer, in io.Reader, now time.Time) error {
 		return fmt.Errorf("decode a list of nodes: %w", err)
 	}
 	if header.Nodes < 0 || header.Nodes > maxNodes || header.UserStateLen != 0 {
-		return fmt.Errorf("a list of %d nodes and %d other bytes: at most %d nodes are read", header.Nodes, header.UserStateLen, maxNodes)
+		return fmt.Errorf("a list of %d nodes and %d other bytes: at most %d nodes are read",
+			header.Nodes, header.UserStateLen, maxNodes)
 	}
 	var nodes []nodeState
 	for range header.Nodes {
@@ -220,8 +223,8 @@ func copyState(out io.Writer, in io.Reader, now time.Time) error {
 	return err
 }
 
-// checkVersions returns an error unless a node speaks the protocol of all replicas, version 2. The versions are those of
-// memberlist (least, greatest, spoken) and of its delegate.
+// checkVersions returns an error unless a node speaks the protocol of all replicas, version 2. The
+// versions are those of memberlist (least, greatest, spoken) and of its delegate.
 func checkVersions(v [6]uint8) error {
 	const spoken = memberlist.ProtocolVersion2Compatible
 	if v[0] < 1 || v[0] > spoken || v[1] < spoken || v[2] != spoken || v[3] != 0 || v[5] != 0 {

@@ -96,7 +96,8 @@ func TestPackedPackets(t *testing.T) {
 		"cut early":          {honest[:4], 0, true},
 		"empty":              {[]byte{compoundMsg, 0}, 0, true},
 		"of a user":          {[]byte{userMsg, 1}, 0, true},
-		"last incarnation":   {compound(ping, message(t, suspectMsg, accusation{math.MaxUint32, "a-1", "b-1"})), 1, true},
+		"last incarnation": {compound(ping, message(t, suspectMsg, accusation{math.MaxUint32, "a-1", "b-1"})),
+			1, true},
 	} {
 		if parts, err := splitPacket(c.packet, now); len(parts) != c.parts || (err != nil) != c.fails {
 			t.Errorf("%s: %d parts, error %v", name, len(parts), err)

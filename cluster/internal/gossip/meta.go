@@ -51,7 +51,8 @@ func (m Meta) encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode gossip: %w", err)
 	}
 	if len(b) > maxMeta {
-		return nil, fmt.Errorf("name and addresses take %d bytes, gossip has room for %d: shorten them", len(b), maxMeta)
+		return nil, fmt.Errorf("name and addresses take %d bytes, gossip has room for %d: shorten them",
+			len(b), maxMeta)
 	}
 	return b, nil
 }
@@ -76,8 +77,12 @@ func (m Meta) ClusterAddress() string { return JoinHostPort(m.ClusterHost, m.Clu
 
 // Addresses returns all addresses of the replica. gossip is the host:port of its gossip, which Meta does not hold.
 func (m Meta) Addresses(gossip string) api.Addresses {
-	return api.Addresses{TCP: JoinHostPort(m.Host, m.TCP), HTTP: JoinHostPort(m.Host, m.HTTP),
-		Cluster: m.ClusterAddress(), Gossip: gossip}
+	return api.Addresses{
+		TCP:     JoinHostPort(m.Host, m.TCP),
+		HTTP:    JoinHostPort(m.Host, m.HTTP),
+		Cluster: m.ClusterAddress(),
+		Gossip:  gossip,
+	}
 }
 
 // JoinHostPort returns host:port, or "" if port is 0.

@@ -8,8 +8,18 @@ import (
 
 // A name and addresses that fit into the gossip of release 0.1.0 still fit.
 func TestGossipHasRoomForWhatFittedBefore(t *testing.T) {
-	m := Meta{ID: strings.Repeat("f", 32), Incarnation: 1 << 40, Cluster: strings.Repeat("f", 32), Version: "0.1.0", Expect: 3, Host: "h", TCP: 4160, HTTP: 4161,
-		ClusterHost: "k", ClusterPort: 4162}
+	m := Meta{
+		ID:          strings.Repeat("f", 32),
+		Incarnation: 1 << 40,
+		Cluster:     strings.Repeat("f", 32),
+		Version:     "0.1.0",
+		Expect:      3,
+		Host:        "h",
+		TCP:         4160,
+		HTTP:        4161,
+		ClusterHost: "k",
+		ClusterPort: 4162,
+	}
 	for n := range maxMeta {
 		m.Name = strings.Repeat("n", n+1)
 		if b, err := json.Marshal(m); err != nil || len(b) > maxMeta {

@@ -17,8 +17,8 @@ const (
 	// blankPauseMax replaces joinPauseMax while this replica has no cluster, because whether it may join
 	// or found one depends on a recent survey.
 	blankPauseMax = 2 * time.Second
-	// joinInterval is the pause otherwise. The seeds are joined even when no server is missing, because after a partition
-	// two parts may each see all servers that they know.
+	// joinInterval is the pause otherwise. The seeds are joined even when no server is missing,
+	// because after a partition two parts may each see all servers that they know.
 	joinInterval = 10 * time.Second
 )
 
@@ -164,8 +164,9 @@ func (g *Gossip) WrongPort() string { return *g.wrong.Load() }
 const lacksKey = "gossip at the addresses of -join is encrypted with a key that this replica does not have: start it with the same -gossip-key-file as " +
 	"the others, or with -cluster-tls and a certificate of their CA"
 
-// lacksKeyAfter returns after how many failed attempts a replica says that it lacks a key. When a cluster begins to encrypt, its
-// replicas get the key one after another, so members wait for some 13 s.
+// lacksKeyAfter returns after how many failed attempts a replica says that it lacks a key. When a
+// cluster begins to encrypt, its replicas get the key one after another, so members wait for some
+// 13 s.
 func lacksKeyAfter(member bool) int {
 	if member {
 		return 6

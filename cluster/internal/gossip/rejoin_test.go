@@ -24,7 +24,11 @@ func TestJoinSoonEndsThePause(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				g := &Gossip{ask: Callbacks{Describe: func() Meta { return Meta{ID: "me"} }}, members: NewMembers(), wake: make(chan struct{}, 1)}
+				g := &Gossip{
+					ask:     Callbacks{Describe: func() Meta { return Meta{ID: "me"} }},
+					members: NewMembers(),
+					wake:    make(chan struct{}, 1),
+				}
 				g.members.setServers(func() map[string]bool {
 					if c.missing {
 						return map[string]bool{"me": true, "a": true}
@@ -35,7 +39,8 @@ func TestJoinSoonEndsThePause(t *testing.T) {
 					time.AfterFunc(time.Second, g.JoinSoon)
 				}
 				start, facts := time.Now(), joinState{found: c.found, tries: 5}
-				if !g.sleep(t.Context(), joinPauseMax, &facts) || time.Since(start) != c.want || facts.tries != c.tries {
+				if !g.sleep(t.Context(), joinPauseMax, &facts) || time.Since(start) != c.want ||
+					facts.tries != c.tries {
 					t.Errorf("slept for %s, %d tries", time.Since(start), facts.tries)
 				}
 				ctx, cancel := context.WithCancel(t.Context())

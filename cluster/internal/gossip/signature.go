@@ -6,8 +6,8 @@ import (
 	"net/netip"
 )
 
-// An encoded Meta ends with its signature as the last field. That covers all bytes before, and so also fields that a reader
-// does not know.
+// An encoded Meta ends with its signature as the last field. That covers all bytes before, and so
+// also fields that a reader does not know.
 const (
 	sealStart, sealEnd = `,"g":"`, `"}`
 	signatureLength    = 20

@@ -51,20 +51,30 @@ func TestUnsignedAnnouncements(t *testing.T) {
 		raw     []byte
 		accepts bool
 	}{
-		"a server":                           {server, announce(k, server, at), true},
-		"one without a signature":            {server, announce(keys.Keys{}, server, at), false},
-		"one with another key":               {server, announce(keys.First("c"), server, at), false},
-		"one that was recorded elsewhere":    {server, announce(k, server, elsewhere), false},
-		"a newcomer":                         {newcomer, announce(keys.Keys{}, newcomer, at), true},
-		"a server that claims to be blank":   {Meta{ID: "server", Name: "r1"}, announce(keys.Keys{}, Meta{ID: "server", Name: "r1"}, at), false},
-		"one of another cluster":             {Meta{ID: "x", Name: "x", Cluster: "d"}, announce(keys.Keys{}, Meta{ID: "x", Name: "x", Cluster: "d"}, at), true},
-		"a server of another cluster now":    {Meta{ID: "server", Name: "x", Cluster: "d"}, announce(keys.Keys{}, Meta{ID: "server", Name: "x", Cluster: "d"}, at), true},
-		"one that says it is of the cluster": {Meta{ID: "x", Name: "x", Cluster: "c"}, announce(keys.Keys{}, Meta{ID: "x", Name: "x", Cluster: "c"}, at), false},
+		"a server":                        {server, announce(k, server, at), true},
+		"one without a signature":         {server, announce(keys.Keys{}, server, at), false},
+		"one with another key":            {server, announce(keys.First("c"), server, at), false},
+		"one that was recorded elsewhere": {server, announce(k, server, elsewhere), false},
+		"a newcomer":                      {newcomer, announce(keys.Keys{}, newcomer, at), true},
+		"a server that claims to be blank": {Meta{ID: "server", Name: "r1"},
+			announce(keys.Keys{}, Meta{ID: "server", Name: "r1"}, at), false},
+		"one of another cluster": {Meta{ID: "x", Name: "x", Cluster: "d"},
+			announce(keys.Keys{}, Meta{ID: "x", Name: "x", Cluster: "d"}, at), true},
+		"a server of another cluster now": {Meta{ID: "server", Name: "x", Cluster: "d"},
+			announce(keys.Keys{}, Meta{ID: "server", Name: "x", Cluster: "d"}, at), true},
+		"one that says it is of the cluster": {Meta{ID: "x", Name: "x", Cluster: "c"},
+			announce(keys.Keys{}, Meta{ID: "x", Name: "x", Cluster: "c"}, at), false},
 	} {
 		for _, required := range []bool{true, false} {
 			k.Required = required
-			g := &Gossip{members: NewMembers(), ask: Callbacks{Keys: store(k), Servers: func() map[string]bool { return map[string]bool{"server": true} },
-				Describe: func() Meta { return Meta{ID: "me", Cluster: "c"} }}}
+			g := &Gossip{
+				members: NewMembers(),
+				ask: Callbacks{
+					Keys:     store(k),
+					Servers:  func() map[string]bool { return map[string]bool{"server": true} },
+					Describe: func() Meta { return Meta{ID: "me", Cluster: "c"} },
+				},
+			}
 			if err := g.verify(nodeName(c.m), at, c.m, c.raw); (err == nil) != (c.accepts || !required) {
 				t.Errorf("%s, required %v: %v", name, required, err)
 			}

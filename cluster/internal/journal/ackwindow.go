@@ -4,9 +4,10 @@ import "slices"
 
 // MaxUnapplied is how many changes may be unapplied here when a REGISTER or UNREGISTER is answered OK.
 //
-// It bounds how long a read waits, because reads wait for each change that was answered OK. It still allows full batches
-// in flight. All changes in the journal count, also those of a restore, of reopened sessions, and pending ones. IDENTIFY,
-// PING and the end of a session are not held back, because no client waits for them.
+// It bounds how long a read waits, because reads wait for each change that was answered OK. It
+// still allows full batches in flight. All changes in the journal count, also those of a restore,
+// of reopened sessions, and pending ones. IDENTIFY, PING and the end of a session are not held
+// back, because no client waits for them.
 const MaxUnapplied = 2 * MaxInFlight * MaxBatchChanges
 
 // ackWindow holds commands that wait for the backlog to shrink. A waiter that times out stays in the list until its
@@ -19,8 +20,8 @@ type ackWaiter struct {
 	reached chan struct{} // closed when at most MaxUnapplied changes are unapplied up to that number
 }
 
-// ackable returns nil when the change with this number may be answered OK. Otherwise it returns a channel that is closed
-// when it may.
+// ackable returns nil when the change with this number may be answered OK. Otherwise it returns a
+// channel that is closed when it may.
 func (j *Journal) ackable(number uint64) <-chan struct{} {
 	if number <= j.Applied.Load()+MaxUnapplied {
 		return nil

@@ -17,16 +17,16 @@ type batching struct {
 	commits  time.Duration // how long the commit of a batch takes lately
 }
 
-// NoteCommit records how long a batch took to commit. The time may also be an estimate before the first batch, or how long the
-// Sender has waited in vain.
+// NoteCommit records how long a batch took to commit. The time may also be an estimate before the
+// first batch, or how long the Sender has waited in vain.
 func (j *Journal) NoteCommit(took time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.batching.commits = max(min(took, MaxCommitWait), j.batching.commits*7/8)
 }
 
-// CommitWait returns how long to wait for a commit. least is enough with fast disks. With slow ones a change may have to wait for
-// two other batches before its own.
+// CommitWait returns how long to wait for a commit. least is enough with fast disks. With slow ones
+// a change may have to wait for two other batches before its own.
 func (j *Journal) CommitWait(least time.Duration) time.Duration {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -29,8 +29,12 @@ func TestBatching(t *testing.T) {
 		do    func(t *testing.T, j *Journal)
 		after time.Duration // of the second batch
 	}{
-		"nobody waits":   {time.Millisecond, func(t *testing.T, j *Journal) { mustAppend(t, j, topicChange(2), nil) }, batchDelay},
-		"a client waits": {time.Millisecond, func(t *testing.T, j *Journal) { j.Hurry(mustAppend(t, j, topicChange(2), nil)) }, time.Millisecond},
+		"nobody waits": {time.Millisecond, func(t *testing.T, j *Journal) {
+			mustAppend(t, j, topicChange(2), nil)
+		}, batchDelay},
+		"a client waits": {time.Millisecond, func(t *testing.T, j *Journal) {
+			j.Hurry(mustAppend(t, j, topicChange(2), nil))
+		}, time.Millisecond},
 		"a reader waits": {time.Millisecond, func(t *testing.T, j *Journal) {
 			if err := j.Wait(t.Context(), mustAppend(t, j, topicChange(2), nil)); err != nil {
 				t.Error(err)
@@ -45,7 +49,9 @@ func TestBatching(t *testing.T) {
 				mustAppend(t, j, topicChange(n), nil)
 			}
 		}, time.Millisecond},
-		"the pause is long": {time.Second, func(t *testing.T, j *Journal) { mustAppend(t, j, topicChange(2), nil) }, time.Second},
+		"the pause is long": {time.Second, func(t *testing.T, j *Journal) {
+			mustAppend(t, j, topicChange(2), nil)
+		}, time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -33,8 +33,9 @@ func hashOf(topic string) concern { return max(firstHash, concern(maphash.String
 // searched is how many changes AckedFor looks at. There are more only while nothing is committed.
 const searched = 4 * MaxUnapplied
 
-// AckedFor returns the greatest number that a read of a topic must include, because a client was answered OK for that change.
-// With "" it counts the changes of all topics. It returns 0 or an applied number if the read need not wait.
+// AckedFor returns the greatest number that a read of a topic must include, because a client was
+// answered OK for that change. With "" it counts the changes of all topics. It returns 0 or an
+// applied number if the read need not wait.
 func (j *Journal) AckedFor(topic string) uint64 {
 	acked := j.Acked.Load()
 	if topic == "" || acked <= j.Applied.Load() {

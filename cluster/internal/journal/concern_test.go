@@ -28,7 +28,8 @@ func TestAckedFor(t *testing.T) {
 				acked = max(acked, rapid.Uint64Range(0, uint64(len(changes)-1)).Draw(t, "acked"))
 				j.Ack(acked)
 			default:
-				c := rapid.SampledFrom([]fsm.Change{fsm.Register(1, topic, "ch"), fsm.Unregister(1, topic, ""), fsm.CreateTopic(topic),
+				c := rapid.SampledFrom([]fsm.Change{fsm.Register(1, topic, "ch"),
+					fsm.Unregister(1, topic, ""), fsm.CreateTopic(topic),
 					fsm.OpenSession(fsm.ProducerInfo{}), fsm.CloseSession(1), fsm.SetActive(1, true)}).Draw(t, "change")
 				if _, err := j.Append(c, nil); err != nil {
 					t.Fatal(err)
@@ -39,12 +40,14 @@ func TestAckedFor(t *testing.T) {
 				want := uint64(0)
 				for n := applied + 1; n <= acked; n++ {
 					c := changes[n]
-					if c.Kind != fsm.KindOpenSession && (c.Topic == topic || c.Kind != fsm.KindRegister && c.Kind != fsm.KindUnregister) {
+					if c.Kind != fsm.KindOpenSession &&
+						(c.Topic == topic || c.Kind != fsm.KindRegister && c.Kind != fsm.KindUnregister) {
 						want = n
 					}
 				}
 				if got := j.AckedFor(topic); got != want && (want > 0 || got > applied) {
-					t.Fatalf("%s: %d, want %d; applied %d, acked %d, changes %+v", topic, got, want, applied, acked, changes)
+					t.Fatalf("%s: %d, want %d; applied %d, acked %d, changes %+v",
+						topic, got, want, applied, acked, changes)
 				}
 			}
 			if got := j.AckedFor(""); got != acked {

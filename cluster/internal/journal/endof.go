@@ -19,9 +19,9 @@ type EndFacts struct {
 	Paused   bool          // this process was paused a moment ago, so the other facts may be old
 }
 
-// EndOf returns the kind of change that ends a session whose nsqd has closed the connection. It returns CloseSession only
-// for a healthy replica, and Detach otherwise. A load balancer may then have moved the connection, or the cluster may have
-// made the session an orphan that must stay.
+// EndOf returns the kind of change that ends a session whose nsqd has closed the connection. It
+// returns CloseSession only for a healthy replica, and Detach otherwise. A load balancer may then
+// have moved the connection, or the cluster may have made the session an orphan that must stay.
 func EndOf(f EndFacts) fsm.Kind {
 	heard := f.Leads || f.Leader && f.Contact <= f.Recent
 	if !heard || f.Isolated || f.Leaving || f.Lost || f.Unready || f.Paused {
@@ -30,6 +30,6 @@ func EndOf(f EndFacts) fsm.Kind {
 	return fsm.KindCloseSession
 }
 
-// RecentContact returns the value for EndFacts.Recent: two Raft timeouts, after which a follower asks for votes. It is at
-// least a second, because heartbeats are late on a busy machine.
+// RecentContact returns the value for EndFacts.Recent: two Raft timeouts, after which a follower
+// asks for votes. It is at least a second, because heartbeats are late on a busy machine.
 func RecentContact(raftTimeout time.Duration) time.Duration { return max(2*raftTimeout, time.Second) }

@@ -9,7 +9,12 @@ import (
 
 func TestEndOf(t *testing.T) {
 	const recent = time.Second
-	leads, follows := EndFacts{Leads: true, Leader: true, Contact: time.Hour, Recent: recent}, EndFacts{Leader: true, Contact: recent, Recent: recent}
+	leads, follows := EndFacts{
+		Leads:   true,
+		Leader:  true,
+		Contact: time.Hour,
+		Recent:  recent,
+	}, EndFacts{Leader: true, Contact: recent, Recent: recent}
 	with := func(f EndFacts, alter func(*EndFacts)) EndFacts {
 		alter(&f)
 		return f
@@ -39,7 +44,10 @@ func TestEndOf(t *testing.T) {
 }
 
 func TestRecentContact(t *testing.T) {
-	for timeout, want := range map[time.Duration]time.Duration{100 * time.Millisecond: time.Second, 3 * time.Second: 6 * time.Second} {
+	for timeout, want := range map[time.Duration]time.Duration{
+		100 * time.Millisecond: time.Second,
+		3 * time.Second:        6 * time.Second,
+	} {
 		if got := RecentContact(timeout); got != want {
 			t.Errorf("with a Raft timeout of %s: %s, want %s", timeout, got, want)
 		}

@@ -48,13 +48,22 @@ func (httpRequest) Complete(uint64, error) {}
 
 // testConfig returns limits that no test reaches by accident.
 func testConfig() Config {
-	return Config{RegisterWindow: 256, CommitTimeout: eventually.Soon, ReplicaGrace: time.Hour, InactiveTimeout: time.Hour}
+	return Config{
+		RegisterWindow:  256,
+		CommitTimeout:   eventually.Soon,
+		ReplicaGrace:    time.Hour,
+		InactiveTimeout: time.Hour,
+	}
 }
 
 func nsqd(n int) fsm.ProducerInfo {
 	return fsm.ProducerInfo{
-		RemoteAddress: fmt.Sprintf("10.0.0.1:%d", 50000+n), Hostname: "h", BroadcastAddress: fmt.Sprintf("nsqd-%d", n),
-		TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0",
+		RemoteAddress:    fmt.Sprintf("10.0.0.1:%d", 50000+n),
+		Hostname:         "h",
+		BroadcastAddress: fmt.Sprintf("nsqd-%d", n),
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
 	}
 }
 

@@ -22,8 +22,9 @@ const (
 	MaxChangeBytes = 64 << 10
 	// maxHeaderBytes is the space that an entry needs besides its changes.
 	maxHeaderBytes = 128
-	// maxQueuedBytes bounds the changes in the journal. Beyond it new ones are refused with ErrOverloaded. Ends of sessions
-	// are always accepted, because there are no more of them than connections.
+	// maxQueuedBytes bounds the changes in the journal. Beyond it new ones are refused with
+	// ErrOverloaded. Ends of sessions are always accepted, because there are no more of them than
+	// connections.
 	maxQueuedBytes = 64 << 20
 )
 
@@ -61,16 +62,22 @@ type queued struct {
 
 // Completer owns a change, and learns of its result.
 type Completer interface {
-	// Complete is called once, when the change with this number is applied. result is nil or the registry's error. It must
-	// not block, nor call the journal.
+	// Complete is called once, when the change with this number is applied. result is nil or the
+	// registry's error. It must not block, nor call the journal.
 	Complete(number uint64, result error)
 }
 
 // New returns the empty journal of one start of a replica. id is the replica's.
 func New(id string, incarnation uint64) *Journal {
-	return &Journal{id: id, incarnation: incarnation, first: 1, unsent: make(chan struct{}, 1),
-		shares: make(shares), ends: sessionEnds{detaches: make(map[uint64]time.Time)},
-		LateClose: LateClose{After: CloseAge, Paused: func(time.Time) bool { return false }}}
+	return &Journal{
+		id:          id,
+		incarnation: incarnation,
+		first:       1,
+		unsent:      make(chan struct{}, 1),
+		shares:      make(shares),
+		ends:        sessionEnds{detaches: make(map[uint64]time.Time)},
+		LateClose:   LateClose{After: CloseAge, Paused: func(time.Time) bool { return false }},
+	}
 }
 
 // add queues a change and returns its number. It refuses a change that no entry may carry, because that would hold up
@@ -101,7 +108,8 @@ func (j *Journal) add(c *fsm.Change, owner Completer, asked bool) (uint64, error
 	j.bytes += len(encoded)
 	number := j.first + uint64(len(j.queue)) - 1
 	j.ends.queued(number, c.Kind)
-	if unsent := number - max(j.sent, j.first-1); unsent == 1 || unsent%MaxBatchChanges == 0 { // else the Sender waits for others
+	// else the Sender waits for others
+	if unsent := number - max(j.sent, j.first-1); unsent == 1 || unsent%MaxBatchChanges == 0 {
 		j.wake()
 	}
 	return number, nil
@@ -126,9 +134,10 @@ type batch struct {
 	entry       []byte
 }
 
-// next cuts the next batch of unsent changes. It returns false if there are fewer than least. known is the format of log
-// entries in force; the batch has no newer kind. A Detach above that format waits until the format is known for a later
-// time than that of the Detach. A replica that was paused or isolated may not have heard of a newer format.
+// next cuts the next batch of unsent changes. It returns false if there are fewer than least. known
+// is the format of log entries in force; the batch has no newer kind. A Detach above that format
+// waits until the format is known for a later time than that of the Detach. A replica that was
+// paused or isolated may not have heard of a newer format.
 func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -260,7 +269,8 @@ func (j *Journal) Ack(number uint64) {
 	}
 }
 
-// Wait blocks until the change with this number is applied here. It returns the error of the context if that ends first.
+// Wait blocks until the change with this number is applied here. It returns the error of the
+// context if that ends first.
 func (j *Journal) Wait(ctx context.Context, number uint64) error {
 	if j.Applied.Load() < number {
 		j.Hurry(number)

@@ -15,8 +15,9 @@ const (
 	maxLargeInfos = 32 << 20
 )
 
-// infoBudget bounds the memory that large IDENTIFYs take. nsqlookupd accepts up to 64 KiB, so this replica does too. But
-// each replica keeps them in memory and in its snapshots while the session is listed.
+// infoBudget bounds the memory that large IDENTIFYs take. nsqlookupd accepts up to 64 KiB, so this
+// replica does too. But each replica keeps them in memory and in its snapshots while the session is
+// listed.
 type infoBudget struct {
 	mu   sync.Mutex
 	used int // bytes
@@ -60,8 +61,8 @@ func (s *Session) releaseInfo() {
 	}
 }
 
-// awaitLarge blocks until a large IDENTIFY is applied here, or for the commit timeout. So a client cannot send them faster
-// than the log takes them.
+// awaitLarge blocks until a large IDENTIFY is applied here, or for the commit timeout. So a client
+// cannot send them faster than the log takes them.
 func (s *Session) awaitLarge(number uint64) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.sessions.cfg.CommitTimeout)
 	defer cancel()

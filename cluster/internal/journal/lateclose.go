@@ -10,8 +10,9 @@ import (
 // CloseAge is the default of LateClose.After.
 const CloseAge = time.Second
 
-// LateClose decides when a queued CloseSession is sent as Detach instead. The cluster may then have counted this replica
-// as lost, and made orphans of its sessions, which must stay until their nsqds are back.
+// LateClose decides when a queued CloseSession is sent as Detach instead. The cluster may then have
+// counted this replica as lost, and made orphans of its sessions, which must stay until their nsqds
+// are back.
 type LateClose struct {
 	After  time.Duration              // longest time in the journal
 	Paused func(since time.Time) bool // reports whether this process was paused since then
@@ -66,8 +67,8 @@ func (j *Journal) outdated(n int, known FormatAt) bool {
 	return known.At.Before(j.ends.detaches[j.first+uint64(n)])
 }
 
-// detachLate turns each late CloseSession into a Detach. If it was sent as CloseSession before, the registry takes what it
-// applies first.
+// detachLate turns each late CloseSession into a Detach. If it was sent as CloseSession before, the
+// registry takes what it applies first.
 func (j *Journal) detachLate() {
 	n := 0
 	for ; n < len(j.ends.closes); n++ {

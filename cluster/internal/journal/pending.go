@@ -13,7 +13,8 @@ func (j *Journal) Pending(from uint64) (entries [][]byte, ok bool) {
 	j.detachLate()
 	for rest := j.queue[min(int(from-j.first), len(j.queue)):]; len(rest) > 0; {
 		n, changes := 0, []byte(nil)
-		for ; n < min(len(rest), MaxBatchChanges) && (n == 0 || len(changes)+len(rest[n].change) <= MaxBatchBytes); n++ {
+		for ; n < min(len(rest), MaxBatchChanges) &&
+			(n == 0 || len(changes)+len(rest[n].change) <= MaxBatchBytes); n++ {
 			changes = append(changes, rest[n].change...)
 		}
 		h := fsm.Header{Replica: j.id, Incarnation: j.incarnation, First: from}

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// MaxInFlight is the number of batches in flight. While Raft syncs one to disk, it collects the next ones, and syncs
-	// them together.
+	// MaxInFlight is the number of batches in flight. While Raft syncs one to disk, it collects the
+	// next ones, and syncs them together.
 	MaxInFlight = 4
 	// resendPause is the pause after a failure, so that a replica that cannot commit does not spin.
 	resendPause = 20 * time.Millisecond
@@ -22,16 +22,18 @@ const (
 
 // Proposer hands an entry to Raft.
 type Proposer interface {
-	// Propose may block until Raft or the leader has room for the entry. wait blocks until its outcome is known or the
-	// context ends. It returns nil when the entry is committed and applied, and an *fsm.IncarnationError when the registry
-	// knows a greater incarnation. After any other error the entry may be in the log or not.
+	// Propose may block until Raft or the leader has room for the entry. wait blocks until its
+	// outcome is known or the context ends. It returns nil when the entry is committed and applied,
+	// and an *fsm.IncarnationError when the registry knows a greater incarnation. After any other
+	// error the entry may be in the log or not.
 	Propose(entry []byte) (wait func(context.Context) error)
 	// Changed returns a channel that is closed when the leader changes. The next one may take what the last has not.
 	Changed() <-chan struct{}
 }
 
-// Sender sends the changes of a Journal to a Proposer. After any failure it sends again all changes that are not applied.
-// The registry skips those that it has seen, so each is applied once, in order.
+// Sender sends the changes of a Journal to a Proposer. After any failure it sends again all changes
+// that are not applied. The registry skips those that it has seen, so each is applied once, in
+// order.
 type Sender struct {
 	journal       *Journal
 	to            Proposer
@@ -49,9 +51,9 @@ type sentBatch struct {
 	wait func(context.Context) error // see Proposer
 }
 
-// NewSender returns a Sender from j to a Proposer. format returns the format of log entries in force. fenced is called when
-// the registry knows a greater incarnation of this replica. It starts a new incarnation, or returns an error that ends
-// the replica.
+// NewSender returns a Sender from j to a Proposer. format returns the format of log entries in
+// force. fenced is called when the registry knows a greater incarnation of this replica. It starts
+// a new incarnation, or returns an error that ends the replica.
 func NewSender(j *Journal, to Proposer, format func() FormatAt, fenced func(*fsm.IncarnationError) error) *Sender {
 	return &Sender{
 		journal:  j,

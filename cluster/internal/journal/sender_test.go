@@ -31,7 +31,12 @@ type badLeader struct {
 }
 
 func newBadLeader(seed uint64, j *Journal) *badLeader {
-	return &badLeader{journal: j, random: rand.New(rand.NewPCG(seed, 0)), registry: fsm.New(), fates: make(map[string]int)}
+	return &badLeader{
+		journal:  j,
+		random:   rand.New(rand.NewPCG(seed, 0)),
+		registry: fsm.New(),
+		fates:    make(map[string]int),
+	}
 }
 
 var errLost = errors.New("leadership lost")
@@ -153,7 +158,8 @@ func history(random *rand.Rand, n int) []fsm.Change {
 		changes = append(changes, []fsm.Change{
 			fsm.Register(who, topic, channel), fsm.Register(who, topic, ""), fsm.Unregister(who, topic, channel),
 			fsm.Unregister(who, topic, ""), fsm.DeleteChannel(topic, channel), fsm.DeleteTopic(topic),
-			fsm.CreateChannel(topic, channel), fsm.Tombstone(topic, "nsqd-1:4151"), fsm.SetActive(who, random.IntN(2) == 0),
+			fsm.CreateChannel(topic, channel), fsm.Tombstone(topic, "nsqd-1:4151"),
+			fsm.SetActive(who, random.IntN(2) == 0),
 		}[random.IntN(9)])
 	}
 	return changes
@@ -230,7 +236,8 @@ func TestSenderDoesNotPauseForANewLeader(t *testing.T) {
 				want = resendPause / 4
 			}
 			if len(asked) != 2 || asked[1].Sub(asked[0]) != want {
-				t.Errorf("moved %v: sent %d times, again after %v; want %v", moved, len(asked), asked[len(asked)-1].Sub(asked[0]), want)
+				t.Errorf("moved %v: sent %d times, again after %v; want %v",
+					moved, len(asked), asked[len(asked)-1].Sub(asked[0]), want)
 			}
 		})
 	}

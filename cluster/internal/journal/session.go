@@ -33,8 +33,9 @@ type Session struct {
 	large         int // bytes reserved in the infoBudget
 }
 
-// Register adds a topic to the session, and a channel unless it is "". It may block for the commit timeout. pending means
-// that the change is queued, but must not be answered OK. After an error the change is not queued.
+// Register adds a topic to the session, and a channel unless it is "". It may block for the commit
+// timeout. pending means that the change is queued, but must not be answered OK. After an error the
+// change is not queued.
 func (s *Session) Register(topic, channel string) (pending bool, err error) {
 	c := fsm.Register(0, topic, channel)
 	return s.change(&c)
@@ -46,8 +47,8 @@ func (s *Session) Unregister(topic, channel string) (pending bool, err error) {
 	return s.change(&c)
 }
 
-// change queues a change and waits until it may be answered OK. It passes a pointer on, because copies would make the stack of each
-// connection grow to 8 KiB.
+// change queues a change and waits until it may be answered OK. It passes a pointer on, because
+// copies would make the stack of each connection grow to 8 KiB.
 func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	if s.sessions.space.Full() != nil {
 		return false, api.ErrDiskFull
@@ -70,8 +71,9 @@ func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	return false, nil
 }
 
-// append queues a change of this session and applies it to topics. Both happen under the lock, because reopen must include
-// each change that was queued before it, and each later change must have the new number.
+// append queues a change of this session and applies it to topics. Both happen under the lock,
+// because reopen must include each change that was queued before it, and each later change must
+// have the new number.
 func (s *Session) append(c *fsm.Change) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,8 +152,8 @@ func (s *Session) forget(topic, channel string) {
 	}
 }
 
-// reopen registers the session again with all its topics, under a new number. It does nothing unless the session has the
-// number dropped. It does not block.
+// reopen registers the session again with all its topics, under a new number. It does nothing
+// unless the session has the number dropped. It does not block.
 func (s *Session) reopen(dropped uint64) {
 	s.mu.Lock()
 	err := s.reopenLocked(dropped)
@@ -219,8 +221,8 @@ func (s *Session) inWindow(number uint64, began time.Time) bool {
 	return true
 }
 
-// overWindow returns nil when the session is within its window. Otherwise it returns a channel that is closed when it may
-// be.
+// overWindow returns nil when the session is within its window. Otherwise it returns a channel that
+// is closed when it may be.
 func (s *Session) overWindow() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -245,8 +247,8 @@ func (s *Session) Complete(uint64, error) {
 	s.mu.Unlock()
 }
 
-// Ping records a PING of the nsqd. The first one settles the session, because the nsqd has registered all its topics then.
-// It does not block.
+// Ping records a PING of the nsqd. The first one settles the session, because the nsqd has
+// registered all its topics then. It does not block.
 func (s *Session) Ping() {
 	s.mu.Lock()
 	s.resetSilence()
@@ -274,8 +276,9 @@ func (s *Session) appendAcked(c fsm.Change) error {
 	return err
 }
 
-// resetSilence starts the silence at -2 ticks, because a tick may have begun just before the PING, and no nsqd may count as
-// inactive early. The caller holds the lock, or has the only reference to the session.
+// resetSilence starts the silence at -2 ticks, because a tick may have begun just before the PING,
+// and no nsqd may count as inactive early. The caller holds the lock, or has the only reference to
+// the session.
 func (s *Session) resetSilence() {
 	s.lastPing = time.Now()
 	s.silence = -2 * await.Period(s.sessions.cfg.InactiveTimeout)
@@ -296,15 +299,17 @@ func (s *Session) addSilence(step, timeout time.Duration) {
 	}
 }
 
-// Close ends the session because its nsqd has closed the connection. A healthy replica unlists the nsqd at once; otherwise
-// the session is detached. Close does not block.
+// Close ends the session because its nsqd has closed the connection. A healthy replica unlists the
+// nsqd at once; otherwise the session is detached. Close does not block.
 func (s *Session) Close() { s.End(s.sessions.endOf()) }
 
-// Detach ends the session because this side has closed the connection, or it broke. The session becomes an orphan, which
-// stays listed until the nsqd is back or the grace is over. Detach does not block.
+// Detach ends the session because this side has closed the connection, or it broke. The session
+// becomes an orphan, which stays listed until the nsqd is back or the grace is over. Detach does
+// not block.
 func (s *Session) Detach() { s.End(fsm.KindDetach) }
 
-// End ends the session by a change of the given kind, CloseSession or Detach. Only the first end counts. End does not block.
+// End ends the session by a change of the given kind, CloseSession or Detach. Only the first end
+// counts. End does not block.
 func (s *Session) End(how fsm.Kind) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -316,8 +321,8 @@ func (s *Session) End(how fsm.Kind) {
 	_ = s.appendAcked(fsm.Change{Kind: how}) // fails only when the replica is closing
 }
 
-// Number returns the number of the session in the registry, which is that of its OpenSession change. It changes when the
-// session is reopened.
+// Number returns the number of the session in the registry, which is that of its OpenSession
+// change. It changes when the session is reopened.
 func (s *Session) Number() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -331,7 +336,8 @@ func (s *Session) Unapplied() int {
 	return s.unapplied
 }
 
-// Has returns the nsqd, and whether it has registered a topic and not unregistered it. The registry may have deleted that.
+// Has returns the nsqd, and whether it has registered a topic and not unregistered it. The registry
+// may have deleted that.
 func (s *Session) Has(topic string) (info fsm.ProducerInfo, has bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -160,7 +160,8 @@ func TestReopenInactive(t *testing.T) {
 	before := j.Length()
 	s.reopen(1)
 	want := []fsm.Change{fsm.OpenSession(s.info), fsm.SetActive(s.Number(), false)}
-	if queued := j.queue[before:]; len(queued) != len(want) || !bytes.Equal(queued[0].change, fsm.AppendChange(nil, &want[0])) ||
+	if queued := j.queue[before:]; len(queued) != len(want) ||
+		!bytes.Equal(queued[0].change, fsm.AppendChange(nil, &want[0])) ||
 		!bytes.Equal(queued[1].change, fsm.AppendChange(nil, &want[1])) {
 		t.Errorf("queued %v, want %+v", queued, want)
 	}

@@ -42,9 +42,9 @@ type Config struct {
 	Admit func(c fsm.Change, registrations int) (queued func(number uint64), err error)
 }
 
-// NewSessions returns an empty list. Sessions append their changes to j. While space says that the disk is full, they refuse to
-// register; a nil space is never full. endOf returns the kind of change that ends a session whose nsqd has closed the
-// connection, see EndOf.
+// NewSessions returns an empty list. Sessions append their changes to j. While space says that the
+// disk is full, they refuse to register; a nil space is never full. endOf returns the kind of
+// change that ends a session whose nsqd has closed the connection, see EndOf.
 func NewSessions(cfg Config, j *Journal, space *storage.Space, endOf func() fsm.Kind) *Sessions {
 	return &Sessions{cfg: cfg, journal: j, space: space, endOf: endOf, byNumber: make(map[uint64]*Session)}
 }
@@ -99,8 +99,8 @@ func (ss *Sessions) remove(number uint64) {
 	delete(ss.byNumber, number)
 }
 
-// Reopen registers the session with this number again, because the registry has dropped it although its connection lives.
-// It does not block.
+// Reopen registers the session with this number again, because the registry has dropped it although
+// its connection lives. It does not block.
 func (ss *Sessions) Reopen(number uint64) {
 	if s := ss.Get(number); s != nil {
 		s.reopen(number)
@@ -125,7 +125,8 @@ func (ss *Sessions) All() []*Session {
 	return all
 }
 
-// WatchSilence makes sessions inactive whose nsqds have stopped sending PING, until the context ends. It then returns nil.
+// WatchSilence makes sessions inactive whose nsqds have stopped sending PING, until the context
+// ends. It then returns nil.
 func (ss *Sessions) WatchSilence(ctx context.Context) error {
 	timeout := ss.cfg.InactiveTimeout
 	await.Tick(ctx, await.Period(timeout), func(step time.Duration) {

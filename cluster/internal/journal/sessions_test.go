@@ -27,7 +27,8 @@ func TestSessions(t *testing.T) {
 	open[0].Close()
 	ss.Reopen(1) // it has ended
 	ss.Reopen(2)
-	if ss.Get(1) != nil || ss.Get(2) != nil || ss.Get(3) != open[2] || ss.Get(open[1].Number()) != open[1] || open[1].Number() != 5 {
+	if ss.Get(1) != nil || ss.Get(2) != nil || ss.Get(3) != open[2] || ss.Get(open[1].Number()) != open[1] ||
+		open[1].Number() != 5 {
 		t.Errorf("known are %v", ss.byNumber)
 	}
 	if all := ss.All(); len(all) != 2 || !slices.Contains(all, open[1]) || !slices.Contains(all, open[2]) {
@@ -50,7 +51,8 @@ func TestWhatASessionSays(t *testing.T) {
 		register(t, s, "topic", "channel")
 		s.Ping()
 		if _, has := s.Has("topic"); !has || !s.Pinged().Equal(time.Now()) || s.Unapplied() != 3 {
-			t.Errorf("has the topic: %v; last PING %s ago; %d changes are unapplied", has, time.Since(s.Pinged()), s.Unapplied())
+			t.Errorf("has the topic: %v; last PING %s ago; %d changes are unapplied",
+				has, time.Since(s.Pinged()), s.Unapplied())
 		}
 		s.Close()
 	})

@@ -6,9 +6,9 @@ import "github.com/raftlookupd/raftlookupd/fsm"
 // only one. The share shrinks with the free space. So clients that queue as much as they can leave space for others.
 const clientShare = 64
 
-// shares holds the bytes that each client has queued. A client is a session, or nil for all HTTP requests together.
-// Changes that no client has asked for do not count, such as those of a reopened session. The lock of the journal guards
-// shares.
+// shares holds the bytes that each client has queued. A client is a session, or nil for all HTTP
+// requests together. Changes that no client has asked for do not count, such as those of a reopened
+// session. The lock of the journal guards shares.
 type shares map[*Session]int
 
 // clientOf returns the client in whose share a change counts.

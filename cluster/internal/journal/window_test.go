@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// A REGISTER is answered OK when few enough changes are unapplied: those of its session, and all of the replica. Otherwise
-// it waits for that, and is pending after the commit timeout.
+// A REGISTER is answered OK when few enough changes are unapplied: those of its session, and all of
+// the replica. Otherwise it waits for that, and is pending after the commit timeout.
 func TestRegisterWaitsForItsWindow(t *testing.T) {
 	const timeout = time.Minute
 	for name, c := range map[string]struct {
@@ -24,20 +24,28 @@ func TestRegisterWaitsForItsWindow(t *testing.T) {
 		took    time.Duration
 		pending bool
 	}{
-		"within both":                        {window: 2},
-		"beyond that of the session":         {window: 1, applied: 1, took: time.Second},
-		"not applied in time":                {window: 1, took: timeout, pending: true},
-		"each commit is awaited":             {window: 0, applied: 2, took: time.Second},
-		"applied, but not enough":            {window: 0, applied: 1, took: timeout, pending: true},
-		"reads include what is pending":      {window: 0, reads: true},
-		"within that of the replica":         {window: 2, others: MaxUnapplied - 2},
-		"beyond that of the replica":         {window: 2, others: MaxUnapplied - 1, applied: 1, took: time.Second},
-		"beyond that of the replica by more": {window: 2, others: MaxUnapplied, applied: 1, took: timeout, pending: true},
+		"within both":                   {window: 2},
+		"beyond that of the session":    {window: 1, applied: 1, took: time.Second},
+		"not applied in time":           {window: 1, took: timeout, pending: true},
+		"each commit is awaited":        {window: 0, applied: 2, took: time.Second},
+		"applied, but not enough":       {window: 0, applied: 1, took: timeout, pending: true},
+		"reads include what is pending": {window: 0, reads: true},
+		"within that of the replica":    {window: 2, others: MaxUnapplied - 2},
+		"beyond that of the replica":    {window: 2, others: MaxUnapplied - 1, applied: 1, took: time.Second},
+		"beyond that of the replica by more": {
+			window:  2,
+			others:  MaxUnapplied,
+			applied: 1,
+			took:    timeout,
+			pending: true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cfg := testConfig()
-				cfg.RegisterWindow, cfg.CommitTimeout, cfg.ReadsPending = c.window, timeout, func() bool { return c.reads }
+				cfg.RegisterWindow, cfg.CommitTimeout, cfg.ReadsPending = c.window, timeout, func() bool {
+					return c.reads
+				}
 				s, j := loneSession(t, cfg, func() {})
 				for n := range c.others {
 					mustAppend(t, j, topicChange(n), nil)
@@ -157,7 +165,8 @@ func TestLimitsOfASession(t *testing.T) {
 			t.Errorf("step %d: queued was called with %d, want %d", i, queued, j.Newest())
 		}
 		if asked != c.asked || errors.Is(err, errLimit) != refused || (j.Length() == before) != refused {
-			t.Errorf("step %d: asked with %d, want %d; error %v, %d changes queued", i, asked, c.asked, err, j.Length()-before)
+			t.Errorf("step %d: asked with %d, want %d; error %v, %d changes queued",
+				i, asked, c.asked, err, j.Length()-before)
 		}
 	}
 }

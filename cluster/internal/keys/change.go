@@ -22,12 +22,15 @@ var ErrPlain = errors.New("gossip keys travel only over TLS: start every replica
 func (k *Keeper) Change(action, fingerprint string) (api.Keyring, error) {
 	cluster := k.cluster.ClusterID()
 	if k.store.Get(cluster).Cluster == "" {
-		return api.Keyring{}, api.Refuse(api.ErrRefused, "the cluster has no keys yet: its leader makes them now, so try again")
+		return api.Keyring{}, api.Refuse(api.ErrRefused,
+			"the cluster has no keys yet: its leader makes them now, so try again")
 	}
 	if action != "" {
 		k.stepping.Lock()
 		defer k.stepping.Unlock()
-		if err := k.store.Update(func(now Keys) (Keys, error) { return k.changed(now, action, fingerprint) }); err != nil {
+		if err := k.store.Update(func(now Keys) (Keys, error) {
+			return k.changed(now, action, fingerprint)
+		}); err != nil {
 			return api.Keyring{}, err
 		}
 	}
@@ -79,11 +82,14 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 		next.Gossip = next.Gossip.With(New())
 		return next, nil
 	case action != "use" && action != "remove":
-		return next, api.Refuse(api.ErrRefused, "the leader does not know how to %q keys: is it of an older version?", action)
+		return next, api.Refuse(api.ErrRefused, "the leader does not know how to %q keys: is it of an older version?",
+			action)
 	case i < 0:
-		return next, api.Refuse(api.ErrRefused, "no key of gossip has the fingerprint %q: the ring has %s", fingerprint, cmp.Or(strings.Join(c.now.Gossip.Fingerprints(), ", "), "none"))
+		return next, api.Refuse(api.ErrRefused, "no key of gossip has the fingerprint %q: the ring has %s",
+			fingerprint, cmp.Or(strings.Join(c.now.Gossip.Fingerprints(), ", "), "none"))
 	case len(c.waiting) > 0:
-		return next, api.Refuse(api.ErrRefused, "%s has not confirmed the present keys, and would be locked out: start it first, or remove it from the cluster",
+		return next, api.Refuse(api.ErrRefused,
+			"%s has not confirmed the present keys, and would be locked out: start it first, or remove it from the cluster",
 			strings.Join(c.waiting, ", "))
 	case action == "use":
 		next.Gossip = next.Gossip.Using(i)
@@ -98,11 +104,18 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 // describe returns what the cluster has.
 func (k *Keeper) describe(now Keys) api.Keyring {
 	servers := k.cluster.OtherServers()
-	d := api.Keyring{Keys: []api.SharedKey{}, Replicas: len(servers) + 1, Replacing: now.Rotating(), Waiting: []api.KeysMissing{}}
+	d := api.Keyring{
+		Keys:      []api.SharedKey{},
+		Replicas:  len(servers) + 1,
+		Replacing: now.Rotating(),
+		Waiting:   []api.KeysMissing{},
+	}
 	for _, ring := range []struct {
 		purpose string
 		of      func(Keys) Ring
-	}{{api.KeyOfMembers, func(k Keys) Ring { return k.Members }}, {api.KeyOfGossip, func(k Keys) Ring { return k.Gossip }}} {
+	}{{api.KeyOfMembers, func(k Keys) Ring {
+		return k.Members
+	}}, {api.KeyOfGossip, func(k Keys) Ring { return k.Gossip }}} {
 		for i, fingerprint := range ring.of(now).Fingerprints() {
 			is := api.SharedKey{Purpose: ring.purpose, Fingerprint: fingerprint, InUse: i == 0}
 			for _, has := range append(k.rounds.all(servers), now) {

@@ -14,8 +14,9 @@ import (
 // ErrFile means that the file of -gossip-key-file is wrong.
 var ErrFile = errors.New("-gossip-key-file")
 
-// ReadFile reads the keys of gossip that the operator has given, and reports whether they have changed. They count until the cluster
-// has some of its own. ReadFile logs an error if the cluster has replaced them. An empty path means none.
+// ReadFile reads the keys of gossip that the operator has given, and reports whether they have
+// changed. They count until the cluster has some of its own. ReadFile logs an error if the cluster
+// has replaced them. An empty path means none.
 func (s *Store) ReadFile(path string, log *slog.Logger) (changed bool, err error) {
 	given, err := readFile(path)
 	if err != nil {
@@ -30,7 +31,8 @@ func (s *Store) ReadFile(path string, log *slog.Logger) (changed bool, err error
 	return changed, nil
 }
 
-// readFile reads a file with one key a line, in base64. Gossip uses the first one, and accepts all. Its errors have no secrets.
+// readFile reads a file with one key a line, in base64. Gossip uses the first one, and accepts all.
+// Its errors have no secrets.
 func readFile(path string) (Ring, error) {
 	var r Ring
 	if path == "" {
@@ -47,7 +49,9 @@ func readFile(path string) (Ring, error) {
 		}
 		key, err := base64.StdEncoding.DecodeString(line)
 		if err != nil || !slices.Contains([]int{16, 24, 32}, len(key)) {
-			return Ring{}, fmt.Errorf("%s, line %d: not a key: it needs 16, 24 or 32 bytes in base64, as 'openssl rand -base64 32' makes them", path, i+1)
+			return Ring{},
+				fmt.Errorf(
+					"%s, line %d: not a key: it needs 16, 24 or 32 bytes in base64, as 'openssl rand -base64 32' makes them", path, i+1)
 		}
 		r = r.With(key)
 	}

@@ -24,8 +24,8 @@ type Keeper struct {
 	tls     certs.Use // of the cluster port
 	log     *slog.Logger
 	rounds  rounds
-	// stepping is held during a change of the keys, and while a newcomer gets them and is added. Otherwise the cluster could
-	// take two steps in between, and the newcomer would be locked out.
+	// stepping is held during a change of the keys, and while a newcomer gets them and is added.
+	// Otherwise the cluster could take two steps in between, and the newcomer would be locked out.
 	stepping sync.Mutex
 }
 
@@ -38,7 +38,8 @@ type Cluster interface {
 
 // Replicas reaches the other replicas.
 type Replicas interface {
-	// GiveKeys has a replica store k, and returns what it has then. That is k, or newer keys. It blocks until the disk there has them.
+	// GiveKeys has a replica store k, and returns what it has then. That is k, or newer keys. It
+	// blocks until the disk there has them.
 	GiveKeys(ctx context.Context, id string, k Keys) (has Keys, err error)
 }
 
@@ -83,7 +84,8 @@ func (k *Keeper) round(ctx context.Context, lines *logging.Repeats) (again bool,
 		wg.Go(func() {
 			if err := k.give(ctx, id, now); err != nil && ctx.Err() == nil {
 				if _, ok := lines.Pass(time.Now(), id); ok {
-					k.log.Warn("a replica has not got the newest keys of the cluster, and will be asked again", "name", k.cluster.NameOf(id), "error", err)
+					k.log.Warn("a replica has not got the newest keys of the cluster, and will be asked again",
+						"name", k.cluster.NameOf(id), "error", err)
 				}
 			}
 		})

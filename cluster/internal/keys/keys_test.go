@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// While the keys are replaced, replicas that are one step apart accept each other's signatures, and decrypt each other's gossip.
+// While the keys are replaced, replicas that are one step apart accept each other's signatures, and
+// decrypt each other's gossip.
 func TestRotationIsUnderstoodAtEachStep(t *testing.T) {
 	first := Keys{Cluster: "c"}
 	first.Members, first.Gossip = first.Members.With(New()), first.Gossip.With(New())
@@ -27,7 +28,8 @@ func TestRotationIsUnderstoodAtEachStep(t *testing.T) {
 		}
 		next, more := k.Next()
 		if !more {
-			if k.Rotating() || !k.Required || len(k.Members.Keys) != 1 || len(k.Gossip.Keys) != 1 || k.Verify(first.Sign("text"), "text") {
+			if k.Rotating() || !k.Required || len(k.Members.Keys) != 1 || len(k.Gossip.Keys) != 1 ||
+				k.Verify(first.Sign("text"), "text") {
 				t.Errorf("it ends with %+v", k)
 			}
 			break
@@ -68,7 +70,8 @@ func TestKeysAreNotPrinted(t *testing.T) {
 		slog.New(slog.NewJSONHandler(&out, nil)).Info("text", "value", v)
 		slog.New(slog.NewTextHandler(&out, nil)).Info("text", "value", v)
 	}
-	for _, secret := range []string{string(key), hex.EncodeToString(key), base64.StdEncoding.EncodeToString(key), fmt.Sprint(key[0], key[1], key[2])} {
+	for _, secret := range []string{string(key), hex.EncodeToString(key), base64.StdEncoding.EncodeToString(key),
+		fmt.Sprint(key[0], key[1], key[2])} {
 		if strings.Contains(strings.ToLower(out.String()), strings.ToLower(secret)) {
 			t.Errorf("%q is in:\n%s", secret, out.String())
 		}

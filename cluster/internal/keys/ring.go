@@ -103,5 +103,7 @@ func (r Ring) next() Ring {
 func (r Ring) LogValue() slog.Value { return slog.AnyValue(r.Fingerprints()) }
 
 func (r Ring) equal(other Ring) bool {
-	return r.Sole == other.Sole && slices.EqualFunc(r.Keys, other.Keys, func(a, b Key) bool { return bytes.Equal(a, b) })
+	return r.Sole == other.Sole && slices.EqualFunc(r.Keys, other.Keys, func(a, b Key) bool {
+		return bytes.Equal(a, b)
+	})
 }

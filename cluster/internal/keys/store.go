@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// Store keeps the keys of this replica's cluster in its data path, or only in memory if it is a new(Store). Its methods may be
-// called from any goroutine.
+// Store keeps the keys of this replica's cluster in its data path, or only in memory if it is a
+// new(Store). Its methods may be called from any goroutine.
 type Store struct {
 	data    *storage.DataPath
 	writing sync.Mutex
@@ -62,8 +62,8 @@ func (s *Store) Gossip() Ring {
 	return s.File()
 }
 
-// Get returns the keys of a cluster, or none if this replica does not have them. It does not block. A new replica has the
-// keys of the cluster that takes it in shortly before it is part of that.
+// Get returns the keys of a cluster, or none if this replica does not have them. It does not block.
+// A new replica has the keys of the cluster that takes it in shortly before it is part of that.
 func (s *Store) Get(cluster string) Keys {
 	if k := s.now(); cluster != "" && k.Cluster == cluster {
 		return k

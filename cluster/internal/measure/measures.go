@@ -14,8 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// Measures holds what is measured while a replica works. Make it with New. Its methods may be called from any goroutine, those of
-// what it wraps as the wrapped ones.
+// Measures holds what is measured while a replica works. Make it with New. Its methods may be
+// called from any goroutine, those of what it wraps as the wrapped ones.
 type Measures struct {
 	LeaderChanges prometheus.Counter
 
@@ -36,14 +36,17 @@ func New() *Measures {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
 	return &Measures{
-		LeaderChanges: counter("raftlookupd_leader_changes_seen_total", "Times when this replica has heard of a new leader."),
+		LeaderChanges: counter("raftlookupd_leader_changes_seen_total",
+			"Times when this replica has heard of a new leader."),
 		commit: histogram("raftlookupd_commit_duration_seconds",
 			"Time until the changes that this replica has sent together are committed and applied, with all attempts."),
-		apply:    histogram("raftlookupd_apply_duration_seconds", "Time to apply the entries that were committed together."),
+		apply: histogram("raftlookupd_apply_duration_seconds",
+			"Time to apply the entries that were committed together."),
 		sync:     histogram("raftlookupd_log_sync_duration_seconds", "Time to write entries to the log, with fsync."),
 		snapshot: histogram("raftlookupd_snapshot_duration_seconds", "Time to write a snapshot."),
 		size:     gauge("raftlookupd_snapshot_size_bytes", "Size of the newest snapshot, 0 for none."),
-		taken:    gauge("raftlookupd_snapshot_last_timestamp_seconds", "When the newest snapshot was written, 0 for none."),
+		taken: gauge("raftlookupd_snapshot_last_timestamp_seconds",
+			"When the newest snapshot was written, 0 for none."),
 		installs: counter("raftlookupd_snapshot_installs_total", "Snapshots that the leader has sent to this replica."),
 	}
 }
@@ -79,8 +82,9 @@ func (m *Measures) Proposer(below journal.Proposer) journal.Proposer {
 
 type timedProposer struct {
 	journal.Proposer
-	commit  prometheus.Observer
-	failing time.Time // when the first batch was sent of those that have failed since the last success; only Collect uses it
+	commit prometheus.Observer
+	// when the first batch was sent of those that have failed since the last success; only Collect uses it
+	failing time.Time
 }
 
 // Propose implements journal.Proposer.
@@ -102,8 +106,8 @@ func (p *timedProposer) Propose(entry []byte) func(context.Context) error {
 	}
 }
 
-// FSM returns a state machine that measures how long entries and snapshots take. newest describes the snapshot that Raft restores
-// when it starts, nil for none.
+// FSM returns a state machine that measures how long entries and snapshots take. newest describes
+// the snapshot that Raft restores when it starts, nil for none.
 func (m *Measures) FSM(below raft.BatchingFSM, newest *raft.SnapshotMeta) raft.BatchingFSM {
 	f := &timedFSM{BatchingFSM: below, Measures: m, starting: newest != nil}
 	if newest != nil {
@@ -113,8 +117,8 @@ func (m *Measures) FSM(below raft.BatchingFSM, newest *raft.SnapshotMeta) raft.B
 	return f
 }
 
-// timeOf returns when a snapshot was made, in seconds since 1970. Its id ends with that in milliseconds (hashicorp/raft,
-// file_snapshot.go).
+// timeOf returns when a snapshot was made, in seconds since 1970. Its id ends with that in
+// milliseconds (hashicorp/raft, file_snapshot.go).
 func timeOf(id string) float64 {
 	ms, _ := strconv.ParseFloat(id[strings.LastIndex(id, "-")+1:], 64)
 	return ms / 1000

@@ -78,7 +78,8 @@ func TestSnapshots(t *testing.T) {
 	f := m.FSM(machine{}, &raft.SnapshotMeta{ID: "2-17-1700000000500", Size: 3})
 	expect := func(when string, size, installs float64) {
 		t.Helper()
-		if s, n := written(t, m.size).GetGauge().GetValue(), written(t, m.installs).GetCounter().GetValue(); s != size || n != installs {
+		if s, n := written(t, m.size).GetGauge().GetValue(),
+			written(t, m.installs).GetCounter().GetValue(); s != size || n != installs {
 			t.Errorf("%s: %v bytes, %v installed; want %v, %v", when, s, n, size, installs)
 		}
 	}

@@ -42,16 +42,29 @@ func (m *Measures) Register(to prometheus.Registerer, r Replica) {
 func (r Replica) ofRaft() []metrics.Reading {
 	return []metrics.Reading{
 		metrics.Gauge("raftlookupd_ready", "1 if this replica should get requests, as /readyz.", metrics.Is(r.Ready)),
-		metrics.Gauge("raftlookupd_has_leader", "1 if this replica knows a leader.", metrics.Is(func() bool { return r.Term().HasLeader() })),
-		metrics.Gauge("raftlookupd_is_leader", "1 if this replica is the leader.", metrics.Is(func() bool { return r.Term().Own })),
-		metrics.Gauge("raftlookupd_term", "Raft's term, which grows with each election.", metrics.Value(r.Raft.CurrentTerm)),
-		metrics.Gauge("raftlookupd_commit_index", "Newest log entry that this replica knows to be committed.", metrics.Value(r.Raft.CommitIndex)),
-		metrics.Gauge("raftlookupd_applied_index", "Newest log entry that the registry has applied.", metrics.Value(func() uint64 { return r.Own.Stats().AppliedIndex })),
+		metrics.Gauge("raftlookupd_has_leader", "1 if this replica knows a leader.", metrics.Is(func() bool {
+			return r.Term().HasLeader()
+		})),
+		metrics.Gauge("raftlookupd_is_leader", "1 if this replica is the leader.", metrics.Is(func() bool {
+			return r.Term().Own
+		})),
+		metrics.Gauge("raftlookupd_term", "Raft's term, which grows with each election.",
+			metrics.Value(r.Raft.CurrentTerm)),
+		metrics.Gauge("raftlookupd_commit_index", "Newest log entry that this replica knows to be committed.",
+			metrics.Value(r.Raft.CommitIndex)),
+		metrics.Gauge("raftlookupd_applied_index", "Newest log entry that the registry has applied.",
+			metrics.Value(func() uint64 { return r.Own.Stats().AppliedIndex })),
 		metrics.Gauge("raftlookupd_last_contact_seconds",
-			"Time since this replica had applied all that was committed, or since its start. 0 on the leader.", metrics.Value(r.lastContact)),
-		metrics.Gauge("raftlookupd_changes_pending", "Changes of this replica that are not applied.", metrics.Value(r.Pending)),
-		metrics.Gauge("raftlookupd_overlay", "1 while reads include changes that no majority has committed (-without-quorum=overlay).", metrics.Is(r.Overlay)),
-		metrics.Gauge("raftlookupd_log_store_bytes", "Size of the entries in the log.", metrics.Value(func() int { return r.Stores.Counted.Sizes().Total })),
+			"Time since this replica had applied all that was committed, or since its start. 0 on the leader.",
+			metrics.Value(r.lastContact)),
+		metrics.Gauge("raftlookupd_changes_pending", "Changes of this replica that are not applied.",
+			metrics.Value(r.Pending)),
+		metrics.Gauge("raftlookupd_overlay",
+			"1 while reads include changes that no majority has committed (-without-quorum=overlay).",
+			metrics.Is(r.Overlay)),
+		metrics.Gauge("raftlookupd_log_store_bytes", "Size of the entries in the log.", metrics.Value(func() int {
+			return r.Stores.Counted.Sizes().Total
+		})),
 	}
 }
 
@@ -64,29 +77,38 @@ func (r Replica) lastContact() float64 {
 
 func (r Replica) ofMembers() []metrics.Reading {
 	return []metrics.Reading{
-		metrics.Gauge("raftlookupd_voters", "Replicas that vote.", metrics.Value(func() int { return len(r.Voters()) })),
-		metrics.Gauge("raftlookupd_voters_alive", "Voters that are alive, as far as this replica knows.", metrics.Value(r.votersAlive)),
-		metrics.Gauge("raftlookupd_failure_tolerance", "Voters that may fail before the cluster stops. Only the leader has it.", func(show metrics.Show) {
-			if r.Term().Own {
-				show(float64(r.MayFail()))
-			}
-		}),
-		metrics.Gauge("raftlookupd_replica_lag_entries", "Committed entries that another replica has not confirmed. Only the leader has it.", func(show metrics.Show) {
-			if r.Term().Own {
-				for name, lag := range r.lags() {
-					show(float64(lag), name)
+		metrics.Gauge("raftlookupd_voters", "Replicas that vote.", metrics.Value(func() int {
+			return len(r.Voters())
+		})),
+		metrics.Gauge("raftlookupd_voters_alive", "Voters that are alive, as far as this replica knows.",
+			metrics.Value(r.votersAlive)),
+		metrics.Gauge("raftlookupd_failure_tolerance",
+			"Voters that may fail before the cluster stops. Only the leader has it.", func(show metrics.Show) {
+				if r.Term().Own {
+					show(float64(r.MayFail()))
 				}
-			}
-		}, "name"),
-		metrics.Gauge("raftlookupd_nsqds_gone", "nsqds that went, were not drained before, and are not back.", metrics.Value(r.Gone)),
+			}),
+		metrics.Gauge("raftlookupd_replica_lag_entries",
+			"Committed entries that another replica has not confirmed. Only the leader has it.",
+			func(show metrics.Show) {
+				if r.Term().Own {
+					for name, lag := range r.lags() {
+						show(float64(lag), name)
+					}
+				}
+			}, "name"),
+		metrics.Gauge("raftlookupd_nsqds_gone", "nsqds that went, were not drained before, and are not back.",
+			metrics.Value(r.Gone)),
 		metrics.Gauge("raftlookupd_nsqds_gone_longest_seconds", "Time since the first of those nsqds went, or 0.",
 			metrics.Value(func() float64 { return r.LongestGone().Seconds() })),
-		metrics.Gauge("raftlookupd_finding", "What is wrong in the cluster, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or nothing.",
+		metrics.Gauge("raftlookupd_finding",
+			"What is wrong in the cluster, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or nothing.",
 			func(show metrics.Show) { showFindings(r.Data.Name, r.Findings(), show) }, "kind", "replica"),
 	}
 }
 
-// showFindings shows the findings for each replica that they concern, and 0 for each kind that does not concern the own one.
+// showFindings shows the findings for each replica that they concern, and 0 for each kind that does
+// not concern the own one.
 func showFindings(own string, found []api.Finding, show metrics.Show) {
 	values := make(map[[2]string]float64) // by kind and replica
 	for _, kind := range findings.Kinds() {
@@ -117,8 +139,8 @@ func (r Replica) votersAlive() int {
 	return alive
 }
 
-// lags returns how many committed entries each other server lacks, by its name. Of two servers with the same name, as while one
-// replaces the other, it has the larger number.
+// lags returns how many committed entries each other server lacks, by its name. Of two servers with
+// the same name, as while one replaces the other, it has the larger number.
 func (r Replica) lags() map[string]uint64 {
 	committed, lags := r.Raft.CommitIndex(), make(map[string]uint64)
 	for id := range r.ServerIDs() {
@@ -132,17 +154,29 @@ func (r Replica) lags() map[string]uint64 {
 
 func (r Replica) ofRegistry() []metrics.Reading {
 	count := func(name, help string, of func(fsm.Counts) int) metrics.Reading {
-		return metrics.Gauge("raftlookupd_registry_"+name, help, metrics.Value(func() int { return of(r.Registry.Head().Counts()) }))
+		return metrics.Gauge("raftlookupd_registry_"+name, help, metrics.Value(func() int {
+			return of(r.Registry.Head().Counts())
+		}))
 	}
 	return []metrics.Reading{
 		count("topics", "Topics.", func(c fsm.Counts) int { return c.Topics }),
 		count("channels", "Channels of all topics.", func(c fsm.Counts) int { return c.Channels }),
-		count("producers", "nsqds; one with several connections counts once.", func(c fsm.Counts) int { return c.Producers }),
-		count("sessions", "Connections of nsqds to any replica, without orphans.", func(c fsm.Counts) int { return c.Sessions }),
-		count("orphans", "Interrupted connections, whose nsqds stay listed for a while.", func(c fsm.Counts) int { return c.Orphans }),
+		count("producers", "nsqds; one with several connections counts once.", func(c fsm.Counts) int {
+			return c.Producers
+		}),
+		count("sessions", "Connections of nsqds to any replica, without orphans.", func(c fsm.Counts) int {
+			return c.Sessions
+		}),
+		count("orphans", "Interrupted connections, whose nsqds stay listed for a while.", func(c fsm.Counts) int {
+			return c.Orphans
+		}),
 		count("tombstones", "Producers that are hidden from a topic.", func(c fsm.Counts) int { return c.Tombstones }),
-		metrics.Counter("raftlookupd_registry_divergences_total", "Times when the registry has differed from the leader's.", metrics.Value(func() int64 { return r.Own.Stats().Divergences })),
-		metrics.Gauge("raftlookupd_producer_address_conflicts", "Broadcast addresses that nsqds of different machines announce.",
+		metrics.Counter("raftlookupd_registry_divergences_total",
+			"Times when the registry has differed from the leader's.", metrics.Value(func() int64 {
+				return r.Own.Stats().Divergences
+			})),
+		metrics.Gauge("raftlookupd_producer_address_conflicts",
+			"Broadcast addresses that nsqds of different machines announce.",
 			metrics.Value(func() int { return len(r.Registry.State().Conflicts()) })),
 	}
 }
@@ -165,7 +199,10 @@ func (r Replica) ofGossip() []metrics.Reading {
 				show(float64(count[state]), state)
 			}
 		}, "state"),
-		metrics.Gauge("raftlookupd_gossip_health_score", "0 if this replica answers gossip in time, more if it is slow itself.", metrics.Value(r.Gossip.List.GetHealthScore)),
-		metrics.Counter("raftlookupd_gossip_decrypt_failures_total", "Messages of gossip with a wrong key.", metrics.Value(r.Gossip.Undecrypted.Load)),
+		metrics.Gauge("raftlookupd_gossip_health_score",
+			"0 if this replica answers gossip in time, more if it is slow itself.",
+			metrics.Value(r.Gossip.List.GetHealthScore)),
+		metrics.Counter("raftlookupd_gossip_decrypt_failures_total", "Messages of gossip with a wrong key.",
+			metrics.Value(r.Gossip.Undecrypted.Load)),
 	}
 }

@@ -54,11 +54,13 @@ func TestFoundingDependsOnJoinAddresses(t *testing.T) {
 		contacts []gossip.Contact
 		want     string // "" if it founds the cluster
 	}{
-		"no -join":                  {},
-		"only its own address":      {contacts: []gossip.Contact{{State: gossip.Self}}},
-		"a blank replica":           {contacts: []gossip.Contact{blank}},
-		"a cluster":                 {[]gossip.Contact{blank, {State: gossip.Answered, Cluster: "c"}}, "cluster c… exists"},
-		"encrypted gossip":          {[]gossip.Contact{blank, since(gossip.Locked, time.Hour)}, "may belong to a cluster"},
+		"no -join":             {},
+		"only its own address": {contacts: []gossip.Contact{{State: gossip.Self}}},
+		"a blank replica":      {contacts: []gossip.Contact{blank}},
+		"a cluster": {[]gossip.Contact{blank, {State: gossip.Answered, Cluster: "c"}},
+			"cluster c… exists"},
+		"encrypted gossip": {[]gossip.Contact{blank, since(gossip.Locked, time.Hour)},
+			"may belong to a cluster"},
 		"a paused replica":          {[]gossip.Contact{blank, since(gossip.Stalled, time.Hour)}, "does not respond"},
 		"it was only contacted":     {[]gossip.Contact{absent}, "no replica answers"},
 		"a replica may be starting": {[]gossip.Contact{blank, since(gossip.Absent, 0)}, "some seconds"},

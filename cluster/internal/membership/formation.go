@@ -70,7 +70,9 @@ func (m *Membership) tryForming(ctx context.Context) string {
 		default:
 			return m.explainMigration(ctx, why)
 		}
-		servers, why := firstVoters(m.View.Data.ID, founders, func(id string) (peers.Stats, error) { return m.View.Caller.Stats(ctx, id) })
+		servers, why := firstVoters(m.View.Data.ID, founders, func(id string) (peers.Stats, error) {
+			return m.View.Caller.Stats(ctx, id)
+		})
 		if why != "" {
 			return why
 		}
@@ -103,7 +105,9 @@ func (m *Membership) Bootstrap(servers []raft.Server) error {
 		return alreadyIn(cluster)
 	}
 	// An existing id is written again, because the write that brought it may have failed half-way.
-	err := m.View.Data.Enter(storage.Forming, func(me *storage.Identity) { me.Cluster = cmp.Or(me.Cluster, storage.RandomID()) })
+	err := m.View.Data.Enter(storage.Forming, func(me *storage.Identity) {
+		me.Cluster = cmp.Or(me.Cluster, storage.RandomID())
+	})
 	if err != nil {
 		return err
 	}

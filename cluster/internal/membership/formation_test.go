@@ -50,7 +50,8 @@ func TestFormAlone(t *testing.T) {
 		if err := r.Form(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if is := r.View.Data.Identity(); is.Phase != storage.Member || is.Cluster == "" || r.View.Data.Cluster() != is.Cluster || !r.View.SoleServer() {
+		if is := r.View.Data.Identity(); is.Phase != storage.Member || is.Cluster == "" ||
+			r.View.Data.Cluster() != is.Cluster || !r.View.SoleServer() {
 			t.Errorf("%+v, servers %v", is, r.View.Servers())
 		}
 		if r.WaitingFor() != "" {
@@ -69,7 +70,8 @@ func TestFormTogether(t *testing.T) {
 	for _, c := range []struct {
 		answer any
 		want   string
-	}{{nil, "z has not said yet that it is new"}, {peers.Stats{HasState: true}, "z has been part of a cluster before"}, {peers.Stats{}, ""}} {
+	}{{nil, "z has not said yet that it is new"}, {peers.Stats{HasState: true}, "z has been part of a cluster before"},
+		{peers.Stats{}, ""}} {
 		if c.answer != nil {
 			r.answers[stats] = c.answer
 		}
@@ -88,7 +90,10 @@ func TestFormWaits(t *testing.T) {
 	r.sees(gossip.Meta{ID: "m", Name: "m", Cluster: "theirs"})
 	r.reaches("theirs")
 	r.answers["m"+wire.AdmissionPath] = wire.AdmissionAnswer{Leader: "m", Name: "m", Refused: "its name is taken"}
-	for left, want := range map[bool]string{true: "it has left its cluster", false: "refuses this replica: its name is taken"} {
+	for left, want := range map[bool]string{
+		true:  "it has left its cluster",
+		false: "refuses this replica: its name is taken",
+	} {
 		r.Left.Store(left)
 		ctx, end := context.WithCancel(t.Context())
 		formed := make(chan error)
@@ -133,7 +138,8 @@ func TestOneClusterOnly(t *testing.T) {
 		by string
 		ok bool
 	}{{"a", true}, {"b", false}, {"a", true}} {
-		if err := r.Invited(c.by); (err == nil) != c.ok || r.View.Data.Cluster() != "a" || r.View.Data.Identity().Phase != storage.Admitted {
+		if err := r.Invited(c.by); (err == nil) != c.ok || r.View.Data.Cluster() != "a" ||
+			r.View.Data.Identity().Phase != storage.Admitted {
 			t.Errorf("invited by %s: error %v, %+v", c.by, err, r.View.Data.Identity())
 		}
 	}
@@ -142,8 +148,8 @@ func TestOneClusterOnly(t *testing.T) {
 	}
 }
 
-// A replica that becomes part of a cluster tells that by gossip, stores what it knows of the others, and closes the connections over
-// which it was a newcomer.
+// A replica that becomes part of a cluster tells that by gossip, stores what it knows of the
+// others, and closes the connections over which it was a newcomer.
 func TestBecomeMember(t *testing.T) {
 	r, other := newReplica(t, nil), newReplica(t, nil)
 	book, err := peers.LoadBook(r.View.Data, "")
@@ -176,8 +182,8 @@ func TestBecomeMember(t *testing.T) {
 	})
 }
 
-// The first replica of a cluster that replaces nsqlookupds finds one on the machine of each other replica. It looks for them when it has
-// seen no other replica for a while.
+// The first replica of a cluster that replaces nsqlookupds finds one on the machine of each other
+// replica. It looks for them when it has seen no other replica for a while.
 func TestIsFirst(t *testing.T) {
 	alone := gossip.Meta{ID: "me", Expect: 3}
 	reader, left, lone := alone, alone, alone

@@ -13,9 +13,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// findFounders decides whether this replica forms a new cluster now. If so, it returns the founders, this replica included.
-// Otherwise it returns no founders, and why not. me describes this replica. seeds are the gossip addresses where it
-// looks for others. members are all that gossip reports, this replica included, sorted by name.
+// findFounders decides whether this replica forms a new cluster now. If so, it returns the
+// founders, this replica included. Otherwise it returns no founders, and why not. me describes this
+// replica. seeds are the gossip addresses where it looks for others. members are all that gossip
+// reports, this replica included, sorted by name.
 //
 // Of the replicas that expect each other, the one with the smallest id forms the cluster.
 func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why string, founders []gossip.Member) {
@@ -39,7 +40,8 @@ func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why 
 	case len(founders) < me.Expect:
 		return missingReplicas(founders, me.Expect, len(seeds) > 0), nil
 	case len(founders) > me.Expect:
-		return fmt.Sprintf("%d replicas (%s) expect to be %d: stop the surplus ones", len(founders), names(founders), me.Expect), nil
+		return fmt.Sprintf("%d replicas (%s) expect to be %d: stop the surplus ones",
+			len(founders), names(founders), me.Expect), nil
 	}
 	first := slices.MinFunc(founders, func(a, b gossip.Member) int { return strings.Compare(a.ID, b.ID) })
 	if first.ID != me.ID {
@@ -54,13 +56,17 @@ func expecting(me gossip.Meta, members []gossip.Member) (why string, with []goss
 		switch {
 		case !m.Alive:
 		case m.Cluster != "" && m.InForce > fsm.MaxFormat:
-			return fmt.Sprintf("cluster %.8s… exists (%s is part of it), but uses format %d of log entries, and this version (%s) knows "+
-				"only those up to format %d: upgrade it", m.Cluster, m.Name, m.InForce, me.Version, fsm.MaxFormat), nil
+			return fmt.Sprintf(
+				"cluster %.8s… exists (%s is part of it), but uses format %d of log entries, and this version (%s) knows "+
+					"only those up to format %d: upgrade it", m.Cluster, m.Name, m.InForce,
+				me.Version, fsm.MaxFormat), nil
 		case m.Cluster != "":
-			return fmt.Sprintf("cluster %.8s… exists (%s is part of it); its leader takes this replica in", m.Cluster, m.Name), nil
+			return fmt.Sprintf("cluster %.8s… exists (%s is part of it); its leader takes this replica in",
+				m.Cluster, m.Name), nil
 		case m.Reader || m.Expect == 0:
 		case m.Expect != me.Expect && me.Expect > 0:
-			return fmt.Sprintf("%s has -bootstrap-expect %d, this one %d: start all with the same", m.Name, m.Expect, me.Expect), nil
+			return fmt.Sprintf("%s has -bootstrap-expect %d, this one %d: start all with the same",
+				m.Name, m.Expect, me.Expect), nil
 		default:
 			with = append(with, m)
 		}
@@ -68,10 +74,15 @@ func expecting(me gossip.Meta, members []gossip.Member) (why string, with []goss
 	return "", with
 }
 
-// firstVoters returns the first voters of a new cluster, which are all founders, or why the cluster cannot be formed
-// yet. id is that of this replica. ask gets the Stats of another founder, and is called for all at the same time. Each of them
-// has to answer that it has never been part of a cluster, and has no objection.
-func firstVoters(id string, founders []gossip.Member, ask func(id string) (peers.Stats, error)) (servers []raft.Server, why string) {
+// firstVoters returns the first voters of a new cluster, which are all founders, or why the cluster
+// cannot be formed yet. id is that of this replica. ask gets the Stats of another founder, and is
+// called for all at the same time. Each of them has to answer that it has never been part of a
+// cluster, and has no objection.
+func firstVoters(
+	id string,
+	founders []gossip.Member,
+	ask func(id string) (peers.Stats, error),
+) (servers []raft.Server, why string) {
 	stats, errs := make([]peers.Stats, len(founders)), make([]error, len(founders))
 	var asked sync.WaitGroup
 	for i, m := range founders {
@@ -89,7 +100,11 @@ func firstVoters(id string, founders []gossip.Member, ask func(id string) (peers
 		case stats[i].Objection != "":
 			return nil, fmt.Sprintf("%s is not ready to form a cluster: %s", m.Name, stats[i].Objection)
 		}
-		servers = append(servers, raft.Server{ID: raft.ServerID(m.ID), Address: raft.ServerAddress(m.ID), Suffrage: raft.Voter})
+		servers = append(servers, raft.Server{
+			ID:       raft.ServerID(m.ID),
+			Address:  raft.ServerAddress(m.ID),
+			Suffrage: raft.Voter,
+		})
 	}
 	return servers, ""
 }

@@ -37,28 +37,57 @@ func TestFounders(t *testing.T) {
 		forms   string // ids
 		why     string
 	}{
-		"all are there":                  {one.Meta, seeds, []gossip.Member{one, two, three}, "123", ""},
-		"another has the first id":       {two.Meta, seeds, []gossip.Member{one, two, three}, "", "r1 forms the cluster of r1, r2, r3"},
-		"one is missing":                 {one.Meta, seeds, []gossip.Member{one, two}, "", "2 of 3 seen"},
-		"one is missing, and no -join":   {one.Meta, nil, []gossip.Member{one, two}, "", "waiting for 1 more; -join is missing"},
-		"one is dead":                    {one.Meta, seeds, []gossip.Member{one, two, with(three, func(m *gossip.Member) { m.Alive = false })}, "", "2 of 3 seen"},
-		"one is a reader":                {one.Meta, seeds, []gossip.Member{one, two, with(three, func(m *gossip.Member) { m.Reader = true })}, "", "2 of 3 seen"},
-		"one only joins":                 {one.Meta, seeds, []gossip.Member{one, two, expectingReplica("3", 0)}, "", "2 of 3 seen"},
-		"one expects more":               {one.Meta, seeds, []gossip.Member{one, two, expectingReplica("3", 5)}, "", "r3 has -bootstrap-expect 5, this one 3"},
-		"one too many":                   {one.Meta, seeds, []gossip.Member{one, two, three, expectingReplica("4", 3)}, "", "stop the surplus ones"},
-		"two of one name":                {one.Meta, seeds, []gossip.Member{one, two, with(three, func(m *gossip.Member) { m.Name = "r2" })}, "", "two replicas are called r2"},
-		"a cluster exists":               {one.Meta, seeds, []gossip.Member{one, formed, three}, "", "cluster c… exists"},
-		"a cluster exists beside enough": {one.Meta, seeds, []gossip.Member{one, two, three, with(formed, func(m *gossip.Member) { m.ID = "4" })}, "", "cluster c… exists"},
-		"a cluster of readers exists":    {one.Meta, seeds, []gossip.Member{one, two, three, with(formed, func(m *gossip.Member) { m.ID, m.Reader = "4", true })}, "", "cluster c… exists"},
-		"a cluster that knows as much":   {one.Meta, seeds, []gossip.Member{one, with(formed, func(m *gossip.Member) { m.InForce = fsm.MaxFormat })}, "", "its leader takes this replica in"},
-		"a cluster that knows more":      {one.Meta, seeds, []gossip.Member{one, with(formed, func(m *gossip.Member) { m.InForce = fsm.MaxFormat + 1 })}, "", "upgrade it"},
-		"a cluster that is gone":         {one.Meta, seeds, []gossip.Member{one, two, three, with(formed, func(m *gossip.Member) { m.ID, m.Alive = "4", false })}, "123", ""},
-		"it is a reader":                 {reader, seeds, []gossip.Member{one, two, three}, "", "no replica of a cluster is seen yet"},
-		"it only joins":                  {joins, seeds, []gossip.Member{one, two, three}, "", "no replica of a cluster is seen yet"},
-		"it has left":                    {left, seeds, []gossip.Member{one, two, three}, "", "it has left its cluster"},
-		"one alone":                      {alone, nil, nil, "1", ""},
-		"one alone, and no answer":       {alone, seeds, []gossip.Member{expectingReplica("1", 1)}, "", "no replica answers"},
-		"one alone, and others answer":   {alone, seeds, []gossip.Member{expectingReplica("1", 1), expectingReplica("2", 0)}, "1", ""},
+		"all are there": {one.Meta, seeds, []gossip.Member{one, two, three}, "123", ""},
+		"another has the first id": {two.Meta, seeds, []gossip.Member{one, two, three},
+			"", "r1 forms the cluster of r1, r2, r3"},
+		"one is missing": {one.Meta, seeds, []gossip.Member{one, two}, "", "2 of 3 seen"},
+		"one is missing, and no -join": {one.Meta, nil, []gossip.Member{one, two}, "",
+			"waiting for 1 more; -join is missing"},
+		"one is dead": {one.Meta, seeds,
+			[]gossip.Member{one, two, with(three, func(m *gossip.Member) { m.Alive = false })}, "", "2 of 3 seen"},
+		"one is a reader": {one.Meta, seeds,
+			[]gossip.Member{one, two, with(three, func(m *gossip.Member) { m.Reader = true })}, "", "2 of 3 seen"},
+		"one only joins": {one.Meta, seeds, []gossip.Member{one, two, expectingReplica("3", 0)},
+			"", "2 of 3 seen"},
+		"one expects more": {one.Meta, seeds, []gossip.Member{one, two, expectingReplica("3", 5)},
+			"", "r3 has -bootstrap-expect 5, this one 3"},
+		"one too many": {one.Meta, seeds, []gossip.Member{one, two, three, expectingReplica("4", 3)},
+			"", "stop the surplus ones"},
+		"two of one name": {one.Meta, seeds,
+			[]gossip.Member{one, two, with(three, func(m *gossip.Member) {
+				m.Name = "r2"
+			})}, "", "two replicas are called r2"},
+		"a cluster exists": {one.Meta, seeds, []gossip.Member{one, formed, three},
+			"", "cluster c… exists"},
+		"a cluster exists beside enough": {one.Meta, seeds,
+			[]gossip.Member{one, two, three, with(formed, func(m *gossip.Member) {
+				m.ID = "4"
+			})}, "", "cluster c… exists"},
+		"a cluster of readers exists": {one.Meta, seeds,
+			[]gossip.Member{one, two, three, with(formed, func(m *gossip.Member) {
+				m.ID, m.Reader = "4", true
+			})}, "", "cluster c… exists"},
+		"a cluster that knows as much": {one.Meta, seeds, []gossip.Member{one, with(formed, func(m *gossip.Member) {
+			m.InForce = fsm.MaxFormat
+		})}, "", "its leader takes this replica in"},
+		"a cluster that knows more": {one.Meta, seeds, []gossip.Member{one, with(formed, func(m *gossip.Member) {
+			m.InForce = fsm.MaxFormat + 1
+		})}, "", "upgrade it"},
+		"a cluster that is gone": {one.Meta, seeds,
+			[]gossip.Member{one, two, three, with(formed, func(m *gossip.Member) {
+				m.ID, m.Alive = "4", false
+			})}, "123", ""},
+		"it is a reader": {reader, seeds, []gossip.Member{one, two, three}, "",
+			"no replica of a cluster is seen yet"},
+		"it only joins": {joins, seeds, []gossip.Member{one, two, three}, "",
+			"no replica of a cluster is seen yet"},
+		"it has left": {left, seeds, []gossip.Member{one, two, three}, "",
+			"it has left its cluster"},
+		"one alone": {alone, nil, nil, "1", ""},
+		"one alone, and no answer": {alone, seeds, []gossip.Member{expectingReplica("1", 1)},
+			"", "no replica answers"},
+		"one alone, and others answer": {alone, seeds,
+			[]gossip.Member{expectingReplica("1", 1), expectingReplica("2", 0)}, "1", ""},
 	} {
 		why, founders := findFounders(c.me, c.seeds, c.members)
 		var ids []string

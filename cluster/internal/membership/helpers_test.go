@@ -32,8 +32,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
-// replica is a Membership and what it works with. Its data path, ports and gossip are real. Its Raft never campaigns, and fakes play the
-// other replicas.
+// replica is a Membership and what it works with. Its data path, ports and gossip are real. Its
+// Raft never campaigns, and fakes play the other replicas.
 type replica struct {
 	*Membership
 	*fakes
@@ -63,22 +63,49 @@ func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *r
 		}
 	}
 	log, f := slog.New(slog.DiscardHandler), &fakes{answers: make(map[string]any)}
-	r := &replica{fakes: f, Membership: &Membership{Left: new(atomic.Bool), Restarts: make(chan struct{}), Journal: journal.New(data.ID, 1), Leader: f, Seeds: f}}
+	r := &replica{
+		fakes: f,
+		Membership: &Membership{
+			Left:     new(atomic.Bool),
+			Restarts: make(chan struct{}),
+			Journal:  journal.New(data.ID, 1),
+			Leader:   f,
+			Seeds:    f,
+		},
+	}
 	r.Waiting.Store(new(WaitReason))
 	listener, gossipAt := ports.Pair()
 	port := wire.NewPort(listener, local{r}, log)
 	port.TLS, port.Keys.Changed = settings, func() { r.View.Gossip.Rekey() }
 	close(port.Begun)
 	t.Cleanup(func() { port.HangUp(); port.Wait() })
-	r.View = &view.View{Log: log, Data: data, Raft: raftleader.Follower(t, raft.ServerID(data.ID), voters...), Registry: fsm.New(),
-		Port: port, Caller: wire.NewClient(port), Stores: &storage.Stores{Space: storage.NewSpace()}, Leadership: servers.NewLeadership(data.ID, f)}
+	r.View = &view.View{
+		Log:        log,
+		Data:       data,
+		Raft:       raftleader.Follower(t, raft.ServerID(data.ID), voters...),
+		Registry:   fsm.New(),
+		Port:       port,
+		Caller:     wire.NewClient(port),
+		Stores:     &storage.Stores{Space: storage.NewSpace()},
+		Leadership: servers.NewLeadership(data.ID, f),
+	}
 	r.View.Caller.HTTP.Transport = f
 	r.View.Configuration = servers.NewConfiguration(data.ID, r.View.Raft, r.View.Caller)
 	r.Meta = func() gossip.Meta {
-		return gossip.Meta{ID: data.ID, Name: data.Name, Cluster: data.Cluster(), Expect: r.expect, Left: r.Left.Load(), Host: "127.0.0.1",
-			ClusterHost: "127.0.0.1", ClusterPort: listener.Addr().(*net.TCPAddr).Port, TLS: settings.Use()}
+		return gossip.Meta{
+			ID:          data.ID,
+			Name:        data.Name,
+			Cluster:     data.Cluster(),
+			Expect:      r.expect,
+			Left:        r.Left.Load(),
+			Host:        "127.0.0.1",
+			ClusterHost: "127.0.0.1",
+			ClusterPort: listener.Addr().(*net.TCPAddr).Port,
+			TLS:         settings.Use(),
+		}
 	}
-	r.View.Gossip, r.View.Members = startGossip(t, gossipAt, gossip.Callbacks{Describe: r.Meta, Learn: r.learn, Keys: port.Keys})
+	r.View.Gossip, r.View.Members = startGossip(t, gossipAt,
+		gossip.Callbacks{Describe: r.Meta, Learn: r.learn, Keys: port.Keys})
 	return r
 }
 
@@ -115,7 +142,10 @@ func (local) IsServer(string) bool { return true }
 func (l local) Invited(cluster string) error { return l.Membership.Invited(cluster) }
 
 func (l local) Hello() peers.Hello {
-	return peers.Hello{Replica: peers.Announced(l.Meta(), l.View.Gossip.Address), GossipKey: l.View.Port.Keys.Gossip().Used()}
+	return peers.Hello{
+		Replica:   peers.Announced(l.Meta(), l.View.Gossip.Address),
+		GossipKey: l.View.Port.Keys.Gossip().Used(),
+	}
 }
 
 func (local) DataRefused(string) {}
@@ -154,7 +184,11 @@ func (f *fakes) Survey() gossip.Survey { return gossip.Survey{Contacts: f.contac
 // reaches adds a join address for each of the clusters.
 func (f *fakes) reaches(clusters ...string) {
 	for _, cluster := range clusters {
-		f.contacts = append(f.contacts, gossip.Contact{Address: cluster + ":4163", State: gossip.Answered, Cluster: cluster})
+		f.contacts = append(f.contacts, gossip.Contact{
+			Address: cluster + ":4163",
+			State:   gossip.Answered,
+			Cluster: cluster,
+		})
 	}
 }
 
@@ -226,7 +260,9 @@ func (r *replica) gets(t *testing.T, k keys.Keys) {
 // serve makes the replica answer at its cluster port, and give its keys.
 func (r *replica) serve(t *testing.T) {
 	t.Helper()
-	s := wire.NewServer(r.View.Port, wire.ServeKeys(r.View.Port, func() string { return r.leader }, r.MayJoin), r.View.Log)
+	s := wire.NewServer(r.View.Port, wire.ServeKeys(r.View.Port, func() string {
+		return r.leader
+	}, r.MayJoin), r.View.Log)
 	go func() { _ = s.HTTP.Serve(s) }()
 	t.Cleanup(func() { _ = s.HTTP.Close() })
 	r.View.Port.Serve()

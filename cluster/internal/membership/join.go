@@ -94,8 +94,13 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 func (m *Membership) canRestartBlank() error {
 	c := m.View.Registry.Head().Counts()
 	return holdings{
-		name: m.View.Data.Name, cluster: m.View.Data.Cluster(), servers: len(m.View.Servers()),
-		topics: c.Topics, producers: c.Producers, sessions: c.Sessions, unapplied: m.Journal.Acked.Load() > m.Journal.Applied.Load(),
+		name:      m.View.Data.Name,
+		cluster:   m.View.Data.Cluster(),
+		servers:   len(m.View.Servers()),
+		topics:    c.Topics,
+		producers: c.Producers,
+		sessions:  c.Sessions,
+		unapplied: m.Journal.Acked.Load() > m.Journal.Applied.Load(),
 	}.check()
 }
 
@@ -111,14 +116,16 @@ type holdings struct {
 func (h holdings) check() error {
 	switch {
 	case h.servers > 1:
-		return api.Refuse(api.ErrRefused, "replica %s is part of cluster %.8s… of %d replicas: let it leave first (lookupctl leave)",
+		return api.Refuse(api.ErrRefused,
+			"replica %s is part of cluster %.8s… of %d replicas: let it leave first (lookupctl leave)",
 			h.name, h.cluster, h.servers)
 	case h.servers == 0 && h.cluster != "":
 		return api.Refuse(api.ErrRefused, "replica %s was added to cluster %.8s…, and has not received its log yet: "+
 			"let it leave first (lookupctl leave), or stop it and move its data path away", h.name, h.cluster)
 	case h.topics > 0 || h.producers > 0 || h.sessions > 0 || h.unapplied:
-		return api.Refuse(api.ErrRefused, "replica %s has a registry of its own, with %d topics and %d producers, that it would lose: "+
-			"save it with lookupctl snapshot save, then stop it, move its data path away, and start it again with -join",
+		return api.Refuse(api.ErrRefused,
+			"replica %s has a registry of its own, with %d topics and %d producers, that it would lose: "+
+				"save it with lookupctl snapshot save, then stop it, move its data path away, and start it again with -join",
 			h.name, h.topics, h.producers)
 	}
 	return nil
@@ -176,6 +183,7 @@ func isAt(ctx context.Context, address string) func(server string) bool {
 	return func(server string) bool {
 		at, err := netip.ParseAddrPort(server)
 		return err == nil && strconv.Itoa(int(at.Port())) == port &&
-			(slices.Contains(ips, at.Addr()) || slices.ContainsFunc(ips, netip.Addr.IsLoopback) && hostaddr.IsOwn(at.Addr()))
+			(slices.Contains(ips, at.Addr()) ||
+				slices.ContainsFunc(ips, netip.Addr.IsLoopback) && hostaddr.IsOwn(at.Addr()))
 	}
 }

@@ -43,7 +43,8 @@ func TestHoldings(t *testing.T) {
 		"a change on its way":    {holdings{servers: 1, unapplied: true}, "registry of its own"},
 	} {
 		err := c.holdings.check()
-		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), c.want)) {
+		if (err == nil) != (c.want == "") ||
+			err != nil && (!errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -56,19 +57,27 @@ func TestDeparture(t *testing.T) {
 	}{
 		"one voter of two":          {departure{in: true, hasState: true, votes: true, voters: 2}, ""},
 		"a reader beside one voter": {departure{in: true, hasState: true, voters: 1}, ""},
-		"the only voter":            {departure{in: true, hasState: true, votes: true, voters: 1}, "only one that votes"},
-		"removed already":           {departure{hasState: true, voters: 1}, ""},
-		"never part of a cluster":   {departure{}, "part of no cluster"},
+		"the only voter": {departure{in: true, hasState: true, votes: true, voters: 1},
+			"only one that votes"},
+		"removed already":         {departure{hasState: true, voters: 1}, ""},
+		"never part of a cluster": {departure{}, "part of no cluster"},
 	} {
 		err := c.departure.check()
-		if (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), c.want)) {
+		if (err == nil) != (c.want == "") ||
+			err != nil && (!errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
 }
 
 func TestLoopbackFlags(t *testing.T) {
-	got := loopbackFlags(map[string]string{"-b": "[::1]:1", "-a": "127.0.0.1:4163", "-c": "10.0.0.1:1", "-d": "lookup1:1", "-e": ""})
+	got := loopbackFlags(map[string]string{
+		"-b": "[::1]:1",
+		"-a": "127.0.0.1:4163",
+		"-c": "10.0.0.1:1",
+		"-d": "lookup1:1",
+		"-e": "",
+	})
 	if !slices.Equal(got, []string{"-a", "-b"}) {
 		t.Errorf("%v", got)
 	}

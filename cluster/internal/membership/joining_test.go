@@ -29,7 +29,8 @@ func TestJoin(t *testing.T) {
 		}
 	}
 	want := []string{there.View.Gossip.Address}
-	if is := r.View.Data.Identity(); is.Phase != storage.Joining || !slices.Equal(is.Given, want) || !slices.Equal(r.View.Gossip.Addresses(), want) {
+	if is := r.View.Data.Identity(); is.Phase != storage.Joining || !slices.Equal(is.Given, want) ||
+		!slices.Equal(r.View.Gossip.Addresses(), want) {
 		t.Errorf("%+v, looks at %v", is, r.View.Gossip.Addresses())
 	}
 	if r.Left.Load() {
@@ -49,13 +50,42 @@ func TestJoinRefusals(t *testing.T) {
 		kind    error
 		want    string
 	}{
-		"nobody is there":                    {address: "127.0.0.1:1", kind: api.ErrNoAnswer, want: "no replica answers at gossip address 127.0.0.1:1"},
-		"only itself":                        {kind: api.ErrRefused, want: "only this replica is at"},
-		"the cluster port":                   {address: there.View.Port.Listener.Addr().String(), kind: api.ErrNoAnswer, want: "the cluster port of a replica, no gossip port"},
-		"from its own cluster, nobody":       {voters: []raft.ServerID{own}, address: "127.0.0.1:1", kind: api.ErrNoAnswer, want: "no replica answers"},
-		"from its own cluster, one of none":  {voters: []raft.ServerID{own}, address: there.View.Gossip.Address, kind: api.ErrRefused, want: "is not part of a cluster"},
-		"from its own cluster, with a topic": {voters: []raft.ServerID{own}, topic: true, address: there.View.Gossip.Address, kind: api.ErrRefused, want: "has a registry of its own, with 1 topics"},
-		"from a cluster with others":         {voters: []raft.ServerID{own, "z"}, address: there.View.Gossip.Address, kind: api.ErrRefused, want: "of 2 replicas: let it leave first"},
+		"nobody is there": {
+			address: "127.0.0.1:1",
+			kind:    api.ErrNoAnswer,
+			want:    "no replica answers at gossip address 127.0.0.1:1",
+		},
+		"only itself": {kind: api.ErrRefused, want: "only this replica is at"},
+		"the cluster port": {
+			address: there.View.Port.Listener.Addr().String(),
+			kind:    api.ErrNoAnswer,
+			want:    "the cluster port of a replica, no gossip port",
+		},
+		"from its own cluster, nobody": {
+			voters:  []raft.ServerID{own},
+			address: "127.0.0.1:1",
+			kind:    api.ErrNoAnswer,
+			want:    "no replica answers",
+		},
+		"from its own cluster, one of none": {
+			voters:  []raft.ServerID{own},
+			address: there.View.Gossip.Address,
+			kind:    api.ErrRefused,
+			want:    "is not part of a cluster",
+		},
+		"from its own cluster, with a topic": {
+			voters:  []raft.ServerID{own},
+			topic:   true,
+			address: there.View.Gossip.Address,
+			kind:    api.ErrRefused,
+			want:    "has a registry of its own, with 1 topics",
+		},
+		"from a cluster with others": {
+			voters:  []raft.ServerID{own, "z"},
+			address: there.View.Gossip.Address,
+			kind:    api.ErrRefused,
+			want:    "of 2 replicas: let it leave first",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReplica(t, nil, c.voters...)
@@ -66,7 +96,8 @@ func TestJoinRefusals(t *testing.T) {
 				c.address = r.View.Gossip.Address
 			}
 			before := r.View.Data.Identity()
-			if member, err := r.Join(t.Context(), c.address); member || !errors.Is(err, c.kind) || !strings.Contains(err.Error(), c.want) {
+			if member, err := r.Join(t.Context(), c.address); member || !errors.Is(err, c.kind) ||
+				!strings.Contains(err.Error(), c.want) {
 				t.Errorf("member %v, error %v; want %q", member, err, c.want)
 			}
 			if is := r.View.Data.Identity(); is.Phase != before.Phase || len(is.Given) > 0 || r.Left.Load() {
@@ -77,14 +108,23 @@ func TestJoinRefusals(t *testing.T) {
 	}
 }
 
-// A replica is told that it is a member already if the address is that of another server, also by another address of this machine.
+// A replica is told that it is a member already if the address is that of another server, also by
+// another address of this machine.
 func TestIsServerAddress(t *testing.T) {
 	r := newReplica(t, nil, own, "10.0.0.2", "127.0.0.9")
 	r.sees(gossip.Meta{ID: "10.0.0.2"})
 	r.sees(gossip.Meta{ID: "127.0.0.9"})
 	r.sees(gossip.Meta{ID: "10.0.0.3"})
-	for address, want := range map[string]bool{"10.0.0.2": true, "10.0.0.2:4163": true, "10.0.0.2:4164": false, "10.0.0.3:4163": false, "10.0.0.9:4163": false,
-		"127.0.0.9:4163": true, "127.0.0.1:4163": true, "127.0.0.1:4173": false} {
+	for address, want := range map[string]bool{
+		"10.0.0.2":       true,
+		"10.0.0.2:4163":  true,
+		"10.0.0.2:4164":  false,
+		"10.0.0.3:4163":  false,
+		"10.0.0.9:4163":  false,
+		"127.0.0.9:4163": true,
+		"127.0.0.1:4163": true,
+		"127.0.0.1:4173": false,
+	} {
 		if got := r.isServerAddress(t.Context(), gossip.WithPorts([]string{address})[0]); got != want {
 			t.Errorf("%s: %v", address, got)
 		}
@@ -168,8 +208,8 @@ func TestFetchKeysIgnoresUnrelatedCluster(t *testing.T) {
 	}
 }
 
-// A replica that encrypts gossip with another key than the cluster that it is told to join gets that of the cluster. If it has a cluster of
-// its own, it gets it after the restart.
+// A replica that encrypts gossip with another key than the cluster that it is told to join gets
+// that of the cluster. If it has a cluster of its own, it gets it after the restart.
 func TestJoinWithAnotherKey(t *testing.T) {
 	t.Parallel()
 	ca := certstest.New(t, "ours")
@@ -210,7 +250,8 @@ func TestJoinWithAnotherKeyFile(t *testing.T) {
 	if _, err := r.Join(t.Context(), member.View.Gossip.Address); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("error %v, want %q", err, want)
 	}
-	if found, why := r.FetchKeys(t.Context(), []string{member.View.Gossip.Address}); found || !strings.Contains(why, want) {
+	if found, why := r.FetchKeys(t.Context(), []string{member.View.Gossip.Address}); found ||
+		!strings.Contains(why, want) {
 		t.Errorf("found %v, %q", found, why)
 	}
 	r.View.Port.Keys.SetFile(keys.Ring{}.With(key))
@@ -219,12 +260,15 @@ func TestJoinWithAnotherKeyFile(t *testing.T) {
 	}
 }
 
-// Without a known address, the cluster port of a replica is looked for beside its gossip, at the default, and at the port used here.
+// Without a known address, the cluster port of a replica is looked for beside its gossip, at the
+// default, and at the port used here.
 func TestClusterPorts(t *testing.T) {
 	r := newReplica(t, nil)
 	mine := r.Meta().ClusterPort
-	got := r.clusterPorts([]string{"10.0.0.2:5000", "127.0.0.1:5000", "no port"}, []peers.Record{{Addresses: []string{"10.0.0.3:7", "10.0.0.2:4999"}}})
-	want := []string{fmt.Sprintf("10.0.0.2:%d", mine), "10.0.0.2:4162", "10.0.0.2:4999", "10.0.0.3:7", "127.0.0.1:4162", "127.0.0.1:4999"}
+	got := r.clusterPorts([]string{"10.0.0.2:5000", "127.0.0.1:5000", "no port"},
+		[]peers.Record{{Addresses: []string{"10.0.0.3:7", "10.0.0.2:4999"}}})
+	want := []string{fmt.Sprintf("10.0.0.2:%d", mine), "10.0.0.2:4162", "10.0.0.2:4999",
+		"10.0.0.3:7", "127.0.0.1:4162", "127.0.0.1:4999"}
 	if slices.Sort(want); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
@@ -236,7 +280,11 @@ func TestHasGossip(t *testing.T) {
 	for name, c := range map[string]struct {
 		port, gossip string
 		want         bool
-	}{"there": {"127.0.0.1:9", there, true}, "another host": {"127.0.0.2:9", there, false}, "nobody is there": {"127.0.0.1:9", "127.0.0.1:1", false}} {
+	}{
+		"there":           {"127.0.0.1:9", there, true},
+		"another host":    {"127.0.0.2:9", there, false},
+		"nobody is there": {"127.0.0.1:9", "127.0.0.1:1", false},
+	} {
 		if got := hasGossip(t.Context(), c.port, []string{c.gossip}); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}

@@ -20,9 +20,10 @@ import (
 // fetchWait bounds FetchKeys.
 const fetchWait = 3 * time.Second
 
-// FetchKeys asks for the keys of the cluster at the cluster ports of other replicas, because encrypted gossip fails
-// without them. It reports whether it got newer ones. Otherwise it returns which certificate or key is missing or wrong, and what
-// to do, or "". addresses are those of gossip. FetchKeys may block for three seconds.
+// FetchKeys asks for the keys of the cluster at the cluster ports of other replicas, because
+// encrypted gossip fails without them. It reports whether it got newer ones. Otherwise it returns
+// which certificate or key is missing or wrong, and what to do, or "". addresses are those of
+// gossip. FetchKeys may block for three seconds.
 func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found bool, why string) {
 	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
 	defer cancel()
@@ -122,7 +123,8 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	})
 }
 
-// acceptKeys stores the keys of this replica's cluster, or of the one that it may join, and reports whether they are newer.
+// acceptKeys stores the keys of this replica's cluster, or of the one that it may join, and reports
+// whether they are newer.
 func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
 	own := m.View.Data.Cluster()
 	err := m.View.Port.Keys.Update(func(now keys.Keys) (keys.Keys, error) {

@@ -23,7 +23,13 @@ func (m *Membership) Leave(ctx context.Context, force bool) error {
 	ctx = context.WithoutCancel(ctx)
 	_, in := m.View.Servers()[m.View.Data.ID]
 	voters := m.View.Voters()
-	d := departure{name: m.View.Data.Name, in: in, hasState: m.View.Data.Cluster() != "", votes: voters[m.View.Data.ID], voters: len(voters)}
+	d := departure{
+		name:     m.View.Data.Name,
+		in:       in,
+		hasState: m.View.Data.Cluster() != "",
+		votes:    voters[m.View.Data.ID],
+		voters:   len(voters),
+	}
 	if err := d.check(); err != nil {
 		return err
 	}
@@ -42,7 +48,8 @@ func (m *Membership) Leave(ctx context.Context, force bool) error {
 		m.View.Gossip.Update()
 		return err
 	}
-	m.View.Log.Warn("this replica has left its cluster: restarting as a blank one, which waits to be told to join a cluster")
+	m.View.Log.Warn(
+		"this replica has left its cluster: restarting as a blank one, which waits to be told to join a cluster")
 	return m.RestartBlank(nil)
 }
 
@@ -61,8 +68,9 @@ func (d departure) check() error {
 	case !d.in && !d.hasState:
 		return api.Refuse(api.ErrRefused, "replica %s is part of no cluster", d.name)
 	case d.votes && d.voters == 1:
-		return api.Refuse(api.ErrRefused, "replica %s is the only one that votes, and the cluster cannot go on without it; "+
-			"to end the cluster, stop its replicas", d.name)
+		return api.Refuse(api.ErrRefused,
+			"replica %s is the only one that votes, and the cluster cannot go on without it; "+
+				"to end the cluster, stop its replicas", d.name)
 	}
 	return nil
 }

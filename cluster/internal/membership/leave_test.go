@@ -15,8 +15,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// A replica that leaves says so before it is removed, so that no leader adds it again. The leader first transfers its leadership, unless
-// too few voters would remain. After a failure the replica stays.
+// A replica that leaves says so before it is removed, so that no leader adds it again. The leader
+// first transfers its leadership, unless too few voters would remain. After a failure the replica
+// stays.
 func TestLeave(t *testing.T) {
 	errNo := errors.New("no")
 	both := func() []raft.ServerID { return []raft.ServerID{own, "z"} }
@@ -32,13 +33,19 @@ func TestLeave(t *testing.T) {
 		did         string
 		err         string // "" if it leaves
 	}{
-		"a follower":            {voters: both(), did: "remove false"},
-		"the leader":            {voters: both(), leads: true, did: "check false, transfer, remove false"},
-		"the leader, by force":  {voters: both(), leads: true, force: true, did: "check true, transfer, remove true"},
-		"too few would remain":  {voters: both(), leads: true, check: errNo, did: "check false", err: "no"},
-		"the same, by force":    {voters: both(), leads: true, check: errNo, force: true, did: "check true", err: "no"},
-		"the leader refuses":    {voters: both(), removal: errNo, did: "remove false", err: "no"},
-		"no other can lead":     {voters: both(), leads: true, transfer: errNo, did: "check false, transfer", err: "no"},
+		"a follower":           {voters: both(), did: "remove false"},
+		"the leader":           {voters: both(), leads: true, did: "check false, transfer, remove false"},
+		"the leader, by force": {voters: both(), leads: true, force: true, did: "check true, transfer, remove true"},
+		"too few would remain": {voters: both(), leads: true, check: errNo, did: "check false", err: "no"},
+		"the same, by force":   {voters: both(), leads: true, check: errNo, force: true, did: "check true", err: "no"},
+		"the leader refuses":   {voters: both(), removal: errNo, did: "remove false", err: "no"},
+		"no other can lead": {
+			voters:   both(),
+			leads:    true,
+			transfer: errNo,
+			did:      "check false, transfer",
+			err:      "no",
+		},
 		"removed already":       {voters: []raft.ServerID{"y", "z"}, did: "remove false"},
 		"removed, and cut off":  {voters: []raft.ServerID{"y", "z"}, leaderless: true},
 		"an empty log":          {emptyLog: true, did: "remove false"},
@@ -76,10 +83,12 @@ func TestLeave(t *testing.T) {
 				return c.removal
 			}
 			err = r.Leave(t.Context(), c.force)
-			if did := r.done(); (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) || did != c.did {
+			if did := r.done(); (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) ||
+				did != c.did {
 				t.Errorf("error %v, want %q; did %q, want %q", err, c.err, did, c.did)
 			}
-			if leaves := c.err == ""; r.restarts() != leaves || r.HasLeft() != (leaves || c.left) || (r.View.Data.Identity().Phase == storage.Leaving) != leaves {
+			if leaves := c.err == ""; r.restarts() != leaves || r.HasLeft() != (leaves || c.left) ||
+				(r.View.Data.Identity().Phase == storage.Leaving) != leaves {
 				t.Errorf("restarts %v, has left %v, %+v", r.restarts(), r.HasLeft(), r.View.Data.Identity())
 			}
 			r.awaitOwn(t, "it stays", func(m gossip.Meta) bool { return m.Left == r.HasLeft() || c.did == "" })
@@ -87,7 +96,8 @@ func TestLeave(t *testing.T) {
 	}
 }
 
-// A replica remembers where the other servers are, so that it finds them after a restart. When it has left them it does not.
+// A replica remembers where the other servers are, so that it finds them after a restart. When it
+// has left them it does not.
 func TestRemember(t *testing.T) {
 	r := newReplica(t, nil, own, "y", "z")
 	r.sees(gossip.Meta{ID: "z"})

@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// lockedOut returns which certificate or key keeps this replica from another, and what to do, or "". address is the cluster port of that
-// one, and other is the result of fetchFrom.
+// lockedOut returns which certificate or key keeps this replica from another, and what to do, or
+// "". address is the cluster port of that one, and other is the result of fetchFrom.
 func (m *Membership) lockedOut(ctx context.Context, address string, other peers.Hello) string {
 	if other.Name == "" || other.TLS != certs.NoTLS {
 		if o := m.View.Port.TLS.Obstacle(ctx, address); o.What != "" {
@@ -19,10 +19,12 @@ func (m *Membership) lockedOut(ctx context.Context, address string, other peers.
 		}
 	}
 	mine := m.View.Port.Keys.Gossip().Used()
-	if other.Gossip == "" || other.GossipKey == mine || mine != m.View.Port.Keys.File().Used() { // the cluster replaces its own keys
+	// the cluster replaces its own keys
+	if other.Gossip == "" || other.GossipKey == mine || mine != m.View.Port.Keys.File().Used() {
 		return ""
 	}
-	return fmt.Sprintf("gossip of %s (%s) has %s, and this replica has %s: start both with the same -gossip-key-file, or with -cluster-tls",
+	return fmt.Sprintf(
+		"gossip of %s (%s) has %s, and this replica has %s: start both with the same -gossip-key-file, or with -cluster-tls",
 		other.Name, other.Gossip, nameKey(other.GossipKey), nameKey(mine))
 }
 
@@ -33,7 +35,8 @@ func nameKey(fingerprint string) string {
 	return "the key " + fingerprint
 }
 
-// lockedOutAt returns the first result of lockedOut for the replicas on the host of a gossip address. It may block for three seconds.
+// lockedOutAt returns the first result of lockedOut for the replicas on the host of a gossip
+// address. It may block for three seconds.
 func (m *Membership) lockedOutAt(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
 	defer cancel()
@@ -49,8 +52,8 @@ func (m *Membership) lockedOutAt(ctx context.Context, address string) string {
 	return ""
 }
 
-// hasGossip reports whether one of the gossip addresses has the host of another address, and accepts connections. Otherwise a cluster
-// port there may be of another cluster.
+// hasGossip reports whether one of the gossip addresses has the host of another address, and
+// accepts connections. Otherwise a cluster port there may be of another cluster.
 func hasGossip(ctx context.Context, other string, addresses []string) bool {
 	host, _, _ := net.SplitHostPort(other)
 	return slices.ContainsFunc(addresses, func(address string) bool {

@@ -63,7 +63,8 @@ func (n *newcomer) ask(ctx context.Context, m *Membership, seen string) WaitReas
 // maxAsked is how many replicas of a cluster are asked for its leader.
 const maxAsked = 3
 
-// askAdmission asks members of a cluster, one at least, for its leader, and the leader why it does not add this replica.
+// askAdmission asks members of a cluster, one at least, for its leader, and the leader why it does
+// not add this replica.
 func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen string) WaitReason {
 	var failed error
 	for _, member := range of[:min(len(of), maxAsked)] {
@@ -76,7 +77,9 @@ func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen 
 		}
 		failed = err
 	}
-	return WaitReason{reason: fmt.Sprintf("%s; but its cluster port does not answer this replica: %s", seen, api.OneLine(failed))}
+	return WaitReason{
+		reason: fmt.Sprintf("%s; but its cluster port does not answer this replica: %s", seen, api.OneLine(failed)),
+	}
 }
 
 // admissionReason turns the answer of a cluster's leader into a reason. seen is the reason if the leader has no
@@ -84,9 +87,13 @@ func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen 
 func admissionReason(a wire.AdmissionAnswer, cluster, seen string) WaitReason {
 	switch {
 	case a.Leader == "":
-		return WaitReason{reason: fmt.Sprintf("cluster %.8s… exists, but has no leader that could take this replica in: see its members (lookupctl members)", cluster)}
+		return WaitReason{
+			reason: fmt.Sprintf(
+				"cluster %.8s… exists, but has no leader that could take this replica in: see its members (lookupctl members)", cluster),
+		}
 	case a.Refused != "":
-		return WaitReason{fmt.Sprintf("%s, the leader of cluster %.8s…, refuses this replica: %s", a.Name, cluster, a.Refused), true}
+		return WaitReason{fmt.Sprintf("%s, the leader of cluster %.8s…, refuses this replica: %s",
+			a.Name, cluster, a.Refused), true}
 	case a.Delayed != "":
 		return WaitReason{reason: fmt.Sprintf("%s, the leader of cluster %.8s…, says: %s", a.Name, cluster, a.Delayed)}
 	}

@@ -23,7 +23,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
-// A newcomer asks members of a cluster for its leader, and that one for the reason, up to maxAsked of them and once in askEvery.
+// A newcomer asks members of a cluster for its leader, and that one for the reason, up to maxAsked
+// of them and once in askEvery.
 func TestAskAdmission(t *testing.T) {
 	at := func(id string) string { return id + wire.AdmissionPath }
 	refuses := wire.AdmissionAnswer{Leader: "b", Name: "rb", Refused: "its name is taken"}
@@ -32,15 +33,32 @@ func TestAskAdmission(t *testing.T) {
 		did     []string
 		want    string
 	}{
-		"the leader itself":           {map[string]any{at("a"): wire.AdmissionAnswer{Leader: "a", Name: "ra", Delayed: "a disk hangs"}}, []string{at("a")}, "ra, the leader of cluster theirs…, says: a disk hangs"},
-		"one that names the leader":   {map[string]any{at("a"): wire.AdmissionAnswer{Leader: "b"}, at("b"): refuses}, []string{at("a"), at("b")}, "rb, the leader of cluster theirs…, refuses this replica: its name is taken"},
-		"the leader does not answer":  {map[string]any{at("a"): wire.AdmissionAnswer{Leader: "d"}, at("b"): refuses}, []string{at("a"), at("d"), at("b")}, "rb, the leader of cluster theirs…, refuses"},
-		"one that knows no leader":    {map[string]any{at("a"): wire.AdmissionAnswer{}}, []string{at("a")}, "has no leader"},
-		"an answer that is no answer": {map[string]any{at("a"): "?", at("b"): refuses}, []string{at("a"), at("b")}, "rb, the leader"},
-		"none answers":                {nil, []string{at("a"), at("b"), at("c")}, "as seen; but its cluster port does not answer this replica: "},
+		"the leader itself": {map[string]any{
+			at("a"): wire.AdmissionAnswer{Leader: "a", Name: "ra", Delayed: "a disk hangs"},
+		}, []string{at("a")}, "ra, the leader of cluster theirs…, says: a disk hangs"},
+		"one that names the leader": {map[string]any{
+			at("a"): wire.AdmissionAnswer{Leader: "b"},
+			at("b"): refuses,
+		}, []string{at("a"), at("b")}, "rb, the leader of cluster theirs…, refuses this replica: its name is taken"},
+		"the leader does not answer": {map[string]any{
+			at("a"): wire.AdmissionAnswer{Leader: "d"},
+			at("b"): refuses,
+		}, []string{at("a"), at("d"), at("b")}, "rb, the leader of cluster theirs…, refuses"},
+		"one that knows no leader": {map[string]any{at("a"): wire.AdmissionAnswer{}},
+			[]string{at("a")}, "has no leader"},
+		"an answer that is no answer": {map[string]any{at("a"): "?", at("b"): refuses},
+			[]string{at("a"), at("b")}, "rb, the leader"},
+		"none answers": {nil, []string{at("a"), at("b"), at("c")},
+			"as seen; but its cluster port does not answer this replica: "},
 	} {
 		r, asks := newReplica(t, nil), newcomer{}
-		for id, cluster := range map[string]string{"a": "theirs", "b": "theirs", "c": "theirs", "d": "theirs", "0": ""} {
+		for id, cluster := range map[string]string{
+			"a": "theirs",
+			"b": "theirs",
+			"c": "theirs",
+			"d": "theirs",
+			"0": "",
+		} {
 			r.sees(gossip.Meta{ID: id, Name: id, Cluster: cluster})
 		}
 		r.reaches("theirs")
@@ -107,13 +125,15 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 	} {
 		r := newReplica(t, nil, c.voters...)
 		before := r.View.Data.Identity()
-		if err := os.Mkdir(r.View.Data.Path(storage.IdentityFile)+".tmp", 0o755); err != nil { // in the way of each write
+		// in the way of each write
+		if err := os.Mkdir(r.View.Data.Path(storage.IdentityFile)+".tmp", 0o755); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.do(r); err == nil || !strings.Contains(err.Error(), "cannot write "+storage.IdentityFile) {
 			t.Errorf("%s: error %v", name, err)
 		}
-		if is := r.View.Data.Identity(); is.Phase != before.Phase || is.Cluster != before.Cluster || len(c.voters) == 0 && r.View.Raft.LastIndex() > 0 {
+		if is := r.View.Data.Identity(); is.Phase != before.Phase || is.Cluster != before.Cluster ||
+			len(c.voters) == 0 && r.View.Raft.LastIndex() > 0 {
 			t.Errorf("%s: it is %+v, and was %+v", name, is, before)
 		}
 		if r.restarts() {
@@ -122,13 +142,19 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 	}
 }
 
-// Replicas of one machine may use loopback addresses. A warning says what to set if another machine sees such an address.
+// Replicas of one machine may use loopback addresses. A warning says what to set if another machine
+// sees such an address.
 func TestLoopbackAddressIsWarnedOf(t *testing.T) {
 	r := newReplica(t, nil)
 	var log bytes.Buffer
 	r.View.Log = slog.New(slog.NewTextHandler(&log, nil))
 	put := func(address string) {
-		r.View.Members.Put(gossip.Member{Meta: gossip.Meta{ID: "2", Name: "r2"}, Node: "2", Gossip: address, Alive: true})
+		r.View.Members.Put(gossip.Member{
+			Meta:   gossip.Meta{ID: "2", Name: "r2"},
+			Node:   "2",
+			Gossip: address,
+			Alive:  true,
+		})
 	}
 	const far = "203.0.113.7:4163"
 	for _, near := range []string{"127.0.0.1:4163", "r2:4163"} {
@@ -143,7 +169,9 @@ func TestLoopbackAddressIsWarnedOf(t *testing.T) {
 	if put(netip.AddrPortFrom(mine, 4163).String()); r.WarnOfAddress(t.Context()) {
 		t.Error("warned of a replica on this machine")
 	}
-	if put(far); !r.WarnOfAddress(t.Context()) || !strings.Contains(log.String(), "set -broadcast-address, -cluster-advertise-address, -gossip-advertise-address") {
+	if put(far); !r.WarnOfAddress(t.Context()) ||
+		!strings.Contains(log.String(),
+			"set -broadcast-address, -cluster-advertise-address, -gossip-advertise-address") {
 		t.Errorf("no warning, or another one: %s", log.String())
 	}
 	me := r.Meta()
@@ -163,7 +191,8 @@ func TestAddressesAreKept(t *testing.T) {
 		defer data.Close()
 		m := &Membership{Meta: func() gossip.Meta { return gossip.Meta{Host: "10.0.0.1", ClusterHost: "10.0.0.1"} }}
 		m.View = &view.View{Data: data, Members: gossip.NewMembers(), Gossip: &gossip.Gossip{Address: "10.0.0.1:4163"}}
-		m.View.Configuration = servers.NewConfiguration(data.ID, raftleader.Follower(t, raft.ServerID(data.ID), raft.ServerID(data.ID), "y", "z"), nil)
+		m.View.Configuration = servers.NewConfiguration(data.ID,
+			raftleader.Follower(t, raft.ServerID(data.ID), raft.ServerID(data.ID), "y", "z"), nil)
 		go func() { _ = m.Remember(t.Context()) }()
 		var want []string
 		for _, id := range []string{"y", "z"} {

@@ -25,7 +25,9 @@ func (m *Membership) SeesOtherCluster() bool {
 }
 
 func seesOtherCluster(members []gossip.Member, own string) bool {
-	return slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Alive && m.Cluster != "" && m.Cluster != own })
+	return slices.ContainsFunc(members, func(m gossip.Member) bool {
+		return m.Alive && m.Cluster != "" && m.Cluster != own
+	})
 }
 
 // maxAddresses is the largest number of addresses that gossipAddresses returns.

@@ -49,7 +49,10 @@ func TestSeesOtherCluster(t *testing.T) {
 
 func TestGossipAddresses(t *testing.T) {
 	ids := []string{"own"}
-	members := []gossip.Member{{Meta: gossip.Meta{ID: "own"}, Gossip: "own:1"}, {Meta: gossip.Meta{ID: "stranger"}, Gossip: "stranger:1"}}
+	members := []gossip.Member{{Meta: gossip.Meta{ID: "own"}, Gossip: "own:1"}, {
+		Meta:   gossip.Meta{ID: "stranger"},
+		Gossip: "stranger:1",
+	}}
 	for i := range maxAddresses + 1 {
 		id := string(rune('z' - i))
 		ids = append(ids, id)

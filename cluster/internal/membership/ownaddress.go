@@ -29,7 +29,8 @@ func (m *Membership) WarnOfAddress(ctx context.Context) (warned bool) {
 		if !mine.IsValid() || mine == theirs.Addr() { // it is on this machine
 			continue
 		}
-		m.View.Log.Warn("this replica gives the others a loopback address, where each of them finds only itself: set "+strings.Join(wrong, ", ")+
+		m.View.Log.Warn("this replica gives the others a loopback address, where each of them finds only itself: set "+
+			strings.Join(wrong, ", ")+
 			" to an address of this machine", "such_as", mine, "seen_by", other.Name)
 		return true
 	}

@@ -15,8 +15,13 @@ func (m *Membership) WaitingFor() string {
 	if m.View.Data.Cluster() == "" || m.View.Data.Identity().Phase == storage.Forming {
 		return m.Waiting.Load().reason
 	}
-	s := situation{cluster: m.View.Data.Cluster(), removed: m.View.Removed(), hasLeader: m.View.Term().HasLeader(), seesOther: m.SeesOtherCluster(),
-		otherKeys: m.View.Port.Keys.Differ.Load()}
+	s := situation{
+		cluster:   m.View.Data.Cluster(),
+		removed:   m.View.Removed(),
+		hasLeader: m.View.Term().HasLeader(),
+		seesOther: m.SeesOtherCluster(),
+		otherKeys: m.View.Port.Keys.Differ.Load(),
+	}
 	s.catchingUp = s.removed && s.hasLeader && m.Journal.Applied.Load() == 0
 	if s.seesOther {
 		s.joinsOther = m.JoinsOtherCluster()
@@ -48,8 +53,9 @@ func (s situation) waitsFor() string {
 	case !s.seesOther:
 		return ""
 	case !s.hasLeader:
-		return fmt.Sprintf("a leader of its cluster, %.8s…; the replicas that it sees are of another: if its own is gone, "+
-			"move its data path away and start it again", s.cluster)
+		return fmt.Sprintf(
+			"a leader of its cluster, %.8s…; the replicas that it sees are of another: if its own is gone, "+
+				"move its data path away and start it again", s.cluster)
 	}
 	return s.joinsOther
 }
@@ -72,7 +78,9 @@ func (m *Membership) wrongCluster() string {
 	if err := m.canRestartBlank(); err != nil {
 		how = err.Error()
 	}
-	return fmt.Sprintf("it is the only replica of its own cluster, %.8s…, and those at its -join addresses are of another: %s", m.View.Data.Cluster(), how)
+	return fmt.Sprintf(
+		"it is the only replica of its own cluster, %.8s…, and those at its -join addresses are of another: %s",
+		m.View.Data.Cluster(), how)
 }
 
 // joinMissing is added for a replica that is to form a cluster with others but has no address to look for them.
@@ -93,7 +101,8 @@ func missingReplicas(with []gossip.Member, expect int, looks bool) string {
 func duplicateName(with []gossip.Member) string {
 	for i, m := range with[:max(0, len(with)-1)] {
 		if next := with[i+1]; next.Name == m.Name {
-			return fmt.Sprintf("two replicas are called %s (at %s and %s): start each with a -name of its own", m.Name, m.Gossip, next.Gossip)
+			return fmt.Sprintf("two replicas are called %s (at %s and %s): start each with a -name of its own",
+				m.Name, m.Gossip, next.Gossip)
 		}
 	}
 	return ""
@@ -105,8 +114,9 @@ func nothingToJoin(addresses []string, others []gossip.Member) string {
 	expecting := slices.ContainsFunc(others, func(m gossip.Member) bool { return m.Expect > 0 && !m.Reader })
 	switch {
 	case len(others) > 0 && !expecting:
-		return fmt.Sprintf("%s and this replica see each other, but none is part of a cluster, and none is to form one: "+
-			"for a new cluster start those that vote with -bootstrap-expect and their number", names(others))
+		return fmt.Sprintf(
+			"%s and this replica see each other, but none is part of a cluster, and none is to form one: "+
+				"for a new cluster start those that vote with -bootstrap-expect and their number", names(others))
 	case len(addresses) > 0:
 		return "no replica of a cluster is seen yet at " + strings.Join(addresses, ", ")
 	}

@@ -19,15 +19,21 @@ func TestReasons(t *testing.T) {
 		want string // "" for nothing
 		not  string
 	}{
-		"too few, though it looks":  {missingReplicas([]gossip.Member{r1}, 3, true), "1 of 3 seen (r1), waiting for 2 more", "-join"},
-		"too few, and -join missed": {missingReplicas([]gossip.Member{r1}, 3, false), "1 of 3 seen (r1), waiting for 2 more; -join is missing", "?"},
-		"two names":                 {duplicateName([]gossip.Member{r1, r2}), "", "called"},
-		"no replica":                {duplicateName(nil), "", "called"},
-		"one name":                  {duplicateName([]gossip.Member{r1, r2, r2}), "two replicas are called r2 (at 10.0.0.2:4163 and 10.0.0.2:4163): start each with a -name", "r1"},
-		"nobody is there":           {nothingToJoin(seeds, nil), "no replica of a cluster is seen yet at 10.0.0.9:4163", "expect"},
-		"nobody is to form one":     {nothingToJoin(seeds, []gossip.Member{r2, reader}), "r2, r3 and this replica see each other, but none is part of a cluster", "no replica of"},
-		"another forms one":         {nothingToJoin(seeds, []gossip.Member{r1, r2}), "no replica of a cluster is seen yet", "bootstrap"},
-		"nobody to look for":        {nothingToJoin(nil, nil), "name one with lookupctl join ADDRESS", "seen"},
+		"too few, though it looks": {missingReplicas([]gossip.Member{r1}, 3, true),
+			"1 of 3 seen (r1), waiting for 2 more", "-join"},
+		"too few, and -join missed": {missingReplicas([]gossip.Member{r1}, 3, false),
+			"1 of 3 seen (r1), waiting for 2 more; -join is missing", "?"},
+		"two names":  {duplicateName([]gossip.Member{r1, r2}), "", "called"},
+		"no replica": {duplicateName(nil), "", "called"},
+		"one name": {duplicateName([]gossip.Member{r1, r2, r2}),
+			"two replicas are called r2 (at 10.0.0.2:4163 and 10.0.0.2:4163): start each with a -name", "r1"},
+		"nobody is there": {nothingToJoin(seeds, nil), "no replica of a cluster is seen yet at 10.0.0.9:4163",
+			"expect"},
+		"nobody is to form one": {nothingToJoin(seeds, []gossip.Member{r2, reader}),
+			"r2, r3 and this replica see each other, but none is part of a cluster", "no replica of"},
+		"another forms one": {nothingToJoin(seeds, []gossip.Member{r1, r2}),
+			"no replica of a cluster is seen yet", "bootstrap"},
+		"nobody to look for": {nothingToJoin(nil, nil), "name one with lookupctl join ADDRESS", "seen"},
 	} {
 		if !strings.Contains(c.got, c.want) || c.want == "" && c.got != "" || strings.Contains(c.got, c.not) {
 			t.Errorf("%s: %q, want %q and not %q in it", name, c.got, c.want, c.not)
@@ -41,12 +47,15 @@ func TestAdmissionReason(t *testing.T) {
 		want    string
 		refused bool
 	}{
-		"no leader":        {wire.AdmissionAnswer{}, "no leader that could take this replica in", false},
-		"refused":          {wire.AdmissionAnswer{Leader: "1", Name: "r1", Refused: "its name is taken"}, "r1, the leader of cluster c…, refuses this replica: its name is taken", true},
-		"not yet":          {wire.AdmissionAnswer{Leader: "1", Name: "r1", Delayed: "a disk hangs"}, "r1, the leader of cluster c…, says: a disk hangs", false},
+		"no leader": {wire.AdmissionAnswer{}, "no leader that could take this replica in", false},
+		"refused": {wire.AdmissionAnswer{Leader: "1", Name: "r1", Refused: "its name is taken"},
+			"r1, the leader of cluster c…, refuses this replica: its name is taken", true},
+		"not yet": {wire.AdmissionAnswer{Leader: "1", Name: "r1", Delayed: "a disk hangs"},
+			"r1, the leader of cluster c…, says: a disk hangs", false},
 		"nothing is wrong": {wire.AdmissionAnswer{Leader: "1", Name: "r1"}, "as seen", false},
 	} {
-		if got := admissionReason(c.answer, "c", "as seen"); !strings.Contains(got.reason, c.want) || got.refused != c.refused {
+		if got := admissionReason(c.answer, "c", "as seen"); !strings.Contains(got.reason, c.want) ||
+			got.refused != c.refused {
 			t.Errorf("%s: %+v, want %q, refused %v", name, got, c.want, c.refused)
 		}
 	}
@@ -57,16 +66,24 @@ func TestWaitsFor(t *testing.T) {
 		replica situation
 		want    string // "" for nothing
 	}{
-		"healthy":                                 {situation{hasLeader: true}, ""},
-		"no leader":                               {situation{}, ""},
-		"catching up":                             {situation{removed: true, hasLeader: true, catchingUp: true}, "is receiving its log"},
-		"removed":                                 {situation{removed: true, hasLeader: true}, "was removed from its cluster"},
-		"removed, and sees another cluster":       {situation{removed: true, seesOther: true}, "was removed from its cluster"},
-		"no leader, and sees another cluster":     {situation{cluster: "c", seesOther: true}, "a leader of its cluster, c…"},
-		"no leader, and other keys":               {situation{otherKeys: true}, "move its data path away"},
-		"other keys, as of one that is back":      {situation{otherKeys: true, hasLeader: true}, ""},
-		"sees another cluster":                    {situation{hasLeader: true, seesOther: true}, ""},
-		"sees another cluster that it is to join": {situation{hasLeader: true, seesOther: true, joinsOther: "lookupctl join"}, "lookupctl join"},
+		"healthy":   {situation{hasLeader: true}, ""},
+		"no leader": {situation{}, ""},
+		"catching up": {situation{removed: true, hasLeader: true, catchingUp: true},
+			"is receiving its log"},
+		"removed": {situation{removed: true, hasLeader: true},
+			"was removed from its cluster"},
+		"removed, and sees another cluster": {situation{removed: true, seesOther: true},
+			"was removed from its cluster"},
+		"no leader, and sees another cluster": {situation{cluster: "c", seesOther: true},
+			"a leader of its cluster, c…"},
+		"no leader, and other keys":          {situation{otherKeys: true}, "move its data path away"},
+		"other keys, as of one that is back": {situation{otherKeys: true, hasLeader: true}, ""},
+		"sees another cluster":               {situation{hasLeader: true, seesOther: true}, ""},
+		"sees another cluster that it is to join": {situation{
+			hasLeader:  true,
+			seesOther:  true,
+			joinsOther: "lookupctl join",
+		}, "lookupctl join"},
 	} {
 		if got := c.replica.waitsFor(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -78,6 +95,7 @@ func TestWaitsFor(t *testing.T) {
 func TestWaitReasonInTheLog(t *testing.T) {
 	waits, refused := WaitReason{reason: "x"}, WaitReason{reason: "x", refused: true}
 	if waits.level() >= refused.level() || waits.logEvery() >= refused.logEvery() {
-		t.Errorf("levels %s and %s, every %s and %s", waits.level(), refused.level(), waits.logEvery(), refused.logEvery())
+		t.Errorf("levels %s and %s, every %s and %s",
+			waits.level(), refused.level(), waits.logEvery(), refused.logEvery())
 	}
 }

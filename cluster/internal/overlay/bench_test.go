@@ -9,7 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// BenchmarkStart copies a registry of 100,000 topics with a producer each. Reads wait for that once, when an overlay begins.
+// BenchmarkStart copies a registry of 100,000 topics with a producer each. Reads wait for that
+// once, when an overlay begins.
 func BenchmarkStart(b *testing.B) {
 	registry, j := fsm.New(), journal.New("id", 1)
 	add := func(c fsm.Change) {
@@ -18,7 +19,14 @@ func BenchmarkStart(b *testing.B) {
 		}
 	}
 	add(fsm.OpenReplica("r1"))
-	add(fsm.OpenSession(fsm.ProducerInfo{RemoteAddress: "10.0.0.1:5", Hostname: "h", BroadcastAddress: "n", TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}))
+	add(fsm.OpenSession(fsm.ProducerInfo{
+		RemoteAddress:    "10.0.0.1:5",
+		Hostname:         "h",
+		BroadcastAddress: "n",
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}))
 	for n := range 100_000 {
 		add(fsm.Register(2, fmt.Sprintf("topic-%d", n), ""))
 	}

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// After is how long a replica has no leader before its reads include pending changes. An ordinary election takes less.
+	// After is how long a replica has no leader before its reads include pending changes. An
+	// ordinary election takes less.
 	After = 2 * time.Second
 	// period is the time between two looks for the leader.
 	period = 100 * time.Millisecond
@@ -77,8 +78,9 @@ func (o *Overlay) check(step time.Duration) {
 	}
 }
 
-// Start makes reads include pending changes from now on, and returns such a state. It returns nil if this replica has not
-// caught up since its start. It may block for as long as it takes to copy the registry.
+// Start makes reads include pending changes from now on, and returns such a state. It returns nil
+// if this replica has not caught up since its start. It may block for as long as it takes to copy
+// the registry.
 func (o *Overlay) Start() *fsm.State {
 	if o == nil || o.Journal.Applied.Load() == 0 {
 		return nil
@@ -87,7 +89,8 @@ func (o *Overlay) Start() *fsm.State {
 	defer o.mu.Unlock()
 	s := o.state()
 	if !o.on.Swap(true) {
-		o.Log.Warn("no majority commits the changes of this replica: its reads include them meanwhile", "changes", o.Journal.Length())
+		o.Log.Warn("no majority commits the changes of this replica: its reads include them meanwhile",
+			"changes", o.Journal.Length())
 	}
 	return s
 }
@@ -155,8 +158,8 @@ func (o *Overlay) state() *fsm.State {
 	return l.both
 }
 
-// extend applies to the copy what is new in the journal. It returns false if something new has left the journal already,
-// because the log has it.
+// extend applies to the copy what is new in the journal. It returns false if something new has left
+// the journal already, because the log has it.
 func (o *Overlay) extend() bool {
 	entries, ok := o.Journal.Pending(o.layers.next)
 	return ok && o.layers.apply(entries) == nil

@@ -34,8 +34,19 @@ func newReplica(t *testing.T) *replica {
 	j := journal.New("id", 1)
 	r := &replica{t: t}
 	r.connected.Store(true)
-	r.Overlay = &Overlay{Log: slog.New(slog.DiscardHandler), Replica: "id", Journal: j, Registry: fsm.New(), Connected: r.connected.Load}
-	r.sessions = journal.NewSessions(journal.Config{RegisterWindow: 2, CommitTimeout: time.Second, InactiveTimeout: time.Hour, ReadsPending: r.On},
+	r.Overlay = &Overlay{
+		Log:       slog.New(slog.DiscardHandler),
+		Replica:   "id",
+		Journal:   j,
+		Registry:  fsm.New(),
+		Connected: r.connected.Load,
+	}
+	r.sessions = journal.NewSessions(journal.Config{
+		RegisterWindow:  2,
+		CommitTimeout:   time.Second,
+		InactiveTimeout: time.Hour,
+		ReadsPending:    r.On,
+	},
 		j, nil, func() fsm.Kind { return fsm.KindDetach })
 	if _, err := j.Append(fsm.OpenReplica("r1"), nil); err != nil {
 		t.Fatal(err)
@@ -95,8 +106,14 @@ func (r *replica) read() *fsm.State {
 
 func (r *replica) connect(n int) *journal.Session {
 	r.t.Helper()
-	s, err := r.sessions.Open(fsm.ProducerInfo{RemoteAddress: "10.0.0.1:5", Hostname: "h", BroadcastAddress: fmt.Sprintf("nsqd-%d", n),
-		TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}, func() {})
+	s, err := r.sessions.Open(fsm.ProducerInfo{
+		RemoteAddress:    "10.0.0.1:5",
+		Hostname:         "h",
+		BroadcastAddress: fmt.Sprintf("nsqd-%d", n),
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}, func() {})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -132,8 +149,8 @@ func (r *replica) running(test func()) {
 	test()
 }
 
-// A replica without a leader begins after a while to answer with its pending changes, and says OK to any further ones. The
-// replicated registry does not change.
+// A replica without a leader begins after a while to answer with its pending changes, and says OK
+// to any further ones. The replicated registry does not change.
 func TestWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplica(t)
@@ -209,7 +226,8 @@ func TestNotBeforeItHasCaughtUp(t *testing.T) {
 	}
 }
 
-// The majority has dropped the sessions of a replica that was cut off. When it is back, no read lacks an nsqd at any time.
+// The majority has dropped the sessions of a replica that was cut off. When it is back, no read
+// lacks an nsqd at any time.
 func TestDroppedMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for pause := range 4 { // checks of the leader between two entries

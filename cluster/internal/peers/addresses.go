@@ -25,7 +25,8 @@ func (b *Book) NoteIP(address string, at net.Addr) {
 	}
 }
 
-// LacksIP reports whether this replica has never connected to one that announces a name. Then only name servers know where that is.
+// LacksIP reports whether this replica has never connected to one that announces a name. Then only
+// name servers know where that is.
 func (b *Book) LacksIP(id string) bool {
 	all := b.Addresses(id)
 	if len(all) == 0 {

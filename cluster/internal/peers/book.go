@@ -23,8 +23,8 @@ const (
 	maxAddresses = 3
 )
 
-// Book holds what this replica knows of each other one, by id. It is kept on disk, because gossip forgets, and is seconds
-// late. Its methods may be called from any goroutine; only Save blocks.
+// Book holds what this replica knows of each other one, by id. It is kept on disk, because gossip
+// forgets, and is seconds late. Its methods may be called from any goroutine; only Save blocks.
 type Book struct {
 	NewStart chan struct{} // receives a value when gossip tells of a start that no greeting has told of
 
@@ -50,12 +50,13 @@ type Book struct {
 // Record holds what is known of one replica. The exported fields are saved.
 type Record struct {
 	Replica
-	Start     storage.Start   `json:"life,omitzero"`       // newest accepted start; zero if none has greeted
-	Reader    bool            `json:"reader,omitempty"`    // it never votes
-	Addresses []string        `json:"addresses,omitempty"` // host:port of its cluster port, from greetings; newest first
-	Hint      string          `json:"hint,omitempty"`      // host:port of its cluster port, from gossip
-	Acked     uint64          `json:"acked,omitempty"`     // greatest committed index that it has acknowledged
-	Refused   []storage.Start `json:"refused,omitempty"`   // newest starts that were refused as copies
+	Start  storage.Start `json:"life,omitzero"`    // newest accepted start; zero if none has greeted
+	Reader bool          `json:"reader,omitempty"` // it never votes
+	// host:port of its cluster port, from greetings; newest first
+	Addresses []string        `json:"addresses,omitempty"`
+	Hint      string          `json:"hint,omitempty"`    // host:port of its cluster port, from gossip
+	Acked     uint64          `json:"acked,omitempty"`   // greatest committed index that it has acknowledged
+	Refused   []storage.Start `json:"refused,omitempty"` // newest starts that were refused as copies
 
 	calls       callResults   // of this replica to it
 	heard       uint64        // clock of the book when it was last heard of
@@ -76,8 +77,15 @@ func (r *Record) HasNewStart() bool {
 
 // NewBook returns an empty book that is never saved.
 func NewBook() *Book {
-	b := &Book{records: make(map[string]*Record), waiting: make(map[string]chan struct{}), changed: make(chan struct{}, 1),
-		judging: make(map[string]bool), NewStart: make(chan struct{}, 1), Paused: func(time.Time) bool { return false }, Log: slog.New(slog.DiscardHandler)}
+	b := &Book{
+		records:  make(map[string]*Record),
+		waiting:  make(map[string]chan struct{}),
+		changed:  make(chan struct{}, 1),
+		judging:  make(map[string]bool),
+		NewStart: make(chan struct{}, 1),
+		Paused:   func(time.Time) bool { return false },
+		Log:      slog.New(slog.DiscardHandler),
+	}
 	b.judged = sync.NewCond(&b.mu)
 	b.remember(nil)
 	return b
@@ -86,8 +94,9 @@ func NewBook() *Book {
 // quickTimeout is the greatest -raft-timeout of a cluster with fast machines and links.
 const quickTimeout = 500 * time.Millisecond
 
-// Wait returns how long to wait for another replica if d is enough with fast machines and links. With others a cluster needs a
-// longer -raft-timeout, and then all waits are longer by as much. So each still outlasts those within it.
+// Wait returns how long to wait for another replica if d is enough with fast machines and links.
+// With others a cluster needs a longer -raft-timeout, and then all waits are longer by as much. So
+// each still outlasts those within it.
 func (b *Book) Wait(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * max(1, float64(b.RaftTimeout)/float64(quickTimeout)))
 }
@@ -228,8 +237,8 @@ func (b *Book) NextAnswer(id string) <-chan struct{} {
 	return c
 }
 
-// LearnGossip updates a record from gossip. It does not change Start, which only a greeting can prove. It must not wait for
-// the disk, because memberlist calls it under its lock.
+// LearnGossip updates a record from gossip. It does not change Start, which only a greeting can
+// prove. It must not wait for the disk, because memberlist calls it under its lock.
 func (b *Book) LearnGossip(m gossip.Member) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -273,7 +282,9 @@ func (r *Record) putAddress(address string) bool {
 	if address == "" || len(r.Addresses) > 0 && r.Addresses[0] == address {
 		return false
 	}
-	all := append([]string{address}, slices.DeleteFunc(slices.Clone(r.Addresses), func(a string) bool { return a == address })...)
+	all := append([]string{address}, slices.DeleteFunc(slices.Clone(r.Addresses), func(a string) bool {
+		return a == address
+	})...)
 	r.Addresses = all[:min(len(all), maxAddresses)]
 	return true
 }

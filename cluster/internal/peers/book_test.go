@@ -75,13 +75,15 @@ func TestNextAnswer(t *testing.T) {
 	}
 }
 
-// The address at which a replica has answered under its name is dialled first from then on. One without a name needs none.
+// The address at which a replica has answered under its name is dialled first from then on. One
+// without a name needs none.
 func TestAddressesOfNames(t *testing.T) {
 	b := NewBook()
 	at := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 7), Port: 9}
 	b.NoteIP("r2.example.com:4162", at)
 	b.NoteIP("198.51.100.1:4162", at)
-	if got := fmt.Sprint(b.LastIPs([]string{"r2.example.com:4162", "r3.example.com:4162", "198.51.100.1:4162"})); got != "[192.0.2.7:4162]" {
+	if got := fmt.Sprint(b.LastIPs([]string{"r2.example.com:4162", "r3.example.com:4162",
+		"198.51.100.1:4162"})); got != "[192.0.2.7:4162]" {
 		t.Errorf("it knows %s", got)
 	}
 }

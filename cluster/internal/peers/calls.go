@@ -9,8 +9,9 @@ import (
 // greetingTrips is more than the number of round trips that a call takes if it has to connect first.
 const greetingTrips = 6
 
-// Failed records that a call to a replica, which began at a time, has got no answer. A replica that has answered anything since
-// then is not silent. Nor is one whose link takes as long for a greeting and a call.
+// Failed records that a call to a replica, which began at a time, has got no answer. A replica that
+// has answered anything since then is not silent. Nor is one whose link takes as long for a
+// greeting and a call.
 func (b *Book) Failed(id string, begun time.Time, f Failure) {
 	if errors.Is(f.Err, context.Canceled) { // the caller did not wait for the answer
 		return
@@ -52,8 +53,8 @@ func (b *Book) ResetHeartbeats() {
 	}
 }
 
-// Unreachable returns the ids of replicas whose heartbeats have failed for the duration d. Failures before a pause of this
-// process do not count, because answers may have come during the pause.
+// Unreachable returns the ids of replicas whose heartbeats have failed for the duration d. Failures
+// before a pause of this process do not count, because answers may have come during the pause.
 func (b *Book) Unreachable(d time.Duration) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -118,8 +119,8 @@ func (b *Book) results(id string) callResults {
 // roundTripSpan is the time of which only the smallest round trip counts.
 const roundTripSpan = 10 * time.Second
 
-// roundTrips holds the smallest round trips to a replica in the newest two spans with calls. A slow disk or a busy process
-// makes single answers late, but not all of them.
+// roundTrips holds the smallest round trips to a replica in the newest two spans with calls. A slow
+// disk or a busy process makes single answers late, but not all of them.
 type roundTrips struct {
 	begun          time.Time // of the newest span
 	newest, before time.Duration
@@ -160,9 +161,10 @@ func (b *Book) NoteRoundTrip(id string, took time.Duration) {
 // defaultRaftTimeout is the default of -raft-timeout.
 const defaultRaftTimeout = 300 * time.Millisecond
 
-// NeededRaftTimeout returns the -raft-timeout with which heartbeats and elections work over links with a round trip, or 0 if
-// the default does. Within it a leader needs the answer to a heartbeat. A candidate needs the answer to a request for a vote, while
-// no other replica stands for election. Three round trips leave room for both.
+// NeededRaftTimeout returns the -raft-timeout with which heartbeats and elections work over links
+// with a round trip, or 0 if the default does. Within it a leader needs the answer to a heartbeat.
+// A candidate needs the answer to a request for a vote, while no other replica stands for election.
+// Three round trips leave room for both.
 func NeededRaftTimeout(roundTrip time.Duration) time.Duration {
 	least := 3 * roundTrip
 	if least <= defaultRaftTimeout {

@@ -15,11 +15,13 @@ func TestRoundTrips(t *testing.T) {
 		after, took []time.Duration
 		want        time.Duration
 	}{
-		"no call":                         {nil, nil, 0},
-		"late answers do not count":       {[]time.Duration{0, time.Second, 2 * time.Second}, []time.Duration{90 * ms, 40 * ms, 300 * ms}, 40 * ms},
+		"no call": {nil, nil, 0},
+		"late answers do not count": {[]time.Duration{0, time.Second, 2 * time.Second},
+			[]time.Duration{90 * ms, 40 * ms, 300 * ms}, 40 * ms},
 		"nor does one after a quiet hour": {[]time.Duration{0, time.Hour}, []time.Duration{40 * ms, 300 * ms}, 40 * ms},
-		"a link that has become longer":   {[]time.Duration{0, 11 * time.Second, 22 * time.Second}, []time.Duration{ms, 400 * ms, 410 * ms}, 400 * ms},
-		"a link that has become shorter":  {[]time.Duration{0, time.Second}, []time.Duration{400 * ms, ms}, ms},
+		"a link that has become longer": {[]time.Duration{0, 11 * time.Second, 22 * time.Second},
+			[]time.Duration{ms, 400 * ms, 410 * ms}, 400 * ms},
+		"a link that has become shorter": {[]time.Duration{0, time.Second}, []time.Duration{400 * ms, ms}, ms},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var r roundTrips
@@ -36,8 +38,14 @@ func TestRoundTrips(t *testing.T) {
 func TestNeededRaftTimeout(t *testing.T) {
 	const ms = time.Millisecond
 	for roundTrip, want := range map[time.Duration]time.Duration{
-		0: 0, ms: 0, 100 * ms: 0, 101 * ms: 500 * ms, 300 * ms: time.Second, 400 * ms: 2 * time.Second, 3 * time.Second: 10 * time.Second,
-		time.Minute: 10 * time.Second,
+		0:               0,
+		ms:              0,
+		100 * ms:        0,
+		101 * ms:        500 * ms,
+		300 * ms:        time.Second,
+		400 * ms:        2 * time.Second,
+		3 * time.Second: 10 * time.Second,
+		time.Minute:     10 * time.Second,
 	} {
 		if got := NeededRaftTimeout(roundTrip); got != want {
 			t.Errorf("a round trip of %s needs %s, not %s", roundTrip, want, got)
@@ -82,7 +90,10 @@ func TestWhatCountsAsSilence(t *testing.T) {
 // All waits are longer with a long -raft-timeout, and none is shorter with a short one.
 func TestWait(t *testing.T) {
 	for timeout, want := range map[time.Duration]time.Duration{
-		0: time.Second, 300 * time.Millisecond: time.Second, 500 * time.Millisecond: time.Second, 2 * time.Second: 4 * time.Second,
+		0:                      time.Second,
+		300 * time.Millisecond: time.Second,
+		500 * time.Millisecond: time.Second,
+		2 * time.Second:        4 * time.Second,
 	} {
 		if got := (&Book{RaftTimeout: timeout}).Wait(time.Second); got != want {
 			t.Errorf("-raft-timeout %s: %s, not %s", timeout, got, want)

@@ -10,8 +10,9 @@
 //	survey.go    the same for all replicas at once; statsof.go: their Stats
 //	heard.go     what other replicas have said, of themselves and of those that do not answer
 //
-// Greetings, calls and gossip feed the Book. So an id is enough to reach a replica, and any address may change. Lookout goes by the
-// Book and by gossip, and asks the replicas. Whatever depends on the life of a replica asks Lookout.
+// Greetings, calls and gossip feed the Book. So an id is enough to reach a replica, and any address
+// may change. Lookout goes by the Book and by gossip, and asks the replicas. Whatever depends on
+// the life of a replica asks Lookout.
 //
 // The package opens no connection. Lookout.Run is the only goroutine, and the caller's.
 package peers

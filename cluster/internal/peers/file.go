@@ -83,8 +83,8 @@ func (b *Book) content(me string) bookContent {
 	return c
 }
 
-// Keep saves the book until the context ends: at once after a greeting or gossip has changed it, and every saveEvery for
-// acknowledged indexes.
+// Keep saves the book until the context ends: at once after a greeting or gossip has changed it,
+// and every saveEvery for acknowledged indexes.
 func (b *Book) Keep(ctx context.Context) error {
 	t := time.NewTicker(saveEvery)
 	defer t.Stop()
@@ -101,8 +101,8 @@ func (b *Book) Keep(ctx context.Context) error {
 	}
 }
 
-// Save writes the book to its data path if it has changed and this replica is part of a cluster. It blocks until the disk has the
-// file, and logs an error.
+// Save writes the book to its data path if it has changed and this replica is part of a cluster. It
+// blocks until the disk has the file, and logs an error.
 func (b *Book) Save() error {
 	err := b.save()
 	if err != nil {

@@ -30,7 +30,8 @@ func TestBookFile(t *testing.T) {
 		return known
 	}
 	got := load(cluster)
-	if got.Acked != 12 || got.Name != want.Name || !slices.Contains(got.Where(), "h:2") || !slices.Contains(got.Where(), "10.0.0.1:1") {
+	if got.Acked != 12 || got.Name != want.Name || !slices.Contains(got.Where(), "h:2") ||
+		!slices.Contains(got.Where(), "10.0.0.1:1") {
 		t.Errorf("read %+v, written %+v", got, want)
 	}
 	for _, other := range []string{"another", ""} {

@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// heardLately is for how long Stats count as those of now. It is longer than two replicas take in turn to look at the cluster, which
-// is why they may be that old when one tells the other.
+// heardLately is for how long Stats count as those of now. It is longer than two replicas take in
+// turn to look at the cluster, which is why they may be that old when one tells the other.
 const heardLately = 3500 * time.Millisecond
 
-// heard remembers what other replicas have said of themselves, and of those that do not answer this one. So a cut link hides
-// nothing. The zero value is ready. Its methods may be called from any goroutine.
+// heard remembers what other replicas have said of themselves, and of those that do not answer this
+// one. So a cut link hides nothing. The zero value is ready. Its methods may be called from any
+// goroutine.
 type heard struct {
 	mu       sync.Mutex
 	directly map[string]hearsay // by id

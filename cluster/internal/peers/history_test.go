@@ -37,9 +37,12 @@ func TestJudge(t *testing.T) {
 		"first greeting":                           {of(0, 0, 90), now, 90, SameStart},
 		"first greeting, with a loss":              {of(0, 0, 91), now, 90, ShortLog},
 		"an older start, with a log that is short": {of(8, 8, 99), now, 1, OlderStart},
-		"a start that was refused":                 {refused(of(6, 6, 90), storage.Start{Number: 7, Nonce: 7}), now, 90, CopiedStart},
-		"it descends from one that was refused":    {refused(of(5, 5, 90), storage.Start{Number: 2, Nonce: 2}, storage.Start{Number: 6, Nonce: 6}), now, 90, CopiedStart},
-		"another was refused":                      {refused(of(6, 6, 90), storage.Start{Number: 7, Nonce: 70}, storage.Start{Number: 9, Nonce: 9}), now, 90, LaterStart},
+		"a start that was refused": {refused(of(6, 6, 90), storage.Start{Number: 7, Nonce: 7}),
+			now, 90, CopiedStart},
+		"it descends from one that was refused": {refused(of(5, 5, 90), storage.Start{Number: 2, Nonce: 2},
+			storage.Start{Number: 6, Nonce: 6}), now, 90, CopiedStart},
+		"another was refused": {refused(of(6, 6, 90), storage.Start{Number: 7, Nonce: 70},
+			storage.Start{Number: 9, Nonce: 9}), now, 90, LaterStart},
 	} {
 		said := Hello{Starts: c.said, Last: c.last}
 		got := judge(c.known, said, false)

@@ -33,7 +33,8 @@ func TestBookLearns(t *testing.T) {
 	}
 	format := func(when string, format uint64, version string, incarnation uint64) {
 		t.Helper()
-		if known := b.Get("a"); known.Format != format || known.Version != version || known.Incarnation != incarnation || known.Start != first.NewestStart() {
+		if known := b.Get("a"); known.Format != format || known.Version != version ||
+			known.Incarnation != incarnation || known.Start != first.NewestStart() {
 			t.Errorf("%s: %+v", when, known)
 		}
 	}
@@ -119,11 +120,15 @@ func TestHasNewStart(t *testing.T) {
 		hint            string
 		want            bool
 	}{
-		"never greeted":             {storage.Start{}, storage.Start{Number: 3, Nonce: 3}, "h:1", true},
-		"the start that is known":   {storage.Start{Number: 3, Nonce: 3}, storage.Start{Number: 3, Nonce: 3}, "h:1", false},
-		"a later one":               {storage.Start{Number: 3, Nonce: 3}, storage.Start{Number: 4, Nonce: 4}, "h:1", true},
-		"an older one: a copy":      {storage.Start{Number: 3, Nonce: 3}, storage.Start{Number: 2, Nonce: 2}, "h:1", true},
-		"the same start: a copy":    {storage.Start{Number: 3, Nonce: 3}, storage.Start{Number: 3, Nonce: 4}, "h:1", true},
+		"never greeted": {storage.Start{}, storage.Start{Number: 3, Nonce: 3}, "h:1", true},
+		"the start that is known": {storage.Start{Number: 3, Nonce: 3}, storage.Start{Number: 3, Nonce: 3},
+			"h:1", false},
+		"a later one": {storage.Start{Number: 3, Nonce: 3}, storage.Start{Number: 4, Nonce: 4},
+			"h:1", true},
+		"an older one: a copy": {storage.Start{Number: 3, Nonce: 3}, storage.Start{Number: 2, Nonce: 2},
+			"h:1", true},
+		"the same start: a copy": {storage.Start{Number: 3, Nonce: 3}, storage.Start{Number: 3, Nonce: 4},
+			"h:1", true},
 		"gossip does not say":       {storage.Start{Number: 3, Nonce: 3}, storage.Start{}, "h:1", false},
 		"gossip does not say where": {storage.Start{}, storage.Start{Number: 3, Nonce: 3}, "", false},
 	} {
@@ -153,8 +158,11 @@ func TestOlderStartIsNotLearned(t *testing.T) {
 	for _, step := range []struct {
 		said    storage.Starts
 		refused bool
-	}{{first, false}, {first, false}, {second, false}, {first, true}, {first.Next(), true}, {storage.Starts{}, false}, {second, false}} {
-		m := b.Meet("id", Hello{Replica: Replica{Name: "other"}, Starts: step.said}, func(Record, Hello) bool { return false })
+	}{{first, false}, {first, false}, {second, false}, {first, true}, {first.Next(), true},
+		{storage.Starts{}, false}, {second, false}} {
+		m := b.Meet("id", Hello{Replica: Replica{Name: "other"}, Starts: step.said}, func(Record, Hello) bool {
+			return false
+		})
 		m.Done()
 		if refused := m.Refusal != ""; refused != step.refused {
 			t.Errorf("start %d: refused %v: %s", step.said.Count, refused, m.Refusal)
@@ -165,7 +173,8 @@ func TestOlderStartIsNotLearned(t *testing.T) {
 	}
 }
 
-// While a newer start is judged, the known one is accepted without delay. The newer one is refused once, and reported once.
+// While a newer start is judged, the known one is accepted without delay. The newer one is refused
+// once, and reported once.
 func TestKnownStartDoesNotWait(t *testing.T) {
 	b := NewBook()
 	said := func(l storage.Starts) Hello { return Hello{Replica: Replica{Name: "other"}, Starts: l} }

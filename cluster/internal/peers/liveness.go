@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// silentFor is how long a replica without any answer may just be paused or isolated. A replica that has answered within that
-// time counts as alive.
+// silentFor is how long a replica without any answer may just be paused or isolated. A replica that
+// has answered within that time counts as alive.
 const silentFor = 10 * time.Second
 
 // gossipReturns is how long gossip may miss a replica that answers calls.
@@ -48,8 +48,8 @@ func (r callResults) failed(now time.Time, f Failure) callResults {
 // refusedFor is how long calls must fail before a replica says so. A single answer may be late.
 const refusedFor = time.Second
 
-// refused returns why calls to the replica have failed for a while although its process may live, as in findings.Report. It returns
-// "" if they have not.
+// refused returns why calls to the replica have failed for a while although its process may live,
+// as in findings.Report. It returns "" if they have not.
 func (r callResults) refused(now time.Time) string {
 	if r.since.IsZero() || r.absent || now.Sub(r.since) < refusedFor {
 		return ""
@@ -60,8 +60,8 @@ func (r callResults) refused(now time.Time) string {
 // isAbsent reports whether no process listens for the replica.
 func (r callResults) isAbsent() bool { return !r.since.IsZero() && r.absent }
 
-// mayBeDead reports whether the calls allow that the replica is dead: no process listens at its addresses, or it has not
-// answered for 10 s.
+// mayBeDead reports whether the calls allow that the replica is dead: no process listens at its
+// addresses, or it has not answered for 10 s.
 func (r callResults) mayBeDead(now time.Time) bool {
 	return !r.since.IsZero() && (r.absent || now.Sub(r.since) >= silentFor)
 }
@@ -89,8 +89,10 @@ func (l Liveness) Keeps(now time.Time) string {
 	case Alive:
 		return "is alive: ask it to leave instead (lookupctl leave, with its --addr)"
 	case Unreachable:
-		return fmt.Sprintf("does not answer, but may only be paused or cut off: end its process, or try again when it has been silent "+
-			"for %s (%s so far) and gossip does not hear it either", silentFor, max(0, now.Sub(l.Since)).Round(time.Second))
+		return fmt.Sprintf(
+			"does not answer, but may only be paused or cut off: end its process, or try again when it has been silent "+
+				"for %s (%s so far) and gossip does not hear it either", silentFor,
+			max(0, now.Sub(l.Since)).Round(time.Second))
 	}
 	return ""
 }
@@ -101,8 +103,8 @@ type gossipWord struct {
 	gone  time.Time // when it stopped to answer gossip; zero if it never has
 }
 
-// judgeLiveness decides whether a replica is alive. Members, status, remove, dead-server cleanup, the choice of voters and the
-// formats of log entries all go by it.
+// judgeLiveness decides whether a replica is alive. Members, status, remove, dead-server cleanup,
+// the choice of voters and the formats of log entries all go by it.
 //
 // A replica is dead if gossip does not hear it and its calls fail too. Calls fail when no process listens at its
 // addresses, or when it has not answered for 10 s. A killed process refuses connections at once. One that is paused or
@@ -152,8 +154,9 @@ func (f failure) and(now time.Time, still time.Duration) failure {
 	return f
 }
 
-// lasts reports whether heartbeats have failed for the duration d. It compares the failures and not only the clock, because
-// after a single failure the next heartbeat may be late, when this replica is slow.
+// lasts reports whether heartbeats have failed for the duration d. It compares the failures and not
+// only the clock, because after a single failure the next heartbeat may be late, when this replica
+// is slow.
 func (f failure) lasts(d time.Duration, now time.Time, still time.Duration) bool {
 	return f.last.Sub(f.first) >= d && now.Sub(f.last) < still
 }

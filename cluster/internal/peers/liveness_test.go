@@ -17,23 +17,47 @@ func TestJudgeLiveness(t *testing.T) {
 		gossip gossipWord
 		want   Liveness
 	}{
-		"it answers":                                 {callResults{heard: ago(1)}, hears, Liveness{Alive, "healthy", time.Time{}}},
-		"it answers, and gossip lags behind":         {callResults{heard: ago(1)}, gone, Liveness{Alive, "healthy", time.Time{}}},
-		"it answers, and gossip misses it":           {callResults{heard: ago(1)}, gossipWord{gone: ago(6)}, Liveness{Alive, "not in gossip", time.Time{}}},
-		"it answers, and gossip never saw it":        {callResults{heard: ago(1)}, never, Liveness{Alive, "not in gossip", time.Time{}}},
-		"nobody has asked, gossip hears it":          {callResults{}, hears, Liveness{Alive, "healthy", time.Time{}}},
-		"nobody has asked lately, gossip hears it":   {callResults{heard: ago(60)}, hears, Liveness{Alive, "healthy", time.Time{}}},
-		"nobody has asked lately, gossip misses it":  {callResults{heard: ago(60)}, gone, Liveness{Unreachable, "gone", ago(3)}},
-		"nobody has asked, gossip never saw it":      {callResults{}, never, Liveness{Unreachable, "not seen", time.Time{}}},
-		"killed a moment ago":                        {callResults{heard: ago(0.1), since: ago(0.01), absent: true}, never, Liveness{Dead, "gone", ago(0.01)}},
-		"its port is closed, but it answers gossip":  {callResults{heard: ago(60), since: ago(50), absent: true}, hears, Liveness{Unreachable, "does not answer", ago(50)}},
-		"paused a moment ago":                        {callResults{heard: ago(1), since: ago(0.9)}, hears, Liveness{Unreachable, "does not answer", ago(0.9)}},
-		"paused, and gossip misses it already":       {callResults{heard: ago(9), since: ago(8)}, gone, Liveness{Unreachable, "does not answer", ago(8)}},
-		"cut off or off for long":                    {callResults{heard: ago(11), since: ago(10)}, gone, Liveness{Dead, "gone", ago(10)}},
-		"cut off for long, but not from gossip":      {callResults{heard: ago(61), since: ago(60)}, hears, Liveness{Unreachable, "does not answer", ago(60)}},
-		"asked late, the leader has missed it since": {callResults{heard: ago(60), since: ago(0.1), absent: true, lost: ago(40)}, gone, Liveness{Dead, "gone", ago(40)}},
-		"asked late, gossip has missed it since":     {callResults{heard: ago(60), since: ago(0.1), absent: true}, gone, Liveness{Dead, "gone", ago(3)}},
-		"it has been back since it was called lost":  {callResults{heard: ago(5), since: ago(1), absent: true, lost: ago(40)}, never, Liveness{Dead, "gone", ago(1)}},
+		"it answers": {callResults{heard: ago(1)}, hears,
+			Liveness{Alive, "healthy", time.Time{}}},
+		"it answers, and gossip lags behind": {callResults{heard: ago(1)}, gone,
+			Liveness{Alive, "healthy", time.Time{}}},
+		"it answers, and gossip misses it": {callResults{heard: ago(1)},
+			gossipWord{gone: ago(6)}, Liveness{Alive, "not in gossip", time.Time{}}},
+		"it answers, and gossip never saw it": {callResults{heard: ago(1)}, never,
+			Liveness{Alive, "not in gossip", time.Time{}}},
+		"nobody has asked, gossip hears it": {callResults{}, hears, Liveness{Alive, "healthy", time.Time{}}},
+		"nobody has asked lately, gossip hears it": {callResults{heard: ago(60)}, hears,
+			Liveness{Alive, "healthy", time.Time{}}},
+		"nobody has asked lately, gossip misses it": {callResults{heard: ago(60)}, gone,
+			Liveness{Unreachable, "gone", ago(3)}},
+		"nobody has asked, gossip never saw it": {callResults{}, never,
+			Liveness{Unreachable, "not seen", time.Time{}}},
+		"killed a moment ago": {callResults{heard: ago(0.1), since: ago(0.01), absent: true},
+			never, Liveness{Dead, "gone", ago(0.01)}},
+		"its port is closed, but it answers gossip": {callResults{heard: ago(60), since: ago(50), absent: true},
+			hears, Liveness{Unreachable, "does not answer", ago(50)}},
+		"paused a moment ago": {callResults{heard: ago(1), since: ago(0.9)},
+			hears, Liveness{Unreachable, "does not answer", ago(0.9)}},
+		"paused, and gossip misses it already": {callResults{heard: ago(9), since: ago(8)},
+			gone, Liveness{Unreachable, "does not answer", ago(8)}},
+		"cut off or off for long": {callResults{heard: ago(11), since: ago(10)},
+			gone, Liveness{Dead, "gone", ago(10)}},
+		"cut off for long, but not from gossip": {callResults{heard: ago(61), since: ago(60)},
+			hears, Liveness{Unreachable, "does not answer", ago(60)}},
+		"asked late, the leader has missed it since": {callResults{
+			heard:  ago(60),
+			since:  ago(0.1),
+			absent: true,
+			lost:   ago(40),
+		}, gone, Liveness{Dead, "gone", ago(40)}},
+		"asked late, gossip has missed it since": {callResults{heard: ago(60), since: ago(0.1), absent: true},
+			gone, Liveness{Dead, "gone", ago(3)}},
+		"it has been back since it was called lost": {callResults{
+			heard:  ago(5),
+			since:  ago(1),
+			absent: true,
+			lost:   ago(40),
+		}, never, Liveness{Dead, "gone", ago(1)}},
 	} {
 		if got := judgeLiveness(now, c.v, c.gossip); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
@@ -63,7 +87,8 @@ func TestCanceledCallIsNotRecorded(t *testing.T) {
 	if v := b.Get("id").calls; !v.since.IsZero() {
 		t.Errorf("it counts as silent: %+v", v)
 	}
-	if b.Failed("id", time.Now(), Failure{Err: fmt.Errorf("ask: %w", context.DeadlineExceeded)}); b.Get("id").calls.since.IsZero() {
+	if b.Failed("id", time.Now(),
+		Failure{Err: fmt.Errorf("ask: %w", context.DeadlineExceeded)}); b.Get("id").calls.since.IsZero() {
 		t.Error("a replica that did not answer in time counts as heard")
 	}
 }
@@ -89,7 +114,8 @@ func TestFailuresAcrossAPause(t *testing.T) {
 func TestKeeps(t *testing.T) {
 	now := time.Now()
 	for state, want := range map[State]string{Alive: "ask it to leave", Unreachable: "(4s so far)", Dead: ""} {
-		if got := (Liveness{State: state, Since: now.Add(-4 * time.Second)}).Keeps(now); !strings.Contains(got, want) || (got == "") != (want == "") {
+		if got := (Liveness{State: state, Since: now.Add(-4 * time.Second)}).Keeps(now); !strings.Contains(got, want) ||
+			(got == "") != (want == "") {
 			t.Errorf("%v: %q, want %q", state, got, want)
 		}
 	}

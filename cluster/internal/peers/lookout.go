@@ -17,8 +17,9 @@ const probeWait = 400 * time.Millisecond
 // muteFor is for how long Probe does not ask gossip again about a replica that did not answer gossip's last ping.
 const muteFor = 5 * time.Second
 
-// Lookout decides which replicas are alive, and asks them how they do. It goes by the results of calls in the Book, by what gossip
-// reports, and by what other replicas have heard. Its methods may be called from any goroutine.
+// Lookout decides which replicas are alive, and asks them how they do. It goes by the results of
+// calls in the Book, by what gossip reports, and by what other replicas have heard. Its methods may
+// be called from any goroutine.
 type Lookout struct {
 	Sources
 	surveys surveys
@@ -45,7 +46,8 @@ type Own interface {
 // Pinger has gossip ping a replica, and reports whether that answers. It may block for some 100 ms.
 type Pinger interface{ Answers(id string) bool }
 
-// Asker asks a replica for its Stats, and for what it has just heard of others. It records in the Book whether the replica answers.
+// Asker asks a replica for its Stats, and for what it has just heard of others. It records in the
+// Book whether the replica answers.
 type Asker interface {
 	Stats(ctx context.Context, id string, about ...string) (Stats, error)
 }
@@ -88,7 +90,8 @@ func (l *Lookout) Probe(ctx context.Context, id string) Seen {
 	if err == nil {
 		s = l.heard.note(id, s, about)
 	}
-	if calls := l.Book.results(id); calls.mayBeDead(time.Now()) && time.Since(calls.pingFailed) > muteFor && l.SeenByGossip(id) {
+	if calls := l.Book.results(id); calls.mayBeDead(time.Now()) && time.Since(calls.pingFailed) > muteFor &&
+		l.SeenByGossip(id) {
 		l.Book.setPing(id, l.Pinger.Answers(id))
 	}
 	return Seen{Liveness: l.LivenessOf(id), Stats: s}
@@ -105,8 +108,8 @@ func (l *Lookout) unanswered() (ids []string) {
 	return ids
 }
 
-// Refusal returns why another replica does not accept calls of this one though its process may live, as in findings.Report. It
-// returns "" if it does.
+// Refusal returns why another replica does not accept calls of this one though its process may
+// live, as in findings.Report. It returns "" if it does.
 func (l *Lookout) Refusal(id string) string {
 	calls := l.Book.results(id)
 	why := calls.refused(time.Now())

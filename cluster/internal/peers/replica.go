@@ -21,6 +21,15 @@ type Replica struct {
 // Announced returns the replica that gossip describes. address is the host:port of its gossip, "" if that is not known.
 func Announced(m gossip.Meta, address string) Replica {
 	at := m.Addresses(address)
-	return Replica{ID: m.ID, Name: m.Name, Version: m.Version, Format: m.Format, Incarnation: m.Incarnation,
-		Gossip: at.Gossip, TCP: at.TCP, HTTP: at.HTTP, TLS: m.TLS}
+	return Replica{
+		ID:          m.ID,
+		Name:        m.Name,
+		Version:     m.Version,
+		Format:      m.Format,
+		Incarnation: m.Incarnation,
+		Gossip:      at.Gossip,
+		TCP:         at.TCP,
+		HTTP:        at.HTTP,
+		TLS:         m.TLS,
+	}
 }

@@ -30,9 +30,10 @@ type Stats struct {
 	TLS api.ClusterTLS `json:"tls"`
 	Key string         `json:"key"` // as in api.Member
 
-	Report findings.Report  `json:"report"`           // only for members of the cluster
-	AgeMS  int64            `json:"age_ms,omitempty"` // since it said that; only in About
-	About  map[string]Stats `json:"about,omitempty"`  // what it has just heard of the replicas that it was asked about, by id
+	Report findings.Report `json:"report"`           // only for members of the cluster
+	AgeMS  int64           `json:"age_ms,omitempty"` // since it said that; only in About
+	// what it has just heard of the replicas that it was asked about, by id
+	About map[string]Stats `json:"about,omitempty"`
 }
 
 // IsSlow reports whether the disk of the replica is slow.

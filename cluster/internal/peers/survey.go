@@ -28,8 +28,9 @@ type survey struct {
 	seen map[string]Seen
 }
 
-// do returns what the survey in progress has shown, or a new one if there is none. It blocks until the survey is complete, or the
-// context ends. Then the result lacks the replicas that have not answered.
+// do returns what the survey in progress has shown, or a new one if there is none. It blocks until
+// the survey is complete, or the context ends. Then the result lacks the replicas that have not
+// answered.
 func (s *surveys) do(ctx context.Context) map[string]Seen {
 	current := s.join()
 	select {

@@ -27,7 +27,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// fakeLeader is the leader as a follower sees it: by Raft, and by the answers to its requests. All times are those of synctest.
+// fakeLeader is the leader as a follower sees it: by Raft, and by the answers to its requests. All
+// times are those of synctest.
 type fakeLeader struct {
 	gone    atomic.Bool  // Raft knows no leader
 	silent  atomic.Int32 // how many requests fail from now on
@@ -53,18 +54,30 @@ func (l *fakeLeader) RoundTrip(req *http.Request) (*http.Response, error) {
 	l.answers.Add(1)
 	level := req.URL.Query().Get("level")
 	l.levels.Store(&level)
-	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{wire.AgeHeader: {strconv.FormatInt(l.age.Microseconds(), 10)}},
-		Body: io.NopCloser(strings.NewReader(strconv.FormatUint(l.index.Load(), 10)))}, nil
+	return &http.Response{
+		StatusCode: http.StatusOK,
+		Header:     http.Header{wire.AgeHeader: {strconv.FormatInt(l.age.Microseconds(), 10)}},
+		Body:       io.NopCloser(strings.NewReader(strconv.FormatUint(l.index.Load(), 10))),
+	}, nil
 }
 
 // newFollower returns the Reads of a follower whose registry and journal are empty. The overlay is off.
 func newFollower(cfg Config) (*Reads, *fakeLeader) {
 	leader, port := new(fakeLeader), &wire.Port{Book: peers.NewBook()}
 	log, j := slog.New(slog.DiscardHandler), journal.New("me", 1)
-	v := &view.View{Log: log, Registry: fsm.New(), Port: port, Caller: wire.NewClient(port), Stores: &storage.Stores{Space: storage.NewSpace()},
-		Data: &storage.DataPath{ID: "me"}, Applied: new(await.Progress), Leadership: servers.NewLeadership("me", leader)}
+	v := &view.View{
+		Log:        log,
+		Registry:   fsm.New(),
+		Port:       port,
+		Caller:     wire.NewClient(port),
+		Stores:     &storage.Stores{Space: storage.NewSpace()},
+		Data:       &storage.DataPath{ID: "me"},
+		Applied:    new(await.Progress),
+		Leadership: servers.NewLeadership("me", leader),
+	}
 	v.Caller.HTTP.Transport = leader
-	sessions := journal.NewSessions(journal.Config{RegisterWindow: 1, InactiveTimeout: time.Hour}, j, nil, func() fsm.Kind { return fsm.KindDetach })
+	sessions := journal.NewSessions(journal.Config{RegisterWindow: 1, InactiveTimeout: time.Hour},
+		j, nil, func() fsm.Kind { return fsm.KindDetach })
 	return New(v, cfg, time.Now(), j, sessions, &overlay.Overlay{Log: log, Journal: j, Registry: v.Registry}), leader
 }
 
@@ -91,7 +104,8 @@ func TestRead(t *testing.T) {
 				if _, err := r.Read(t.Context(), c.topic); !errors.Is(err, api.ErrNotReady) {
 					t.Errorf("before its first change is applied: error %v", err)
 				}
-				for _, change := range []fsm.Change{fsm.OpenReplica("r1"), fsm.Register(1, "soon", ""), fsm.Register(1, "never", "")} {
+				for _, change := range []fsm.Change{fsm.OpenReplica("r1"), fsm.Register(1, "soon", ""),
+					fsm.Register(1, "never", "")} {
 					n, err := r.journal.Append(change, nil)
 					if err != nil {
 						t.Fatal(err)
@@ -126,13 +140,46 @@ func TestReadFreshAtAFollower(t *testing.T) {
 		asked   string
 		err     error
 	}{
-		"local":                    {level: consistency.Local},
-		"leader":                   {level: consistency.Leader, applied: index, took: 50 * time.Millisecond, asked: "leader"},
-		"linearizable":             {level: consistency.Linearizable, applied: index, took: 50 * time.Millisecond, asked: "linearizable"},
-		"the leader is silent":     {level: consistency.Leader, silent: 10, applied: index, took: 10 * roundRetry, asked: "leader"},
-		"the leader stays silent":  {level: consistency.Leader, silent: 1e6, took: readIndexWait, err: api.ErrNotConfirmed},
-		"no leader":                {level: consistency.Leader, gone: true, applied: index, took: readIndexWait, err: api.ErrNoLeader},
-		"one entry is not applied": {level: consistency.Leader, applied: index - 1, took: readIndexWait, asked: "leader", err: api.ErrNotConfirmed},
+		"local": {level: consistency.Local},
+		"leader": {
+			level:   consistency.Leader,
+			applied: index,
+			took:    50 * time.Millisecond,
+			asked:   "leader",
+		},
+		"linearizable": {
+			level:   consistency.Linearizable,
+			applied: index,
+			took:    50 * time.Millisecond,
+			asked:   "linearizable",
+		},
+		"the leader is silent": {
+			level:   consistency.Leader,
+			silent:  10,
+			applied: index,
+			took:    10 * roundRetry,
+			asked:   "leader",
+		},
+		"the leader stays silent": {
+			level:  consistency.Leader,
+			silent: 1e6,
+			took:   readIndexWait,
+			err:    api.ErrNotConfirmed,
+		},
+		"no leader": {
+			level:   consistency.Leader,
+			gone:    true,
+			applied: index,
+			took:    readIndexWait,
+			err:     api.ErrNoLeader,
+		},
+		"one entry is not applied": {
+			level:   consistency.Leader,
+			applied: index - 1,
+			took:    readIndexWait,
+			asked:   "leader",
+			err:     api.ErrNotConfirmed,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -152,7 +199,8 @@ func TestReadFreshAtAFollower(t *testing.T) {
 				if took := time.Since(began); !errors.Is(err, c.err) || (s == nil) != (c.err != nil) || took != c.took {
 					t.Errorf("state %v, error %v after %s; want error %v after %s", s, err, took, c.err, c.took)
 				}
-				if asked := leader.levels.Load(); (asked != nil) != (c.asked != "") || asked != nil && *asked != c.asked {
+				if asked := leader.levels.Load(); (asked != nil) != (c.asked != "") ||
+					asked != nil && *asked != c.asked {
 					t.Errorf("asked for %v, want %q", asked, c.asked)
 				}
 				time.Sleep(time.Second)
@@ -220,8 +268,9 @@ func (r *Reads) fill(full bool) {
 	}
 }
 
-// A replica without a leader sends its nsqds elsewhere after the isolation timeout, and not before. With an overlay it keeps
-// them, because its reads include their changes. A full disk is as bad as no leader.
+// A replica without a leader sends its nsqds elsewhere after the isolation timeout, and not before.
+// With an overlay it keeps them, because its reads include their changes. A full disk is as bad as
+// no leader.
 func TestWatchIsolation(t *testing.T) {
 	const timeout = 10 * time.Second
 	for name, c := range map[string]struct {
@@ -237,7 +286,9 @@ func TestWatchIsolation(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r, leader := newFollower(Config{IsolationTimeout: timeout})
 				var evicted atomic.Int32
-				if _, err := r.sessions.Open(fsm.ProducerInfo{BroadcastAddress: "nsqd"}, func() { evicted.Add(1) }); err != nil {
+				if _, err := r.sessions.Open(fsm.ProducerInfo{BroadcastAddress: "nsqd"}, func() {
+					evicted.Add(1)
+				}); err != nil {
 					t.Fatal(err)
 				}
 				r.journal.Observe(1, ok)

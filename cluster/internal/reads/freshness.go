@@ -36,7 +36,8 @@ type Freshness struct {
 	asOf     atomic.Pointer[time.Time]       // the result of the requests to the leader; nil for never
 	answered atomic.Pointer[time.Time]       // when the last request that the leader has answered was sent
 	majority atomic.Pointer[majorityContact] // the last result of lastMajority
-	commits  atomic.Pointer[freshTarget]     // a commit index that this replica, the leader, had not applied at that time
+	// a commit index that this replica, the leader, had not applied at that time
+	commits atomic.Pointer[freshTarget]
 
 	target freshTarget // an index that is not applied yet, or zero; only KeepFresh's goroutine uses it
 	mu     sync.Mutex  // held while asOf is changed
@@ -111,7 +112,10 @@ type leaderAnswer struct {
 }
 
 // timedAnswer calls ask, which has the results of askLeader, and returns them with the time before the call.
-func timedAnswer(now func() time.Time, ask func() (index uint64, age time.Duration, answered bool, err error)) leaderAnswer {
+func timedAnswer(
+	now func() time.Time,
+	ask func() (index uint64, age time.Duration, answered bool, err error),
+) leaderAnswer {
 	a := leaderAnswer{asked: now()}
 	a.index, a.age, a.answered, a.err = ask()
 	return a
@@ -191,8 +195,9 @@ func (r *Reads) freshAsOf(now time.Time) time.Time {
 	return freshAsOf(now, f)
 }
 
-// appliedAsOf returns the newest time for which it is known that the leader has applied what it had committed by then.
-// That is now, or some milliseconds ago under load. committed is the present commit index, and applied was read after it.
+// appliedAsOf returns the newest time for which it is known that the leader has applied what it had
+// committed by then. That is now, or some milliseconds ago under load. committed is the present
+// commit index, and applied was read after it.
 func (c *Freshness) appliedAsOf(now time.Time, committed, applied uint64) time.Time {
 	if applied >= committed {
 		return now
@@ -217,7 +222,8 @@ func (r *Reads) Age() time.Duration {
 
 // freshFacts are the values that FreshAsOf decides by.
 type freshFacts struct {
-	leads    bool          // it is the leader and has committed an entry in its term, so it has applied all that was before
+	// it is the leader and has committed an entry in its term, so it has applied all that was before
+	leads    bool
 	applied  time.Time     // for a leader: the result of appliedAsOf
 	majority time.Time     // for a leader: its last contact with a majority
 	lease    time.Duration // how long after that contact no other leader can be elected

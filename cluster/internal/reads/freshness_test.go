@@ -16,17 +16,48 @@ func TestFreshAsOf(t *testing.T) {
 		facts freshFacts
 		want  time.Time
 	}{
-		"never caught up":                     {freshFacts{}, time.Time{}},
-		"follower":                            {freshFacts{asOf: ago(time.Hour)}, ago(time.Hour)},
-		"follower that was the leader":        {freshFacts{applied: ago(1), asOf: ago(2), majority: ago(1)}, ago(2)},
-		"leader":                              {freshFacts{leads: true, applied: now, asOf: ago(time.Hour), majority: ago(lease)}, now},
-		"leader under load":                   {freshFacts{leads: true, applied: ago(2), asOf: ago(time.Hour), majority: ago(lease)}, ago(2)},
-		"leader under load that asked itself": {freshFacts{leads: true, applied: ago(2), asOf: ago(1), majority: ago(lease)}, ago(1)},
-		"leader that was suspended":           {freshFacts{leads: true, applied: now, asOf: ago(time.Hour), majority: ago(lease + 1)}, ago(lease + 1)},
-		"suspended and behind":                {freshFacts{leads: true, applied: ago(2 * lease), asOf: ago(time.Hour), majority: ago(lease + 1)}, ago(2 * lease)},
-		"leader without contact to others":    {freshFacts{leads: true, applied: now, asOf: ago(time.Hour)}, ago(time.Hour)},
-		"the same, never caught up":           {freshFacts{leads: true, applied: now}, time.Time{}},
-		"suspended leader that asked itself":  {freshFacts{leads: true, applied: now, asOf: ago(time.Second), majority: ago(time.Minute)}, ago(time.Second)},
+		"never caught up":              {freshFacts{}, time.Time{}},
+		"follower":                     {freshFacts{asOf: ago(time.Hour)}, ago(time.Hour)},
+		"follower that was the leader": {freshFacts{applied: ago(1), asOf: ago(2), majority: ago(1)}, ago(2)},
+		"leader": {freshFacts{
+			leads:    true,
+			applied:  now,
+			asOf:     ago(time.Hour),
+			majority: ago(lease),
+		}, now},
+		"leader under load": {freshFacts{
+			leads:    true,
+			applied:  ago(2),
+			asOf:     ago(time.Hour),
+			majority: ago(lease),
+		}, ago(2)},
+		"leader under load that asked itself": {freshFacts{
+			leads:    true,
+			applied:  ago(2),
+			asOf:     ago(1),
+			majority: ago(lease),
+		}, ago(1)},
+		"leader that was suspended": {freshFacts{
+			leads:    true,
+			applied:  now,
+			asOf:     ago(time.Hour),
+			majority: ago(lease + 1),
+		}, ago(lease + 1)},
+		"suspended and behind": {freshFacts{
+			leads:    true,
+			applied:  ago(2 * lease),
+			asOf:     ago(time.Hour),
+			majority: ago(lease + 1),
+		}, ago(2 * lease)},
+		"leader without contact to others": {freshFacts{leads: true, applied: now, asOf: ago(time.Hour)},
+			ago(time.Hour)},
+		"the same, never caught up": {freshFacts{leads: true, applied: now}, time.Time{}},
+		"suspended leader that asked itself": {freshFacts{
+			leads:    true,
+			applied:  now,
+			asOf:     ago(time.Second),
+			majority: ago(time.Minute),
+		}, ago(time.Second)},
 	} {
 		c.facts.lease = lease
 		if got := freshAsOf(now, c.facts); !got.Equal(c.want) {

@@ -7,9 +7,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// WatchIsolation marks this replica as isolated when it has been without a leader for the isolation timeout. It then
-// closes the connections of its nsqds, so that they register at another replica, unless reads include their changes without a majority. It
-// runs until the context ends.
+// WatchIsolation marks this replica as isolated when it has been without a leader for the isolation
+// timeout. It then closes the connections of its nsqds, so that they register at another replica,
+// unless reads include their changes without a majority. It runs until the context ends.
 func (r *Reads) WatchIsolation(ctx context.Context) error {
 	period := await.Period(r.Cfg.IsolationTimeout)
 	await.Tick(ctx, period, func(step time.Duration) {
@@ -40,14 +40,15 @@ func (r *Reads) WatchIsolation(ctx context.Context) error {
 // isolated reports whether a replica has been without a leader for too long.
 func isolated(leaderless, timeout time.Duration) bool { return leaderless >= timeout }
 
-// ConnectedToLeader reports whether this replica is connected to a leader, or is the leader, and has room on its disk. It
-// does not block.
+// ConnectedToLeader reports whether this replica is connected to a leader, or is the leader, and
+// has room on its disk. It does not block.
 func (r *Reads) ConnectedToLeader() bool {
 	term := r.View.Term()
 	if !term.Own && r.View.Port.LosesBatches() && r.journal.Length() > 0 {
 		return false // Small requests pass, but the changes of nsqds do not.
 	}
-	return r.View.Stores.Space.Full() == nil && isConnected(term.HasLeader(), term.Own, ageOf(time.Now(), loadTime(&r.answered)), r.Cfg.IsolationTimeout)
+	return r.View.Stores.Space.Full() == nil &&
+		isConnected(term.HasLeader(), term.Own, ageOf(time.Now(), loadTime(&r.answered)), r.Cfg.IsolationTimeout)
 }
 
 // maxUnanswered is how long a leader may leave this replica's requests unanswered before the replica counts as

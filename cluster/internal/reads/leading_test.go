@@ -44,16 +44,26 @@ func (o *otherVoter) RoundTrip(req *http.Request) (*http.Response, error) {
 	if term == 0 || o.only != "" && o.only != req.URL.Host {
 		return nil, errors.New("no answer")
 	}
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(strconv.FormatUint(term, 10)))}, nil
+	return &http.Response{
+		StatusCode: http.StatusOK,
+		Body:       io.NopCloser(strings.NewReader(strconv.FormatUint(term, 10))),
+	}, nil
 }
 
-// newLeader returns the Reads of a leader that has applied everything. Its id is not that of the only voter, so it needs
-// the answer of that one, which is in its term.
+// newLeader returns the Reads of a leader that has applied everything. Its id is not that of the
+// only voter, so it needs the answer of that one, which is in its term.
 func newLeader(t *testing.T) (*Reads, *otherVoter) {
 	t.Helper()
 	other, port := new(otherVoter), &wire.Port{Book: peers.NewBook()}
-	v := &view.View{Raft: raftleader.Start(t, "other"), Registry: fsm.New(), Port: port, Caller: wire.NewClient(port), Transport: new(wire.Transport),
-		Stores: &storage.Stores{Log: raft.NewInmemStore()}, Data: &storage.DataPath{ID: "me"}}
+	v := &view.View{
+		Raft:      raftleader.Start(t, "other"),
+		Registry:  fsm.New(),
+		Port:      port,
+		Caller:    wire.NewClient(port),
+		Transport: new(wire.Transport),
+		Stores:    &storage.Stores{Log: raft.NewInmemStore()},
+		Data:      &storage.DataPath{ID: "me"},
+	}
 	v.Caller.HTTP.Transport = other
 	if err := v.Raft.Barrier(eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
@@ -167,11 +177,12 @@ func running(t *testing.T, ask func(context.Context) (uint64, error)) *await.Bat
 	return b
 }
 
-// A linearizable read at a follower needs a majority that confirms the leader. A replica that is not the leader does not
-// pass the request on.
+// A linearizable read at a follower needs a majority that confirms the leader. A replica that is
+// not the leader does not pass the request on.
 func TestReadIndexForAFollower(t *testing.T) {
 	r, other := newLeader(t)
-	r.LeaderIndex, r.LinearizableIndex = running(t, r.indexFor(consistency.Leader)), running(t, r.indexFor(consistency.Linearizable))
+	r.LeaderIndex, r.LinearizableIndex = running(t, r.indexFor(consistency.Leader)),
+		running(t, r.indexFor(consistency.Linearizable))
 	check := func(when string, level consistency.Level, want int) {
 		t.Helper()
 		r.lastContact(time.Now())
@@ -260,7 +271,8 @@ func TestLeaderDoesNotConfirmItself(t *testing.T) {
 	}
 }
 
-// A replica that stops to lead while it asks the voters does not answer, because the next leader may have committed more.
+// A replica that stops to lead while it asks the voters does not answer, because the next leader
+// may have committed more.
 func TestReadIndexOfALostTerm(t *testing.T) {
 	r, other := newLeader(t)
 	other.asked = func() {
@@ -273,8 +285,8 @@ func TestReadIndexOfALostTerm(t *testing.T) {
 	}
 }
 
-// The leader is fresh as of now while all that it has committed is applied. While it may answer no reads, only what it knew as a
-// follower counts.
+// The leader is fresh as of now while all that it has committed is applied. While it may answer no
+// reads, only what it knew as a follower counts.
 func TestFreshnessOfALeader(t *testing.T) {
 	r, _ := newLeader(t)
 	r.journal = journal.New("me", 1)

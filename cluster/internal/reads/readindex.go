@@ -58,18 +58,27 @@ type Config struct {
 }
 
 // New returns the Reads of a replica that has queued its first change after the time started.
-func New(v *view.View, cfg Config, started time.Time, j *journal.Journal, sessions *journal.Sessions, o *overlay.Overlay) *Reads {
+func New(
+	v *view.View,
+	cfg Config,
+	started time.Time,
+	j *journal.Journal,
+	sessions *journal.Sessions,
+	o *overlay.Overlay,
+) *Reads {
 	r := &Reads{View: v, Cfg: cfg, Freshness: Freshness{Started: started}, journal: j, sessions: sessions, overlay: o}
-	r.LeaderIndex, r.LinearizableIndex = await.NewBatcher(r.askIndex(consistency.Leader)), await.NewBatcher(r.askIndex(consistency.Linearizable))
+	r.LeaderIndex, r.LinearizableIndex = await.NewBatcher(r.askIndex(consistency.Leader)),
+		await.NewBatcher(r.askIndex(consistency.Linearizable))
 	return r
 }
 
 // ReadWait is how long Read waits for changes that were answered OK.
 const ReadWait = 250 * time.Millisecond
 
-// Read returns the newest committed state of the registry here. It waits, for ReadWait at most, until the changes of a topic are applied
-// for which clients of this replica were answered OK. With "" it waits for those of all topics. It returns api.ErrNotReady if this replica
-// has not caught up since its start.
+// Read returns the newest committed state of the registry here. It waits, for ReadWait at most,
+// until the changes of a topic are applied for which clients of this replica were answered OK. With
+// "" it waits for those of all topics. It returns api.ErrNotReady if this replica has not caught up
+// since its start.
 func (r *Reads) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	if r.journal.Applied.Load() == 0 {
 		return nil, api.ErrNotReady
@@ -151,7 +160,8 @@ func (r *Reads) readIndex(ctx context.Context, level consistency.Level) (uint64,
 	if r.View.Term() != term {
 		return 0, errNotLeading
 	}
-	if r.View.Applied.Wait(ctx, committed) != nil { // an established leader commits no entry that the registry does not get
+	// an established leader commits no entry that the registry does not get
+	if r.View.Applied.Wait(ctx, committed) != nil {
 		return 0, api.ErrNotReached
 	}
 	return r.View.Registry.Head().Index(), nil
@@ -243,7 +253,9 @@ func (r *Reads) askTerm(id string, answered func(term uint64, err error)) bool {
 // Both answer with a decimal number.
 func (r *Reads) RegisterHandlers(mux *http.ServeMux) {
 	write := func(w http.ResponseWriter, n uint64) { _, _ = w.Write(strconv.AppendUint(nil, n, 10)) }
-	mux.HandleFunc("GET "+termPath, func(w http.ResponseWriter, _ *http.Request) { write(w, r.View.Raft.CurrentTerm()) })
+	mux.HandleFunc("GET "+termPath, func(w http.ResponseWriter, _ *http.Request) {
+		write(w, r.View.Raft.CurrentTerm())
+	})
 	mux.HandleFunc("GET "+wire.ReadIndexPath, func(w http.ResponseWriter, req *http.Request) {
 		rounds := r.LinearizableIndex
 		if req.URL.Query().Get("level") == consistency.Leader.String() {

@@ -15,11 +15,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// pynsq, nsqphp and NsqSharp give up after 2 s, the time to connect included. So a read that cannot be confirmed ends well before.
+// pynsq, nsqphp and NsqSharp give up after 2 s, the time to connect included. So a read that cannot
+// be confirmed ends well before.
 func TestReadEndsBeforeItsClientGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		silent := await.NewBatcher[uint64](nil) // it never runs, as if no leader answered
-		r := &Reads{View: &view.View{Leadership: servers.NewLeadership("me", &raft.Raft{})}, LeaderIndex: silent, LinearizableIndex: silent}
+		r := &Reads{
+			View:              &view.View{Leadership: servers.NewLeadership("me", &raft.Raft{})},
+			LeaderIndex:       silent,
+			LinearizableIndex: silent,
+		}
 		for _, level := range []consistency.Level{consistency.Leader, consistency.Linearizable} {
 			began := time.Now()
 			_, err := r.ReadFresh(t.Context(), level, "")
@@ -36,7 +41,8 @@ func TestMustConfirm(t *testing.T) {
 		level   consistency.Level
 		contact time.Duration
 		want    bool
-	}{{consistency.Leader, 0, false}, {consistency.Leader, lease, false}, {consistency.Leader, lease + 1, true}, {consistency.Linearizable, 0, true}} {
+	}{{consistency.Leader, 0, false}, {consistency.Leader, lease, false}, {consistency.Leader, lease + 1, true},
+		{consistency.Linearizable, 0, true}} {
 		if got := mustConfirm(c.level, c.contact, lease); got != c.want {
 			t.Errorf("%s, %s after the last contact: %v", c.level, c.contact, got)
 		}
@@ -44,7 +50,16 @@ func TestMustConfirm(t *testing.T) {
 }
 
 func TestAnswersNeeded(t *testing.T) {
-	for voters, want := range map[string]int{"m": 0, "ma": 1, "mab": 1, "mabc": 2, "mabcd": 2, "a": 1, "ab": 2, "abc": 2} {
+	for voters, want := range map[string]int{
+		"m":     0,
+		"ma":    1,
+		"mab":   1,
+		"mabc":  2,
+		"mabcd": 2,
+		"a":     1,
+		"ab":    2,
+		"abc":   2,
+	} {
 		ids := make(map[string]bool)
 		for _, id := range voters {
 			ids[string(id)] = true
@@ -75,7 +90,8 @@ func TestTally(t *testing.T) {
 		for _, answer := range c.answers {
 			c.count = c.count.after(answer == '+')
 		}
-		if decided, confirmed := c.count.decided(), c.count.confirmed(); decided != c.decided || confirmed != c.confirmed {
+		if decided, confirmed := c.count.decided(), c.count.confirmed(); decided != c.decided ||
+			confirmed != c.confirmed {
 			t.Errorf("%s: decided %v, confirmed %v", name, decided, confirmed)
 		}
 	}

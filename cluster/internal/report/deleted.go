@@ -44,7 +44,9 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 		// Ephemeral topics expire all the time, and would hide an accident.
 		Visible: func(topic string) bool { return !fsm.IsEphemeral(topic) },
 	}))))
-	slices.SortFunc(deletions, func(a, b history.Record) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Topic, b.Topic)) })
+	slices.SortFunc(deletions, func(a, b history.Record) int {
+		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Topic, b.Topic))
+	})
 	for _, last := range deletions {
 		switch age := now.Sub(last.Time); {
 		case age < deletionSettles:
@@ -65,7 +67,10 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 func stillWith(topic string, state *fsm.State, connected []*journal.Session) (still []findings.Deleted) {
 	for _, s := range connected {
 		if info, has := s.Has(topic); has && !state.Holds(topic, info.Producer()) {
-			still = append(still, findings.Deleted{Topic: topic, Nsqd: net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort))})
+			still = append(still, findings.Deleted{
+				Topic: topic,
+				Nsqd:  net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)),
+			})
 		}
 	}
 	slices.SortFunc(still, func(a, b findings.Deleted) int { return cmp.Compare(a.Nsqd, b.Nsqd) })

@@ -15,7 +15,8 @@ func TestDeletedTopics(t *testing.T) {
 	still := []findings.Deleted{{Topic: "t", Nsqd: "n1:4151"}}
 	tp := newTape(t, "a")
 	id := tp.connect("a", 1, "t")
-	sessions := journal.NewSessions(journal.Config{RegisterWindow: 9, CommitTimeout: time.Minute}, journal.New("a", 1), nil, nil)
+	sessions := journal.NewSessions(journal.Config{RegisterWindow: 9, CommitTimeout: time.Minute},
+		journal.New("a", 1), nil, nil)
 	session, err := sessions.Open(nsqdInfo(1), func() {})
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +58,8 @@ func TestDeletedTopics(t *testing.T) {
 // Other replicas read no more than 64 KB of what a replica says of itself.
 func TestManyDeletedTopics(t *testing.T) {
 	tp := newTape(t, "a")
-	sessions := journal.NewSessions(journal.Config{RegisterWindow: 99, CommitTimeout: time.Minute}, journal.New("a", 1), nil, nil)
+	sessions := journal.NewSessions(journal.Config{RegisterWindow: 99, CommitTimeout: time.Minute},
+		journal.New("a", 1), nil, nil)
 	for n := range 9 {
 		session, err := sessions.Open(nsqdInfo(n), func() {})
 		if err != nil {
@@ -76,7 +78,8 @@ func TestManyDeletedTopics(t *testing.T) {
 	}
 	var d deletedTopics
 	d.look(tp.State(), sessions, tp.now.Add(time.Minute))
-	newest := []findings.Deleted{{Topic: "t19", Nsqd: "n0:4151", More: true}, {Topic: "t19", Nsqd: "n1:4151"}, {Topic: "t19", Nsqd: "n2:4151"}}
+	newest := []findings.Deleted{{Topic: "t19", Nsqd: "n0:4151", More: true}, {Topic: "t19", Nsqd: "n1:4151"},
+		{Topic: "t19", Nsqd: "n2:4151"}}
 	if len(d.found) != topicsTold*nsqdsTold || !slices.Equal(d.found[:nsqdsTold], newest) {
 		t.Errorf("%+v", d.found)
 	}

@@ -26,7 +26,8 @@ func registryOf(state *fsm.State, now time.Time) findings.Registry {
 			}
 		}
 		several = several || live > 1
-		if fault := hostaddr.Fault(n.BroadcastAddress); fault != "" && (!local || !hostaddr.IsLoopback(n.BroadcastAddress)) {
+		if fault := hostaddr.Fault(n.BroadcastAddress); fault != "" &&
+			(!local || !hostaddr.IsLoopback(n.BroadcastAddress)) {
 			found.Addresses = append(found.Addresses, findings.WrongNsqd{Name: name, Host: n.Hostname, Fault: fault})
 		}
 	}

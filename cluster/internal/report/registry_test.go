@@ -19,7 +19,12 @@ var registries = map[string]struct {
 	want findings.Registry
 }{
 	"connected": {then: func(*tape, uint64) {}},
-	"it went":   {func(tp *tape, s uint64) { tp.send("a", fsm.CloseSession(s)) }, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
+	"it went": {func(tp *tape, s uint64) {
+		tp.send("a", fsm.CloseSession(s))
+	}, findings.Registry{
+		Idle: []string{"t"},
+		Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}},
+	}},
 	"it came back": {then: func(tp *tape, s uint64) {
 		tp.send("a", fsm.CloseSession(s))
 		tp.connect("b", 1, "t")
@@ -58,7 +63,10 @@ var registries = map[string]struct {
 		tp.send("a", fsm.CloseSession(s))
 		tp.send("a", fsm.Drain("n1:4151", ""))
 		tp.send("a", fsm.CloseSession(tp.connect("a", 1, "t")))
-	}, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
+	}, findings.Registry{
+		Idle: []string{"t"},
+		Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}},
+	}},
 	"its pod came back twice with a new IP address": {func(tp *tape, s uint64) {
 		tp.send("a", fsm.CloseSession(s))
 		tp.send("a", fsm.CloseSession(tp.connectPod("h1", 7)))
@@ -86,7 +94,10 @@ var registries = map[string]struct {
 		tp.send("a", fsm.CloseSession(s))
 		tp.send("a", fsm.CloseSession(neighbor))
 		tp.connectPod("h1", 7)
-	}, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
+	}, findings.Registry{
+		Idle: []string{"t"},
+		Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}},
+	}},
 	"its pod came back and went again": {func(tp *tape, s uint64) {
 		tp.send("a", fsm.CloseSession(s))
 		tp.send("a", fsm.CloseSession(tp.connectPod("h1", 7)))
@@ -94,7 +105,9 @@ var registries = map[string]struct {
 	"it deleted a channel, and another was declared": {func(tp *tape, s uint64) {
 		tp.send("a", fsm.Unregister(s, "t", "c"))
 		tp.send("a", fsm.CreateChannel("t", "new"))
-	}, findings.Registry{Unheld: []findings.UnheldChannel{{Topic: "t", Channel: "c", Deleted: true}, {Topic: "t", Channel: "new"}}}},
+	}, findings.Registry{
+		Unheld: []findings.UnheldChannel{{Topic: "t", Channel: "c", Deleted: true}, {Topic: "t", Channel: "new"}},
+	}},
 	"it was the last with an ephemeral topic": {func(tp *tape, _ uint64) {
 		tp.send("b", fsm.CloseSession(tp.connect("b", 2, "e#ephemeral")))
 	}, findings.Registry{Gone: []findings.GoneNsqd{{Name: "n2:4150", At: went}}}},
@@ -106,7 +119,10 @@ var registries = map[string]struct {
 	"it did not come back within the grace": {func(tp *tape, _ uint64) {
 		tp.apply(fsm.EncodeCommands(fsm.LoseReplica("a", 1)))
 		tp.apply(fsm.EncodeCommands(fsm.ExpireReplica("a", 1)))
-	}, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
+	}, findings.Registry{
+		Idle: []string{"t"},
+		Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}},
+	}},
 	"another one has the topic": {func(tp *tape, s uint64) {
 		tp.connect("b", 2, "t")
 		tp.send("a", fsm.CloseSession(s))
@@ -121,24 +137,35 @@ var registries = map[string]struct {
 		tp.now = tp.now.Add(time.Minute)
 		tp.send("b", fsm.CloseSession(other))
 	}, findings.Registry{Idle: []string{"t", "u"},
-		Gone: []findings.GoneNsqd{{Name: "n2:4150", At: went.Add(time.Minute), Topics: []string{"u"}}, {Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
+		Gone: []findings.GoneNsqd{{
+			Name:   "n2:4150",
+			At:     went.Add(time.Minute),
+			Topics: []string{"u"},
+		}, {Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
 	"two went at once": {func(tp *tape, s uint64) {
 		other := tp.connect("b", 0, "u")
 		tp.send("a", fsm.CloseSession(s))
 		tp.send("b", fsm.CloseSession(other))
 	}, findings.Registry{Idle: []string{"t", "u"},
-		Gone: []findings.GoneNsqd{{Name: "n0:4150", At: went, Topics: []string{"u"}}, {Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
+		Gone: []findings.GoneNsqd{{Name: "n0:4150", At: went, Topics: []string{"u"}},
+			{Name: "n1:4150", At: went, Topics: []string{"t"}}}}},
 	"more went than the history has": {func(tp *tape, s uint64) {
 		tp.send("a", fsm.CloseSession(s))
 		for range history.Kept {
 			tp.send("b", fsm.CloseSession(tp.send("b", fsm.OpenSession(nsqdInfo(2)))))
 		}
-	}, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}, {Name: "n2:4150", At: went}}, MoreGone: true}},
+	}, findings.Registry{
+		Idle:     []string{"t"},
+		Gone:     []findings.GoneNsqd{{Name: "n1:4150", At: went, Topics: []string{"t"}}, {Name: "n2:4150", At: went}},
+		MoreGone: true,
+	}},
 	"topics that never had an nsqd": {func(tp *tape, _ uint64) {
 		tp.send("a", fsm.CreateTopic("bare"))
 		tp.send("a", fsm.CreateChannel("made", "c"))
 	}, findings.Registry{Idle: []string{"made"}}},
-	"it is connected to two of four": {func(tp *tape, _ uint64) { tp.connect("b", 1, "t") }, findings.Registry{Unused: []string{"c", "d"}}},
+	"it is connected to two of four": {func(tp *tape, _ uint64) {
+		tp.connect("b", 1, "t")
+	}, findings.Registry{Unused: []string{"c", "d"}}},
 	"it is cut from one of two": {then: func(tp *tape, s uint64) {
 		tp.connect("b", 1, "t")
 		tp.send("a", fsm.Detach(s))

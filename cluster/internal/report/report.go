@@ -19,8 +19,8 @@ import (
 // nameWait is how long name servers may take before they count as silent.
 const nameWait = 2 * time.Second
 
-// Reporter finds out what this replica tells others about itself, besides its peers.Stats. Set the exported fields before any call.
-// Its methods may be called from any goroutine.
+// Reporter finds out what this replica tells others about itself, besides its peers.Stats. Set the
+// exported fields before any call. Its methods may be called from any goroutine.
 type Reporter struct {
 	View      *view.View
 	Journal   *journal.Journal
@@ -47,9 +47,14 @@ type Reporter struct {
 // Report returns what this replica says of itself, without Fault. It does not block.
 func (p *Reporter) Report() findings.Report {
 	now := time.Now()
-	s := findings.Report{UptimeMS: now.Sub(p.Started).Milliseconds(), DataPath: absolute(p.View.Data.Dir), Temporary: p.Temporary,
-		ClockMS: now.UnixMilli(), // wall clock: others compare it with theirs
-		Overlay: p.Overlay.On(), Refused: make(map[string]string)}
+	s := findings.Report{
+		UptimeMS:  now.Sub(p.Started).Milliseconds(),
+		DataPath:  absolute(p.View.Data.Dir),
+		Temporary: p.Temporary,
+		ClockMS:   now.UnixMilli(), // wall clock: others compare it with theirs
+		Overlay:   p.Overlay.On(),
+		Refused:   make(map[string]string),
+	}
 	s.OpenFiles, s.MaxFiles = platform.FilesInUse()
 	for id := range p.View.Servers() {
 		if why := p.View.Refusal(id); why != "" {
@@ -116,8 +121,8 @@ func sinceWhen(was, now time.Time, holds bool) time.Time {
 	return was
 }
 
-// namesAreSilent asks name servers for a name that this replica needs, and reports whether they do not answer. A replica that knows
-// only addresses needs none.
+// namesAreSilent asks name servers for a name that this replica needs, and reports whether they do
+// not answer. A replica that knows only addresses needs none.
 func (p *Reporter) namesAreSilent(ctx context.Context) bool {
 	for _, address := range p.Needs {
 		host, _, err := net.SplitHostPort(address)

@@ -23,7 +23,8 @@ func TestSince(t *testing.T) {
 
 // A replica that knows only addresses, or names of its own machine, needs no name servers.
 func TestNamesThatAreNotNeeded(t *testing.T) {
-	p := &Reporter{Needs: []string{"", "10.0.0.1", "10.0.0.1:5163", "[::1]:5163", "localhost:5163", "fe80::1"}} // without a View it can ask nobody
+	// without a View it can ask nobody
+	p := &Reporter{Needs: []string{"", "10.0.0.1", "10.0.0.1:5163", "[::1]:5163", "localhost:5163", "fe80::1"}}
 	if p.namesAreSilent(context.Background()) {
 		t.Error("name servers are silent")
 	}

@@ -40,7 +40,11 @@ func (tp *tape) apply(entry []byte) {
 func (tp *tape) send(replica string, c fsm.Change) uint64 {
 	tp.Helper()
 	tp.sent[replica]++
-	tp.apply(fsm.Header{Replica: replica, Incarnation: 1, First: tp.sent[replica]}.AppendEntry(nil, 1, fsm.AppendChange(nil, &c)))
+	tp.apply(fsm.Header{
+		Replica:     replica,
+		Incarnation: 1,
+		First:       tp.sent[replica],
+	}.AppendEntry(nil, 1, fsm.AppendChange(nil, &c)))
 	return tp.sent[replica]
 }
 
@@ -71,5 +75,12 @@ func (tp *tape) connectPod(hostname string, nsqd int) (session uint64) {
 }
 
 func nsqdInfo(n int) fsm.ProducerInfo {
-	return fsm.ProducerInfo{RemoteAddress: fmt.Sprintf("10.0.0.%d:50000", n), Hostname: fmt.Sprint("h", n), BroadcastAddress: fmt.Sprint("n", n), TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}
+	return fsm.ProducerInfo{
+		RemoteAddress:    fmt.Sprintf("10.0.0.%d:50000", n),
+		Hostname:         fmt.Sprint("h", n),
+		BroadcastAddress: fmt.Sprint("n", n),
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}
 }

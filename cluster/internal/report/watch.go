@@ -27,8 +27,8 @@ const (
 	leaderSilence = 3 * time.Second
 )
 
-// Watcher looks for what is wrong in the cluster. Set the exported fields before any call. Its methods may be called from any
-// goroutine.
+// Watcher looks for what is wrong in the cluster. Set the exported fields before any call. Its
+// methods may be called from any goroutine.
 type Watcher struct {
 	View   *view.View
 	Closed string // why other replicas cannot connect to this one, "" if they can
@@ -46,8 +46,15 @@ type Watcher struct {
 
 // Judge adds the findings to a status that has everything else. seen is what the replicas say of themselves.
 func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.Seen) {
-	f := findings.Facts{Status: *s, Now: time.Now(), Reports: make(map[string]findings.Report), SlowWrite: storage.SlowWrite, Links: w.links(seen),
-		Closed: w.Closed, Registry: w.registryOf(state)}
+	f := findings.Facts{
+		Status:    *s,
+		Now:       time.Now(),
+		Reports:   make(map[string]findings.Report),
+		SlowWrite: storage.SlowWrite,
+		Links:     w.links(seen),
+		Closed:    w.Closed,
+		Registry:  w.registryOf(state),
+	}
 	f.HasLeader = make(map[string]bool)
 	for id, p := range seen {
 		if p.Stats.Cluster != "" {
@@ -95,13 +102,15 @@ func (w *Watcher) LongestGone() time.Duration {
 	return max(0, time.Since(gone[len(gone)-1].At))
 }
 
-// registryOf returns what a state says of nsqds and topics. It looks again when the registry has changed, but not twice in a second.
-// It reads all of it, which takes 0.1 s for 100,000 topics, so it spends about a fiftieth of the time on that at most.
+// registryOf returns what a state says of nsqds and topics. It looks again when the registry has
+// changed, but not twice in a second. It reads all of it, which takes 0.1 s for 100,000 topics, so
+// it spends about a fiftieth of the time on that at most.
 func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
-	if age := now.Sub(w.at); w.at.IsZero() || w.index != state.Index() && age >= min(max(time.Second, 50*w.took), longestPause) || age >= time.Hour {
+	if age := now.Sub(w.at); w.at.IsZero() ||
+		w.index != state.Index() && age >= min(max(time.Second, 50*w.took), longestPause) || age >= time.Hour {
 		w.registry, w.index, w.at = registryOf(state, now), state.Index(), now
 		w.took = time.Since(now)
 		unused := make(map[string]time.Time)
@@ -111,12 +120,15 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 		w.unused = unused
 	}
 	found := w.registry
-	found.Unused = slices.DeleteFunc(slices.Clone(found.Unused), func(name string) bool { return now.Sub(w.unused[name]) < enrolledBy })
+	found.Unused = slices.DeleteFunc(slices.Clone(found.Unused), func(name string) bool {
+		return now.Sub(w.unused[name]) < enrolledBy
+	})
 	return found
 }
 
-// Run looks for what is wrong until the context ends, so that the metrics have it and the replica knows since when. look must call
-// Judge. Run logs what concerns this replica, and all of it on the leader. It then returns nil.
+// Run looks for what is wrong until the context ends, so that the metrics have it and the replica
+// knows since when. look must call Judge. Run logs what concerns this replica, and all of it on the
+// leader. It then returns nil.
 func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog.Logger) error {
 	concerns := func(f api.Finding) bool { return w.View.Term().Own || slices.Contains(f.Where, w.View.Data.Name) }
 	await.Tick(ctx, period, func(time.Duration) {
@@ -145,8 +157,13 @@ func (w *Watcher) links(seen map[string]peers.Seen) (links []findings.Link) {
 		said := seen[from].Stats
 		for to, ms := range said.RoundTripsMS {
 			if roundTrip := time.Duration(ms) * time.Millisecond; voters[to] {
-				links = append(links, findings.Link{From: v.NameOf(from), To: v.NameOf(to), RoundTrip: roundTrip,
-					Timeout: time.Duration(said.RaftTimeoutMS) * time.Millisecond, Needed: peers.NeededRaftTimeout(roundTrip)})
+				links = append(links, findings.Link{
+					From:      v.NameOf(from),
+					To:        v.NameOf(to),
+					RoundTrip: roundTrip,
+					Timeout:   time.Duration(said.RaftTimeoutMS) * time.Millisecond,
+					Needed:    peers.NeededRaftTimeout(roundTrip),
+				})
 			}
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// Configuration answers questions about Raft's newest configuration. The change that made it may not be committed yet. Only
-// methods that take a context block.
+// Configuration answers questions about Raft's newest configuration. The change that made it may
+// not be committed yet. Only methods that take a context block.
 type Configuration struct {
 	own   string // id of this replica
 	raft  *raft.Raft

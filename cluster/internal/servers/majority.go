@@ -18,9 +18,13 @@ func (c *Configuration) CheckQuorumWithout(ctx context.Context, id string) error
 	return err
 }
 
-// CheckMajority asks all of the given voters, and returns an error unless a majority of them answers. answering has the ids of those
-// that do. CheckMajority blocks until the last voter has answered or failed to.
-func (c *Configuration) CheckMajority(ctx context.Context, voters map[string]bool) (answering map[string]bool, err error) {
+// CheckMajority asks all of the given voters, and returns an error unless a majority of them
+// answers. answering has the ids of those that do. CheckMajority blocks until the last voter has
+// answered or failed to.
+func (c *Configuration) CheckMajority(
+	ctx context.Context,
+	voters map[string]bool,
+) (answering map[string]bool, err error) {
 	answering = await.AnswersOf(slices.Collect(maps.Keys(voters)), func(id string) (bool, error) {
 		if id == c.own {
 			return true, nil

@@ -9,7 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Term is a time in which one replica leads, or none does. Each has one Term for all that ask, so two of them can be compared.
+// Term is a time in which one replica leads, or none does. Each has one Term for all that ask, so
+// two of them can be compared.
 type Term struct {
 	Leader string          // id of the replica that leads; "" while this replica knows none
 	Number uint64          // Raft's term, 0 without a leader
@@ -58,8 +59,8 @@ func (t *Term) Context(parent context.Context) (ctx context.Context, cancel cont
 	return ctx, cancel
 }
 
-// Establish records that this replica has committed an entry in its term. From then on its commit index covers all that earlier
-// leaders have committed, so it may answer reads.
+// Establish records that this replica has committed an entry in its term. From then on its commit
+// index covers all that earlier leaders have committed, so it may answer reads.
 func (t *Term) Establish() {
 	now := time.Now()
 	t.established.Store(&now)
@@ -74,7 +75,8 @@ func (t *Term) Established() (lasts time.Duration, ok bool) {
 	return time.Since(*since), true
 }
 
-// Suspend makes this replica answer no reads as the leader, because another one may be elected at any time. resume takes that back.
+// Suspend makes this replica answer no reads as the leader, because another one may be elected at
+// any time. resume takes that back.
 func (t *Term) Suspend() (resume func()) {
 	was := t.established.Swap(nil)
 	return func() { t.established.CompareAndSwap(nil, was) }
@@ -105,7 +107,14 @@ func NewLeadership(own string, r Raft) *Leadership {
 
 func (l *Leadership) begin(leader string, number uint64) *Term {
 	over := make(chan struct{})
-	return &Term{Leader: leader, Number: number, Own: leader != "" && leader == l.own, Since: time.Now(), Over: over, over: over}
+	return &Term{
+		Leader: leader,
+		Number: number,
+		Own:    leader != "" && leader == l.own,
+		Since:  time.Now(),
+		Over:   over,
+		over:   over,
+	}
 }
 
 // Now returns the present Term. It asks Raft, so the result is never older than the call. It does not block.
@@ -130,8 +139,8 @@ func (l *Leadership) isPresent(t *Term) bool {
 	return leader == t.Leader && number == t.Number
 }
 
-// ask returns the id of the leader, and the term in which it leads. Raft forgets the leader before it changes the term, and knows
-// the next leader only after that.
+// ask returns the id of the leader, and the term in which it leads. Raft forgets the leader before
+// it changes the term, and knows the next leader only after that.
 func (l *Leadership) ask() (leader string, number uint64) {
 	for {
 		before := l.raft.CurrentTerm()

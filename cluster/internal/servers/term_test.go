@@ -60,15 +60,18 @@ func TestTermsFollowEachOther(t *testing.T) {
 		led    uint64
 		same   bool
 	}{
-		{"", 3, 0, true}, {"other", 3, 0, false}, {"other", 3, 0, true}, {"other", 4, 0, false}, {"me", 5, 5, false}, {"", 5, 0, false},
+		{"", 3, 0, true}, {"other", 3, 0, false}, {"other", 3, 0, true}, {"other", 4, 0, false},
+		{"me", 5, 5, false}, {"", 5, 0, false},
 		{"", 6, 0, true}, {"me", 7, 7, false}, {"me", 8, 8, false},
 	} {
 		r.elect(c.leader, c.term)
 		now := l.Now()
 		if same := now == last; same != c.same || isOver(last) == c.same || isOver(now) {
-			t.Errorf("%q leads in term %d: the same as before: %v, the last is over: %v", c.leader, c.term, same, isOver(last))
+			t.Errorf("%q leads in term %d: the same as before: %v, the last is over: %v",
+				c.leader, c.term, same, isOver(last))
 		}
-		if now.Leader != c.leader || now.Led() != c.led || now.HasLeader() != (c.leader != "") || now.Own != (c.led > 0) {
+		if now.Leader != c.leader || now.Led() != c.led || now.HasLeader() != (c.leader != "") ||
+			now.Own != (c.led > 0) {
 			t.Errorf("%q leads in term %d: %+v", c.leader, c.term, now)
 		}
 		last = now

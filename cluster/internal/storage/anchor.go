@@ -76,7 +76,8 @@ func (l *AnchoredLog) StoreLogs(logs []*raft.Log) error {
 	}
 	if next := logs[0].Index; next > last+1 {
 		if covered := l.Newest().Index; covered < next-1 {
-			return fmt.Errorf("entry %d does not follow: the log ends at %d, the newest snapshot at %d", next, last, covered)
+			return fmt.Errorf("entry %d does not follow: the log ends at %d, the newest snapshot at %d",
+				next, last, covered)
 		}
 		if err := l.deleteTo(last); err != nil {
 			return err

@@ -18,7 +18,8 @@ func newAnchored(t *testing.T, newest Entry, entries ...*raft.Log) *AnchoredLog 
 	return &AnchoredLog{LogStore: below, Newest: func() Entry { return newest }}
 }
 
-// GetLog returns an anchor only for the last entry of the newest snapshot, and only if the log does not reach back to it.
+// GetLog returns an anchor only for the last entry of the newest snapshot, and only if the log does
+// not reach back to it.
 func TestAnchorAnswersForTheSnapshotsEnd(t *testing.T) {
 	for name, c := range map[string]struct {
 		newest   Entry
@@ -47,7 +48,8 @@ func TestAnchorAnswersForTheSnapshotsEnd(t *testing.T) {
 			if !errors.Is(err, raft.ErrLogNotFound) {
 				t.Errorf("%s: %+v, error %v", name, got, err)
 			}
-		} else if err != nil || got.Index != c.ask || got.Term != c.wantTerm || c.wantTerm == c.newest.Term && len(got.Data) > 0 {
+		} else if err != nil || got.Index != c.ask || got.Term != c.wantTerm ||
+			c.wantTerm == c.newest.Term && len(got.Data) > 0 {
 			t.Errorf("%s: %+v, error %v", name, got, err)
 		}
 	}

@@ -15,8 +15,8 @@ type ballot struct {
 }
 
 const (
-	// slotSize is the size of each of the two records of VotesFile. They are written in turn, so that a write which is cut
-	// short damages one at most.
+	// slotSize is the size of each of the two records of VotesFile. They are written in turn, so
+	// that a write which is cut short damages one at most.
 	slotSize = 4096
 	// ballotFormat is the format of a record. All numbers are big endian:
 	//
@@ -68,11 +68,16 @@ func decodeBallot(raw []byte) (b ballot, sequence uint64, err error) {
 		return b, 0, errBallot
 	}
 	number := func(at int) uint64 { return binary.BigEndian.Uint64(raw[at:]) }
-	return ballot{term: number(16), votedIn: number(24), ceiling: number(32), candidate: string(raw[ballotHeader:end])}, number(8), nil
+	return ballot{
+		term:      number(16),
+		votedIn:   number(24),
+		ceiling:   number(32),
+		candidate: string(raw[ballotHeader:end]),
+	}, number(8), nil
 }
 
-// newestBallot returns the newer of the two records of VotesFile. It returns an error unless both are whole, because the
-// damaged one may be the newer.
+// newestBallot returns the newer of the two records of VotesFile. It returns an error unless both
+// are whole, because the damaged one may be the newer.
 func newestBallot(raw []byte) (ballot, uint64, error) {
 	if len(raw) != 2*slotSize {
 		return ballot{}, 0, errBallot

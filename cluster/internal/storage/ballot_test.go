@@ -8,7 +8,12 @@ import (
 )
 
 func TestBallot(t *testing.T) {
-	for _, b := range []ballot{{}, {term: 1}, {term: 1 << 62, votedIn: 7, ceiling: 1<<62 + termsAhead, candidate: strings.Repeat("r", maxCandidate)}} {
+	for _, b := range []ballot{{}, {term: 1}, {
+		term:      1 << 62,
+		votedIn:   7,
+		ceiling:   1<<62 + termsAhead,
+		candidate: strings.Repeat("r", maxCandidate),
+	}} {
 		raw, err := b.encode(9)
 		if err != nil {
 			t.Fatal(err)

@@ -23,8 +23,8 @@ func CheckEntry(entry *raft.Log) error {
 	return nil
 }
 
-// DecodeConfiguration decodes the servers of a cluster. It returns an error for those that hashicorp/raft panics on or never
-// writes.
+// DecodeConfiguration decodes the servers of a cluster. It returns an error for those that
+// hashicorp/raft panics on or never writes.
 func DecodeConfiguration(data []byte) (c raft.Configuration, err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -70,7 +70,8 @@ func OpenDataPath(dir, name string, nameGiven bool) (*DataPath, error) {
 	d := &DataPath{Dir: dir, fsync: platform.Sync}
 	lock, err := os.OpenFile(d.Path(LockFile), os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
-		return nil, DataError(dir, "is not writable: %w: give this user the right to write, or choose another -data-path",
+		return nil, DataError(dir,
+			"is not writable: %w: give this user the right to write, or choose another -data-path",
 			err)
 	}
 	d.adopt(d.Path(LockFile))

@@ -26,7 +26,8 @@ func TestAdviceAboutDamage(t *testing.T) {
 	}
 	for err, advice := range cases {
 		said := d.Damaged(LogFile, fmt.Errorf("read: %w", err))
-		if !errors.Is(said, ErrData) || !strings.Contains(said.Error(), "/data: "+LogFile) || !strings.HasSuffix(said.Error(), advice) {
+		if !errors.Is(said, ErrData) || !strings.Contains(said.Error(), "/data: "+LogFile) ||
+			!strings.HasSuffix(said.Error(), advice) {
 			t.Errorf("%v: %v", err, said)
 		}
 	}

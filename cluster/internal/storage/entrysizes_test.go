@@ -53,7 +53,8 @@ func checkSizes(t *testing.T, seed uint64, s *EntrySizes, model map[uint64]int, 
 		total += n
 	}
 	if s.Total != total || s.after(0) != total || len(s.bytes) != len(model) {
-		t.Fatalf("seed %d: %d bytes (%d) of %d entries, want %d of %d", seed, s.Total, s.after(0), len(s.bytes), total, len(model))
+		t.Fatalf("seed %d: %d bytes (%d) of %d entries, want %d of %d",
+			seed, s.Total, s.after(0), len(s.bytes), total, len(model))
 	}
 	for from := last - min(last, 5); from <= last; from++ {
 		want := 0

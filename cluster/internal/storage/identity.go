@@ -94,14 +94,16 @@ func (d *DataPath) load(name string, nameGiven bool) (err error) {
 func (d *DataPath) create(name string) error {
 	for _, file := range []string{LogFile, SnapshotDir} {
 		if _, err := os.Stat(d.Path(file)); err == nil {
-			return DataError(d.Dir, "holds %s but no %s, so the id of its replica is unknown: %s", file, IdentityFile, moveAway)
+			return DataError(d.Dir, "holds %s but no %s, so the id of its replica is unknown: %s",
+				file, IdentityFile, moveAway)
 		}
 	}
 	return d.assign(Identity{Format: identityFormat, ID: RandomID(), Name: name})
 }
 
-// reset ends the phase Leaving. It deletes everything but the replica's name and the addresses where it looks for others,
-// and gives the data path a new id. After a crash the next OpenDataPath does it again.
+// reset ends the phase Leaving. It deletes everything but the replica's name and the addresses
+// where it looks for others, and gives the data path a new id. After a crash the next OpenDataPath
+// does it again.
 func (d *DataPath) reset() error {
 	for _, file := range []string{LogFile, VotesFile, SnapshotDir, BookFile, StartsFile, KeysFile} {
 		if err := d.erase(file); err != nil {
@@ -111,7 +113,14 @@ func (d *DataPath) reset() error {
 	if err := d.sync(d.Dir); err != nil { // the new id must never be seen beside the old log
 		return err
 	}
-	return d.assign(Identity{Format: identityFormat, ID: RandomID(), Name: d.current.Name, Phase: Joining, Given: d.current.Given, Peers: d.current.Peers})
+	return d.assign(Identity{
+		Format: identityFormat,
+		ID:     RandomID(),
+		Name:   d.current.Name,
+		Phase:  Joining,
+		Given:  d.current.Given,
+		Peers:  d.current.Peers,
+	})
 }
 
 // assign makes an identity that of the data path, and writes it.
@@ -134,8 +143,9 @@ func (d *DataPath) Identity() Identity {
 	return d.current
 }
 
-// Cluster returns the id of the cluster that the log belongs to. It is "" for a replica that has none, or has not written the first
-// entry of the one that it forms. Cluster does not wait for the disk.
+// Cluster returns the id of the cluster that the log belongs to. It is "" for a replica that has
+// none, or has not written the first entry of the one that it forms. Cluster does not wait for the
+// disk.
 func (d *DataPath) Cluster() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

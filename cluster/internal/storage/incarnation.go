@@ -9,13 +9,14 @@ import (
 const (
 	// maxIncarnation is the greatest incarnation. A thousand million starts are needed for it.
 	maxIncarnation = 1 << 62
-	// maxIncarnationStep bounds how much greater the incarnation of a replica may be than the last one that the registry
-	// knows. That are 65,536 starts of which none has committed a change.
+	// maxIncarnationStep bounds how much greater the incarnation of a replica may be than the last
+	// one that the registry knows. That are 65,536 starts of which none has committed a change.
 	maxIncarnationStep = 1 << 48
 )
 
 // ErrIncarnation means that a replica has no greater incarnation left, which only a damaged or forged one can cause.
-var ErrIncarnation = errors.New("the incarnation of this replica cannot grow any more: remove it from the cluster, and move its data path away")
+var ErrIncarnation = errors.New(
+	"the incarnation of this replica cannot grow any more: remove it from the cluster, and move its data path away")
 
 // NextIncarnation returns a greater incarnation than the newest one, by a random step. The identity may be older than
 // the log, as after a restore of a backup. The log then holds changes of later incarnations that the identity does not

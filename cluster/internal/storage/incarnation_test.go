@@ -9,10 +9,12 @@ import (
 // No step leads beyond the greatest incarnation, nor back to 0.
 func TestIncarnationsEnd(t *testing.T) {
 	for _, c := range []struct{ now, step, want uint64 }{
-		{0, 1, 1}, {7, 1 << 32, 7 + 1<<32}, {maxIncarnation - 1, 1, maxIncarnation}, {maxIncarnation - 1, 2, 0}, {maxIncarnation, 1, 0},
+		{0, 1, 1}, {7, 1 << 32, 7 + 1<<32}, {maxIncarnation - 1, 1, maxIncarnation},
+		{maxIncarnation - 1, 2, 0}, {maxIncarnation, 1, 0},
 		{math.MaxUint64, 1, 0}, {1, math.MaxUint64, 0},
 	} {
-		if next, err := LaterIncarnation(c.now, c.step); next != c.want || errors.Is(err, ErrIncarnation) != (c.want == 0) {
+		if next, err := LaterIncarnation(c.now, c.step); next != c.want ||
+			errors.Is(err, ErrIncarnation) != (c.want == 0) {
 			t.Errorf("%d + %d: %d, error %v", c.now, c.step, next, err)
 		}
 	}
@@ -28,7 +30,8 @@ func TestIncarnationsThatCanFollow(t *testing.T) {
 		want               bool
 	}{
 		{0, 1, true}, {9, 3, true}, {9, 9 + maxIncarnationStep, true}, {9, 10 + maxIncarnationStep, false},
-		{maxIncarnation, maxIncarnation + 1, false}, {0, math.MaxUint64, false}, {math.MaxUint64, math.MaxUint64, false},
+		{maxIncarnation, maxIncarnation + 1, false}, {0, math.MaxUint64, false},
+		{math.MaxUint64, math.MaxUint64, false},
 	} {
 		if got := CanFollow(c.known, c.incarnation); got != c.want {
 			t.Errorf("%d after %d: %v", c.incarnation, c.known, got)

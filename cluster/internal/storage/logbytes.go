@@ -43,7 +43,12 @@ type CountedLog struct {
 
 // newCountedLog returns a CountedLog over the log below, whose entries have the given sizes.
 func newCountedLog(below raft.LogStore, sizes EntrySizes) *CountedLog {
-	return &CountedLog{LogStore: below, Limits: LogLimits{snapshotBytes, trailingBytes}, Grown: make(chan struct{}, 1), sizes: sizes}
+	return &CountedLog{
+		LogStore: below,
+		Limits:   LogLimits{snapshotBytes, trailingBytes},
+		Grown:    make(chan struct{}, 1),
+		sizes:    sizes,
+	}
 }
 
 // EntrySize returns the bytes that an entry counts for.

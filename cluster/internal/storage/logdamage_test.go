@@ -70,7 +70,8 @@ func TestTruncatedLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	size, page := int(info.Size()), os.Getpagesize()
-	for _, length := range []int{0, 1, 15, 16, 79, 80, page - 1, page, page + 80, 2 * page, 3 * page, 4 * page, size / 2} {
+	for _, length := range []int{0, 1, 15, 16, 79, 80, page - 1, page, page + 80, 2 * page,
+		3 * page, 4 * page, size / 2} {
 		t.Run(fmt.Sprint(length), func(t *testing.T) {
 			dir := trees.Copy(t, base)
 			storagetest.RewriteLog(t, dir, func(raw []byte) []byte { return raw[:length] })
@@ -201,7 +202,8 @@ func equalEntries(a, b []raft.Log) bool {
 		return false
 	}
 	for i := range a {
-		if a[i].Index != b[i].Index || a[i].Term != b[i].Term || a[i].Type != b[i].Type || !bytes.Equal(a[i].Data, b[i].Data) {
+		if a[i].Index != b[i].Index || a[i].Term != b[i].Term || a[i].Type != b[i].Type ||
+			!bytes.Equal(a[i].Data, b[i].Data) {
 			return false
 		}
 	}

@@ -43,7 +43,8 @@ func (s LogState) check() error {
 			return fmt.Errorf("entry %d: its term is %d, after %d", now.First, now.Term, s.Spans[i-1].Term)
 		}
 		if now.First > last+1 {
-			return fmt.Errorf("entries %d to %d are missing, and the newest snapshot ends at %d", last+1, now.First-1, s.Snapshot.Index)
+			return fmt.Errorf("entries %d to %d are missing, and the newest snapshot ends at %d",
+				last+1, now.First-1, s.Snapshot.Index)
 		}
 		last = max(last, now.Last)
 	}

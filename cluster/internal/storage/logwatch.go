@@ -88,8 +88,8 @@ func (w *DiskWatch) Stalled() error {
 	return nil
 }
 
-// Writing identifies the change of the log's end for which Raft's main loop waits. It returns nil if there is none, or if it takes
-// longer than stallLimit. It does not block.
+// Writing identifies the change of the log's end for which Raft's main loop waits. It returns nil
+// if there is none, or if it takes longer than stallLimit. It does not block.
 func (w *DiskWatch) Writing() *time.Time {
 	if w == nil || w.Stalled() != nil {
 		return nil
@@ -190,8 +190,9 @@ const (
 	loneWrites = 3
 )
 
-// WriteTime returns how long a write of entries takes, 0 before the first one. That is the shorter of the newest two. A single
-// longer one, which may not have ended, counts a third. It does not block.
+// WriteTime returns how long a write of entries takes, 0 before the first one. That is the shorter
+// of the newest two. A single longer one, which may not have ended, counts a third. It does not
+// block.
 func (w *DiskWatch) WriteTime() time.Duration {
 	if w == nil {
 		return 0
@@ -219,7 +220,8 @@ func (w *WatchedLog) removeLanded() error {
 	return err
 }
 
-// DeleteRange implements raft.LogStore. Raft removes the end of the log in its main loop, and compacts it in another goroutine.
+// DeleteRange implements raft.LogStore. Raft removes the end of the log in its main loop, and
+// compacts it in another goroutine.
 func (w *WatchedLog) DeleteRange(first, last uint64) error {
 	if end, err := w.LastIndex(); err == nil && last >= end {
 		defer w.begin()()
@@ -231,7 +233,8 @@ func (w *WatchedLog) DeleteRange(first, last uint64) error {
 type WatchedStable struct {
 	raft.StableStore
 	*DiskWatch
-	// Voted is called after each vote, with the candidate and the time that the write took. It must not block. nil for none.
+	// Voted is called after each vote, with the candidate and the time that the write took. It must
+	// not block. nil for none.
 	Voted func(candidate string, took time.Duration)
 }
 
@@ -259,9 +262,9 @@ const bootstrapTerm = 1
 
 // SetUint64 implements raft.StableStore.
 //
-// While the disk is full it refuses a bootstrap: the first entry would fail, and there is no second attempt. It blocks before any
-// other new term if this replica is the only voter. Otherwise it would be elected, fail as leader because entries do not fit, and
-// be elected again, for ever.
+// While the disk is full it refuses a bootstrap: the first entry would fail, and there is no second
+// attempt. It blocks before any other new term if this replica is the only voter. Otherwise it
+// would be elected, fail as leader because entries do not fit, and be elected again, for ever.
 func (w *WatchedStable) SetUint64(key []byte, n uint64) error {
 	if known, _ := w.StableStore.GetUint64(key); string(key) == termKey && n != known && w.Space.Full() != nil {
 		if n == bootstrapTerm {

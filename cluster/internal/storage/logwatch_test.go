@@ -19,7 +19,11 @@ import (
 func watched(b *brokenLog) (*WatchedLog, *[]string) {
 	b.InmemStore = raft.NewInmemStore()
 	var said []string
-	disk := &DiskWatch{Dir: "/the/data", Limit: WriteLimit, Failed: func(err error) { said = append(said, err.Error()) }}
+	disk := &DiskWatch{
+		Dir:    "/the/data",
+		Limit:  WriteLimit,
+		Failed: func(err error) { said = append(said, err.Error()) },
+	}
 	return &WatchedLog{LogStore: b, DiskWatch: disk}, &said
 }
 
@@ -103,7 +107,12 @@ func TestLogThatKeepsFailingEndsTheReplica(t *testing.T) {
 func TestVotesThatCannotBeWrittenEndTheReplica(t *testing.T) {
 	b, said := &brokenStable{InmemStore: raft.NewInmemStore(), fails: FailureLimit}, 0
 	voted := 0
-	w := &WatchedStable{b, &DiskWatch{Limit: WriteLimit, Failed: func(error) { said++ }}, func(string, time.Duration) { voted++ }}
+	w := &WatchedStable{b, &DiskWatch{
+		Limit: WriteLimit,
+		Failed: func(error) {
+			said++
+		},
+	}, func(string, time.Duration) { voted++ }}
 	for range FailureLimit {
 		if _, err := w.GetUint64([]byte(termKey)); err != nil && err.Error() != "not found" {
 			t.Errorf("the term cannot be read: %v", err)

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// Phase says where a replica is between its first start and its departure. It is durable. Only DataPath.Enter changes it:
+// Phase says where a replica is between its first start and its departure. It is durable. Only
+// DataPath.Enter changes it:
 //
 //	phase     meaning                                                                   may become
 //	New       it belongs to no cluster                                                  Joining, Forming, Admitted
@@ -47,8 +48,8 @@ func (p Phase) String() string {
 	return fmt.Sprintf("Phase(%d)", uint8(p))
 }
 
-// Enter changes the phase, and with it what change changes. Both become durable, or neither does. It returns an error when
-// the phase may not follow the present one. It waits for the disk.
+// Enter changes the phase, and with it what change changes. Both become durable, or neither does.
+// It returns an error when the phase may not follow the present one. It waits for the disk.
 func (d *DataPath) Enter(p Phase, change func(*Identity)) error {
 	return d.update(func(me *Identity) error {
 		if !slices.Contains(next[me.Phase], p) {
@@ -60,7 +61,8 @@ func (d *DataPath) Enter(p Phase, change func(*Identity)) error {
 	})
 }
 
-// The words for phases in IdentityFile are those of release 0.1.0, because that release may have to read the file again.
+// The words for phases in IdentityFile are those of release 0.1.0, because that release may have to
+// read the file again.
 type phaseWords struct {
 	Forming      bool `json:"forming,omitempty"`
 	Bootstrapped bool `json:"bootstrapped"`
@@ -69,7 +71,12 @@ type phaseWords struct {
 }
 
 func (p Phase) words() phaseWords {
-	return phaseWords{Forming: p == Forming, Bootstrapped: p == Member || p == Leaving, Joins: p == Joining || p == Leaving, Reset: p == Leaving}
+	return phaseWords{
+		Forming:      p == Forming,
+		Bootstrapped: p == Member || p == Leaving,
+		Joins:        p == Joining || p == Leaving,
+		Reset:        p == Leaving,
+	}
 }
 
 // phase returns the phase of a replica of that cluster.

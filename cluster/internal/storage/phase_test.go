@@ -9,8 +9,14 @@ import (
 
 // The table is the one in the comment of Phase.
 func TestPhases(t *testing.T) {
-	may := map[Phase]string{New: "joining forming admitted", Joining: "joining forming admitted", Forming: "joining forming admitted member leaving",
-		Admitted: "admitted member leaving", Member: "member leaving", Leaving: "leaving joining"}
+	may := map[Phase]string{
+		New:      "joining forming admitted",
+		Joining:  "joining forming admitted",
+		Forming:  "joining forming admitted member leaving",
+		Admitted: "admitted member leaving",
+		Member:   "member leaving",
+		Leaving:  "leaving joining",
+	}
 	for from := New; from <= Leaving; from++ {
 		for to := New; to <= Leaving; to++ {
 			d, err := OpenDataPath(t.TempDir(), "r", false)
@@ -20,7 +26,8 @@ func TestPhases(t *testing.T) {
 			d.current.Phase = from
 			err = d.Enter(to, func(me *Identity) { me.Cluster = "c" })
 			allowed := slices.Contains(strings.Fields(may[from]), to.String())
-			if (err == nil) != allowed || (d.Identity().Cluster == "c") != allowed || (d.Identity().Phase == to) != (allowed || from == to) {
+			if (err == nil) != allowed || (d.Identity().Cluster == "c") != allowed ||
+				(d.Identity().Phase == to) != (allowed || from == to) {
 				t.Errorf("from %s to %s: %v, then %+v", from, to, err, d.Identity())
 			}
 			d.Close()
@@ -41,7 +48,8 @@ func TestPhasesInAFile(t *testing.T) {
 		`"cluster_id":"c","bootstrapped":true,"joins":true,"reset":true`:    Leaving,
 	} {
 		var is, again Identity
-		if err := json.Unmarshal([]byte(`{"format":1,"id":"i","name":"n",`+file+`}`), &is); err != nil || is.Phase != want || is.ID != "i" {
+		if err := json.Unmarshal([]byte(`{"format":1,"id":"i","name":"n",`+file+`}`), &is); err != nil ||
+			is.Phase != want || is.ID != "i" {
 			t.Errorf("%s is %+v, %v, want %s", file, is, err, want)
 		}
 		raw, err := json.Marshal(is)

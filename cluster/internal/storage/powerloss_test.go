@@ -139,7 +139,14 @@ func TestPowerLossWhileADataPathIsMadeBlank(t *testing.T) {
 		t.Fatal(err)
 	}
 	left := p.left(p.names)
-	want := Identity{Format: identityFormat, ID: d.ID, Name: old.Name, Phase: Joining, Given: old.Given, Peers: old.Peers}
+	want := Identity{
+		Format: identityFormat,
+		ID:     d.ID,
+		Name:   old.Name,
+		Phase:  Joining,
+		Given:  old.Given,
+		Peers:  old.Peers,
+	}
 	if is := identityIn(t, left); is.ID == old.ID || !reflect.DeepEqual(is, want) {
 		t.Errorf("it is %+v, want %+v", is, want)
 	}

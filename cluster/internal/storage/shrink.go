@@ -54,7 +54,11 @@ func copyLog(from, to string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, old.Close()) }()
-	smaller, err := bbolt.Open(to, 0o600, &bbolt.Options{NoSync: true, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType})
+	smaller, err := bbolt.Open(to, 0o600, &bbolt.Options{
+		NoSync:         true,
+		NoFreelistSync: true,
+		FreelistType:   bbolt.FreelistMapType,
+	})
 	if err != nil {
 		return err
 	}

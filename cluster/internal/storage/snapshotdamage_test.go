@@ -54,11 +54,15 @@ func TestDamagedSnapshot(t *testing.T) {
 	for name, damage := range map[string]func(dir string){
 		"state cut short": func(dir string) { alter(t, dir, "state.bin", half) },
 		"state empty":     func(dir string) { alter(t, dir, "state.bin", nothing) },
-		"state too long":  func(dir string) { alter(t, dir, "state.bin", func(raw []byte) []byte { return append(raw, 0) }) },
-		"state missing":   func(dir string) { _ = os.Remove(filepath.Join(onlySnapshot(t, dir), "state.bin")) },
-		"meta cut short":  func(dir string) { alter(t, dir, "meta.json", half) },
-		"meta empty":      func(dir string) { alter(t, dir, "meta.json", nothing) },
-		"meta garbage":    func(dir string) { alter(t, dir, "meta.json", func([]byte) []byte { return []byte("\x00{}[") }) },
+		"state too long": func(dir string) {
+			alter(t, dir, "state.bin", func(raw []byte) []byte { return append(raw, 0) })
+		},
+		"state missing":  func(dir string) { _ = os.Remove(filepath.Join(onlySnapshot(t, dir), "state.bin")) },
+		"meta cut short": func(dir string) { alter(t, dir, "meta.json", half) },
+		"meta empty":     func(dir string) { alter(t, dir, "meta.json", nothing) },
+		"meta garbage": func(dir string) {
+			alter(t, dir, "meta.json", func([]byte) []byte { return []byte("\x00{}[") })
+		},
 		"meta of a version nobody knows": func(dir string) {
 			alter(t, dir, "meta.json", func(raw []byte) []byte {
 				return bytes.Replace(raw, []byte(`"Version":1`), []byte(`"Version":7`), 1)

@@ -72,7 +72,13 @@ func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 // Create implements raft.SnapshotStore. It refuses a snapshot that is older than the newest one, because it would take
 // the registry back behind the beginning of the log. Such a snapshot was delayed. The leader finds the last entry of
 // the newest snapshot here, and goes on from there.
-func (s *SnapshotStore) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (s *SnapshotStore) Create(
+	version raft.SnapshotVersion,
+	index, term uint64,
+	c raft.Configuration,
+	at uint64,
+	t raft.Transport,
+) (raft.SnapshotSink, error) {
 	if newest := s.Newest(); index < newest.Index {
 		return nil, fmt.Errorf("the snapshot ends at entry %d, a newer one at %d", index, newest.Index)
 	}
@@ -131,7 +137,8 @@ func (s *snapshotSink) finish() error {
 	return nil
 }
 
-// removeRemains deletes the folders that are left of older snapshots. Those that cannot be deleted yet stay until the next time.
+// removeRemains deletes the folders that are left of older snapshots. Those that cannot be deleted
+// yet stay until the next time.
 func (s *SnapshotStore) removeRemains() {
 	folders, _ := filepath.Glob(filepath.Join(s.dir, "*"))
 	for _, path := range folders {

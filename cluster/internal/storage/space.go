@@ -49,8 +49,8 @@ type Space struct {
 	closed bool          // await returns at once
 }
 
-// WarnOfWrite logs that a write to the data path has failed. It does not while the disk is full, because such writes are repeated every
-// few seconds, and another line says that the disk is full.
+// WarnOfWrite logs that a write to the data path has failed. It does not while the disk is full,
+// because such writes are repeated every few seconds, and another line says that the disk is full.
 func (s *Space) WarnOfWrite(log *slog.Logger, what string, err error) {
 	if s.Full() == nil || !IsDiskFull(err) {
 		log.Warn(what, "error", err)

@@ -74,7 +74,8 @@ func TestDataPathThatIsNoFolder(t *testing.T) {
 			if err == nil {
 				t.Fatal("it was taken")
 			}
-			if text := err.Error(); !strings.Contains(text, path) || !strings.Contains(text, "cannot be made") || !strings.Contains(text, "choose another -data-path") {
+			if text := err.Error(); !strings.Contains(text, path) || !strings.Contains(text, "cannot be made") ||
+				!strings.Contains(text, "choose another -data-path") {
 				t.Error(text)
 			}
 			if changed := trees.Difference(before, trees.Read(t, file)); changed != "" {

@@ -21,8 +21,8 @@ type Start struct {
 	Nonce  uint32 `json:"nonce"` // random
 }
 
-// Starts holds the newest Start of a replica, and those that it descends from. A copy of a data path goes on counting, but
-// it does not descend from later starts of the original.
+// Starts holds the newest Start of a replica, and those that it descends from. A copy of a data
+// path goes on counting, but it does not descend from later starts of the original.
 type Starts struct {
 	Count  uint64   `json:"start"`  // number of the newest one
 	Nonces []uint32 `json:"nonces"` // of the newest starts, at most MaxStarts; the last one is that of the newest
@@ -58,8 +58,9 @@ func (s Starts) Next() Starts {
 	return Starts{s.Count + 1, all[max(0, len(all)-MaxStarts):]}
 }
 
-// startsContent is the content of StartsFile. It is not part of IdentityFile, because release 0.1.0 drops unknown fields
-// when it writes that file. After a downgrade and an upgrade the count would begin again.
+// startsContent is the content of StartsFile. It is not part of IdentityFile, because release 0.1.0
+// drops unknown fields when it writes that file. After a downgrade and an upgrade the count would
+// begin again.
 type startsContent struct {
 	Format int    `json:"format"`
 	ID     string `json:"id"`

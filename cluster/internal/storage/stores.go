@@ -29,8 +29,9 @@ type Stores struct {
 	restart *restartCheck
 }
 
-// OpenStores verifies the log and the newest snapshot of a data path, and opens them. It reads all of both, so it may take
-// seconds. Before both are found sound it changes nothing. The caller must call Close. Errors about the content wrap ErrData and end with advice.
+// OpenStores verifies the log and the newest snapshot of a data path, and opens them. It reads all
+// of both, so it may take seconds. Before both are found sound it changes nothing. The caller must
+// call Close. Errors about the content wrap ErrData and end with advice.
 func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 	contents, err := d.Verify()
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// A replica that has no entry and has never voted may form a cluster, whatever term a crash has left. Else it has to remember its
-// term.
+// A replica that has no entry and has never voted may form a cluster, whatever term a crash has
+// left. Else it has to remember its term.
 func TestWhatIsLeftOfABootstrap(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(t *testing.T, s *Stores) error
@@ -21,12 +21,23 @@ func TestWhatIsLeftOfABootstrap(t *testing.T) {
 		"a term": {func(_ *testing.T, s *Stores) error {
 			return errors.Join(s.Stable.SetUint64([]byte(termKey), 1), s.Stable.Prepare())
 		}, 0},
-		"the term of an older program": {func(_ *testing.T, s *Stores) error { return s.Bolt.SetUint64([]byte(termKey), 1) }, 0},
-		"a ceiling":                    {func(_ *testing.T, s *Stores) error { return s.Bolt.SetUint64([]byte(termKey), termsAhead) }, 0},
-		"a vote":                       {func(t *testing.T, s *Stores) error { vote(t, s.Stable, 1, "r1"); return nil }, 1},
-		"the vote of an older program": {func(t *testing.T, s *Stores) error { olderVote(t, s, 1, "r1"); return nil }, 1},
+		"the term of an older program": {func(_ *testing.T, s *Stores) error {
+			return s.Bolt.SetUint64([]byte(termKey), 1)
+		}, 0},
+		"a ceiling": {func(_ *testing.T, s *Stores) error {
+			return s.Bolt.SetUint64([]byte(termKey), termsAhead)
+		}, 0},
+		"a vote": {func(t *testing.T, s *Stores) error {
+			vote(t, s.Stable, 1, "r1")
+			return nil
+		}, 1},
+		"the vote of an older program": {func(t *testing.T, s *Stores) error {
+			olderVote(t, s, 1, "r1")
+			return nil
+		}, 1},
 		"an entry": {func(_ *testing.T, s *Stores) error {
-			return errors.Join(s.Stable.SetUint64([]byte(termKey), 1), s.Log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
+			return errors.Join(s.Stable.SetUint64([]byte(termKey), 1),
+				s.Log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
 		}, 1},
 		"a snapshot": {func(_ *testing.T, s *Stores) error {
 			return errors.Join(s.Stable.SetUint64([]byte(termKey), 1), writeSnapshot(s.Snapshots, 1))

@@ -57,8 +57,10 @@ func (w *TruncationWatch) retry(write func() error) error {
 // check returns the error of a write, and ends the replica if the end of the log was removed before.
 func (w *TruncationWatch) check(err error) error {
 	if err != nil && w.truncated.Load() {
-		w.Failed(fmt.Errorf("data path %s: log store: cannot replace entries that were overruled (%w); this replica ends, because "+
-			"only a start reads what its log has now: %s", w.Dir, err, makeRoom))
+		w.Failed(
+			fmt.Errorf(
+				"data path %s: log store: cannot replace entries that were overruled (%w); this replica ends, because "+
+					"only a start reads what its log has now: %s", w.Dir, err, makeRoom))
 	}
 	return err
 }

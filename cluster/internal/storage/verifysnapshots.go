@@ -68,8 +68,8 @@ func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
 	return newest, nil
 }
 
-// CheckSnapshot reads a snapshot to its end, and returns an error unless the registry can be restored from it. end is the
-// index of the last entry that it covers.
+// CheckSnapshot reads a snapshot to its end, and returns an error unless the registry can be
+// restored from it. end is the index of the last entry that it covers.
 func CheckSnapshot(from io.Reader, end uint64) error {
 	registry := fsm.New()
 	if err := registry.Restore(from); err != nil {
@@ -119,8 +119,9 @@ func (n snapshotName) compare(o snapshotName) int {
 	return cmp.Or(cmp.Compare(n.term, o.term), cmp.Compare(n.index, o.index), cmp.Compare(n.made, o.made))
 }
 
-// hiddenSnapshot returns a folder that is newer than all known snapshots, "" for none. The library passes over it, because
-// its meta.json cannot be read. Older such folders are the remains of removed snapshots.
+// hiddenSnapshot returns a folder that is newer than all known snapshots, "" for none. The library
+// passes over it, because its meta.json cannot be read. Older such folders are the remains of
+// removed snapshots.
 func hiddenSnapshot(folders, known []string) string {
 	newest, all := snapshotName{}, make(map[string]bool)
 	for _, k := range known {

@@ -17,17 +17,19 @@ import (
 // termsAhead is how far the ceiling is above the term when it is set.
 const termsAhead = 1024
 
-// VoteStore keeps the current term and the last vote in VotesFile. A vote costs one write and one sync, because each of them
-// delays an election.
+// VoteStore keeps the current term and the last vote in VotesFile. A vote costs one write and one
+// sync, because each of them delays an election.
 //
-// hashicorp/raft writes the term, the term of the vote and the candidate one after another. VoteStore keeps the first two
-// in memory and writes all three with the candidate. So no crash combines the new term with the old candidate (issue 661 of
-// the library, see TestPlainVoteGoesToAStaleCandidate in package librarybugs). A term
-// without a vote is written only by SaveTerm. DESIGN.md explains why that is safe.
+// hashicorp/raft writes the term, the term of the vote and the candidate one after another.
+// VoteStore keeps the first two in memory and writes all three with the candidate. So no crash
+// combines the new term with the old candidate (issue 661 of the library, see
+// TestPlainVoteGoesToAStaleCandidate in package librarybugs). A term without a vote is written only
+// by SaveTerm. DESIGN.md explains why that is safe.
 //
-// LogFile has a term too, the ceiling. It is greater than each term in VotesFile. If that file is missing, damaged or older
-// than LogFile, the ceiling becomes the current term: this replica has voted in no term from there on. So an older program,
-// which knows only LogFile, may also run on this data path at any time. A stop replaces the ceiling by the term, see Retire.
+// LogFile has a term too, the ceiling. It is greater than each term in VotesFile. If that file is
+// missing, damaged or older than LogFile, the ceiling becomes the current term: this replica has
+// voted in no term from there on. So an older program, which knows only LogFile, may also run on
+// this data path at any time. A stop replaces the ceiling by the term, see Retire.
 type VoteStore struct {
 	data  *DataPath
 	below raft.StableStore     // LogFile, with the ceiling and with the votes of older programs
@@ -54,11 +56,12 @@ var (
 // termKey is the key of the current term. The name is hashicorp/raft's (raft.go).
 const termKey = "CurrentTerm"
 
-// voteKey is where programs that write votes to LogFile keep theirs: the term as 8 bytes, big endian, then the candidate.
+// voteKey is where programs that write votes to LogFile keep theirs: the term as 8 bytes, big
+// endian, then the candidate.
 var voteKey = []byte("LastVote")
 
-// openVotes reads the term and the last vote of a data path, and writes nothing. below is its LogFile, and log what was found
-// there.
+// openVotes reads the term and the last vote of a data path, and writes nothing. below is its
+// LogFile, and log what was found there.
 func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, error) {
 	v := &VoteStore{data: d, below: below, sync: platform.SyncData, settled: make(chan struct{})}
 	older, err := readOlderBallot(below)
@@ -111,7 +114,8 @@ func readOlderBallot(below raft.StableStore) (b ballot, err error) {
 	return b, nil
 }
 
-// isNotFound reports whether a store has nothing under a key. The library too compares the text, which both of its stores use.
+// isNotFound reports whether a store has nothing under a key. The library too compares the text,
+// which both of its stores use.
 func isNotFound(err error) bool {
 	return err != nil && err.Error() == raftboltdb.ErrKeyNotFound.Error()
 }
@@ -183,7 +187,8 @@ func (v *VoteStore) Set(key, value []byte) error {
 	return err
 }
 
-// Prepare makes VotesFile if it is missing, damaged or older than LogFile, so that the first vote need not. It must run before Raft.
+// Prepare makes VotesFile if it is missing, damaged or older than LogFile, so that the first vote
+// need not. It must run before Raft.
 func (v *VoteStore) Prepare() error {
 	if v.sequence > 0 {
 		return nil
@@ -220,8 +225,9 @@ func (v *VoteStore) SaveTerm(term uint64) error {
 // errNoVote means that a candidate could not write its own vote.
 var errNoVote = errors.New("not sent: this replica could not store its own vote")
 
-// AwaitVote blocks until this replica has voted in a term, or in a later one, and the vote is on disk. A candidate asks for the
-// votes of others only then. It returns an error if the vote could not be written, or if ended is closed before.
+// AwaitVote blocks until this replica has voted in a term, or in a later one, and the vote is on
+// disk. A candidate asks for the votes of others only then. It returns an error if the vote could
+// not be written, or if ended is closed before.
 func (v *VoteStore) AwaitVote(term uint64, ended <-chan struct{}) error {
 	if v == nil {
 		return nil
@@ -300,8 +306,8 @@ func (v *VoteStore) save(b ballot) error {
 	return nil
 }
 
-// Retire writes the vote and the term to LogFile in place of the ceiling. So an older program goes on in the same term, and causes
-// no election. Raft must not use v afterwards.
+// Retire writes the vote and the term to LogFile in place of the ceiling. So an older program goes
+// on in the same term, and causes no election. Raft must not use v afterwards.
 func (v *VoteStore) Retire() error {
 	v.writing.Lock()
 	defer v.writing.Unlock()
@@ -311,7 +317,8 @@ func (v *VoteStore) Retire() error {
 		return nil
 	}
 	if v.now.votedIn > 0 { // before the term, from which on the vote counts
-		if err := v.below.Set(voteKey, append(binary.BigEndian.AppendUint64(nil, v.now.votedIn), v.now.candidate...)); err != nil {
+		if err := v.below.Set(voteKey,
+			append(binary.BigEndian.AppendUint64(nil, v.now.votedIn), v.now.candidate...)); err != nil {
 			return fmt.Errorf("write the last vote: %w", err)
 		}
 	}

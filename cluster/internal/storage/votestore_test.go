@@ -15,7 +15,8 @@ import (
 // vote writes as the library's setCurrentTerm and persistVote do.
 func vote(t testing.TB, s raft.StableStore, term uint64, candidate string) {
 	t.Helper()
-	if err := errors.Join(s.SetUint64([]byte(termKey), term), s.SetUint64(voteTermKey, term), s.Set(voteCandidateKey, []byte(candidate))); err != nil {
+	if err := errors.Join(s.SetUint64([]byte(termKey), term), s.SetUint64(voteTermKey, term),
+		s.Set(voteCandidateKey, []byte(candidate))); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -90,10 +91,18 @@ func TestTermOfTheLog(t *testing.T) {
 		write func(s *Stores) error
 		want  ballot
 	}{
-		"nothing":                      {func(*Stores) error { return nil }, ballot{term: 2, votedIn: 2, candidate: "r1"}},
-		"an entry":                     {func(s *Stores) error { return s.Log.StoreLog(&raft.Log{Index: 1, Term: 7, Type: raft.LogNoop}) }, ballot{term: 7, votedIn: 2, candidate: "r1"}},
-		"a snapshot":                   {func(s *Stores) error { return writeSnapshot(s.Snapshots, 8) }, ballot{term: 8, votedIn: 2, candidate: "r1"}},
-		"a snapshot above the ceiling": {func(s *Stores) error { return writeSnapshot(s.Snapshots, 6000) }, ballot{term: 6000, votedIn: 2, candidate: "r1"}},
+		"nothing": {func(*Stores) error {
+			return nil
+		}, ballot{term: 2, votedIn: 2, candidate: "r1"}},
+		"an entry": {func(s *Stores) error {
+			return s.Log.StoreLog(&raft.Log{Index: 1, Term: 7, Type: raft.LogNoop})
+		}, ballot{term: 7, votedIn: 2, candidate: "r1"}},
+		"a snapshot": {func(s *Stores) error {
+			return writeSnapshot(s.Snapshots, 8)
+		}, ballot{term: 8, votedIn: 2, candidate: "r1"}},
+		"a snapshot above the ceiling": {func(s *Stores) error {
+			return writeSnapshot(s.Snapshots, 6000)
+		}, ballot{term: 6000, votedIn: 2, candidate: "r1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -112,13 +121,15 @@ func TestTermOfTheLog(t *testing.T) {
 	}
 }
 
-// keepsPromise reports whether a replica that remembers b cannot vote for another candidate than it did in the vote given.
+// keepsPromise reports whether a replica that remembers b cannot vote for another candidate than it
+// did in the vote given.
 func (b ballot) keepsPromise(given ballot) bool {
-	return b.term > given.votedIn || b.term == given.votedIn && b.votedIn == given.votedIn && b.candidate == given.candidate
+	return b.term > given.votedIn ||
+		b.term == given.votedIn && b.votedIn == given.votedIn && b.candidate == given.candidate
 }
 
-// A crash at any byte of a write, or the loss of the whole file, makes no replica vote twice in a term. Neither does an older
-// program that runs in between.
+// A crash at any byte of a write, or the loss of the whole file, makes no replica vote twice in a
+// term. Neither does an older program that runs in between.
 func TestNoCrashForgetsAVote(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 7))
 	dir := t.TempDir()
@@ -149,8 +160,8 @@ func TestNoCrashForgetsAVote(t *testing.T) {
 	}
 }
 
-// crash may take away what the last round has written: a part of a record that was not synced, in which case no vote was
-// given, or the whole file.
+// crash may take away what the last round has written: a part of a record that was not synced, in
+// which case no vote was given, or the whole file.
 func crash(t *testing.T, dir string, rng *rand.Rand, was []byte, older bool, given *ballot) {
 	path := dir + "/" + VotesFile
 	is, err := os.ReadFile(path)
@@ -189,7 +200,8 @@ func TestOlderProgramCannotVoteTwice(t *testing.T) {
 	}
 }
 
-// After a stop an older program finds the term and the last vote. So it causes no election, and can form a cluster if there was none.
+// After a stop an older program finds the term and the last vote. So it causes no election, and can
+// form a cluster if there was none.
 func TestOlderProgramGoesOnAfterAStop(t *testing.T) {
 	dir := t.TempDir()
 	stopped := func(use func(s *Stores)) (older ballot) {
@@ -249,8 +261,8 @@ func TestVoteOfAnOlderProgram(t *testing.T) {
 	}
 }
 
-// An older program that leaves a cluster deletes LogFile, and not VotesFile. The next cluster may be in any term, such as that of the
-// old ceiling.
+// An older program that leaves a cluster deletes LogFile, and not VotesFile. The next cluster may
+// be in any term, such as that of the old ceiling.
 func TestVotesOfAClusterThatWasLeft(t *testing.T) {
 	dir := t.TempDir()
 	var ceiling uint64

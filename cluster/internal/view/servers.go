@@ -29,7 +29,8 @@ func roleOf(server raft.Server, in bool, leader string, reader bool) string {
 	return "joining"
 }
 
-// IsReader reports whether a replica was started not to vote. The book knows it when gossip does not reach that replica.
+// IsReader reports whether a replica was started not to vote. The book knows it when gossip does
+// not reach that replica.
 func (v *View) IsReader(id string) bool {
 	if id == v.Data.ID {
 		return v.Reader

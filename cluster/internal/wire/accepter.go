@@ -23,7 +23,8 @@ func (p *Port) acceptGreeting(c *trackedConn) (greeting, error) {
 	if (g.kind == KindRaft || g.kind == KindJournal || claimsNew) && !p.waitBegun() {
 		return g, net.ErrClosed
 	}
-	if err := p.answer(c, g); err != nil { // returned as it is, because the dialer may hang up first, and one refusal has one text
+	// returned as it is, because the dialer may hang up first, and one refusal has one text
+	if err := p.answer(c, g); err != nil {
 		return g, err
 	}
 	return g, c.SetDeadline(time.Time{})
@@ -52,7 +53,8 @@ func (p *Port) answer(c *trackedConn, g greeting) error {
 	mine := p.self.Hello()
 	mine.Challenge = newChallenge()
 	toSign := g.claim(p.self.Self().ID, mine.Challenge)
-	if err := sendAnswer(c, greetingAnswer{Hello: &mine, Signature: p.sign(toSign, byAccepter)}); err != nil || g.kind == kindProbe {
+	if err := sendAnswer(c, greetingAnswer{Hello: &mine, Signature: p.sign(toSign, byAccepter)}); err != nil ||
+		g.kind == kindProbe {
 		return err
 	}
 	var theirs greetingAnswer
@@ -77,8 +79,9 @@ func (p *Port) answer(c *trackedConn, g greeting) error {
 	return sendAnswer(c, greetingAnswer{})
 }
 
-// admit returns an error unless the accepter is the replica and of the cluster that the dialer wants to reach. If Raft of a cluster
-// calls this replica, which is of none, admit makes it part of that cluster first, see Local.Invited.
+// admit returns an error unless the accepter is the replica and of the cluster that the dialer
+// wants to reach. If Raft of a cluster calls this replica, which is of none, admit makes it part of
+// that cluster first, see Local.Invited.
 func (p *Port) admit(g greeting) error {
 	me, from := p.self.Self(), g.from
 	switch {
@@ -102,8 +105,9 @@ func (p *Port) admit(g greeting) error {
 	return nil
 }
 
-// noteSeeker remembers a replica of a cluster that has sought another one here over TLS, if this replica is of none. This one may
-// have lost its data, and then it can ask there for the keys without which gossip does not work.
+// noteSeeker remembers a replica of a cluster that has sought another one here over TLS, if this
+// replica is of none. This one may have lost its data, and then it can ask there for the keys
+// without which gossip does not work.
 func (p *Port) noteSeeker(c *trackedConn, g greeting) {
 	if p.self.Self().Cluster != "" || g.from.Cluster == "" || g.hello.Address == "" || !isEncrypted(c) {
 		return

@@ -41,7 +41,8 @@ func TestRefusedDataPath(t *testing.T) {
 		if dials {
 			from, to, id = copied, member, "member"
 		}
-		if _, err := from.Dial(t.Context(), KindRaft, id, to.Listener.Addr().String()); !errors.As(err, new(*errHistory)) {
+		if _, err := from.Dial(t.Context(), KindRaft, id, to.Listener.Addr().String()); !errors.As(err,
+			new(*errHistory)) {
 			t.Errorf("the copy dials: %v: %v", dials, err)
 		}
 		select {
@@ -110,8 +111,8 @@ func TestDropUnproved(t *testing.T) {
 	}
 }
 
-// Members may call a replica before its Raft runs. Raft waits, and so does a replica of no cluster, because Raft knows whether it is a
-// server.
+// Members may call a replica before its Raft runs. Raft waits, and so does a replica of no cluster,
+// because Raft knows whether it is a server.
 func TestConnectionsBeforeRaftRuns(t *testing.T) {
 	k := keys.Keys{Cluster: "c", Members: keys.Ring{}.With(keys.New()), Required: true}
 	for name, c := range map[string]struct {
@@ -170,13 +171,15 @@ func TestSeekersAreRemembered(t *testing.T) {
 	}
 }
 
-// Two replicas that have started again dial each other at the same time. Neither waits for the judgement of the other one.
+// Two replicas that have started again dial each other at the same time. Neither waits for the
+// judgement of the other one.
 func TestReplicasGreetEachOther(t *testing.T) {
 	k := keys.Keys{Cluster: "c", Members: keys.Ring{}.With(keys.New()), Required: true}
 	a, b := withKeys(t, "a", k), withKeys(t, "b", k)
 	starts := storage.Starts{}.Next()
 	for _, p := range []*Port{a, b} {
-		p.self = started{identity0{p.self.Self().ID, "c"}, starts.Next(), p.Listener.Addr().String(), make(chan string, 1)}
+		p.self = started{identity0{p.self.Self().ID, "c"}, starts.Next(), p.Listener.Addr().String(),
+			make(chan string, 1)}
 	}
 	connected := make(chan error)
 	for _, pair := range [][2]*Port{{a, b}, {b, a}} {

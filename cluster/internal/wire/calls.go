@@ -46,14 +46,22 @@ type Server struct {
 func NewServer(p *Port, h http.Handler, log *slog.Logger) *Server {
 	return &Server{
 		sublistener: p.listen(KindCall, p.Listener.Addr()),
-		HTTP: &http.Server{Handler: h, ConnContext: p.withCaller, ReadHeaderTimeout: p.Book.Wait(greetingTimeout), IdleTimeout: time.Minute,
-			MaxHeaderBytes: 16 << 10, ReadTimeout: serverTimeout, WriteTimeout: serverTimeout,
-			ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)},
+		HTTP: &http.Server{
+			Handler:           h,
+			ConnContext:       p.withCaller,
+			ReadHeaderTimeout: p.Book.Wait(greetingTimeout),
+			IdleTimeout:       time.Minute,
+			MaxHeaderBytes:    16 << 10,
+			ReadTimeout:       serverTimeout,
+			WriteTimeout:      serverTimeout,
+			ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		},
 	}
 }
 
-// Client calls other replicas by HTTP over the cluster port. It records in the peers.Book which of them answer. Its methods take
-// the id of a replica, and block for CallTimeout at most, apart from Post.
+// Client calls other replicas by HTTP over the cluster port. It records in the peers.Book which of
+// them answer. Its methods take the id of a replica, and block for CallTimeout at most, apart from
+// Post.
 type Client struct {
 	port      *Port
 	HTTP      *http.Client // has requestLimit
@@ -80,8 +88,8 @@ func NewClient(p *Port) Client {
 	}
 }
 
-// Stats returns the peers.Stats of a replica. Its field About has those of the replicas with the ids in about, if the replica has
-// heard them lately.
+// Stats returns the peers.Stats of a replica. Its field About has those of the replicas with the
+// ids in about, if the replica has heard them lately.
 func (c Client) Stats(ctx context.Context, id string, about ...string) (peers.Stats, error) {
 	var s peers.Stats
 	path := StatsPath
@@ -98,8 +106,8 @@ func (c Client) Stats(ctx context.Context, id string, about ...string) (peers.St
 	return s, nil
 }
 
-// GetEach asks the replicas with the given ids for the JSON at a path. The result lacks those that fail, such as a replica of
-// a release that does not know the path.
+// GetEach asks the replicas with the given ids for the JSON at a path. The result lacks those that
+// fail, such as a replica of a release that does not know the path.
 func GetEach[T any](ctx context.Context, c Client, ids []string, path string) map[string]T {
 	return await.AnswersOf(ids, func(id string) (a T, err error) {
 		body, err := c.Get(ctx, id, path)
@@ -159,8 +167,9 @@ func (a answer) refusal(id string) error {
 	return fmt.Errorf("ask replica %.8s…: %s", id, a.Status)
 }
 
-// call requests a path of a replica, and records in the book whether it answers. It blocks for CallTimeout at most. The request
-// goes on after that, because without it the connection would close, and the next call would need four round trips again.
+// call requests a path of a replica, and records in the book whether it answers. It blocks for
+// CallTimeout at most. The request goes on after that, because without it the connection would
+// close, and the next call would need four round trips again.
 func (c Client) call(ctx context.Context, id, path string) (a answer, err error) {
 	begun := time.Now()
 	done := make(chan struct{})
@@ -204,7 +213,8 @@ func (c Client) request(id, path string) (answer, error) {
 	return answer{resp, body}, err
 }
 
-// timed returns a context that makes an HTTP call to a replica record its round trip. The time to connect does not count.
+// timed returns a context that makes an HTTP call to a replica record its round trip. The time to
+// connect does not count.
 func timed(ctx context.Context, b *peers.Book, id string) context.Context {
 	begun := time.Now()
 	var connected atomic.Int64 // since begun; the hooks run in several goroutines
@@ -226,8 +236,8 @@ const (
 	MaxAge = time.Hour
 )
 
-// FreshIndex asks a leader for the index that a read of level leader must have applied. age is how long ago the leader was
-// last confirmed. answered reports whether the replica answered at all.
+// FreshIndex asks a leader for the index that a read of level leader must have applied. age is how
+// long ago the leader was last confirmed. answered reports whether the replica answered at all.
 func (c Client) FreshIndex(ctx context.Context, id string) (index uint64, age time.Duration, answered bool, err error) {
 	a, err := c.call(ctx, id, ReadIndexPath+"?level="+consistency.Leader.String())
 	if err != nil {

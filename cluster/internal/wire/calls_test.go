@@ -22,10 +22,15 @@ type answers struct {
 
 func (a *answers) RoundTrip(req *http.Request) (*http.Response, error) {
 	a.open.Add(1)
-	return &http.Response{StatusCode: a.status, Body: &countedCloser{strings.NewReader("7"), &a.open}, Request: req}, nil
+	return &http.Response{
+		StatusCode: a.status,
+		Body:       &countedCloser{strings.NewReader("7"), &a.open},
+		Request:    req,
+	}, nil
 }
 
-// Each call closes the body of its answer. Otherwise an answer that is not read to its end would keep its connection open.
+// Each call closes the body of its answer. Otherwise an answer that is not read to its end would
+// keep its connection open.
 func TestCallsCloseTheAnswer(t *testing.T) {
 	for name, call := range map[string]func(context.Context, Client) error{
 		"Get":        func(ctx context.Context, c Client) error { _, err := c.Get(ctx, "a", "/"); return err },
@@ -62,11 +67,13 @@ func TestLateAnswerCounts(t *testing.T) {
 		p.Book.AddAddress("a", "h:1")
 		c := Client{port: p, HTTP: &http.Client{Transport: late{2 * time.Second}}}
 		began := time.Now()
-		if _, err := c.Get(t.Context(), "a", "/"); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != CallTimeout {
+		if _, err := c.Get(t.Context(), "a", "/"); !errors.Is(err, context.DeadlineExceeded) ||
+			time.Since(began) != CallTimeout {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}
 		fails := func() bool {
-			return peers.NewLookout(peers.Sources{Book: p.Book, Members: gossip.NewMembers()}).LivenessOf("a").State != peers.Alive
+			return peers.NewLookout(peers.Sources{Book: p.Book, Members: gossip.NewMembers()}).LivenessOf(
+				"a").State != peers.Alive
 		}
 		if !fails() {
 			t.Error("a replica that does not answer in time counts as heard")

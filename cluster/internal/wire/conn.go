@@ -12,7 +12,8 @@ import (
 // trackedConn is a connection of a Port. The lock of the port guards the fields that setPeer sets.
 type trackedConn struct {
 	net.Conn
-	socket net.Conn // below TLS; the only one that Close closes, because tls.Conn.Close may wait 5 s for a paused replica
+	// below TLS; the only one that Close closes, because tls.Conn.Close may wait 5 s for a paused replica
+	socket net.Conn
 	port   *Port
 	id     string        // of the other side, "" until it is known
 	start  storage.Start // of the other side
@@ -33,13 +34,17 @@ func (p *Port) track(raw net.Conn) (*trackedConn, bool) {
 // keepAlive makes TCP notice a dead peer within 11 s, because a follower that reads a snapshot has no deadline.
 func keepAlive(c net.Conn) {
 	if tcp, ok := c.(*net.TCPConn); ok {
-		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second,
-			Interval: 2 * time.Second, Count: 3})
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{
+			Enable:   true,
+			Idle:     5 * time.Second,
+			Interval: 2 * time.Second,
+			Count:    3,
+		})
 	}
 }
 
-// setPeer records the replica and its start at the other end of the connection, and whether it has proved that it is part of
-// the cluster.
+// setPeer records the replica and its start at the other end of the connection, and whether it has
+// proved that it is part of the cluster.
 func (c *trackedConn) setPeer(id string, of storage.Start, proved bool) {
 	c.port.mu.Lock()
 	defer c.port.mu.Unlock()

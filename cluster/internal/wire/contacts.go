@@ -51,8 +51,9 @@ func (c *Contacts) In(term uint64, ids []string) []time.Time {
 	return times
 }
 
-// MajorityContact returns the newest time at which a majority of the voters was in contact, the zero time for none. others
-// holds the contacts with the other voters. If voter, this replica votes too, and is in contact now.
+// MajorityContact returns the newest time at which a majority of the voters was in contact, the
+// zero time for none. others holds the contacts with the other voters. If voter, this replica votes
+// too, and is in contact now.
 func MajorityContact(now time.Time, voter bool, others []time.Time) time.Time {
 	all := slices.Clone(others)
 	if voter {

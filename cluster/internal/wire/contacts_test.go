@@ -20,13 +20,16 @@ func TestWhichAnswersAreContacts(t *testing.T) {
 	const term = 7
 	type call func(w *Transport, to raft.ServerAddress) error
 	appendTo := func(w *Transport, to raft.ServerAddress) error {
-		return w.AppendOnce("a", to, &raft.AppendEntriesRequest{RPCHeader: headerOf("me"), Term: term}, new(raft.AppendEntriesResponse))
+		return w.AppendOnce("a", to, &raft.AppendEntriesRequest{RPCHeader: headerOf("me"), Term: term},
+			new(raft.AppendEntriesResponse))
 	}
 	vote := func(w *Transport, to raft.ServerAddress) error {
-		return w.RequestVote("a", to, &raft.RequestVoteRequest{RPCHeader: headerOf("me"), Term: term}, new(raft.RequestVoteResponse))
+		return w.RequestVote("a", to, &raft.RequestVoteRequest{RPCHeader: headerOf("me"), Term: term},
+			new(raft.RequestVoteResponse))
 	}
 	preVote := func(w *Transport, to raft.ServerAddress) error {
-		return w.RequestPreVote("a", to, &raft.RequestPreVoteRequest{RPCHeader: headerOf("me"), Term: term}, new(raft.RequestPreVoteResponse))
+		return w.RequestPreVote("a", to, &raft.RequestPreVoteRequest{RPCHeader: headerOf("me"), Term: term},
+			new(raft.RequestPreVoteResponse))
 	}
 	install := func(w *Transport, to raft.ServerAddress) error {
 		return w.installOnce("a", to, &raft.InstallSnapshotRequest{RPCHeader: headerOf("me"), Term: term, Size: 1},
@@ -63,7 +66,8 @@ func TestWhichAnswersAreContacts(t *testing.T) {
 			for of := range uint64(term + 2) {
 				at := w.Contacts.In(of, []string{"a"})[0]
 				if want := c.want && of == term; at.IsZero() == want || want && (at.Before(before) || at.After(came)) {
-					t.Errorf("term %d: the contact was %s after the call, which came after %s", of, at.Sub(before), came.Sub(before))
+					t.Errorf("term %d: the contact was %s after the call, which came after %s",
+						of, at.Sub(before), came.Sub(before))
 				}
 			}
 		})
@@ -78,11 +82,23 @@ func TestWhatIsAcknowledged(t *testing.T) {
 		success bool
 		want    uint64
 	}{
-		"entries":                   {raft.AppendEntriesRequest{PrevLogEntry: 7, Entries: entries, LeaderCommitIndex: 20}, true, 9},
-		"what comes before":         {raft.AppendEntriesRequest{PrevLogEntry: 7, LeaderCommitIndex: 20}, true, 7},
-		"not committed":             {raft.AppendEntriesRequest{PrevLogEntry: 7, Entries: entries, LeaderCommitIndex: 8}, true, 8},
-		"a heartbeat":               {raft.AppendEntriesRequest{}, true, 0},
-		"entries that it refuses":   {raft.AppendEntriesRequest{PrevLogEntry: 7, Entries: entries, LeaderCommitIndex: 20}, false, 0},
+		"entries": {raft.AppendEntriesRequest{
+			PrevLogEntry:      7,
+			Entries:           entries,
+			LeaderCommitIndex: 20,
+		}, true, 9},
+		"what comes before": {raft.AppendEntriesRequest{PrevLogEntry: 7, LeaderCommitIndex: 20}, true, 7},
+		"not committed": {raft.AppendEntriesRequest{
+			PrevLogEntry:      7,
+			Entries:           entries,
+			LeaderCommitIndex: 8,
+		}, true, 8},
+		"a heartbeat": {raft.AppendEntriesRequest{}, true, 0},
+		"entries that it refuses": {raft.AppendEntriesRequest{
+			PrevLogEntry:      7,
+			Entries:           entries,
+			LeaderCommitIndex: 20,
+		}, false, 0},
 		"what it has not come upon": {raft.AppendEntriesRequest{PrevLogEntry: 7, LeaderCommitIndex: 20}, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -170,7 +186,12 @@ func TestAnswerEndsThePauseOfAHeldCall(t *testing.T) {
 				}
 				return greetingAnswer{Reason: "not now"}.err() // it would wait for holdRefused
 			}
-			req := &raft.AppendEntriesRequest{RPCHeader: headerOf(leadingID), Term: node.CurrentTerm(), PrevLogEntry: 7, PrevLogTerm: 1}
+			req := &raft.AppendEntriesRequest{
+				RPCHeader:    headerOf(leadingID),
+				Term:         node.CurrentTerm(),
+				PrevLogEntry: 7,
+				PrevLogTerm:  1,
+			}
 			if err := w.AppendEntries(leadingID, to, req, new(raft.AppendEntriesResponse)); err != nil {
 				return err
 			}
@@ -198,7 +219,12 @@ func TestAnswerDoesNotEndThePauseAfterARejection(t *testing.T) {
 		attempts = append(attempts, time.Now())
 		return nil
 	}
-	req := &raft.AppendEntriesRequest{RPCHeader: headerOf(leadingID), Term: node.CurrentTerm(), PrevLogEntry: 7, PrevLogTerm: 1}
+	req := &raft.AppendEntriesRequest{
+		RPCHeader:    headerOf(leadingID),
+		Term:         node.CurrentTerm(),
+		PrevLogEntry: 7,
+		PrevLogTerm:  1,
+	}
 	if err := w.AppendEntries(leadingID, to, req, new(raft.AppendEntriesResponse)); err != nil {
 		t.Fatal(err)
 	}

@@ -20,10 +20,12 @@ import (
 )
 
 // The follower of FuzzConversation has one entry, which begins a cluster of these servers.
-var fuzzServers = raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a"}, {ID: "b", Address: "b"}, {ID: "me", Address: "me"}}}
+var fuzzServers = raft.Configuration{
+	Servers: []raft.Server{{ID: "a", Address: "a"}, {ID: "b", Address: "b"}, {ID: "me", Address: "me"}},
+}
 
-// Whatever another replica sends, a follower stays alive, stores nothing that it could not apply, and starts again. The first
-// byte of the input is the kind of the connection.
+// Whatever another replica sends, a follower stays alive, stores nothing that it could not apply,
+// and starts again. The first byte of the input is the kind of the connection.
 func FuzzConversation(f *testing.F) {
 	for _, seed := range conversations(f) {
 		f.Add(seed)
@@ -174,8 +176,13 @@ func conversations(t testing.TB) [][]byte {
 	raftConversation := func(requests ...any) []byte {
 		b := bytes.NewBuffer([]byte{KindRaft})
 		for _, r := range requests {
-			kind := map[string]byte{"*raft.AppendEntriesRequest": 0, "*raft.RequestVoteRequest": 1, "*raft.InstallSnapshotRequest": 2,
-				"*raft.TimeoutNowRequest": 3, "*raft.RequestPreVoteRequest": 4}[fmt.Sprintf("%T", r)]
+			kind := map[string]byte{
+				"*raft.AppendEntriesRequest":   0,
+				"*raft.RequestVoteRequest":     1,
+				"*raft.InstallSnapshotRequest": 2,
+				"*raft.TimeoutNowRequest":      3,
+				"*raft.RequestPreVoteRequest":  4,
+			}[fmt.Sprintf("%T", r)]
 			_ = b.WriteByte(kind)
 			if err := codec.NewEncoder(b, msgpack).Encode(r); err != nil {
 				t.Fatal(err)
@@ -183,22 +190,42 @@ func conversations(t testing.TB) [][]byte {
 		}
 		return b.Bytes()
 	}
-	open := fsm.Header{Replica: "a", Incarnation: 1, First: 1}.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.OpenReplica("n"))))
+	open := fsm.Header{Replica: "a", Incarnation: 1, First: 1}.AppendEntry(nil, 1,
+		fsm.AppendChange(nil, new(fsm.OpenReplica("n"))))
 	append1 := func(committed uint64, entries ...*raft.Log) any {
 		for i, e := range entries {
 			e.Index, e.Term = uint64(i)+2, 2
 		}
-		return &raft.AppendEntriesRequest{RPCHeader: h, Term: 2, PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: committed, Entries: entries}
+		return &raft.AppendEntriesRequest{
+			RPCHeader:         h,
+			Term:              2,
+			PrevLogEntry:      1,
+			PrevLogTerm:       1,
+			LeaderCommitIndex: committed,
+			Entries:           entries,
+		}
 	}
 	var state bytes.Buffer
 	if _, err := fsm.New().State().WriteTo(&state); err != nil {
 		t.Fatal(err)
 	}
-	snapshot := &raft.InstallSnapshotRequest{RPCHeader: h, SnapshotVersion: 1, Term: 2, LastLogIndex: 9, LastLogTerm: 2,
-		Configuration: raft.EncodeConfiguration(fuzzServers), ConfigurationIndex: 1, Size: int64(state.Len())}
+	snapshot := &raft.InstallSnapshotRequest{
+		RPCHeader:          h,
+		SnapshotVersion:    1,
+		Term:               2,
+		LastLogIndex:       9,
+		LastLogTerm:        2,
+		Configuration:      raft.EncodeConfiguration(fuzzServers),
+		ConfigurationIndex: 1,
+		Size:               int64(state.Len()),
+	}
 	return [][]byte{
-		raftConversation(append1(1), append1(3, &raft.Log{Data: open}, &raft.Log{Type: raft.LogNoop}), &raft.TimeoutNowRequest{RPCHeader: h}),
-		raftConversation(append1(2, &raft.Log{Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(fuzzServers)}),
+		raftConversation(append1(1), append1(3, &raft.Log{Data: open}, &raft.Log{Type: raft.LogNoop}),
+			&raft.TimeoutNowRequest{RPCHeader: h}),
+		raftConversation(append1(2, &raft.Log{
+			Type: raft.LogConfiguration,
+			Data: raft.EncodeConfiguration(fuzzServers),
+		}),
 			&raft.RequestPreVoteRequest{RPCHeader: h, Term: 3, LastLogIndex: 2, LastLogTerm: 2},
 			&raft.RequestVoteRequest{RPCHeader: h, Term: 3, LastLogIndex: 2, LastLogTerm: 2, LeadershipTransfer: true}),
 		append(raftConversation(snapshot), state.Bytes()...),

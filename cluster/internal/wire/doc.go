@@ -1,6 +1,7 @@
 // Package wire connects this replica to the others, over the cluster port.
 //
-// Each connection begins with a greeting, in which both sides name themselves, their cluster and the history of their data path:
+// Each connection begins with a greeting, in which both sides name themselves, their cluster and
+// the history of their data path:
 //
 //	port.go      Port accepts connections, and hands each to the handler of its kind; conn.go: what it knows of a connection
 //	reach.go     Port.Reach connects to a replica by its id; tls.go: to one address, with TLS or without; tcp.go: opens the connection

@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// failureOf returns what the error of a call says of the other replica. Replicas tell each other the reason of a refusal only as
-// text.
+// failureOf returns what the error of a call says of the other replica. Replicas tell each other
+// the reason of a refusal only as text.
 func failureOf(err error) peers.Failure {
 	return peers.Failure{Err: err, Absent: IsAbsent(err), Why: whyRefused(err)}
 }

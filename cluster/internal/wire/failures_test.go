@@ -45,7 +45,8 @@ func TestCallsMeasureRoundTrips(t *testing.T) {
 func TestIsAbsent(t *testing.T) {
 	for want, errs := range map[bool][]error{
 		true: {fmt.Errorf("greet: %w", greetingAnswer{Reason: "no", Another: true}.err())},
-		false: {nil, ErrCut, syscall.EHOSTUNREACH, greetingAnswer{Reason: "no"}.err(), greetingAnswer{Reason: "old", History: true}.err(),
+		false: {nil, ErrCut, syscall.EHOSTUNREACH, greetingAnswer{Reason: "no"}.err(),
+			greetingAnswer{Reason: "old", History: true}.err(),
 			errors.New("timeout")},
 	} {
 		for _, err := range errs {

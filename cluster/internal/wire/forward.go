@@ -35,7 +35,8 @@ const (
 	maxForwarded = 8
 	// forwardTimeout is how long a write, or a batch on its way to the leader, may go without progress.
 	forwardTimeout = 2 * time.Second
-	// outcomeTimeout bounds the leader's wait for the outcome of a batch. The sender gives up earlier unless commits are slow.
+	// outcomeTimeout bounds the leader's wait for the outcome of a batch. The sender gives up
+	// earlier unless commits are slow.
 	outcomeTimeout = 10 * time.Second
 	// batchTime bounds the silence within a batch. The sender gives up after forwardTimeout.
 	batchTime = 5 * time.Second
@@ -45,8 +46,8 @@ const (
 
 var (
 	errForward = errors.New("batch was not committed by the leader")
-	// ErrRefused is the outcome of a batch that the leader cannot decode, that is not of its sender, or whose incarnation
-	// the sender cannot have.
+	// ErrRefused is the outcome of a batch that the leader cannot decode, that is not of its
+	// sender, or whose incarnation the sender cannot have.
 	ErrRefused = errors.New("batch is refused by the leader: is it of an older version?")
 )
 
@@ -138,9 +139,10 @@ func newForwarder(leader string, c net.Conn, lost *atomic.Pointer[time.Time]) *F
 	}
 }
 
-// Propose sends an entry. It blocks while too many are unanswered. The returned function blocks until the outcome is known or
-// the context is canceled, which closes the connection. The context's deadline does not apply while
-// batches are still moving towards the leader, because sending them again would take as long.
+// Propose sends an entry. It blocks while too many are unanswered. The returned function blocks
+// until the outcome is known or the context is canceled, which closes the connection. The context's
+// deadline does not apply while batches are still moving towards the leader, because sending them
+// again would take as long.
 func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
 	answer := make(chan error, 1)
 	f.mu.Lock()

@@ -19,10 +19,11 @@ import (
 //
 // Each side signs the other's challenge with the keys of the cluster, see claim. It judges the other only after that.
 //
-// An id is a text: its length in one byte, then its bytes. The connection ends if the accepter has another id or is of
-// another cluster, because addresses move between machines. A Raft server obeys any message of a higher term: see
-// hashicorp/raft issue 643, and TestPlainRaftObeysAnotherCluster in package librarybugs. It also ends if one side refuses
-// the data path of the other, see peers.Book.Meet.
+// An id is a text: its length in one byte, then its bytes. The connection ends if the accepter has
+// another id or is of another cluster, because addresses move between machines. A Raft server obeys
+// any message of a higher term: see hashicorp/raft issue 643, and TestPlainRaftObeysAnotherCluster
+// in package librarybugs. It also ends if one side refuses the data path of the other, see
+// peers.Book.Meet.
 //
 // A replica of release 0.1.0 greets with version 1, which has no Hello. It is refused with a text, as it expects.
 const (
@@ -44,11 +45,13 @@ func (g greeting) encode() ([]byte, error) {
 	return appendMessage(b, g.hello)
 }
 
-// errSilent is the end of a connection that has sent nothing. It comes from a health check, a port scan or certs.Peers.Obstacle.
+// errSilent is the end of a connection that has sent nothing. It comes from a health check, a port
+// scan or certs.Peers.Obstacle.
 var errSilent = errors.New("it has sent nothing")
 
 // errFirstRelease refuses a replica of release 0.1.0.
-var errFirstRelease = errors.New("release 0.1.0 cannot be part of a cluster with this version: upgrade it to 0.2.0 first")
+var errFirstRelease = errors.New(
+	"release 0.1.0 cannot be part of a cluster with this version: upgrade it to 0.2.0 first")
 
 // readGreeting reads the first message of a dialer, and no further.
 func readGreeting(r io.Reader) (g greeting, err error) {
@@ -116,7 +119,8 @@ func (a greetingAnswer) err() error {
 // replica ends. A refusal without a due proof of membership does not count.
 func (p *Port) checkAnswer(theirs greetingAnswer, cluster string, from trust) error {
 	err := theirs.err()
-	if me := p.self.Self(); (from == proved || from == trusted) && theirs.History && me.Cluster != "" && me.Cluster == cluster {
+	if me := p.self.Self(); (from == proved || from == trusted) && theirs.History && me.Cluster != "" &&
+		me.Cluster == cluster {
 		p.self.DataRefused(theirs.Reason)
 	}
 	return err
@@ -125,13 +129,16 @@ func (p *Port) checkAnswer(theirs greetingAnswer, cluster string, from trust) er
 // refusedBy is the beginning of the error of a greeting that the other side has refused.
 const refusedBy = "refused: "
 
-// refusalAnswer returns the greetingAnswer that refuses a replica for a reason. A refusal of its data path counts only within
-// one cluster.
+// refusalAnswer returns the greetingAnswer that refuses a replica for a reason. A refusal of its
+// data path counts only within one cluster.
 func refusalAnswer(err error, me, other Peer) greetingAnswer {
 	var h *errHistory
 	var another *errAnother
-	return greetingAnswer{Reason: err.Error(), Another: errors.As(err, &another),
-		History: errors.As(err, &h) && me.Cluster != "" && me.Cluster == other.Cluster}
+	return greetingAnswer{
+		Reason:  err.Error(),
+		Another: errors.As(err, &another),
+		History: errors.As(err, &h) && me.Cluster != "" && me.Cluster == other.Cluster,
+	}
 }
 
 // sendAnswer sends a message of the greeting.

@@ -39,19 +39,28 @@ func FuzzHello(f *testing.F) {
 
 func TestMessagesAreBounded(t *testing.T) {
 	long := append(binary.BigEndian.AppendUint16(nil, maxHello+1), make([]byte, maxHello+1)...)
-	if err := readMessage(bytes.NewReader(long), new(peers.Hello)); err == nil || !strings.Contains(err.Error(), "4097 bytes") {
+	if err := readMessage(bytes.NewReader(long), new(peers.Hello)); err == nil ||
+		!strings.Contains(err.Error(), "4097 bytes") {
 		t.Errorf("a longer message was read: %v", err)
 	}
-	if _, err := appendMessage(nil, peers.Hello{Replica: peers.Replica{Name: string(make([]byte, maxHello))}}); err == nil {
+	if _, err := appendMessage(nil, peers.Hello{
+		Replica: peers.Replica{Name: string(make([]byte, maxHello))},
+	}); err == nil {
 		t.Error("a longer message was written")
 	}
 }
 
 // Replicas of release 0.2.0 read these bytes, and sign these texts.
 func TestGreetingIsThatOfEarlierReleases(t *testing.T) {
-	g := greeting{kind: KindRaft, target: "to", from: Peer{ID: "from", Cluster: "c"}, hello: peers.Hello{Replica: peers.Replica{Name: "n"}, Challenge: "x"}}
+	g := greeting{
+		kind:   KindRaft,
+		target: "to",
+		from:   Peer{ID: "from", Cluster: "c"},
+		hello:  peers.Hello{Replica: peers.Replica{Name: "n"}, Challenge: "x"},
+	}
 	b, err := g.encode()
-	if want := "R\x02\x01c\x02to\x04from\x00J" + `{"name":"n","start":0,"nonces":null,"last":0,"address":"","challenge":"x"}`; err != nil || string(b) != want {
+	if want := "R\x02\x01c\x02to\x04from\x00J" +
+		`{"name":"n","start":0,"nonces":null,"last":0,"address":"","challenge":"x"}`; err != nil || string(b) != want {
 		t.Errorf("%q, %v, want %q", b, err, want)
 	}
 	if got, err := readGreeting(bytes.NewReader(b)); err != nil || !reflect.DeepEqual(got, g) {

@@ -22,11 +22,13 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return len(req.Entries) == 0 && req.PrevLogEntry == 0 && req.PrevLogTerm == 0 && req.LeaderCommitIndex == 0
 }
 
-// whileWriting answers a heartbeat while Raft's main loop writes entries, as that loop would. Otherwise a leader would lose its
-// lease whenever the disks of its followers take longer for a write than -raft-timeout.
+// whileWriting answers a heartbeat while Raft's main loop writes entries, as that loop would.
+// Otherwise a leader would lose its lease whenever the disks of its followers take longer for a
+// write than -raft-timeout.
 //
-// It changes nothing, and answers only in the term that this replica is in. The main loop cannot enter another one before its
-// write ends. ok is false when there is no such write, or when it began or ended meanwhile.
+// It changes nothing, and answers only in the term that this replica is in. The main loop cannot
+// enter another one before its write ends. ok is false when there is no such write, or when it
+// began or ended meanwhile.
 func (t *Transport) whileWriting(beat *raft.AppendEntriesRequest) (answer raft.RPCResponse, ok bool) {
 	server, write := t.Holder.Server.Load(), t.Disk.Writing()
 	if server == nil || write == nil || server.State() != raft.Follower || server.CurrentTerm() != beat.Term {
@@ -34,7 +36,9 @@ func (t *Transport) whileWriting(beat *raft.AppendEntriesRequest) (answer raft.R
 	}
 	answer.Response = &raft.AppendEntriesResponse{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax},
-		Term:      beat.Term, LastLog: server.LastIndex(), Success: true,
+		Term:      beat.Term,
+		LastLog:   server.LastIndex(),
+		Success:   true,
 	}
 	return answer, t.Disk.Writing() == write
 }

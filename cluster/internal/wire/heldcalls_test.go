@@ -23,7 +23,12 @@ func TestRejectedEntriesAreSentAgain(t *testing.T) {
 	client, to := scripted(t, refuse, crash, refuse, success(true, false))
 	client.Holder.Log = slog.New(slog.DiscardHandler)
 	client.HoldFor(node)
-	request := &raft.AppendEntriesRequest{RPCHeader: headerOf(leadingID), Term: node.CurrentTerm(), PrevLogEntry: 7, PrevLogTerm: 1}
+	request := &raft.AppendEntriesRequest{
+		RPCHeader:    headerOf(leadingID),
+		Term:         node.CurrentTerm(),
+		PrevLogEntry: 7,
+		PrevLogTerm:  1,
+	}
 	var answer raft.AppendEntriesResponse
 	if err := client.AppendEntries(leadingID, to, request, &answer); err != nil || !answer.Success {
 		t.Errorf("error %v, answer %+v", err, answer)
@@ -48,7 +53,12 @@ func TestRejectedEntriesAreSentLessOften(t *testing.T) {
 	})
 	client.Holder.Log = slog.New(slog.DiscardHandler)
 	client.HoldFor(node)
-	request := &raft.AppendEntriesRequest{RPCHeader: headerOf(leadingID), Term: node.CurrentTerm(), PrevLogEntry: 7, PrevLogTerm: 1}
+	request := &raft.AppendEntriesRequest{
+		RPCHeader:    headerOf(leadingID),
+		Term:         node.CurrentTerm(),
+		PrevLogEntry: 7,
+		PrevLogTerm:  1,
+	}
 	done := make(chan error)
 	go func() { done <- client.AppendEntries(leadingID, to, request, new(raft.AppendEntriesResponse)) }()
 	await.Sleep(t.Context(), 3*time.Second)
@@ -93,10 +103,17 @@ func TestSnapshotIsSentAgain(t *testing.T) {
 		opened.Add(1)
 		return &countedCloser{strings.NewReader("whole"), &open}, nil
 	}
-	request := &raft.InstallSnapshotRequest{RPCHeader: headerOf(leadingID), Term: node.CurrentTerm(), LastLogIndex: 7, LastLogTerm: 3, Size: 5}
+	request := &raft.InstallSnapshotRequest{
+		RPCHeader:    headerOf(leadingID),
+		Term:         node.CurrentTerm(),
+		LastLogIndex: 7,
+		LastLogTerm:  3,
+		Size:         5,
+	}
 	var answer raft.InstallSnapshotResponse
 	err := client.InstallSnapshot(leadingID, to, request, &answer, strings.NewReader("whole"))
-	if err != nil || !answer.Success || fmt.Sprint(got) != "[whole whole whole]" || opened.Load() != 2 || open.Load() != 0 {
+	if err != nil || !answer.Success || fmt.Sprint(got) != "[whole whole whole]" || opened.Load() != 2 ||
+		open.Load() != 0 {
 		t.Errorf("error %v, answer %+v, sent %v, opened %d, left open %d", err, answer, got, opened.Load(), open.Load())
 	}
 	if first, second := came[1].Sub(came[0]), came[2].Sub(came[1]); first < snapshotAgain || second < 2*snapshotAgain {
@@ -105,7 +122,8 @@ func TestSnapshotIsSentAgain(t *testing.T) {
 	gone := errors.New("gone")
 	client.Holder.Open = func(uint64, uint64) (io.ReadCloser, error) { return nil, gone }
 	installs = 1
-	if err := client.InstallSnapshot(leadingID, to, request, &answer, strings.NewReader("whole")); !errors.Is(err, gone) || !errors.Is(err, errRejected) {
+	if err := client.InstallSnapshot(leadingID, to, request, &answer, strings.NewReader("whole")); !errors.Is(err,
+		gone) || !errors.Is(err, errRejected) {
 		t.Errorf("kept no longer: %v", err)
 	}
 }

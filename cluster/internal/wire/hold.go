@@ -37,20 +37,21 @@ var errRejected = errors.New("it does not take the entries")
 
 // Holder makes a Transport hold calls that fail: it sends them again instead of returning the error to Raft.
 //
-// This works around the backoff of hashicorp/raft (replication.go, replicateTo). After each AppendEntries that fails the
-// library sleeps, in the end for 10.24 s. Neither a successful heartbeat nor a new entry ends the sleep. So a follower that was
-// isolated for 25 s would be brought up to date only ten seconds after it is back.
-// TestPlainReplicationPausesAfterFailures in package librarybugs shows the issue.
+// This works around the backoff of hashicorp/raft (replication.go, replicateTo). After each
+// AppendEntries that fails the library sleeps, in the end for 10.24 s. Neither a successful
+// heartbeat nor a new entry ends the sleep. So a follower that was isolated for 25 s would be
+// brought up to date only ten seconds after it is back. TestPlainReplicationPausesAfterFailures in
+// package librarybugs shows the issue.
 //
 // A held AppendEntries is sent again every 100 to 200 ms, and at each sign of life of the replica. It is the same
 // request of the same term, which the leader of that term may send at any time. The error is returned when the term
 // has ended for this replica, when the other replica is not a server, or when the transport closes.
 //
-// The library also backs off when a follower cannot write the entries. Such a request is sent again at growing intervals, up
-// to a second, because it may have a MiB.
+// The library also backs off when a follower cannot write the entries. Such a request is sent again
+// at growing intervals, up to a second, because it may have a MiB.
 //
-// InstallSnapshot uses up the reader of the snapshot. So a heartbeat is held first, which leaves a working connection. If the
-// call still fails, the snapshot is opened again, as long as it exists.
+// InstallSnapshot uses up the reader of the snapshot. So a heartbeat is held first, which leaves a
+// working connection. If the call still fails, the snapshot is opened again, as long as it exists.
 //
 // Heartbeats are not held, because the library's backoff for them is at most half the heartbeat timeout.
 type Holder struct {
@@ -144,7 +145,8 @@ func (h *Holder) stillValid(id raft.ServerID, term uint64) bool {
 	return false
 }
 
-// AppendEntries implements raft.Transport. It holds all but heartbeats, so it may block for as long as this replica leads.
+// AppendEntries implements raft.Transport. It holds all but heartbeats, so it may block for as long
+// as this replica leads.
 func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(req) {
@@ -282,14 +284,14 @@ func holdFor(err error) time.Duration {
 	return holdMin + rand.N(HoldMax-holdMin)
 }
 
-// rejected reports whether a follower could not write the entries. The answer is another one if the follower has a newer term
-// or lacks the entry before them.
+// rejected reports whether a follower could not write the entries. The answer is another one if the
+// follower has a newer term or lacks the entry before them.
 func rejected(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
 	return !resp.Success && !resp.NoRetryBackoff && resp.Term <= req.Term
 }
 
-// pause blocks for the time wait, or until alive is closed, but at least for holdSpacing. It returns false when the transport
-// closes.
+// pause blocks for the time wait, or until alive is closed, but at least for holdSpacing. It
+// returns false when the transport closes.
 func (h *Holder) pause(alive <-chan struct{}, wait time.Duration) bool {
 	spaced := time.NewTimer(holdSpacing)
 	defer spaced.Stop()
@@ -331,7 +333,8 @@ func (c *heldCall) failed(err error) {
 // over logs the end of a call, if its failures were logged.
 func (c *heldCall) over() {
 	if !c.told.IsZero() {
-		c.h.Log.Info(fmt.Sprintf("a replica can be reached again after %s: replicating to it", time.Since(c.start).Round(time.Millisecond)),
+		c.h.Log.Info(fmt.Sprintf("a replica can be reached again after %s: replicating to it",
+			time.Since(c.start).Round(time.Millisecond)),
 			"name", c.h.Book.Name(c.id), "id", c.id, "attempts", c.attempts)
 	}
 }

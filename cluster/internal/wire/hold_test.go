@@ -33,7 +33,8 @@ func TestHoldFor(t *testing.T) {
 		{ErrCut, holdMin, HoldMax},
 		{errRejected, holdMin, HoldMax},
 		{fmt.Errorf("greet: %w", greetingAnswer{Reason: "of another cluster"}.err()), holdRefused, holdRefused},
-		{fmt.Errorf("greet: %w", greetingAnswer{Reason: "an older copy", History: true}.err()), holdRefused, holdRefused},
+		{fmt.Errorf("greet: %w", greetingAnswer{Reason: "an older copy", History: true}.err()),
+			holdRefused, holdRefused},
 	} {
 		if got := holdFor(c.err); got < c.min || got > c.max {
 			t.Errorf("%v: %s", c.err, got)

@@ -24,12 +24,14 @@ import (
 )
 
 func FuzzGreetingAndBatch(f *testing.F) {
-	f.Add(append([]byte{KindRaft, greetingVersion, 1, 'c', 1, 'i', 1, 'o', 0, 30}, `{"name":"a","start":1,"nonces":[1]}`[:30]...))
+	f.Add(append([]byte{KindRaft, greetingVersion, 1, 'c', 1, 'i', 1, 'o', 0, 30},
+		`{"name":"a","start":1,"nonces":[1]}`[:30]...))
 	f.Add([]byte{KindRaft, firstVersion, 1, 'c', 1, 'i', 1, 'o'})
 	f.Add([]byte{0, 0, 0, 1, 'x'})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := strings.NewReader(string(data))
-		if g, err := readGreeting(r); err == nil && (len(g.from.ID) > 255 || len(g.from.Cluster) > 255 || len(g.hello.Nonces) > storage.MaxStarts) {
+		if g, err := readGreeting(r); err == nil &&
+			(len(g.from.ID) > 255 || len(g.from.Cluster) > 255 || len(g.hello.Nonces) > storage.MaxStarts) {
 			t.Error("too long")
 		}
 		if entry, err := readBatch(strings.NewReader(string(data))); err == nil {
@@ -46,7 +48,8 @@ func TestForwardedNonsenseIsRefused(t *testing.T) {
 		proposed++
 		return Failed(nil)
 	})
-	good, open := fsm.Header{Replica: "stranger", Incarnation: 1, First: 1}, fsm.AppendChange(nil, new(fsm.OpenReplica("s")))
+	good, open := fsm.Header{Replica: "stranger", Incarnation: 1, First: 1},
+		fsm.AppendChange(nil, new(fsm.OpenReplica("s")))
 	for name, entry := range map[string][]byte{
 		"empty":           {},
 		"garbage":         []byte(strings.Repeat("x", 100)),
@@ -73,10 +76,16 @@ func TestHugeBatch(t *testing.T) {
 	}
 }
 
-// A connection that sends nothing, half a greeting or one of another version is closed in time. Release 0.1.0 gets the reason.
+// A connection that sends nothing, half a greeting or one of another version is closed in time.
+// Release 0.1.0 gets the reason.
 func TestHostileGreetings(t *testing.T) {
 	first := appendText(appendText(appendText([]byte{KindJournal, firstVersion}, "cluster"), "me"), "x")
-	for name, sent := range map[string][]byte{"nothing": nil, "half": first[:5], "other version": {KindRaft, 9}, "release 0.1.0": first} {
+	for name, sent := range map[string][]byte{
+		"nothing":       nil,
+		"half":          first[:5],
+		"other version": {KindRaft, 9},
+		"release 0.1.0": first,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := NewPort(noListener{}, identity0{"me", "cluster"}, slog.New(slog.DiscardHandler))
 			p.Handle[KindJournal] = func(c net.Conn, from Peer) { ServeJournal(c, from, nil) }
@@ -91,7 +100,8 @@ func TestHostileGreetings(t *testing.T) {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				t.Errorf("%s: the connection stays", name)
 			}
-			if refused := strings.Contains(string(answer), "upgrade it to 0.2.0 first"); refused != (name == "release 0.1.0") {
+			if refused := strings.Contains(string(answer),
+				"upgrade it to 0.2.0 first"); refused != (name == "release 0.1.0") {
 				t.Errorf("%s: the answer is %q", name, answer)
 			}
 			_ = far.Close()
@@ -162,8 +172,13 @@ func TestHalfABatch(t *testing.T) {
 // Connections that stay silent in their greeting or their TLS handshake are bounded.
 func TestArrivalsAreBounded(t *testing.T) {
 	l := &arrivals{listenTCP(t), &intake.Limiter{Max: 2}}
-	secured := dualport.New(l, dualport.Config{Name: "port", TLS: certstest.New(t, "ours").Peers(t, true).Server(), Timeout: time.Minute,
-		Logger: slog.New(slog.DiscardHandler), Wording: certs.ForReplicas})
+	secured := dualport.New(l, dualport.Config{
+		Name:    "port",
+		TLS:     certstest.New(t, "ours").Peers(t, true).Server(),
+		Timeout: time.Minute,
+		Logger:  slog.New(slog.DiscardHandler),
+		Wording: certs.ForReplicas,
+	})
 	defer func() { _ = secured.Close() }()
 	var silent []net.Conn
 	for range 3 {

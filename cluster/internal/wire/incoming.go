@@ -23,12 +23,14 @@ const (
 
 // Incoming receives snapshots into files before Raft reads them.
 //
-// hashicorp/raft reads a snapshot from the connection inside its main loop, without a deadline (raft.go, installSnapshot).
-// Meanwhile the follower answers no heartbeat and does not vote. If the leader is paused, that lasts as long as the pause.
-// Here the main loop reads a file. The library never learns of a snapshot that arrives too slowly, or that cannot be restored.
+// hashicorp/raft reads a snapshot from the connection inside its main loop, without a deadline
+// (raft.go, installSnapshot). Meanwhile the follower answers no heartbeat and does not vote. If the
+// leader is paused, that lasts as long as the pause. Here the main loop reads a file. The library
+// never learns of a snapshot that arrives too slowly, or that cannot be restored.
 //
-// A leader without an answer sends the snapshot again, and then the entries behind it. So only the newest snapshot is handed
-// on. The library would otherwise install a delayed one last, and take the registry back.
+// A leader without an answer sends the snapshot again, and then the entries behind it. So only the
+// newest snapshot is handed on. The library would otherwise install a delayed one last, and take
+// the registry back.
 type Incoming struct {
 	Dir string // folder of the files, "" for the system's temporary one
 
@@ -44,10 +46,16 @@ type Incoming struct {
 }
 
 func newIncoming() Incoming {
-	return Incoming{stall: snapshotStall, check: storage.CheckSnapshot, places: make(chan struct{}, maxIncoming), ready: make(chan raft.RPC)}
+	return Incoming{
+		stall:  snapshotStall,
+		check:  storage.CheckSnapshot,
+		places: make(chan struct{}, maxIncoming),
+		ready:  make(chan raft.RPC),
+	}
 }
 
-// begin returns the number of a snapshot that begins to arrive. It is the newest, unless one of a newer term is arriving.
+// begin returns the number of a snapshot that begins to arrive. It is the newest, unless one of a
+// newer term is arriving.
 func (i *Incoming) begin(term uint64) uint64 {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -109,10 +117,12 @@ func (t *Transport) deliver(request any, data io.Reader) raft.RPCResponse {
 	}
 }
 
-// Elect makes this replica stand for election now, as if the leader had handed over to it. So the others vote even if they
-// still know a leader. It blocks while Raft's main loop is busy.
+// Elect makes this replica stand for election now, as if the leader had handed over to it. So the
+// others vote even if they still know a leader. It blocks while Raft's main loop is busy.
 func (t *Transport) Elect() error {
-	return t.deliver(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, nil).Error
+	return t.deliver(&raft.TimeoutNowRequest{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax},
+	}, nil).Error
 }
 
 // receive receives a snapshot from a replica's connection, hands it to Raft, and returns the answer.
@@ -142,8 +152,9 @@ func (t *Transport) receive(request *raft.InstallSnapshotRequest, id string, fro
 	return t.deliver(request, file)
 }
 
-// spool copies a snapshot into a file, and returns the file at its beginning. It checks the snapshot as it arrives, because
-// Raft's store keeps only the newest two, and garbage in it would end each later start.
+// spool copies a snapshot into a file, and returns the file at its beginning. It checks the
+// snapshot as it arrives, because Raft's store keeps only the newest two, and garbage in it would
+// end each later start.
 func (i *Incoming) spool(from io.Reader, request *raft.InstallSnapshotRequest) (*os.File, error) {
 	file, err := os.CreateTemp(i.Dir, storage.IncomingPattern)
 	if err != nil {
@@ -166,8 +177,8 @@ func (i *Incoming) spool(from io.Reader, request *raft.InstallSnapshotRequest) (
 	return file, nil
 }
 
-// waitsForSpace returns a channel that can be received from while Raft's main loop waits for space on the disk. The loop takes
-// no request then.
+// waitsForSpace returns a channel that can be received from while Raft's main loop waits for space
+// on the disk. The loop takes no request then.
 func (t *Transport) waitsForSpace() <-chan struct{} {
 	if t.Disk == nil || t.Disk.Space == nil {
 		return nil

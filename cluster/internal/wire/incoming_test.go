@@ -85,7 +85,9 @@ func TestSnapshotIsCheckedAgain(t *testing.T) {
 }
 
 // snapshotReceiver returns a Transport and a sender. send sends the Transport a snapshot and waits for the answer.
-func snapshotReceiver(t *testing.T) (to *Transport, sender *raft.NetworkTransport, send func(size int, data io.Reader) error) {
+func snapshotReceiver(
+	t *testing.T,
+) (to *Transport, sender *raft.NetworkTransport, send func(size int, data io.Reader) error) {
 	t.Helper()
 	to, sender = NewTransport(listenTCP(t), hclog.NewNullLogger()), libraryTransport(listenTCP(t))
 	to.Incoming.Dir = t.TempDir()
@@ -95,7 +97,13 @@ func snapshotReceiver(t *testing.T) (to *Transport, sender *raft.NetworkTranspor
 	}
 	t.Cleanup(func() { _, _ = sender.Close(), to.Close() })
 	return to, sender, func(size int, data io.Reader) error {
-		request := &raft.InstallSnapshotRequest{RPCHeader: headerOf("leader"), SnapshotVersion: 1, Term: 3, LastLogIndex: 7, Size: int64(size)}
+		request := &raft.InstallSnapshotRequest{
+			RPCHeader:       headerOf("leader"),
+			SnapshotVersion: 1,
+			Term:            3,
+			LastLogIndex:    7,
+			Size:            int64(size),
+		}
 		return sender.InstallSnapshot("to", to.LocalAddr(), request, new(raft.InstallSnapshotResponse), data)
 	}
 }
@@ -135,7 +143,8 @@ func TestSnapshotIsReceivedBesideOtherRequests(t *testing.T) {
 	awaitIncoming(t, to, 1)
 	beat := make(chan error, 1)
 	go func() {
-		beat <- sender.AppendEntries("to", to.LocalAddr(), &raft.AppendEntriesRequest{RPCHeader: headerOf("leader"), Term: 3}, new(raft.AppendEntriesResponse))
+		beat <- sender.AppendEntries("to", to.LocalAddr(),
+			&raft.AppendEntriesRequest{RPCHeader: headerOf("leader"), Term: 3}, new(raft.AppendEntriesResponse))
 	}()
 	if rpc := nextRequest(t, to); rpc.Reader != nil {
 		t.Fatalf("got a %T", rpc.Command)

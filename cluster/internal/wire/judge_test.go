@@ -76,7 +76,8 @@ func TestNewStartIsJudgedOnce(t *testing.T) {
 	})
 }
 
-// The disk may take long to save what a greeting has told. A newer start that is accepted meanwhile closes that connection too.
+// The disk may take long to save what a greeting has told. A newer start that is accepted meanwhile
+// closes that connection too.
 func TestNewStartClosesConnectionsThatAreSaved(t *testing.T) {
 	d, err := storage.OpenDataPath(t.TempDir(), "me", true)
 	if err != nil {
@@ -92,14 +93,19 @@ func TestNewStartClosesConnectionsThatAreSaved(t *testing.T) {
 	greets := func(starts storage.Starts, address string) (other net.Conn) {
 		here, there := net.Pipe()
 		c, _ := p.track(here)
-		if err := p.judge(c, "id", peers.Hello{Replica: peers.Replica{Name: "other"}, Starts: starts, Address: address}, trusted); err != nil {
+		if err := p.judge(c, "id", peers.Hello{
+			Replica: peers.Replica{Name: "other"},
+			Starts:  starts,
+			Address: address,
+		}, trusted); err != nil {
 			t.Error(err)
 		}
 		return there
 	}
 	start := storage.Starts{}.Next()
 	greets(start, "127.0.0.1:1")
-	if err := errors.Join(os.Remove(d.Path(storage.BookFile)), os.MkdirAll(filepath.Join(d.Path(storage.BookFile), "in the way"), 0o755)); err != nil {
+	if err := errors.Join(os.Remove(d.Path(storage.BookFile)),
+		os.MkdirAll(filepath.Join(d.Path(storage.BookFile), "in the way"), 0o755)); err != nil {
 		t.Fatal(err)
 	}
 	failed := 0

@@ -50,8 +50,9 @@ func (p *Port) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys.K
 	return has, json.Unmarshal(answer, &has)
 }
 
-// AskKeys returns the keys of the cluster that a replica at an address is part of, and what that replica says of itself. This
-// replica needs no key for that, but a certificate: it fails with keys.ErrPlain without TLS.
+// AskKeys returns the keys of the cluster that a replica at an address is part of, and what that
+// replica says of itself. This replica needs no key for that, but a certificate: it fails with
+// keys.ErrPlain without TLS.
 func AskKeys(ctx context.Context, p *Port, address string) (k keys.Keys, other peers.Hello, err error) {
 	other, err = p.Probe(ctx, "", address)
 	if err != nil {
@@ -72,7 +73,8 @@ func AskKeys(ctx context.Context, p *Port, address string) (k keys.Keys, other p
 	return k, other, json.Unmarshal(body, &k)
 }
 
-// exchange makes one call of KeysPath over a connection, and returns the body of the answer. A status but 200 is an error.
+// exchange makes one call of KeysPath over a connection, and returns the body of the answer. A
+// status but 200 is an error.
 func exchange(ctx context.Context, c net.Conn, method string, body []byte) ([]byte, error) {
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
 	req, err := http.NewRequestWithContext(ctx, method, "http://replica"+KeysPath, bytes.NewReader(body))

@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 )
 
-// promisedFor is how long a replica of no cluster takes keys only of the cluster that has given it some. Otherwise two clusters that
-// find it at once could both add it.
+// promisedFor is how long a replica of no cluster takes keys only of the cluster that has given it
+// some. Otherwise two clusters that find it at once could both add it.
 const promisedFor = 10 * time.Second
 
 // keyServer answers the calls of KeysPath.
@@ -28,8 +28,9 @@ type keyServer struct {
 	until    time.Time
 }
 
-// ServeKeys returns the handler of KeysPath. leader returns the id of the leader that this replica knows, "" for none. joins returns
-// an error if this replica, which is of no cluster, is not to join the given one. It may block for a second.
+// ServeKeys returns the handler of KeysPath. leader returns the id of the leader that this replica
+// knows, "" for none. joins returns an error if this replica, which is of no cluster, is not to
+// join the given one. It may block for a second.
 func ServeKeys(p *Port, leader func() string, joins func(ctx context.Context, cluster string) error) http.Handler {
 	s, mux := &keyServer{keys: p.Keys, self: p.self, leader: leader, joins: joins}, http.NewServeMux()
 	mux.HandleFunc("GET "+KeysPath, s.tell)
@@ -37,8 +38,8 @@ func ServeKeys(p *Port, leader func() string, joins func(ctx context.Context, cl
 	return mux
 }
 
-// take stores the keys of the cluster that the leader sends. A replica of no cluster gets those of the one that is about
-// to take it in.
+// take stores the keys of the cluster that the leader sends. A replica of no cluster gets those of
+// the one that is about to take it in.
 func (s *keyServer) take(w http.ResponseWriter, req *http.Request) {
 	var k keys.Keys
 	err := json.NewDecoder(io.LimitReader(req.Body, MaxKeys)).Decode(&k)
@@ -111,13 +112,15 @@ type keySender struct {
 	proves   bool   // this replica has keys of the cluster, and every server has
 }
 
-// check returns an error unless the keys come from the leader of this replica's cluster, or from that which takes it in.
+// check returns an error unless the keys come from the leader of this replica's cluster, or from
+// that which takes it in.
 func (s keySender) check() error {
 	switch {
 	case s.own != "" && s.own != s.cluster:
 		return fmt.Errorf("this replica is already part of cluster %.8s…", s.own)
 	case s.own == "" && s.promised != "" && s.promised != s.cluster:
-		return fmt.Errorf("cluster %.8s… is about to take this replica in: its -join addresses are of two clusters", s.promised)
+		return fmt.Errorf("cluster %.8s… is about to take this replica in: its -join addresses are of two clusters",
+			s.promised)
 	case s.proves && !s.Proved && !s.Encrypted:
 		return errors.New("the sender does not prove that it is part of the cluster")
 	case s.own != "" && s.leader != "" && s.leader != s.ID: // a former leader may have older keys

@@ -15,7 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 )
 
-// A new replica that two clusters find at once gets the keys of one, so that only that one adds it. If it never does, the other may.
+// A new replica that two clusters find at once gets the keys of one, so that only that one adds it.
+// If it never does, the other may.
 func TestKeysOfTwoClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPort(noListener{}, identity0{ID: "new"}, slog.New(slog.DiscardHandler))
@@ -30,12 +31,15 @@ func TestKeysOfTwoClusters(t *testing.T) {
 			after   time.Duration
 			cluster string
 			refusal string
-		}{{0, "another", "it is to join ours"}, {0, "ours", ""}, {0, "theirs", "cluster ours… is about to take this replica in"}, {0, "ours", ""}, {promisedFor, "theirs", ""}} {
+		}{{0, "another", "it is to join ours"}, {0, "ours", ""},
+			{0, "theirs", "cluster ours… is about to take this replica in"}, {0, "ours", ""},
+			{promisedFor, "theirs", ""}} {
 			time.Sleep(c.after)
 			body, _ := json.Marshal(keys.First(c.cluster))
 			got := httptest.NewRecorder()
 			h.ServeHTTP(got, httptest.NewRequest(http.MethodPost, KeysPath, strings.NewReader(string(body))))
-			if ok := got.Code == http.StatusOK; ok != (c.refusal == "") || !strings.Contains(got.Body.String(), c.refusal) {
+			if ok := got.Code == http.StatusOK; ok != (c.refusal == "") ||
+				!strings.Contains(got.Body.String(), c.refusal) {
 				t.Errorf("%s: %d %s", c.cluster, got.Code, got.Body)
 			}
 			if has := p.Keys.Get(c.cluster).Cluster == c.cluster; has != (c.refusal == "") {

@@ -11,7 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
-// ours returns the transport of a replica over a stream without greetings. Package librarybugs shows what the library's own does.
+// ours returns the transport of a replica over a stream without greetings. Package librarybugs
+// shows what the library's own does.
 func ours(s raft.StreamLayer) raft.Transport { return wire.NewTransport(s, hclog.NewNullLogger()) }
 
 // With one AppendEntries in flight, a follower always catches up after it has refused one.
@@ -19,7 +20,9 @@ func TestTransportStrandsNoFollower(t *testing.T) {
 	a, b := plainraft.Pair(t, ours)
 	for range 20 {
 		plainraft.RefuseOnce(a, b)
-		eventually.True(t, eventually.Soon, "the follower goes on being replicated to", func() error { return b.Has(a) })
+		eventually.True(t, eventually.Soon, "the follower goes on being replicated to", func() error {
+			return b.Has(a)
+		})
 	}
 }
 

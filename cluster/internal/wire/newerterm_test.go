@@ -24,9 +24,16 @@ func TestSnapshotToAFollowerOfANewerTerm(t *testing.T) {
 		rpc.Respond(&raft.InstallSnapshotResponse{Term: req.Term + 1}, nil)
 	})
 	client.HoldFor(node)
-	request := &raft.InstallSnapshotRequest{RPCHeader: headerOf(leadingID), Term: node.CurrentTerm(), LastLogIndex: 7, LastLogTerm: 3, Size: 5}
+	request := &raft.InstallSnapshotRequest{
+		RPCHeader:    headerOf(leadingID),
+		Term:         node.CurrentTerm(),
+		LastLogIndex: 7,
+		LastLogTerm:  3,
+		Size:         5,
+	}
 	var answer raft.InstallSnapshotResponse
-	if err := client.InstallSnapshot(leadingID, to, request, &answer, strings.NewReader("whole")); err != nil || answer.Term != request.Term+1 {
+	if err := client.InstallSnapshot(leadingID, to, request, &answer, strings.NewReader("whole")); err != nil ||
+		answer.Term != request.Term+1 {
 		t.Errorf("error %v, answer %+v", err, answer)
 	}
 	if !held.Load() {

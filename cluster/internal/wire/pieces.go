@@ -21,8 +21,8 @@ const (
 // errRemoved refuses a request whose entries a compaction has removed.
 var errRemoved = errors.New("the entries were removed from the log while they were read")
 
-// appendInPieces splits a request into pieces of pieceBytes, and sends them until one is refused. resp is the answer to the
-// last one.
+// appendInPieces splits a request into pieces of pieceBytes, and sends them until one is refused.
+// resp is the answer to the last one.
 func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if storage.HasAnchor(req.Entries) {

@@ -16,14 +16,22 @@ func TestLargeEntriesGoInPieces(t *testing.T) {
 	for i := range uint64(7) {
 		entries = append(entries, &raft.Log{Index: i + 5, Term: i, Data: make([]byte, 400<<10)})
 	}
-	entries = append(entries, &raft.Log{Index: 12, Term: 7, Data: make([]byte, 2*pieceBytes)}, &raft.Log{Index: 13, Term: 8})
+	entries = append(entries, &raft.Log{Index: 12, Term: 7, Data: make([]byte, 2*pieceBytes)},
+		&raft.Log{Index: 13, Term: 8})
 	var got []raft.AppendEntriesRequest
 	take := func(rpc raft.RPC) {
 		got = append(got, *rpc.Command.(*raft.AppendEntriesRequest))
 		success(true, true)(rpc)
 	}
 	w, to := scripted(t, take)
-	req := raft.AppendEntriesRequest{RPCHeader: headerOf("me"), Term: 9, PrevLogEntry: 4, PrevLogTerm: 3, Entries: entries, LeaderCommitIndex: 20}
+	req := raft.AppendEntriesRequest{
+		RPCHeader:         headerOf("me"),
+		Term:              9,
+		PrevLogEntry:      4,
+		PrevLogTerm:       3,
+		Entries:           entries,
+		LeaderCommitIndex: 20,
+	}
 	var answer raft.AppendEntriesResponse
 	if err := w.AppendEntries("a", to, &req, &answer); err != nil || !answer.Success {
 		t.Fatalf("success %v, error %v", answer.Success, err)
@@ -33,7 +41,8 @@ func TestLargeEntriesGoInPieces(t *testing.T) {
 	for i, r := range got {
 		sizes = append(sizes, len(r.Entries))
 		if r.PrevLogEntry != prev.Index || r.PrevLogTerm != prev.Term || r.Entries[0].Index != prev.Index+1 {
-			t.Errorf("request %d: entries from %d on follow %d of term %d, want %+v", i, r.Entries[0].Index, r.PrevLogEntry, r.PrevLogTerm, prev)
+			t.Errorf("request %d: entries from %d on follow %d of term %d, want %+v",
+				i, r.Entries[0].Index, r.PrevLogEntry, r.PrevLogTerm, prev)
 		}
 		last := r.Entries[len(r.Entries)-1]
 		prev = storage.Entry{Index: last.Index, Term: last.Term}
@@ -54,7 +63,12 @@ func TestRefusedPieceIsTheLast(t *testing.T) {
 	w, to := scripted(t, success(false, true))
 	entries := []*raft.Log{{Index: 2, Data: make([]byte, pieceBytes)}, {Index: 3, Data: make([]byte, pieceBytes)}}
 	var answer raft.AppendEntriesResponse
-	err := w.AppendEntries("a", to, &raft.AppendEntriesRequest{RPCHeader: headerOf("me"), Term: 9, PrevLogEntry: 1, Entries: entries}, &answer)
+	err := w.AppendEntries("a", to, &raft.AppendEntriesRequest{
+		RPCHeader:    headerOf("me"),
+		Term:         9,
+		PrevLogEntry: 1,
+		Entries:      entries,
+	}, &answer)
 	if err != nil || answer.Success {
 		t.Errorf("success %v, error %v", answer.Success, err)
 	}
@@ -71,7 +85,12 @@ func TestPiecesAreHeld(t *testing.T) {
 	send := func(entries ...*raft.Log) {
 		t.Helper()
 		var answer raft.AppendEntriesResponse
-		if err := w.AppendEntries("a", to, &raft.AppendEntriesRequest{RPCHeader: headerOf("me"), Term: 9, PrevLogEntry: 1, Entries: entries}, &answer); err != nil {
+		if err := w.AppendEntries("a", to, &raft.AppendEntriesRequest{
+			RPCHeader:    headerOf("me"),
+			Term:         9,
+			PrevLogEntry: 1,
+			Entries:      entries,
+		}, &answer); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -87,10 +106,14 @@ func TestPiecesAreHeld(t *testing.T) {
 // an anchor without content, which must not be sent.
 func TestAnchorIsNotSent(t *testing.T) {
 	below := raft.NewInmemStore()
-	if err := below.StoreLogs([]*raft.Log{{Index: 5, Term: 2}, {Index: 6, Term: 2}, {Index: 7, Term: 2}, {Index: 8, Term: 2}}); err != nil {
+	if err := below.StoreLogs([]*raft.Log{{Index: 5, Term: 2}, {Index: 6, Term: 2}, {Index: 7, Term: 2},
+		{Index: 8, Term: 2}}); err != nil {
 		t.Fatal(err)
 	}
-	log := &storage.AnchoredLog{LogStore: below, Newest: func() storage.Entry { return storage.Entry{Index: 6, Term: 2} }}
+	log := &storage.AnchoredLog{
+		LogStore: below,
+		Newest:   func() storage.Entry { return storage.Entry{Index: 6, Term: 2} },
+	}
 	var before, last, next raft.Log
 	read := func(index uint64, into *raft.Log) {
 		t.Helper()
@@ -109,7 +132,13 @@ func TestAnchorIsNotSent(t *testing.T) {
 		sent++
 		success(true, true)(rpc)
 	})
-	req := raft.AppendEntriesRequest{RPCHeader: headerOf("me"), Term: 9, PrevLogEntry: 5, PrevLogTerm: 2, Entries: []*raft.Log{&last, &next}}
+	req := raft.AppendEntriesRequest{
+		RPCHeader:    headerOf("me"),
+		Term:         9,
+		PrevLogEntry: 5,
+		PrevLogTerm:  2,
+		Entries:      []*raft.Log{&last, &next},
+	}
 	if err := w.AppendEntries("a", to, &req, new(raft.AppendEntriesResponse)); err == nil || sent > 0 {
 		t.Errorf("error %v, sent %d times", err, sent)
 	}

@@ -24,11 +24,12 @@ const (
 	KindRaft    byte = 'R' // calls of Raft, see Transport
 	KindJournal byte = 'J' // batches for the leader, see Forwarder
 	KindCall    byte = 'C' // HTTP, see Client
-	// kindProbe asks only which start of a replica listens there. It is answered before the dialer is judged, because two
-	// replicas that judge each other would otherwise wait for each other.
+	// kindProbe asks only which start of a replica listens there. It is answered before the dialer
+	// is judged, because two replicas that judge each other would otherwise wait for each other.
 	kindProbe byte = 'P'
 
-	// greetingTimeout bounds the greeting on both sides, and the time to connect. See Book.Wait for this and other waits.
+	// greetingTimeout bounds the greeting on both sides, and the time to connect. See Book.Wait for
+	// this and other waits.
 	greetingTimeout = 2 * time.Second
 	// maxArrivals bounds the connections that are greeting. The oldest is closed for a new one.
 	maxArrivals = 256
@@ -52,8 +53,9 @@ type Local interface {
 	Self() Peer
 	// IsServer reports whether a replica is one of Raft's servers.
 	IsServer(id string) bool
-	// Invited is called when this replica is of no cluster, and Raft of a cluster connects to it. It returns nil when this
-	// replica has joined that cluster, and the reason otherwise. It may wait for the disk.
+	// Invited is called when this replica is of no cluster, and Raft of a cluster connects to it.
+	// It returns nil when this replica has joined that cluster, and the reason otherwise. It may
+	// wait for the disk.
 	Invited(cluster string) error
 	// Hello returns the description of this replica for others.
 	Hello() peers.Hello
@@ -61,8 +63,8 @@ type Local interface {
 	DataRefused(reason string)
 }
 
-// Port is the cluster port. It accepts and dials connections, exchanges greetings, and hands accepted connections to the
-// handler of their kind. The exported fields must be set before Serve.
+// Port is the cluster port. It accepts and dials connections, exchanges greetings, and hands
+// accepted connections to the handler of their kind. The exported fields must be set before Serve.
 type Port struct {
 	Listener net.Listener
 	Handle   map[byte]func(net.Conn, Peer) // by kind; a handler owns its connection, and runs in its own goroutine
@@ -95,11 +97,20 @@ type Port struct {
 // NewPort returns the Port of a listener. It accepts no connection before Serve.
 func NewPort(l net.Listener, s Local, log *slog.Logger) *Port {
 	running, end := context.WithCancel(context.Background())
-	return &Port{Listener: l, self: s, log: log, Book: peers.NewBook(), running: running, end: end,
-		RetryTLS: time.Minute, Keys: new(keys.Store), Connected: func(string) {},
-		Begun:   make(chan struct{}),
-		refused: logging.Repeats{Every: logging.RepeatEvery},
-		Handle:  map[byte]func(net.Conn, Peer){kindProbe: func(c net.Conn, _ Peer) { _ = c.Close() }}}
+	return &Port{
+		Listener:  l,
+		self:      s,
+		log:       log,
+		Book:      peers.NewBook(),
+		running:   running,
+		end:       end,
+		RetryTLS:  time.Minute,
+		Keys:      new(keys.Store),
+		Connected: func(string) {},
+		Begun:     make(chan struct{}),
+		refused:   logging.Repeats{Every: logging.RepeatEvery},
+		Handle:    map[byte]func(net.Conn, Peer){kindProbe: func(c net.Conn, _ Peer) { _ = c.Close() }},
+	}
 }
 
 // Go runs f in a goroutine that Wait waits for.
@@ -109,8 +120,15 @@ func (p *Port) Go(f func()) { p.wg.Go(f) }
 func (p *Port) Serve() {
 	p.Listener = &arrivals{p.Listener, &intake.Limiter{Max: maxArrivals}} // below TLS, because its handshakes count too
 	if p.TLS != nil {
-		p.Listener = dualport.New(p.Listener, dualport.Config{Name: "cluster port", TLS: p.TLS.Server(), TLSOnly: p.TLS.Required,
-			Timeout: p.Book.Wait(greetingTimeout), Logger: p.log, Wording: certs.ForReplicas, Counters: p.TLS.Counters})
+		p.Listener = dualport.New(p.Listener, dualport.Config{
+			Name:     "cluster port",
+			TLS:      p.TLS.Server(),
+			TLSOnly:  p.TLS.Required,
+			Timeout:  p.Book.Wait(greetingTimeout),
+			Logger:   p.log,
+			Wording:  certs.ForReplicas,
+			Counters: p.TLS.Counters,
+		})
 	}
 	listener := p.Listener
 	p.wg.Go(func() {
@@ -167,8 +185,8 @@ func (p *Port) accept(raw net.Conn) {
 	p.Handle[g.kind](c, g.from)
 }
 
-// logRefused logs the first refused connection of a source, and then one summary a minute. It does not log silent ones. Refused
-// data paths are logged by judge instead.
+// logRefused logs the first refused connection of a source, and then one summary a minute. It does
+// not log silent ones. Refused data paths are logged by judge instead.
 func (p *Port) logRefused(from net.Addr, id string, err error) {
 	var history *errHistory
 	if errors.As(err, &history) || errors.Is(err, errSilent) {
@@ -195,8 +213,8 @@ func (p *Port) signOfLife(id string) {
 // IsClosed reports whether HangUp was called.
 func (p *Port) IsClosed() bool { return p.running.Err() != nil }
 
-// HangUp closes the listener and all connections, also those in a TLS handshake, and refuses new ones. It does not wait for
-// other replicas.
+// HangUp closes the listener and all connections, also those in a TLS handshake, and refuses new
+// ones. It does not wait for other replicas.
 func (p *Port) HangUp() {
 	_ = p.Listener.Close()
 	p.end()

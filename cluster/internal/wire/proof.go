@@ -29,7 +29,8 @@ type claim struct {
 	asked, askedInEnd string // the challenges of the dialer and of the accepter
 }
 
-// claim returns what both sides sign after this greeting. accepter is the id of the other side, and challenge is its own.
+// claim returns what both sides sign after this greeting. accepter is the id of the other side, and
+// challenge is its own.
 func (g greeting) claim(accepter, challenge string) claim {
 	return claim{g.kind, g.from.Cluster, g.from.ID, accepter, g.hello.Challenge, challenge}
 }
@@ -65,11 +66,13 @@ const (
 	lacksProof              // it has not, and must: it is refused
 )
 
-// trustIn returns the trust in the replica at the other end of a connection. signed says that it has signed the claim as a member.
+// trustIn returns the trust in the replica at the other end of a connection. signed says that it
+// has signed the claim as a member.
 //
-// Once every server has the cluster's keys, a proof is due for all that members do. A newcomer has none, and only asks and answers
-// questions. It may have old keys, and takes the newest in a call without a proof. In an encrypted call the certificate is
-// enough, so that a server that lacks the newest keys can get them.
+// Once every server has the cluster's keys, a proof is due for all that members do. A newcomer has
+// none, and only asks and answers questions. It may have old keys, and takes the newest in a call
+// without a proof. In an encrypted call the certificate is enough, so that a server that lacks the
+// newest keys can get them.
 func (p *Port) trustIn(other Peer, kind byte, encrypted, signed bool) trust {
 	question := kind == KindCall && (encrypted || p.self.Self().Cluster == "")
 	switch {
@@ -85,8 +88,8 @@ func (p *Port) trustIn(other Peer, kind byte, encrypted, signed bool) trust {
 	return trusted
 }
 
-// demandsProof reports whether every server of the cluster that another replica is part of, or of this replica's own one, has
-// the cluster's keys.
+// demandsProof reports whether every server of the cluster that another replica is part of, or of
+// this replica's own one, has the cluster's keys.
 func (p *Port) demandsProof(cluster string) bool {
 	return p.Keys.Get(cmp.Or(cluster, p.self.Self().Cluster)).Required
 }
@@ -102,8 +105,8 @@ func (p *Port) DropUnproved() {
 	p.open.CloseIf(func(c *trackedConn) bool { return c.id != "" && !c.proved })
 }
 
-// Trusts reports whether a call comes from a member of the cluster, or not every server can prove that it is one. ctx is that of
-// the request.
+// Trusts reports whether a call comes from a member of the cluster, or not every server can prove
+// that it is one. ctx is that of the request.
 func Trusts(ctx context.Context, p *Port) bool { return !p.demandsProof("") || CallerOf(ctx).Proved }
 
 // MembersOnly returns a handler that refuses callers that have not proved that they are part of the cluster, once every

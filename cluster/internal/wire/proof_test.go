@@ -71,7 +71,8 @@ func TestProof(t *testing.T) {
 
 // A signature counts for one connection, one direction and one pair of replicas.
 func TestClaimIsUnique(t *testing.T) {
-	claims := []claim{{'R', "c", "a", "b", "x", "y"}, {'J', "c", "a", "b", "x", "y"}, {'R', "d", "a", "b", "x", "y"}, {'R', "c", "b", "a", "x", "y"},
+	claims := []claim{{'R', "c", "a", "b", "x", "y"}, {'J', "c", "a", "b", "x", "y"},
+		{'R', "d", "a", "b", "x", "y"}, {'R', "c", "b", "a", "x", "y"},
 		{'R', "c", "a", "b", "y", "x"}, {'R', "c", "a", "b", "x", "z"}}
 	seen := make(map[string]bool)
 	for _, c := range claims {
@@ -90,7 +91,11 @@ type claimant struct{ identity0 }
 func (s claimant) IsServer(string) bool { return false }
 
 func (s claimant) Hello() peers.Hello {
-	return peers.Hello{Replica: peers.Replica{Name: s.ID}, Starts: storage.Starts{Count: 1000, Nonces: []uint32{1}}, Address: "192.0.2.1:4162"}
+	return peers.Hello{
+		Replica: peers.Replica{Name: s.ID},
+		Starts:  storage.Starts{Count: 1000, Nonces: []uint32{1}},
+		Address: "192.0.2.1:4162",
+	}
 }
 
 // newcomers is a replica that knows no server but itself.

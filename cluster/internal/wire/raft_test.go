@@ -33,12 +33,15 @@ func listenTCP(t *testing.T) tcpStream {
 // libraryTransport returns the transport of hashicorp/raft without Transport around it.
 func libraryTransport(s raft.StreamLayer) *raft.NetworkTransport {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: s, MaxPool: 4, Timeout: TransportTimeout, Logger: hclog.NewNullLogger(),
+		Stream:  s,
+		MaxPool: 4,
+		Timeout: TransportTimeout,
+		Logger:  hclog.NewNullLogger(),
 	})
 }
 
-// scripted returns a Transport and the address of a follower. The follower gives the answers to one request after another,
-// and the last one to all further requests.
+// scripted returns a Transport and the address of a follower. The follower gives the answers to one
+// request after another, and the last one to all further requests.
 func scripted(t *testing.T, answers ...func(raft.RPC)) (*Transport, raft.ServerAddress) {
 	t.Helper()
 	follower := libraryTransport(listenTCP(t))
@@ -54,7 +57,8 @@ func scripted(t *testing.T, answers ...func(raft.RPC)) (*Transport, raft.ServerA
 			}
 		}
 	})
-	client := newTransport(listenTCP(t), hclog.NewNullLogger(), time.Minute) // a loaded machine is slow with large entries
+	// a loaded machine is slow with large entries
+	client := newTransport(listenTCP(t), hclog.NewNullLogger(), time.Minute)
 	t.Cleanup(func() {
 		stop()
 		wg.Wait()

@@ -20,11 +20,12 @@ const (
 	probeTimeout = 500 * time.Millisecond
 )
 
-// Reach connects to a replica. It dials all addresses in the book, and returns the first connection on which that replica
-// answers and is accepted. It blocks for greetingTimeout at most. See IsAbsent for its error.
+// Reach connects to a replica. It dials all addresses in the book, and returns the first connection
+// on which that replica answers and is accepted. It blocks for greetingTimeout at most. See
+// IsAbsent for its error.
 //
-// If the book has names of the replica, Reach first dials the IP addresses to which they have led last. Name servers may be
-// silent.
+// If the book has names of the replica, Reach first dials the IP addresses to which they have led
+// last. Name servers may be silent.
 func (p *Port) Reach(ctx context.Context, kind byte, id string) (net.Conn, error) {
 	addresses := p.Book.Addresses(id)
 	good := p.Book.LastIPs(addresses)
@@ -58,9 +59,13 @@ func (p *Port) Reach(ctx context.Context, kind byte, id string) (net.Conn, error
 	return c, nil
 }
 
-// race dials the addresses one after the other, dialStagger apart or as soon as one fails. It returns the first connection,
-// and the address. It blocks until all dials have ended.
-func race(ctx context.Context, addresses []string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, string, error) {
+// race dials the addresses one after the other, dialStagger apart or as soon as one fails. It
+// returns the first connection, and the address. It blocks until all dials have ended.
+func race(
+	ctx context.Context,
+	addresses []string,
+	dial func(context.Context, string) (net.Conn, error),
+) (net.Conn, string, error) {
 	type outcome struct {
 		conn    net.Conn
 		address string

@@ -64,7 +64,8 @@ func TestRace(t *testing.T) {
 				defer cancel()
 				start := time.Now()
 				conn, address, err := race(ctx, c.addresses, r.dial)
-				if took := time.Since(start); address != c.want || took != c.after || (conn == nil) != (c.want == "") || (err == nil) != (c.want != "") {
+				if took := time.Since(start); address != c.want || took != c.after ||
+					(conn == nil) != (c.want == "") || (err == nil) != (c.want != "") {
 					t.Fatalf("%q won after %s, error %v", address, took, err)
 				}
 				if conn == nil {

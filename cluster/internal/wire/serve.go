@@ -50,7 +50,8 @@ func (t *Transport) serve(raw net.Conn) {
 		if c.Answer(t.answer(c, request)) != nil {
 			return
 		}
-		if _, last := request.(*raft.InstallSnapshotRequest); last { // bytes may be left, and the sender closes the connection too
+		// bytes may be left, and the sender closes the connection too
+		if _, last := request.(*raft.InstallSnapshotRequest); last {
 			return
 		}
 	}

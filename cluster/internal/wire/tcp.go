@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// dialAgain is the time between two attempts to connect. TCP repeats a lost SYN only after a second, which is long when the
-// network has just healed.
+// dialAgain is the time between two attempts to connect. TCP repeats a lost SYN only after a
+// second, which is long when the network has just healed.
 const dialAgain = 300 * time.Millisecond
 
 // dialTCP connects to an address (host:port) as dialBy does. Its attempts may outlive the call; wg waits for them.
@@ -20,8 +20,8 @@ func dialTCP(ctx context.Context, wg *await.Group, address string) (net.Conn, er
 	})
 }
 
-// dialHost connects to an address (host:port) of a replica. If it is known where the name has led, dialHost waits for name servers
-// for dialStagger at most.
+// dialHost connects to an address (host:port) of a replica. If it is known where the name has led,
+// dialHost waits for name servers for dialStagger at most.
 func (p *Port) dialHost(ctx context.Context, address string) (net.Conn, error) {
 	host, port := hostaddr.SplitName(address)
 	if host == "" {
@@ -36,12 +36,14 @@ func (p *Port) dialHost(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, _, err := race(ctx, hostaddr.WithPort(ips, port), func(ctx context.Context, at string) (net.Conn, error) { return dialTCP(ctx, &p.wg, at) })
+	c, _, err := race(ctx, hostaddr.WithPort(ips, port), func(ctx context.Context, at string) (net.Conn, error) {
+		return dialTCP(ctx, &p.wg, at)
+	})
 	return c, err
 }
 
-// dialBy starts an attempt to connect every 300 ms, and returns the first connection. It returns an error when all attempts
-// under way have failed, which they must when the context ends.
+// dialBy starts an attempt to connect every 300 ms, and returns the first connection. It returns an
+// error when all attempts under way have failed, which they must when the context ends.
 func dialBy(ctx context.Context, wg *await.Group, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	type outcome struct {
 		conn net.Conn

@@ -70,8 +70,9 @@ func (p *Port) Probe(ctx context.Context, id, address string) (peers.Hello, erro
 	return either(p, id, func(secure bool) (peers.Hello, error) { return p.probeAs(ctx, id, address, secure) })
 }
 
-// either connects to a replica with or without TLS. If TLS is preferred but not required, it tries both: TLS first if the
-// replica is known to speak it. So a replica with a wrong certificate stays in the cluster until TLS is required.
+// either connects to a replica with or without TLS. If TLS is preferred but not required, it tries
+// both: TLS first if the replica is known to speak it. So a replica with a wrong certificate stays
+// in the cluster until TLS is required.
 func either[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, error) {
 	var failed *errTLS
 	switch {
@@ -119,12 +120,13 @@ func withTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, e
 // warnOfTLS logs why a replica cannot be reached with TLS, or not without it, once a minute for each replica.
 func (p *Port) warnOfTLS(id, reason string) {
 	if _, ok := p.refused.Pass(time.Now(), "TLS "+id); ok {
-		p.log.Warn("cluster port: cannot agree with a replica on TLS", "name", p.Book.Name(id), "id", id, "reason", reason)
+		p.log.Warn("cluster port: cannot agree with a replica on TLS",
+			"name", p.Book.Name(id), "id", id, "reason", reason)
 	}
 }
 
-// encrypt does the handshake of a dialled connection. If the handshake fails, it closes c. Only Close may be called at the same
-// time.
+// encrypt does the handshake of a dialled connection. If the handshake fails, it closes c. Only
+// Close may be called at the same time.
 func (c *trackedConn) encrypt(ctx context.Context, id, address string) error {
 	secure := tls.Client(c.socket, c.port.TLS.Client())
 	err := secure.HandshakeContext(ctx)
@@ -133,7 +135,8 @@ func (c *trackedConn) encrypt(ctx context.Context, id, address string) error {
 		return nil
 	}
 	_ = c.Close()
-	if ctx.Err() == nil && !c.port.IsClosed() && !errors.Is(err, net.ErrClosed) { // the port may close it at any time, see Drop
+	// the port may close it at any time, see Drop
+	if ctx.Err() == nil && !c.port.IsClosed() && !errors.Is(err, net.ErrClosed) {
 		reason, begun := certs.ForReplicas.ExplainServer(err)
 		err = &errTLS{reason, begun, kindOf(err)}
 	}
@@ -164,19 +167,21 @@ func (p *Port) withoutTLS() map[string]bool {
 	return plain
 }
 
-// DropPlain closes the plain connections with replicas that speak TLS. It is called for new certificates, which may make TLS
-// possible.
+// DropPlain closes the plain connections with replicas that speak TLS. It is called for new
+// certificates, which may make TLS possible.
 func (p *Port) DropPlain() { p.dropPlain(func(string) bool { return true }) }
 
 // dropPlain does that for the replicas whose ids match.
 func (p *Port) dropPlain(match func(id string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.open.CloseIf(func(c *trackedConn) bool { return c.isPlain() && match(c.id) && p.Book.Get(c.id).TLS != certs.NoTLS })
+	p.open.CloseIf(func(c *trackedConn) bool {
+		return c.isPlain() && match(c.id) && p.Book.Get(c.id).TLS != certs.NoTLS
+	})
 }
 
-// retryTLS closes the plain connections with a replica once TLS works with it. The handshake that failed may only have been late,
-// and connections stay open for long.
+// retryTLS closes the plain connections with a replica once TLS works with it. The handshake that
+// failed may only have been late, and connections stay open for long.
 func (p *Port) retryTLS(id, address string) {
 	if _, underWay := p.retries.LoadOrStore(id, true); underWay {
 		return

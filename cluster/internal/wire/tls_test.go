@@ -40,7 +40,13 @@ func serving(t *testing.T, id string, settings *certs.Peers, alter ...func(*Port
 	return servingAt(t, l, id, settings, alter...)
 }
 
-func servingAt(t *testing.T, l net.Listener, id string, settings *certs.Peers, alter ...func(*Port)) (*Port, *output.Text) {
+func servingAt(
+	t *testing.T,
+	l net.Listener,
+	id string,
+	settings *certs.Peers,
+	alter ...func(*Port),
+) (*Port, *output.Text) {
 	t.Helper()
 	log := &output.Text{}
 	p := NewPort(l, tlsIdentity{identity0{id, "c"}, settings.Use()}, slog.New(slog.NewTextHandler(log, nil)))
@@ -87,9 +93,11 @@ type badCertificate struct {
 func badCertificates(t *testing.T, ca certstest.Authority) map[string]badCertificate {
 	role := certs.RoleOf(certstest.Cluster)
 	return map[string]badCertificate{
-		"good":          {ca.Issue(t, time.Now(), role), ""},
-		"another CA":    {certstest.New(t, "another").Issue(t, time.Now(), role), "no CA in -cluster-tls-ca has signed it"},
-		"another role":  {ca.Issue(t, time.Now(), "lookup1"), "it is not that of a replica, which has the DNS name replica.test"},
+		"good": {ca.Issue(t, time.Now(), role), ""},
+		"another CA": {certstest.New(t, "another").Issue(t, time.Now(), role),
+			"no CA in -cluster-tls-ca has signed it"},
+		"another role": {ca.Issue(t, time.Now(), "lookup1"),
+			"it is not that of a replica, which has the DNS name replica.test"},
 		"expired":       {ca.Issue(t, time.Now().Add(-2*certs.LeafValidity), role), "it has expired"},
 		"not yet valid": {ca.Issue(t, time.Now().Add(48*time.Hour), role), "it is not valid yet"},
 	}
@@ -104,8 +112,12 @@ func rawConfig(t *testing.T, ca certstest.Authority, pair certs.Pair) *tls.Confi
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca.Cert)
-	return &tls.Config{RootCAs: roots, ServerName: certs.RoleOf(certstest.Cluster), Certificates: []tls.Certificate{loaded},
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &loaded, nil }}
+	return &tls.Config{
+		RootCAs:              roots,
+		ServerName:           certs.RoleOf(certstest.Cluster),
+		Certificates:         []tls.Certificate{loaded},
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &loaded, nil },
+	}
 }
 
 // A replica refuses clients without a certificate of a replica, and logs the rule that they break.
@@ -119,7 +131,8 @@ func TestServerRefusesCertificates(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = conn.Close() }()
-			hello, err := appendMessage(appendText(appendText(appendText([]byte{kindProbe, greetingVersion}, "c"), "a"), "b"), peers.Hello{Replica: peers.Replica{Name: "b"}})
+			hello, err := appendMessage(appendText(appendText(appendText([]byte{kindProbe, greetingVersion}, "c"), "a"),
+				"b"), peers.Hello{Replica: peers.Replica{Name: "b"}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -149,7 +162,8 @@ func TestClientRefusesCertificates(t *testing.T) {
 			}
 			to, _ := servingAt(t, l, "a", nil)
 			from, log := serving(t, "b", ca.Peers(t, true))
-			if _, err := call(t, from, to); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			if _, err := call(t, from, to); (err == nil) != (c.want == "") ||
+				err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("error %v, want %q", err, c.want)
 			}
 			if c.want != "" {
@@ -173,7 +187,10 @@ func TestBrokenHandshakes(t *testing.T) {
 		t.Error("a replica without TLS is accepted")
 	}
 	log.AwaitLine(t, "it speaks no TLS")
-	for want, sent := range map[string][]byte{"and -cluster-tls=require demands it": []byte("C"), "ended the handshake": {0x16, 3, 1, 0, 200, 1}} {
+	for want, sent := range map[string][]byte{
+		"and -cluster-tls=require demands it": []byte("C"),
+		"ended the handshake":                 {0x16, 3, 1, 0, 200, 1},
+	} {
 		p, log := serving(t, "a", ca.Peers(t, true))
 		c, err := net.Dial("tcp", p.Listener.Addr().String())
 		if err != nil {
@@ -209,11 +226,15 @@ func TestPlainAndTLS(t *testing.T) {
 	}
 	for _, c := range []struct{ from, to, want string }{
 		{"off", "off", "plain"}, {"off", "prefer", "plain"}, {"off", "require", "refused"},
-		{"prefer", "off", "plain"}, {"prefer", "prefer", "TLS"}, {"prefer", "require", "TLS"}, {"prefer", "distrusted", "plain"},
-		{"require", "off", "refused"}, {"require", "prefer", "TLS"}, {"require", "require", "TLS"}, {"require", "distrusted", "refused"},
-		{"expired", "prefer", "plain"}, {"expired", "require", "refused"}, {"prefer", "expired", "plain"}, {"require", "expired", "refused"},
+		{"prefer", "off", "plain"}, {"prefer", "prefer", "TLS"}, {"prefer", "require", "TLS"},
+		{"prefer", "distrusted", "plain"},
+		{"require", "off", "refused"}, {"require", "prefer", "TLS"}, {"require", "require", "TLS"},
+		{"require", "distrusted", "refused"},
+		{"expired", "prefer", "plain"}, {"expired", "require", "refused"}, {"prefer", "expired", "plain"},
+		{"require", "expired", "refused"},
 	} {
-		for _, known := range []certs.Use{certs.NoTLS, certs.PrefersTLS} { // whether the replica is believed to speak TLS, also wrongly
+		// whether the replica is believed to speak TLS, also wrongly
+		for _, known := range []certs.Use{certs.NoTLS, certs.PrefersTLS} {
 			from, _ := serving(t, "a", settings(c.from))
 			to, _ := serving(t, "b", settings(c.to))
 			from.Book.Update("b", func(r *peers.Record) { r.TLS = known })
@@ -226,7 +247,9 @@ func TestPlainAndTLS(t *testing.T) {
 				t.Errorf("%s to %s, known %v: %s, want %s; %v", c.from, c.to, known, got, c.want, err)
 			}
 			for _, id := range []string{"", "b"} {
-				if said, err := from.Probe(t.Context(), id, to.Listener.Addr().String()); (err == nil) != (c.want != "refused") || err == nil && said.Name != "b" {
+				if said, err := from.Probe(t.Context(), id,
+					to.Listener.Addr().String()); (err == nil) != (c.want != "refused") ||
+					err == nil && said.Name != "b" {
 					t.Errorf("%s asks %s: %+v, %v", c.from, c.to, said, err)
 				}
 			}
@@ -256,7 +279,9 @@ func TestHangUpWithTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := to.open.All()
-	i := slices.IndexFunc(all, func(c *trackedConn) bool { return c.RemoteAddr().String() == paused.LocalAddr().String() })
+	i := slices.IndexFunc(all, func(c *trackedConn) bool {
+		return c.RemoteAddr().String() == paused.LocalAddr().String()
+	})
 	socket := all[i].socket.(*net.TCPConn) // which has no room for an alert when its buffers are full
 	for n := 1; n > 0; n, _ = socket.Write(make([]byte, 1<<20)) {
 		_ = socket.SetWriteDeadline(time.Now().Add(100 * time.Millisecond))
@@ -328,7 +353,8 @@ func TestTLSIsTriedAgain(t *testing.T) {
 	})
 }
 
-// stuckHandshake lets a replica begin a TLS handshake with a listener that does not answer. The channel gets the error of Dial.
+// stuckHandshake lets a replica begin a TLS handshake with a listener that does not answer. The
+// channel gets the error of Dial.
 func stuckHandshake(t *testing.T, from *Port, silent net.Listener) <-chan error {
 	t.Helper()
 	dialled := make(chan error, 1)

@@ -30,8 +30,8 @@ const (
 	maxRaftConns = 16
 )
 
-// Transport is the network of Raft. It works around several issues of hashicorp/raft: see SetHeartbeatHandler, maxInFlight,
-// Holder, Incoming, package intake and storage.DiskWatch.
+// Transport is the network of Raft. It works around several issues of hashicorp/raft: see
+// SetHeartbeatHandler, maxInFlight, Holder, Incoming, package intake and storage.DiskWatch.
 //
 // The library's transport only sends. Requests of others are read and checked by package intake.
 type Transport struct {
@@ -184,9 +184,9 @@ func ackedBy(req *raft.AppendEntriesRequest) uint64 {
 	return min(matched, req.LeaderCommitIndex)
 }
 
-// Call runs f, which calls a replica, and records the result in the book. After a failure it closes the idle connections to the
-// replica, because each of them would hang too, until TCP sends again. The library may still use a closed connection; then Call
-// runs f again at once.
+// Call runs f, which calls a replica, and records the result in the book. After a failure it closes
+// the idle connections to the replica, because each of them would hang too, until TCP sends again.
+// The library may still use a closed connection; then Call runs f again at once.
 func (t *Transport) Call(id raft.ServerID, f func() error) error {
 	begun := time.Now()
 	var err error
@@ -206,14 +206,14 @@ func (t *Transport) Call(id raft.ServerID, f func() error) error {
 	return err
 }
 
-// closedHere reports whether a call failed because this side had closed the connection. It also looks at the text of the
-// error, because the encoder of the library may drop the type.
+// closedHere reports whether a call failed because this side had closed the connection. It also
+// looks at the text of the error, because the encoder of the library may drop the type.
 func closedHere(err error) bool {
 	return errors.Is(err, net.ErrClosed) || strings.Contains(err.Error(), net.ErrClosed.Error())
 }
 
-// Stream carries the connections of Raft over the cluster port. The Raft address of a server is its id. Dial looks up where the
-// replica listens, so any address may change.
+// Stream carries the connections of Raft over the cluster port. The Raft address of a server is its
+// id. Dial looks up where the replica listens, so any address may change.
 type Stream struct {
 	*sublistener
 	port *Port

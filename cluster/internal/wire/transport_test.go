@@ -46,15 +46,17 @@ func TestHeldCallIsLoggedOnceAMinute(t *testing.T) {
 	for range 5 {
 		w.failed(ErrCut)
 	}
-	if n := bytes.Count(lines.Bytes(), []byte("replication to it waits")); n != 1 || !bytes.Contains(lines.Bytes(), []byte("attempts=2")) {
+	if n := bytes.Count(lines.Bytes(), []byte("replication to it waits")); n != 1 ||
+		!bytes.Contains(lines.Bytes(), []byte("attempts=2")) {
 		t.Errorf("%d lines: %s", n, lines.String())
 	}
 	w.told = w.told.Add(-holdTell)
 	w.failed(ErrCut)
 	w.over()
-	if all := bytes.Split(bytes.TrimSpace(lines.Bytes()), []byte("\n")); len(all) != 3 || !slices.ContainsFunc(all, func(l []byte) bool {
-		return bytes.Contains(l, []byte("can be reached again"))
-	}) {
+	if all := bytes.Split(bytes.TrimSpace(lines.Bytes()), []byte("\n")); len(all) != 3 ||
+		!slices.ContainsFunc(all, func(l []byte) bool {
+			return bytes.Contains(l, []byte("can be reached again"))
+		}) {
 		t.Errorf("%d lines: %s", len(all), lines.String())
 	}
 }
@@ -74,9 +76,12 @@ func TestAnswersWithTheLastTerm(t *testing.T) {
 	})
 	client.HoldFor(leadingRaft(t))
 	for name, err := range map[string]error{
-		"entries":  client.AppendOnce("f", to, &raft.AppendEntriesRequest{RPCHeader: headerOf("a"), Term: 2}, new(raft.AppendEntriesResponse)),
-		"vote":     client.RequestVote("f", to, &raft.RequestVoteRequest{RPCHeader: headerOf("a"), Term: 2}, new(raft.RequestVoteResponse)),
-		"pre-vote": client.RequestPreVote("f", to, &raft.RequestPreVoteRequest{RPCHeader: headerOf("a"), Term: 2}, new(raft.RequestPreVoteResponse)),
+		"entries": client.AppendOnce("f", to, &raft.AppendEntriesRequest{RPCHeader: headerOf("a"), Term: 2},
+			new(raft.AppendEntriesResponse)),
+		"vote": client.RequestVote("f", to, &raft.RequestVoteRequest{RPCHeader: headerOf("a"), Term: 2},
+			new(raft.RequestVoteResponse)),
+		"pre-vote": client.RequestPreVote("f", to, &raft.RequestPreVoteRequest{RPCHeader: headerOf("a"), Term: 2},
+			new(raft.RequestPreVoteResponse)),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "too far ahead") {
 			t.Errorf("%s: error %v", name, err)

@@ -23,8 +23,9 @@ const wrongPortWait = time.Second
 // gossipIs is the advice when the replica does not tell its gossip address.
 const gossipIs = "gossip is on port 4163 unless -gossip-address says otherwise"
 
-// WrongPort finds out what listens at an address (host:port) where no gossip answers. It returns that, and which address to join
-// instead, or "" if it finds nothing. It opens up to three connections, and may block for three seconds.
+// WrongPort finds out what listens at an address (host:port) where no gossip answers. It returns
+// that, and which address to join instead, or "" if it finds nothing. It opens up to three
+// connections, and may block for three seconds.
 func (p *Port) WrongPort(ctx context.Context, address string) string {
 	kind, gossip := "", ""
 	if is, ok := httpAt(ctx, address); ok {
@@ -60,7 +61,8 @@ func (p *Port) WrongPorts(ctx context.Context, addresses []string) string {
 	return strings.Join(all, "; ")
 }
 
-// httpAt reports whether an HTTP server listens at an address, and returns the gossip address of its replica if it has one.
+// httpAt reports whether an HTTP server listens at an address, and returns the gossip address of
+// its replica if it has one.
 func httpAt(ctx context.Context, address string) (gossip string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, wrongPortWait)
 	defer cancel()
@@ -92,8 +94,8 @@ func (p *Port) clusterPortAt(ctx context.Context, address string) (gossip string
 	return said.Gossip, err == nil || strings.Contains(err.Error(), refusedBy)
 }
 
-// nsqAt returns which program of NSQ listens at an address, by its answer to a PING of nsqlookupd's TCP protocol. It returns ""
-// if none does.
+// nsqAt returns which program of NSQ listens at an address, by its answer to a PING of nsqlookupd's
+// TCP protocol. It returns "" if none does.
 func nsqAt(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, wrongPortWait)
 	defer cancel()

@@ -24,7 +24,8 @@ import (
 type accessFlags struct{ caCert, cert, key, tokenFile string }
 
 func (a *accessFlags) add(f *pflag.FlagSet) {
-	f.StringVar(&a.caCert, "cacert", "", "PEM `file` with the CA of the certificates of replicas and nsqds; addresses without a scheme are then https")
+	f.StringVar(&a.caCert, "cacert", "",
+		"PEM `file` with the CA of the certificates of replicas and nsqds; addresses without a scheme are then https")
 	f.StringVar(&a.cert, "cert", "", "PEM `file` with the certificate of this client")
 	f.StringVar(&a.key, "key", "", "PEM `file` with the private key of --cert")
 	f.StringVar(&a.tokenFile, "token-file", "", "`file` with the token of this client")
@@ -124,8 +125,8 @@ func adviceOnTLS(err error) string {
 // defaultPort is the HTTP port of nsqlookupd and raftlookupd.
 const defaultPort = "4161"
 
-// parseAddrs returns the base URLs, without a slash at the end, for comma-separated lists of addresses. scheme is that of
-// addresses without one.
+// parseAddrs returns the base URLs, without a slash at the end, for comma-separated lists of
+// addresses. scheme is that of addresses without one.
 func parseAddrs(lists []string, scheme string) ([]string, error) {
 	var bases []string
 	for _, list := range lists {
@@ -163,7 +164,8 @@ func parseAddr(addr, preset string) (string, error) {
 			rest = "[" + addr + "]"
 		}
 	}
-	if host, _, _ := strings.Cut(rest, "/"); !strings.Contains(host, zoneMark) { // replicas announce link-local addresses as fe80::1%eth0
+	// replicas announce link-local addresses as fe80::1%eth0
+	if host, _, _ := strings.Cut(rest, "/"); !strings.Contains(host, zoneMark) {
 		rest = strings.Replace(host, "%", zoneMark, 1) + rest[len(host):]
 	}
 	u, err := url.Parse(scheme + "://" + rest)
@@ -180,7 +182,8 @@ func parseAddr(addr, preset string) (string, error) {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return "", bad
 	}
-	return u.Scheme + "://" + strings.Replace(net.JoinHostPort(u.Hostname(), port), "%", zoneMark, 1) + strings.TrimRight(u.EscapedPath(), "/"), nil
+	return u.Scheme + "://" + strings.Replace(net.JoinHostPort(u.Hostname(), port), "%", zoneMark, 1) +
+		strings.TrimRight(u.EscapedPath(), "/"), nil
 }
 
 // schemeOf returns the scheme of a base URL.

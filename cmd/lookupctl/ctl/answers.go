@@ -110,5 +110,6 @@ func (p Producer) httpAddress() string {
 }
 
 func (p Producer) compare(q Producer) int {
-	return cmp.Or(strings.Compare(p.Node, q.Node), cmp.Compare(p.TCPPort, q.TCPPort), strings.Compare(p.RemoteAddress, q.RemoteAddress))
+	return cmp.Or(strings.Compare(p.Node, q.Node), cmp.Compare(p.TCPPort, q.TCPPort),
+		strings.Compare(p.RemoteAddress, q.RemoteAddress))
 }

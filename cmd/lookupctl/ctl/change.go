@@ -113,7 +113,8 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 		if cmd.Name() == "delete" {
 			warning = p.liveWarning(ctx, c.Topic, c.Channel)
 		}
-		if err := p.client.do(ctx, http.MethodPost, path, params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
+		if err := p.client.do(ctx, http.MethodPost, path,
+			params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
 			return err
 		}
 		for _, line := range warning {
@@ -133,12 +134,13 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 	return cmd
 }
 
-// nsqlookupd answers 200 when the topic to delete does not exist, and when the nsqd to tombstone does not have the topic.
-// Therefore lookupctl looks for them before it sends such a change. If the lookup fails, lookupctl sends the change
-// anyway, because the answer to the change then says what is wrong.
+// nsqlookupd answers 200 when the topic to delete does not exist, and when the nsqd to tombstone
+// does not have the topic. Therefore lookupctl looks for them before it sends such a change. If the
+// lookup fails, lookupctl sends the change anyway, because the answer to the change then says what
+// is wrong.
 
-// absentError says that what should be changed does not exist. It is only a warning where nsqlookupd answers 200, because
-// clean-up scripts run twice.
+// absentError says that what should be changed does not exist. It is only a warning where
+// nsqlookupd answers 200, because clean-up scripts run twice.
 type absentError struct{ text string }
 
 func (e absentError) Error() string { return e.text }
@@ -186,7 +188,8 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 	case len(having) == 0:
 		return "", cmp.Or(p.requireTopic(ctx, topic), absentf("no nsqd has topic %s", topic))
 	}
-	return "", absentf("no nsqd %s has topic %s; nsqds that have it: %s", name, topic, abbreviate(nodeNames(having), 10))
+	return "", absentf("no nsqd %s has topic %s; nsqds that have it: %s",
+		name, topic, abbreviate(nodeNames(having), 10))
 }
 
 // onlyNode returns the node that the operator calls name, or "" if there is none. Several are an error.
@@ -211,9 +214,9 @@ func nodeNames(nodes []Node) []string {
 	return slices.Compact(names)
 }
 
-// matchNodes returns the names of the nodes that name can mean: the node of that name, or else all with that host and
-// port. name is a URL, host:port or host. The host may be any that is known of an nsqd, and the port may be its HTTP port
-// or its TCP port.
+// matchNodes returns the names of the nodes that name can mean: the node of that name, or else all
+// with that host and port. name is a URL, host:port or host. The host may be any that is known of
+// an nsqd, and the port may be its HTTP port or its TCP port.
 func matchNodes(nodes []Node, name string) []string {
 	if _, rest, found := strings.Cut(name, "://"); found {
 		name, _, _ = strings.Cut(rest, "/")
@@ -277,7 +280,8 @@ or TCP port, or its URL.`,
 		Example: `  lookupctl drain nsqd1:4151 --reason reboot --wait   # returns when you may stop it
   lookupctl drain nsqd1:4151 --undo                   # it is back, and takes messages again`,
 	}
-	cmd.Flags().StringVar(&reason, "reason", "", "`text` that 'lookupctl nodes' and the status page show beside the nsqd")
+	cmd.Flags().StringVar(&reason, "reason", "",
+		"`text` that 'lookupctl nodes' and the status page show beside the nsqd")
 	cmd.Flags().BoolVar(&wait, "wait", false, "return when the nsqd has no messages left")
 	cmd.Flags().BoolVar(&undo, "undo", false, "let the nsqd take new messages again")
 	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
@@ -342,8 +346,8 @@ func (p *program) resolveDrained(ctx context.Context, name string) (string, erro
 	return "", absentf("there is no nsqd %s; nsqds: %s", name, abbreviate(nodeNames(nodes), 10))
 }
 
-// awaitEmpty returns when the nsqd may be stopped. It says what is left whenever that changes. It gives up after the timeout
-// if the nsqd does not answer.
+// awaitEmpty returns when the nsqd may be stopped. It says what is left whenever that changes. It
+// gives up after the timeout if the nsqd does not answer.
 func (p *program) awaitEmpty(ctx context.Context, node string) error {
 	client := p.nsqdAPI().HTTP
 	defer client.CloseIdleConnections()

@@ -16,7 +16,8 @@ func forChange(text, path string) string {
 }
 
 func TestNotCommitted(t *testing.T) {
-	for args, look := range map[string]string{"topic create t": "the change may still be made: check with 'lookupctl topics'",
+	for args, look := range map[string]string{
+		"topic create t":     "the change may still be made: check with 'lookupctl topics'",
 		"channel create t c": "the change may still be made: check with 'lookupctl channels TOPIC'",
 		"remove r3":          "the change may still be made: check with 'lookupctl status'"} {
 		a := serve(t, routes{asks()[args]: reply(503, `{"message":"NOT_COMMITTED"}`)})
@@ -51,7 +52,8 @@ func TestWhatIsNotThere(t *testing.T) {
 		}
 		lookupctl(t, a, strings.Fields(args)...).want(t, code, "", "lookupctl: "+want+"\n")
 	}
-	lookupctl(t, a, "-o", "json", "topic", "tombstone", "u", "n2").want(t, 0, `{"done":"tombstoned","topic":"u","channel":"","node":"n2"}`+"\n",
+	lookupctl(t, a, "-o", "json", "topic", "tombstone", "u", "n2").want(t, 0,
+		`{"done":"tombstoned","topic":"u","channel":"","node":"n2"}`+"\n",
 		"lookupctl: warning: no nsqd has topic u\n")
 	if calls := a.asked("POST"); len(calls) > 0 {
 		t.Errorf("asked for %q", calls)
@@ -63,7 +65,13 @@ func TestWhatIsNotThere(t *testing.T) {
 
 func TestWaysToWriteANode(t *testing.T) {
 	node := func(address, hostname, remote string, tcp, http int) Node {
-		p := Producer{BroadcastAddress: address, Hostname: hostname, RemoteAddress: remote, TCPPort: tcp, HTTPPort: http}
+		p := Producer{
+			BroadcastAddress: address,
+			Hostname:         hostname,
+			RemoteAddress:    remote,
+			TCPPort:          tcp,
+			HTTPPort:         http,
+		}
 		p.Node = p.node()
 		return Node{Producer: p}
 	}

@@ -39,7 +39,11 @@ type client struct {
 func newClient(addrs []string, timeout time.Duration, limit int64, access access) *client {
 	dialer := net.Dialer{Timeout: dialTimeout(timeout)}
 	return &client{
-		addrs: addrs, timeout: timeout, limit: limit, posted: &atomic.Bool{}, clock: time.Now,
+		addrs:   addrs,
+		timeout: timeout,
+		limit:   limit,
+		posted:  &atomic.Bool{},
+		clock:   time.Now,
 		http: &http.Client{
 			Transport: &authorizer{access.token, &http.Transport{
 				DialContext:            dialer.DialContext,
@@ -130,7 +134,13 @@ func (c *client) tryEach(ctx context.Context, method, path string, ask func(base
 
 // exchange sends one request to one replica, reads the whole answer and decodes it into into. prepare and into may be
 // nil.
-func (c *client) exchange(ctx context.Context, method, base, path string, query url.Values, prepare func(*http.Request), into any) error {
+func (c *client) exchange(
+	ctx context.Context,
+	method, base, path string,
+	query url.Values,
+	prepare func(*http.Request),
+	into any,
+) error {
 	resp, err := c.open(ctx, method, base, path, query, prepare)
 	if err != nil {
 		return err
@@ -148,9 +158,14 @@ func (c *client) exchange(ctx context.Context, method, base, path string, query 
 	return nil
 }
 
-// open sends one request, which prepare may change before, to one replica. It returns the response, whose body the caller
-// closes. Any status but 200 is an error.
-func (c *client) open(ctx context.Context, method, base, path string, query url.Values, prepare func(*http.Request)) (*http.Response, error) {
+// open sends one request, which prepare may change before, to one replica. It returns the response,
+// whose body the caller closes. Any status but 200 is an error.
+func (c *client) open(
+	ctx context.Context,
+	method, base, path string,
+	query url.Values,
+	prepare func(*http.Request),
+) (*http.Response, error) {
 	target := base + path
 	if len(query) > 0 {
 		target += "?" + query.Encode()
@@ -180,8 +195,18 @@ func (c *client) open(ctx context.Context, method, base, path string, query url.
 const anyField = "*"
 
 // fieldOf has a field that every answer to a path has. The answers of the other paths have a message.
-var fieldOf = map[string]string{debugPath: anyField, keyringPath: "keys", "/topics": "topics", "/channels": "channels", "/lookup": "producers", "/nodes": "producers",
-	statusPath: "id", historyPath: "records", nsqdsPath: "nsqds", "/cluster/fingerprint": "fingerprint"}
+var fieldOf = map[string]string{
+	debugPath:              anyField,
+	keyringPath:            "keys",
+	"/topics":              "topics",
+	"/channels":            "channels",
+	"/lookup":              "producers",
+	"/nodes":               "producers",
+	statusPath:             "id",
+	historyPath:            "records",
+	nsqdsPath:              "nsqds",
+	"/cluster/fingerprint": "fingerprint",
+}
 
 // decode decodes an answer. It returns an error if no replica gives such an answer to that path.
 func decode(path string, body []byte, into any) error {

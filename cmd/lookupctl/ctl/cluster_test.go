@@ -21,7 +21,10 @@ const votersJSON = `,"members":[{"name":"r1","id":"1","role":"leader","applied_i
 func TestJoin(t *testing.T) {
 	blank := statusOfR4("4", "", "none", `,"waiting_for":"to be told to join"`)
 	status := func(all ...http.HandlerFunc) routes {
-		return routes{"GET /cluster/status": inOrder(all...), "POST /cluster/join?address=h%3A4163": ok(`{"message":"JOINING"}`)}
+		return routes{
+			"GET /cluster/status":                 inOrder(all...),
+			"POST /cluster/join?address=h%3A4163": ok(`{"message":"JOINING"}`),
+		}
 	}
 	const nonVoter, votes = "added as non-voter\n", "r4 votes, in cluster c1 of 2 voters\n"
 	for _, c := range []struct {
@@ -37,21 +40,32 @@ func TestJoin(t *testing.T) {
 			statusOfR4("4", "c1", "reader", `,"applied_index":70,"commit_index":70`+votersJSON),
 			statusOfR4("4", "c1", "reader", `,"applied_index":120,"commit_index":120,"ready":true`+votersJSON),
 			statusOfR4("4", "c1", "voter", votersJSON)),
-			votes, "contacted h:4163\nwaiting: to be told to join\n" + nonVoter + "catching up: 50 of 120\ncaught up: 120 of 120\n"},
+			votes, "contacted h:4163\nwaiting: to be told to join\n" + nonVoter +
+				"catching up: 50 of 120\ncaught up: 120 of 120\n"},
 		{"at once", status(blank, statusOfR4("4", "c1", "voter", votersJSON)), votes, "contacted h:4163\n"},
-		{"leads already", status(blank, statusOfR4("4", "c1", "leader", votersJSON)), strings.Replace(votes, "votes", "leads", 1), "contacted h:4163\n"},
+		{"leads already", status(blank, statusOfR4("4", "c1", "leader", votersJSON)),
+			strings.Replace(votes, "votes", "leads", 1), "contacted h:4163\n"},
 		// A replica that led its own cluster has joined when it is in another one.
-		{"restarts", status(statusOfR4("0", "c0", "leader", ""), statusOfR4("0", "c0", "leader", ""), statusOfR4("0", "c0", "leader", ""),
+		{"restarts", status(statusOfR4("0", "c0", "leader", ""), statusOfR4("0", "c0", "leader", ""),
+			statusOfR4("0", "c0", "leader", ""),
 			statusOfR4("4", "", "none", ""), statusOfR4("4", "c1", "voter", votersJSON)),
 			votes, "contacted h:4163\nwaiting: the cluster has not added it yet\n"},
-		{"restarts under its id", status(statusOfR4("4", "c0", "leader", ""), statusOfR4("4", "c0", "leader", ""), statusOfR4("4", "c1", "voter", votersJSON)),
+		{"restarts under its id",
+			status(statusOfR4("4", "c0", "leader", ""), statusOfR4("4", "c0", "leader", ""),
+				statusOfR4("4", "c1", "voter", votersJSON)),
 			votes, "contacted h:4163\nwaiting: the cluster has not added it yet\n"},
-		{"reader", status(blank, statusOfR4("4", "c1", "reader", `,"reader":true,"applied_index":1`), statusOfR4("4", "c1", "reader", `,"reader":true,"ready":true`)),
+		{"reader", status(blank, statusOfR4("4", "c1", "reader", `,"reader":true,"applied_index":1`),
+			statusOfR4("4", "c1", "reader", `,"reader":true,"ready":true`)),
 			"r4 is a reader, in cluster c1 of 0 voters\n", "contacted h:4163\n" + nonVoter + "catching up: 1 of 0\n"},
-		{"already", routes{"GET /cluster/status": statusOfR4("4", "c1", "voter", votersJSON), "POST /cluster/join": ok(`{"message":"MEMBER"}`)},
+		{"already", routes{
+			"GET /cluster/status": statusOfR4("4", "c1", "voter", votersJSON),
+			"POST /cluster/join":  ok(`{"message":"MEMBER"}`),
+		},
 			votes, "r4 is a member already\n"},
-		{"already, without a vote", routes{"GET /cluster/status": inOrder(statusOfR4("4", "c1", "reader", ""), statusOfR4("4", "c1", "voter", votersJSON)),
-			"POST /cluster/join": ok(`{"message":"MEMBER"}`)}, votes, "r4 is a member already\n"},
+		{"already, without a vote",
+			routes{"GET /cluster/status": inOrder(statusOfR4("4", "c1", "reader", ""),
+				statusOfR4("4", "c1", "voter", votersJSON)),
+				"POST /cluster/join": ok(`{"message":"MEMBER"}`)}, votes, "r4 is a member already\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			lookupctl(t, serve(t, c.routes), "join", "h:4163").want(t, 0, c.stdout, c.stderr)
@@ -59,13 +73,15 @@ func TestJoin(t *testing.T) {
 	}
 	a := serve(t, status(blank, statusOfR4("4", "c1", "voter", "")))
 	r := lookupctl(t, a, "-o", "json", "join", "h:4163")
-	r.want(t, 0, `{"name":"r4","id":"4","role":"voter","cluster_id":"c1","leader":"r1","already":false}`+"\n", "contacted h:4163\n")
+	r.want(t, 0, `{"name":"r4","id":"4","role":"voter","cluster_id":"c1","leader":"r1","already":false}`+"\n",
+		"contacted h:4163\n")
 }
 
 func TestJoinThatFails(t *testing.T) {
 	t.Parallel()
 	blank := statusOfR4("4", "", "none", `,"waiting_for":"a leader to take it in"`)
-	refusedByCluster := statusOfR4("4", "", "none", `,"reason":"is refused by the cluster that it is to join","waiting_for":"r1 refuses this replica: its name is taken"`)
+	refusedByCluster := statusOfR4("4", "", "none",
+		`,"reason":"is refused by the cluster that it is to join","waiting_for":"r1 refuses this replica: its name is taken"`)
 	reader := statusOfR4("4", "c1", "reader", `,"applied_index":50,"commit_index":120`)
 	behind := statusOfR4("4", "c1", "reader", `,"applied_index":120,"commit_index":120,"ready":true`)
 	const late = "; it keeps trying; see 'lookupctl --addr http://a status'\n"
@@ -75,9 +91,11 @@ func TestJoinThatFails(t *testing.T) {
 		join   http.HandlerFunc
 		stderr string
 	}{
-		{"refused", []http.HandlerFunc{blank}, reply(409, `{"message":"JOIN_REFUSED","reason":"replica r4 has data: move it away"}`),
+		{"refused", []http.HandlerFunc{blank},
+			reply(409, `{"message":"JOIN_REFUSED","reason":"replica r4 has data: move it away"}`),
 			"lookupctl: http://a answers JOIN_REFUSED: replica r4 has data: move it away\n"},
-		{"nobody there", []http.HandlerFunc{blank}, reply(502, `{"message":"NO_ANSWER","reason":"no replica answers at h:4163"}`),
+		{"nobody there", []http.HandlerFunc{blank},
+			reply(502, `{"message":"NO_ANSWER","reason":"no replica answers at h:4163"}`),
 			"lookupctl: http://a answers NO_ANSWER: no replica answers at h:4163\n"},
 		{"never taken in", []http.HandlerFunc{blank}, ok(`{"message":"JOINING"}`),
 			"contacted h:4163\nwaiting: a leader to take it in\nlookupctl: r4 has not joined after 500ms: a leader to take it in" + late},
@@ -87,7 +105,8 @@ func TestJoinThatFails(t *testing.T) {
 			"contacted h:4163\nadded as non-voter\ncatching up: 50 of 120\nlookupctl: r4 has not joined after 500ms: it is catching up: 50 of 120" + late},
 		{"never votes", []http.HandlerFunc{blank, behind}, ok(`{"message":"JOINING"}`),
 			"contacted h:4163\nadded as non-voter\ncaught up: 120 of 120\nlookupctl: r4 has not joined after 500ms: it has caught up, but has no vote yet" + late},
-		{"its own cluster for ever", []http.HandlerFunc{statusOfR4("4", "c0", "leader", "")}, ok(`{"message":"JOINING"}`),
+		{"its own cluster for ever", []http.HandlerFunc{statusOfR4("4", "c0", "leader", "")},
+			ok(`{"message":"JOINING"}`),
 			"contacted h:4163\nwaiting: the cluster has not added it yet\nlookupctl: r4 has not joined after 500ms: the cluster has not added it yet" + late},
 		{"silent", []http.HandlerFunc{blank, hangUp}, ok(`{"message":"JOINING"}`),
 			"contacted h:4163\nlookupctl: r4 has not joined after 500ms: no answer: http://a: hangs up before its answer is complete; is raftlookupd running there? Give another address with --addr" + late},
@@ -130,7 +149,8 @@ func TestLeave(t *testing.T) {
 		`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","addresses":{"http":"OTHER"}}`
 	const r1 = `,{"name":"r1","id":"1","role":"%s","alive":true,"addresses":{"http":"OTHER"}}`
 	mine := func(other string) string {
-		return `{"name":"r1","id":"1","role":"voter","cluster_id":"c1","members":[` + strings.ReplaceAll(others+fmt.Sprintf(r1, "voter"), "OTHER", other) + `]}`
+		return `{"name":"r1","id":"1","role":"voter","cluster_id":"c1","members":[` +
+			strings.ReplaceAll(others+fmt.Sprintf(r1, "voter"), "OTHER", other) + `]}`
 	}
 	with := func(tail string) http.HandlerFunc {
 		return ok(`{"id":"2","members":[` + strings.ReplaceAll(others+tail, "OTHER", "h2:4161") + `]}`)
@@ -147,9 +167,12 @@ func TestLeave(t *testing.T) {
 			statusOfR4("9", "", "none", ""), with("")},
 		{"out, but known", "r1 has left cluster c1\n" + table + "h2:4161\nr3       voter   gone     h2:4161\n", "leave",
 			statusOfR4("1", "", "none", ""), with(fmt.Sprintf(r1, "none"))},
-		{"the others are late", "r1 has left cluster c1\n" + table + "h2:4161\nr3       voter   gone     h2:4161\n", "leave",
-			statusOfR4("9", "", "none", ""), inOrder(with(fmt.Sprintf(r1, "voter")+`,{"name":"r0","id":"0","role":"voter"}`), with(""))},
-		{"the others are silent", "r1 has left cluster c1\nThe remaining replicas cannot be reached from here. Before the change they were:\n" + table + "b\nr3       voter   gone     b\n", "leave",
+		{"the others are late", "r1 has left cluster c1\n" + table + "h2:4161\nr3       voter   gone     h2:4161\n",
+			"leave",
+			statusOfR4("9", "", "none", ""),
+			inOrder(with(fmt.Sprintf(r1, "voter")+`,{"name":"r0","id":"0","role":"voter"}`), with(""))},
+		{"the others are silent",
+			"r1 has left cluster c1\nThe remaining replicas cannot be reached from here. Before the change they were:\n" + table + "b\nr3       voter   gone     b\n", "leave",
 			statusOfR4("9", "", "none", ""), hangUp},
 		{"in JSON", `{"name":"r1","id":"1","remain":[` +
 			`{"name":"r2","id":"2","role":"leader","alive":true,"health":"healthy","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `},` +
@@ -158,8 +181,9 @@ func TestLeave(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := serve(t, routes{"GET /cluster/status": c.others})
-			a := serve(t, routes{"GET /cluster/status": inOrder(ok(mine(b.host())), ok(mine(b.host())), hangUp, c.after),
-				"POST /cluster/leave": ok(`{"message":"LEFT"}`)})
+			a := serve(t,
+				routes{"GET /cluster/status": inOrder(ok(mine(b.host())), ok(mine(b.host())), hangUp, c.after),
+					"POST /cluster/leave": ok(`{"message":"LEFT"}`)})
 			r := &run{names: []string{b.host(), "b"}}
 			r.do(t, append([]string{"--addr", a.URL}, strings.Fields(c.args)...)...)
 			r.want(t, 0, c.stdout, waits)
@@ -176,8 +200,12 @@ func TestLeave(t *testing.T) {
 
 func TestLeaveThatFails(t *testing.T) {
 	t.Parallel()
-	a := serve(t, routes{"GET /cluster/status": ok(statusJSON), "POST /cluster/leave": reply(409, `{"message":"LEAVE_REFUSED","reason":"r1 is the only voter: stop it"}`)})
-	lookupctl(t, a, "leave").want(t, 1, "", "lookupctl: http://a answers LEAVE_REFUSED: r1 is the only voter: stop it\n")
+	a := serve(t, routes{
+		"GET /cluster/status": ok(statusJSON),
+		"POST /cluster/leave": reply(409, `{"message":"LEAVE_REFUSED","reason":"r1 is the only voter: stop it"}`),
+	})
+	lookupctl(t, a, "leave").want(t, 1, "",
+		"lookupctl: http://a answers LEAVE_REFUSED: r1 is the only voter: stop it\n")
 	a.set("POST /cluster/leave", ok(`{"message":"LEFT"}`))
 	lookupctl(t, a, "--timeout", "500ms", "leave").want(t, 1, "", "r1 is leaving\n"+
 		"lookupctl: r1 has not left after 500ms: it says that it is still a leader; it keeps trying; see 'lookupctl --addr http://a status'\n")
@@ -192,16 +220,22 @@ func TestRemoveAndTransfer(t *testing.T) {
 		stdout, stderr string
 	}{
 		{"remove r3", ok(`{"message":"REMOVED","id":"3"}`), 0, "/cluster/remove?name=r3", "removed r3 (id 3)\n", ""},
-		{"-o json remove r3", ok(`{"message":"REMOVED","id":"3"}`), 0, "/cluster/remove?name=r3", `{"name":"r3","id":"3"}` + "\n", ""},
+		{"-o json remove r3", ok(`{"message":"REMOVED","id":"3"}`), 0, "/cluster/remove?name=r3",
+			`{"name":"r3","id":"3"}` + "\n", ""},
 		{"remove --id 3", ok(`{"message":"REMOVED","id":"3"}`), 0, "/cluster/remove?id=3", "removed (id 3)\n", ""},
-		{"remove r3 --id 3 --force", ok(`{"message":"REMOVED","id":"3"}`), 0, "/cluster/remove?force=true&id=3&name=r3", "removed r3 (id 3)\n", ""},
-		{"remove r2", reply(409, `{"message":"REMOVE_REFUSED","reason":"r2 is alive: ask it to leave"}`), 1, "/cluster/remove?name=r2", "",
+		{"remove r3 --id 3 --force", ok(`{"message":"REMOVED","id":"3"}`), 0,
+			"/cluster/remove?force=true&id=3&name=r3", "removed r3 (id 3)\n", ""},
+		{"remove r2", reply(409, `{"message":"REMOVE_REFUSED","reason":"r2 is alive: ask it to leave"}`),
+			1, "/cluster/remove?name=r2", "",
 			"lookupctl: http://a answers REMOVE_REFUSED: r2 is alive: ask it to leave\n"},
-		{"remove r9", reply(404, `{"message":"NO_SUCH_REPLICA","reason":"there is no r9: see lookupctl members"}`), 1, "/cluster/remove?name=r9", "",
+		{"remove r9", reply(404, `{"message":"NO_SUCH_REPLICA","reason":"there is no r9: see lookupctl members"}`),
+			1, "/cluster/remove?name=r9", "",
 			"lookupctl: http://a answers NO_SUCH_REPLICA: there is no r9: see lookupctl members\n"},
 		{"transfer", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0, "/cluster/transfer", "r2 leads\n", ""},
-		{"transfer r2 -o json", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0, "/cluster/transfer?name=r2", `{"leader":"r2"}` + "\n", ""},
-		{"transfer r3", reply(409, `{"message":"TRANSFER_REFUSED","reason":"r3 is gone"}`), 1, "/cluster/transfer?name=r3", "",
+		{"transfer r2 -o json", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0,
+			"/cluster/transfer?name=r2", `{"leader":"r2"}` + "\n", ""},
+		{"transfer r3", reply(409, `{"message":"TRANSFER_REFUSED","reason":"r3 is gone"}`), 1,
+			"/cluster/transfer?name=r3", "",
 			"lookupctl: http://a answers TRANSFER_REFUSED: r3 is gone\n"},
 	} {
 		a := serve(t, routes{"POST /cluster/remove": c.answer, "POST /cluster/transfer": c.answer})
@@ -221,7 +255,8 @@ func threeReplicas(t *testing.T, r1, r2, r3 http.HandlerFunc, r3alive bool) (a, 
 			`{"name":"r1","id":"1","role":"voter","alive":true,"addresses":{"http":"192.0.2.1:1"}},`+
 			`{"name":"r2","id":"2","role":"leader","alive":true,"addresses":{"http":%q}},`+
 			`{"name":"r3","id":"3","role":"reader","alive":%v,"addresses":{"http":%q}},`+
-			`{"name":"r4","id":"4","role":"none","alive":true,"addresses":{"http":"192.0.2.1:1"}}]}`, index, b.host(), r3alive, c.host()))
+			`{"name":"r4","id":"4","role":"none","alive":true,"addresses":{"http":"192.0.2.1:1"}}]}`,
+			index, b.host(), r3alive, c.host()))
 	}
 	a = serve(t, routes{"GET /cluster/fingerprint": r1, "GET /cluster/status": inOrder(status(7), status(9))})
 	return a, b, c
@@ -247,7 +282,8 @@ func TestVerify(t *testing.T) {
 		stdout, stderr string
 	}{
 		{"same", printed("f"), printed("f"), printed("f"), false, 0,
-			head + "r1    7      f            same\nr2    7      f            same\nr3    7      f            same\n", ""},
+			head + "r1    7      f            same\nr2    7      f            same\nr3    7      f            same\n",
+			""},
 		{"one differs from the leader", printed("x"), printed("f"), printed("f"), false, 1,
 			head + "r1    7      x            differs\nr2    7      f            same\nr3    7      f            same\n",
 			"lookupctl: not all agree at index 7: r1 (differs)" + startAnew},
@@ -267,7 +303,8 @@ func TestVerify(t *testing.T) {
 			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            answers for index 6\n",
 			"lookupctl: not all agree at index 7: r3 (answers for index 6)" + bringBack},
 		{"too old once", printed("f"), inOrder(tooOld, printed("f")), printed("f"), false, 0,
-			head + "r1    9      f            same\nr2    9      f            same\nr3    9      f            same\n", ""},
+			head + "r1    9      f            same\nr2    9      f            same\nr3    9      f            same\n",
+			""},
 		{"too old", printed("f"), tooOld, printed("f"), false, 1,
 			head + "r1    9      f            same\nr2    -      -            no answer: INDEX_TOO_OLD\nr3    9      f            same\n",
 			"lookupctl: not all agree at index 9: r2 (no answer: INDEX_TOO_OLD)" + bringBack},
@@ -287,9 +324,12 @@ func TestVerify(t *testing.T) {
 
 // A replica that the others hear, and this machine does not, is healthy. The output does not advise to remove it.
 func TestVerifyFromElsewhere(t *testing.T) {
-	a := serve(t, routes{"GET /cluster/fingerprint": printed("f"), "GET /cluster/status": ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[` +
-		`{"name":"r1","id":"1","role":"leader","alive":true},` +
-		`{"name":"r2","id":"2","role":"voter","alive":true,"addresses":{"http":"127.0.0.1:1"}}]}`)})
+	a := serve(t, routes{
+		"GET /cluster/fingerprint": printed("f"),
+		"GET /cluster/status": ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[` +
+			`{"name":"r1","id":"1","role":"leader","alive":true},` +
+			`{"name":"r2","id":"2","role":"voter","alive":true,"addresses":{"http":"127.0.0.1:1"}}]}`),
+	})
 	lookupctl(t, a, "verify").want(t, 1, "NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\n"+
 		"r2    -      -            cannot be reached from here: dial tcp 127.0.0.1:1: connect: connection refused\n",
 		"lookupctl: not all agree at index 7: r2 (cannot be reached from here: dial tcp 127.0.0.1:1: connect: connection refused); "+
@@ -298,16 +338,21 @@ func TestVerifyFromElsewhere(t *testing.T) {
 
 // verify calls a replica what members calls it.
 func TestVerifyWhileOneIsPaused(t *testing.T) {
-	a := serve(t, routes{"GET /cluster/fingerprint": printed("f"), "GET /cluster/status": ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[` +
-		`{"name":"r1","id":"1","role":"leader","alive":true},{"name":"r2","id":"2","role":"voter","alive":false,"health":"does not answer"}]}`)})
-	lookupctl(t, a, "verify").want(t, 1, "NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    -      -            does not answer\n",
+	a := serve(t, routes{
+		"GET /cluster/fingerprint": printed("f"),
+		"GET /cluster/status": ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[` +
+			`{"name":"r1","id":"1","role":"leader","alive":true},{"name":"r2","id":"2","role":"voter","alive":false,"health":"does not answer"}]}`),
+	})
+	lookupctl(t, a, "verify").want(t, 1,
+		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    -      -            does not answer\n",
 		"lookupctl: not all agree at index 7: r2 (does not answer); bring it back or see 'lookupctl remove --help', then verify again\n")
 }
 
 func TestVerifyOfNothing(t *testing.T) {
 	a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1"}`)})
-	lookupctl(t, a, "verify").want(t, 1, "", "lookupctl: r1 has applied nothing since its start, so there is nothing to compare; "+
-		"wait until it is ready, or give another replica with --addr\n")
+	lookupctl(t, a, "verify").want(t, 1, "",
+		"lookupctl: r1 has applied nothing since its start, so there is nothing to compare; "+
+			"wait until it is ready, or give another replica with --addr\n")
 	a.set("GET /cluster/status", ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[]}`))
 	lookupctl(t, a, "verify").want(t, 1, "NAME  INDEX  FINGERPRINT  VERDICT\n",
 		"lookupctl: there is no member to compare; is the replica part of a cluster? See 'lookupctl status'\n")
@@ -315,7 +360,10 @@ func TestVerifyOfNothing(t *testing.T) {
 
 // A removed replica stays in the lists of nsqds, and a new one is not in them.
 func TestRemoveNamesEnroll(t *testing.T) {
-	a := serve(t, routes{"POST /cluster/remove?name=r3": ok(`{"message":"REMOVED","id":"3"}`), "GET /cluster/nsqds": ok(`{"nsqds":[{"broadcast_address":"n1"}]}`)})
+	a := serve(t, routes{
+		"POST /cluster/remove?name=r3": ok(`{"message":"REMOVED","id":"3"}`),
+		"GET /cluster/nsqds":           ok(`{"nsqds":[{"broadcast_address":"n1"}]}`),
+	})
 	lookupctl(t, a, "remove", "r3").want(t, 0, "removed r3 (id 3)\n",
 		"nsqds still have it in their lists of lookupds; to give all nsqds the present list: lookupctl --addr http://a enroll --all\n")
 }

@@ -65,9 +65,14 @@ func (p *program) examineCluster(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	c := doctor.Cluster{Status: *s, Now: p.clock(), Resolve: net.DefaultResolver.LookupHost, Answer: func(ctx context.Context, m api.Member) doctor.Answer {
-		return doctor.Ask(ctx, p.client.http, schemeOf(p.client.serving())+"://"+m.Addresses.HTTP)
-	}}
+	c := doctor.Cluster{
+		Status:  *s,
+		Now:     p.clock(),
+		Resolve: net.DefaultResolver.LookupHost,
+		Answer: func(ctx context.Context, m api.Member) doctor.Answer {
+			return doctor.Ask(ctx, p.client.http, schemeOf(p.client.serving())+"://"+m.Addresses.HTTP)
+		},
+	}
 	if c.Nsqds, err = p.client.nsqds(ctx); err != nil {
 		p.note("the nsqds are not checked: %v", err)
 	}
@@ -132,8 +137,8 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 	pg.fact("do", plain, "%s", p.asTyped(f.Do))
 }
 
-// asTyped gives the commands of lookupctl in a text the flags with which this one reaches the replicas, so that they work as copied.
-// Variables of the environment need no flags.
+// asTyped gives the commands of lookupctl in a text the flags with which this one reaches the
+// replicas, so that they work as copied. Variables of the environment need no flags.
 func (p *program) asTyped(text string) string {
 	var flags []string
 	for _, f := range []struct{ name, value string }{
@@ -199,7 +204,8 @@ and 1 otherwise.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&http, "http", "", "HTTP `address` of the lookupd; --addr if not given")
-	f.StringVar(&tcp, "tcp", "", "TCP `address` of the lookupd, for nsqds; port 4160 of the host in --http if not given")
+	f.StringVar(&tcp, "tcp", "",
+		"TCP `address` of the lookupd, for nsqds; port 4160 of the host in --http if not given")
 	f.BoolVar(&o.Write, "write", false, "also make checks that create topics and register nsqds, and remove them again")
 	f.BoolVar(&o.Slow, "slow", false, "also wait for the end of a tombstone")
 	f.BoolVar(&list, "list", false, "list the checks, and run none")
@@ -214,7 +220,10 @@ func (p *program) listChecks(o conformance.Options) error {
 	return p.show(conformance.Verdict{NotRun: len(checks), Checks: checks, Left: []string{}}, func(pg *page) {
 		rows := [][]cell{head("CHECK", "NEEDS", "KIND", "EXPECTED", "SOURCE")}
 		for _, c := range checks {
-			needs := map[string]string{conformance.NeedsWrite: "--write", conformance.NeedsSlow: "--write --slow"}[c.Needs]
+			needs := map[string]string{
+				conformance.NeedsWrite: "--write",
+				conformance.NeedsSlow:  "--write --slow",
+			}[c.Needs]
 			kind := "required"
 			if c.Difference != "" {
 				kind = "known difference"
@@ -242,7 +251,12 @@ func (p *program) conform(ctx context.Context, tcp string, o conformance.Options
 	if o.Slow {
 		p.note("waiting for the end of a tombstone, which takes 45 seconds by default")
 	}
-	v, err := conformance.Run(ctx, conformance.Target{TCP: tcp, HTTP: base.String(), Client: p.client.http, Timeout: p.flags.timeout}, o)
+	v, err := conformance.Run(ctx, conformance.Target{
+		TCP:     tcp,
+		HTTP:    base.String(),
+		Client:  p.client.http,
+		Timeout: p.flags.timeout,
+	}, o)
 	if len(v.Left) > 0 {
 		p.note("these topics could not be deleted, so delete them: %s", strings.Join(v.Left, ", "))
 	}
@@ -274,14 +288,16 @@ func writeVerdict(pg *page, v conformance.Verdict) {
 		}
 		pg.line("")
 		pg.fact(c.Outcome, looks[c.Outcome], "%s", c.ID)
-		for _, f := range [][2]string{{"at", c.At}, {"expected", c.Want}, {"seen", c.Seen}, {"known", c.Difference}, {"source", c.Source}} {
+		for _, f := range [][2]string{{"at", c.At}, {"expected", c.Want}, {"seen", c.Seen},
+			{"known", c.Difference}, {"source", c.Source}} {
 			if f[1] != "" {
 				pg.fact(f[0], plain, "%s", f[1])
 			}
 		}
 	}
 	pg.line("")
-	pg.line("%s, which reports version %s: %d passed, %d failed, %d known to differ, %d not run.", v.HTTP, orDash(v.Version), v.Passed, v.Failed, v.Differs, v.NotRun)
+	pg.line("%s, which reports version %s: %d passed, %d failed, %d known to differ, %d not run.",
+		v.HTTP, orDash(v.Version), v.Passed, v.Failed, v.Differs, v.NotRun)
 	if v.NotRun > 0 {
 		pg.line("To run all, add --write --slow; first see in --help what that does.")
 	}

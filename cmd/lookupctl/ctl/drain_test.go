@@ -28,11 +28,15 @@ func TestDrain(t *testing.T) {
 	}{
 		{[]string{"drain", "n1", "--reason", "new disk"}, "/producer/drain?node=n1%3A4151&reason=new+disk", 0,
 			"drained n1:4151; 'lookupctl drain n1:4151 --wait' returns when you may stop it\n", ""},
-		{[]string{"-o", "json", "drain", "n1:4150"}, "/producer/drain?node=n1%3A4151", 0, `{"node":"n1:4151","drained":true,"empty":false}` + "\n", ""},
-		{[]string{"drain", "--undo", "gone"}, "/producer/drain?node=gone%3A4151&undo=true", 0, "gone:4151 takes new messages again\n", ""},
-		{[]string{"drain", "n2"}, "/producer/drain?node=n2%3A4151", 1, "", "lookupctl: http://a answers DRAIN_REFUSED: upgrade every replica first\n"},
+		{[]string{"-o", "json", "drain", "n1:4150"}, "/producer/drain?node=n1%3A4151", 0,
+			`{"node":"n1:4151","drained":true,"empty":false}` + "\n", ""},
+		{[]string{"drain", "--undo", "gone"}, "/producer/drain?node=gone%3A4151&undo=true", 0,
+			"gone:4151 takes new messages again\n", ""},
+		{[]string{"drain", "n2"}, "/producer/drain?node=n2%3A4151", 1, "",
+			"lookupctl: http://a answers DRAIN_REFUSED: upgrade every replica first\n"},
 		{[]string{"drain", "n3"}, "", 1, "", "lookupctl: there is no nsqd n3; nsqds: gone:4151, n1:4151, n2:4151\n"},
-		{[]string{"drain", "n1", "--undo", "--wait"}, "", 2, "", "lookupctl: --undo goes without --wait and --reason; see 'lookupctl drain --help'\n"},
+		{[]string{"drain", "n1", "--undo", "--wait"}, "", 2, "",
+			"lookupctl: --undo goes without --wait and --reason; see 'lookupctl drain --help'\n"},
 	} {
 		before := len(a.asked(http.MethodPost))
 		lookupctl(t, a, c.args...).want(t, c.code, c.stdout, c.stderr)
@@ -44,7 +48,8 @@ func TestDrain(t *testing.T) {
 
 func TestNodesShowsDrained(t *testing.T) {
 	a := serve(t, routes{"GET /nodes": ok(nodesJSON), "GET /cluster/nsqds": ok(drainedJSON)})
-	lookupctl(t, a, "nodes").want(t, 0, `NODE               TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
+	lookupctl(t, a, "nodes").want(t, 0,
+		`NODE               TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
 n1:4151            4150      n1        1.3.0    -     -       10.0.0.1:5      -
 n2:4151 (drained)  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
 
@@ -55,25 +60,32 @@ Drained: gone:4151, which is not connected (no reason given).
 
 // stats returns what an nsqd answers that has received and has left so many messages.
 func stats(received, left string) http.HandlerFunc {
-	return ok(`{"topics":[{"topic_name":"orders","depth":0,"message_count":` + received + `,"channels":[{"channel_name":"c","depth":` + left + `,"client_count":1}]}]}`)
+	return ok(`{"topics":[{"topic_name":"orders","depth":0,"message_count":` + received +
+		`,"channels":[{"channel_name":"c","depth":` + left + `,"client_count":1}]}]}`)
 }
 
 // drainAndWait runs the command against a replica that knows one nsqd.
 func drainAndWait(ctx context.Context, t *testing.T, nsqd *fake, more ...string) *run {
 	host, port, _ := strings.Cut(nsqd.host(), ":")
 	a := serve(t, routes{
-		"GET /nodes":           ok(`{"producers":[{"broadcast_address":"` + host + `","tcp_port":1,"http_port":` + port + `,"topics":[],"tombstones":[]}]}`),
+		"GET /nodes": ok(`{"producers":[{"broadcast_address":"` + host +
+			`","tcp_port":1,"http_port":` + port + `,"topics":[],"tombstones":[]}]}`),
 		"GET /cluster/nsqds":   ok(`{"nsqds":[],"drained":[]}`),
 		"POST /producer/drain": ok(""),
 	})
-	r := &run{ctx: ctx, names: []string{nsqd.host(), "n:4151", a.host(), "a"}, settings: func(s *settings) { s.progressEvery = time.Millisecond }}
+	r := &run{
+		ctx:      ctx,
+		names:    []string{nsqd.host(), "n:4151", a.host(), "a"},
+		settings: func(s *settings) { s.progressEvery = time.Millisecond },
+	}
 	return r.do(t, append([]string{"--addr", a.URL, "drain", nsqd.host(), "--wait"}, more...)...)
 }
 
 func TestDrainWaits(t *testing.T) {
 	nsqd := serve(t, routes{"GET /stats": inOrder(stats("9", "5"), stats("9", "5"), stats("9", "2"),
 		reply(http.StatusInternalServerError, ""), stats("9", "0"), stats("11", "0"), stats("11", "0"))})
-	drainAndWait(t.Context(), t, nsqd).want(t, 0, "n:4151 has no messages left: you may stop it\n", `n:4151: 5 left: orders 5
+	drainAndWait(t.Context(), t, nsqd).want(t, 0, "n:4151 has no messages left: you may stop it\n",
+		`n:4151: 5 left: orders 5
 n:4151: 2 left: orders 2
 n:4151: http://n:4151/stats?format=json&include_clients=false&include_mem=false answers 500 Internal Server Error; still trying
 n:4151: it is empty, but programs still send it messages: do they ask /publishers?
@@ -88,7 +100,8 @@ n:4151: it is empty, but programs still send it messages: do they ask /publisher
 func TestDrainGivesUp(t *testing.T) {
 	nsqd := serve(t, routes{"GET /stats": reply(http.StatusForbidden, "")})
 	r := drainAndWait(t.Context(), t, nsqd, "--timeout", "300ms")
-	if last := r.stderr.String(); r.code != 1 || !strings.Contains(last, "is drained, but does not say how many messages are left") {
+	if last := r.stderr.String(); r.code != 1 ||
+		!strings.Contains(last, "is drained, but does not say how many messages are left") {
 		t.Errorf("exit code %d: %s", r.code, last)
 	}
 }

@@ -11,11 +11,13 @@ func TestRefusalsAreExplained(t *testing.T) {
 	for name, c := range map[string]struct {
 		message, status, want string
 	}{
-		"majority lost": {"NO_LEADER", `"role":"voter"` + members, "r2 and r3 do not answer: they may be down, paused, or cut off; changes are stopped, because they need 2 voters; lookups go on; " +
-			"on r2 and r3, if systemd runs it there: `sudo systemctl restart raftlookupd`; " +
-			"if too many disks are lost or came back empty, restarting does not help, " +
-			"and you must recover one surviving replica: `raftlookupd recover -help`\n"},
-		"left": {"NOT_READY", `"role":"none","waiting_for":"it has left its cluster"`, "r1 is part of no cluster: it has left its cluster\n"},
+		"majority lost": {"NO_LEADER", `"role":"voter"` + members,
+			"r2 and r3 do not answer: they may be down, paused, or cut off; changes are stopped, because they need 2 voters; lookups go on; " +
+				"on r2 and r3, if systemd runs it there: `sudo systemctl restart raftlookupd`; " +
+				"if too many disks are lost or came back empty, restarting does not help, " +
+				"and you must recover one surviving replica: `raftlookupd recover -help`\n"},
+		"left": {"NOT_READY", `"role":"none","waiting_for":"it has left its cluster"`,
+			"r1 is part of no cluster: it has left its cluster\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1",` + c.status + `}`),
@@ -31,9 +33,14 @@ func TestRefusalsAreExplained(t *testing.T) {
 
 // A replica without a cluster may have kept the change for the cluster that it will join.
 func TestKeptOrDropped(t *testing.T) {
-	for pending, want := range map[string]string{"0": "", "1": "; the change may still be made: check with 'lookupctl topics' before you try again"} {
+	for pending, want := range map[string]string{
+		"0": "",
+		"1": "; the change may still be made: check with 'lookupctl topics' before you try again",
+	} {
 		a := serve(t, routes{"POST /topic/create": reply(503, `{"message":"NO_LEADER"}`),
-			"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"none","waiting_for":"others","registry":{"pending":` + pending + `}}`)})
-		lookupctl(t, a, "topic", "create", "t").want(t, 1, "", "lookupctl: http://a answers NO_LEADER: r1 is part of no cluster: others"+want+"\n")
+			"GET /cluster/status": ok(
+				`{"name":"r1","id":"1","role":"none","waiting_for":"others","registry":{"pending":` + pending + `}}`)})
+		lookupctl(t, a, "topic", "create", "t").want(t, 1, "",
+			"lookupctl: http://a answers NO_LEADER: r1 is part of no cluster: others"+want+"\n")
 	}
 }

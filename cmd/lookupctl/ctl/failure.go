@@ -75,7 +75,8 @@ var commandToCheck = map[string]string{
 
 // mayStillBeMade returns what to do about a change that may still be made.
 func mayStillBeMade(path string) string {
-	return "the change may still be made: check with 'lookupctl " + cmp.Or(commandToCheck[path], "status") + "' before you try again"
+	return "the change may still be made: check with 'lookupctl " + cmp.Or(commandToCheck[path], "status") +
+		"' before you try again"
 }
 
 // pending returns the part of an error that says that a refused change may still be made. It returns "" for a
@@ -97,7 +98,13 @@ func refusalOf(base, path string, resp *http.Response) error {
 	}
 	// Without a body that can be read, the status says enough.
 	_ = json.NewDecoder(io.LimitReader(resp.Body, maxErrorAnswer)).Decode(&fields)
-	return &refusal{base: base, path: path, status: resp.StatusCode, code: cmp.Or(fields.Message, fields.Text), reason: fields.Reason}
+	return &refusal{
+		base:   base,
+		path:   path,
+		status: resp.StatusCode,
+		code:   cmp.Or(fields.Message, fields.Text),
+		reason: fields.Reason,
+	}
 }
 
 // noAnswer means that replicas gave no complete answer.
@@ -108,7 +115,8 @@ type noAnswer struct {
 }
 
 func (n *noAnswer) Error() string {
-	return "no answer: " + n.list() + "; " + cmp.Or(n.next, "is raftlookupd running there? Give another address with --addr")
+	return "no answer: " + n.list() + "; " +
+		cmp.Or(n.next, "is raftlookupd running there? Give another address with --addr")
 }
 
 func (n *noAnswer) list() string { return strings.Join(n.why, "; ") }

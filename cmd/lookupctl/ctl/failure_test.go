@@ -87,7 +87,8 @@ func TestRefusals(t *testing.T) {
 		return "http://a answers 301 Moved Permanently: it redirects; give the replica's own address with --addr"
 	})
 	each(t, reply(404, `{"message":"NOT_FOUND"}`), "", func(_, path string) string {
-		return "http://a answers NOT_FOUND: it has no " + path + "; is it a raftlookupd, and not older than this lookupctl?"
+		return "http://a answers NOT_FOUND: it has no " + path +
+			"; is it a raftlookupd, and not older than this lookupctl?"
 	})
 }
 
@@ -108,7 +109,8 @@ func TestGarbage(t *testing.T) {
 		a := serve(t, routes{call: ok(`{"else":null}`)})
 		_, path, _ := strings.Cut(call, " ")
 		lookupctl(t, a, strings.Fields(args)...).want(t, 1, "",
-			"lookupctl: http://a answers \"{\\\"else\\\":null}\" to "+path+"; is it the HTTP address of a raftlookupd?\n")
+			"lookupctl: http://a answers \"{\\\"else\\\":null}\" to "+path+
+				"; is it the HTTP address of a raftlookupd?\n")
 	}
 }
 
@@ -124,7 +126,10 @@ func TestHugeAnswers(t *testing.T) {
 		return "http://a answers more than 1000 B to " + path + "; is it the HTTP address of a raftlookupd?"
 	})
 	// Only the beginning of an error is read.
-	each(t, func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(500); endless(w, r) }, "", func(string, string) string {
+	each(t, func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(500)
+		endless(w, r)
+	}, "", func(string, string) string {
 		return "http://a answers 500 Internal Server Error: is it the HTTP address of a raftlookupd? Its log may say more"
 	})
 }
@@ -164,11 +169,17 @@ func TestNoAnswer(t *testing.T) {
 
 func TestTimeout(t *testing.T) {
 	t.Parallel()
-	a := serve(t, routes{"GET /topics": hang, "GET /nodes": func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.WriteString(w, "{")
-		_ = http.NewResponseController(w).Flush()
-		hang(w, r)
-	}, "GET /cluster/snapshot": hang, "POST /cluster/restore": hang, "POST /cluster/transfer": hang})
+	a := serve(t, routes{
+		"GET /topics": hang,
+		"GET /nodes": func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.WriteString(w, "{")
+			_ = http.NewResponseController(w).Flush()
+			hang(w, r)
+		},
+		"GET /cluster/snapshot":  hang,
+		"POST /cluster/restore":  hang,
+		"POST /cluster/transfer": hang,
+	})
 	for args, want := range map[string]string{
 		"topics":           "no answer: http://a: no answer within 300ms" + nobody,
 		"nodes":            "no answer: http://a: no answer within 300ms" + nobody,
@@ -188,7 +199,8 @@ func TestTheFirstThatAnswersServes(t *testing.T) {
 	gone := dead(t)
 	refused := gone + ": dial tcp " + strings.TrimPrefix(gone, "http://") + ": connect: connection refused"
 	for args, call := range asks() {
-		if strings.HasPrefix(args, "join") || strings.HasPrefix(args, "leave") || strings.Contains(args, "snapshot") || args == "watch" || args == "verify" {
+		if strings.HasPrefix(args, "join") || strings.HasPrefix(args, "leave") ||
+			strings.Contains(args, "snapshot") || args == "watch" || args == "verify" {
 			continue
 		}
 		b := serve(t, routes{call: ok(`{"id":"1","topics":[],"channels":[],"producers":[],"message":"DONE"}`)})
@@ -202,8 +214,12 @@ func TestTheFirstThatAnswersServes(t *testing.T) {
 		b.set(call, reply(503, `{"message":"NO_LEADER"}`))
 		r := &run{names: []string{b.host(), "b"}}
 		r.do(t, append([]string{"--addr", gone, "--addr", b.URL}, strings.Fields(args)...)...)
-		r.want(t, 1, "", "lookupctl: "+forChange("http://b answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'", strings.Fields(call)[1])+" (no answer: "+refused+")\n")
-		(&run{}).do(t, append([]string{"--addr", gone}, strings.Fields(args)...)...).want(t, 1, "", "lookupctl: no answer: "+refused+nobody+"\n")
+		r.want(t, 1, "",
+			"lookupctl: "+
+				forChange(
+					"http://b answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'", strings.Fields(call)[1])+" (no answer: "+refused+")\n")
+		(&run{}).do(t, append([]string{"--addr", gone}, strings.Fields(args)...)...).want(t, 1,
+			"", "lookupctl: no answer: "+refused+nobody+"\n")
 	}
 }
 
@@ -223,7 +239,8 @@ func TestWhichAddress(t *testing.T) {
 // A request that may have taken effect is not sent to another replica.
 func TestNothingIsDoneTwice(t *testing.T) {
 	t.Parallel()
-	for _, h := range []http.HandlerFunc{hangUp, hang, reply(503, `{"message":"NOT_COMMITTED"}`), reply(500, ""), reply(504, "")} {
+	for _, h := range []http.HandlerFunc{hangUp, hang, reply(503, `{"message":"NOT_COMMITTED"}`),
+		reply(500, ""), reply(504, "")} {
 		a := serve(t, routes{"POST /cluster/remove": h, "POST /cluster/transfer": h, "POST /cluster/restore": h})
 		b := serve(t, routes{})
 		for _, args := range [][]string{{"remove", "r3"}, {"transfer"}, {"snapshot", "restore", snapshotFile(t)}} {
@@ -273,7 +290,8 @@ func (brokenPipe) Write([]byte) (int, error) { return 0, os.ErrClosed }
 
 func TestOutputThatCannotBeWritten(t *testing.T) {
 	a := serve(t, routes{"GET /topics": ok(`{"topics":["a"]}`), "GET /cluster/status": ok(statusJSON)})
-	for _, args := range [][]string{{"topics"}, {"-o", "json", "topics"}, {"status"}, {"-o", "json", "status"}, {"version"}, {"completion", "bash"}} {
+	for _, args := range [][]string{{"topics"}, {"-o", "json", "topics"}, {"status"},
+		{"-o", "json", "status"}, {"version"}, {"completion", "bash"}} {
 		var stderr bytes.Buffer
 		code := Run(t.Context(), append([]string{"--addr", a.URL}, args...), nil, nil, brokenPipe{}, &stderr)
 		if code != 1 || stderr.String() != "lookupctl: write the output: file already closed\n" {
@@ -286,7 +304,8 @@ func TestOldEnvelope(t *testing.T) {
 	a := serve(t, routes{"GET /topics": ok(`{"status_code":200,"status_txt":"OK","data":{"topics":["t"]}}`),
 		"GET /lookup": reply(500, `{"status_code":500,"status_txt":"INVALID_TOPIC","data":null}`)})
 	lookupctl(t, a, "topics").want(t, 0, "t\n", "")
-	lookupctl(t, a, "lookup", "t").want(t, 1, "", "lookupctl: http://a answers INVALID_TOPIC: is it the HTTP address of a raftlookupd? Its log may say more\n")
+	lookupctl(t, a, "lookup", "t").want(t, 1, "",
+		"lookupctl: http://a answers INVALID_TOPIC: is it the HTTP address of a raftlookupd? Its log may say more\n")
 }
 
 // A dial that ends before the request does has sent nothing.

@@ -35,7 +35,8 @@ func TestHistory(t *testing.T) {
 	r.do(t, "--addr", f.URL, "history", "orders", "--producer", "h1", "--kind", "topic_deleted").want(t, 0,
 		inZone(t, "2026-01-02T03:04:05Z")+"  topic orders deleted by 10.0.0.9 (ci) through r2\n"+
 			inZone(t, "2026-01-02T03:04:06Z")+"  nsqd h1:4150 disconnected from r1; it is not listed any more\n", "")
-	if got := f.asked(http.MethodGet); len(got) != 1 || got[0] != "/cluster/history?kind=topic_deleted&limit=50&producer=h1&topic=orders" {
+	if got := f.asked(http.MethodGet); len(got) != 1 ||
+		got[0] != "/cluster/history?kind=topic_deleted&limit=50&producer=h1&topic=orders" {
 		t.Errorf("asked %q", got)
 	}
 	(&run{}).do(t, "--addr", f.URL, "-o", "json", "history").want(t, 0, deletedByAdmin+"\n"+nsqdGone+"\n", "")
@@ -62,7 +63,8 @@ func TestHistoryFollows(t *testing.T) {
 	})
 	cancel()
 	<-done
-	if r.code != 0 || r.stdout.String() != deletedByAdmin+"\n"+nsqdGone+"\n" || !strings.Contains(r.stderr.String(), "still trying") {
+	if r.code != 0 || r.stdout.String() != deletedByAdmin+"\n"+nsqdGone+"\n" ||
+		!strings.Contains(r.stderr.String(), "still trying") {
 		t.Errorf("code %d, printed %q and %q", r.code, r.stdout.String(), r.stderr.String())
 	}
 	if asked := f.asked(http.MethodGet); !strings.Contains(asked[len(asked)-2], "index=7") {
@@ -74,7 +76,12 @@ func TestHistoryFollows(t *testing.T) {
 func TestSentences(t *testing.T) {
 	seen := map[string]bool{}
 	for i, name := range history.Kinds() {
-		r := history.Record{Kind: history.Kind(i + 1), Topic: "t", Producer: history.Producer{Address: "h1", Port: 4150}, Replica: "r1"}
+		r := history.Record{
+			Kind:     history.Kind(i + 1),
+			Topic:    "t",
+			Producer: history.Producer{Address: "h1", Port: 4150},
+			Replica:  "r1",
+		}
 		if strings.HasPrefix(name, "channel") {
 			r.Channel = "c"
 		}
@@ -88,17 +95,25 @@ func TestSentences(t *testing.T) {
 
 // status and nodes mark an nsqd whose address another machine has too.
 func TestConflicts(t *testing.T) {
-	conflicting := strings.Replace(statusJSON, `"pending":0}`, `"pending":0,"conflicts":[{"producer":"n1:4150","claims":[`+
-		`{"hostname":"m1","remote_address":"10.0.0.1:5","replica":"r1"},{"hostname":"m2","remote_address":"10.0.0.2:6","replica":"r2"}]}]}`, 1)
-	a := serve(t, routes{"GET /cluster/status": ok(conflicting), "GET /nodes": ok(`{"producers":[` + nodeWith("", "") + `]}`)})
+	conflicting := strings.Replace(statusJSON, `"pending":0}`,
+		`"pending":0,"conflicts":[{"producer":"n1:4150","claims":[`+
+			`{"hostname":"m1","remote_address":"10.0.0.1:5","replica":"r1"},{"hostname":"m2","remote_address":"10.0.0.2:6","replica":"r2"}]}]}`, 1)
+	a := serve(t, routes{
+		"GET /cluster/status": ok(conflicting),
+		"GET /nodes":          ok(`{"producers":[` + nodeWith("", "") + `]}`),
+	})
 	const what = "the nsqds on m1 (10.0.0.1:5, at r1) and m2 (10.0.0.2:6, at r2) have the same address n1:4150, " +
 		"so consumers find only one of them: give each its own -broadcast-address"
-	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(), "\nWARNING      nsqds on several machines announce the same address n1:4150") {
+	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(),
+		"\nWARNING      nsqds on several machines announce the same address n1:4150") {
 		t.Errorf("status prints\n%s", r.stdout.String())
 	}
-	lookupctl(t, a, "nodes").want(t, 0, "NODE                TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS\n"+
-		"n1:4151 (conflict)  4150      -         -        -     -       -               -\n\nConflict: "+what+".\n", "")
-	if r := lookupctl(t, a, "-o", "json", "nodes"); !strings.Contains(r.stdout.String(), `"conflicts":[{"producer":"n1:4150","claims":[{"hostname":"m1"`) {
+	lookupctl(t, a, "nodes").want(t, 0,
+		"NODE                TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS\n"+
+			"n1:4151 (conflict)  4150      -         -        -     -       -               -\n\nConflict: "+what+".\n",
+		"")
+	if r := lookupctl(t, a, "-o", "json", "nodes"); !strings.Contains(r.stdout.String(),
+		`"conflicts":[{"producer":"n1:4150","claims":[{"hostname":"m1"`) {
 		t.Errorf("nodes prints %s", r.stdout.String())
 	}
 }

@@ -54,11 +54,13 @@ only if its nsqd has registered the topic in this cluster.`,
 
 func (p *program) importFrom(ctx context.Context, sources []string, dry bool) error {
 	found := contents{}
-	others := newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls}) // the token is for replicas
+	// the token is for replicas
+	others := newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls})
 	defer others.close()
 	for _, base := range sources {
 		if err := p.read(ctx, others.forReplicas(p.client.timeout, base), "", "of "+base, nil, found); err != nil {
-			return fmt.Errorf("read from %s: %s; nothing was changed: start it, or leave it out of --from", base, brief(base, err))
+			return fmt.Errorf("read from %s: %s; nothing was changed: start it, or leave it out of --from",
+				base, brief(base, err))
 		}
 	}
 	// A replica that is behind may list deleted topics, which would then not be created.
@@ -81,8 +83,10 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 		if dry {
 			k.counts.Created = len(missing)
 		} else if err := p.create(ctx, k.name, k.path, missing, k.counts); err != nil {
-			return fmt.Errorf("create %s: %w; at least %s and %s were created before that, and running it again goes on from there",
-				k.name, err, findings.Count(result.Topics.Created, "topic"), findings.Count(result.Channels.Created, "channel"))
+			return fmt.Errorf(
+				"create %s: %w; at least %s and %s were created before that, and running it again goes on from there",
+				k.name, err, findings.Count(result.Topics.Created, "topic"),
+				findings.Count(result.Channels.Created, "channel"))
 		}
 	}
 	return p.show(result, func(pg *page) {
@@ -93,14 +97,15 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 		rows := [][]cell{head("", "FOUND", created, "ALREADY THERE", "SKIPPED")}
 		for _, k := range kinds {
 			c := k.counts
-			rows = append(rows, cells(k.name, strconv.Itoa(c.Found), strconv.Itoa(c.Created), strconv.Itoa(c.Already), shownSkipped(c.Skipped)))
+			rows = append(rows, cells(k.name, strconv.Itoa(c.Found), strconv.Itoa(c.Created),
+				strconv.Itoa(c.Already), shownSkipped(c.Skipped)))
 		}
 		pg.table(rows)
 	})
 }
 
-// read adds the contents of one server to those in to. It reads only the channels of topics that are in only, unless that is
-// nil. where says in the progress which server it is.
+// read adds the contents of one server to those in to. It reads only the channels of topics that
+// are in only, unless that is nil. where says in the progress which server it is.
 func (p *program) read(ctx context.Context, c *client, consistency, where string, only, to contents) error {
 	topics, err := p.channelsOf(ctx, c, consistency, where, func(topic string) bool {
 		_, wanted := only[entry{topic: topic}]
@@ -165,8 +170,8 @@ func compareKind(kind string, found, here contents) (counts ImportCounts, missin
 	return counts, missing
 }
 
-// create creates entries by posts to path, and counts them. It skips those whose names are refused. Topics and channels go in
-// batches, if all names are good.
+// create creates entries by posts to path, and counts them. It skips those whose names are refused.
+// Topics and channels go in batches, if all names are good.
 func (p *program) create(ctx context.Context, name, path string, missing []entry, counts *ImportCounts) error {
 	if path != "/topic/tombstone" {
 		var changes []topology.Change
@@ -202,12 +207,13 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 // post sends a change of an entry.
 func (p *program) post(ctx context.Context, path string, e entry) error {
 	return p.untilLed(ctx, func() error {
-		return p.client.do(ctx, http.MethodPost, path, params("topic", e.topic, "channel", e.channel, "node", e.node), nil)
+		return p.client.do(ctx, http.MethodPost, path, params("topic", e.topic, "channel", e.channel, "node", e.node),
+			nil)
 	})
 }
 
-// untilLed sends a change of the registry. While the cluster has no leader, it sends it again, for up to the timeout of one
-// request.
+// untilLed sends a change of the registry. While the cluster has no leader, it sends it again, for
+// up to the timeout of one request.
 func (p *program) untilLed(ctx context.Context, send func() error) error {
 	limit := time.Now().Add(p.client.timeout)
 	for {
@@ -228,8 +234,14 @@ func shownSkipped(skipped map[string]int) string {
 	return cmp.Or(strings.Join(shown, ", "), "0")
 }
 
-// channelsOf returns the channels of each topic for which wanted is true. It sends one request if the server can answer that. where says in the progress whose topics they are.
-func (p *program) channelsOf(ctx context.Context, c *client, consistency, where string, wanted func(topic string) bool) (map[string][]string, error) {
+// channelsOf returns the channels of each topic for which wanted is true. It sends one request if
+// the server can answer that. where says in the progress whose topics they are.
+func (p *program) channelsOf(
+	ctx context.Context,
+	c *client,
+	consistency, where string,
+	wanted func(topic string) bool,
+) (map[string][]string, error) {
 	var all struct {
 		Topics   []string            `json:"topics"`
 		Channels map[string][]string `json:"channels"` // nil from a server that does not know the parameter

@@ -18,9 +18,11 @@ func oldLookupd(t *testing.T) *fake {
 		return ok(`{"status_code":200,"status_txt":"OK","data":` + data + `}`)
 	}
 	return serve(t, routes{
-		"GET /topics":             envelope(`{"topics":["old","shared"]}`),
-		"GET /channels?topic=old": envelope(`{"channels":["o"]}`), "GET /channels?topic=shared": envelope(`{"channels":["x"]}`),
-		"GET /nodes": envelope(`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["old","shared"],"tombstones":[true,true]}]}`),
+		"GET /topics":                envelope(`{"topics":["old","shared"]}`),
+		"GET /channels?topic=old":    envelope(`{"channels":["o"]}`),
+		"GET /channels?topic=shared": envelope(`{"channels":["x"]}`),
+		"GET /nodes": envelope(
+			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["old","shared"],"tombstones":[true,true]}]}`),
 	})
 }
 
@@ -31,8 +33,9 @@ func newLookupd(t *testing.T) *fake {
 		"GET /channels?topic=shared":           ok(`{"channels":["x","y","tail#ephemeral"]}`),
 		"GET /channels?topic=new":              ok(`{"channels":[]}`),
 		"GET /channels?topic=temp%23ephemeral": ok(`{"channels":["z"]}`),
-		"GET /nodes": ok(`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[false]},` +
-			`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared","new","temp#ephemeral"],"tombstones":[true,true,true]}]}`),
+		"GET /nodes": ok(
+			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[false]},` +
+				`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared","new","temp#ephemeral"],"tombstones":[true,true,true]}]}`),
 	})
 }
 
@@ -42,9 +45,12 @@ func cluster(t *testing.T) *fake {
 	return serve(t, routes{
 		"GET /topics": ok(`{"topics":["shared","mine"]}`),
 		"GET /channels?consistency=linearizable&topic=shared": ok(`{"channels":["x"]}`),
-		"GET /nodes": ok(`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[false]},` +
-			`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[true]}]}`),
-		"POST /topic/create": ok(""), "POST /channel/create": ok(""), "POST /topic/tombstone": ok(""),
+		"GET /nodes": ok(
+			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[false]},` +
+				`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[true]}]}`),
+		"POST /topic/create":    ok(""),
+		"POST /channel/create":  ok(""),
+		"POST /topic/tombstone": ok(""),
 	})
 }
 
@@ -65,8 +71,10 @@ func TestImport(t *testing.T) {
 	lookupctl(t, a, "import", "--from", from).want(t, 0, importTable, "")
 	calls := a.asked("POST")
 	slices.Sort(calls)
-	if got, want := strings.Join(calls, " "), "/channel/create?channel=o&topic=old /channel/create?channel=y&topic=shared "+
-		"/topic/create?topic=new /topic/create?topic=old /topic/tombstone?node=n1%3A4151&topic=shared /topics/apply /topics/apply"; got != want { // it does not know the last two
+	if got, want := strings.Join(calls, " "),
+		"/channel/create?channel=o&topic=old /channel/create?channel=y&topic=shared "+
+			// it does not know the last two
+			"/topic/create?topic=new /topic/create?topic=old /topic/tombstone?node=n1%3A4151&topic=shared /topics/apply /topics/apply"; got != want {
 		t.Errorf("posted %s, want %s", got, want)
 	}
 	for _, call := range a.asked("GET") {
@@ -84,7 +92,8 @@ func TestImportInOneRequest(t *testing.T) {
 	a := cluster(t)
 	a.set("POST /topics/apply", ok(`{"message":"APPLIED","changes":2}`))
 	lookupctl(t, a, "import", "--from", oldLookupd(t).URL+","+newLookupd(t).URL).want(t, 0, importTable, "")
-	if calls := a.asked("POST"); !slices.Equal(calls, []string{"/topics/apply", "/topics/apply", "/topic/tombstone?node=n1%3A4151&topic=shared"}) {
+	if calls := a.asked("POST"); !slices.Equal(calls,
+		[]string{"/topics/apply", "/topics/apply", "/topic/tombstone?node=n1%3A4151&topic=shared"}) {
 		t.Errorf("posted %q", calls)
 	}
 }
@@ -101,7 +110,8 @@ func TestImportSkipsWhatIsRefused(t *testing.T) {
 	a := cluster(t)
 	a.set("POST /topic/create?topic=new", reply(400, `{"message":"INVALID_ARG_TOPIC"}`))
 	r := lookupctl(t, a, "import", "--from", newLookupd(t).URL)
-	if r.code != 0 || !strings.Contains(r.stdout.String(), "topics      3      0        1              1 ephemeral, 1 with names that are refused\n") {
+	if r.code != 0 || !strings.Contains(r.stdout.String(),
+		"topics      3      0        1              1 ephemeral, 1 with names that are refused\n") {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 }
@@ -111,7 +121,8 @@ func TestImportRetries(t *testing.T) {
 	a := cluster(t)
 	lost := reply(503, `{"message":"NO_LEADER"}`)
 	a.set("POST /topic/create", inOrder(lost, hangUp, lost, ok("")))
-	lookupctl(t, a, "import", "--from", oldLookupd(t).URL).want(t, 0, `            FOUND  CREATED  ALREADY THERE  SKIPPED
+	lookupctl(t, a, "import", "--from", oldLookupd(t).URL).want(t, 0,
+		`            FOUND  CREATED  ALREADY THERE  SKIPPED
 topics      2      1        1              0
 channels    2      1        1              0
 tombstones  2      1        0              1 of producers that are not registered here

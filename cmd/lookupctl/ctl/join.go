@@ -39,8 +39,8 @@ well, but the replica keeps trying.`,
 	}
 }
 
-// move tells the replica at --addr to join or leave a cluster, as verb says. It returns the replica's status before that,
-// and its response.
+// move tells the replica at --addr to join or leave a cluster, as verb says. It returns the
+// replica's status before that, and its response.
 func (p *program) move(
 	ctx context.Context, verb string, query url.Values,
 ) (before *api.Status, answer adminAnswer, err error) {
@@ -56,9 +56,14 @@ func (p *program) move(
 	return before, answer, err
 }
 
-// pollUntil asks the replica for its status until lacks returns "" for it, or an error. lacks returns what the replica still
-// has to do. done names what it then has done.
-func (p *program) pollUntil(ctx context.Context, done string, before *api.Status, lacks func(*api.Status) (string, error)) (*api.Status, error) {
+// pollUntil asks the replica for its status until lacks returns "" for it, or an error. lacks
+// returns what the replica still has to do. done names what it then has done.
+func (p *program) pollUntil(
+	ctx context.Context,
+	done string,
+	before *api.Status,
+	lacks func(*api.Status) (string, error),
+) (*api.Status, error) {
 	timeout, late := p.flags.longTimeout, ""
 	c := p.client.forReplicas(min(pollWait, timeout), p.client.serving())
 	for {
@@ -101,10 +106,18 @@ func (p *program) join(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	document := Joined{Name: s.Name, ID: s.ID, Role: s.Role, ClusterID: s.ClusterID, Leader: s.Leader, Already: j.already}
+	document := Joined{
+		Name:      s.Name,
+		ID:        s.ID,
+		Role:      s.Role,
+		ClusterID: s.ClusterID,
+		Leader:    s.Leader,
+		Already:   j.already,
+	}
 	return p.show(document, func(pg *page) {
 		does := map[string]string{roleLeader: "leads", roleVoter: "votes", roleReader: "is a reader"}[s.Role]
-		pg.line("%s %s, in cluster %s of %s", s.Name, does, orDash(s.ClusterID), findings.Count(s.Voting.Voters, "voter"))
+		pg.line("%s %s, in cluster %s of %s",
+			s.Name, does, orDash(s.ClusterID), findings.Count(s.Voting.Voters, "voter"))
 	})
 }
 

@@ -57,7 +57,8 @@ end of it.`,
 		},
 		p.keyringChange("install", "Make a new key for gossip, which every replica accepts",
 			"install makes a new key for gossip, and gives it to every replica. If gossip had no key, it is encrypted\nfrom then on. Otherwise the new key is used only after 'keyring use'."),
-		p.keyringChange("use FINGERPRINT", "Encrypt gossip with this key", "use makes every replica encrypt gossip with the key that has this fingerprint. It refuses while a replica\nlacks the key."),
+		p.keyringChange("use FINGERPRINT", "Encrypt gossip with this key",
+			"use makes every replica encrypt gossip with the key that has this fingerprint. It refuses while a replica\nlacks the key."),
 		p.keyringChange("remove FINGERPRINT", "Forget a key of gossip",
 			"remove makes every replica forget the key with this fingerprint. It refuses to remove the key that is in\nuse, and while a replica may still use it."),
 	)
@@ -68,14 +69,19 @@ end of it.`,
 func (p *program) keyringChange(use, short, long string) *cobra.Command {
 	action, _, _ := strings.Cut(use, " ")
 	example := "  lookupctl keyring " + strings.Replace(use, "FINGERPRINT", "5f0c9a1e", 1)
-	return &cobra.Command{Use: use, Short: short, Long: long, Example: example,
+	return &cobra.Command{
+		Use:     use,
+		Short:   short,
+		Long:    long,
+		Example: example,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			k, err := p.client.keyring(ctx, http.MethodPost, "action", action, "key", strings.Join(args, ""))
 			if err != nil {
 				return err
 			}
 			return p.showKeyring(k)
-		})}
+		}),
+	}
 }
 
 // keyring asks for the keyring, or changes it.
@@ -101,7 +107,9 @@ func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 		}
 		before = waits
 		if !await.Sleep(ctx, p.pollEvery) {
-			return fmt.Errorf("the keys are not replaced after %s: the replicas go on with it; see 'lookupctl keyring status'", p.flags.longTimeout)
+			return fmt.Errorf(
+				"the keys are not replaced after %s: the replicas go on with it; see 'lookupctl keyring status'",
+				p.flags.longTimeout)
 		}
 		if next, err := p.client.keyring(ctx, http.MethodGet); err == nil { // else the leader may be changing
 			k = next

@@ -22,16 +22,22 @@ func TestKeyring(t *testing.T) {
 		"The keys are being replaced.\n"+
 		"Waiting for r3: connection refused\n", "")
 	lookupctl(t, a, strings.Fields("keyring status -o json")...).want(t, 0, keyringOld+"\n", "")
-	for command, query := range map[string]string{"install": "action=install", "use aaaaaaaa": "action=use&key=aaaaaaaa", "remove aaaaaaaa": "action=remove&key=aaaaaaaa"} {
+	for command, query := range map[string]string{
+		"install":         "action=install",
+		"use aaaaaaaa":    "action=use&key=aaaaaaaa",
+		"remove aaaaaaaa": "action=remove&key=aaaaaaaa",
+	} {
 		r := lookupctl(t, a, strings.Fields("keyring "+command)...)
-		if r.code != 0 || !strings.Contains(r.stdout.String(), "cccccccc") || !strings.Contains(r.stdout.String(), "Gossip has no key") {
+		if r.code != 0 || !strings.Contains(r.stdout.String(), "cccccccc") ||
+			!strings.Contains(r.stdout.String(), "Gossip has no key") {
 			t.Errorf("%s: %d %s", command, r.code, r.stdout.String())
 		}
 		if calls := a.asked("POST"); calls[len(calls)-1] != "/cluster/keyring?"+query {
 			t.Errorf("%s asks %s", command, calls)
 		}
 	}
-	lookupctl(t, a, strings.Fields("keyring use")...).want(t, 2, "", "lookupctl: keyring use needs FINGERPRINT; see 'lookupctl keyring use --help'\n")
+	lookupctl(t, a, strings.Fields("keyring use")...).want(t, 2, "",
+		"lookupctl: keyring use needs FINGERPRINT; see 'lookupctl keyring use --help'\n")
 }
 
 // rotate names the replicas that it waits for, and returns when all keys are replaced.
@@ -39,9 +45,13 @@ func TestKeyringRotate(t *testing.T) {
 	t.Parallel()
 	last := strings.Replace(keyringNew, `"waiting":[]`, `"waiting":[{"name":"r2","reason":"it was not asked yet"}]`, 1)
 	moment := strings.Replace(keyringOld, "connection refused", "it was not asked yet", 1)
-	a := serve(t, routes{"POST /cluster/keyring": ok(moment), "GET /cluster/keyring": inOrder(ok(keyringOld), ok(keyringOld), ok(keyringOld), ok(last), ok(keyringNew))})
+	a := serve(t, routes{
+		"POST /cluster/keyring": ok(moment),
+		"GET /cluster/keyring":  inOrder(ok(keyringOld), ok(keyringOld), ok(keyringOld), ok(last), ok(keyringNew)),
+	})
 	r := lookupctl(t, a, strings.Fields("keyring rotate")...)
-	if r.code != 0 || !strings.Contains(r.stdout.String(), "cccccccc") || strings.Contains(r.stdout.String(), "Waiting") || r.stderr.String() != "waiting for r3: connection refused\n" {
+	if r.code != 0 || !strings.Contains(r.stdout.String(), "cccccccc") ||
+		strings.Contains(r.stdout.String(), "Waiting") || r.stderr.String() != "waiting for r3: connection refused\n" {
 		t.Errorf("%d %s %s", r.code, r.stdout.String(), r.stderr.String())
 	}
 	a.set("GET /cluster/keyring", ok(keyringOld))

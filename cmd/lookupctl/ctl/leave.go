@@ -77,8 +77,8 @@ const (
 	remainWait  = 2 * time.Second // timeout of a request to a remaining replica
 )
 
-// remainingMembers asks the other members until one confirms that the replica is out. If none does, it returns the other
-// members as they were before, and false.
+// remainingMembers asks the other members until one confirms that the replica is out. If none does,
+// it returns the other members as they were before, and false.
 func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]api.Member, bool) {
 	isOut := func(m api.Member) bool { return m.ID == before.ID || m.Role == roleNone }
 	remain := slices.DeleteFunc(before.Members, isOut)
@@ -145,7 +145,8 @@ func (p *program) remove(ctx context.Context, name, id string, force bool) error
 		return err
 	}
 	if nsqds, err := p.client.nsqds(ctx); err == nil && len(nsqds) > 0 {
-		p.note("nsqds still have it in their lists of lookupds; to give all nsqds the present list: %s", strings.Trim(p.asTyped("`lookupctl enroll --all`"), "`"))
+		p.note("nsqds still have it in their lists of lookupds; to give all nsqds the present list: %s",
+			strings.Trim(p.asTyped("`lookupctl enroll --all`"), "`"))
 	}
 	return p.show(Removed{name, t.ID}, func(pg *page) {
 		if name != "" {
@@ -169,7 +170,8 @@ before you stop the leader, because it spares the cluster an election. It takes 
 
 func (p *program) transfer(ctx context.Context, args []string) error {
 	var t adminAnswer
-	if err := p.client.do(ctx, http.MethodPost, "/cluster/transfer", params("name", strings.Join(args, "")), &t); err != nil {
+	if err := p.client.do(ctx, http.MethodPost, "/cluster/transfer", params("name", strings.Join(args, "")),
+		&t); err != nil {
 		return err
 	}
 	return p.show(Transferred{t.Leader}, func(pg *page) { pg.line("%s leads", orDash(t.Leader)) })

@@ -86,7 +86,8 @@ func (pg *page) lines(texts []string) {
 
 // fact adds a line with a title of up to 11 characters.
 func (pg *page) fact(title string, look style, format string, args ...any) {
-	pg.WriteString(pg.render(cell{fmt.Sprintf("%-11s", title), bold}) + gap + pg.render(cell{fmt.Sprintf(format, args...), look}) + "\n")
+	pg.WriteString(pg.render(cell{fmt.Sprintf("%-11s", title), bold}) + gap +
+		pg.render(cell{fmt.Sprintf(format, args...), look}) + "\n")
 }
 
 // gap separates two columns.
@@ -180,8 +181,8 @@ func sanitize(text string) string {
 	return text
 }
 
-// typeable returns the names that a shell may show and a person can type. It leaves out those with control characters, and
-// endless ones.
+// typeable returns the names that a shell may show and a person can type. It leaves out those with
+// control characters, and endless ones.
 func typeable(names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return sanitize(name) != name })
 }

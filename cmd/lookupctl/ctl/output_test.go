@@ -11,9 +11,17 @@ import (
 
 func TestHumanDuration(t *testing.T) {
 	for d, want := range map[time.Duration]string{
-		-time.Second: "0s", 0: "0s", 999 * time.Millisecond: "999ms", time.Second: "1s", 59*time.Second + 999*time.Millisecond: "59s",
-		time.Minute: "1m0s", 192 * time.Second: "3m12s", time.Hour: "1h0m0s", 5*time.Hour + 7*time.Minute + 59*time.Second: "5h7m59s",
-		24 * time.Hour: "1d00h", 1000*time.Hour + time.Minute: "41d16h",
+		-time.Second:                          "0s",
+		0:                                     "0s",
+		999 * time.Millisecond:                "999ms",
+		time.Second:                           "1s",
+		59*time.Second + 999*time.Millisecond: "59s",
+		time.Minute:                           "1m0s",
+		192 * time.Second:                     "3m12s",
+		time.Hour:                             "1h0m0s",
+		5*time.Hour + 7*time.Minute + 59*time.Second: "5h7m59s",
+		24 * time.Hour:               "1d00h",
+		1000*time.Hour + time.Minute: "41d16h",
 	} {
 		if got := humanDuration(d); got != want {
 			t.Errorf("%d: %s, want %s", d, got, want)
@@ -22,7 +30,14 @@ func TestHumanDuration(t *testing.T) {
 }
 
 func TestHumanBytes(t *testing.T) {
-	for n, want := range map[int64]string{0: "0 B", 1023: "1023 B", 1024: "1.0 KiB", 1 << 20: "1.0 MiB", 3 << 29: "1.5 GiB", 1<<63 - 1: "8.0 EiB"} {
+	for n, want := range map[int64]string{
+		0:         "0 B",
+		1023:      "1023 B",
+		1024:      "1.0 KiB",
+		1 << 20:   "1.0 MiB",
+		3 << 29:   "1.5 GiB",
+		1<<63 - 1: "8.0 EiB",
+	} {
 		if got := humanBytes(n); got != want {
 			t.Errorf("%d: %s, want %s", n, got, want)
 		}
@@ -41,7 +56,8 @@ func TestClean(t *testing.T) {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
 	}
-	if got := sanitize(strings.Repeat("ü", 1<<20)); len(got) > maxLine+10 || !strings.HasSuffix(got, "…") || !utf8.ValidString(got) {
+	if got := sanitize(strings.Repeat("ü", 1<<20)); len(got) > maxLine+10 || !strings.HasSuffix(got, "…") ||
+		!utf8.ValidString(got) {
 		t.Errorf("%d bytes, ends with %q", len(got), got[len(got)-10:])
 	}
 }
@@ -77,8 +93,12 @@ func TestNamesForAShell(t *testing.T) {
 	hostile := func(address string) string {
 		return `{"broadcast_address":"` + address + `","tcp_port":1,"http_port":2,"topics":[]}`
 	}
-	a := serve(t, routes{"GET /nodes": ok(`{"producers":[` + hostile(`\u001b[31mred`) + "," + hostile(strings.Repeat("x", 3000)) + "," + hostile("n1") + `]}`)})
-	lookupctl(t, a, "__complete", "topic", "tombstone", "t", "").want(t, 0, "n1:2\n:4\n", "Completion ended with directive: ShellCompDirectiveNoFileComp\n")
+	a := serve(t, routes{
+		"GET /nodes": ok(`{"producers":[` + hostile(`\u001b[31mred`) + "," +
+			hostile(strings.Repeat("x", 3000)) + "," + hostile("n1") + `]}`),
+	})
+	lookupctl(t, a, "__complete", "topic", "tombstone", "t", "").want(t, 0, "n1:2\n:4\n",
+		"Completion ended with directive: ShellCompDirectiveNoFileComp\n")
 }
 
 // Only a terminal gets colours.
@@ -94,7 +114,13 @@ func TestColours(t *testing.T) {
 	if newProgram(nil, nil, file, nil).color {
 		t.Error(os.DevNull + " gets colours")
 	}
-	for env, want := range map[string]bool{"": true, "NO_COLOR=1": false, "NO_COLOR=": true, "TERM=dumb": false, "TERM=xterm": true} {
+	for env, want := range map[string]bool{
+		"":           true,
+		"NO_COLOR=1": false,
+		"NO_COLOR=":  true,
+		"TERM=dumb":  false,
+		"TERM=xterm": true,
+	} {
 		if got := wantsColor(true, (&program{env: []string{env}}).getenv); got != want {
 			t.Errorf("%s: %v", env, got)
 		}

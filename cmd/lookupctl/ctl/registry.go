@@ -93,7 +93,8 @@ func (p *program) lookup(ctx context.Context, args []string) error {
 		return err
 	}
 	return p.show(l, func(pg *page) {
-		pg.table([][]cell{{{"Topic", bold}, {l.Topic, plain}}, {{"Channels", bold}, {orDash(strings.Join(l.Channels, ", ")), plain}}})
+		pg.table([][]cell{{{"Topic", bold}, {l.Topic, plain}},
+			{{"Channels", bold}, {orDash(strings.Join(l.Channels, ", ")), plain}}})
 		pg.line("")
 		rows := [][]cell{head(producerHead()...)}
 		for _, n := range l.Producers {
@@ -136,7 +137,9 @@ func (p *program) nodes(ctx context.Context, _ []string) error {
 				pg.line("")
 			}
 			gone := ""
-			if !slices.ContainsFunc(nodes, func(n Node) bool { return n.BroadcastAddress+":"+strconv.Itoa(n.TCPPort) == d.Producer }) {
+			if !slices.ContainsFunc(nodes, func(n Node) bool {
+				return n.BroadcastAddress+":"+strconv.Itoa(n.TCPPort) == d.Producer
+			}) {
 				gone = ", which is not connected"
 			}
 			pg.line("Drained: %s%s (%s).", d.Node, gone, cmp.Or(d.Reason, "no reason given"))
@@ -191,7 +194,8 @@ object per line. --kind takes one of these:
 			if limit < 1 {
 				return usagef("--limit takes 1 or more, not %d", limit)
 			}
-			query := params("topic", strings.Join(args, ""), "producer", producer, "kind", kind, "limit", strconv.Itoa(limit))
+			query := params("topic", strings.Join(args, ""), "producer", producer, "kind", kind,
+				"limit", strconv.Itoa(limit))
 			if err := p.history(ctx, query, follow); ctx.Err() == nil {
 				return err
 			}
@@ -199,7 +203,8 @@ object per line. --kind takes one of these:
 		}),
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with new changes until Ctrl-C")
-	cmd.Flags().StringVar(&producer, "producer", "", "only changes of this `nsqd`: its broadcast address, or address:tcp_port")
+	cmd.Flags().StringVar(&producer, "producer", "",
+		"only changes of this `nsqd`: its broadcast address, or address:tcp_port")
 	cmd.Flags().StringVar(&kind, "kind", "", "only changes of this `kind`, such as topic_deleted")
 	cmd.Flags().IntVar(&limit, "limit", 50, "`number` of changes to begin with, the newest ones")
 	return cmd
@@ -214,7 +219,9 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 	lost := false
 	for {
 		for _, r := range answer.Records {
-			if err := p.show(r, func(pg *page) { pg.line("%s  %s", r.Time.Local().Format(time.DateTime), sentence(r)) }); err != nil {
+			if err := p.show(r, func(pg *page) {
+				pg.line("%s  %s", r.Time.Local().Format(time.DateTime), sentence(r))
+			}); err != nil {
 				return err
 			}
 		}

@@ -44,7 +44,8 @@ n1:4151  4150      n1        1.3.0    z     r       10.0.0.1:5
 n2:4151  4150      n2        1.3.0    -     -       10.0.0.2:5
 `, ""},
 		{[]string{"-o", "json", "lookup", "t0"}, 0, `{"topic":"t0","channels":[],"producers":[]}` + "\n", ""},
-		{[]string{"lookup", "nope"}, 1, "", "lookupctl: http://a answers TOPIC_NOT_FOUND: see the topics with 'lookupctl topics'\n"},
+		{[]string{"lookup", "nope"}, 1, "",
+			"lookupctl: http://a answers TOPIC_NOT_FOUND: see the topics with 'lookupctl topics'\n"},
 		{[]string{"nodes"}, 0, `NODE     TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
 n1:4151  4150      n1        1.3.0    -     -       10.0.0.1:5      -
 n2:4151  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
@@ -65,7 +66,8 @@ func TestManyTopicsAreCounted(t *testing.T) {
 	if got := shownTopics(topics); got != "a, b, c, d, e" {
 		t.Error(got)
 	}
-	if got := shownTopics(append(topics, NodeTopic{Name: "f"}, NodeTopic{Name: "g"})); got != "a, b, c, d, e, and 2 more" {
+	if got := shownTopics(append(topics, NodeTopic{Name: "f"},
+		NodeTopic{Name: "g"})); got != "a, b, c, d, e, and 2 more" {
 		t.Error(got)
 	}
 }
@@ -79,7 +81,8 @@ r3    voter   gone     -        -       0.1.0    -        -        3m12s
 
 PROBLEM      r3 is down
 why          the cluster goes on, but changes stop when one more voter fails
-do           on r3, if systemd runs it there: ` + "`" + `sudo systemctl restart raftlookupd` + "`" + `; only if r3 never comes back: ` + "`" + `lookupctl --addr http://a remove r3` + "`" + `
+do           on r3, if systemd runs it there: ` + "`" + `sudo systemctl restart raftlookupd` +
+		"`" + `; only if r3 never comes back: ` + "`" + `lookupctl --addr http://a remove r3` + "`" + `
 
 It works, but r3 is down. 2 of 3 voters are healthy, and no other may fail. r1 leads.
 `
@@ -98,42 +101,53 @@ Addresses    nsqd h1:4160, HTTP h1:4161
 
 `+table, "")
 	lookupctl(t, a, "-o", "json", "status").want(t, 0, statusJSON+"\n", "")
-	a.set("GET /cluster/status", ok(strings.TrimSuffix(statusJSON, "}")+`,"summary":{"title":"T"},"findings":[],"voting":{"voters":3,"needed":2,"may_fail":1}}`))
-	lookupctl(t, a, "-o", "json", "members").want(t, 0, `{"asked":"r1","leader":"r1","term":3,"commit_index":123,"voters":3,"voters_alive":2,"quorum":2,"may_fail":1,"members":[`+
-		`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"h1:4160","http":"h1:4161","cluster":"","gossip":""}`+noTLS+`},`+
-		`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"h2:4160","http":"h2:4161","cluster":"","gossip":""}`+noTLS+`},`+
-		`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":192000,"leaving":false,"addresses":{"tcp":"","http":"","cluster":"","gossip":""}`+noTLS+`}],"findings":[]}`+"\n", "")
+	a.set("GET /cluster/status",
+		ok(strings.TrimSuffix(statusJSON, "}")+
+			`,"summary":{"title":"T"},"findings":[],"voting":{"voters":3,"needed":2,"may_fail":1}}`))
+	lookupctl(t, a, "-o", "json", "members").want(t, 0,
+		`{"asked":"r1","leader":"r1","term":3,"commit_index":123,"voters":3,"voters_alive":2,"quorum":2,"may_fail":1,"members":[`+
+			`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"h1:4160","http":"h1:4161","cluster":"","gossip":""}`+noTLS+`},`+
+			`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"h2:4160","http":"h2:4161","cluster":"","gossip":""}`+noTLS+`},`+
+			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":192000,"leaving":false,"addresses":{"tcp":"","http":"","cluster":"","gossip":""}`+noTLS+`}],"findings":[]}`+"\n", "")
 }
 
 // members shows what the replica finds, in its words.
 func TestFindings(t *testing.T) {
-	a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","leader":"r1","members":[{"name":"r1","role":"leader","alive":true,"health":"healthy","write_ms":1},` +
-		`{"name":"r2","role":"voter","alive":true,"health":"healthy","write_ms":412}],"findings":[{"severity":"warning","kind":"slow_disk","where":["r2"],"what":"W","why":"Y","do":"` + "`lookupctl x`" + `"}],"summary":{"title":"T","text":"U."}}`)})
-	lookupctl(t, a, "members").want(t, 0, "NAME  ROLE    HEALTH                        APPLIED  BEHIND  VERSION  TCP  HTTP  GONE SINCE\n"+
-		"r1    leader  healthy                       -        -       -        -    -     -\n"+
-		"r2    voter   healthy, a write takes 412ms  -        -       -        -    -     -\n"+
-		"\nWARNING      W\nwhy          Y\ndo           `lookupctl --addr http://a x`\n\nT. U.\n", "")
+	a := serve(t,
+		routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","leader":"r1","members":[{"name":"r1","role":"leader","alive":true,"health":"healthy","write_ms":1},` +
+			`{"name":"r2","role":"voter","alive":true,"health":"healthy","write_ms":412}],"findings":[{"severity":"warning","kind":"slow_disk","where":["r2"],"what":"W","why":"Y","do":"` + "`lookupctl x`" + `"}],"summary":{"title":"T","text":"U."}}`)})
+	lookupctl(t, a, "members").want(t, 0,
+		"NAME  ROLE    HEALTH                        APPLIED  BEHIND  VERSION  TCP  HTTP  GONE SINCE\n"+
+			"r1    leader  healthy                       -        -       -        -    -     -\n"+
+			"r2    voter   healthy, a write takes 412ms  -        -       -        -    -     -\n"+
+			"\nWARNING      W\nwhy          Y\ndo           `lookupctl --addr http://a x`\n\nT. U.\n", "")
 }
 
 // An operator sees which replicas have a registry that has differed from the leader's.
 func TestDivergences(t *testing.T) {
-	a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","leader":"r1","divergences":2,"members":[
+	a := serve(t,
+		routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","leader":"r1","divergences":2,"members":[
 		{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","divergences":2,"last_contact_ms":0},
 		{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","divergences":1,"last_contact_ms":70}]}`)})
 	r := lookupctl(t, a, "status")
-	for _, want := range []string{" at 0, 2 divergences\n", "r1    leader  healthy, 2 divergences  ", "r2    voter   healthy, 1 divergence   "} {
+	for _, want := range []string{" at 0, 2 divergences\n", "r1    leader  healthy, 2 divergences  ",
+		"r2    voter   healthy, 1 divergence   "} {
 		if !strings.Contains(r.stdout.String(), want) {
 			t.Errorf("%q is not in\n%s", want, r.stdout.String())
 		}
 	}
-	if r := lookupctl(t, a, "-o", "json", "members"); !strings.Contains(r.stdout.String(), `"last_contact_ms":70,"divergences":1,`) {
+	if r := lookupctl(t, a, "-o", "json", "members"); !strings.Contains(r.stdout.String(),
+		`"last_contact_ms":70,"divergences":1,`) {
 		t.Error(r.stdout.String())
 	}
 }
 
 // An operator sees that a replica answers with more than what a majority has committed.
 func TestStatusOfAnOverlay(t *testing.T) {
-	a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"voter","ready":true,"registry":{"pending":3,"overlay":true},"members":[]}`)})
+	a := serve(t, routes{
+		"GET /cluster/status": ok(
+			`{"name":"r1","id":"1","role":"voter","ready":true,"registry":{"pending":3,"overlay":true},"members":[]}`),
+	})
 	const want = "\nOverlay      lookups here include 3 changes that no majority has committed\n"
 	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(), want) {
 		t.Errorf("%q is not in\n%s", want, r.stdout.String())
@@ -147,9 +161,11 @@ func TestStatusWithoutLeader(t *testing.T) {
 	for status, want := range map[string][]string{
 		lost: {"r1    voter  gone                                  -        -       -        -    -     1d01h\n" +
 			"r2    voter  has heard no leader for 30s, leaving  -        -       -        -    -     -\n\nPROBLEM      r1 is down\n",
-			"`raftlookupd recover -help`", "\nChanges are stopped, lookups go on. 0 of 2 voters are healthy, and changes need 2. There is no leader.\n"},
+			"`raftlookupd recover -help`",
+			"\nChanges are stopped, lookups go on. 0 of 2 voters are healthy, and changes need 2. There is no leader.\n"},
 		`{"name":"r9","id":"9","role":"none","waiting_for":"3 replicas, 1 is there","members":[]}`: {
-			"PROBLEM      r9 is part of no cluster: 3 replicas, 1 is there\n", "\nr9 is part of no cluster. 3 replicas, 1 is there.\n"},
+			"PROBLEM      r9 is part of no cluster: 3 replicas, 1 is there\n",
+			"\nr9 is part of no cluster. 3 replicas, 1 is there.\n"},
 	} {
 		r := lookupctl(t, serve(t, routes{"GET /cluster/status": ok(status)}), "members")
 		for _, part := range want {
@@ -158,7 +174,10 @@ func TestStatusWithoutLeader(t *testing.T) {
 			}
 		}
 	}
-	a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r9","id":"9","role":"none","reason":"has not caught up since its start","waiting_for":"3 replicas, 1 is there","last_contact_ms":-1,"registry":{}}`)})
+	a := serve(t, routes{
+		"GET /cluster/status": ok(
+			`{"name":"r9","id":"9","role":"none","reason":"has not caught up since its start","waiting_for":"3 replicas, 1 is there","last_contact_ms":-1,"registry":{}}`),
+	})
 	lookupctl(t, a, "status").want(t, 0, `Name         r9 (id 9, version -)
 Cluster      -
 Role         none
@@ -199,14 +218,19 @@ func TestChanges(t *testing.T) {
 		stdout, stderr string
 	}{
 		{[]string{"topic", "create", "t"}, "/topic/create?topic=t", 0, "created topic t\n", ""},
-		{[]string{"-o", "json", "topic", "create", "t"}, "/topic/create?topic=t", 0, `{"done":"created","topic":"t","channel":"","node":""}` + "\n", ""},
-		{[]string{"topic", "create", "t#ephemeral"}, "/topic/create?topic=t%23ephemeral", 0, "created topic t#ephemeral\n", ""},
+		{[]string{"-o", "json", "topic", "create", "t"}, "/topic/create?topic=t", 0,
+			`{"done":"created","topic":"t","channel":"","node":""}` + "\n", ""},
+		{[]string{"topic", "create", "t#ephemeral"}, "/topic/create?topic=t%23ephemeral", 0,
+			"created topic t#ephemeral\n", ""},
 		{[]string{"topic", "create", "no!"}, "/topic/create?topic=no%21", 1, "",
 			"lookupctl: http://a answers INVALID_ARG_TOPIC: a name has 1 to 64 of the characters . _ - a-z A-Z 0-9, and may end in #ephemeral\n"},
 		{[]string{"topic", "delete", "t"}, "/topic/delete?topic=t", 0, "deleted topic t\n", ""},
-		{[]string{"topic", "tombstone", "t", "n:4151"}, "/topic/tombstone?node=n%3A4151&topic=t", 0, "tombstoned n:4151 for topic t\n", ""},
-		{[]string{"channel", "create", "t", "c"}, "/channel/create?channel=c&topic=t", 0, "created channel c of topic t\n", ""},
-		{[]string{"channel", "delete", "t", "c"}, "/channel/delete?channel=c&topic=t", 0, "deleted channel c of topic t\n", ""},
+		{[]string{"topic", "tombstone", "t", "n:4151"}, "/topic/tombstone?node=n%3A4151&topic=t",
+			0, "tombstoned n:4151 for topic t\n", ""},
+		{[]string{"channel", "create", "t", "c"}, "/channel/create?channel=c&topic=t", 0,
+			"created channel c of topic t\n", ""},
+		{[]string{"channel", "delete", "t", "c"}, "/channel/delete?channel=c&topic=t", 0,
+			"deleted channel c of topic t\n", ""},
 		{[]string{"channel", "delete", "t", "none"}, "/channel/delete?channel=none&topic=t", 1, "",
 			"lookupctl: http://a answers CHANNEL_NOT_FOUND: see its channels with 'lookupctl channels TOPIC'\n"},
 	} {

@@ -48,7 +48,8 @@ line on stderr says what went wrong and what to do.`,
 	root.SetIn(p.stdin)
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
-	root.SetUsageTemplate(strings.NewReplacer("{{if .Runnable}}", "{{if not .HasSubCommands}}", "[command]", "COMMAND").Replace(root.UsageTemplate()))
+	root.SetUsageTemplate(strings.NewReplacer("{{if .Runnable}}", "{{if not .HasSubCommands}}",
+		"[command]", "COMMAND").Replace(root.UsageTemplate()))
 	root.SetVersionTemplate(version.String("lookupctl") + "\n")
 	root.SetFlagErrorFunc(flagError)
 	p.rejectUnknownHelp(root)
@@ -68,7 +69,8 @@ func (p *program) addFlags(root *cobra.Command) {
 	f.DurationVar(&p.flags.timeout, "timeout", defaultTimeout,
 		"longest wait for an answer; for join and leave it limits the whole command, and is 2m by default")
 	p.flags.access.add(f)
-	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = root.RegisterFlagCompletionFunc("output",
+		cobra.FixedCompletions([]string{"table", "json"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = root.RegisterFlagCompletionFunc("addr", cobra.NoFileCompletions)
 }
 
@@ -77,12 +79,19 @@ func (p *program) addCommands(root *cobra.Command) {
 		id, title string
 		commands  []*cobra.Command
 	}{
-		{groupShow, "Show:", []*cobra.Command{p.statusCommand(), p.membersCommand(), p.verifyCommand(), p.doctorCommand(), p.conformanceCommand(),
-			p.topicsCommand(), p.channelsCommand(), p.lookupCommand(), p.nodesCommand(), p.watchCommand(), p.historyCommand(), p.exportCommand(), p.shadowCommand()}},
-		{groupChange, "Change the registry:", []*cobra.Command{p.topicCommand(), p.channelCommand(), p.drainCommand(), p.applyCommand(), p.importCommand()}},
-		{groupCluster, "Change the cluster:", []*cobra.Command{p.joinCommand(), p.leaveCommand(), p.removeCommand(), p.transferCommand(), p.restartCheckCommand(), p.enrollCommand(), p.keyringCommand()}},
+		{groupShow, "Show:", []*cobra.Command{p.statusCommand(), p.membersCommand(), p.verifyCommand(),
+			p.doctorCommand(), p.conformanceCommand(),
+			p.topicsCommand(), p.channelsCommand(), p.lookupCommand(), p.nodesCommand(),
+			p.watchCommand(), p.historyCommand(), p.exportCommand(), p.shadowCommand()}},
+		{groupChange, "Change the registry:",
+			[]*cobra.Command{p.topicCommand(), p.channelCommand(), p.drainCommand(), p.applyCommand(),
+				p.importCommand()}},
+		{groupCluster, "Change the cluster:",
+			[]*cobra.Command{p.joinCommand(), p.leaveCommand(), p.removeCommand(), p.transferCommand(),
+				p.restartCheckCommand(), p.enrollCommand(), p.keyringCommand()}},
 		{groupBackup, "Back up and restore:", []*cobra.Command{p.snapshotCommand()}},
-		{groupOther, "Other:", []*cobra.Command{p.tlsCommand(), p.tokenCommand(), p.versionCommand(), p.completionCommand(root)}},
+		{groupOther, "Other:",
+			[]*cobra.Command{p.tlsCommand(), p.tokenCommand(), p.versionCommand(), p.completionCommand(root)}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.id, Title: g.title})
 		for _, c := range g.commands {
@@ -231,8 +240,8 @@ func (p *program) checkFlags(cmd *cobra.Command) error {
 	return nil
 }
 
-// takes returns a check for the number of arguments with these names. An argument in brackets is optional, and one with "…"
-// may be repeated.
+// takes returns a check for the number of arguments with these names. An argument in brackets is
+// optional, and one with "…" may be repeated.
 func takes(names ...string) cobra.PositionalArgs {
 	least, most := 0, len(names)
 	for _, name := range names {

@@ -20,9 +20,10 @@ const (
 	exitDiffers = 3
 )
 
-// Run runs the command line in args, which has no program name, and returns the exit code: 0 for success, 1 for
-// a failure, 2 for wrong usage, 3 for differences that apply --dry-run has found. env has the form of os.Environ. An error is one line on stderr. Run returns
-// when the command is done, or soon after ctx ends.
+// Run runs the command line in args, which has no program name, and returns the exit code: 0 for
+// success, 1 for a failure, 2 for wrong usage, 3 for differences that apply --dry-run has found.
+// env has the form of os.Environ. An error is one line on stderr. Run returns when the command is
+// done, or soon after ctx ends.
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return newProgram(env, stdin, stdout, stderr).run(ctx, args)
 }
@@ -56,7 +57,8 @@ type settings struct {
 	progressEvery time.Duration
 	pollEvery     time.Duration
 	leastInterval time.Duration // of watch
-	refusedFor    time.Duration // time after which join accepts a refusal; the name of a dead replica is free only after some seconds
+	// time after which join accepts a refusal; the name of a dead replica is free only after some seconds
+	refusedFor time.Duration
 }
 
 // flags are the flags of every command.
@@ -73,8 +75,20 @@ type flags struct {
 const maxAnswer = 256 << 20
 
 func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *program {
-	p := &program{env: env, stdin: stdin, stdout: stdout, stderr: stderr,
-		settings: settings{clock: time.Now, limit: maxAnswer, progressEvery: time.Second, pollEvery: 300 * time.Millisecond, leastInterval: 100 * time.Millisecond, refusedFor: 5 * time.Second}}
+	p := &program{
+		env:    env,
+		stdin:  stdin,
+		stdout: stdout,
+		stderr: stderr,
+		settings: settings{
+			clock:         time.Now,
+			limit:         maxAnswer,
+			progressEvery: time.Second,
+			pollEvery:     300 * time.Millisecond,
+			leastInterval: 100 * time.Millisecond,
+			refusedFor:    5 * time.Second,
+		},
+	}
 	p.color = wantsColor(isTerminal(stdout), p.getenv)
 	return p
 }

@@ -48,8 +48,14 @@ Each poll sends two requests for each topic to each side. If you have thousands,
 			if err != nil {
 				return err
 			}
-			s := &shadowRun{program: p, sources: sources, total: total, every: every,
-				others: newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls})} // the token is for replicas
+			s := &shadowRun{
+				program: p,
+				sources: sources,
+				total:   total,
+				every:   every,
+				// the token is for replicas
+				others: newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls}),
+			}
 			defer s.others.close()
 			return s.run(ctx)
 		}),
@@ -88,7 +94,8 @@ func (s *shadowRun) run(ctx context.Context) error {
 		s.noteFailure(err)
 		if s.Polls == 1 && noted == began || time.Since(noted) >= min(max(s.total/24, time.Minute), time.Hour) {
 			noted = time.Now()
-			s.note("%s of %s: %s, %s", span(elapsed), span(s.total), findings.Count(s.Polls, "poll"), findings.Count(len(s.Differences()), "difference"))
+			s.note("%s of %s: %s, %s", span(elapsed), span(s.total), findings.Count(s.Polls, "poll"),
+				findings.Count(len(s.Differences()), "difference"))
 		}
 		_ = await.Sleep(ctx, s.every) // the next poll fails if ctx has ended
 	}
@@ -196,7 +203,14 @@ func (s *shadowRun) noteFailure(err error) {
 func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 	differences := s.Differences()
 	safe := complete && len(differences) == 0 && s.Conclusive()
-	result := Shadowed{From: s.sources, Seconds: int64(elapsed / time.Second), Polls: s.Polls, Unanswered: s.Unanswered, Safe: safe, Differences: differences}
+	result := Shadowed{
+		From:        s.sources,
+		Seconds:     int64(elapsed / time.Second),
+		Polls:       s.Polls,
+		Unanswered:  s.Unanswered,
+		Safe:        safe,
+		Differences: differences,
+	}
 	found := fmt.Sprintf("%s in %s", findings.Count(len(differences), "difference"), span(elapsed))
 	err := s.show(result, func(pg *page) {
 		if len(differences) > 0 {
@@ -219,9 +233,11 @@ func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 	case err != nil || safe || !complete:
 		return err
 	case len(differences) > 0:
-		return errors.New("the answers differ, so do not move the readers yet: 'lookupctl import' copies what no nsqd has, and nsqds must register at both sides")
+		return errors.New(
+			"the answers differ, so do not move the readers yet: 'lookupctl import' copies what no nsqd has, and nsqds must register at both sides")
 	}
-	return fmt.Errorf("%d of %d polls had no answer, so the comparison has gaps: run it again", s.Unanswered, s.Polls+s.Unanswered)
+	return fmt.Errorf("%d of %d polls had no answer, so the comparison has gaps: run it again",
+		s.Unanswered, s.Polls+s.Unanswered)
 }
 
 // span formats a duration such as 24 h.

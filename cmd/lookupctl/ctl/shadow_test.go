@@ -38,16 +38,19 @@ func compareFor(t *testing.T, total string, a *fake, from ...string) *run {
 func TestShadow(t *testing.T) {
 	a := shadowed(t, "10.0.0.1:5", `"x","y"`)
 	x, y := shadowed(t, "10.0.0.1:6", `"x"`), shadowed(t, "10.0.0.1:7", `"y"`)
-	if r := compare(t, a, x.URL, y.URL); r.code != 0 || r.stdout.String() != "0 differences in 0 s, safe to cut over\n" {
+	if r := compare(t, a, x.URL, y.URL); r.code != 0 ||
+		r.stdout.String() != "0 differences in 0 s, safe to cut over\n" {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 	r := compare(t, a, x.URL)
-	for _, want := range []string{"raftlookupd  channel y of topic t in /channels  ", "raftlookupd  channel y of topic t in /lookup ", "\n2 differences in 0 s\n"} {
+	for _, want := range []string{"raftlookupd  channel y of topic t in /channels  ",
+		"raftlookupd  channel y of topic t in /lookup ", "\n2 differences in 0 s\n"} {
 		if !strings.Contains(r.stdout.String(), want) {
 			t.Errorf("%q is not in\n%s", want, r.stdout.String())
 		}
 	}
-	if r.code != 1 || !strings.Contains(r.stderr.String(), "only raftlookupd has channel y of topic t in /lookup\n") || !strings.Contains(r.stderr.String(), "do not move the readers yet") {
+	if r.code != 1 || !strings.Contains(r.stderr.String(), "only raftlookupd has channel y of topic t in /lookup\n") ||
+		!strings.Contains(r.stderr.String(), "do not move the readers yet") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
@@ -55,8 +58,11 @@ func TestShadow(t *testing.T) {
 // A change reaches both sides, but one was asked before.
 func TestShadowForgivesWhatPasses(t *testing.T) {
 	a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
-	b.set("GET /channels?topic=t", inOrder(ok(`{"channels":["x"]}`), ok(`{"channels":[]}`), ok(`{"channels":["x","new"]}`), ok(`{"channels":["x"]}`)))
-	b.set("GET /lookup?topic=t", inOrder(reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), b.routes["GET /lookup?topic=t"]))
+	b.set("GET /channels?topic=t",
+		inOrder(ok(`{"channels":["x"]}`), ok(`{"channels":[]}`), ok(`{"channels":["x","new"]}`),
+			ok(`{"channels":["x"]}`)))
+	b.set("GET /lookup?topic=t",
+		inOrder(reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), b.routes["GET /lookup?topic=t"]))
 	if r := compare(t, a, b.URL); r.code != 0 {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
@@ -73,7 +79,8 @@ func TestShadowWaitsUntilItIsDecided(t *testing.T) {
 
 func TestShadowWithoutAnswers(t *testing.T) {
 	a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
-	if r := compare(t, a, dead(t)); r.code != 1 || r.stdout.String() != "" || !strings.HasSuffix(r.stderr.String(), "connection refused; start it, or leave it out of --from\n") {
+	if r := compare(t, a, dead(t)); r.code != 1 || r.stdout.String() != "" ||
+		!strings.HasSuffix(r.stderr.String(), "connection refused; start it, or leave it out of --from\n") {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 	var r *run
@@ -84,13 +91,19 @@ func TestShadowWithoutAnswers(t *testing.T) {
 			break
 		}
 	}
-	if r.code != 1 || strings.Contains(r.stdout.String(), "safe") || strings.Count(r.stderr.String(), "still trying") != 1 || !strings.Contains(r.stderr.String(), "had no answer") {
+	if r.code != 1 || strings.Contains(r.stdout.String(), "safe") ||
+		strings.Count(r.stderr.String(), "still trying") != 1 || !strings.Contains(r.stderr.String(), "had no answer") {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 }
 
 func TestSpan(t *testing.T) {
-	for d, want := range map[time.Duration]string{24 * time.Hour: "24 h", 90 * time.Minute: "90 min", 5 * time.Second: "5 s", 61*time.Second + 1: "1m1s"} {
+	for d, want := range map[time.Duration]string{
+		24 * time.Hour:     "24 h",
+		90 * time.Minute:   "90 min",
+		5 * time.Second:    "5 s",
+		61*time.Second + 1: "1m1s",
+	} {
 		if got := span(d); got != want {
 			t.Errorf("%s: %s, want %s", d, got, want)
 		}

@@ -109,7 +109,8 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	}
 	return p.show(saved, func(pg *page) {
 		h := saved.Snapshot
-		pg.line("saved %s: %s, %s, %s", path, humanBytes(saved.Bytes), findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"))
+		pg.line("saved %s: %s, %s, %s",
+			path, humanBytes(saved.Bytes), findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"))
 		pg.line("index %d, fingerprint %s, of cluster %s", h.Index, h.Fingerprint, orDash(h.ClusterID))
 	})
 }
@@ -138,8 +139,10 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 	defer p.progress(func() string { return "received " + humanBytes(n.Load()) })()
 	err := p.client.download(ctx, "/cluster/snapshot", &n, func(body io.Reader) (err error) {
 		saved.Snapshot, err = check(io.TeeReader(body, w))
-		if errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) || errors.Is(err, snapfile.ErrTooNew) {
-			return fmt.Errorf("the received file is no valid snapshot: %w; try again, or give another replica with --addr", err)
+		if errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) ||
+			errors.Is(err, snapfile.ErrTooNew) {
+			return fmt.Errorf(
+				"the received file is no valid snapshot: %w; try again, or give another replica with --addr", err)
 		}
 		return err
 	})
@@ -184,8 +187,12 @@ func (p *program) inspect(_ context.Context, args []string) error {
 		pg.fact("Cluster", plain, "%s", orDash(h.ClusterID))
 		pg.fact("Index", plain, "%d", h.Index)
 		pg.fact("Fingerprint", plain, "%s", h.Fingerprint)
-		pg.fact("Taken", plain, "%s, %s ago, by %s (version %s)", h.TakenAt.Format(time.RFC3339), humanDuration(p.clock().Sub(h.TakenAt)), orDash(h.TakenBy), orDash(h.Version))
-		pg.fact("Holds", plain, "%s, %s, %s from %s", findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"), findings.Count(h.Producers, "producer"), findings.Count(h.Sessions, "session"))
+		pg.fact("Taken", plain, "%s, %s ago, by %s (version %s)",
+			h.TakenAt.Format(time.RFC3339), humanDuration(p.clock().Sub(h.TakenAt)), orDash(h.TakenBy),
+			orDash(h.Version))
+		pg.fact("Holds", plain, "%s, %s, %s from %s",
+			findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"),
+			findings.Count(h.Producers, "producer"), findings.Count(h.Sessions, "session"))
 	})
 }
 
@@ -322,8 +329,8 @@ func (r *progressReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// download asks for a file and passes the body of the answer to take. It does not try the next replica after an answer has
-// begun, because take may have used a part of it.
+// download asks for a file and passes the body of the answer to take. It does not try the next
+// replica after an answer has begun, because take may have used a part of it.
 func (c *client) download(ctx context.Context, path string, n *atomic.Int64, take func(io.Reader) error) error {
 	var taken error
 	err := c.tryEach(ctx, http.MethodGet, path, func(base string) error {
@@ -345,7 +352,14 @@ func (c *client) download(ctx context.Context, path string, n *atomic.Int64, tak
 }
 
 // upload posts a file, counts its bytes in sent, and reads the answer. It fails when nothing has moved for c.timeout.
-func (c *client) upload(ctx context.Context, path string, query url.Values, name string, sent *atomic.Int64, into any) error {
+func (c *client) upload(
+	ctx context.Context,
+	path string,
+	query url.Values,
+	name string,
+	sent *atomic.Int64,
+	into any,
+) error {
 	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
 		ctx, moved, stop := withIdleTimeout(ctx, c.timeout)
 		defer stop()

@@ -23,8 +23,18 @@ import (
 func snapshotBytes(t testing.TB, body string) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	w, err := snapfile.NewWriter(&b, snapfile.Header{ClusterID: "c1", Index: 42, Fingerprint: "f1",
-		TakenAt: time.Date(2024, 2, 28, 10, 30, 0, 0, time.UTC), TakenBy: "r1", Version: "0.1.0", Topics: 1, Channels: 2, Producers: 3, Sessions: 4})
+	w, err := snapfile.NewWriter(&b, snapfile.Header{
+		ClusterID:   "c1",
+		Index:       42,
+		Fingerprint: "f1",
+		TakenAt:     time.Date(2024, 2, 28, 10, 30, 0, 0, time.UTC),
+		TakenBy:     "r1",
+		Version:     "0.1.0",
+		Topics:      1,
+		Channels:    2,
+		Producers:   3,
+		Sessions:    4,
+	})
 	if err == nil {
 		_, err = io.WriteString(w, body)
 	}
@@ -88,7 +98,8 @@ func TestSaveAndInspect(t *testing.T) {
 	r.do(t, "--addr", a.URL, "-o", "json", "snapshot", "save", "--force", path).
 		want(t, 0, `{"file":"FILE","bytes":SIZE,"snapshot":`+headerJSON+"}\n", "")
 	r = &run{names: []string{path, "FILE", size, "SIZE"}}
-	r.do(t, "-o", "json", "snapshot", "inspect", path).want(t, 0, `{"file":"FILE","bytes":SIZE,"snapshot":`+headerJSON+"}\n", "")
+	r.do(t, "-o", "json", "snapshot", "inspect", path).want(t, 0,
+		`{"file":"FILE","bytes":SIZE,"snapshot":`+headerJSON+"}\n", "")
 	(&run{stdin: bytes.NewReader(whole)}).do(t, "snapshot", "inspect", "-").want(t, 0, `File         -, 200.2 KiB, whole
 Format       1
 Cluster      c1
@@ -109,14 +120,20 @@ func TestSaveThatFails(t *testing.T) {
 		h    http.HandlerFunc
 		want string
 	}{
-		"damaged":  {ok(whole[:len(whole)-1] + "x"), bad + "the file is damaged, use another copy: its checksum does not match" + again},
-		"short":    {ok(whole[:len(whole)-1]), bad + "the file is damaged, use another copy: it is cut short" + again},
-		"long":     {ok(whole + "x"), bad + "the file is damaged, use another copy: it has data after its end" + again},
-		"garbage":  {ok("<html>\n"), bad + "the file is not a snapshot of raftlookupd, use one that a replica has written" + again},
-		"newer":    {ok("raftlookupd-snapshot 2\n"), bad + "the file was written by a newer version of raftlookupd, upgrade this one: it is of format 2, this program reads up to 1" + again},
-		"cut":      {cutAfter(whole, 100), "lookupctl: save snapshot: no answer: http://a: hangs up before its answer is complete" + nobody + "\n"},
-		"refused":  {reply(503, `{"message":"NO_LEADER"}`), "lookupctl: save snapshot: http://a answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'\n"},
-		"too slow": {stallAfter(whole, 100), "lookupctl: save snapshot: no answer: http://a: nothing has moved for 500ms" + nobody + "\n"},
+		"damaged": {ok(whole[:len(whole)-1] + "x"),
+			bad + "the file is damaged, use another copy: its checksum does not match" + again},
+		"short": {ok(whole[:len(whole)-1]), bad + "the file is damaged, use another copy: it is cut short" + again},
+		"long":  {ok(whole + "x"), bad + "the file is damaged, use another copy: it has data after its end" + again},
+		"garbage": {ok("<html>\n"),
+			bad + "the file is not a snapshot of raftlookupd, use one that a replica has written" + again},
+		"newer": {ok("raftlookupd-snapshot 2\n"),
+			bad + "the file was written by a newer version of raftlookupd, upgrade this one: it is of format 2, this program reads up to 1" + again},
+		"cut": {cutAfter(whole, 100),
+			"lookupctl: save snapshot: no answer: http://a: hangs up before its answer is complete" + nobody + "\n"},
+		"refused": {reply(503, `{"message":"NO_LEADER"}`),
+			"lookupctl: save snapshot: http://a answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'\n"},
+		"too slow": {stallAfter(whole, 100),
+			"lookupctl: save snapshot: no answer: http://a: nothing has moved for 500ms" + nobody + "\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -149,7 +166,11 @@ func TestTransferThatStandsStill(t *testing.T) {
 		ctx, moved, stop := withIdleTimeout(t.Context(), time.Second)
 		defer stop()
 		var n atomic.Int64
-		body := &progressReader{Reader: iotest.OneByteReader(strings.NewReader(strings.Repeat("x", 100))), n: &n, moved: moved}
+		body := &progressReader{
+			Reader: iotest.OneByteReader(strings.NewReader(strings.Repeat("x", 100))),
+			n:      &n,
+			moved:  moved,
+		}
 		for range 100 {
 			time.Sleep(900 * time.Millisecond)
 			if _, err := body.Read(make([]byte, 10)); err != nil || ctx.Err() != nil {
@@ -192,7 +213,8 @@ func TestSaveOverwritesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &run{names: []string{path, "FILE"}}
-	r.do(t, "--addr", a.URL, "snapshot", "save", path).want(t, 1, "", "lookupctl: FILE exists already: name another file, or overwrite it with --force\n")
+	r.do(t, "--addr", a.URL, "snapshot", "save", path).want(t, 1, "",
+		"lookupctl: FILE exists already: name another file, or overwrite it with --force\n")
 	if n := len(a.asked("GET")); n != 0 {
 		t.Errorf("%d calls", n)
 	}
@@ -217,7 +239,8 @@ func TestSaveOverwritesNothing(t *testing.T) {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 	var stderr bytes.Buffer
-	if code := Run(t.Context(), []string{"--addr", a.URL, "snapshot", "save", "-"}, nil, nil, brokenPipe{}, &stderr); code != 1 ||
+	if code := Run(t.Context(), []string{"--addr", a.URL, "snapshot", "save", "-"}, nil, nil,
+		brokenPipe{}, &stderr); code != 1 ||
 		stderr.String() != "lookupctl: save snapshot: read snapshot: file already closed\n" {
 		t.Errorf("exit code %d, %s", code, stderr.String())
 	}
@@ -231,11 +254,13 @@ func TestInspectOfWhatIsBad(t *testing.T) {
 		"raftlookupd-snapshot 7\n": snapfile.ErrTooNew,
 	} {
 		r := (&run{stdin: strings.NewReader(text)}).do(t, "snapshot", "inspect", "-")
-		if got := r.stderr.String(); r.code != 1 || !strings.HasPrefix(got, "lookupctl: read snapshot -: ") || !strings.Contains(got, want.Error()) || strings.Count(got, "\n") != 1 {
+		if got := r.stderr.String(); r.code != 1 || !strings.HasPrefix(got, "lookupctl: read snapshot -: ") ||
+			!strings.Contains(got, want.Error()) || strings.Count(got, "\n") != 1 {
 			t.Errorf("exit code %d, %s", r.code, got)
 		}
 	}
-	(&run{}).do(t, "snapshot", "inspect", "/nowhere/x").want(t, 1, "", "lookupctl: read snapshot: open /nowhere/x: no such file or directory\n")
+	(&run{}).do(t, "snapshot", "inspect", "/nowhere/x").want(t, 1, "",
+		"lookupctl: read snapshot: open /nowhere/x: no such file or directory\n")
 }
 
 const restoredJSON = `{"message":"RESTORED","topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":77}`
@@ -256,7 +281,8 @@ func TestRestore(t *testing.T) {
 	}
 	a := serve(t, routes{"POST /cluster/restore": takes})
 	r := &run{names: []string{path, "FILE"}}
-	r.do(t, "--addr", dead(t), "--addr", a.URL, "snapshot", "restore", path).want(t, 0, `restored FILE, taken 2024-02-28T10:30:00Z by r1; the registry is at index 77
+	r.do(t, "--addr", dead(t), "--addr", a.URL, "snapshot", "restore", path).want(t, 0,
+		`restored FILE, taken 2024-02-28T10:30:00Z by r1; the registry is at index 77
           CREATED  REMOVED  KEPT
 topics    1        3        5
 channels  2        4        6
@@ -266,7 +292,8 @@ kept: not in the file, but held by live nsqds
 		t.Errorf("sent %d bytes of %d", len(got), len(want))
 	}
 	lookupctl(t, a, "-o", "json", "snapshot", "restore", "--force", path).
-		want(t, 0, `{"topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":77}`+"\n", "")
+		want(t, 0,
+			`{"topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":77}`+"\n", "")
 	if calls := a.asked("POST"); strings.Join(calls, " ") != "/cluster/restore /cluster/restore?force=true" {
 		t.Errorf("posted %q", calls)
 	}
@@ -276,7 +303,8 @@ kept: not in the file, but held by live nsqds
 		_, _ = io.CopyN(io.Discard, r.Body, 10)
 		reply(503, `{"message":"NO_LEADER"}`)(w, r)
 	}})
-	if r := (&run{}).do(t, "--addr", b.URL+","+a.URL, "snapshot", "restore", path); r.code != 0 || !bytes.Equal(got, want) {
+	if r := (&run{}).do(t, "--addr", b.URL+","+a.URL, "snapshot", "restore", path); r.code != 0 ||
+		!bytes.Equal(got, want) {
 		t.Errorf("exit code %d, %s; sent %d bytes of %d", r.code, r.stderr.String(), len(got), len(want))
 	}
 }
@@ -307,10 +335,15 @@ channels  0        1        0
 
 func TestRestoreThatFails(t *testing.T) {
 	path := snapshotFile(t)
-	a := serve(t, routes{"POST /cluster/restore": reply(409, `{"message":"FOREIGN_SNAPSHOT","reason":"it is of cluster c1: force it if you mean it"}`)})
-	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "", "lookupctl: restore snapshot: http://a answers FOREIGN_SNAPSHOT: it is of cluster c1: force it if you mean it\n")
+	a := serve(t, routes{
+		"POST /cluster/restore": reply(409,
+			`{"message":"FOREIGN_SNAPSHOT","reason":"it is of cluster c1: force it if you mean it"}`),
+	})
+	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
+		"lookupctl: restore snapshot: http://a answers FOREIGN_SNAPSHOT: it is of cluster c1: force it if you mean it\n")
 	a.set("POST /cluster/restore", ok("{}"))
-	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "", "lookupctl: restore snapshot: http://a answers \"{}\" to /cluster/restore; is it the HTTP address of a raftlookupd?\n")
+	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
+		"lookupctl: restore snapshot: http://a answers \"{}\" to /cluster/restore; is it the HTTP address of a raftlookupd?\n")
 	// A damaged file is not even sent.
 	whole, err := os.ReadFile(path)
 	if err == nil {
@@ -322,7 +355,8 @@ func TestRestoreThatFails(t *testing.T) {
 	}
 	calls := len(a.asked("POST"))
 	r := &run{names: []string{path, "FILE"}}
-	r.do(t, "--addr", a.URL, "snapshot", "restore", path).want(t, 1, "", "lookupctl: read snapshot FILE: "+snapfile.ErrDamaged.Error()+": its checksum does not match\n")
+	r.do(t, "--addr", a.URL, "snapshot", "restore", path).want(t, 1, "",
+		"lookupctl: read snapshot FILE: "+snapfile.ErrDamaged.Error()+": its checksum does not match\n")
 	if n := len(a.asked("POST")); n != calls {
 		t.Error("it was sent")
 	}

@@ -113,7 +113,8 @@ func writeStatus(pg *page, s *api.Status) {
 		pg.fact("Ready", bad, "no: %s", orDash(s.Reason))
 	}
 	if s.Registry.Overlay {
-		pg.fact("Overlay", bad, "lookups here include %s that no majority has committed", findings.Count(s.Registry.Pending, "change"))
+		pg.fact("Overlay", bad, "lookups here include %s that no majority has committed",
+			findings.Count(s.Registry.Pending, "change"))
 	}
 	if s.WaitingFor != "" {
 		pg.fact("Waiting for", bad, "%s", s.WaitingFor)
@@ -124,10 +125,14 @@ func writeStatus(pg *page, s *api.Status) {
 		format = fmt.Sprintf(", entries of format %d", r.LogLevel)
 	}
 	pg.fact("Log", plain, "committed up to %d, applied up to %d%s", s.CommitIndex, s.AppliedIndex, format)
-	pg.fact("Registry", plain, "%s, %s, %s from %s", findings.Count(r.Topics, "topic"), findings.Count(r.Channels, "channel"),
+	pg.fact("Registry", plain, "%s, %s, %s from %s",
+		findings.Count(r.Topics, "topic"), findings.Count(r.Channels, "channel"),
 		findings.Count(r.Producers, "producer"), findings.Count(r.Sessions, "session"))
-	pg.fact("", plain, "%s, %s, %s pending", findings.Count(r.Orphans, "orphan"), findings.Count(r.Tombstones, "tombstone"), findings.Count(r.Pending, "change"))
-	pg.fact("Fingerprint", look(s.Divergences == 0), "%s at %d, %s", orDash(r.Fingerprint), r.Index, findings.Count(int(s.Divergences), "divergence"))
+	pg.fact("", plain, "%s, %s, %s pending",
+		findings.Count(r.Orphans, "orphan"), findings.Count(r.Tombstones, "tombstone"),
+		findings.Count(r.Pending, "change"))
+	pg.fact("Fingerprint", look(s.Divergences == 0), "%s at %d, %s",
+		orDash(r.Fingerprint), r.Index, findings.Count(int(s.Divergences), "divergence"))
 	pg.fact("Addresses", plain, "nsqd %s, HTTP %s", orDash(s.Addresses.TCP), orDash(s.Addresses.HTTP))
 	pg.fact("", plain, "cluster %s, gossip %s", orDash(s.Addresses.Cluster), orDash(s.Addresses.Gossip))
 }
@@ -136,9 +141,11 @@ func writeStatus(pg *page, s *api.Status) {
 func conflict(c api.Conflict) string {
 	var machines []string
 	for _, claim := range c.Claims {
-		machines = append(machines, fmt.Sprintf("%s (%s, at %s)", orDash(claim.Hostname), claim.RemoteAddress, claim.Replica))
+		machines = append(machines,
+			fmt.Sprintf("%s (%s, at %s)", orDash(claim.Hostname), claim.RemoteAddress, claim.Replica))
 	}
-	return fmt.Sprintf("the nsqds on %s have the same address %s, so consumers find only one of them: give each its own -broadcast-address",
+	return fmt.Sprintf(
+		"the nsqds on %s have the same address %s, so consumers find only one of them: give each its own -broadcast-address",
 		strings.Join(machines, " and "), c.Producer)
 }
 
@@ -157,9 +164,18 @@ func (p *program) members(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	document := Members{Asked: s.Name, Leader: s.Leader, Term: s.Term, CommitIndex: s.CommitIndex,
-		Voters: s.Voting.Voters, VotersAlive: votersAlive(s), Quorum: s.Voting.Needed, MayFail: s.Voting.MayFail, Members: s.Members,
-		Findings: s.Findings}
+	document := Members{
+		Asked:       s.Name,
+		Leader:      s.Leader,
+		Term:        s.Term,
+		CommitIndex: s.CommitIndex,
+		Voters:      s.Voting.Voters,
+		VotersAlive: votersAlive(s),
+		Quorum:      s.Voting.Needed,
+		MayFail:     s.Voting.MayFail,
+		Members:     s.Members,
+		Findings:    s.Findings,
+	}
 	return p.show(document, func(pg *page) { p.writeMembers(pg, s) })
 }
 
@@ -202,7 +218,8 @@ func memberRow(m api.Member, about []api.Finding) []cell {
 	if slices.ContainsFunc(about, func(f api.Finding) bool { return f.Kind == findings.SlowDisk }) {
 		health += ", a write takes " + millis(m.WriteMS).String()
 	}
-	row := cells(m.Name, m.Role, health, applied, behind, orDash(m.Version), orDash(m.Addresses.TCP), orDash(m.Addresses.HTTP), gone)
+	row := cells(m.Name, m.Role, health, applied, behind, orDash(m.Version), orDash(m.Addresses.TCP),
+		orDash(m.Addresses.HTTP), gone)
 	row[2].style = look(m.Alive && m.Health == "healthy" && len(about) == 0)
 	if m.Role == roleLeader {
 		row[1].style = bold

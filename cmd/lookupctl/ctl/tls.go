@@ -71,7 +71,10 @@ an example auth file. Keep ca-key.pem to yourself: with it, anybody can be a rep
 			for _, replica := range args {
 				hosts := strings.Split(replica, ",")
 				made = append(made, hosts[0])
-				if err := issueNew(ca, dir, certs.Leaf{Name: hosts[0], Hosts: append(withLocalhost(hosts), certs.RoleOf(cluster))}, p.clock()); err != nil {
+				if err := issueNew(ca, dir, certs.Leaf{
+					Name:  hosts[0],
+					Hosts: append(withLocalhost(hosts), certs.RoleOf(cluster)),
+				}, p.clock()); err != nil {
 					return err
 				}
 				if err := writeBundle(dir, hosts[0], cluster, p.clock()); err != nil {
@@ -93,7 +96,8 @@ an example auth file. Keep ca-key.pem to yourself: with it, anybody can be a rep
 	}
 	cmd.Flags().StringVar(&dir, "dir", "certs", "`directory` of the certificates")
 	cmd.Flags().StringVar(&cluster, "cluster-name", "raftlookupd", "`name` that the replicas have in -cluster-tls-name")
-	cmd.Flags().StringArrayVar(&clients, "client", nil, "`name` of a client, such as an operator or nsqadmin; repeatable")
+	cmd.Flags().StringArrayVar(&clients, "client", nil,
+		"`name` of a client, such as an operator or nsqadmin; repeatable")
 	return cmd
 }
 
@@ -192,8 +196,8 @@ func readAuthority(dir string) (*certs.Authority, error) {
 	return ca, nil
 }
 
-// issueNew makes a certificate unless there is one of that name and for all of the hosts. It keeps the hosts of one that lacks
-// some.
+// issueNew makes a certificate unless there is one of that name and for all of the hosts. It keeps
+// the hosts of one that lacks some.
 func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) error {
 	if err := checkFileName(l.Name); err != nil {
 		return err
@@ -263,7 +267,8 @@ func readLeaf(dir, name string) (certs.Leaf, error) {
 }
 
 func checkFileName(name string) error {
-	if name == "" || name == "ca" || name != filepath.Base(name) || strings.HasPrefix(name, ".") || strings.HasSuffix(name, "-key") || strings.ContainsAny(name, " \t\n") {
+	if name == "" || name == "ca" || name != filepath.Base(name) || strings.HasPrefix(name, ".") ||
+		strings.HasSuffix(name, "-key") || strings.ContainsAny(name, " \t\n") {
 		return usagef("%q cannot name a certificate", name)
 	}
 	return nil
@@ -338,15 +343,24 @@ func describe(file string, now time.Time) ([]Certificate, error) {
 	}
 	var all []Certificate
 	for _, c := range parsed {
-		all = append(all, Certificate{File: file, Name: c.Subject.CommonName, Hosts: append([]string{}, certs.Hosts(c)...), CA: c.IsCA, Issuer: c.Issuer.CommonName,
-			From: c.NotBefore, Until: c.NotAfter, Valid: now.After(c.NotBefore) && now.Before(c.NotAfter)})
+		all = append(all, Certificate{
+			File:   file,
+			Name:   c.Subject.CommonName,
+			Hosts:  append([]string{}, certs.Hosts(c)...),
+			CA:     c.IsCA,
+			Issuer: c.Issuer.CommonName,
+			From:   c.NotBefore,
+			Until:  c.NotAfter,
+			Valid:  now.After(c.NotBefore) && now.Before(c.NotAfter),
+		})
 	}
 	return all, nil
 }
 
 func (p *program) showCertificateList(all []Certificate) error {
 	return p.show(Certificates{all}, func(pg *page) {
-		rows := [][]cell{{{"FILE", bold}, {"NAME", bold}, {"FOR", bold}, {"ISSUER", bold}, {"UNTIL", bold}, {"STATE", bold}}}
+		rows := [][]cell{{{"FILE", bold}, {"NAME", bold}, {"FOR", bold}, {"ISSUER", bold},
+			{"UNTIL", bold}, {"STATE", bold}}}
 		for _, c := range all {
 			state, look := "valid", good
 			switch {
@@ -363,7 +377,8 @@ func (p *program) showCertificateList(all []Certificate) error {
 			} else if use == "" {
 				use = "a client"
 			}
-			rows = append(rows, []cell{{c.File, plain}, {c.Name, plain}, {use, plain}, {c.Issuer, plain}, {c.Until.UTC().Format(time.DateOnly), plain}, {state, look}})
+			rows = append(rows, []cell{{c.File, plain}, {c.Name, plain}, {use, plain},
+				{c.Issuer, plain}, {c.Until.UTC().Format(time.DateOnly), plain}, {state, look}})
 		}
 		pg.table(rows)
 	})

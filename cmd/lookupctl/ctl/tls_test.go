@@ -25,13 +25,18 @@ func secureServer(t *testing.T, dir, name string) *httptest.Server {
 		t.Fatal(err)
 	}
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Authorization") != "Bearer secret" || r.TLS.VerifiedChains[0][0].Subject.CommonName != "admin" {
+		if r.Header.Get("Authorization") != "Bearer secret" ||
+			r.TLS.VerifiedChains[0][0].Subject.CommonName != "admin" {
 			reply(http.StatusUnauthorized, `{"message":"UNAUTHORIZED"}`)(w, r)
 			return
 		}
 		ok(`{"topics":["a"]}`)(w, r)
 	}))
-	s.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: roots, ClientAuth: tls.RequireAndVerifyClientCert}
+	s.TLS = &tls.Config{
+		Certificates: []tls.Certificate{pair},
+		ClientCAs:    roots,
+		ClientAuth:   tls.RequireAndVerifyClientCert,
+	}
 	s.StartTLS()
 	t.Cleanup(s.Close)
 	return s
@@ -43,7 +48,8 @@ func today() *run { return &run{settings: func(s *settings) { s.clock = time.Now
 func TestTLS(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "certs")
 	r := today().do(t, "tls", "init", "lookup1,10.0.0.1", "lookup2", "--client", "admin", "--dir", dir)
-	for _, want := range []string{"ca.pem", "signing", "lookup1 localhost replica.raftlookupd 10.0.0.1 127.0.0.1 ::1", "a client", "valid"} {
+	for _, want := range []string{"ca.pem", "signing", "lookup1 localhost replica.raftlookupd 10.0.0.1 127.0.0.1 ::1",
+		"a client", "valid"} {
 		if r.code != 0 || !strings.Contains(r.stdout.String(), want) {
 			t.Fatalf("exit code %d, %s, lacks %q:\n%s", r.code, r.stderr.String(), want, r.stdout.String())
 		}
@@ -51,10 +57,12 @@ func TestTLS(t *testing.T) {
 	if info, err := os.Stat(filepath.Join(dir, "lookup1-key.pem")); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the key's file: %v, %v", info.Mode(), err)
 	}
-	if r := today().do(t, "tls", "init", "--client", "ci", "--dir", dir); r.code != 0 || !strings.Contains(r.stdout.String(), "ci.pem") {
+	if r := today().do(t, "tls", "init", "--client", "ci", "--dir", dir); r.code != 0 ||
+		!strings.Contains(r.stdout.String(), "ci.pem") {
 		t.Errorf("a further client: exit code %d, %s", r.code, r.stderr.String())
 	}
-	today().do(t, "tls", "init", "--dir", dir).want(t, 2, "", "lookupctl: tls init needs REPLICA or --client; see 'lookupctl tls init --help'\n")
+	today().do(t, "tls", "init", "--dir", dir).want(t, 2, "",
+		"lookupctl: tls init needs REPLICA or --client; see 'lookupctl tls init --help'\n")
 	token := filepath.Join(dir, "token")
 	if err := os.WriteFile(token, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -62,17 +70,19 @@ func TestTLS(t *testing.T) {
 	s := secureServer(t, dir, "lookup1")
 	host := strings.TrimPrefix(s.URL, "https://")
 	path := func(name string) string { return filepath.Join(dir, name) }
-	all := []string{"--addr", host, "--cacert", path(caFile), "--cert", path("admin.pem"), "--key", path("admin-key.pem"), "--token-file", token, "topics"}
+	all := []string{"--addr", host, "--cacert", path(caFile), "--cert", path("admin.pem"),
+		"--key", path("admin-key.pem"), "--token-file", token, "topics"}
 	if r := today().do(t, all...); r.code != 0 || !strings.Contains(r.stdout.String(), "a") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 	for want, args := range map[string][]string{
 		"--cacert": {"--addr", s.URL, "topics"},
 		"it demands a client certificate: give one with --cert": {"--addr", s.URL, "--cacert", path(caFile), "topics"},
-		"it speaks no TLS: give its address as http://":         {"--addr", "https://" + strings.TrimPrefix(serve(t, nil).URL, "http://"), "topics"},
-		"--cert and --key go together":                          {"--cert", path("admin.pem"), "topics"},
-		"has no token on a line":                                {"--token-file", path(caFile), "topics"},
-		"has no certificate in PEM form":                        {"--cacert", token, "topics"},
+		"it speaks no TLS: give its address as http://": {"--addr",
+			"https://" + strings.TrimPrefix(serve(t, nil).URL, "http://"), "topics"},
+		"--cert and --key go together":   {"--cert", path("admin.pem"), "topics"},
+		"has no token on a line":         {"--token-file", path(caFile), "topics"},
+		"has no certificate in PEM form": {"--cacert", token, "topics"},
 	} {
 		if r := today().do(t, args...); r.code == 0 || !strings.Contains(r.stderr.String(), want) {
 			t.Errorf("%v: exit code %d, %s; want %q", args, r.code, r.stderr.String(), want)
@@ -96,23 +106,29 @@ func TestCertificatesAreMadeAgain(t *testing.T) {
 	if after, err := os.ReadFile(path("lookup2.pem")); err != nil || string(after) != string(before) {
 		t.Errorf("the second init replaced a certificate: %v", err)
 	}
-	if r := today().do(t, "tls", "init", "lookup2,10.0.0.2", "--dir", dir); r.code != 0 || !strings.Contains(r.stdout.String(), "lookup2 localhost replica.raftlookupd 127.0.0.1 ::1 10.0.0.2") {
+	if r := today().do(t, "tls", "init", "lookup2,10.0.0.2", "--dir", dir); r.code != 0 ||
+		!strings.Contains(r.stdout.String(), "lookup2 localhost replica.raftlookupd 127.0.0.1 ::1 10.0.0.2") {
 		t.Errorf("init with another address: exit code %d, %s\n%s", r.code, r.stderr.String(), r.stdout.String())
 	}
 	if before, err = os.ReadFile(path("lookup2.pem")); err != nil {
 		t.Fatal(err)
 	}
-	if r := today().do(t, "tls", "init", "lookup2", "--client", "lookup1", "--dir", dir); r.code != exitUsage || !strings.Contains(r.stderr.String(), "lookup1 is a replica") {
+	if r := today().do(t, "tls", "init", "lookup2", "--client", "lookup1", "--dir", dir); r.code != exitUsage ||
+		!strings.Contains(r.stderr.String(), "lookup1 is a replica") {
 		t.Errorf("a client with the name of a replica: exit code %d, %s", r.code, r.stderr.String())
 	}
-	if r := today().do(t, "tls", "renew", "--dir", dir); r.code != 0 || strings.Contains(r.stdout.String(), "signing") || strings.Count(r.stdout.String(), "valid") != 3 {
+	if r := today().do(t, "tls", "renew", "--dir", dir); r.code != 0 ||
+		strings.Contains(r.stdout.String(), "signing") || strings.Count(r.stdout.String(), "valid") != 3 {
 		t.Errorf("renew: exit code %d, %s\n%s", r.code, r.stderr.String(), r.stdout.String())
 	}
 	if after, err := os.ReadFile(path("lookup2.pem")); err != nil || string(after) == string(before) {
 		t.Errorf("renew kept a certificate: %v", err)
 	}
-	later := &run{settings: func(s *settings) { s.clock = func() time.Time { return time.Now().Add(400 * 24 * time.Hour) } }}
-	if r := later.do(t, "tls", "inspect", path("ca.pem"), path("ca-key.pem"), path("lookup1.pem")); r.code != 0 || !strings.Contains(r.stdout.String(), "expired") {
+	later := &run{
+		settings: func(s *settings) { s.clock = func() time.Time { return time.Now().Add(400 * 24 * time.Hour) } },
+	}
+	if r := later.do(t, "tls", "inspect", path("ca.pem"), path("ca-key.pem"), path("lookup1.pem")); r.code != 0 ||
+		!strings.Contains(r.stdout.String(), "expired") {
 		t.Errorf("a year later: exit code %d, %s\n%s", r.code, r.stderr.String(), r.stdout.String())
 	}
 }
@@ -121,18 +137,22 @@ func TestTLSStatus(t *testing.T) {
 	const ready = `"cluster_tls":{"mode":"prefer","certificate":"c","issuer":"ca","not_after":"2024-03-20T12:00:00Z","plain":%s},` +
 		`"client_tls":{"enabled":true,"observed_ms":100000}`
 	member := func(name, rest string) string {
-		return `{"name":"` + name + `","id":"` + name + `","role":"voter","alive":true,"health":"healthy","applied_index":9,` + rest + `}`
+		return `{"name":"` + name + `","id":"` + name +
+			`","role":"voter","alive":true,"health":"healthy","applied_index":9,` + rest + `}`
 	}
 	with := func(plain string) string { return strings.Replace(ready, "%s", plain, 1) }
 	for name, c := range map[string]struct {
 		r2   string
 		want string
 	}{
-		"ready":      {with("0"), "\nIt is safe to set require.\n"},
-		"off":        {`"cluster_tls":{"mode":"off","plain":1}`, "\nNot yet safe to set require:\n  r2: start it with -cluster-tls=prefer\n"},
-		"cut off":    {`"alive":false,"health":"gone","cluster_tls":{"mode":"off"}`, "\n  r2: start it with -cluster-tls=prefer\n"},
-		"older":      {`"version":"0.1.0"`, "\nNot yet safe to set require:\n  r2: upgrade it\n"},
-		"late":       {`"applied_index":0`, "\nNot yet safe to set require:\n  r2: ask again: it did not answer in time\n"},
+		"ready": {with("0"), "\nIt is safe to set require.\n"},
+		"off": {`"cluster_tls":{"mode":"off","plain":1}`,
+			"\nNot yet safe to set require:\n  r2: start it with -cluster-tls=prefer\n"},
+		"cut off": {`"alive":false,"health":"gone","cluster_tls":{"mode":"off"}`,
+			"\n  r2: start it with -cluster-tls=prefer\n"},
+		"older": {`"version":"0.1.0"`, "\nNot yet safe to set require:\n  r2: upgrade it\n"},
+		"late": {`"applied_index":0`,
+			"\nNot yet safe to set require:\n  r2: ask again: it did not answer in time\n"},
 		"dead":       {`"alive":false,"health":"gone"`, "\nNot yet safe to set require:\n  r2: bring it back: gone\n"},
 		"expired":    {strings.Replace(with("0"), "2024-03", "2024-01", 1), "\n  r2: renew its certificate\n"},
 		"distrusted": {with("1"), "\n  r2: see its log: other replicas refuse its certificate, or it refuses theirs\n"},
@@ -142,12 +162,16 @@ func TestTLSStatus(t *testing.T) {
 		if name == "off" || name == "older" {
 			plain = "1" // with r2
 		}
-		s := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"r1","role":"voter","members":[` + member("r1", with(plain)) + "," + member("r2", c.r2) + `]}`)})
+		s := serve(t, routes{
+			"GET /cluster/status": ok(`{"name":"r1","id":"r1","role":"voter","members":[` +
+				member("r1", with(plain)) + "," + member("r2", c.r2) + `]}`),
+		})
 		if r := lookupctl(t, s, "tls", "status"); r.code != 0 || !strings.HasSuffix(r.stdout.String(), c.want) {
 			t.Errorf("%s: exit code %d, %s\n%s", name, r.code, r.stderr.String(), r.stdout.String())
 		}
 		r := lookupctl(t, s, "members")
-		if !strings.Contains(r.stdout.String(), "that of r1 for other replicas") || !strings.Contains(r.stdout.String(), ": `lookupctl tls renew`") {
+		if !strings.Contains(r.stdout.String(), "that of r1 for other replicas") ||
+			!strings.Contains(r.stdout.String(), ": `lookupctl tls renew`") {
 			t.Errorf("%s: no warning 20 days before the end:\n%s", name, r.stdout.String())
 		}
 	}

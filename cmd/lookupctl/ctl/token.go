@@ -45,7 +45,8 @@ by themselves within five seconds. The token is shown only once.`,
 				return usageError{err.Error()}
 			}
 			p.warn(e.Warnings()...)
-			entry := fmt.Sprintf("[[entry]]\nname = %q\ntoken_sha256 = %q\nmay = %s\n", e.Name, e.TokenSHA256, tomlList(e.May))
+			entry := fmt.Sprintf("[[entry]]\nname = %q\ntoken_sha256 = %q\nmay = %s\n",
+				e.Name, e.TokenSHA256, tomlList(e.May))
 			if len(e.Topics) > 0 {
 				entry += "topics = " + tomlList(e.Topics) + "\n"
 			}
@@ -59,8 +60,10 @@ by themselves within five seconds. The token is shown only once.`,
 			})
 		}),
 	}
-	cmd.Flags().StringSliceVar(&may, "may", []string{auth.Read}, "comma-separated `permissions`: read, write, admin, debug")
-	cmd.Flags().StringSliceVar(&topics, "topics", nil, "comma-separated `patterns` of topics that it may read and write")
+	cmd.Flags().StringSliceVar(&may, "may", []string{auth.Read},
+		"comma-separated `permissions`: read, write, admin, debug")
+	cmd.Flags().StringSliceVar(&topics, "topics", nil,
+		"comma-separated `patterns` of topics that it may read and write")
 	cmd.Flags().DurationVar(&lasts, "expires", 0, "`duration` after which the token is refused; 0 for never")
 	return cmd
 }
@@ -89,7 +92,8 @@ func (p *program) tokenList() *cobra.Command {
 			rows := [][]cell{{{"NAME", bold}, {"KIND", bold}, {"MAY", bold}, {"TOPICS", bold}, {"UNTIL", bold}}}
 			for _, e := range *file.Current() {
 				expired := !e.NotAfter.IsZero() && p.clock().After(e.NotAfter.Time)
-				all = append(all, AuthEntry{e.Name, e.Kind(), e.May, append([]string{}, e.Topics...), e.NotAfter.Time, expired})
+				all = append(all,
+					AuthEntry{e.Name, e.Kind(), e.May, append([]string{}, e.Topics...), e.NotAfter.Time, expired})
 				until, look := "-", plain
 				if !e.NotAfter.IsZero() {
 					until = e.NotAfter.UTC().Format(time.DateTime)
@@ -101,7 +105,8 @@ func (p *program) tokenList() *cobra.Command {
 				if topics == "" {
 					topics = "all"
 				}
-				rows = append(rows, []cell{{e.Name, plain}, {e.Kind(), plain}, {strings.Join(e.May, " "), plain}, {topics, plain}, {until, look}})
+				rows = append(rows, []cell{{e.Name, plain}, {e.Kind(), plain},
+					{strings.Join(e.May, " "), plain}, {topics, plain}, {until, look}})
 			}
 			return p.show(Entries{all}, func(pg *page) { pg.table(rows) })
 		}),

@@ -10,11 +10,15 @@ import (
 func TestTokenForListsOfPatterns(t *testing.T) {
 	r := today().do(t, "token", "create", "ci", "--may", "read, write", "--topics", "ci-*, ab-*")
 	_, entry, _ := strings.Cut(r.stdout.String(), "\n\n")
-	if r.code != 0 || !strings.Contains(entry, `may = ["read", "write"]`) || !strings.Contains(entry, `topics = ["ci-*", "ab-*"]`) {
+	if r.code != 0 || !strings.Contains(entry, `may = ["read", "write"]`) ||
+		!strings.Contains(entry, `topics = ["ci-*", "ab-*"]`) {
 		t.Errorf("exit code %d, %s\n%s", r.code, r.stderr.String(), r.stdout.String())
 	}
 	path := filepath.Join(t.TempDir(), "auth.toml")
-	for text, want := range map[string]string{"\ufeff" + entry: "ci-* ab-*", entry + "topic = 1": path + ": line 6: there is no key entry.topic"} {
+	for text, want := range map[string]string{
+		"\ufeff" + entry:    "ci-* ab-*",
+		entry + "topic = 1": path + ": line 6: there is no key entry.topic",
+	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -22,7 +26,8 @@ func TestTokenForListsOfPatterns(t *testing.T) {
 			t.Errorf("exit code %d, %s\n%s, want %s", r.code, r.stderr.String(), r.stdout.String(), want)
 		}
 	}
-	if r := today().do(t, "token", "create", "ci", "--topics", "{ci,ab}-*"); r.code != 0 || !strings.Contains(r.stderr.String(), `which matches no topic`) {
+	if r := today().do(t, "token", "create", "ci", "--topics", "{ci,ab}-*"); r.code != 0 ||
+		!strings.Contains(r.stderr.String(), `which matches no topic`) {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }

@@ -144,10 +144,12 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 		return fmt.Errorf("%w: messages there miss the channel%s, and run this again", missed,
 			adviceOnNsqd(missed))
 	case dry && n[topology.Create]+n[topology.Delete]+held > 0:
-		return differsError{fmt.Sprintf("the registry differs: %d to create, %d to delete, %d at nsqds; nothing was changed",
-			n[topology.Create], n[topology.Delete], held)}
+		return differsError{
+			fmt.Sprintf("the registry differs: %d to create, %d to delete, %d at nsqds; nothing was changed",
+				n[topology.Create], n[topology.Delete], held)}
 	case held > 0:
-		return fmt.Errorf("%d not deleted, because nsqds have it and would register it again: delete it with nsqadmin, which also deletes it, with its messages, at the nsqds", held)
+		return fmt.Errorf(
+			"%d not deleted, because nsqds have it and would register it again: delete it with nsqadmin, which also deletes it, with its messages, at the nsqds", held)
 	}
 	return nil
 }
@@ -247,7 +249,14 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	}
 	nsqds := p.nsqdAPI()
 	defer nsqds.HTTP.CloseIdleConnections()
-	c := enroll.Cluster{Replicas: replicas, Nsqds: nsqds, Connected: p.client.nsqds, Keep: keep, Patience: p.client.timeout, PollEvery: p.pollEvery}
+	c := enroll.Cluster{
+		Replicas:  replicas,
+		Nsqds:     nsqds,
+		Connected: p.client.nsqds,
+		Keep:      keep,
+		Patience:  p.client.timeout,
+		PollEvery: p.pollEvery,
+	}
 	result := Enrolled{Nsqds: []enroll.Nsqd{}, Flags: []string{}}
 	for _, r := range replicas {
 		result.Flags = append(result.Flags, "-lookupd-tcp-address="+r.TCP)
@@ -297,7 +306,8 @@ func writeEnrolled(pg *page, e Enrolled, keep bool) {
 	pg.line("%s", strings.Join(e.Flags, " "))
 }
 
-// nsqdAddresses returns the HTTP addresses of the nsqds with these names, or of all that are registered if there are none.
+// nsqdAddresses returns the HTTP addresses of the nsqds with these names, or of all that are
+// registered if there are none.
 func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses []string, err error) {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {

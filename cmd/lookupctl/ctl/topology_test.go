@@ -17,8 +17,9 @@ func declaring(t *testing.T) *fake {
 		"GET /topics": ok(`{"topics":["same","changed","old","temp#ephemeral"]}`),
 		"GET /channels?consistency=linearizable&topic=same":    ok(`{"channels":["a"]}`),
 		"GET /channels?consistency=linearizable&topic=changed": ok(`{"channels":["used","old","tail#ephemeral"]}`),
-		"GET /channels":        ok(`{"channels":[]}`),
-		"GET /debug":           ok(`{"client::":[{"broadcast_address":"n1","http_port":4151}],"topic:changed:":[{"broadcast_address":"n1","http_port":4151}],"channel:changed:used":[{"broadcast_address":"n1","http_port":4151},{"broadcast_address":"n1","http_port":4151}]}`),
+		"GET /channels": ok(`{"channels":[]}`),
+		"GET /debug": ok(
+			`{"client::":[{"broadcast_address":"n1","http_port":4151}],"topic:changed:":[{"broadcast_address":"n1","http_port":4151}],"channel:changed:used":[{"broadcast_address":"n1","http_port":4151},{"broadcast_address":"n1","http_port":4151}]}`),
 		"POST /topic/create":   ok(""),
 		"POST /topic/delete":   reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), // deleted meanwhile
 		"POST /channel/create": ok(""),
@@ -40,7 +41,8 @@ func writeFile(t *testing.T, text string) string {
 func TestExport(t *testing.T) {
 	a := declaring(t)
 	lookupctl(t, a, "export").want(t, 0, "[topics]\nchanged = [\"old\", \"used\"]\nold = []\nsame = [\"a\"]\n", "")
-	lookupctl(t, a, "-o", "json", "export").want(t, 0, `{"topics":{"changed":["old","used"],"old":[],"same":["a"]}}`+"\n", "")
+	lookupctl(t, a, "-o", "json", "export").want(t, 0,
+		`{"topics":{"changed":["old","used"],"old":[],"same":["a"]}}`+"\n", "")
 }
 
 func TestApply(t *testing.T) {
@@ -57,8 +59,10 @@ func TestApply(t *testing.T) {
 + channel c of topic new
 - topic old
 `
-	lookupctl(t, a, "apply", "-f", file, "--dry-run").want(t, 3, undeclared, "lookupctl: the registry differs: 2 to create, 0 to delete, 0 at nsqds; nothing was changed\n")
-	lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune").want(t, 3, pruned, "lookupctl: the registry differs: 2 to create, 2 to delete, 1 at nsqds; nothing was changed\n")
+	lookupctl(t, a, "apply", "-f", file, "--dry-run").want(t, 3, undeclared,
+		"lookupctl: the registry differs: 2 to create, 0 to delete, 0 at nsqds; nothing was changed\n")
+	lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune").want(t, 3, pruned,
+		"lookupctl: the registry differs: 2 to create, 2 to delete, 1 at nsqds; nothing was changed\n")
 	if r := lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune", "--skip-nsqds"); r.stdout.String() != pruned {
 		t.Errorf("with --skip-nsqds it plans\n%s", r.stdout.String())
 	}
@@ -66,13 +70,15 @@ func TestApply(t *testing.T) {
 		t.Errorf("a dry run posted %q", calls)
 	}
 	lookupctl(t, a, "apply", "-f", file).want(t, 0, undeclared+"2 created, 0 deleted\n", "")
-	created := []string{"/topics/apply", "/topic/create?topic=new", "/channel/create?channel=c&topic=new"} // it does not know the first
+	// it does not know the first
+	created := []string{"/topics/apply", "/topic/create?topic=new", "/channel/create?channel=c&topic=new"}
 	if calls := a.asked("POST"); !slices.Equal(calls, created) {
 		t.Errorf("posted %q", calls)
 	}
 	lookupctl(t, a, "apply", "-f", file, "--prune").want(t, 1, pruned+"2 created, 2 deleted\n",
 		"lookupctl: 1 not deleted, because nsqds have it and would register it again: delete it with nsqadmin, which also deletes it, with its messages, at the nsqds\n")
-	if calls := a.asked("POST")[len(created):]; !slices.Equal(calls, append(created, "/channel/delete?channel=old&topic=changed", "/topic/delete?topic=old")) {
+	if calls := a.asked("POST")[len(created):]; !slices.Equal(calls,
+		append(created, "/channel/delete?channel=old&topic=changed", "/topic/delete?topic=old")) {
 		t.Errorf("posted %q", calls)
 	}
 }
@@ -80,7 +86,8 @@ func TestApply(t *testing.T) {
 // A replica that knows requests for many topics gets one to read, and one to change.
 func TestApplyInOneRequest(t *testing.T) {
 	a, file := declaring(t), writeFile(t, declaredTopics)
-	a.set("GET /topics?channels=true&consistency=linearizable", ok(`{"topics":["same","changed","old"],"channels":{"same":["a"],"changed":["used","old"],"old":[]}}`))
+	a.set("GET /topics?channels=true&consistency=linearizable",
+		ok(`{"topics":["same","changed","old"],"channels":{"same":["a"],"changed":["used","old"],"old":[]}}`))
 	var body string
 	a.set("POST /topics/apply", func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
@@ -113,13 +120,15 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	a.set("GET /debug", ok(`{"topic:same:":[`+row(nsqd.host())+`,`+row(gone)+`],"channel:same:a":[`+row(gone)+`]}`))
 	file := writeFile(t, "[topics]\nsame = [\"a\"]\nchanged = [\"old\", \"used\"]\nold = []\n")
 	r := &run{names: []string{nsqd.host(), "n1"}}
-	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0, "+ channel a of topic same, also at n1\n1 created, 0 deleted\n", "")
+	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0,
+		"+ channel a of topic same, also at n1\n1 created, 0 deleted\n", "")
 	if calls := nsqd.asked("POST"); !slices.Equal(calls, []string{"/channel/create?channel=a&topic=same"}) {
 		t.Errorf("the nsqd got %q", calls)
 	}
 	lookupctl(t, a, "apply", "--skip-nsqds", "-f", file).want(t, 0, "0 created, 0 deleted\n", "")
 	a.set("GET /debug", ok(`{"topic:same:":[`+row(gone)+`]}`))
-	if r := lookupctl(t, a, "apply", "-f", file); r.code != 1 || !strings.Contains(r.stderr.String(), "connection refused: messages there miss the channel") {
+	if r := lookupctl(t, a, "apply", "-f", file); r.code != 1 ||
+		!strings.Contains(r.stderr.String(), "connection refused: messages there miss the channel") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
@@ -146,7 +155,8 @@ func TestApplyThatFails(t *testing.T) {
 		"[topics]\na.b = []":    `put a name with dots in quotes, such as "a.x"; nothing was changed`,
 		"[topics]\nt = [\"!\"]": "a name has 1 to 64",
 	} {
-		if r := lookupctl(t, a, "apply", "--prune", "-f", writeFile(t, text)); r.code != 1 || !strings.Contains(r.stderr.String(), want) {
+		if r := lookupctl(t, a, "apply", "--prune", "-f", writeFile(t, text)); r.code != 1 ||
+			!strings.Contains(r.stderr.String(), want) {
 			t.Errorf("%q: exit code %d, %s", text, r.code, r.stderr.String())
 		}
 	}
@@ -157,7 +167,8 @@ func TestApplyThatFails(t *testing.T) {
 		t.Errorf("posted %q", calls)
 	}
 	a.set("POST /channel/create", reply(http.StatusForbidden, `{"message":"FORBIDDEN","reason":"no"}`))
-	if r := lookupctl(t, a, "apply", "--skip-nsqds", "-f", file); r.code != 1 || !strings.HasSuffix(r.stderr.String(), "FORBIDDEN: no; running it again goes on from there\n") {
+	if r := lookupctl(t, a, "apply", "--skip-nsqds", "-f", file); r.code != 1 ||
+		!strings.HasSuffix(r.stderr.String(), "FORBIDDEN: no; running it again goes on from there\n") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
@@ -171,8 +182,10 @@ func TestEnroll(t *testing.T) {
 	})
 	a := serve(t, routes{
 		"GET /cluster/status": ok(statusJSON),
-		"GET /nodes":          ok(`{"producers":[{"broadcast_address":"127.0.0.1","tcp_port":4150,"http_port":` + strings.TrimPrefix(nsqd.host(), "127.0.0.1:") + `,"topics":[]}]}`),
-		"GET /cluster/nsqds":  ok(`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150,"sessions":[{"replica":"r1"},{"replica":"r2"}]}]}`),
+		"GET /nodes": ok(`{"producers":[{"broadcast_address":"127.0.0.1","tcp_port":4150,"http_port":` +
+			strings.TrimPrefix(nsqd.host(), "127.0.0.1:") + `,"topics":[]}]}`),
+		"GET /cluster/nsqds": ok(
+			`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150,"sessions":[{"replica":"r1"},{"replica":"r2"}]}]}`),
 	})
 	const table = `NODE  BEFORE   AFTER
 n1    h1:4160  h1:4160, h2:4160
@@ -182,17 +195,21 @@ An nsqd forgets this when it restarts. To make it last, give it these flags in p
 `
 	for _, arg := range []string{"--all", nsqd.host(), "127.0.0.1"} {
 		r := lookupctl(t, a, "enroll", arg)
-		if got := strings.ReplaceAll(strings.ReplaceAll(r.stdout.String(), nsqd.host(), "n1"), "  ", " "); r.code != 0 || strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(table), " ") {
+		if got := strings.ReplaceAll(strings.ReplaceAll(r.stdout.String(), nsqd.host(), "n1"),
+			"  ", " "); r.code != 0 ||
+			strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(table), " ") {
 			t.Errorf("%s: exit code %d, %s\n%s", arg, r.code, r.stderr.String(), got)
 		}
 		if want := "the address of r3 is not known: run this again when it is back\n"; r.stderr.String() != want {
 			t.Errorf("%s: stderr %q", arg, r.stderr.String())
 		}
 	}
-	if r := lookupctl(t, a, "enroll", "n7"); r.code != 1 || !strings.Contains(r.stderr.String(), "no nsqd n7 is registered; give its HTTP address, such as nsqd1:4151") {
+	if r := lookupctl(t, a, "enroll", "n7"); r.code != 1 ||
+		!strings.Contains(r.stderr.String(), "no nsqd n7 is registered; give its HTTP address, such as nsqd1:4151") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
-	if r := lookupctl(t, a, "enroll", strings.TrimPrefix(dead(t), "http://")); r.code != 1 || !strings.Contains(r.stderr.String(), "connection refused") {
+	if r := lookupctl(t, a, "enroll", strings.TrimPrefix(dead(t), "http://")); r.code != 1 ||
+		!strings.Contains(r.stderr.String(), "connection refused") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }

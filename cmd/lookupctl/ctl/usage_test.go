@@ -47,9 +47,11 @@ func TestWrongUsage(t *testing.T) {
 		{"-o xml status", `-o takes table or json, not "xml"`, "status"},
 		{"--timeout 0 status", "--timeout takes a duration above zero, such as 10s, not 0s", "status"},
 		{"--timeout -1s status", "--timeout takes a duration above zero, such as 10s, not -1s", "status"},
-		{"--timeout 7 status", `invalid argument "7" for "--timeout" flag: time: missing unit in duration "7"`, "status"},
+		{"--timeout 7 status", `invalid argument "7" for "--timeout" flag: time: missing unit in duration "7"`,
+			"status"},
 		{"--addr , status", "an address is missing, such as 127.0.0.1:4161", "status"},
-		{"--addr a:b status", `"a:b" is no address: give one such as lookup1, lookup1:4161 or http://lookup1:4161`, "status"},
+		{"--addr a:b status", `"a:b" is no address: give one such as lookup1, lookup1:4161 or http://lookup1:4161`,
+			"status"},
 	} {
 		r := (&run{}).do(t, strings.Fields(c.args)...)
 		r.want(t, 2, "", "lookupctl: "+c.want+"; see 'lookupctl"+strings.TrimRight(" "+c.help, " ")+" --help'\n")
@@ -162,7 +164,8 @@ func TestHelp(t *testing.T) {
 func TestVersion(t *testing.T) {
 	for _, arg := range []string{"version", "--version"} {
 		r := (&run{}).do(t, arg)
-		if r.code != 0 || !strings.HasPrefix(r.stdout.String(), "lookupctl v") || !strings.HasSuffix(r.stdout.String(), ")\n") {
+		if r.code != 0 || !strings.HasPrefix(r.stdout.String(), "lookupctl v") ||
+			!strings.HasSuffix(r.stdout.String(), ")\n") {
 			t.Errorf("%s: %q", arg, r.stdout.String())
 		}
 	}
@@ -176,7 +179,11 @@ func TestCompletion(t *testing.T) {
 			t.Errorf("%s: exit code %d, stderr %q", shell, r.code, r.stderr.String())
 		}
 	}
-	a := serve(t, routes{"GET /topics": ok(`{"topics":["b","a"]}`), "GET /nodes": ok(nodesJSON), "GET /cluster/status": ok(statusJSON)})
+	a := serve(t, routes{
+		"GET /topics":         ok(`{"topics":["b","a"]}`),
+		"GET /nodes":          ok(nodesJSON),
+		"GET /cluster/status": ok(statusJSON),
+	})
 	for args, want := range map[string]string{
 		"lookup":           "a\nb\n:4\n",
 		"lookup a":         ":4\n",

@@ -42,7 +42,9 @@ behind a load balancer, it connects to the host of each one's cluster address in
 func (p *program) verify(ctx context.Context, _ []string) error {
 	v, err := p.compare(ctx)
 	// Another replica may be so far ahead that it no longer knows that index.
-	if slices.ContainsFunc(v.Replicas, func(f Fingerprint) bool { return strings.HasSuffix(f.Verdict, "INDEX_TOO_OLD") }) {
+	if slices.ContainsFunc(v.Replicas, func(f Fingerprint) bool {
+		return strings.HasSuffix(f.Verdict, "INDEX_TOO_OLD")
+	}) {
 		v, err = p.compare(ctx)
 	}
 	if err != nil {

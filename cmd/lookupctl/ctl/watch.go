@@ -23,7 +23,8 @@ import (
 
 const (
 	watchPath = "/watch"
-	// watchHeartbeat is sent so that the ids of events name the cluster: a replica of another one then sends everything.
+	// watchHeartbeat is sent so that the ids of events name the cluster: a replica of another one
+	// then sends everything.
 	watchHeartbeat = "10s"
 )
 
@@ -172,15 +173,16 @@ func (w *watchRun) printChanges(from, to contents) error {
 	return errors.Join(errs...)
 }
 
-// readTopics asks a replica's /watch (docs/discovery.md) for what has changed since the event w.id. It returns the id of the
-// last event and the channels of each topic then. It ends the stream at the event "ready", after which only later changes
-// would come.
+// readTopics asks a replica's /watch (docs/discovery.md) for what has changed since the event w.id.
+// It returns the id of the last event and the channels of each topic then. It ends the stream at
+// the event "ready", after which only later changes would come.
 func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topics map[string][]string, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.client.timeout, fmt.Errorf("no answer within %s", w.client.timeout))
 	defer cancel()
-	resp, err := w.client.open(ctx, http.MethodGet, base, watchPath, url.Values{"topic": w.only, "heartbeat": {watchHeartbeat}}, func(r *http.Request) {
-		r.Header.Set("Last-Event-ID", w.id)
-	})
+	resp, err := w.client.open(ctx, http.MethodGet, base, watchPath,
+		url.Values{"topic": w.only, "heartbeat": {watchHeartbeat}}, func(r *http.Request) {
+			r.Header.Set("Last-Event-ID", w.id)
+		})
 	if err != nil {
 		return "", nil, err
 	}

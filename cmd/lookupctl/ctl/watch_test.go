@@ -39,7 +39,8 @@ func (f *fake) show(w world) {
 			event(0, "resync", "")
 			for topic, channels := range w.topics {
 				if only := r.URL.Query()["topic"]; len(only) == 0 || slices.Contains(only, topic) {
-					event(0, "topic", fmt.Sprintf(`"topic":%q,"index":1,"channels":[%s],"producers":[]`, topic, channels))
+					event(0, "topic",
+						fmt.Sprintf(`"topic":%q,"index":1,"channels":[%s],"producers":[]`, topic, channels))
 				}
 			}
 		}
@@ -51,7 +52,8 @@ func (f *fake) show(w world) {
 }
 
 func nodeWith(topics, tombstones string) string {
-	return `{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":[` + topics + `],"tombstones":[` + tombstones + `]}`
+	return `{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":[` + topics +
+		`],"tombstones":[` + tombstones + `]}`
 }
 
 // watcher is a watch that runs until the test ends.
@@ -65,7 +67,12 @@ type watcher struct {
 func watch(t *testing.T, args ...string) *watcher {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	w := &watcher{run: &run{ctx: ctx, settings: func(p *settings) { p.leastInterval = time.Millisecond }}, t: t, cancel: cancel, done: make(chan struct{})}
+	w := &watcher{
+		run:    &run{ctx: ctx, settings: func(p *settings) { p.leastInterval = time.Millisecond }},
+		t:      t,
+		cancel: cancel,
+		done:   make(chan struct{}),
+	}
 	go func() {
 		defer close(w.done)
 		w.do(t, append([]string{"watch", "--interval", "1ms"}, args...)...)
@@ -115,10 +122,13 @@ func TestWatch(t *testing.T) {
 		{world{topics: both, nodes: nodeWith(`"t1"`, "false")},
 			[]string{"- channel c1 of t1", "+ producer n1:4151 of t1"}},
 		{world{topics: both, nodes: nodeWith(`"t1"`, "true")}, []string{"~ producer n1:4151 of t1 is tombstoned"}},
-		{world{topics: both, nodes: nodeWith(`"t1"`, "false")}, []string{"~ producer n1:4151 of t1 is no longer tombstoned"}},
+		{world{topics: both, nodes: nodeWith(`"t1"`, "false")},
+			[]string{"~ producer n1:4151 of t1 is no longer tombstoned"}},
 		{world{topics: both, nodes: nodeWith(`"t1","t2"`, "false,true")},
 			[]string{"+ producer n1:4151 of t2", "~ producer n1:4151 of t2 is tombstoned"}},
-		{world{topics: map[string]string{"t1": ""}}, []string{"- producer n1:4151 of t2", "- producer n1:4151 of t1", "- producer n1:4151", "- channel c2 of t2", "- topic t2"}},
+		{world{topics: map[string]string{"t1": ""}},
+			[]string{"- producer n1:4151 of t2", "- producer n1:4151 of t1", "- producer n1:4151",
+				"- channel c2 of t2", "- topic t2"}},
 	} {
 		step.world.index = i + 2
 		a.show(step.world)
@@ -174,7 +184,8 @@ func TestWatchGoesOnElsewhere(t *testing.T) {
 	nobody := "http://a answers NOT_READY: it is not ready, see why with 'lookupctl status'; try again, or give another replica with --addr; still trying\n"
 	w.printed(&w.stderr, began+b.URL+" answers now\n"+strings.Replace(nobody, "http://a", a.URL, 1))
 	b.show(world{index: 7})
-	w.printed(&w.stderr, began+b.URL+" answers now\n"+strings.Replace(nobody, "http://a", a.URL, 1)+b.URL+" answers now\n")
+	w.printed(&w.stderr,
+		began+b.URL+" answers now\n"+strings.Replace(nobody, "http://a", a.URL, 1)+b.URL+" answers now\n")
 	w.shows("- topic t1")
 }
 
@@ -241,7 +252,8 @@ func TestWatchEndsWithItsOutput(t *testing.T) {
 		return nil
 	})
 	a.show(world{index: 2, topics: map[string]string{"t": ""}})
-	if code := <-ended; code != 1 || !strings.HasSuffix(stderr.String(), "lookupctl: write the output: file already closed\n") {
+	if code := <-ended; code != 1 ||
+		!strings.HasSuffix(stderr.String(), "lookupctl: write the output: file already closed\n") {
 		t.Errorf("exit code %d, %s", code, stderr.String())
 	}
 }

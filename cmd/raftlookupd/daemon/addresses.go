@@ -17,8 +17,14 @@ func (d *Daemon) network() cluster.Network {
 		Listener:      d.clusterPort,
 		TLS:           d.peers,
 		GossipKeyFile: d.cfg.ClusterTLS.GossipKeys,
-		Clients:       cluster.ClientPorts{Host: d.broadcast(), TCP: port(d.tcpPort), HTTP: port(d.httpPort), Describe: d.describe, Migration: d.migration()},
-		Without:       cluster.Without{Ports: d.closed, Disk: d.temporary},
+		Clients: cluster.ClientPorts{
+			Host:      d.broadcast(),
+			TCP:       port(d.tcpPort),
+			HTTP:      port(d.httpPort),
+			Describe:  d.describe,
+			Migration: d.migration(),
+		},
+		Without: cluster.Without{Ports: d.closed, Disk: d.temporary},
 	}
 	if d.closed != "" {
 		n.ClusterAdvertise = loopback
@@ -27,8 +33,14 @@ func (d *Daemon) network() cluster.Network {
 	}
 	broadcast := d.given("broadcast-address", d.cfg.BroadcastAddress, hostaddr.Hostname())
 	gossip := d.given("gossip-advertise-address", d.cfg.GossipAdvertiseAddress, d.cfg.BroadcastAddress)
-	n.ClusterAdvertise = announced(d.given("cluster-advertise-address", d.cfg.ClusterAdvertiseAddress, d.cfg.BroadcastAddress), d.cfg.ClusterAddress, broadcast)
-	n.Gossip = cluster.GossipConfig{Bind: d.cfg.GossipAddress, Advertise: announced(gossip, d.cfg.GossipAddress, broadcast), Given: gossip != "", Join: d.cfg.Join}
+	n.ClusterAdvertise = announced(d.given("cluster-advertise-address", d.cfg.ClusterAdvertiseAddress,
+		d.cfg.BroadcastAddress), d.cfg.ClusterAddress, broadcast)
+	n.Gossip = cluster.GossipConfig{
+		Bind:      d.cfg.GossipAddress,
+		Advertise: announced(gossip, d.cfg.GossipAddress, broadcast),
+		Given:     gossip != "",
+		Join:      d.cfg.Join,
+	}
 	return n
 }
 
@@ -49,12 +61,13 @@ func (d *Daemon) migration() *predecessor.Migration {
 // loopback is where a replica listens for others that cannot come.
 const loopback = "127.0.0.1"
 
-// listenAlone returns what net.Listen has returned for the cluster port, unless that port or the one for gossip is in use and the
-// replica needs neither: it is to have no others, and both have their default addresses. Then it listens where no other replica
-// can connect, and sets closed.
+// listenAlone returns what net.Listen has returned for the cluster port, unless that port or the
+// one for gossip is in use and the replica needs neither: it is to have no others, and both have
+// their default addresses. Then it listens where no other replica can connect, and sets closed.
 func (d *Daemon) listenAlone(made net.Listener, err error) (net.Listener, error) {
 	preset := config.Default("")
-	if !d.alone() || d.chosen("cluster-address", d.cfg.ClusterAddress, preset.ClusterAddress) || d.chosen("gossip-address", d.cfg.GossipAddress, preset.GossipAddress) {
+	if !d.alone() || d.chosen("cluster-address", d.cfg.ClusterAddress, preset.ClusterAddress) ||
+		d.chosen("gossip-address", d.cfg.GossipAddress, preset.GossipAddress) {
 		return made, err
 	}
 	if err == nil {
@@ -81,9 +94,10 @@ func tryGossip(address string) error {
 	return errors.Join(err, stream.Close())
 }
 
-// announced returns the address at which other replicas reach a listener: the one that was given for it, or else the IP address
-// that it is bound to, or else the broadcast address if that was given. An address is "" if it was not given. announced returns
-// "" if the replica must find the address.
+// announced returns the address at which other replicas reach a listener: the one that was given
+// for it, or else the IP address that it is bound to, or else the broadcast address if that was
+// given. An address is "" if it was not given. announced returns "" if the replica must find the
+// address.
 func announced(given, bound, broadcast string) string {
 	host, _, err := net.SplitHostPort(bound)
 	if given == "" && err == nil && hostaddr.IsLiteral(host) && !hostaddr.IsUnspecified(host) {
@@ -95,7 +109,8 @@ func announced(given, bound, broadcast string) string {
 // chosen reports whether a setting was chosen, be it the default. preset is what the setting is if it was not.
 func (d *Daemon) chosen(name, value, preset string) bool { return value != preset || d.cfg.Given(name) }
 
-// given returns the address to announce of a setting if it was chosen, and "" otherwise. An address such as 0.0.0.0 is no choice.
+// given returns the address to announce of a setting if it was chosen, and "" otherwise. An address
+// such as 0.0.0.0 is no choice.
 func (d *Daemon) given(name, address, preset string) string {
 	if !d.chosen(name, address, preset) || hostaddr.IsUnspecified(address) {
 		return ""
@@ -115,11 +130,14 @@ func (d *Daemon) broadcast() string {
 func (d *Daemon) warnOfUnspecified() {
 	for _, a := range []struct{ flag, address, from, instead string }{
 		{"-broadcast-address", d.cfg.BroadcastAddress, "", d.broadcast()},
-		{"-cluster-advertise-address", d.cfg.ClusterAdvertiseAddress, d.cfg.BroadcastAddress, "an address of this machine"},
-		{"-gossip-advertise-address", d.cfg.GossipAdvertiseAddress, d.cfg.BroadcastAddress, "an address of this machine"},
+		{"-cluster-advertise-address", d.cfg.ClusterAdvertiseAddress, d.cfg.BroadcastAddress,
+			"an address of this machine"},
+		{"-gossip-advertise-address", d.cfg.GossipAdvertiseAddress, d.cfg.BroadcastAddress,
+			"an address of this machine"},
 	} {
 		if hostaddr.IsUnspecified(a.address) && a.address != a.from {
-			d.log.Warn(a.flag+" is "+a.address+", where no other machine can reach this one: announcing "+a.instead, "do", "leave "+a.flag+" out, or give it a name or an address of this machine")
+			d.log.Warn(a.flag+" is "+a.address+", where no other machine can reach this one: announcing "+a.instead,
+				"do", "leave "+a.flag+" out, or give it a name or an address of this machine")
 		}
 	}
 }

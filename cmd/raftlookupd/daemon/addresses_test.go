@@ -12,7 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// A given address is announced as it is, also when it is the hostname, which is the default. "" means that the replica finds one.
+// A given address is announced as it is, also when it is the hostname, which is the default. ""
+// means that the replica finds one.
 func TestAnnouncedAddresses(t *testing.T) {
 	host := hostaddr.Hostname()
 	for name, c := range map[string]struct {
@@ -20,18 +21,25 @@ func TestAnnouncedAddresses(t *testing.T) {
 		cluster, gossip, clients string
 		warned                   string // flags with spaces between them
 	}{
-		"nothing is given":            {nil, "", "", host, ""},
-		"the hostname for the port":   {[]string{"-cluster-advertise-address=" + host}, host, "", host, ""},
-		"the hostname for gossip":     {[]string{"-gossip-advertise-address=" + host}, "", host, host, ""},
-		"the hostname for all":        {[]string{"-broadcast-address=" + host}, host, host, host, ""},
-		"in capitals, with a dot":     {[]string{"-broadcast-address=" + strings.ToUpper(host) + "."}, strings.ToUpper(host) + ".", strings.ToUpper(host) + ".", strings.ToUpper(host) + ".", ""},
-		"a bound address":             {[]string{"-broadcast-address=b", "-cluster-address=127.0.0.9:0", "-gossip-address=127.0.0.8:0"}, "127.0.0.9", "127.0.0.8", "b", ""},
-		"an address for a bound one":  {[]string{"-cluster-advertise-address=c:1", "-cluster-address=127.0.0.9:0"}, "c:1", "", host, ""},
-		"one port as for clients":     {[]string{"-broadcast-address=b", "-cluster-advertise-address=b", "-cluster-address=127.0.0.9:0"}, "b", "b", "b", ""},
-		"0.0.0.0":                     {[]string{"-broadcast-address=0.0.0.0"}, "", "", host, "-broadcast-address"},
-		"0.0.0.0, and others":         {[]string{"-broadcast-address=0.0.0.0", "-join=a"}, "", "", host, "-broadcast-address"},
-		"0.0.0.0 for the ports":       {[]string{"-cluster-advertise-address=[::]:4162", "-gossip-advertise-address=0.0.0.0"}, "", "", host, "-cluster-advertise-address -gossip-advertise-address"},
-		"0.0.0.0 for one, and a name": {[]string{"-broadcast-address=b", "-cluster-advertise-address=0.0.0.0"}, "b", "b", "b", "-cluster-advertise-address"},
+		"nothing is given":          {nil, "", "", host, ""},
+		"the hostname for the port": {[]string{"-cluster-advertise-address=" + host}, host, "", host, ""},
+		"the hostname for gossip":   {[]string{"-gossip-advertise-address=" + host}, "", host, host, ""},
+		"the hostname for all":      {[]string{"-broadcast-address=" + host}, host, host, host, ""},
+		"in capitals, with a dot": {[]string{"-broadcast-address=" + strings.ToUpper(host) + "."},
+			strings.ToUpper(host) + ".", strings.ToUpper(host) + ".", strings.ToUpper(host) + ".", ""},
+		"a bound address": {[]string{"-broadcast-address=b", "-cluster-address=127.0.0.9:0",
+			"-gossip-address=127.0.0.8:0"}, "127.0.0.9", "127.0.0.8", "b", ""},
+		"an address for a bound one": {[]string{"-cluster-advertise-address=c:1", "-cluster-address=127.0.0.9:0"},
+			"c:1", "", host, ""},
+		"one port as for clients": {[]string{"-broadcast-address=b", "-cluster-advertise-address=b",
+			"-cluster-address=127.0.0.9:0"}, "b", "b", "b", ""},
+		"0.0.0.0": {[]string{"-broadcast-address=0.0.0.0"}, "", "", host, "-broadcast-address"},
+		"0.0.0.0, and others": {[]string{"-broadcast-address=0.0.0.0", "-join=a"}, "",
+			"", host, "-broadcast-address"},
+		"0.0.0.0 for the ports": {[]string{"-cluster-advertise-address=[::]:4162",
+			"-gossip-advertise-address=0.0.0.0"}, "", "", host, "-cluster-advertise-address -gossip-advertise-address"},
+		"0.0.0.0 for one, and a name": {[]string{"-broadcast-address=b", "-cluster-advertise-address=0.0.0.0"},
+			"b", "b", "b", "-cluster-advertise-address"},
 	} {
 		cfg, err := config.Parse(c.args, nil, io.Discard)
 		if err != nil {
@@ -43,7 +51,8 @@ func TestAnnouncedAddresses(t *testing.T) {
 		d.tcpPort, d.httpPort = listening(t), listening(t)
 		n := d.clusterConfig().Network
 		if n.ClusterAdvertise != c.cluster || n.Gossip.Advertise != c.gossip || n.Clients.Host != c.clients {
-			t.Errorf("%s: %q, %q, %q; want %q, %q, %q", name, n.ClusterAdvertise, n.Gossip.Advertise, n.Clients.Host, c.cluster, c.gossip, c.clients)
+			t.Errorf("%s: %q, %q, %q; want %q, %q, %q",
+				name, n.ClusterAdvertise, n.Gossip.Advertise, n.Clients.Host, c.cluster, c.gossip, c.clients)
 		}
 		d.warnOfUnspecified()
 		var warned []string

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Load balancers check a port by connecting to it. These are the bytes of HAProxy 2.6 for a server with send-proxy and with
-// send-proxy-v2, those of other releases, and none.
+// Load balancers check a port by connecting to it. These are the bytes of HAProxy 2.6 for a server
+// with send-proxy and with send-proxy-v2, those of other releases, and none.
 var checks = map[string]string{
 	"its own address":  "PROXY TCP4 127.0.0.1 127.0.0.1 45374 4160\r\n",
 	"version 1, local": "PROXY UNKNOWN\r\n",
@@ -38,7 +38,8 @@ func TestChecksOfBalancersAreNotRefused(t *testing.T) {
 				continue
 			}
 			before := r.refused("TCP", "allow-nsqd")
-			if answer := r.sent(header + "  V1PING\n"); !strings.Contains(answer, "E_UNAVAILABLE") || r.refused("TCP", "allow-nsqd") != before+1 {
+			if answer := r.sent(header + "  V1PING\n"); !strings.Contains(answer, "E_UNAVAILABLE") ||
+				r.refused("TCP", "allow-nsqd") != before+1 {
 				t.Errorf("%s, proxies %v: an nsqd of another network gets %q", name, proxies, answer)
 			}
 		}

@@ -228,7 +228,8 @@ func (d *Daemon) listen() error {
 
 // keepPorts writes the ports in use into the configuration, so that they stay the same after a restart.
 func (d *Daemon) keepPorts() {
-	d.cfg.TCPAddress, d.cfg.HTTPAddress = withPort(d.cfg.TCPAddress, port(d.tcpPort)), withPort(d.cfg.HTTPAddress, port(d.httpPort))
+	d.cfg.TCPAddress, d.cfg.HTTPAddress = withPort(d.cfg.TCPAddress, port(d.tcpPort)),
+		withPort(d.cfg.HTTPAddress, port(d.httpPort))
 	if d.closed != "" {
 		return
 	}
@@ -268,8 +269,14 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		BootstrapExpect: d.cfg.BootstrapExpect,
 		Reader:          d.cfg.Reader,
 		Left:            d.left,
-		Limits: cluster.Limits{RegisterWindow: d.cfg.RegisterWindow, Overlay: d.cfg.Reads.WithoutQuorum == "overlay", Topics: d.cfg.Security.MaxTopics,
-			ChannelsPerTopic: d.cfg.Security.MaxChannelsPerTopic, Registrations: d.cfg.Security.MaxRegistrationsPerNsqd, Counters: &d.counters},
+		Limits: cluster.Limits{
+			RegisterWindow:   d.cfg.RegisterWindow,
+			Overlay:          d.cfg.Reads.WithoutQuorum == "overlay",
+			Topics:           d.cfg.Security.MaxTopics,
+			ChannelsPerTopic: d.cfg.Security.MaxChannelsPerTopic,
+			Registrations:    d.cfg.Security.MaxRegistrationsPerNsqd,
+			Counters:         &d.counters,
+		},
 		CommitTimeout:     d.cfg.CommitTimeout,
 		ReplicaGrace:      d.cfg.ReplicaGrace,
 		DeadAfter:         d.cfg.DeadAfter,
@@ -326,8 +333,13 @@ func (d *Daemon) build(hostname string) {
 		Channels:    d.channels.Load(),
 		TLSRequired: d.cfg.Security.Required != "false",
 		Replica:     d.replica,
-		Info: httpapi.Info{Version: version.NSQLookupd, Raftlookupd: version.Binary,
-			Name: d.replica.Name(), ID: d.replica.ID(), PID: os.Getpid()},
+		Info: httpapi.Info{
+			Version:     version.NSQLookupd,
+			Raftlookupd: version.Binary,
+			Name:        d.replica.Name(),
+			ID:          d.replica.ID(),
+			PID:         os.Getpid(),
+		},
 		OnPlainRequest: d.plainRequestRecorder(),
 		Logger:         d.log,
 	})

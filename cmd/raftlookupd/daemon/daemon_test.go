@@ -107,7 +107,8 @@ func TestStatusAndInfo(t *testing.T) {
 		status.Addresses != r.Addresses() || len(status.Members) != 1 || status.Members[0].Addresses != r.Addresses() {
 		t.Errorf("status %s", body)
 	}
-	want := fmt.Sprintf(`{"version":"1.3.0","raftlookupd_version":%q,"name":"r1","id":%q,"pid":%d}`, version.Binary, status.ID, os.Getpid())
+	want := fmt.Sprintf(`{"version":"1.3.0","raftlookupd_version":%q,"name":"r1","id":%q,"pid":%d}`,
+		version.Binary, status.ID, os.Getpid())
 	if _, body := r.get("/info"); body != want {
 		t.Errorf("info %s, want %s", body, want)
 	}
@@ -171,7 +172,8 @@ func TestPortInUse(t *testing.T) {
 		busy := cfg
 		set(&busy, taken.Addr().String())
 		err := run(t, busy)
-		if err == nil || !strings.Contains(err.Error(), flag+" "+taken.Addr().String()) || strings.Contains(err.Error(), "\n") {
+		if err == nil || !strings.Contains(err.Error(), flag+" "+taken.Addr().String()) ||
+			strings.Contains(err.Error(), "\n") {
 			t.Errorf("%s: error %v", flag, err)
 		}
 	}

@@ -41,13 +41,14 @@ func (r reasons) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Package discovery follows a replica that demands TLS, a client certificate and a token. It reads the files again, so that one
-// that was wrong can be put right.
+// Package discovery follows a replica that demands TLS, a client certificate and a token. It reads
+// the files again, so that one that was wrong can be put right.
 func TestDiscoveryOverTLS(t *testing.T) {
 	c := withCertificate(t, testConfig(t, "r1"))
 	c.Security.Required, c.Security.ClientAuth = "true", "require-verify"
 	c.Security.AuthFile = filepath.Join(t.TempDir(), "auth.toml")
-	rules := fmt.Sprintf("[[entry]]\nname = \"consumer\"\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\n", sha256.Sum256([]byte("secret")))
+	rules := fmt.Sprintf("[[entry]]\nname = \"consumer\"\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\n",
+		sha256.Sum256([]byte("secret")))
 	if err := os.WriteFile(c.Security.AuthFile, []byte(rules), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -64,8 +65,13 @@ func TestDiscoveryOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := make(reasons, 100)
-	d, err := discovery.New(discovery.Config{Addresses: []string{r.Addresses().HTTP}, Topic: "t", Token: "secret",
-		TLS: discovery.Files{CA: ca, Cert: c.Security.Cert, Key: c.Security.Key}, Logger: slog.New(slog.NewTextHandler(log, nil))})
+	d, err := discovery.New(discovery.Config{
+		Addresses: []string{r.Addresses().HTTP},
+		Topic:     "t",
+		Token:     "secret",
+		TLS:       discovery.Files{CA: ca, Cert: c.Security.Cert, Key: c.Security.Key},
+		Logger:    slog.New(slog.NewTextHandler(log, nil)),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,9 +11,9 @@
 //   - serve runs them. It ends the connections of nsqds first and then the HTTP requests, so that no change comes in
 //     while the replica closes. Sessions stay in the registry.
 //
-// nsqlookupd needs no folder and only two ports. So a replica that is to have no others goes without its own, if it must:
-// its data is in a temporary folder (place.go), and its ports for replicas are on loopback (addresses.go). The status
-// tells that for as long as it runs.
+// nsqlookupd needs no folder and only two ports. So a replica that is to have no others goes
+// without its own, if it must: its data is in a temporary folder (place.go), and its ports for
+// replicas are on loopback (addresses.go). The status tells that for as long as it runs.
 //
 // Run owns every goroutine that it starts, and returns when all of them have ended. A process may run several daemons.
 package daemon

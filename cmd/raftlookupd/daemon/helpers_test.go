@@ -135,7 +135,8 @@ func (r *running) dial() *nsqd {
 func (r *running) identified(port int) (*nsqd, string) {
 	r.t.Helper()
 	n := r.dial()
-	body := fmt.Sprintf(`{"broadcast_address":"nsqd","tcp_port":%d,"http_port":%d,"version":"1.3.0","hostname":"h"}`, port, port+1)
+	body := fmt.Sprintf(`{"broadcast_address":"nsqd","tcp_port":%d,"http_port":%d,"version":"1.3.0","hostname":"h"}`,
+		port, port+1)
 	return n, n.say("  V1IDENTIFY\n" + string(binary.BigEndian.AppendUint32(nil, uint32(len(body)))) + body)
 }
 

@@ -131,7 +131,8 @@ func TestHTTPPageHasTheReasonsOfReadyz(t *testing.T) {
 	_, body, _ := strings.Cut(sources(t, "cluster"), ") isReady() (ok bool, fault, reason string) {")
 	body, _, _ = strings.Cut(body, "\n}\n")
 	reasons := found(`"([^"]+)"`, strings.NewReplacer("%s", "…", `""`, "").Replace(body))
-	same(t, "reason", found(`^\| ((?:has|is|its|cannot) [^|]+) \|`, readHTTPPage(t).section("### GET /readyz")), reasons)
+	same(t, "reason", found(`^\| ((?:has|is|its|cannot) [^|]+) \|`, readHTTPPage(t).section("### GET /readyz")),
+		reasons)
 }
 
 func TestHTTPPageHasTheFieldsOfStatus(t *testing.T) {
@@ -152,7 +153,8 @@ func TestHTTPPageHasTheFieldsOfStatus(t *testing.T) {
 			}
 			fields = append(fields, name)
 			switch {
-			case name == "members[].addresses" || f.Type == reflect.TypeFor[time.Time](): // as the first ones; no fields
+			// as the first ones; no fields
+			case name == "members[].addresses" || f.Type == reflect.TypeFor[time.Time]():
 			case f.Type.Kind() == reflect.Struct:
 				visit(f.Type, name+".")
 			case f.Type.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct:
@@ -226,7 +228,8 @@ func TestHTTPPageSaysWhatAReplicaAnswers(t *testing.T) {
 		route, _, _ := strings.Cut(what, "?")
 		if !strings.Contains(body, `"message":"`+word+`"`) {
 			t.Errorf("%s: %d %s, want %s", what, code, body, word)
-		} else if listed := fmt.Sprintf("`%d %s`", code, word); !strings.Contains(page.section("### "+route)+page.section("## Errors"), listed) {
+		} else if listed := fmt.Sprintf("`%d %s`",
+			code, word); !strings.Contains(page.section("### "+route)+page.section("## Errors"), listed) {
 			t.Errorf("%s answers %s, which http.md does not say", route, listed)
 		}
 		if row := fmt.Sprintf("| %d | `%s` |", code, word); !strings.Contains(page.section("## Messages"), row) {
@@ -241,7 +244,8 @@ func TestHTTPPageHasExamplesLikeAnswers(t *testing.T) {
 	n, _ := r.identified(4150)
 	n.ok("REGISTER greetings archive")
 	answers := map[string]string{}
-	for _, path := range []string{"/info", "/lookup", "/topics", "/channels", "/nodes", "/publishers", "/cluster/fingerprint", "/cluster/nsqds", "/cluster/history", "/debug"} {
+	for _, path := range []string{"/info", "/lookup", "/topics", "/channels", "/nodes",
+		"/publishers", "/cluster/fingerprint", "/cluster/nsqds", "/cluster/history", "/debug"} {
 		_, answers["GET "+path] = r.get(path + "?topic=greetings")
 	}
 	_, snapshot := r.get("/cluster/snapshot")

@@ -31,12 +31,27 @@ func (r *running) scrape() map[string]string {
 
 // metricsAfter holds the metrics after the steps of TestMetrics. The value "" stands for any but 0.
 var metricsAfter = map[string]string{
-	"raftlookupd_ready": "1", "raftlookupd_has_leader": "1", "raftlookupd_is_leader": "1", "raftlookupd_voters": "1", "raftlookupd_voters_alive": "1",
-	"raftlookupd_failure_tolerance": "0", "raftlookupd_term": "", "raftlookupd_applied_index": "", "raftlookupd_commit_index": "",
-	"raftlookupd_leader_changes_seen_total": "", "raftlookupd_changes_pending": "0", "raftlookupd_overlay": "0", "raftlookupd_last_contact_seconds": "0",
-	"raftlookupd_registry_topics": "1", "raftlookupd_registry_channels": "1", "raftlookupd_registry_divergences_total": "0",
-	"raftlookupd_commit_duration_seconds_count": "", "raftlookupd_apply_duration_seconds_count": "",
-	"raftlookupd_log_sync_duration_seconds_count": "", "raftlookupd_log_store_bytes": "", "raftlookupd_snapshot_size_bytes": "0",
+	"raftlookupd_ready":                                                       "1",
+	"raftlookupd_has_leader":                                                  "1",
+	"raftlookupd_is_leader":                                                   "1",
+	"raftlookupd_voters":                                                      "1",
+	"raftlookupd_voters_alive":                                                "1",
+	"raftlookupd_failure_tolerance":                                           "0",
+	"raftlookupd_term":                                                        "",
+	"raftlookupd_applied_index":                                               "",
+	"raftlookupd_commit_index":                                                "",
+	"raftlookupd_leader_changes_seen_total":                                   "",
+	"raftlookupd_changes_pending":                                             "0",
+	"raftlookupd_overlay":                                                     "0",
+	"raftlookupd_last_contact_seconds":                                        "0",
+	"raftlookupd_registry_topics":                                             "1",
+	"raftlookupd_registry_channels":                                           "1",
+	"raftlookupd_registry_divergences_total":                                  "0",
+	"raftlookupd_commit_duration_seconds_count":                               "",
+	"raftlookupd_apply_duration_seconds_count":                                "",
+	"raftlookupd_log_sync_duration_seconds_count":                             "",
+	"raftlookupd_log_store_bytes":                                             "",
+	"raftlookupd_snapshot_size_bytes":                                         "0",
 	`raftlookupd_tcp_commands_total{command="REGISTER",result="ok"}`:          "1",
 	`raftlookupd_tcp_commands_total{command="REGISTER",result="failed"}`:      "1",
 	`raftlookupd_tcp_command_duration_seconds_count{command="REGISTER"}`:      "2",
@@ -85,7 +100,8 @@ func TestMetrics(t *testing.T) {
 
 var metricName = regexp.MustCompile(`\b(?:raftlookupd|raft|memberlist|process)_[a-z0-9_]+`)
 
-// named returns the metrics that a file mentions. Those of histograms and of /metrics/topics come without what follows the name.
+// named returns the metrics that a file mentions. Those of histograms and of /metrics/topics come
+// without what follows the name.
 func named(t *testing.T, path string) (names []string, text string) {
 	t.Helper()
 	raw, err := os.ReadFile("../../../" + path)
@@ -107,7 +123,8 @@ func TestMonitoringNamesWhatThereIs(t *testing.T) {
 	_, body := r.get("/metrics")
 	known := found(`^# TYPE (\S+)`, body)
 	known = append(known, "raftlookupd_replica_lag_entries") // it has no value in a cluster of one
-	for _, file := range []string{"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json", "docs/monitoring.md"} {
+	for _, file := range []string{"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json",
+		"docs/monitoring.md"} {
 		names, _ := named(t, file)
 		for _, name := range names {
 			if !slices.Contains(known, name) {
@@ -120,7 +137,8 @@ func TestMonitoringNamesWhatThereIs(t *testing.T) {
 	}
 	documented, _ := named(t, "docs/monitoring.md")
 	for _, name := range known {
-		if !slices.Contains(documented, name) && !strings.HasPrefix(name, "go_") && !strings.HasPrefix(name, "process_") {
+		if !slices.Contains(documented, name) && !strings.HasPrefix(name, "go_") &&
+			!strings.HasPrefix(name, "process_") {
 			t.Errorf("monitoring.md lacks %s", name)
 		}
 	}

@@ -53,7 +53,8 @@ func (d *Daemon) open(ctx context.Context) error {
 			_ = o.replica.Close()
 		}
 	}()
-	return errors.Join(fmt.Errorf("open data path %s: told to stop, and not done %s later: check the disk", d.cfg.DataPath, d.openLimit),
+	return errors.Join(fmt.Errorf("open data path %s: told to stop, and not done %s later: check the disk",
+		d.cfg.DataPath, d.openLimit),
 		d.clusterPort.Close())
 }
 

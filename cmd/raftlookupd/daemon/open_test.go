@@ -50,7 +50,8 @@ func TestStopWhileTheDataPathHangs(t *testing.T) {
 	stop()
 	select {
 	case err := <-ended:
-		if err == nil || !strings.Contains(err.Error(), cfg.DataPath) || !strings.Contains(err.Error(), "check the disk") {
+		if err == nil || !strings.Contains(err.Error(), cfg.DataPath) ||
+			!strings.Contains(err.Error(), "check the disk") {
 			t.Errorf("Run returned %v", err)
 		}
 	case <-time.After(soon):

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// handoverWait is how long a start waits for another process to release the data path. That process may be the last start
-	// of this replica, which closes its ports first.
+	// handoverWait is how long a start waits for another process to release the data path. That
+	// process may be the last start of this replica, which closes its ports first.
 	handoverWait = 3 * time.Second
 	// signalWait is how long a start waits for a process that is not stopping. A script may have
 	// sent it a signal just now.
@@ -57,7 +57,8 @@ func (d *Daemon) choosePlace(ctx context.Context) (remove func(), err error) {
 	if d.cfg.DataPath, err = datapath.Temporary(); err != nil {
 		return remove, err
 	}
-	d.log.Warn(fmt.Sprintf("no -data-path is given, and %s cannot be used: the data is in %s, and a restart forgets it", wanted, d.cfg.DataPath))
+	d.log.Warn(fmt.Sprintf("no -data-path is given, and %s cannot be used: the data is in %s, and a restart forgets it",
+		wanted, d.cfg.DataPath))
 	return func() { _ = os.RemoveAll(d.cfg.DataPath) }, nil
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Without a data path, the first replica of a directory keeps its data there. A second one serves too, forgets everything at
-// its end, and says so.
+// Without a data path, the first replica of a directory keeps its data there. A second one serves
+// too, forgets everything at its end, and says so.
 func TestNoDataPath(t *testing.T) {
 	t.Chdir(t.TempDir())
 	temporary := t.TempDir()

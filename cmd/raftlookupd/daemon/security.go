@@ -84,34 +84,49 @@ func clientAuth(c config.Security) tls.ClientAuthType {
 }
 
 func minVersion(name string) uint16 {
-	return map[string]uint16{"tls1.0": tls.VersionTLS10, "tls1.1": tls.VersionTLS11, "tls1.2": tls.VersionTLS12, "tls1.3": tls.VersionTLS13}[name]
+	return map[string]uint16{
+		"tls1.0": tls.VersionTLS10,
+		"tls1.1": tls.VersionTLS11,
+		"tls1.2": tls.VersionTLS12,
+		"tls1.3": tls.VersionTLS13,
+	}[name]
 }
 
 // tcpListener returns the listener for nsqds.
 func (d *Daemon) tcpListener() net.Listener {
 	proxies, required := prefixes(d.cfg.Security.ProxyProtocolFrom), d.cfg.Security.Required
-	l := d.limited(d.tcpPort, gate.Config{Name: "TCP", Allow: prefixes(d.cfg.Security.AllowNsqd), Proxies: proxies, Answer: tcpproto.Refusal()})
-	return d.withTLS(l, dualport.Config{Name: "TCP", TLSOnly: required == "all" || required == "tcp-https", ProxyFrom: proxies})
+	l := d.limited(d.tcpPort, gate.Config{
+		Name:    "TCP",
+		Allow:   prefixes(d.cfg.Security.AllowNsqd),
+		Proxies: proxies,
+		Answer:  tcpproto.Refusal(),
+	})
+	return d.withTLS(l, dualport.Config{
+		Name:      "TCP",
+		TLSOnly:   required == "all" || required == "tcp-https",
+		ProxyFrom: proxies,
+	})
 }
 
 // httpListener returns the listener for HTTP.
 func (d *Daemon) httpListener() net.Listener {
 	nsqds := d.Addresses().TCP
 	l := wrongport.HTTP(d.limited(d.httpPort, gate.Config{Name: "HTTP"}), tcpproto.WrongPort(nsqds),
-		"it is an nsqd, and this port is for HTTP: nsqds must connect to "+nsqds, gate.NewRefusals("HTTP", d.log, nil, nil))
+		"it is an nsqd, and this port is for HTTP: nsqds must connect to "+nsqds,
+		gate.NewRefusals("HTTP", d.log, nil, nil))
 	return d.withTLS(l, dualport.Config{Name: "HTTP"})
 }
 
-// limited returns a listener that accepts as many connections as are allowed. It is below TLS and the PROXY protocol, so that
-// connections count before they have sent anything.
+// limited returns a listener that accepts as many connections as are allowed. It is below TLS and
+// the PROXY protocol, so that connections count before they have sent anything.
 func (d *Daemon) limited(l net.Listener, c gate.Config) net.Listener {
 	c.Max, c.MaxPerAddress = d.cfg.Security.MaxConnections, d.cfg.Security.MaxConnectionsPerAddress
 	c.Logger, c.Counters = d.log, &d.counters
 	return gate.New(c).Listen(l)
 }
 
-// withTLS returns a listener that accepts both TLS and plain connections, and the PROXY protocol. It returns l if neither is
-// configured.
+// withTLS returns a listener that accepts both TLS and plain connections, and the PROXY protocol.
+// It returns l if neither is configured.
 func (d *Daemon) withTLS(l net.Listener, c dualport.Config) net.Listener {
 	if d.certs == nil && len(c.ProxyFrom) == 0 {
 		return l
@@ -120,7 +135,8 @@ func (d *Daemon) withTLS(l net.Listener, c dualport.Config) net.Listener {
 		c.TLS = d.certs.Config()
 	}
 	c.Timeout, c.Logger, c.Wording = handshakeTimeout, d.log, certs.ForClients
-	c.Wording.TLSOnly = "-tls-required=" + d.cfg.Security.Required + " refuses that, though nsqd speaks no TLS here by itself: run a TLS client beside it, " +
+	c.Wording.TLSOnly = "-tls-required=" + d.cfg.Security.Required +
+		" refuses that, though nsqd speaks no TLS here by itself: run a TLS client beside it, " +
 		"or set -tls-required=true, which only redirects HTTP"
 	c.Counters = &d.counters
 	c.OnFailure = d.tlsClients.RecordFailure
@@ -150,8 +166,9 @@ func (d *Daemon) nsqds() map[netip.Addr]string {
 	return names
 }
 
-// channelsOf returns what package channelcheck creates at nsqds: the channels of each topic. It returns nil if that is off. The
-// read is linearizable, so that no channel comes back that has been deleted.
+// channelsOf returns what package channelcheck creates at nsqds: the channels of each topic. It
+// returns nil if that is off. The read is linearizable, so that no channel comes back that has been
+// deleted.
 func (d *Daemon) channelsOf() func(context.Context) (channels func(topic string) []string, err error) {
 	if !d.cfg.Nsqds.CreateChannels {
 		return nil
@@ -180,7 +197,8 @@ func prefixes(networks []string) gate.Networks {
 	return all
 }
 
-// Reload reads the certificates, the auth file and the networks file again. It does not wait, and may be called from any goroutine.
+// Reload reads the certificates, the auth file and the networks file again. It does not wait, and
+// may be called from any goroutine.
 func (d *Daemon) Reload() {
 	select {
 	case d.reload <- struct{}{}:
@@ -218,7 +236,8 @@ func (c clientCertificate) Reload() (changed bool, err error) {
 // showCA tells the status page which file lookupctl needs to trust this replica.
 func (d *Daemon) showCA() {
 	if d.certs != nil {
-		file := d.certs.CAFile(d.cfg.Security.CA, d.cfg.ClusterTLS.CA, d.cfg.Security.Cert) // the last is its own CA if it is self-signed
+		// the last is its own CA if it is self-signed
+		file := d.certs.CAFile(d.cfg.Security.CA, d.cfg.ClusterTLS.CA, d.cfg.Security.Cert)
 		d.http.CAFile.Store(&file)
 	}
 }
@@ -226,22 +245,26 @@ func (d *Daemon) showCA() {
 // watchCertificate returns a source that also warns before the certificate expires.
 func (d *Daemon) watchCertificate(what, file string, c certificate) reload.Source {
 	var expiry certs.Expiry
-	return reload.Source{What: what, Reload: func() (bool, error) {
-		changed, err := c.Reload()
-		switch {
-		case err != nil:
-			d.counters.Add(counters.Reloads, "failed")
-		case changed:
-			d.counters.Add(counters.Reloads, "ok")
-		}
-		if warning := expiry.Check(c.Leaf().NotAfter, time.Now()); warning != "" {
-			d.log.Warn("the certificate "+warning, "file", file)
-		}
-		return changed, err
-	}}
+	return reload.Source{
+		What: what,
+		Reload: func() (bool, error) {
+			changed, err := c.Reload()
+			switch {
+			case err != nil:
+				d.counters.Add(counters.Reloads, "failed")
+			case changed:
+				d.counters.Add(counters.Reloads, "ok")
+			}
+			if warning := expiry.Check(c.Leaf().NotAfter, time.Now()); warning != "" {
+				d.log.Warn("the certificate "+warning, "file", file)
+			}
+			return changed, err
+		},
+	}
 }
 
-// describe adds to the replica's report what it does not know itself: about its certificate for clients, and the channels of nsqds.
+// describe adds to the replica's report what it does not know itself: about its certificate for
+// clients, and the channels of nsqds.
 func (d *Daemon) describe(s *findings.Report) {
 	s.Lacking = d.channels.Load().Lacking()
 	if d.certs != nil {
@@ -287,11 +310,15 @@ func (d *Daemon) registerMetrics() {
 func (d *Daemon) watchFiles(ctx context.Context) error {
 	var sources []reload.Source
 	if d.certs != nil {
-		sources = append(sources, d.watchCertificate("certificate of the HTTP and TCP ports", d.cfg.Security.Cert, clientCertificate{d.certs, d}))
+		sources = append(sources,
+			d.watchCertificate("certificate of the HTTP and TCP ports", d.cfg.Security.Cert,
+				clientCertificate{d.certs, d}))
 	}
 	switch {
 	case d.peers != nil: // Replica.Reload reads the gossip keys too
-		sources = append(sources, d.watchCertificate("certificate of the cluster port", d.cfg.ClusterTLS.Cert, peerCertificate{d.peers, d.replica}))
+		sources = append(sources,
+			d.watchCertificate("certificate of the cluster port", d.cfg.ClusterTLS.Cert,
+				peerCertificate{d.peers, d.replica}))
 	case d.cfg.ClusterTLS.GossipKeys != "":
 		sources = append(sources, reload.Source{What: "gossip keys", Reload: d.replica.Reload})
 	}

@@ -33,8 +33,10 @@ func withCertificate(t *testing.T, c config.Config) config.Config {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	c.Security.Cert, c.Security.Key, c.Security.CA = filepath.Join(dir, "cert"), filepath.Join(dir, "key"), filepath.Join(dir, "ca")
-	if err := errors.Join(os.WriteFile(c.Security.Cert, pair.Cert, 0o600), os.WriteFile(c.Security.Key, pair.Key, 0o600), os.WriteFile(c.Security.CA, root.Cert, 0o600)); err != nil {
+	c.Security.Cert, c.Security.Key, c.Security.CA = filepath.Join(dir, "cert"), filepath.Join(dir, "key"),
+		filepath.Join(dir, "ca")
+	if err := errors.Join(os.WriteFile(c.Security.Cert, pair.Cert, 0o600),
+		os.WriteFile(c.Security.Key, pair.Key, 0o600), os.WriteFile(c.Security.CA, root.Cert, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -46,8 +48,12 @@ func TestTLSOnTheClientsPorts(t *testing.T) {
 	for required, want := range map[string]struct {
 		plainHTTP int
 		plainTCP  bool
-	}{"false": {http.StatusOK, true}, "true": {http.StatusPermanentRedirect, true}, "all": {http.StatusPermanentRedirect, false},
-		"tcp-https": {http.StatusPermanentRedirect, false}} {
+	}{
+		"false":     {http.StatusOK, true},
+		"true":      {http.StatusPermanentRedirect, true},
+		"all":       {http.StatusPermanentRedirect, false},
+		"tcp-https": {http.StatusPermanentRedirect, false},
+	} {
 		t.Run(required, func(t *testing.T) {
 			c := withCertificate(t, testConfig(t, "r1"))
 			c.Security.Required = required
@@ -108,7 +114,8 @@ func TestRefusedNsqdIsToldOf(t *testing.T) {
 		if err := errors.Join(nc.Close(), l.Close(), d.httpPort.Close(), d.clusterPort.Close()); err != nil {
 			t.Error(err)
 		}
-		if !strings.Contains(log.String(), "-tls-required="+required+" refuses") || !strings.Contains(log.String(), "-tls-required=true") {
+		if !strings.Contains(log.String(), "-tls-required="+required+" refuses") ||
+			!strings.Contains(log.String(), "-tls-required=true") {
 			t.Errorf("the log does not say what to do:\n%s", log.String())
 		}
 	}
@@ -138,7 +145,8 @@ func TestCAForCommands(t *testing.T) {
 		}
 		r.Reload()
 		eventually.True(t, soon, "the file is shown", func() error {
-			if _, overview := r.get("/cluster/overview"); !strings.Contains(overview, fmt.Sprintf(`"cacert":%q`, step.want)) {
+			if _, overview := r.get("/cluster/overview"); !strings.Contains(overview,
+				fmt.Sprintf(`"cacert":%q`, step.want)) {
 				return fmt.Errorf("want %s: %s", step.want, overview)
 			}
 			return nil
@@ -152,10 +160,12 @@ func TestTLSBetweenReplicas(t *testing.T) {
 	c := testConfig(t, "r1")
 	c.ClusterTLS = config.ClusterTLS{Mode: "require", CA: f.CA, Cert: f.Cert, Key: f.Key, Name: certstest.Cluster}
 	r := start(t, c)
-	if _, status := r.get("/cluster/status"); !strings.Contains(status, `"cluster_tls":{"mode":"require","certificate":"leaf","issuer":"ca"`) {
+	if _, status := r.get("/cluster/status"); !strings.Contains(status,
+		`"cluster_tls":{"mode":"require","certificate":"leaf","issuer":"ca"`) {
 		t.Error(status)
 	}
-	certstest.Write(t, f, ca.Issue(t, time.Now().Add(-certs.LeafValidity+48*time.Hour), certs.RoleOf(certstest.Cluster)), nil)
+	certstest.Write(t, f,
+		ca.Issue(t, time.Now().Add(-certs.LeafValidity+48*time.Hour), certs.RoleOf(certstest.Cluster)), nil)
 	r.Reload()
 	end := time.Now().Add(48 * time.Hour).UTC().Format(time.DateOnly)
 	eventually.True(t, soon, "the new certificate is in use", func() error {

@@ -27,7 +27,8 @@ func TestStopWithSilentClients(t *testing.T) {
 	}
 	n, _ := r.identified(4150)
 	n.ok("REGISTER topic")
-	for _, text := range []string{"", "GET /lookup?topic=t HTTP/1.1\r\nHost: h\r\n", "POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n"} {
+	for _, text := range []string{"", "GET /lookup?topic=t HTTP/1.1\r\nHost: h\r\n",
+		"POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n"} {
 		c, err := net.Dial("tcp", r.Addresses().HTTP)
 		if err != nil {
 			t.Fatal(err)
@@ -85,7 +86,8 @@ func TestReplicaThatFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = run(t, cfg)
-	if err == nil || !strings.Contains(err.Error(), "newer version") || !strings.Contains(err.Error(), "upgrade") || strings.Contains(err.Error(), "\n") {
+	if err == nil || !strings.Contains(err.Error(), "newer version") || !strings.Contains(err.Error(), "upgrade") ||
+		strings.Contains(err.Error(), "\n") {
 		t.Errorf("Run returned %v", err)
 	}
 }

@@ -1,5 +1,5 @@
-// Package documents collects what users read: pages, their pictures, and example files. Links between them work wherever they are, and links to
-// other files of the repository become URLs.
+// Package documents collects what users read: pages, their pictures, and example files. Links
+// between them work wherever they are, and links to other files of the repository become URLs.
 //
 // It uses the standard library alone, so that `make install` downloads no modules.
 package documents
@@ -18,10 +18,13 @@ import (
 const repository = "https://github.com/raftlookupd/raftlookupd/blob/main/"
 
 // sources holds patterns for the paths of the documents in the repository.
-var sources = []string{"README.md", "CHANGELOG.md", "docs/*.md", "docs/reference/*.md", "docs/images/*", "docs/raftlookupd.example.toml",
-	"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json", "deploy/secure/auth.toml", "deploy/secure/systemd.conf"}
+var sources = []string{"README.md", "CHANGELOG.md", "docs/*.md", "docs/reference/*.md",
+	"docs/images/*", "docs/raftlookupd.example.toml",
+	"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json", "deploy/secure/auth.toml",
+	"deploy/secure/systemd.conf"}
 
-// Installed returns the content of /usr/share/doc/raftlookupd by the paths of the files there. Root is the folder of the repository.
+// Installed returns the content of /usr/share/doc/raftlookupd by the paths of the files there. Root
+// is the folder of the repository.
 func Installed(root string) (map[string][]byte, error) {
 	return collect(root, func(source string) string {
 		if source == "docs/README.md" {

@@ -11,7 +11,10 @@ const root = "../../.."
 
 // TestLinksWork holds that each link leads to a document beside it or is a URL, wherever the documents are.
 func TestLinksWork(t *testing.T) {
-	for name, collect := range map[string]func(string) (map[string][]byte, error){"docs/operations.md": Archived, "operations.md": Installed} {
+	for name, collect := range map[string]func(string) (map[string][]byte, error){
+		"docs/operations.md": Archived,
+		"operations.md":      Installed,
+	} {
 		files, err := collect(root)
 		if err != nil {
 			t.Fatal(err)
@@ -58,7 +61,12 @@ func TestExamplesNameURLs(t *testing.T) {
 }
 
 func TestRelink(t *testing.T) {
-	places := map[string]string{"docs/reads.md": "reads.md", "docs/reference/http.md": "reference/http.md", "README.md": "README.md", "docs/images/c.svg": "images/c.svg"}
+	places := map[string]string{
+		"docs/reads.md":          "reads.md",
+		"docs/reference/http.md": "reference/http.md",
+		"README.md":              "README.md",
+		"docs/images/c.svg":      "images/c.svg",
+	}
 	for text, want := range map[string]string{
 		"[b](../../README.md#top), [a](../reads.md)": "[b](../README.md#top), [a](../reads.md)",
 		"[go](../../go.mod)":                         "[go](" + repository + "go.mod)",

@@ -58,23 +58,28 @@ func (o *options) flags() *flag.FlagSet {
 	f.Int64Var(&o.seed, "seed", 0, "where chance begins; 0 takes one, and prints it")
 	f.Float64Var(&o.minutes, "minutes", 5, "how long faults are made")
 	f.IntVar(&o.replicas, "replicas", 3, "size of the cluster")
-	f.StringVar(&o.faults, "faults", "", "kinds of faults, comma-separated; all without it. "+strings.Join(fault.Kinds(), "; "))
-	f.StringVar(&o.scenario, "scenario", "", "play a fixed script of faults; all plays each on a cluster of its own. "+scenarios())
+	f.StringVar(&o.faults, "faults", "",
+		"kinds of faults, comma-separated; all without it. "+strings.Join(fault.Kinds(), "; "))
+	f.StringVar(&o.scenario, "scenario", "",
+		"play a fixed script of faults; all plays each on a cluster of its own. "+scenarios())
 	f.DurationVar(&o.longest, "longest", 20*time.Second, "the longest fault")
 	f.DurationVar(&o.calm, "calm", 3*time.Second, "time between two groups of faults")
-	f.StringVar(&o.keep, "keep", "", "directory for the result, new or empty; without it a result is kept only when a promise was broken")
+	f.StringVar(&o.keep, "keep", "",
+		"directory for the result, new or empty; without it a result is kept only when a promise was broken")
 	f.StringVar(&o.check, "check", "", "judge the result in this directory again, and run nothing")
 	f.StringVar(&o.plot, "plot", "", "with -check: write a picture (SVG) of what the replicas held over time")
 	f.StringVar(&o.draw, "draw", "", "with -check: write a page that shows the operations on this topic")
 	f.StringVar(&o.to, "to", "topic.html", "where -draw writes")
 	f.StringVar(&o.program, "program", "", "raftlookupd to test instead of building one")
-	f.StringVar(&o.older, "older", "", "a release, such as "+releases.Last+", that a minority of the replicas run; not with -secure or -scenario")
+	f.StringVar(&o.older, "older", "",
+		"a release, such as "+releases.Last+", that a minority of the replicas run; not with -secure or -scenario")
 	f.BoolVar(&o.race, "race", false, "build raftlookupd with the race detector")
-	f.BoolFunc("secure", "replicas demand TLS and tokens, with f17; without it every third seed does, unless -scenario or -program is given", func(value string) error {
-		secure, err := strconv.ParseBool(value)
-		o.secure = &secure
-		return err
-	})
+	f.BoolFunc("secure",
+		"replicas demand TLS and tokens, with f17; without it every third seed does, unless -scenario or -program is given", func(value string) error {
+			secure, err := strconv.ParseBool(value)
+			o.secure = &secure
+			return err
+		})
 	return f
 }
 
@@ -86,7 +91,8 @@ func (o *options) secured() bool {
 	return o.seed%3 == 0 && o.scenario == "" && o.program == "" && o.older == ""
 }
 
-// named reports whether the replicas know each other by names in a run with all kinds of faults. In the others they use addresses.
+// named reports whether the replicas know each other by names in a run with all kinds of faults. In
+// the others they use addresses.
 func (o *options) named() bool { return o.seed%4 < 2 && o.scenario == "" && o.older == "" }
 
 func run(ctx context.Context, args []string) int {
@@ -170,8 +176,20 @@ func (o *options) run(ctx context.Context, dir string) int {
 		fmt.Fprintln(os.Stderr, "torture:", err)
 		return 1
 	}
-	c := torture.Config{Seed: o.seed, Length: time.Duration(o.minutes * float64(time.Minute)), Replicas: o.replicas, Faults: kinds, Secure: o.secured(), Older: older,
-		Scenario: o.scenario, Longest: o.longest, Calm: o.calm, Dir: dir, Programs: programs, Log: slog.New(slog.NewTextHandler(os.Stdout, nil))}
+	c := torture.Config{
+		Seed:     o.seed,
+		Length:   time.Duration(o.minutes * float64(time.Minute)),
+		Replicas: o.replicas,
+		Faults:   kinds,
+		Secure:   o.secured(),
+		Older:    older,
+		Scenario: o.scenario,
+		Longest:  o.longest,
+		Calm:     o.calm,
+		Dir:      dir,
+		Programs: programs,
+		Log:      slog.New(slog.NewTextHandler(os.Stdout, nil)),
+	}
 	if o.scenario != "all" {
 		return one(ctx, c)
 	}
@@ -291,7 +309,8 @@ func judge(dir string) int {
 	for _, l := range result.Logs {
 		installed += l.Installed
 	}
-	fmt.Printf("%d operations, %d events, %d commands of nsqds, %d faults, %d snapshots sent to replicas that were behind\n",
+	fmt.Printf(
+		"%d operations, %d events, %d commands of nsqds, %d faults, %d snapshots sent to replicas that were behind\n",
 		len(result.Operations), len(result.Events), len(result.Commands), len(result.Faults), installed)
 	violations := check.All(result)
 	for _, v := range violations {

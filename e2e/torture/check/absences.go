@@ -43,7 +43,9 @@ func absences(run *history.Run) []Violation {
 		if a.Shared {
 			session, within = steady(run, a, replicas), reconnecting
 		}
-		reached := longestWhile(run, a.Start, a.Start+a.Length, func(near []history.Fault) bool { return served(near) && !anyTouches(near, a.Replica) })
+		reached := longestWhile(run, a.Start, a.Start+a.Length, func(near []history.Fault) bool {
+			return served(near) && !anyTouches(near, a.Replica)
+		})
 		why := "though it had a session within the last minute"
 		if !session {
 			why = fmt.Sprintf("and for %.1f s nothing kept it from a session", reached.Seconds())
@@ -68,7 +70,8 @@ func withinGrace(run *history.Run, a history.Absence, served func([]history.Faul
 	return slices.ContainsFunc(a.Knows, func(replica string) bool {
 		reached := func(near []history.Fault) bool { return !anyTouches(near, replica) && !anyTouches(near, a.Nsqd) }
 		return slices.ContainsFunc(moments, func(at history.Moment) bool {
-			return longestWhile(run, at-reconnecting, at, reached) == reconnecting && longestWhile(run, at-committing, at, served) == committing
+			return longestWhile(run, at-reconnecting, at, reached) == reconnecting &&
+				longestWhile(run, at-committing, at, served) == committing
 		})
 	})
 }
@@ -78,7 +81,9 @@ func withinGrace(run *history.Run, a history.Absence, served func([]history.Faul
 func steady(run *history.Run, a history.Absence, replicas map[string]bool) bool {
 	return slices.ContainsFunc(a.Knows, func(replica string) bool {
 		a.Knows = []string{replica}
-		return longestWhile(run, a.Start-reconnecting, a.Start, func(near []history.Fault) bool { return served(a, replicas, near) }) >= reconnecting
+		return longestWhile(run, a.Start-reconnecting, a.Start, func(near []history.Fault) bool {
+			return served(a, replicas, near)
+		}) >= reconnecting
 	})
 }
 

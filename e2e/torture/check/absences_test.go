@@ -38,10 +38,13 @@ func plantedAbsences() []planted {
 		return r
 	}
 	return []planted{
-		{"nsqd missing from its own replica without a majority, though that has an overlay", "i6", alone(false), alone(true)},
-		{"nsqd missing as soon as its replica is killed, though only others were broken before", "i6", busy("r1", "r2"), busy("r2", "r3")},
+		{"nsqd missing from its own replica without a majority, though that has an overlay",
+			"i6", alone(false), alone(true)},
+		{"nsqd missing as soon as its replica is killed, though only others were broken before",
+			"i6", busy("r1", "r2"), busy("r2", "r3")},
 		{"nsqd missing while one more replica joins, though none is broken", "i6",
-			joining(missing(100*second, 90*second, second, "r3"), "r4"), joining(missing(second, 90*second, second, "r3"), "r4")},
+			joining(missing(100*second, 90*second, second, "r3"), "r4"),
+			joining(missing(second, 90*second, second, "r3"), "r4")},
 		{"nsqd missing that shares its address, though it had a session", "i6",
 			shared(missing(second, 40*second, second, "r1")), shared(missing(second, 40*second, second, "r1", "r2"))},
 		{"nsqd missing that shares its address, and has had time to come back", "i6",

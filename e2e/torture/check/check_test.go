@@ -13,8 +13,16 @@ const second = time.Second
 
 // op makes an operation by its own client, between these seconds.
 func op(client string, action history.Action, channel string, start, end, status int) history.Operation {
-	return history.Operation{Client: client, Replica: "r1", Start: history.Moment(start) * second, End: history.Moment(end) * second,
-		Action: action, Topic: "t", Channel: channel, Status: status}
+	return history.Operation{
+		Client:  client,
+		Replica: "r1",
+		Start:   history.Moment(start) * second,
+		End:     history.Moment(end) * second,
+		Action:  action,
+		Topic:   "t",
+		Channel: channel,
+		Status:  status,
+	}
 }
 
 // saw makes a read that returned these channels, or "none" for a topic that does not exist.
@@ -70,8 +78,14 @@ func plantedOperations() []planted {
 			history.Run{Operations: []history.Operation{create, remove, saw("b", "linearizable", 0, 5, 6, "none")}},
 			history.Run{Operations: []history.Operation{create, remove, saw("b", "linearizable", 0, 5, 6, "c")}}},
 		{"change without an answer that is undone", "i1",
-			history.Run{Operations: []history.Operation{create, unknown, saw("b", "linearizable", 0, 5, 6, "c"), saw("b", "linearizable", 0, 7, 8, "none")}},
-			history.Run{Operations: []history.Operation{create, unknown, saw("b", "linearizable", 0, 5, 6, "none"), saw("b", "linearizable", 0, 7, 8, "c")}}},
+			history.Run{
+				Operations: []history.Operation{create, unknown, saw("b", "linearizable", 0, 5, 6, "c"),
+					saw("b", "linearizable", 0, 7, 8, "none")},
+			},
+			history.Run{
+				Operations: []history.Operation{create, unknown, saw("b", "linearizable", 0, 5, 6, "none"),
+					saw("b", "linearizable", 0, 7, 8, "c")},
+			}},
 		{"change that was never sent, and made", "i1",
 			history.Run{Operations: []history.Operation{create, refused, saw("b", "linearizable", 0, 5, 6, "c")}},
 			history.Run{Operations: []history.Operation{create, refused, saw("b", "linearizable", 0, 5, 6, "none")}}},
@@ -93,7 +107,15 @@ func plantedOperations() []planted {
 // plantedReplicas breaks invariants of the status of replicas.
 func plantedReplicas() []planted {
 	status := func(replica string, change func(*history.Status)) history.Status {
-		s := history.Status{Replica: replica, Cluster: "x", Role: "voter", Term: 3, Index: 7, Fingerprint: "f", Members: []string{"1", "2"}}
+		s := history.Status{
+			Replica:     replica,
+			Cluster:     "x",
+			Role:        "voter",
+			Term:        3,
+			Index:       7,
+			Fingerprint: "f",
+			Members:     []string{"1", "2"},
+		}
 		if change != nil {
 			change(&s)
 		}
@@ -106,7 +128,11 @@ func plantedReplicas() []planted {
 	return []planted{
 		{"two registries at one index", "i3",
 			history.Run{Statuses: []history.Status{status("r1", nil), status("r2", nil)}},
-			history.Run{Statuses: []history.Status{status("r1", nil), status("r2", func(s *history.Status) { s.Fingerprint = "g" })}}},
+			history.Run{
+				Statuses: []history.Status{status("r1", nil), status("r2", func(s *history.Status) {
+					s.Fingerprint = "g"
+				})},
+			}},
 		{"divergence that a replica noticed", "i3",
 			history.Run{Statuses: []history.Status{status("r1", nil)}},
 			history.Run{Statuses: []history.Status{status("r1", func(s *history.Status) { s.Divergences = 1 })}}},
@@ -114,8 +140,14 @@ func plantedReplicas() []planted {
 			history.Run{Statuses: []history.Status{status("r1", lead), status("r2", nil)}},
 			history.Run{Statuses: []history.Status{status("r1", lead), status("r2", lead)}}},
 		{"logs that differ", "i10",
-			history.Run{Logs: []history.Log{{First: 1, Committed: 3, Entries: []uint64{7, 8, 9, 1}}, {First: 2, Committed: 4, Entries: []uint64{8, 9, 2}}}},
-			history.Run{Logs: []history.Log{{First: 1, Committed: 3, Entries: []uint64{7, 8, 9, 1}}, {First: 2, Committed: 4, Entries: []uint64{8, 8, 1}}}}},
+			history.Run{
+				Logs: []history.Log{{First: 1, Committed: 3, Entries: []uint64{7, 8, 9, 1}},
+					{First: 2, Committed: 4, Entries: []uint64{8, 9, 2}}},
+			},
+			history.Run{
+				Logs: []history.Log{{First: 1, Committed: 3, Entries: []uint64{7, 8, 9, 1}},
+					{First: 2, Committed: 4, Entries: []uint64{8, 8, 1}}},
+			}},
 		{"slow recovery", "i11",
 			history.Run{Recoveries: []history.Recovery{{Took: second}}},
 			history.Run{Recoveries: []history.Recovery{{Took: 6 * second}}}},
@@ -123,16 +155,25 @@ func plantedReplicas() []planted {
 			history.Run{Recoveries: []history.Recovery{{Took: 9 * second, Votes: true}}},
 			history.Run{Recoveries: []history.Recovery{{Took: 21 * second, Votes: true}}}},
 		{"member that cannot leave", "i11",
-			history.Run{Faults: []history.Fault{{Mending: second, End: 30 * second}, {Start: 20 * second, End: 25 * second}}},
+			history.Run{
+				Faults: []history.Fault{{Mending: second, End: 30 * second}, {Start: 20 * second, End: 25 * second}},
+			},
 			history.Run{Faults: []history.Fault{{Mending: second, End: 30 * second}}}},
 		{"snapshots without end", "i11",
-			history.Run{Faults: []history.Fault{{Replicas: []string{"r1"}}}, Logs: []history.Log{{Replica: "r1", Installed: 2}}},
-			history.Run{Faults: []history.Fault{{Replicas: []string{"r1"}}}, Logs: []history.Log{{Replica: "r1", Installed: 3}}}},
+			history.Run{
+				Faults: []history.Fault{{Replicas: []string{"r1"}}},
+				Logs:   []history.Log{{Replica: "r1", Installed: 2}},
+			},
+			history.Run{
+				Faults: []history.Fault{{Replicas: []string{"r1"}}},
+				Logs:   []history.Log{{Replica: "r1", Installed: 3}},
+			}},
 		{"panic", "i13", history.Run{}, history.Run{Noises: []history.Noise{{Line: "panic: x"}}}},
 		{"goroutines that stay", "i13",
 			history.Run{Usages: []history.Usage{{Goroutines: 50}, {Goroutines: 900}, {Goroutines: 60}}},
 			history.Run{Usages: []history.Usage{{Goroutines: 50}, {Goroutines: 900}}}},
-		{"memory that grows by little for an hour", "i13", history.Run{Usages: hour(0)}, history.Run{Usages: hour(1 << 20)}},
+		{"memory that grows by little for an hour", "i13", history.Run{Usages: hour(0)},
+			history.Run{Usages: hour(1 << 20)}},
 		{"replica that does not know a member", "i15",
 			history.Run{Statuses: []history.Status{final("r1", "1", "1", "2"), final("r2", "2", "1", "2")}},
 			history.Run{Statuses: []history.Status{final("r1", "1", "1", "2"), final("r2", "2", "2")}}},
@@ -147,7 +188,10 @@ func plantedReplicas() []planted {
 func hour(growth int64) []history.Usage {
 	var all []history.Usage
 	for minute := range int64(60) {
-		all = append(all, history.Usage{At: history.Moment(minute) * time.Minute, Memory: min(minute, 20)*3<<20 + minute*growth})
+		all = append(all, history.Usage{
+			At:     history.Moment(minute) * time.Minute,
+			Memory: min(minute, 20)*3<<20 + minute*growth,
+		})
 	}
 	all[50].Memory *= 3
 	return all
@@ -171,28 +215,73 @@ func plantedListings() []planted {
 			history.Run{Ghosts: []history.Ghost{{Ended: second, Seen: 61 * second, Bound: 61 * second}}},
 			history.Run{Ghosts: []history.Ghost{{Ended: second, Seen: 63 * second, Bound: 61 * second}}}},
 		{"dead nsqd that stays after a fault", "i7",
-			history.Run{Faults: []history.Fault{cut}, Ghosts: []history.Ghost{{Ended: second, Seen: 80 * second, Bound: 61 * second}}},
-			history.Run{Faults: []history.Fault{cut}, Ghosts: []history.Ghost{{Ended: second, Seen: 90 * second, Bound: 61 * second}}}},
+			history.Run{
+				Faults: []history.Fault{cut},
+				Ghosts: []history.Ghost{{Ended: second, Seen: 80 * second, Bound: 61 * second}},
+			},
+			history.Run{
+				Faults: []history.Fault{cut},
+				Ghosts: []history.Ghost{{Ended: second, Seen: 90 * second, Bound: 61 * second}},
+			}},
 		{"nsqd without an answer", "i12",
-			history.Run{Faults: []history.Fault{cut}, Commands: []history.Command{{Replica: "r1", Start: 12 * second, End: 13 * second, Failure: "timeout"}}},
-			history.Run{Faults: []history.Fault{cut}, Commands: []history.Command{{Replica: "r2", Start: 12 * second, End: 13 * second, Failure: "timeout"}}}},
+			history.Run{
+				Faults:   []history.Fault{cut},
+				Commands: []history.Command{{Replica: "r1", Start: 12 * second, End: 13 * second, Failure: "timeout"}},
+			},
+			history.Run{
+				Faults:   []history.Fault{cut},
+				Commands: []history.Command{{Replica: "r2", Start: 12 * second, End: 13 * second, Failure: "timeout"}},
+			}},
 		{"nsqd without an answer, while the machine was not busy", "i12",
-			history.Run{Stalls: []history.Stall{{Start: 11 * second, End: 12 * second}}, Commands: []history.Command{{Start: 12 * second, End: 13 * second, Failure: "timeout"}}},
-			history.Run{Stalls: []history.Stall{{Start: 10 * second, End: 11 * second}}, Commands: []history.Command{{Start: 12 * second, End: 13 * second, Failure: "timeout"}}}},
+			history.Run{
+				Stalls:   []history.Stall{{Start: 11 * second, End: 12 * second}},
+				Commands: []history.Command{{Start: 12 * second, End: 13 * second, Failure: "timeout"}},
+			},
+			history.Run{
+				Stalls:   []history.Stall{{Start: 10 * second, End: 11 * second}},
+				Commands: []history.Command{{Start: 12 * second, End: 13 * second, Failure: "timeout"}},
+			}},
 		{"token in a log", "i16", history.Run{}, history.Run{Noises: []history.Noise{{Line: "token x", Secret: true}}}},
 		{"valid token that is refused", "i18",
-			history.Run{Faults: []history.Fault{cut}, Operations: []history.Operation{{Action: history.CreateTopic, Topic: "t", Status: 503}}},
-			history.Run{Faults: []history.Fault{cut}, Operations: []history.Operation{{Action: history.CreateTopic, Topic: "t", Status: 401}}}},
+			history.Run{
+				Faults:     []history.Fault{cut},
+				Operations: []history.Operation{{Action: history.CreateTopic, Topic: "t", Status: 503}},
+			},
+			history.Run{
+				Faults:     []history.Fault{cut},
+				Operations: []history.Operation{{Action: history.CreateTopic, Topic: "t", Status: 401}},
+			}},
 		{"certificate that is not trusted", "i18",
 			history.Run{Operations: []history.Operation{{Action: history.CreateTopic, Topic: "t", Message: "EOF"}}},
-			history.Run{Operations: []history.Operation{{Action: history.CreateTopic, Topic: "t", Message: "x509: certificate has expired"}}}},
+			history.Run{
+				Operations: []history.Operation{{
+					Action:  history.CreateTopic,
+					Topic:   "t",
+					Message: "x509: certificate has expired",
+				}},
+			}},
 		{"lookupctl fails at a replica that is well", "i17",
-			history.Run{Faults: []history.Fault{cut}, Invocations: []history.Invocation{{Replica: "r1", Start: 12 * second, End: 13 * second, Failure: "x"}}},
-			history.Run{Faults: []history.Fault{cut}, Invocations: []history.Invocation{{Replica: "r2", Start: 12 * second, End: 13 * second, Failure: "x"}}}},
+			history.Run{
+				Faults:      []history.Fault{cut},
+				Invocations: []history.Invocation{{Replica: "r1", Start: 12 * second, End: 13 * second, Failure: "x"}},
+			},
+			history.Run{
+				Faults:      []history.Fault{cut},
+				Invocations: []history.Invocation{{Replica: "r2", Start: 12 * second, End: 13 * second, Failure: "x"}},
+			}},
 		{"lookupctl fails after healing", "i17",
-			history.Run{Faults: []history.Fault{cut}, Recoveries: healed, Invocations: []history.Invocation{{Start: 20 * second, End: 22 * second, Majority: true, Failure: "x"}}},
-			history.Run{Faults: []history.Fault{cut}, Recoveries: healed, Invocations: []history.Invocation{{Start: 22 * second, End: 23 * second, Majority: true, Failure: "x"}}}},
-		{"message for a drained nsqd", "i19", history.Run{}, history.Run{Misdirected: []history.Misdirection{{Nsqd: "n"}}}},
+			history.Run{
+				Faults:      []history.Fault{cut},
+				Recoveries:  healed,
+				Invocations: []history.Invocation{{Start: 20 * second, End: 22 * second, Majority: true, Failure: "x"}},
+			},
+			history.Run{
+				Faults:      []history.Fault{cut},
+				Recoveries:  healed,
+				Invocations: []history.Invocation{{Start: 22 * second, End: 23 * second, Majority: true, Failure: "x"}},
+			}},
+		{"message for a drained nsqd", "i19", history.Run{},
+			history.Run{Misdirected: []history.Misdirection{{Nsqd: "n"}}}},
 		{"lost message", "i14",
 			history.Run{Deliveries: []history.Delivery{{Published: 3}}},
 			history.Run{Deliveries: []history.Delivery{{Published: 3, Missing: []string{"m2"}}}}},
@@ -202,7 +291,8 @@ func plantedListings() []planted {
 // TestPlantedViolations gives each check a record that breaks its invariant, and a similar one that does not.
 func TestPlantedViolations(t *testing.T) {
 	caught := map[string]bool{}
-	for _, c := range slices.Concat(plantedOperations(), plantedReads(), plantedLosses(), plantedReplicas(), plantedStandstills(), plantedListings(), plantedAbsences()) {
+	for _, c := range slices.Concat(plantedOperations(), plantedReads(), plantedLosses(),
+		plantedReplicas(), plantedStandstills(), plantedListings(), plantedAbsences()) {
 		t.Run(c.name, func(t *testing.T) {
 			if found := All(&c.good); len(found) > 0 {
 				t.Errorf("innocent records are accused: %v", found)

@@ -40,7 +40,8 @@ func growths(run *history.Run) []Violation {
 	var found []Violation
 	for at, usages := range lives {
 		if what := growth(usages); what != "" {
-			found = append(found, Violation{"i13", usages[len(usages)-1].At, fmt.Sprintf("%s grew: %s", at.replica, what)})
+			found = append(found,
+				Violation{"i13", usages[len(usages)-1].At, fmt.Sprintf("%s grew: %s", at.replica, what)})
 		}
 	}
 	return found
@@ -55,7 +56,8 @@ func growth(usages []history.Usage) string {
 		before, after, allowed := q.value(first), q.value(last), q.loose
 		if 3*third > longLife {
 			// The first third does not count, because the log, the registry and the heap reach their sizes in it.
-			before, after = median(usages, q.value, first.At+third, last.At-third), median(usages, q.value, last.At-third, last.At)
+			before, after = median(usages, q.value, first.At+third, last.At-third),
+				median(usages, q.value, last.At-third, last.At)
 			allowed = max(q.strict, before/10)
 		}
 		if after-before > allowed {

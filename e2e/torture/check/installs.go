@@ -20,7 +20,8 @@ func installs(run *history.Run) []Violation {
 			}
 		}
 		if l.Installed > bound {
-			found = append(found, Violation{"i11", 0, fmt.Sprintf("%s was sent %d snapshots; its faults explain %d", l.Replica, l.Installed, bound)})
+			found = append(found, Violation{"i11", 0,
+				fmt.Sprintf("%s was sent %d snapshots; its faults explain %d", l.Replica, l.Installed, bound)})
 		}
 	}
 	return found

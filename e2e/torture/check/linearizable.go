@@ -42,9 +42,12 @@ func linearizable(run *history.Run) []Violation {
 	for topic, ops := range byTopic {
 		switch porcupine.CheckOperationsTimeout(topicModel, ops, decisionTime) {
 		case porcupine.Illegal:
-			found = append(found, Violation{"i1", firstCall(ops), fmt.Sprintf("no order of the %d operations on topic %s explains their answers", len(ops), topic)})
+			found = append(found, Violation{"i1", firstCall(ops),
+				fmt.Sprintf("no order of the %d operations on topic %s explains their answers", len(ops), topic)})
 		case porcupine.Unknown:
-			found = append(found, Violation{"i1", firstCall(ops), fmt.Sprintf("the %d operations on topic %s are too many to be decided in %v", len(ops), topic, decisionTime)})
+			found = append(found, Violation{"i1", firstCall(ops),
+				fmt.Sprintf("the %d operations on topic %s are too many to be decided in %v",
+					len(ops), topic, decisionTime)})
 		}
 	}
 	return found

@@ -18,7 +18,8 @@ func logs(run *history.Run) []Violation {
 			x, inA := entry(a, index)
 			y, inB := entry(b, index)
 			if inA && inB && x != y {
-				found = append(found, Violation{"i10", 0, fmt.Sprintf("entry %d of the log is not the same at %s and %s", index, a.Replica, b.Replica)})
+				found = append(found, Violation{"i10", 0,
+					fmt.Sprintf("entry %d of the log is not the same at %s and %s", index, a.Replica, b.Replica)})
 				break
 			}
 		}

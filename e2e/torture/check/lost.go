@@ -17,8 +17,9 @@ func lost(run *history.Run) []Violation {
 			continue
 		}
 		if c, missing := unseen(o, changes[o.Topic], changes[o.Topic]); missing {
-			found = append(found, Violation{"i2", o.End, fmt.Sprintf("topic %s lacks what was acknowledged at %.3f s (%s); the last read: %s",
-				o.Topic, c.End.Seconds(), describe(c), describe(o))})
+			found = append(found, Violation{"i2", o.End,
+				fmt.Sprintf("topic %s lacks what was acknowledged at %.3f s (%s); the last read: %s",
+					o.Topic, c.End.Seconds(), describe(c), describe(o))})
 		}
 	}
 	return found
@@ -33,12 +34,14 @@ func channels(run *history.Run) []Violation {
 		case o.Action != history.Channels || o.Status != http.StatusOK:
 		case o.Answer.Unconfirmed:
 			if len(o.Answer.Channels) == 0 {
-				found = append(found, Violation{"i8", o.End, fmt.Sprintf("%s named no channel of topic %s without having asked the leader", o.Replica, o.Topic)})
+				found = append(found, Violation{"i8", o.End,
+					fmt.Sprintf("%s named no channel of topic %s without having asked the leader", o.Replica, o.Topic)})
 			}
 		default:
 			if c, missing := unseen(o, created[o.Topic], created[o.Topic]); missing {
-				found = append(found, Violation{"i8", o.End, fmt.Sprintf("%s named the channels %v of topic %s without %s, made at %.3f s",
-					o.Replica, o.Answer.Channels, o.Topic, c.Channel, c.End.Seconds())})
+				found = append(found, Violation{"i8", o.End,
+					fmt.Sprintf("%s named the channels %v of topic %s without %s, made at %.3f s",
+						o.Replica, o.Answer.Channels, o.Topic, c.Channel, c.End.Seconds())})
 			}
 		}
 	}
@@ -60,7 +63,9 @@ func changesByTopic(run *history.Run) map[string][]history.Operation {
 func unseen(read history.Operation, some, changes []history.Operation) (c history.Operation, missing bool) {
 	i := slices.IndexFunc(some, func(c history.Operation) bool {
 		return c.Status == http.StatusOK && c.End < read.Start && !shows(read, c) &&
-			!slices.ContainsFunc(changes, func(other history.Operation) bool { return undoes(other, c) && mayFollow(other, c, read) })
+			!slices.ContainsFunc(changes, func(other history.Operation) bool {
+				return undoes(other, c) && mayFollow(other, c, read)
+			})
 	})
 	if i < 0 {
 		return c, false
@@ -91,7 +96,8 @@ func undoes(other, c history.Operation) bool {
 	case history.CreateTopic:
 		return other.Action == history.DeleteTopic
 	case history.CreateChannel:
-		return other.Action == history.DeleteTopic || other.Action == history.DeleteChannel && other.Channel == c.Channel
+		return other.Action == history.DeleteTopic ||
+			other.Action == history.DeleteChannel && other.Channel == c.Channel
 	case history.DeleteTopic:
 		return other.Action == history.CreateTopic || other.Action == history.CreateChannel
 	}

@@ -25,7 +25,10 @@ func plantedLosses() []planted {
 			history.Run{Operations: []history.Operation{create, unknown, final("b", 5, 6, "none")}},
 			history.Run{Operations: []history.Operation{create, final("b", 5, 6, "")}}},
 		{"acknowledged deletion that is lost", "i2",
-			history.Run{Operations: []history.Operation{create, remove, op("c", history.CreateChannel, "c", 3, 4, 0), final("b", 5, 6, "c")}},
+			history.Run{
+				Operations: []history.Operation{create, remove, op("c", history.CreateChannel, "c", 3, 4, 0),
+					final("b", 5, 6, "c")},
+			},
 			history.Run{Operations: []history.Operation{create, remove, final("b", 5, 6, "c")}}},
 		{"/channels without a channel", "i8",
 			history.Run{Operations: []history.Operation{create, named(false, "c"), named(true, "d")}},

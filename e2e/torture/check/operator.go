@@ -15,7 +15,8 @@ func invocations(run *history.Run) []Violation {
 			return f.Start <= i.End && healed(run, f) >= i.Start && (i.Majority || touches(f, i.Replica))
 		})
 		if i.Failure != "" && !excused {
-			found = append(found, Violation{"i17", i.Start, fmt.Sprintf("lookupctl %s at %s failed: %s", i.Text, i.Replica, i.Failure)})
+			found = append(found,
+				Violation{"i17", i.Start, fmt.Sprintf("lookupctl %s at %s failed: %s", i.Text, i.Replica, i.Failure)})
 		}
 	}
 	return found

@@ -20,10 +20,12 @@ func levels(run *history.Run) []Violation {
 			asked = "linearizable"
 		}
 		if asked != "" && o.Answer.Level != asked {
-			found = append(found, Violation{"i1", o.End, fmt.Sprintf("%s was asked for level %s: %s", o.Replica, asked, describe(o))})
+			found = append(found,
+				Violation{"i1", o.End, fmt.Sprintf("%s was asked for level %s: %s", o.Replica, asked, describe(o))})
 		}
 		if o.MaxStale > 0 && o.Answer.Age < 0 && o.Answer.Level != "linearizable" {
-			found = append(found, Violation{"i1", o.End, fmt.Sprintf("%s was asked for what is %v old at most: %s", o.Replica, o.MaxStale, describe(o))})
+			found = append(found, Violation{"i1", o.End,
+				fmt.Sprintf("%s was asked for what is %v old at most: %s", o.Replica, o.MaxStale, describe(o))})
 		}
 	}
 	return found
@@ -37,10 +39,13 @@ func ownChanges(run *history.Run) []Violation {
 		if o.Action != history.Lookup || o.Answer == nil || o.Answer.Level != "local" {
 			continue
 		}
-		own := slices.DeleteFunc(slices.Clone(changes[o.Topic]), func(c history.Operation) bool { return c.Replica != o.Replica })
+		own := slices.DeleteFunc(slices.Clone(changes[o.Topic]), func(c history.Operation) bool {
+			return c.Replica != o.Replica
+		})
 		if c, missing := unseen(o, own, changes[o.Topic]); missing {
-			found = append(found, Violation{"i4", o.End, fmt.Sprintf("topic %s lacks what the same replica acknowledged at %.3f s (%s): %s",
-				o.Topic, c.End.Seconds(), describe(c), describe(o))})
+			found = append(found, Violation{"i4", o.End,
+				fmt.Sprintf("topic %s lacks what the same replica acknowledged at %.3f s (%s): %s",
+					o.Topic, c.End.Seconds(), describe(c), describe(o))})
 		}
 	}
 	return found

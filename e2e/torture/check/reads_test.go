@@ -15,7 +15,8 @@ func plantedReads() []planted {
 	}
 	channels := func(unconfirmed bool) history.Run {
 		r := asked("", 0, "local", 0)
-		r.Operations[0].Action, r.Operations[0].Answer.Channels, r.Operations[0].Answer.Unconfirmed = history.Channels, []string{"c"}, unconfirmed
+		r.Operations[0].Action, r.Operations[0].Answer.Channels, r.Operations[0].Answer.Unconfirmed = history.Channels,
+			[]string{"c"}, unconfirmed
 		r.Operations = append(r.Operations, op("a", history.CreateChannel, "c", 1, 2, 200))
 		return r
 	}
@@ -27,12 +28,17 @@ func plantedReads() []planted {
 	early := func(overlay bool) history.Run {
 		read := saw("b", "local", 0, 2, 3, "c")
 		read.Answer.Overlay = overlay
-		return history.Run{Operations: []history.Operation{op("a", history.CreateChannel, "c", 1, 4, 503), read, saw("c", "linearizable", 0, 5, 6, "none")}}
+		return history.Run{
+			Operations: []history.Operation{op("a", history.CreateChannel, "c", 1, 4, 503),
+				read, saw("c", "linearizable", 0, 5, 6, "none")},
+		}
 	}
 	return []planted{
 		{"change that is shown before its commit, without an overlay", "i1", early(true), early(false)},
-		{"linearizable read that is answered by a local one", "i1", asked("linearizable", 0, "linearizable", 0), asked("linearizable", 0, "local", 0)},
-		{"max_stale, and an answer of unknown age", "i1", asked("", second, "local", 0), asked("", second, "local", -1)},
+		{"linearizable read that is answered by a local one", "i1", asked("linearizable", 0, "linearizable", 0),
+			asked("linearizable", 0, "local", 0)},
+		{"max_stale, and an answer of unknown age", "i1", asked("", second, "local", 0),
+			asked("", second, "local", -1)},
 		{"/channels that did not ask the leader, and does not say so", "i1", channels(true), channels(false)},
 		{"local read without what its replica has acknowledged", "i4", own("r2"), own("r1")},
 	}

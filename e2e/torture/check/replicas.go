@@ -29,7 +29,8 @@ func fingerprints(run *history.Run) []Violation {
 				s.Index, other.Replica, other.Fingerprint, s.Replica, s.Fingerprint)})
 		}
 		if s.Divergences > 0 {
-			found = append(found, Violation{"i3", s.At, fmt.Sprintf("%s counts %d divergences", s.Replica, s.Divergences)})
+			found = append(found,
+				Violation{"i3", s.At, fmt.Sprintf("%s counts %d divergences", s.Replica, s.Divergences)})
 		}
 	}
 	return found
@@ -49,7 +50,8 @@ func leaders(run *history.Run) []Violation {
 		}
 		at := place{s.Cluster, s.Term}
 		if other, known := led[at]; known && other != s.Replica {
-			found = append(found, Violation{"i9", s.At, fmt.Sprintf("%s and %s led in term %d", other, s.Replica, s.Term)})
+			found = append(found,
+				Violation{"i9", s.At, fmt.Sprintf("%s and %s led in term %d", other, s.Replica, s.Term)})
 		}
 		led[at] = s.Replica
 	}
@@ -68,7 +70,8 @@ func members(run *history.Run) []Violation {
 	var found []Violation
 	for _, s := range final {
 		if known := slices.Sorted(slices.Values(s.Members)); !slices.Equal(known, there) {
-			found = append(found, Violation{"i15", s.At, fmt.Sprintf("%s knows the members %v, and there are %v", s.Replica, known, there)})
+			found = append(found, Violation{"i15", s.At,
+				fmt.Sprintf("%s knows the members %v, and there are %v", s.Replica, known, there)})
 		}
 	}
 	return found
@@ -91,7 +94,8 @@ func recoveries(run *history.Run) []Violation {
 			within, when = handOver, "with a fault ("+r.Broken+"), changes at the other replicas"
 		}
 		if r.Error != "" || r.Took > within {
-			found = append(found, Violation{"i11", r.Start, fmt.Sprintf("%s took %.1f s %s", when, r.Took.Seconds(), r.Error)})
+			found = append(found,
+				Violation{"i11", r.Start, fmt.Sprintf("%s took %.1f s %s", when, r.Took.Seconds(), r.Error)})
 		}
 	}
 	return found
@@ -105,8 +109,11 @@ func repairs(run *history.Run) []Violation {
 		if f.Mending == 0 {
 			continue
 		}
-		if took := longestWhile(run, f.Mending, f.End, func(near []history.Fault) bool { return len(near) == 1 }); took > bound {
-			found = append(found, Violation{"i11", f.End, fmt.Sprintf("%q took %.1f s without another fault", f.What, took.Seconds())})
+		if took := longestWhile(run, f.Mending, f.End, func(near []history.Fault) bool {
+			return len(near) == 1
+		}); took > bound {
+			found = append(found,
+				Violation{"i11", f.End, fmt.Sprintf("%q took %.1f s without another fault", f.What, took.Seconds())})
 		}
 	}
 	return found
@@ -128,8 +135,9 @@ func deliveries(run *history.Run) []Violation {
 	var found []Violation
 	for _, d := range run.Deliveries {
 		if len(d.Missing) > 0 {
-			found = append(found, Violation{"i14", 0, fmt.Sprintf("channel %s of topic %s lacks %d of %d messages, among them %s",
-				d.Channel, d.Topic, len(d.Missing), d.Published, d.Missing[0])})
+			found = append(found,
+				Violation{"i14", 0, fmt.Sprintf("channel %s of topic %s lacks %d of %d messages, among them %s",
+					d.Channel, d.Topic, len(d.Missing), d.Published, d.Missing[0])})
 		}
 	}
 	return found
@@ -141,7 +149,8 @@ func patience(run *history.Run) []Violation {
 	const bound = time.Second // nsqd's own (nsqio/nsq, nsqd/lookup_peer.go)
 	slow := map[string]history.Command{}
 	for _, c := range run.Commands {
-		if c.Failure != "timeout" && c.End-c.Start <= bound || touched(run, c.Replica, c.Start, c.End) || stalled(run, c.Start, c.End) {
+		if c.Failure != "timeout" && c.End-c.Start <= bound || touched(run, c.Replica, c.Start, c.End) ||
+			stalled(run, c.Start, c.End) {
 			continue
 		}
 		if known, seen := slow[c.Replica]; !seen || c.Start < known.Start {
@@ -151,7 +160,8 @@ func patience(run *history.Run) []Violation {
 	var found []Violation
 	for _, replica := range slices.Sorted(maps.Keys(slow)) {
 		c := slow[replica]
-		found = append(found, Violation{"i12", c.Start, fmt.Sprintf("%s did not answer %q of %s within %v", replica, c.Text, c.Nsqd, bound)})
+		found = append(found, Violation{"i12", c.Start,
+			fmt.Sprintf("%s did not answer %q of %s within %v", replica, c.Text, c.Nsqd, bound)})
 	}
 	return found
 }

@@ -24,8 +24,10 @@ func secrets(run *history.Run) []Violation {
 func refusals(run *history.Run) []Violation {
 	var found []Violation
 	for _, o := range run.Operations {
-		if o.Status == http.StatusUnauthorized || o.Status == http.StatusForbidden || strings.Contains(o.Message, "x509: ") {
-			found = append(found, Violation{"i18", o.End, fmt.Sprintf("%s of %s at %s: %d %s", o.Action, o.Client, o.Replica, o.Status, o.Message)})
+		if o.Status == http.StatusUnauthorized || o.Status == http.StatusForbidden ||
+			strings.Contains(o.Message, "x509: ") {
+			found = append(found, Violation{"i18", o.End,
+				fmt.Sprintf("%s of %s at %s: %d %s", o.Action, o.Client, o.Replica, o.Status, o.Message)})
 		}
 	}
 	return found

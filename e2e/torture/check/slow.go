@@ -12,7 +12,8 @@ import (
 // slowDisk is the kind of fault that makes disks slow.
 const slowDisk = "f20"
 
-// gentle has the kinds of faults during which changes go on: slow disks, wrong name servers while replicas restart, and wrong clocks.
+// gentle has the kinds of faults during which changes go on: slow disks, wrong name servers while
+// replicas restart, and wrong clocks.
 var gentle = []string{slowDisk, "f21", "f22"}
 
 // standstills finds periods in which no change was accepted, although only gentle faults had an effect.
@@ -30,7 +31,9 @@ func standstills(run *history.Run) []Violation {
 		return n
 	}
 	onlyGentle := func(near []history.Fault) bool {
-		return len(near) > 0 && !slices.ContainsFunc(near, func(f history.Fault) bool { return !slices.Contains(gentle, f.Kind) })
+		return len(near) > 0 && !slices.ContainsFunc(near, func(f history.Fault) bool {
+			return !slices.Contains(gentle, f.Kind)
+		})
 	}
 	isSlow := func(f history.Fault) bool { return f.Kind == slowDisk }
 	limits := []struct {
@@ -38,7 +41,10 @@ func standstills(run *history.Run) []Violation {
 		while func([]history.Fault) bool
 	}{
 		{5 * time.Second, func(near []history.Fault) bool { return onlyGentle(near) && fast(near) > len(replicas)/2 }},
-		{8 * time.Second, func(near []history.Fault) bool { return onlyGentle(near) && !slices.ContainsFunc(near, isSlow) }}, // all restart
+		// all restart
+		{8 * time.Second, func(near []history.Fault) bool {
+			return onlyGentle(near) && !slices.ContainsFunc(near, isSlow)
+		}},
 		{15 * time.Second, onlyGentle}, // an election among replicas with slow disks
 	}
 	var accepted []history.Moment
@@ -56,7 +62,10 @@ func standstills(run *history.Run) []Violation {
 				break
 			}
 			if took := longestWhile(run, from, to, l.while); took > l.most {
-				found = append(found, Violation{"i11", to, fmt.Sprintf("no change was accepted for %.1f s, though only disks were slow, or names or clocks wrong", took.Seconds())})
+				found = append(found, Violation{"i11", to,
+					fmt.Sprintf(
+						"no change was accepted for %.1f s, though only disks were slow, or names or clocks wrong",
+						took.Seconds())})
 				break
 			}
 		}

@@ -5,7 +5,11 @@ import "github.com/raftlookupd/raftlookupd/e2e/torture/history"
 // plantedStandstills has changes that are accepted before and during slow disks.
 func plantedStandstills() []planted {
 	with := func(next int, faults ...history.Fault) history.Run {
-		run := history.Run{Faults: faults, Operations: []history.Operation{op("a", history.CreateTopic, "", 8, 9, 200), op("a", history.CreateTopic, "", 9, next, 200)}}
+		run := history.Run{
+			Faults: faults,
+			Operations: []history.Operation{op("a", history.CreateTopic, "", 8, 9, 200),
+				op("a", history.CreateTopic, "", 9, next, 200)},
+		}
 		for _, r := range []string{"r1", "r2", "r3"} {
 			run.Statuses = append(run.Statuses, history.Status{Replica: r})
 		}
@@ -22,6 +26,7 @@ func plantedStandstills() []planted {
 		{"slow disks stop all", "i11", with(24, slow("r1", "r2")), with(26, slow("r1", "r2"))},
 		{"wrong clocks stop all", "i11", with(14, clocks), with(16, clocks)},
 		{"nothing starts again without names", "i11", with(17, nameless), with(19, nameless)},
-		{"one slow disk stops all long after another fault", "i11", with(22, slow("r1"), killed), with(24, slow("r1"), killed)},
+		{"one slow disk stops all long after another fault", "i11", with(22, slow("r1"), killed),
+			with(24, slow("r1"), killed)},
 	}
 }

@@ -39,7 +39,9 @@ func longestWhile(run *history.Run, from, to history.Moment, holds func(near []h
 
 // effective returns the faults that have an effect at a moment.
 func effective(run *history.Run, at history.Moment) []history.Fault {
-	return slices.DeleteFunc(slices.Clone(run.Faults), func(f history.Fault) bool { return at < f.Start || f.End > 0 && at >= f.End+recovering })
+	return slices.DeleteFunc(slices.Clone(run.Faults), func(f history.Fault) bool {
+		return at < f.Start || f.End > 0 && at >= f.End+recovering
+	})
 }
 
 // touches reports whether a fault names a replica or an nsqd. A fault without names may touch all.

@@ -25,9 +25,13 @@ func sleepers(run *history.Run) []Violation {
 			continue
 		}
 		for _, news := range told[place{o.Replica, o.Topic}] {
-			if news.Answer.Index > o.AfterIndex && news.End > o.Start && o.End-news.End > bound && !touched(run, o.Replica, news.End, o.End) {
-				found = append(found, Violation{"i4", o.End, fmt.Sprintf("%s told %s of index %d of topic %s, and %s, which waited for news since %d, only %.1f s later",
-					o.Replica, news.Client, news.Answer.Index, o.Topic, o.Client, o.AfterIndex, (o.End - news.End).Seconds())})
+			if news.Answer.Index > o.AfterIndex && news.End > o.Start && o.End-news.End > bound &&
+				!touched(run, o.Replica, news.End, o.End) {
+				found = append(found, Violation{"i4", o.End,
+					fmt.Sprintf(
+						"%s told %s of index %d of topic %s, and %s, which waited for news since %d, only %.1f s later",
+						o.Replica, news.Client, news.Answer.Index, o.Topic, o.Client, o.AfterIndex,
+						(o.End - news.End).Seconds())})
 				break
 			}
 		}

@@ -21,13 +21,16 @@ func move(s *Scene, r *rand.Rand) Fault {
 	if running {
 		what += " while running"
 	}
-	return Fault{What: what, Replicas: names(victims),
+	return Fault{
+		What:     what,
+		Replicas: names(victims),
 		Begin: func(context.Context) (func() error, error) {
 			if !running {
 				s.kill(victims...)
 			}
 			return func() error { return errors.Join(s.settle(victims), start(s, victims)) }, s.readdress(victims, swap)
-		}}
+		},
+	}
 }
 
 // readdress changes the addresses of the victims.

@@ -26,14 +26,18 @@ func jump(s *Scene, r *rand.Rand) Fault {
 	if r.IntN(2) == 0 || runtime.GOARCH != "amd64" { // see SetWallClock
 		return restartElsewhen(s, victim, by)
 	}
-	return Fault{What: fmt.Sprintf("the clock of %s jumps by %v", victim.Name(), by), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     fmt.Sprintf("the clock of %s jumps by %v", victim.Name(), by),
+		Replicas: []string{victim.Name()},
 		Begin: func(ctx context.Context) (func() error, error) {
 			return func() error { return setClock(ctx, victim, 0) }, setClock(ctx, victim, by)
-		}}
+		},
+	}
 }
 
-// spread makes the wall clocks of all replicas differ by up to 12 hours, and corrects them at the end. Replicas must notice nothing,
-// so it excuses no violation. In secured runs all are ahead, because their certificates begin an hour before the run.
+// spread makes the wall clocks of all replicas differ by up to 12 hours, and corrects them at the
+// end. Replicas must notice nothing, so it excuses no violation. In secured runs all are ahead,
+// because their certificates begin an hour before the run.
 func spread(s *Scene, r *rand.Rand) Fault {
 	const most = 12 * time.Hour
 	f := Fault{What: "the clocks are off by", Replicas: []string{"clocks"}}
@@ -70,7 +74,9 @@ func setClock(ctx context.Context, v *fleet.Replica, ahead time.Duration) error 
 }
 
 func restartElsewhen(s *Scene, victim *fleet.Replica, by time.Duration) Fault {
-	return Fault{What: fmt.Sprintf("kill %s, whose monotonic clock is %v off afterwards", victim.Name(), by), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     fmt.Sprintf("kill %s, whose monotonic clock is %v off afterwards", victim.Name(), by),
+		Replicas: []string{victim.Name()},
 		Begin: func(context.Context) (func() error, error) {
 			s.kill(victim)
 			return func() error {
@@ -81,5 +87,6 @@ func restartElsewhen(s *Scene, victim *fleet.Replica, by time.Duration) Fault {
 				victim.SetUptime(max(by, -time.Duration(up.Nano()/2))) // no clock may be below 0
 				return start(s, []*fleet.Replica{victim})
 			}, nil
-		}}
+		},
+	}
 }

@@ -17,7 +17,9 @@ const copyPatience = 60 * time.Second
 // the copy lacks, which is the result of change. The third replica was down during change, so the two must not form a
 // majority.
 func OlderCopy(s *Scene, victim, knowing, behind *fleet.Replica, change func() error) Fault {
-	return Fault{What: "older copy of the data of " + victim.Name(), Replicas: names(s.Replicas),
+	return Fault{
+		What:     "older copy of the data of " + victim.Name(),
+		Replicas: names(s.Replicas),
 		Begin: func(ctx context.Context) (func() error, error) {
 			older := victim.DataPath() + ".older"
 			copied := s.atRest(victim, func(data string) error { return copyFiles(older, data) })
@@ -36,7 +38,8 @@ func OlderCopy(s *Scene, victim, knowing, behind *fleet.Replica, change func() e
 				s.wiped.Store(true)
 				return startAnew(s, victim) // as those that refuse it tell its operator to do
 			}, err
-		}}
+		},
+	}
 }
 
 func (s *Scene) allReady(ctx context.Context) error {

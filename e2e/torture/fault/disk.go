@@ -23,11 +23,14 @@ func wipe(s *Scene, r *rand.Rand) Fault {
 		return kill(s, r)
 	}
 	victim := one(s, r)
-	return Fault{What: "wipe the disk of " + victim.Name(), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     "wipe the disk of " + victim.Name(),
+		Replicas: []string{victim.Name()},
 		Begin: func(context.Context) (func() error, error) {
 			s.kill(victim)
 			return func() error { return startAnew(s, victim) }, nil
-		}}
+		},
+	}
 }
 
 func startAnew(s *Scene, r *fleet.Replica) error {
@@ -61,7 +64,9 @@ func corrupt(s *Scene, r *rand.Rand) Fault {
 	for i := range places {
 		places[i] = r.Float64()
 	}
-	return Fault{What: fmt.Sprintf("flip %d bits in the log of %s", bits, victim.Name()), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     fmt.Sprintf("flip %d bits in the log of %s", bits, victim.Name()),
+		Replicas: []string{victim.Name()},
 		Begin: func(context.Context) (func() error, error) {
 			s.kill(victim)
 			return func() error {
@@ -75,7 +80,8 @@ func corrupt(s *Scene, r *rand.Rand) Fault {
 				}
 				return startAnew(s, victim)
 			}, nil
-		}}
+		},
+	}
 }
 
 // flip flips one bit at each place of a file, from 0 for its beginning to 1 for its end. On a disk that another fault

@@ -80,27 +80,37 @@ var kinds = map[string]struct {
 	what string
 	draw func(*Scene, *rand.Rand) Fault
 }{
-	"f1":     {"kill -9 of one to all replicas, started again later", kill},
-	"f2":     {"pause (SIGSTOP) of one or more replicas", pause},
-	"f3":     {"a replica cut off from the others, both ways", cutBothWays},
-	"f4":     {"a replica that is not heard, or does not hear", cutOneWay},
-	"f5":     {"one link cut; with five replicas two halves that share one", bridge},
-	"f6":     {"packets lost by chance, or late", worsen},
-	"f7":     {"one plane cut: gossip without the cluster port, or the other way round, or UDP alone", cutPlane},
-	"f8":     {"replicas that move to other addresses, or change theirs with each other", move},
-	"f9":     {"leadership handed over", transfer},
-	"f10":    {"a replica that loses its data, one more that joins and leaves or dies, or one that takes another's place", changeMembers},
-	"f12":    {"flipped bits in the log of a replica that is down; it must notice, and then starts without data", corrupt},
-	"f13":    {"kill -9 of one to all replicas, and what they have not synced is gone", losePower},
-	"f14":    {"the clock of a replica jumps, or is another one after a restart", jump},
-	"f15":    {"no free file descriptors, little memory, full disks, or disks that hang", lack},
-	"f16":    {"release 0.1.0 on a replica's data path, which it must refuse in one line", downgrade},
-	Secrets:  {"certificates, keys or tokens replaced, a broken file at a reload, or an expired certificate; in secured runs", replaceSecrets},
-	"f19":    {"a backup that is restored, or topics of an nsqlookupd that are imported", bringBack},
-	SlowDisk: {"disks of one to all replicas that need 50 to 800 ms more for each sync; on top of every second group of other faults", slowDown},
-	Names:    {"a name server that is silent or answers wrongly, while replicas restart; on top of every third group of other faults", mislead},
-	Clocks:   {"wall clocks of all replicas that jump, and differ by hours; on top of every fourth group of other faults", spread},
-	"f18":    {"an nsqd that is paused, or cut off from the replicas; or hostile bytes at all ports of a replica", disturbClients},
+	"f1": {"kill -9 of one to all replicas, started again later", kill},
+	"f2": {"pause (SIGSTOP) of one or more replicas", pause},
+	"f3": {"a replica cut off from the others, both ways", cutBothWays},
+	"f4": {"a replica that is not heard, or does not hear", cutOneWay},
+	"f5": {"one link cut; with five replicas two halves that share one", bridge},
+	"f6": {"packets lost by chance, or late", worsen},
+	"f7": {"one plane cut: gossip without the cluster port, or the other way round, or UDP alone", cutPlane},
+	"f8": {"replicas that move to other addresses, or change theirs with each other", move},
+	"f9": {"leadership handed over", transfer},
+	"f10": {
+		"a replica that loses its data, one more that joins and leaves or dies, or one that takes another's place",
+		changeMembers},
+	"f12": {"flipped bits in the log of a replica that is down; it must notice, and then starts without data",
+		corrupt},
+	"f13": {"kill -9 of one to all replicas, and what they have not synced is gone", losePower},
+	"f14": {"the clock of a replica jumps, or is another one after a restart", jump},
+	"f15": {"no free file descriptors, little memory, full disks, or disks that hang", lack},
+	"f16": {"release 0.1.0 on a replica's data path, which it must refuse in one line", downgrade},
+	Secrets: {
+		"certificates, keys or tokens replaced, a broken file at a reload, or an expired certificate; in secured runs",
+		replaceSecrets},
+	"f19": {"a backup that is restored, or topics of an nsqlookupd that are imported", bringBack},
+	SlowDisk: {
+		"disks of one to all replicas that need 50 to 800 ms more for each sync; on top of every second group of other faults", slowDown},
+	Names: {
+		"a name server that is silent or answers wrongly, while replicas restart; on top of every third group of other faults", mislead},
+	Clocks: {
+		"wall clocks of all replicas that jump, and differ by hours; on top of every fourth group of other faults",
+		spread},
+	"f18": {"an nsqd that is paused, or cut off from the replicas; or hostile bytes at all ports of a replica",
+		disturbClients},
 }
 
 // Kinds returns the kinds of faults, each with a description.

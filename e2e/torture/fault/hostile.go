@@ -20,8 +20,10 @@ const (
 
 // beginnings are the first bytes of the clients of each port. A replica would refuse random bytes alone at once.
 var beginnings = map[int][]string{
-	4160:             {"  V1", "  V1IDENTIFY\n\xff\xff\xff\xff", "  V1IDENTIFY\n\x00\x00\x00\x02{}", "  V2", ""},
-	4161:             {"GET /lookup?topic=", "POST /topic/create?topic=%00 HTTP/1.1\r\nContent-Length: 99999999\r\n\r\n", "POST /cluster/restore HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", ""},
+	4160: {"  V1", "  V1IDENTIFY\n\xff\xff\xff\xff", "  V1IDENTIFY\n\x00\x00\x00\x02{}", "  V2", ""},
+	4161: {"GET /lookup?topic=",
+		"POST /topic/create?topic=%00 HTTP/1.1\r\nContent-Length: 99999999\r\n\r\n",
+		"POST /cluster/restore HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", ""},
 	clusterPort:      {"R\x01", "J\x02", "C\x02", "P\x02", "R\x02\x00\x00\x00", ""}, // kind and version of a greeting
 	fleet.GossipPort: {"\x00", "\x04", "\x06", "\x07", "\x09", ""},                  // types of memberlist's messages
 }
@@ -30,7 +32,9 @@ var beginnings = map[int][]string{
 // must notice nothing.
 func intrude(s *Scene, r *rand.Rand) Fault {
 	victim, seed := one(s, r), r.Uint64()
-	return Fault{What: "hostile bytes at " + victim.Name(), Replicas: []string{"intruder"},
+	return Fault{
+		What:     "hostile bytes at " + victim.Name(),
+		Replicas: []string{"intruder"},
 		Begin: func(ctx context.Context) (func() error, error) {
 			ctx, cancel := context.WithCancel(ctx)
 			var all sync.WaitGroup
@@ -44,7 +48,8 @@ func intrude(s *Scene, r *rand.Rand) Fault {
 				})
 			}
 			return func() error { cancel(); all.Wait(); return nil }, nil
-		}}
+		},
+	}
 }
 
 // offend makes one connection, or sends one packet. The replica should refuse it, close it or not answer.

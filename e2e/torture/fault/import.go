@@ -11,7 +11,10 @@ import (
 // ones refuse.
 func importTopics(s *Scene, r *rand.Rand) Fault {
 	first := r.IntN(len(s.Replicas))
-	return Fault{What: "import from an nsqlookupd", Replicas: []string{"import"}, Length: 1,
+	return Fault{
+		What:     "import from an nsqlookupd",
+		Replicas: []string{"import"},
+		Length:   1,
 		Begin: func(ctx context.Context) (func() error, error) {
 			s.importing.Lock()
 			defer s.importing.Unlock()
@@ -33,7 +36,8 @@ func importTopics(s *Scene, r *rand.Rand) Fault {
 				return s.Import(ctx, r, s.stock)
 			})
 			return func() error { return nil }, err
-		}}
+		},
+	}
 }
 
 func (s *Scene) stockAnswers(ctx context.Context) error {

@@ -12,7 +12,9 @@ import (
 // exhaust leaves a process no free file descriptors.
 func exhaust(s *Scene, r *rand.Rand) Fault {
 	victim := one(s, r)
-	return Fault{What: "no file descriptors at " + victim.Name(), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     "no file descriptors at " + victim.Name(),
+		Replicas: []string{victim.Name()},
 		Begin: func(context.Context) (func() error, error) {
 			pid := victim.Process.Pid()
 			open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
@@ -29,5 +31,6 @@ func exhaust(s *Scene, r *rand.Rand) Fault {
 				unix.Prlimit(pid, unix.RLIMIT_NOFILE, &before, nil) // fails only if the process has ended
 				return nil
 			}, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &few, nil)
-		}}
+		},
+	}
 }

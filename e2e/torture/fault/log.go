@@ -17,7 +17,9 @@ import (
 
 // StickLog makes a replica the leader whose log goes to a full pipe without a reader.
 func StickLog(s *Scene, victim *fleet.Replica) Fault {
-	return Fault{What: "a blocked log of " + victim.Name(), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     "a blocked log of " + victim.Name(),
+		Replicas: []string{victim.Name()},
 		Begin: func(ctx context.Context) (func() error, error) {
 			from, to, err := os.Pipe()
 			if err != nil {
@@ -35,7 +37,8 @@ func StickLog(s *Scene, victim *fleet.Replica) Fault {
 				return errors.Join(to.Close(), <-read, from.Close(), logElsewhere(s, victim, nil))
 			}
 			return end, errors.Join(err, logElsewhere(s, victim, to), s.Lead(ctx, victim), stuff(to))
-		}}
+		},
+	}
 }
 
 // stuff fills a pipe.
@@ -57,7 +60,9 @@ func stuff(pipe *os.File) error {
 
 // HangDisk makes a replica the leader whose data and log are on one disk, and makes each write to that disk hang.
 func HangDisk(s *Scene, victim *fleet.Replica) Fault {
-	return Fault{What: "hung disk with the data and the log of " + victim.Name(), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     "hung disk with the data and the log of " + victim.Name(),
+		Replicas: []string{victim.Name()},
 		Begin: func(ctx context.Context) (func() error, error) {
 			d := s.Disks[victim.Name()]
 			if d == nil {
@@ -74,7 +79,8 @@ func HangDisk(s *Scene, victim *fleet.Replica) Fault {
 				return errors.Join(err, addToLog(victim, whole), logElsewhere(s, victim, nil), log.Close())
 			}
 			return end, errors.Join(logElsewhere(s, victim, log), s.Lead(ctx, victim), d.Freeze())
-		}}
+		},
+	}
 }
 
 // logElsewhere restarts a replica that writes its log to the file to, or to its own for nil.

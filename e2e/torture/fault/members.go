@@ -30,8 +30,12 @@ func enlarge(s *Scene, r *rand.Rand) Fault {
 	if r.IntN(2) == 0 {
 		end, what = s.bury, "one more replica, which dies"
 	}
-	return Fault{What: what, Replicas: []string{s.SpareName()}, Joins: true,
-		Begin: func(ctx context.Context) (func() error, error) { return end, s.join(ctx) }}
+	return Fault{
+		What:     what,
+		Replicas: []string{s.SpareName()},
+		Joins:    true,
+		Begin:    func(ctx context.Context) (func() error, error) { return end, s.join(ctx) },
+	}
 }
 
 // replace makes another replica take the place of a dead one. Then the dead one comes back without data, and takes its
@@ -39,7 +43,9 @@ func enlarge(s *Scene, r *rand.Rand) Fault {
 func replace(s *Scene, r *rand.Rand) Fault {
 	s.wiped.Store(true)
 	victim := one(s, r)
-	return Fault{What: "replace " + victim.Name(), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     "replace " + victim.Name(),
+		Replicas: []string{victim.Name()},
 		Begin: func(ctx context.Context) (func() error, error) {
 			s.kill(victim)
 			err := s.join(ctx)
@@ -47,7 +53,8 @@ func replace(s *Scene, r *rand.Rand) Fault {
 				err = s.remove(ctx, victim)
 			}
 			return func() error { return errors.Join(startAnew(s, victim), s.leave()) }, err
-		}}
+		},
+	}
 }
 
 // join starts the spare replica without data, and returns when it votes.

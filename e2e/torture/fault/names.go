@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// mislead makes the name server fall silent or answer wrongly. Sometimes it also restarts replicas meanwhile, which have to find
-// each other without names.
+// mislead makes the name server fall silent or answer wrongly. Sometimes it also restarts replicas
+// meanwhile, which have to find each other without names.
 func mislead(s *Scene, r *rand.Rand) Fault {
 	how := []struct {
 		fault netlab.NameFault
@@ -23,7 +23,8 @@ func mislead(s *Scene, r *rand.Rand) Fault {
 	restart := r.IntN(3) > 0
 	if restart {
 		f.Length = s.Longest/4 + time.Duration(r.Int64N(int64(s.Longest)*3/4)) // there must be time for an election
-		f.What, f.Replicas = fmt.Sprintf("%s, and %s restart", how.what, strings.Join(names(victims), ", ")), names(victims)
+		f.What, f.Replicas = fmt.Sprintf("%s, and %s restart", how.what, strings.Join(names(victims), ", ")),
+			names(victims)
 	}
 	f.Begin = func(context.Context) (func() error, error) {
 		s.Names.SetFault(how.fault)

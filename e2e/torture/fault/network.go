@@ -14,8 +14,11 @@ const clusterPort = 4162
 
 // cut returns a fault that cuts links.
 func cut(s *Scene, what string, links netlab.Links, replicas ...*fleet.Replica) Fault {
-	return Fault{What: what, Replicas: names(replicas),
-		Begin: func(context.Context) (func() error, error) { return s.Lab.Cut(links) }}
+	return Fault{
+		What:     what,
+		Replicas: names(replicas),
+		Begin:    func(context.Context) (func() error, error) { return s.Lab.Cut(links) },
+	}
 }
 
 func one(s *Scene, r *rand.Rand) *fleet.Replica { return s.Replicas[r.IntN(len(s.Replicas))] }
@@ -70,8 +73,11 @@ func worsen(s *Scene, r *rand.Rand) Fault {
 // slow limits the rate of a replica towards the others, so that its packets queue.
 func slow(s *Scene, r *rand.Rand) Fault {
 	victim, rate, most := one(s, r), 4000<<r.IntN(6), time.Duration(50+r.IntN(450))*time.Millisecond
-	return Fault{What: fmt.Sprintf("%s sends the others %d kB/s, up to %v late", victim.Name(), rate/1000, most), Replicas: []string{victim.Name()},
-		Begin: func(context.Context) (func() error, error) { return victim.Slow(rate, most) }}
+	return Fault{
+		What:     fmt.Sprintf("%s sends the others %d kB/s, up to %v late", victim.Name(), rate/1000, most),
+		Replicas: []string{victim.Name()},
+		Begin:    func(context.Context) (func() error, error) { return victim.Slow(rate, most) },
+	}
 }
 
 func lose(s *Scene, r *rand.Rand) Fault {

@@ -19,8 +19,13 @@ func disturbClients(s *Scene, r *rand.Rand) Fault {
 func disturbNsqd(s *Scene, r *rand.Rand) Fault {
 	victim := s.Nsqds[r.IntN(len(s.Nsqds))]
 	if r.IntN(2) == 0 {
-		return Fault{What: "pause nsqd " + victim.Node.Name, Replicas: []string{victim.Node.Name},
-			Begin: func(context.Context) (func() error, error) { return victim.Process.Resume, victim.Process.Pause() }}
+		return Fault{
+			What:     "pause nsqd " + victim.Node.Name,
+			Replicas: []string{victim.Node.Name},
+			Begin: func(context.Context) (func() error, error) {
+				return victim.Process.Resume, victim.Process.Pause()
+			},
+		}
 	}
 	var links netlab.Links
 	for _, replica := range s.Replicas {

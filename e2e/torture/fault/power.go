@@ -10,7 +10,9 @@ import (
 // losePower kills replicas, and discards what they have written and not synced.
 func losePower(s *Scene, r *rand.Rand) Fault {
 	victims := some(s, r)
-	return Fault{What: "cut the power of " + strings.Join(names(victims), ", "), Replicas: names(victims),
+	return Fault{
+		What:     "cut the power of " + strings.Join(names(victims), ", "),
+		Replicas: names(victims),
 		Begin: func(context.Context) (func() error, error) {
 			s.starting.Lock() // no process may use the disk
 			defer s.starting.Unlock()
@@ -24,5 +26,6 @@ func losePower(s *Scene, r *rand.Rand) Fault {
 				}
 			}
 			return func() error { return start(s, victims) }, errors.Join(errs...)
-		}}
+		},
+	}
 }

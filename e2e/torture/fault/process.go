@@ -16,11 +16,14 @@ func kill(s *Scene, r *rand.Rand) Fault { return Kill(s, some(s, r)...) }
 
 // Kill ends these replicas, and restarts them later.
 func Kill(s *Scene, victims ...*fleet.Replica) Fault {
-	return Fault{What: "kill " + strings.Join(names(victims), ", "), Replicas: names(victims),
+	return Fault{
+		What:     "kill " + strings.Join(names(victims), ", "),
+		Replicas: names(victims),
 		Begin: func(context.Context) (func() error, error) {
 			s.kill(victims...)
 			return func() error { return start(s, victims) }, nil
-		}}
+		},
+	}
 }
 
 // kill ends replicas at once. It waits for a fault that expects one of them to end by itself.
@@ -65,7 +68,9 @@ func (s *Scene) endsItself(ctx context.Context, r *fleet.Replica) bool {
 
 // Revive restarts replicas that have ended by themselves, as a service manager does.
 func (s *Scene) Revive() error {
-	return start(s, slices.DeleteFunc(slices.Clone(s.Replicas), func(r *fleet.Replica) bool { return !s.MayEnd(r.Name()) }))
+	return start(s, slices.DeleteFunc(slices.Clone(s.Replicas), func(r *fleet.Replica) bool {
+		return !s.MayEnd(r.Name())
+	}))
 }
 
 // pause pauses random replicas.
@@ -73,7 +78,9 @@ func pause(s *Scene, r *rand.Rand) Fault { return Pause(some(s, r)...) }
 
 // Pause stops these replicas for a while.
 func Pause(victims ...*fleet.Replica) Fault {
-	return Fault{What: "pause " + strings.Join(names(victims), ", "), Replicas: names(victims),
+	return Fault{
+		What:     "pause " + strings.Join(names(victims), ", "),
+		Replicas: names(victims),
 		Begin: func(context.Context) (func() error, error) {
 			var stopped []interface{ Resume() error }
 			for _, v := range victims {
@@ -87,15 +94,20 @@ func Pause(victims ...*fleet.Replica) Fault {
 				}
 				return nil
 			}, nil
-		}}
+		},
+	}
 }
 
 // transfer makes another replica the leader.
 func transfer(s *Scene, r *rand.Rand) Fault {
 	from, to := one(s, r), one(s, r)
-	return Fault{What: "hand leadership to " + to.Name(), Replicas: []string{to.Name()}, Length: 1,
+	return Fault{
+		What:     "hand leadership to " + to.Name(),
+		Replicas: []string{to.Name()},
+		Length:   1,
 		Begin: func(ctx context.Context) (func() error, error) {
 			from.Transfer(ctx, to) // may be refused because of other faults
 			return func() error { return nil }, nil
-		}}
+		},
+	}
 }

@@ -21,7 +21,9 @@ func bringBack(s *Scene, r *rand.Rand) Fault {
 // another, because broken ones refuse.
 func restore(s *Scene, r *rand.Rand) Fault {
 	first := r.IntN(len(s.Replicas))
-	return Fault{What: "save the registry, and restore it", Replicas: []string{"backup"},
+	return Fault{
+		What:     "save the registry, and restore it",
+		Replicas: []string{"backup"},
 		Begin: func(ctx context.Context) (func() error, error) {
 			dir, err := os.MkdirTemp("", "torture-backup-")
 			if err != nil {
@@ -37,7 +39,8 @@ func restore(s *Scene, r *rand.Rand) Fault {
 				err := s.atAny(ctx, first+1, func(r *fleet.Replica) error { return s.Restore(ctx, r, file) })
 				return errors.Join(err, os.RemoveAll(dir))
 			}, err
-		}}
+		},
+	}
 }
 
 // atAny calls do for one replica after another until it succeeds.

@@ -26,7 +26,9 @@ func freeze(s *Scene, r *rand.Rand) Fault {
 
 func breakDisks(s *Scene, r *rand.Rand, what string, how func(*disk.Disk) (func() error, error)) Fault {
 	victims := some(s, r)
-	return Fault{What: what + strings.Join(names(victims), ", "), Replicas: names(victims),
+	return Fault{
+		What:     what + strings.Join(names(victims), ", "),
+		Replicas: names(victims),
 		Begin: func(context.Context) (func() error, error) {
 			var errs []error
 			var ends []func() error
@@ -44,5 +46,6 @@ func breakDisks(s *Scene, r *rand.Rand, what string, how func(*disk.Disk) (func(
 				}
 				return errors.Join(errs...)
 			}, errors.Join(errs...)
-		}}
+		},
+	}
 }

@@ -29,7 +29,9 @@ func replaceSecrets(s *Scene, r *rand.Rand) Fault {
 	case 1:
 		f.What, replace = "replace the token of all clients", o.replaceToken
 	case 2:
-		f.What, replace = "replace the keys that replicas share", func(ctx context.Context) error { return o.replaceKeys(ctx, first) }
+		f.What, replace = "replace the keys that replicas share", func(ctx context.Context) error {
+			return o.replaceKeys(ctx, first)
+		}
 	case 3:
 		return o.spoil(s.Replicas[first], r)
 	default:
@@ -103,7 +105,9 @@ func (o officer) replaceToken(ctx context.Context) error {
 func (o officer) spoil(victim *fleet.Replica, r *rand.Rand) Fault {
 	files := fleet.SecretFiles()
 	file := files[r.IntN(len(files))]
-	return Fault{What: fmt.Sprintf("break %s of %s", file, victim.Name()), Replicas: []string{"officer"},
+	return Fault{
+		What:     fmt.Sprintf("break %s of %s", file, victim.Name()),
+		Replicas: []string{"officer"},
 		Begin: func(ctx context.Context) (func() error, error) {
 			end := func() error { return o.step(context.Background(), func(*fleet.Papers) {}) }
 			p := victim.Process
@@ -122,16 +126,21 @@ func (o officer) spoil(victim *fleet.Replica, r *rand.Rand) Fault {
 				return fmt.Errorf("%s does not say that %s is broken", victim.Name(), file)
 			})
 			return end, err
-		}}
+		},
+	}
 }
 
 // expire restarts a replica whose certificate for the others has expired. They refuse it until it gets another one.
 func (o officer) expire(victim *fleet.Replica) Fault {
 	certify := func(expired string) func(*fleet.Papers) { return func(p *fleet.Papers) { p.Expired = expired } }
-	return Fault{What: "start " + victim.Name() + " with an expired certificate", Replicas: []string{victim.Name()},
+	return Fault{
+		What:     "start " + victim.Name() + " with an expired certificate",
+		Replicas: []string{victim.Name()},
 		Begin: func(context.Context) (func() error, error) {
 			o.kill(victim)
 			end := func() error { return o.step(context.Background(), certify("")) }
-			return end, errors.Join(o.Security.Reissue(certify(victim.Name())), start(o.Scene, []*fleet.Replica{victim}))
-		}}
+			return end, errors.Join(o.Security.Reissue(certify(victim.Name())),
+				start(o.Scene, []*fleet.Replica{victim}))
+		},
+	}
 }

@@ -14,8 +14,11 @@ func slowDown(s *Scene, r *rand.Rand) Fault {
 	const shortest, longest = 50 * time.Millisecond, 800 * time.Millisecond
 	victims := some(s, r)
 	by := shortest + time.Duration(r.Int64N(int64(longest-shortest)))
-	return Fault{What: fmt.Sprintf("slow disk (%v more for a sync) at %s", by.Round(time.Millisecond), strings.Join(names(victims), ", ")),
-		Replicas: names(victims), Length: s.Longest/4 + time.Duration(r.Int64N(int64(s.Longest)*3/4)),
+	return Fault{
+		What: fmt.Sprintf("slow disk (%v more for a sync) at %s",
+			by.Round(time.Millisecond), strings.Join(names(victims), ", ")),
+		Replicas: names(victims),
+		Length:   s.Longest/4 + time.Duration(r.Int64N(int64(s.Longest)*3/4)),
 		Begin: func(context.Context) (func() error, error) {
 			var ends []func()
 			for _, v := range victims {
@@ -27,5 +30,6 @@ func slowDown(s *Scene, r *rand.Rand) Fault {
 				}
 				return nil
 			}, nil
-		}}
+		},
+	}
 }

@@ -21,13 +21,16 @@ const stopPatience = 30 * time.Second
 func downgrade(s *Scene, r *rand.Rand) Fault {
 	victim := one(s, r)
 	older, err := Release(releases.First) // before anything is broken
-	return Fault{What: "start release 0.1.0 at " + victim.Name(), Replicas: []string{victim.Name()},
+	return Fault{
+		What:     "start release 0.1.0 at " + victim.Name(),
+		Replicas: []string{victim.Name()},
 		Begin: func(ctx context.Context) (func() error, error) {
 			if err != nil {
 				return nil, err
 			}
 			return func() error { return start(s, []*fleet.Replica{victim}) }, s.refuses(ctx, victim, older)
-		}}
+		},
+	}
 }
 
 // Release returns the program of a release.
@@ -42,14 +45,17 @@ func Replace(s *Scene, victim *fleet.Replica, program string) Fault {
 	if program != "" {
 		what = "last release"
 	}
-	return Fault{What: "replace the program of " + victim.Name() + " by the " + what, Replicas: []string{victim.Name()},
+	return Fault{
+		What:     "replace the program of " + victim.Name() + " by the " + what,
+		Replicas: []string{victim.Name()},
 		Begin: func(ctx context.Context) (func() error, error) {
 			ctx, cancel := context.WithTimeout(ctx, stopPatience)
 			defer cancel()
 			_, err := victim.Process.Stop(ctx)
 			victim.Program = program
 			return func() error { return start(s, []*fleet.Replica{victim}) }, err
-		}}
+		},
+	}
 }
 
 // refuses returns nil if an older program exits at once on a replica's data path, and logs the reason.

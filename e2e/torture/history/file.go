@@ -92,8 +92,10 @@ func Load(dir string) (*Run, error) {
 	}
 	var r Run
 	return &r, errors.Join(
-		load(dir, &r.Operations), load(dir, &r.Events), load(dir, &r.Statuses), load(dir, &r.Commands), load(dir, &r.Invocations),
-		load(dir, &r.Absences), load(dir, &r.Ghosts), load(dir, &r.Misdirected), load(dir, &r.Deliveries), load(dir, &r.Usages),
+		load(dir, &r.Operations), load(dir, &r.Events), load(dir, &r.Statuses), load(dir, &r.Commands),
+		load(dir, &r.Invocations),
+		load(dir, &r.Absences), load(dir, &r.Ghosts), load(dir, &r.Misdirected), load(dir, &r.Deliveries),
+		load(dir, &r.Usages),
 		load(dir, &r.Faults), load(dir, &r.Recoveries), load(dir, &r.Noises), load(dir, &r.Logs), load(dir, &r.Stalls))
 }
 

@@ -52,7 +52,8 @@ type Answer struct {
 	Level       string        `json:"level"`   // X-Raftlookup-Consistency
 	Age         time.Duration `json:"age"`     // X-Raftlookup-Last-Contact; negative if unknown
 	Unconfirmed bool          `json:"unconfirmed,omitempty"`
-	Overlay     bool          `json:"overlay,omitempty"` // X-Raftlookup-Overlay: it includes changes that are not committed
+	// X-Raftlookup-Overlay: it includes changes that are not committed
+	Overlay bool `json:"overlay,omitempty"`
 }
 
 // Event is one server-sent event of /watch. A client keeps its name when it resumes at another replica.
@@ -173,8 +174,9 @@ type Recovery struct {
 	Start  Moment        `json:"start"`
 	Took   time.Duration `json:"took"`
 	Broken string        `json:"broken,omitempty"` // faults that had not ended
-	Votes  bool          `json:"votes,omitempty"`  // the time until all replicas voted again after one had lost its data, instead of that of a change
-	Error  string        `json:"error,omitempty"`  // why it did not recover in time
+	// the time until all replicas voted again after one had lost its data, instead of that of a change
+	Votes bool   `json:"votes,omitempty"`
+	Error string `json:"error,omitempty"` // why it did not recover in time
 }
 
 // Log has the content of a replica's log after the run.

@@ -50,7 +50,8 @@ func Write(w io.Writer, usages []history.Usage) error {
 		}
 		y := margin + float64(i)*height
 		c.Text(margin, y+title/2, "strong", p.title)
-		c.Graph(margin, y+title, width-2*margin, height-title-margin/2, svg.Graph{Curves: curves, Minutes: end.Minutes(), Unit: p.unit})
+		c.Graph(margin, y+title, width-2*margin, height-title-margin/2,
+			svg.Graph{Curves: curves, Minutes: end.Minutes(), Unit: p.unit})
 	}
 	c.Legend(margin, float64(len(panels))*height+2*margin, width-2*margin, curves)
 	_, err := io.WriteString(w, c.String())

@@ -24,7 +24,8 @@ type picture struct {
 func TestWrite(t *testing.T) {
 	var usages []history.Usage
 	for at := time.Duration(0); at < 8*time.Hour; at += 10 * time.Second {
-		usages = append(usages, history.Usage{Replica: "r1", At: at, Memory: 1 << 20}, history.Usage{Replica: "r2", At: at, Memory: int64(at / time.Second)})
+		usages = append(usages, history.Usage{Replica: "r1", At: at, Memory: 1 << 20},
+			history.Usage{Replica: "r2", At: at, Memory: int64(at / time.Second)})
 	}
 	var svg bytes.Buffer
 	if err := Write(&svg, usages); err != nil {

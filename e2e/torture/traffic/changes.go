@@ -138,8 +138,11 @@ func request(o history.Operation) (method, path string) {
 
 // readAnswer reads the headers of a read that say how fresh the answer is.
 func readAnswer(h http.Header) *history.Answer {
-	a := &history.Answer{Level: h.Get("X-Raftlookup-Consistency"), Unconfirmed: h.Get("X-Raftlookup-Unconfirmed") == "true",
-		Overlay: h.Get("X-Raftlookup-Overlay") == "true"}
+	a := &history.Answer{
+		Level:       h.Get("X-Raftlookup-Consistency"),
+		Unconfirmed: h.Get("X-Raftlookup-Unconfirmed") == "true",
+		Overlay:     h.Get("X-Raftlookup-Overlay") == "true",
+	}
 	a.Index, _ = strconv.ParseUint(h.Get("X-Raftlookup-Index"), 10, 64)
 	a.Applied, _ = strconv.ParseUint(h.Get("X-Raftlookup-Applied-Index"), 10, 64)
 	age, err := strconv.ParseInt(h.Get("X-Raftlookup-Last-Contact"), 10, 64)

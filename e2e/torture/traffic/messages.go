@@ -49,7 +49,12 @@ func (t *Traffic) deliver(ctx context.Context, consumers []*fleet.Consumer) erro
 			}
 			missing := without(t.published, got)
 			complete = complete && len(missing) == 0
-			records = append(records, history.Delivery{Topic: c.Topic, Channel: c.Channel, Published: len(t.published), Missing: missing})
+			records = append(records, history.Delivery{
+				Topic:     c.Topic,
+				Channel:   c.Channel,
+				Published: len(t.published),
+				Missing:   missing,
+			})
 		}
 		if !complete {
 			return fmt.Errorf("messages are missing")

@@ -25,8 +25,14 @@ func (t *Traffic) operate(ctx context.Context, r *rand.Rand) {
 		} else if r.IntN(3) == 0 {
 			t.command(ctx, replica, true, "verify")
 		} else {
-			o := history.Operation{Client: "operator", Replica: replica.Name(), Topic: t.topic(r), Channel: fmt.Sprint("c", r.IntN(channelsOfTopic))}
-			o.Action = pick(r, []history.Action{history.CreateTopic, history.DeleteTopic, history.CreateChannel, history.DeleteChannel})
+			o := history.Operation{
+				Client:  "operator",
+				Replica: replica.Name(),
+				Topic:   t.topic(r),
+				Channel: fmt.Sprint("c", r.IntN(channelsOfTopic)),
+			}
+			o.Action = pick(r, []history.Action{history.CreateTopic, history.DeleteTopic,
+				history.CreateChannel, history.DeleteChannel})
 			t.administer(ctx, replica, o)
 		}
 		fleet.Hold(ctx, time.Duration(r.Int64N(int64(operatorPause))))
@@ -35,8 +41,12 @@ func (t *Traffic) operate(ctx context.Context, r *rand.Rand) {
 
 // administer makes a change with lookupctl.
 func (t *Traffic) administer(ctx context.Context, replica *fleet.Replica, o history.Operation) {
-	what, verb, _ := strings.Cut(map[history.Action]string{history.CreateTopic: "topic create", history.DeleteTopic: "topic delete",
-		history.CreateChannel: "channel create", history.DeleteChannel: "channel delete"}[o.Action], " ")
+	what, verb, _ := strings.Cut(map[history.Action]string{
+		history.CreateTopic:   "topic create",
+		history.DeleteTopic:   "topic delete",
+		history.CreateChannel: "channel create",
+		history.DeleteChannel: "channel delete",
+	}[o.Action], " ")
 	args := []string{what, verb, o.Topic}
 	if what == "channel" {
 		args = append(args, o.Channel)

@@ -37,9 +37,21 @@ func (t *Traffic) askAll(ctx context.Context, final bool) []history.Status {
 			if err != nil {
 				return
 			}
-			record := history.Status{Replica: r.Name(), ID: s.ID, At: t.now(), Life: life, Cluster: s.ClusterID, Role: s.Role, Term: s.Term,
-				Ready: s.Ready, Applied: s.AppliedIndex, Index: s.Registry.Index, Fingerprint: s.Registry.Fingerprint,
-				Divergences: s.Divergences, Final: final}
+			record := history.Status{
+				Replica:     r.Name(),
+				ID:          s.ID,
+				At:          t.now(),
+				Life:        life,
+				Cluster:     s.ClusterID,
+				Role:        s.Role,
+				Term:        s.Term,
+				Ready:       s.Ready,
+				Applied:     s.AppliedIndex,
+				Index:       s.Registry.Index,
+				Fingerprint: s.Registry.Fingerprint,
+				Divergences: s.Divergences,
+				Final:       final,
+			}
 			for _, m := range s.Members {
 				if m.Role != "none" {
 					record.Members = append(record.Members, m.ID)
@@ -73,7 +85,13 @@ func (t *Traffic) compare(ctx context.Context, answers []history.Status) {
 				Fingerprint string
 			}
 			if err == nil && a.Status == http.StatusOK && json.Unmarshal(a.Body, &at) == nil {
-				t.out.Add(history.Status{Replica: s.Replica, At: t.now(), Cluster: s.Cluster, Index: at.Index, Fingerprint: at.Fingerprint})
+				t.out.Add(history.Status{
+					Replica:     s.Replica,
+					At:          t.now(),
+					Cluster:     s.Cluster,
+					Index:       at.Index,
+					Fingerprint: at.Fingerprint,
+				})
 			}
 		})
 	}
@@ -94,7 +112,8 @@ func (t *Traffic) conclude(ctx context.Context) error {
 				first = s
 			}
 			if s.AppliedIndex != first.AppliedIndex {
-				return fmt.Errorf("%s has applied %d, and %s %d", t.fleet.Replicas[0].Name(), first.AppliedIndex, r.Name(), s.AppliedIndex)
+				return fmt.Errorf("%s has applied %d, and %s %d",
+					t.fleet.Replicas[0].Name(), first.AppliedIndex, r.Name(), s.AppliedIndex)
 			}
 		}
 		return nil

@@ -85,7 +85,12 @@ func restartOne(t *testing.T, f *fleet.Fleet) *history.Run {
 		t.Fatal(err)
 	}
 	victim := f.Replicas[1]
-	broke := history.Fault{Kind: "f1", What: "kill " + victim.Name(), Replicas: []string{victim.Name()}, Start: traffic.now()}
+	broke := history.Fault{
+		Kind:     "f1",
+		What:     "kill " + victim.Name(),
+		Replicas: []string{victim.Name()},
+		Start:    traffic.now(),
+	}
 	victim.Process.Kill()
 	if err := victim.Start(); err != nil {
 		t.Fatal(err)
@@ -101,7 +106,14 @@ func restartOne(t *testing.T, f *fleet.Fleet) *history.Run {
 		names = append(names, r.Name())
 	}
 	for _, a := range watcher.Stop().Absences {
-		out.Add(history.Absence{Nsqd: a.Nsqd, Knows: names, Replica: a.Replica, Listing: a.Listing, Start: broke.End, Length: a.Length})
+		out.Add(history.Absence{
+			Nsqd:    a.Nsqd,
+			Knows:   names,
+			Replica: a.Replica,
+			Listing: a.Listing,
+			Start:   broke.End,
+			Length:  a.Length,
+		})
 	}
 	for _, s := range compareListings(t, f) {
 		out.Add(s)
@@ -126,7 +138,11 @@ func compareListings(t *testing.T, f *fleet.Fleet) []history.Status {
 			if err != nil {
 				return err
 			}
-			all = append(all, history.Status{Replica: r.Name(), Cluster: "listings", Fingerprint: fmt.Sprintf("%x", sha256.Sum256(listings))})
+			all = append(all, history.Status{
+				Replica:     r.Name(),
+				Cluster:     "listings",
+				Fingerprint: fmt.Sprintf("%x", sha256.Sum256(listings)),
+			})
 		}
 		for _, s := range all {
 			if s.Fingerprint != all[0].Fingerprint {

@@ -53,10 +53,25 @@ type Traffic struct {
 }
 
 // Start starts all clients for a run of the given length. begin is the moment 0 of the records.
-func Start(ctx context.Context, f *fleet.Fleet, out *history.Writer, begin time.Time, length time.Duration, seed uint64) *Traffic {
-	t := &Traffic{fleet: f, out: out, begin: begin, seed: seed, lives: map[string]int{}, marked: map[string]string{},
+func Start(
+	ctx context.Context,
+	f *fleet.Fleet,
+	out *history.Writer,
+	begin time.Time,
+	length time.Duration,
+	seed uint64,
+) *Traffic {
+	t := &Traffic{
+		fleet:  f,
+		out:    out,
+		begin:  begin,
+		seed:   seed,
+		lives:  map[string]int{},
+		marked: map[string]string{},
 		pause:  time.Duration(float64(pauseBetween) * max(1, length.Hours()/pausesGrowAfter.Hours())),
-		ghosts: map[sighting]*history.Ghost{}, ended: map[string]history.Moment{}}
+		ghosts: map[sighting]*history.Ghost{},
+		ended:  map[string]history.Moment{},
+	}
 	var listening context.Context
 	t.active, t.end = context.WithCancel(ctx)
 	listening, t.endRest = context.WithCancel(ctx)

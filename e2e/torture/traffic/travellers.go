@@ -43,7 +43,8 @@ func (t *Traffic) Perish(n *fleet.Nsqd) {
 func (t *Traffic) move(n *fleet.Nsqd, r *rand.Rand, stay func(context.Context, *fleet.Nsqd), end func() error) {
 	t.loops.Go(func() {
 		for {
-			staying, leave := context.WithTimeout(t.active, shortestStay+time.Duration(r.Int64N(int64(longestStay-shortestStay))))
+			staying, leave := context.WithTimeout(t.active,
+				shortestStay+time.Duration(r.Int64N(int64(longestStay-shortestStay))))
 			stay(staying, n)
 			leave()
 			if t.active.Err() != nil {

@@ -30,8 +30,14 @@ func (t *Traffic) measure(ctx context.Context, r *fleet.Replica) error {
 	if err != nil {
 		return err
 	}
-	u := history.Usage{Replica: r.Name(), Life: t.life(r.Name()), At: t.now(), Disk: size(r.DataPath()),
-		Log: log.Size(), Snapshots: size(filepath.Join(r.DataPath(), "snapshots"))}
+	u := history.Usage{
+		Replica:   r.Name(),
+		Life:      t.life(r.Name()),
+		At:        t.now(),
+		Disk:      size(r.DataPath()),
+		Log:       log.Size(),
+		Snapshots: size(filepath.Join(r.DataPath(), "snapshots")),
+	}
 	profile, err := r.Ask(ctx, "GET", "/debug/pprof/goroutine?debug=1")
 	if err != nil {
 		return err

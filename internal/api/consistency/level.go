@@ -1,5 +1,6 @@
-// Package consistency holds the names of the consistency levels of reads. Package cluster implements the levels, httpapi reads them from
-// requests, and config from flags. None of the three imports another.
+// Package consistency holds the names of the consistency levels of reads. Package cluster
+// implements the levels, httpapi reads them from requests, and config from flags. None of the three
+// imports another.
 //
 // The zero value is Local, because a request without a level gets what nsqlookupd would answer.
 package consistency

@@ -35,11 +35,12 @@ type Places struct {
 	System  Place // for services of this name
 }
 
-// Choose returns the folder that gets the data. alone means that the replica is to have no others. Then temporary is true if
-// the data must go to a temporary folder instead.
+// Choose returns the folder that gets the data. alone means that the replica is to have no others.
+// Then temporary is true if the data must go to a temporary folder instead.
 //
-// A folder in the working directory that exists has the data of an earlier start, so it counts before all others. The root
-// directory is where service managers start programs, and no place for data.
+// A folder in the working directory that exists has the data of an earlier start, so it counts
+// before all others. The root directory is where service managers start programs, and no place for
+// data.
 func (p Places) Choose(alone bool) (path string, temporary bool) {
 	directory := filepath.Dir(p.Working.Path)
 	switch {

@@ -35,15 +35,23 @@ func TestCertificates(t *testing.T) {
 		"joined without a newline": {strings.TrimSpace(a) + b, ""},
 		"a byte order mark":        {"\ufeff" + a + b, ""},
 		"indented":                 {"  " + strings.ReplaceAll(a+b, "\n", "\n  "), ""},
-		"with text and keys":       {"CA 1\n====\n" + a + key + "# -----BEGIN CERTIFICATE-----\n# old\n-----\n" + b, ""},
-		"the last one is cut":      {a + b[:len(b)/2], "block 2 (CERTIFICATE, line " + second + ") is cut off or damaged"},
-		"the first one is cut":     {a[:len(a)/2] + "\n" + b, "block 1 (CERTIFICATE, line 1) is cut off or damaged"},
-		"the beginning is cut":     {a[len(a)/2:] + b, "the beginning of its first block is missing"},
-		"a beginning is cut":       {a + b[len(b)/2:], "the beginning of the block after block 1 (CERTIFICATE, line 1) is missing"},
-		"a wrong letter":           {a + strings.Replace(b, "\nMII", "\nM!I", 1), "block 2 (CERTIFICATE, line " + second + ") is cut off or damaged"},
-		"no certificate":           {a + strings.Replace(b, "\nMII", "\nAII", 1), "block 2 (CERTIFICATE, line " + second + "): x509: "},
-		"another type":             {a + strings.ReplaceAll(b, " CERT", " TRUSTED CERT"), "block 2 (TRUSTED CERTIFICATE, line " + second + ") is neither a CERTIFICATE nor a key"},
-		"a large revocation list":  {a + string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: make([]byte, 1<<20)})), "revocation is not checked"},
+		"with text and keys": {"CA 1\n====\n" + a + key + "# -----BEGIN CERTIFICATE-----\n# old\n-----\n" + b,
+			""},
+		"the last one is cut": {a + b[:len(b)/2],
+			"block 2 (CERTIFICATE, line " + second + ") is cut off or damaged"},
+		"the first one is cut": {a[:len(a)/2] + "\n" + b, "block 1 (CERTIFICATE, line 1) is cut off or damaged"},
+		"the beginning is cut": {a[len(a)/2:] + b, "the beginning of its first block is missing"},
+		"a beginning is cut": {a + b[len(b)/2:],
+			"the beginning of the block after block 1 (CERTIFICATE, line 1) is missing"},
+		"a wrong letter": {a + strings.Replace(b, "\nMII", "\nM!I", 1),
+			"block 2 (CERTIFICATE, line " + second + ") is cut off or damaged"},
+		"no certificate": {a + strings.Replace(b, "\nMII", "\nAII", 1),
+			"block 2 (CERTIFICATE, line " + second + "): x509: "},
+		"another type": {a + strings.ReplaceAll(b, " CERT", " TRUSTED CERT"),
+			"block 2 (TRUSTED CERTIFICATE, line " + second + ") is neither a CERTIFICATE nor a key"},
+		"a large revocation list": {a +
+			string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: make([]byte, 1<<20)})),
+			"revocation is not checked"},
 	} {
 		all, err := pemfile.Certificates(c.text)
 		warning := warningFor(t, c.text)
@@ -56,7 +64,8 @@ func TestCertificates(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", key, a[:len(a)/2]} {
-		if _, err := pemfile.Certificates(text); err == nil || !strings.Contains(err.Error(), "no certificate in PEM form") {
+		if _, err := pemfile.Certificates(text); err == nil ||
+			!strings.Contains(err.Error(), "no certificate in PEM form") {
 			t.Errorf("a text without a certificate: %v", err)
 		}
 	}
@@ -109,11 +118,13 @@ func TestFilesThatAreNamed(t *testing.T) {
 		{both, write("other.pem", otherKey), "both.pem with key " + dir + "/other.pem"},
 		{dir + "/none.pem", both, "none.pem"},
 	} {
-		if _, err := pemfile.ReadPair(c.cert, c.key); err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), secret[30:]) {
+		if _, err := pemfile.ReadPair(c.cert, c.key); err == nil || !strings.Contains(err.Error(), c.want) ||
+			strings.Contains(err.Error(), secret[30:]) {
 			t.Errorf("%v, want %q", err, c.want)
 		}
 	}
-	if _, err := pemfile.ReadPool(write("cut.pem", cert[:90])); err == nil || !strings.Contains(err.Error(), "use CA file "+dir+"/cut.pem: it has no certificate in PEM form; block 1") {
+	if _, err := pemfile.ReadPool(write("cut.pem", cert[:90])); err == nil ||
+		!strings.Contains(err.Error(), "use CA file "+dir+"/cut.pem: it has no certificate in PEM form; block 1") {
 		t.Error(err)
 	}
 }

@@ -14,13 +14,13 @@ const Every = 5 * time.Second
 // Source is something that is read from files.
 type Source struct {
 	What string // for the log, such as "certificates of clients' ports"
-	// Reload reads the files again, and reports whether they have changed. After an error the former contents must stay in
-	// use.
+	// Reload reads the files again, and reports whether they have changed. After an error the
+	// former contents must stay in use.
 	Reload func() (changed bool, err error)
 }
 
-// Watch reloads the sources every five seconds, and at each value of now, until the context ends. It logs each change, and
-// each error once.
+// Watch reloads the sources every five seconds, and at each value of now, until the context ends.
+// It logs each change, and each error once.
 func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, sources ...Source) error {
 	t := time.NewTicker(Every)
 	defer t.Stop()

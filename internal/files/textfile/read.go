@@ -15,8 +15,9 @@ const (
 	Large = 32 << 20 // for files that may have 100,000 entries
 )
 
-// Read returns the text of a file of at most limit bytes. A byte order mark does not count, text in UTF-16 with such a mark
-// becomes UTF-8, and each line ends with \n alone. The error names the file.
+// Read returns the text of a file of at most limit bytes. A byte order mark does not count, text in
+// UTF-16 with such a mark becomes UTF-8, and each line ends with \n alone. The error names the
+// file.
 func Read(path string, limit int) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -42,7 +43,10 @@ var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 func clean(raw []byte) string {
 	text := string(raw)
-	for mark, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
+	for mark, order := range map[string]binary.ByteOrder{
+		"\xff\xfe": binary.LittleEndian,
+		"\xfe\xff": binary.BigEndian,
+	} {
 		if strings.HasPrefix(text, mark) {
 			text = fromUTF16(raw[len(mark):], order)
 		}

@@ -11,7 +11,8 @@ const (
 	maxDepth = 32
 	// perPart is what package toml needs for each part of a key, in bytes, besides its letters.
 	perPart = 40
-	// maxPaths and pathsPerByte bound what the full names of all keys take, in bytes, depending on the size of the text.
+	// maxPaths and pathsPerByte bound what the full names of all keys take, in bytes, depending on
+	// the size of the text.
 	maxPaths, pathsPerByte = 1 << 20, 16
 )
 

@@ -23,7 +23,8 @@ func TestNestedKeys(t *testing.T) {
 	} {
 		before := allocated()
 		_, err := Decode(c.text, new(map[string]any))
-		if err == nil || !strings.HasPrefix(err.Error(), c.line) || !strings.Contains(err.Error(), "within each other") {
+		if err == nil || !strings.HasPrefix(err.Error(), c.line) ||
+			!strings.Contains(err.Error(), "within each other") {
 			t.Errorf("%s: %.100v", name, err)
 		}
 		if took := allocated() - before; took > 1<<20 {

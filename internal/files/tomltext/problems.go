@@ -23,8 +23,8 @@ type problem struct {
 	what string
 }
 
-// Add adds a problem. at has texts that stand in the file one after another, such as the parts of a key. The last one that is found
-// gives the line.
+// Add adds a problem. at has texts that stand in the file one after another, such as the parts of a
+// key. The last one that is found gives the line.
 func (p *Problems) Add(at []string, format string, args ...any) {
 	if len(p.found) == maxProblems {
 		p.more++
@@ -35,7 +35,9 @@ func (p *Problems) Add(at []string, format string, args ...any) {
 
 // Err returns one line for each problem, in the order of the file, or nil.
 func (p *Problems) Err() error {
-	slices.SortStableFunc(p.found, func(a, b problem) int { return cmp.Or(a.line-b.line, strings.Compare(a.what, b.what)) })
+	slices.SortStableFunc(p.found, func(a, b problem) int {
+		return cmp.Or(a.line-b.line, strings.Compare(a.what, b.what))
+	})
 	var errs []error
 	for _, f := range p.found {
 		if f.line > 0 {
@@ -49,8 +51,8 @@ func (p *Problems) Err() error {
 	return errors.Join(errs...)
 }
 
-// lineOf returns the number of a line, or 0. It looks for the parts one after another, because package toml does not tell the lines
-// of keys.
+// lineOf returns the number of a line, or 0. It looks for the parts one after another, because
+// package toml does not tell the lines of keys.
 func lineOf(text string, parts []string) int {
 	found := 0
 	lines := strings.Split(text, "\n")

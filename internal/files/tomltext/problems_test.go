@@ -17,7 +17,8 @@ func TestProblems(t *testing.T) {
 	for range 100 {
 		p.Add(nil, "another")
 	}
-	if err := p.Err(); strings.Count(err.Error(), "\n") != maxProblems || !strings.HasSuffix(err.Error(), "\nand 86 more") {
+	if err := p.Err(); strings.Count(err.Error(), "\n") != maxProblems ||
+		!strings.HasSuffix(err.Error(), "\nand 86 more") {
 		t.Error(err)
 	}
 	if err := new(Problems).Err(); err != nil {

@@ -2,6 +2,6 @@
 // for a TLS handshake (RFC 8446, 5.1), and never for HTTP, nsqd's protocol and the greeting of replicas. It also reads
 // the client's address from the PROXY protocol of proxies.
 //
-// A Listener has one goroutine that accepts, and one for each connection until Accept has returned it. Close ends all of
-// them.
+// A Listener has one goroutine that accepts, and one for each connection until Accept has returned
+// it. Close ends all of them.
 package dualport

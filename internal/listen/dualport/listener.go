@@ -29,8 +29,8 @@ type Config struct {
 	Logger   *slog.Logger  // required
 	Wording  certs.Wording // names the options of the listener in the log
 	Counters *counters.Set
-	// ProxyFrom has the networks of proxies. A connection from there must begin with a header of the PROXY protocol, and has
-	// the client's address as its remote one.
+	// ProxyFrom has the networks of proxies. A connection from there must begin with a header of
+	// the PROXY protocol, and has the client's address as its remote one.
 	ProxyFrom gate.Networks
 	// OnFailure, if not nil, is called when a client fails the handshake or lacks required TLS. It is
 	// not called for clients that just hang up, as port scans and health checks do.
@@ -66,8 +66,13 @@ func New(l net.Listener, cfg Config) *Listener {
 	if len(cfg.ProxyFrom) > 0 {
 		l = &proxyproto.Listener{Listener: l, ReadHeaderTimeout: cfg.Timeout, ConnPolicy: cfg.proxyPolicy}
 	}
-	d := &Listener{Listener: l, cfg: cfg, accepted: make(chan accepted), closing: make(chan struct{}),
-		refusals: gate.NewRefusals(cfg.Name, cfg.Logger, cfg.Counters, counters.Handshakes)}
+	d := &Listener{
+		Listener: l,
+		cfg:      cfg,
+		accepted: make(chan accepted),
+		closing:  make(chan struct{}),
+		refusals: gate.NewRefusals(cfg.Name, cfg.Logger, cfg.Counters, counters.Handshakes),
+	}
 	go d.run()
 	return d
 }
@@ -169,8 +174,9 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 	return secure
 }
 
-// identify waits for the PROXY header of a connection from a proxy, and tells its Gate the client's address. It returns false
-// if the Gate has refused the client. proxied is nil for other connections.
+// identify waits for the PROXY header of a connection from a proxy, and tells its Gate the client's
+// address. It returns false if the Gate has refused the client. proxied is nil for other
+// connections.
 func identify(proxied *proxyproto.Conn) bool {
 	counted := countedBelow(proxied)
 	return counted == nil || proxied.ProxyHeader() == nil || counted.Identify(proxied.RemoteAddr())

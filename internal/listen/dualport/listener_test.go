@@ -43,8 +43,15 @@ func listen(t *testing.T, only bool, timeout time.Duration, proxies ...netip.Pre
 		t.Fatal(err)
 	}
 	log := &output.Text{}
-	l := New(below, Config{Name: "HTTP", TLS: server.Config(), Timeout: timeout, TLSOnly: only, ProxyFrom: proxies, Logger: slog.New(slog.NewTextHandler(log, nil)),
-		Wording: certs.ForClients})
+	l := New(below, Config{
+		Name:      "HTTP",
+		TLS:       server.Config(),
+		Timeout:   timeout,
+		TLSOnly:   only,
+		ProxyFrom: proxies,
+		Logger:    slog.New(slog.NewTextHandler(log, nil)),
+		Wording:   certs.ForClients,
+	})
 	t.Cleanup(func() { _ = l.Close() })
 	return l, log
 }
@@ -177,7 +184,8 @@ func TestProxyProtocol(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c.from == "" {
-				if _, err := nc.Read(make([]byte, 1)); err == nil || !strings.Contains(log.String(), "has no PROXY header") {
+				if _, err := nc.Read(make([]byte, 1)); err == nil ||
+					!strings.Contains(log.String(), "has no PROXY header") {
 					t.Errorf("%s: not refused: %s", name, log.String())
 				}
 				continue

@@ -17,8 +17,8 @@ import (
 const (
 	// answerTimeout is short, because no other connection is accepted meanwhile.
 	answerTimeout = 10 * time.Millisecond
-	// maxSilent is how many connections from outside the allowed networks may be open without having sent anything. Those are the
-	// checks of load balancers, which end after a moment.
+	// maxSilent is how many connections from outside the allowed networks may be open without
+	// having sent anything. Those are the checks of load balancers, which end after a moment.
 	maxSilent = 16
 )
 
@@ -34,8 +34,8 @@ type Config struct {
 	Counters      *counters.Set
 }
 
-// Gate counts the open connections of a port, from accept to close. So TLS handshakes in progress count too. Its methods may
-// be called from any goroutine.
+// Gate counts the open connections of a port, from accept to close. So TLS handshakes in progress
+// count too. Its methods may be called from any goroutine.
 type Gate struct {
 	cfg      Config
 	refusals *Refusals
@@ -48,14 +48,18 @@ type Gate struct {
 
 // New returns a Gate without connections.
 func New(cfg Config) *Gate {
-	return &Gate{cfg: cfg, from: make(map[netip.Addr]int), refusals: NewRefusals(cfg.Name, cfg.Logger, cfg.Counters, counters.Limits)}
+	return &Gate{
+		cfg:      cfg,
+		from:     make(map[netip.Addr]int),
+		refusals: NewRefusals(cfg.Name, cfg.Logger, cfg.Counters, counters.Limits),
+	}
 }
 
-// Listen returns a listener that accepts from l what the rules allow, and closes all else. Its connections are each a *Conn. If
-// there are no rules, it returns l.
+// Listen returns a listener that accepts from l what the rules allow, and closes all else. Its
+// connections are each a *Conn. If there are no rules, it returns l.
 //
-// A client from outside the allowed networks is refused when it sends its first byte, because load balancers check a port by
-// connecting to it.
+// A client from outside the allowed networks is refused when it sends its first byte, because load
+// balancers check a port by connecting to it.
 func (g *Gate) Listen(l net.Listener) net.Listener {
 	if len(g.cfg.Allow) == 0 && g.cfg.Max == 0 && g.cfg.MaxPerAddress == 0 {
 		return l
@@ -113,8 +117,8 @@ type refusal struct {
 	reason error
 }
 
-// Identify applies the rules for addresses to a connection from a proxy. If they refuse its client, it closes the connection
-// and returns false.
+// Identify applies the rules for addresses to a connection from a proxy. If they refuse its client,
+// it closes the connection and returns false.
 func (c *Conn) Identify(client net.Addr) bool { return c.pass(client, AddressOf(client), false) }
 
 // Close implements net.Conn.
@@ -132,8 +136,9 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Begin says that the client has sent its first byte. That is the first one after the header of a proxy, which only the caller can
-// tell apart. If the client is in no allowed network, Begin closes the connection and returns an error.
+// Begin says that the client has sent its first byte. That is the first one after the header of a
+// proxy, which only the caller can tell apart. If the client is in no allowed network, Begin closes
+// the connection and returns an error.
 func (c *Conn) Begin() error {
 	if c.due == nil {
 		return nil
@@ -150,7 +155,8 @@ func (c *Conn) CloseWrite() error { return CloseWrite(c.Conn) }
 // NetConn returns the connection of the socket, as that of tls.Conn does.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
-// pass counts a connection if the rules allow it, and else refuses it, now or at its first byte. shown is its address in the log.
+// pass counts a connection if the rules allow it, and else refuses it, now or at its first byte.
+// shown is its address in the log.
 func (c *Conn) pass(shown net.Addr, client netip.Addr, isNew bool) bool {
 	rule, err := c.gate.enter(c, client, isNew)
 	if err == nil || errors.Is(err, net.ErrClosed) {

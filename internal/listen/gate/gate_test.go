@@ -55,7 +55,8 @@ type gated struct {
 
 func newGated(c Config) *gated {
 	g := &gated{port: &port{}}
-	c.Name, c.Logger, c.Counters, c.Answer = "TCP", slog.New(slog.NewTextHandler(&g.log, nil)), &g.counters, []byte("no")
+	c.Name, c.Logger, c.Counters, c.Answer = "TCP", slog.New(slog.NewTextHandler(&g.log, nil)),
+		&g.counters, []byte("no")
 	g.gate = New(c)
 	g.Listener = g.gate.Listen(g.port)
 	return g
@@ -89,8 +90,15 @@ func (g *gated) counted() string {
 }
 
 func TestNetworksAsPeopleMeanThem(t *testing.T) {
-	g := newGated(Config{Allow: Networks{netip.MustParsePrefix("fe80::/10"), netip.MustParsePrefix("::ffff:10.0.0.0/104")}})
-	for from, allowed := range map[string]bool{"[fe80::1%eth0]:1": true, "10.1.2.3:1": true, "11.0.0.1:1": false, "[fd00::1%eth0]:1": false} {
+	g := newGated(Config{
+		Allow: Networks{netip.MustParsePrefix("fe80::/10"), netip.MustParsePrefix("::ffff:10.0.0.0/104")},
+	})
+	for from, allowed := range map[string]bool{
+		"[fe80::1%eth0]:1": true,
+		"10.1.2.3:1":       true,
+		"11.0.0.1:1":       false,
+		"[fd00::1%eth0]:1": false,
+	} {
 		if got := g.accept(t, from) != nil; got != allowed {
 			t.Errorf("%s is allowed: %v", from, got)
 		}

@@ -50,11 +50,18 @@ type Refusals struct {
 // counters.Handshakes.
 func NewRefusals(port string, log *slog.Logger, c *counters.Set, family *counters.Family) *Refusals {
 	listener, _, _ := strings.Cut(strings.ToLower(port), " ")
-	return &Refusals{port: port, log: log, family: family, listener: listener, counters: c, lines: logging.Repeats{Every: logging.RepeatEvery}}
+	return &Refusals{
+		port:     port,
+		log:      log,
+		family:   family,
+		listener: listener,
+		counters: c,
+		lines:    logging.Repeats{Every: logging.RepeatEvery},
+	}
 }
 
-// Add counts a refused connection under the rule's name, and logs the reason unless a connection of that address was logged
-// within the last minute.
+// Add counts a refused connection under the rule's name, and logs the reason unless a connection of
+// that address was logged within the last minute.
 func (r *Refusals) Add(client net.Addr, rule, reason string) {
 	r.counters.Add(r.family, r.listener, rule)
 	if skipped, ok := r.lines.Pass(time.Now(), AddressOf(client).String()); ok {

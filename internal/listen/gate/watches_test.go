@@ -21,7 +21,8 @@ func TestWatches(t *testing.T) {
 		}
 	}
 	for _, client := range []string{"10.0.0.1:2", "10.0.0.1:3", "10.0.0.2:1"} {
-		if err := w.Enter(WaitingRead, client); !errors.Is(err, api.ErrLimit) || !strings.Contains(err.Error(), "has 2 streams") {
+		if err := w.Enter(WaitingRead, client); !errors.Is(err, api.ErrLimit) ||
+			!strings.Contains(err.Error(), "has 2 streams") {
 			t.Errorf("%s: %v", client, err)
 		}
 	}

@@ -25,7 +25,8 @@ const Code = "WRONG_PORT"
 
 // IsHTTP reports whether a client that has sent these four bytes first speaks HTTP.
 func IsHTTP(first []byte) bool {
-	return slices.Contains([]string{"GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC"}, string(first))
+	return slices.Contains([]string{"GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC"},
+		string(first))
 }
 
 // ToHTTP returns a whole HTTP response with the reason for people. nsqadmin and consumers log its body.
@@ -34,12 +35,14 @@ func ToHTTP(reason string) []byte {
 		Message string `json:"message"`
 		Reason  string `json:"reason"`
 	}{Code, reason})
-	return fmt.Appendf(nil, "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json; charset=utf-8\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
+	return fmt.Appendf(nil,
+		"HTTP/1.1 400 Bad Request\r\nContent-Type: application/json; charset=utf-8\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
 		len(body), body)
 }
 
-// HTTP returns a listener for an HTTP server. It gives nsqds the answer and closes their connections, each with a line in the
-// log that says reason. All other connections work as those of l.
+// HTTP returns a listener for an HTTP server. It gives nsqds the answer and closes their
+// connections, each with a line in the log that says reason. All other connections work as those of
+// l.
 func HTTP(l net.Listener, answer []byte, reason string, refusals *gate.Refusals) net.Listener {
 	return &listener{l, answer, reason, refusals}
 }
@@ -66,8 +69,8 @@ type conn struct {
 	listener *listener // nil once something was read
 }
 
-// Read implements net.Conn. It returns io.EOF for an nsqd, whose protocol begins with a space. No HTTP request and no TLS
-// handshake does.
+// Read implements net.Conn. It returns io.EOF for an nsqd, whose protocol begins with a space. No
+// HTTP request and no TLS handshake does.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n == 0 || c.listener == nil {

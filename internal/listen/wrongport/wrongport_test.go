@@ -22,9 +22,12 @@ func TestHTTP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "hello") }))
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "hello")
+	}))
 	_ = s.Listener.Close()
-	s.Listener = HTTP(l, []byte(answer), reason, gate.NewRefusals("HTTP", slog.New(slog.NewTextHandler(&log, nil)), nil, nil))
+	s.Listener = HTTP(l, []byte(answer), reason,
+		gate.NewRefusals("HTTP", slog.New(slog.NewTextHandler(&log, nil)), nil, nil))
 	s.Start()
 	defer s.Close()
 

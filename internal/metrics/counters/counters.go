@@ -1,5 +1,6 @@
-// Package counters counts rare events, such as what a replica refuses. Package metrics shows them to Prometheus. This one does
-// not depend on Prometheus, because lookupctl imports some of its users.
+// Package counters counts rare events, such as what a replica refuses. Package metrics shows them
+// to Prometheus. This one does not depend on Prometheus, because lookupctl imports some of its
+// users.
 package counters
 
 import (
@@ -20,18 +21,27 @@ type Family struct {
 // The families.
 var (
 	// Limits has the flag that sets the limit.
-	Limits = &Family{"raftlookupd_limit_rejections_total", "Connections, requests and changes that were refused by a limit.",
-		[2]string{"listener", "limit"}, [][2]string{{"tcp", "allow-nsqd"}, {"tcp", "max-connections"}, {"tcp", "max-connections-per-address"},
-			{"tcp", "max-topics"}, {"tcp", "max-channels-per-topic"}, {"tcp", "max-registrations-per-nsqd"}, {"http", "max-connections"},
-			{"http", "max-connections-per-address"}, {"http", "max-topics"}, {"http", "max-channels-per-topic"}, {"http", "max-watches"}}}
+	Limits = &Family{"raftlookupd_limit_rejections_total",
+		"Connections, requests and changes that were refused by a limit.",
+		[2]string{"listener", "limit"},
+		[][2]string{{"tcp", "allow-nsqd"}, {"tcp", "max-connections"}, {"tcp", "max-connections-per-address"},
+			{"tcp", "max-topics"}, {"tcp", "max-channels-per-topic"}, {"tcp", "max-registrations-per-nsqd"},
+			{"http", "max-connections"},
+			{"http", "max-connections-per-address"}, {"http", "max-topics"},
+			{"http", "max-channels-per-topic"}, {"http", "max-watches"}}}
 	// Handshakes has the reason of certs.Wording.Explain, or the rule that demands TLS or a PROXY header.
-	Handshakes = &Family{"raftlookupd_tls_handshake_failures_total", "Connections that were closed during the TLS handshake, or for the lack of one.",
-		[2]string{"listener", "reason"}, [][2]string{{"tcp", "certificate"}, {"http", "certificate"}, {"cluster", "certificate"}}}
-	Reloads = &Family{"raftlookupd_tls_reloads_total", "Attempts to use changed certificate files; a failed one is repeated every five seconds.",
+	Handshakes = &Family{"raftlookupd_tls_handshake_failures_total",
+		"Connections that were closed during the TLS handshake, or for the lack of one.",
+		[2]string{"listener", "reason"},
+		[][2]string{{"tcp", "certificate"}, {"http", "certificate"}, {"cluster", "certificate"}}}
+	Reloads = &Family{"raftlookupd_tls_reloads_total",
+		"Attempts to use changed certificate files; a failed one is repeated every five seconds.",
 		[2]string{"result"}, [][2]string{{"ok"}, {"failed"}}}
 	Auth = &Family{"raftlookupd_auth_requests_total", "Requests that were checked against the auth file.",
-		[2]string{"listener", "result"}, [][2]string{{"http", "allowed"}, {"http", "invalid_token"}, {"http", "unauthorized"}, {"http", "forbidden"}}}
-	Channels = &Family{"raftlookupd_nsqds_without_channels_total", "Times when an nsqd did not get the channels of a new topic.",
+		[2]string{"listener", "result"},
+		[][2]string{{"http", "allowed"}, {"http", "invalid_token"}, {"http", "unauthorized"}, {"http", "forbidden"}}}
+	Channels = &Family{"raftlookupd_nsqds_without_channels_total",
+		"Times when an nsqd did not get the channels of a new topic.",
 		[2]string{"reason"}, [][2]string{{"tls"}, {"permission"}}}
 )
 
@@ -51,12 +61,12 @@ type key struct {
 	values [2]string
 }
 
-// Set holds the counters of a replica. The zero value is ready, and a nil one counts nothing. Its methods may be called from
-// any goroutine.
+// Set holds the counters of a replica. The zero value is ready, and a nil one counts nothing. Its
+// methods may be called from any goroutine.
 type Set struct{ all sync.Map } // from key to *atomic.Uint64
 
-// Add counts one event. There must be as many values as the family has labels. Each must be one of few, because every new one
-// makes a counter that stays.
+// Add counts one event. There must be as many values as the family has labels. Each must be one of
+// few, because every new one makes a counter that stays.
 func (s *Set) Add(f *Family, values ...string) {
 	if s == nil {
 		return

@@ -24,7 +24,11 @@ func (c *clocks) goOn(d time.Duration) {
 func watched() (*Watch, *clocks, *[]time.Duration) {
 	c := &clocks{reading{time.Now(), time.Hour, 1e18}}
 	var pauses []time.Duration
-	return &Watch{read: func() reading { return c.now }, onPause: func(d time.Duration) { pauses = append(pauses, d) }, last: c.now}, c, &pauses
+	return &Watch{
+		read:    func() reading { return c.now },
+		onPause: func(d time.Duration) { pauses = append(pauses, d) },
+		last:    c.now,
+	}, c, &pauses
 }
 
 func TestWhatIsAPause(t *testing.T) {
@@ -104,7 +108,8 @@ func TestNew(t *testing.T) {
 	if r.at.Before(before) || time.Since(time.Unix(0, r.wall)) > time.Hour || runtime.GOOS == "linux" && r.boot <= 0 {
 		t.Errorf("read %+v", r)
 	}
-	eventually.True(t, 30*time.Second, "no pause at the beginning", func() error { // unless this process was paused just now
+	// unless this process was paused just now
+	eventually.True(t, 30*time.Second, "no pause at the beginning", func() error {
 		var first time.Duration
 		w := New(func(d time.Duration) { first = d })
 		if paused := w.Since(before); paused {

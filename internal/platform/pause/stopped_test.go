@@ -15,8 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// A stopped process detects the pause after SIGCONT, whichever of its goroutines runs first. Many goroutines call Since all
-// the time. None may get false once the clock has jumped.
+// A stopped process detects the pause after SIGCONT, whichever of its goroutines runs first. Many
+// goroutines call Since all the time. None may get false once the clock has jumped.
 func TestStoppedProcess(t *testing.T) {
 	if os.Getenv("PAUSE_TEST_CHILD") != "" {
 		child()

@@ -43,7 +43,11 @@ func (a Authority) Issue(t testing.TB, at time.Time, hosts ...string) certs.Pair
 func (a Authority) Replica(t testing.TB) certs.Files {
 	t.Helper()
 	dir := t.TempDir()
-	f := certs.Files{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), CA: filepath.Join(dir, "ca.pem")}
+	f := certs.Files{
+		Cert: filepath.Join(dir, "cert.pem"),
+		Key:  filepath.Join(dir, "key.pem"),
+		CA:   filepath.Join(dir, "ca.pem"),
+	}
 	Write(t, f, a.Issue(t, time.Now(), certs.RoleOf(Cluster)), a.Cert)
 	return f
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Pause returns the time until the next look at something that is awaited for so long. It is a tenth of that, so that neither the
-// processor nor the test loses much.
+// Pause returns the time until the next look at something that is awaited for so long. It is a
+// tenth of that, so that neither the processor nor the test loses much.
 func Pause(elapsed time.Duration) time.Duration {
 	return min(max(elapsed/10, time.Millisecond), 100*time.Millisecond)
 }

@@ -18,8 +18,8 @@ func Of(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * factor(string(said), runtime.NumCPU()))
 }
 
-// factor returns how much longer everything takes with that load. Up to three tasks for each processor count as none, because
-// tests cause that many.
+// factor returns how much longer everything takes with that load. Up to three tasks for each
+// processor count as none, because tests cause that many.
 func factor(loadavg string, processors int) float64 {
 	first, _, _ := strings.Cut(loadavg, " ")
 	load, err := strconv.ParseFloat(first, 64)

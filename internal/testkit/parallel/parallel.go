@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Limit parses the flags of a test program, and lets n tests run at the same time unless -parallel says another number. TestMain
-// calls it first.
+// Limit parses the flags of a test program, and lets n tests run at the same time unless -parallel
+// says another number. TestMain calls it first.
 func Limit(n int) {
 	flag.Parse()
 	given := false

@@ -1,5 +1,5 @@
-// Package plainraft runs nodes of hashicorp/raft without the project's code. So a test shows what the library does by itself, or
-// what it does with one part of the project. It serves tests.
+// Package plainraft runs nodes of hashicorp/raft without the project's code. So a test shows what
+// the library does by itself, or what it does with one part of the project. It serves tests.
 //
 //	node.go    Node
 //	client.go  Client, which plays another server

@@ -112,8 +112,8 @@ func Pair(t testing.TB, leader Wiring) (a, b *Node) {
 	return a, b
 }
 
-// DuringAWrite is the behaviour of a follower while a write of its log hangs. An AppendEntries of term 1 has brought the entry, and
-// then a heartbeat of term 2 arrives.
+// DuringAWrite is the behaviour of a follower while a write of its log hangs. An AppendEntries of
+// term 1 has brought the entry, and then a heartbeat of term 2 arrives.
 type DuringAWrite struct {
 	Answered bool                       // the heartbeat, while the write hung
 	Term     uint64                     // of the follower when the write was done
@@ -135,7 +135,11 @@ func HeartbeatDuringAWrite(t testing.TB, wire Wiring) (saw DuringAWrite) {
 	s := NewClient(t)
 	entry, beat := make(chan raft.AppendEntriesResponse, 1), make(chan raft.AppendEntriesResponse, 1)
 	go func() {
-		entry <- s.Append(node, &raft.AppendEntriesRequest{RPCHeader: HeaderOf("one"), Term: 1, Entries: EntriesOf(1, 1, 1)})
+		entry <- s.Append(node, &raft.AppendEntriesRequest{
+			RPCHeader: HeaderOf("one"),
+			Term:      1,
+			Entries:   EntriesOf(1, 1, 1),
+		})
 	}()
 	node.Log.Hit(t, 1)
 	go func() { beat <- s.Append(node, &raft.AppendEntriesRequest{RPCHeader: HeaderOf("two"), Term: 2}) }()

@@ -47,7 +47,10 @@ const CallTimeout = 2 * time.Second
 // Transport returns the library's own transport, whose calls fail after the timeout.
 func Transport(s raft.StreamLayer, timeout time.Duration) *raft.NetworkTransport {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: s, MaxPool: 4, Timeout: timeout, Logger: hclog.NewNullLogger(),
+		Stream:  s,
+		MaxPool: 4,
+		Timeout: timeout,
+		Logger:  hclog.NewNullLogger(),
 	})
 }
 

@@ -1,5 +1,5 @@
-// Package ports gives tests ports that no other test has used. The system would reuse ports at once, and then replicas of
-// different tests could find each other.
+// Package ports gives tests ports that no other test has used. The system would reuse ports at
+// once, and then replicas of different tests could find each other.
 package ports
 
 import (
@@ -12,7 +12,8 @@ import (
 // given counts the ports that were tried.
 var given atomic.Uint32
 
-// take returns the first of n ports in a row. They lie below those that Linux gives to connections, and elsewhere for each process.
+// take returns the first of n ports in a row. They lie below those that Linux gives to connections,
+// and elsewhere for each process.
 func take(n uint32) uint32 {
 	return 10000 + (uint32(os.Getpid())*1009+given.Add(n)-n)%20000
 }
@@ -30,8 +31,8 @@ func Listen() net.Listener {
 	}
 }
 
-// Pair listens for a replica on its cluster port, and returns the address (host:port) for its gossip. That is the next port, as
-// with default settings: replicas guess one from the other.
+// Pair listens for a replica on its cluster port, and returns the address (host:port) for its
+// gossip. That is the next port, as with default settings: replicas guess one from the other.
 func Pair() (cluster net.Listener, gossip string) {
 	for {
 		port := take(2)

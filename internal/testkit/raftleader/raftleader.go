@@ -31,14 +31,15 @@ func Start(t testing.TB, id raft.ServerID) *raft.Raft {
 	return Cluster(t, &raft.MockFSM{}, id)[0].Raft
 }
 
-// Follower returns a server that knows the voters of its cluster, none for a new one. It reaches no other server, and never campaigns.
+// Follower returns a server that knows the voters of its cluster, none for a new one. It reaches no
+// other server, and never campaigns.
 func Follower(t testing.TB, id raft.ServerID, voters ...raft.ServerID) *raft.Raft {
 	t.Helper()
 	return start(t, id, &raft.MockFSM{}, follows, voters).Raft
 }
 
-// Cluster returns the voters of a cluster, which run until the end of the test. The first one leads, and has the state machine. No other
-// one campaigns by itself.
+// Cluster returns the voters of a cluster, which run until the end of the test. The first one
+// leads, and has the state machine. No other one campaigns by itself.
 func Cluster(t testing.TB, machine raft.FSM, ids ...raft.ServerID) []*Server {
 	t.Helper()
 	all := []*Server{start(t, ids[0], machine, leads, ids)}

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// DieWithParent puts a child into a process group of its own, because interrupt reaches a whole group. Windows has no signal for the
-// death of a parent.
+// DieWithParent puts a child into a process group of its own, because interrupt reaches a whole
+// group. Windows has no signal for the death of a parent.
 func DieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
 }

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// Ports are chosen below 32768, where Linux begins to take ports for outgoing connections. So no connection takes a port between its
-// choice and its use, nor between a stop and a restart.
+// Ports are chosen below 32768, where Linux begins to take ports for outgoing connections. So no
+// connection takes a port between its choice and its use, nor between a stop and a restart.
 const (
 	firstPort = 20000
 	portCount = 12000
@@ -20,7 +20,8 @@ var ports = struct {
 	next int
 }{next: os.Getpid() * 101 % portCount} // far from another test process
 
-// FreeAddresses returns n times 127.0.0.1:port where neither TCP nor UDP is in use. It returns no port twice before it has tried all.
+// FreeAddresses returns n times 127.0.0.1:port where neither TCP nor UDP is in use. It returns no
+// port twice before it has tried all.
 func FreeAddresses(n int) ([]string, error) {
 	ports.mu.Lock()
 	defer ports.mu.Unlock()

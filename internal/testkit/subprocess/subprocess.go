@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// outputPatience bounds how long Exited waits for the output of a program that has ended, because its own children may hold it open.
+// outputPatience bounds how long Exited waits for the output of a program that has ended, because
+// its own children may hold it open.
 const outputPatience = 10 * time.Second
 
 // Process is a program that runs or has ended.
@@ -18,7 +19,8 @@ type Process struct {
 	Name    string
 	LogPath string // file that StartLogged appends the output to
 	Cmd     *exec.Cmd
-	Exited  chan struct{} // closed when the program has ended and its output is complete; Cmd.ProcessState is valid from then on
+	// closed when the program has ended and its output is complete; Cmd.ProcessState is valid from then on
+	Exited chan struct{}
 }
 
 // Start starts a command. Without Env it gets Environ. On Linux the kernel kills the program when this process dies.
@@ -38,7 +40,8 @@ func Start(name string, cmd *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
-// StartLogged starts a command as Start does. Output that has no other place is appended to <name>.log in the command's directory.
+// StartLogged starts a command as Start does. Output that has no other place is appended to
+// <name>.log in the command's directory.
 func StartLogged(name string, cmd *exec.Cmd) (*Process, error) {
 	path := filepath.Join(cmd.Dir, name+".log")
 	log, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Read returns the contents of all files in a folder by path, without the files of the given names. A folder has the content
-// "folder".
+// Read returns the contents of all files in a folder by path, without the files of the given names.
+// A folder has the content "folder".
 func Read(t testing.TB, dir string, without ...string) map[string]string {
 	t.Helper()
 	found := make(map[string]string)

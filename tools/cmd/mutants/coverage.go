@@ -37,13 +37,15 @@ func (t test) runs(b bug) bool {
 			return blocks[i].Count > 0
 		}
 		return slices.ContainsFunc(blocks, func(block cover.ProfileBlock) bool {
-			return block.Count > 0 && !before(b.in[1], block.StartLine, block.StartCol) && before(b.in[0], block.EndLine, block.EndCol)
+			return block.Count > 0 && !before(b.in[1], block.StartLine, block.StartCol) &&
+				before(b.in[0], block.EndLine, block.EndCol)
 		})
 	}
 	return false
 }
 
-// hangs returns after which time the test hangs. That is much longer than it takes without a bug, and the limit at most.
+// hangs returns after which time the test hangs. That is much longer than it takes without a bug,
+// and the limit at most.
 func (t test) hangs(limit time.Duration) time.Duration { return min(limit, 10*time.Second+10*t.took) }
 
 func before(at token.Position, line, column int) bool {
@@ -59,7 +61,8 @@ type program struct {
 
 // command returns a command that runs the tests that match a pattern, for the limit at most.
 func (p program) command(ctx context.Context, limit time.Duration, pattern string, args ...string) *exec.Cmd {
-	c := exec.CommandContext(ctx, p.path, append([]string{"-test.timeout", limit.String(), "-test.run", pattern}, args...)...)
+	c := exec.CommandContext(ctx, p.path,
+		append([]string{"-test.timeout", limit.String(), "-test.run", pattern}, args...)...)
 	c.Dir = p.pkg
 	c.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(p.path)) // because a killed test leaves its files behind
 	return c

@@ -39,7 +39,8 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.pkg, "pkg", "./fsm", "packages, separated by commas, as `go list` takes them; the tests of each count for all")
+	flag.StringVar(&o.pkg, "pkg", "./fsm",
+		"packages, separated by commas, as `go list` takes them; the tests of each count for all")
 	flag.IntVar(&o.number, "n", 20, "how many bugs")
 	flag.Uint64Var(&o.seed, "seed", 1, "where chance begins")
 	flag.DurationVar(&o.limit, "timeout", 2*time.Minute, "for one test; one that hangs has noticed the bug")
@@ -135,7 +136,8 @@ func (o *options) programs(ctx context.Context, dir string, pkgs []string) ([]*p
 	var programs []*program
 	for i, pkg := range pkgs {
 		p := &program{path: filepath.Join(dir, fmt.Sprint("tests", i)), pkg: pkg, limit: o.limit}
-		out, err := exec.CommandContext(ctx, "go", "test", "-c", "-coverpkg", "./"+strings.Join(pkgs, ",./"), "-o", p.path, "./"+pkg).CombinedOutput()
+		out, err := exec.CommandContext(ctx, "go", "test", "-c", "-coverpkg", "./"+strings.Join(pkgs, ",./"),
+			"-o", p.path, "./"+pkg).CombinedOutput()
 		if err != nil {
 			return nil, fmt.Errorf("build the tests of %s: %w\n%s", pkg, err, out)
 		}
@@ -167,7 +169,8 @@ func (o *options) notices(ctx context.Context, b bug, dir string, programs []*pr
 		if len(tests) == 0 {
 			continue
 		}
-		out, err := exec.CommandContext(ctx, "go", "test", "-c", "-overlay", filepath.Join(dir, overlay), "-o", p.path, "./"+p.pkg).CombinedOutput()
+		out, err := exec.CommandContext(ctx, "go", "test", "-c", "-overlay", filepath.Join(dir, overlay),
+			"-o", p.path, "./"+p.pkg).CombinedOutput()
 		if err != nil {
 			return "the compiler: " + string(out), running
 		}
@@ -199,7 +202,8 @@ func (b bug) write(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	return exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", os.DevNull, "./"+filepath.Dir(b.at.Filename)).Run()
+	return exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", os.DevNull,
+		"./"+filepath.Dir(b.at.Filename)).Run()
 }
 
 // find returns every place in a package where a bug can be planted.

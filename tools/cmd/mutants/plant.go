@@ -9,9 +9,16 @@ import (
 
 // mistaken maps an operator to those that are written instead of it by mistake.
 var mistaken = map[token.Token][]token.Token{
-	token.LSS: {token.LEQ, token.GTR}, token.LEQ: {token.LSS}, token.GTR: {token.GEQ, token.LSS}, token.GEQ: {token.GTR},
-	token.EQL: {token.NEQ}, token.NEQ: {token.EQL}, token.LAND: {token.LOR}, token.LOR: {token.LAND},
-	token.ADD: {token.SUB}, token.SUB: {token.ADD},
+	token.LSS:  {token.LEQ, token.GTR},
+	token.LEQ:  {token.LSS},
+	token.GTR:  {token.GEQ, token.LSS},
+	token.GEQ:  {token.GTR},
+	token.EQL:  {token.NEQ},
+	token.NEQ:  {token.EQL},
+	token.LAND: {token.LOR},
+	token.LOR:  {token.LAND},
+	token.ADD:  {token.SUB},
+	token.SUB:  {token.ADD},
 }
 
 // plant returns the bugs that can be planted at a node.
@@ -21,15 +28,21 @@ func plant(n ast.Node) []bug {
 		var bugs []bug
 		for _, other := range mistaken[n.Op] {
 			is := n.Op
-			bugs = append(bugs, bug{what: fmt.Sprintf("%s in the place of %s", other, is),
-				do: func() { n.Op = other }, undo: func() { n.Op = is }})
+			bugs = append(bugs, bug{
+				what: fmt.Sprintf("%s in the place of %s", other, is),
+				do:   func() { n.Op = other },
+				undo: func() { n.Op = is },
+			})
 		}
 		return bugs
 	case *ast.UnaryExpr:
 		if n.Op == token.NOT {
 			is := n.X
-			return []bug{{what: "a negation left out",
-				do: func() { n.X = &ast.UnaryExpr{Op: token.NOT, X: is} }, undo: func() { n.X = is }}}
+			return []bug{{
+				what: "a negation left out",
+				do:   func() { n.X = &ast.UnaryExpr{Op: token.NOT, X: is} },
+				undo: func() { n.X = is },
+			}}
 		}
 	case *ast.BlockStmt:
 		return leftOut(n)
@@ -63,8 +76,11 @@ func leftOut(block *ast.BlockStmt) []bug {
 		}
 		before := block.List
 		line := slices.Delete(slices.Clone(before), i, i+1)
-		bugs = append(bugs, bug{what: fmt.Sprintf("%s, statement %d of the block", what, i+1),
-			do: func() { block.List = line }, undo: func() { block.List = before }})
+		bugs = append(bugs, bug{
+			what: fmt.Sprintf("%s, statement %d of the block", what, i+1),
+			do:   func() { block.List = line },
+			undo: func() { block.List = before },
+		})
 	}
 	return bugs
 }

@@ -1,5 +1,6 @@
-// Command typecheck reports what does not compile for GOOS, tests included. It reads the dependencies from their source. So it takes
-// seconds, where go vet takes minutes to compile them once.
+// Command typecheck reports what does not compile for GOOS, tests included. It reads the
+// dependencies from their source. So it takes seconds, where go vet takes minutes to compile them
+// once.
 package main
 
 import (

@@ -61,8 +61,8 @@ func declared(d ast.Decl) []string {
 	return lines
 }
 
-// members returns a line for a type, and one for each field of a struct. An interface has one line with all its methods, because a
-// new one breaks those who implement it.
+// members returns a line for a type, and one for each field of a struct. An interface has one line
+// with all its methods, because a new one breaks those who implement it.
 func members(s *ast.TypeSpec) []string {
 	name := "type " + s.Name.Name + " "
 	switch t := s.Type.(type) {

@@ -42,7 +42,9 @@ func readSite(t *testing.T, other func(path, text string)) site {
 			return nil
 		}
 		isPage := filepath.Ext(name) == ".md"
-		if !isPage && !slices.Contains([]string{"", ".go", ".tmpl", ".sh", ".toml", ".yml", ".yaml", ".service", ".default", ".conf"}, filepath.Ext(name)) {
+		if !isPage &&
+			!slices.Contains([]string{"", ".go", ".tmpl", ".sh", ".toml", ".yml", ".yaml",
+				".service", ".default", ".conf"}, filepath.Ext(name)) {
 			return nil
 		}
 		text, err := os.ReadFile(name)
@@ -126,7 +128,8 @@ func TestLinks(t *testing.T) {
 		}
 	}
 	for _, named := range goTest.FindAllStringSubmatch(s["README.md"], -1) {
-		if text, err := os.ReadFile(filepath.Join(root, named[2])); err != nil || !strings.Contains(string(text), "\nfunc "+named[1]+"(") {
+		if text, err := os.ReadFile(filepath.Join(root, named[2])); err != nil ||
+			!strings.Contains(string(text), "\nfunc "+named[1]+"(") {
 			t.Errorf("README.md: %s has no %s", named[2], named[1])
 		}
 	}
@@ -137,8 +140,19 @@ func TestLinks(t *testing.T) {
 
 func TestBrokenLinksAreFound(t *testing.T) {
 	const text = "# A `b`-c: d_e?\n## Twice\n## Twice\n```\n# no heading\n[x](no-link)\n```\n    [x](no-link)\n`[x](no-link)`"
-	for target, good := range map[string]bool{"#a-b-c-d_e": true, "#twice": true, "#twice-1": true, "#twice-2": false, "#no-heading": false, "p.md": true,
-		"../pages/p.md#twice": true, "q.md": false, "../p.md": false, "../README.md": true, "https://example.com/x": true} {
+	for target, good := range map[string]bool{
+		"#a-b-c-d_e":            true,
+		"#twice":                true,
+		"#twice-1":              true,
+		"#twice-2":              false,
+		"#no-heading":           false,
+		"p.md":                  true,
+		"../pages/p.md#twice":   true,
+		"q.md":                  false,
+		"../p.md":               false,
+		"../README.md":          true,
+		"https://example.com/x": true,
+	} {
 		s := site{"pages/p.md": text + "\n\n[`a`\nb](" + target + ")"}
 		bad := 0
 		for _, l := range s.links("pages/p.md") {
@@ -217,8 +231,8 @@ func TestPagesDoNotRepeatEachOther(t *testing.T) {
 	}
 }
 
-// TestExcerpts holds that Go code in documents is part of an example, or a whole one. make lint compiles the examples, and a test of
-// e2e runs them.
+// TestExcerpts holds that Go code in documents is part of an example, or a whole one. make lint
+// compiles the examples, and a test of e2e runs them.
 func TestExcerpts(t *testing.T) {
 	trim := regexp.MustCompile(`(?m)^\s+`)
 	var examples string
@@ -244,7 +258,8 @@ func TestExcerpts(t *testing.T) {
 	}
 }
 
-// TestCompatibilityIsTested compares the versions that docs/compatibility.md names with those that the end-to-end tests use.
+// TestCompatibilityIsTested compares the versions that docs/compatibility.md names with those that
+// the end-to-end tests use.
 func TestCompatibilityIsTested(t *testing.T) {
 	page := readSite(t, func(string, string) {})["docs/compatibility.md"]
 	modules, err := os.ReadFile(root + "/e2e/go.mod")

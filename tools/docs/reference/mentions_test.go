@@ -21,7 +21,8 @@ import (
 func TestDocumentsMentionWhatThereIs(t *testing.T) {
 	known := knownNames()
 	read := 0
-	for _, top := range []string{"README.md", "CONTRIBUTING.md", "SECURITY.md", "Dockerfile", "docker-compose.yml", "docs", "deploy", "e2e", "examples"} {
+	for _, top := range []string{"README.md", "CONTRIBUTING.md", "SECURITY.md", "Dockerfile",
+		"docker-compose.yml", "docs", "deploy", "e2e", "examples"} {
 		err := filepath.WalkDir(filepath.Join(root, top), func(path string, d fs.DirEntry, err error) error {
 			if path == filepath.Join(root, "e2e/testdata/corpus") {
 				return fs.SkipDir // It contains wrong names on purpose.
@@ -56,8 +57,11 @@ type names struct{ flags, variables []string }
 
 func knownNames() names {
 	// These flags belong to raftlookupd's commands, Go, NSQ's programs and docker compose.
-	n := names{flags: []string{"yes", "help", "h", "race", "parallel", "lookupd-tcp-address", "lookupd-http-address",
-		"http-client-tls-root-ca-file", "http-client-tls-cert", "http-client-tls-key"}, variables: []string{"RAFTLOOKUPD_TAG", "RAFTLOOKUPD_"}}
+	n := names{
+		flags: []string{"yes", "help", "h", "race", "parallel", "lookupd-tcp-address", "lookupd-http-address",
+			"http-client-tls-root-ca-file", "http-client-tls-cert", "http-client-tls-key"},
+		variables: []string{"RAFTLOOKUPD_TAG", "RAFTLOOKUPD_"},
+	}
 	for _, o := range config.Options() {
 		n.flags = append(n.flags, o.Name)
 		n.variables = append(n.variables, o.Env)

@@ -42,7 +42,11 @@ func Pages(root string) (map[string]string, error) {
 			return nil, err
 		}
 		var page bytes.Buffer
-		if err := t.Execute(&page, map[string]any{"Man": isMan, "Version": version.Binary, "Lookupctl": lookupctl()}); err != nil {
+		if err := t.Execute(&page, map[string]any{
+			"Man":       isMan,
+			"Version":   version.Binary,
+			"Lookupctl": lookupctl(),
+		}); err != nil {
 			return nil, err
 		}
 		pages[p.path] = page.String()
@@ -79,8 +83,10 @@ func functions(root string) template.FuncMap {
 		"examples":    config.Examples,
 		"refused":     refused,
 		"emergencies": func() ([]emergency, error) { return emergencies(filepath.Join(root, "docs/README.md")) },
-		"help":        func(file string) (string, error) { return helpText(filepath.Join(root, "cmd/raftlookupd", file)) },
-		"trim":        strings.Trim,
+		"help": func(file string) (string, error) {
+			return helpText(filepath.Join(root, "cmd/raftlookupd", file))
+		},
+		"trim": strings.Trim,
 	}
 }
 

@@ -26,7 +26,8 @@ func TestShellsUnderstandTheirCompletions(t *testing.T) {
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		t.Run(shell, func(t *testing.T) {
 			var script, stderr bytes.Buffer
-			if code := ctl.Run(context.Background(), []string{"completion", shell}, nil, strings.NewReader(""), &script, &stderr); code != 0 {
+			if code := ctl.Run(context.Background(), []string{"completion", shell}, nil,
+				strings.NewReader(""), &script, &stderr); code != 0 {
 				t.Fatalf("exit code %d: %s", code, stderr.String())
 			}
 			if !strings.Contains(script.String(), "lookupctl") {

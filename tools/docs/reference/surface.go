@@ -25,7 +25,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// surfacePath is the list of all that programs, scripts and files may rely on. It has a line for each thing, and only grows.
+// surfacePath is the list of all that programs, scripts and files may rely on. It has a line for
+// each thing, and only grows.
 const surfacePath = "docs/reference/surface.txt"
 
 const surfaceHead = `# What programs, scripts and files may rely on, one thing on each line. "make docs" adds what is new. A test fails when the code lacks
@@ -33,16 +34,20 @@ const surfaceHead = `# What programs, scripts and files may rely on, one thing o
 `
 
 // printed has a value of each type that lookupctl prints with -o json.
-var printed = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channels{}, ctl.Lookup{}, ctl.Nodes{}, ctl.Event{}, history.Record{},
-	ctl.Changed{}, ctl.Draining{}, ctl.Imported{}, ctl.Topology{}, ctl.Applied{}, ctl.Enrolled{}, ctl.Shadowed{}, ctl.Joined{}, ctl.Left{},
-	ctl.Removed{}, ctl.Transferred{}, ctl.Saved{}, api.RestoreReport{}, ctl.Certificates{}, ctl.TLSStatus{}, api.Keyring{}, ctl.Token{},
+var printed = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channels{}, ctl.Lookup{},
+	ctl.Nodes{}, ctl.Event{}, history.Record{},
+	ctl.Changed{}, ctl.Draining{}, ctl.Imported{}, ctl.Topology{}, ctl.Applied{}, ctl.Enrolled{},
+	ctl.Shadowed{}, ctl.Joined{}, ctl.Left{},
+	ctl.Removed{}, ctl.Transferred{}, ctl.Saved{}, api.RestoreReport{}, ctl.Certificates{},
+	ctl.TLSStatus{}, api.Keyring{}, ctl.Token{},
 	ctl.Entries{}, ctl.Version{}, doctor.Report{}, doctor.Restart{}, conformance.Verdict{}}
 
-// surface returns the lines for what there is. pages has the generated pages. The other pages are read below root; tests compare
-// them with the code.
+// surface returns the lines for what there is. pages has the generated pages. The other pages are
+// read below root; tests compare them with the code.
 func surface(root string, pages map[string]string) ([]string, error) {
 	lines := append(settings(), commands(lookupctl())...)
-	for _, p := range []struct{ path, program string }{{"docs/reference/flags.md", "raftlookupd"}, {"docs/reference/lookupctl.md", "lookupctl"}} {
+	for _, p := range []struct{ path, program string }{{"docs/reference/flags.md", "raftlookupd"},
+		{"docs/reference/lookupctl.md", "lookupctl"}} {
 		lines = append(lines, listed(pages[p.path], p.program)...)
 	}
 	for path, read := range map[string]func(page string) []string{
@@ -76,10 +81,13 @@ func surfacePage(root string, pages map[string]string) (string, error) {
 
 func committedSurface(root string) ([]string, error) {
 	page, err := os.ReadFile(filepath.Join(root, surfacePath))
-	return slices.DeleteFunc(strings.Split(string(page), "\n"), func(line string) bool { return line == "" || line[0] == '#' }), err
+	return slices.DeleteFunc(strings.Split(string(page), "\n"), func(line string) bool {
+		return line == "" || line[0] == '#'
+	}), err
 }
 
-// settings returns the flags of raftlookupd with their variables, keys and defaults. A default in words depends on the machine.
+// settings returns the flags of raftlookupd with their variables, keys and defaults. A default in
+// words depends on the machine.
 func settings() []string {
 	var lines []string
 	for _, o := range config.Options() {

@@ -16,8 +16,9 @@ import (
 // Term is the term of all entries that this package writes, but for the first one, which is of term 1.
 const Term = 2
 
-// New returns the data path of a closed replica named r1, which is the only one of its cluster. Three nsqds have registered
-// there: nsqd-N has the topic topic-N with the channel "channel". Each change has an entry of its own, and there is no snapshot.
+// New returns the data path of a closed replica named r1, which is the only one of its cluster.
+// Three nsqds have registered there: nsqd-N has the topic topic-N with the channel "channel". Each
+// change has an entry of its own, and there is no snapshot.
 func New(t testing.TB) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "data")
@@ -30,15 +31,17 @@ func New(t testing.TB) (dir string) {
 		if _, err := d.CountStart(); err != nil {
 			return err
 		}
-		return errors.Join(s.Stable.SetUint64([]byte("CurrentTerm"), Term), s.Stable.Prepare(), s.Log.StoreLogs([]*raft.Log{
-			{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(serversOf(d))},
-			{Index: 2, Term: Term, Type: raft.LogNoop},
-		}))
+		return errors.Join(s.Stable.SetUint64([]byte("CurrentTerm"), Term), s.Stable.Prepare(),
+			s.Log.StoreLogs([]*raft.Log{
+				{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(serversOf(d))},
+				{Index: 2, Term: Term, Type: raft.LogNoop},
+			}))
 	})
 	changes := []fsm.Change{fsm.OpenReplica("r1")}
 	for n := range 3 {
 		session := uint64(len(changes) + 1)
-		changes = append(changes, fsm.OpenSession(nsqd(n)), fsm.Register(session, fmt.Sprintf("topic-%d", n), "channel"))
+		changes = append(changes, fsm.OpenSession(nsqd(n)),
+			fsm.Register(session, fmt.Sprintf("topic-%d", n), "channel"))
 	}
 	Append(t, dir, changes...)
 	return dir
@@ -51,8 +54,14 @@ func serversOf(d *storage.DataPath) raft.Configuration {
 
 // nsqd returns the info of the n-th nsqd.
 func nsqd(n int) fsm.ProducerInfo {
-	return fsm.ProducerInfo{RemoteAddress: fmt.Sprintf("10.0.0.1:%d", 50000+n), Hostname: "h",
-		BroadcastAddress: fmt.Sprintf("nsqd-%d", n), TCPPort: 4150, HTTPPort: 4151, Version: "1.3.0"}
+	return fsm.ProducerInfo{
+		RemoteAddress:    fmt.Sprintf("10.0.0.1:%d", 50000+n),
+		Hostname:         "h",
+		BroadcastAddress: fmt.Sprintf("nsqd-%d", n),
+		TCPPort:          4150,
+		HTTPPort:         4151,
+		Version:          "1.3.0",
+	}
 }
 
 // Append adds the next changes of the replica to the log of a data path that New has made, an entry for each.
@@ -67,14 +76,18 @@ func Append(t testing.TB, dir string, changes ...fsm.Change) {
 		for i, c := range changes {
 			index := last + 1 + uint64(i)
 			h := fsm.Header{Replica: d.ID, Incarnation: 1, First: index - 2} // the first two entries are Raft's own
-			entries = append(entries, &raft.Log{Index: index, Term: Term, Data: h.AppendEntry(nil, 1, fsm.AppendChange(nil, &c))})
+			entries = append(entries, &raft.Log{
+				Index: index,
+				Term:  Term,
+				Data:  h.AppendEntry(nil, 1, fsm.AppendChange(nil, &c)),
+			})
 		}
 		return s.Log.StoreLogs(entries)
 	})
 }
 
-// Snapshot takes a snapshot at the end of the log of a data path that New has made. The log keeps its last entries, as many as
-// keep says.
+// Snapshot takes a snapshot at the end of the log of a data path that New has made. The log keeps
+// its last entries, as many as keep says.
 func Snapshot(t testing.TB, dir string, keep uint64) {
 	t.Helper()
 	use(t, dir, func(d *storage.DataPath, s *storage.Stores) error {

@@ -16,7 +16,8 @@ const (
 	// replica would have to miss an election each second for three years. Without a bound one message could use up all
 	// terms, and no election could succeed any more.
 	maxTermJump = 100_000_000
-	// maxFirstTerm is the greatest term that a replica without a log takes. It leaves room for more jumps than can happen.
+	// maxFirstTerm is the greatest term that a replica without a log takes. It leaves room for more
+	// jumps than can happen.
 	maxFirstTerm = 1 << 62
 	// MaxSnapshot bounds a snapshot in bytes. A registry with a million registrations takes a fiftieth of it.
 	MaxSnapshot = 4 << 30
@@ -34,7 +35,8 @@ type State interface {
 	TermOf(index uint64) (uint64, error)
 }
 
-// Check returns an error for a request that no sound replica sends. from is the id of the sender, "" if it is not known.
+// Check returns an error for a request that no sound replica sends. from is the id of the sender,
+// "" if it is not known.
 //
 // An entry of a kind that only newer versions know is refused too, with fsm.ErrTooNew. In the log it would end this
 // replica, now and at each start.
@@ -73,7 +75,8 @@ func CheckTerm(term uint64, s State) error {
 		return nil
 	}
 	if term > now && term-now > maxTermJump {
-		return fmt.Errorf("term %d is too far ahead of %d: the sender has a fault, or this replica's data path is too old and must be moved away", term, now)
+		return fmt.Errorf(
+			"term %d is too far ahead of %d: the sender has a fault, or this replica's data path is too old and must be moved away", term, now)
 	}
 	return nil
 }
@@ -86,8 +89,8 @@ func checkLeader(term uint64, id string, s State) error {
 	if term == 0 {
 		return errors.New("term 0 has no leader")
 	}
-	// The library forgets the leader before it changes the term. So a leader that is known while the term stays the same is
-	// the one of that term.
+	// The library forgets the leader before it changes the term. So a leader that is known while
+	// the term stays the same is the one of that term.
 	before := s.CurrentTerm()
 	_, leader := s.LeaderWithID()
 	if leader != "" && string(leader) != id && term == before && term == s.CurrentTerm() {
@@ -96,8 +99,8 @@ func checkLeader(term uint64, id string, s State) error {
 	return nil
 }
 
-// checkCandidate returns an error unless a replica whose last entry is of term last can be a candidate in a term. A later last
-// entry than it can have would win every election.
+// checkCandidate returns an error unless a replica whose last entry is of term last can be a
+// candidate in a term. A later last entry than it can have would win every election.
 func checkCandidate(term, last uint64, s State) error {
 	if last >= term {
 		return fmt.Errorf("a candidate in term %d has an entry of term %d", term, last)
@@ -125,7 +128,8 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 		case entry.Index != last.Index+1:
 			return fmt.Errorf("entry %d follows entry %d", entry.Index, last.Index)
 		case entry.Term < last.Term || entry.Term > r.Term:
-			return fmt.Errorf("entry %d of term %d is between terms %d and %d", entry.Index, entry.Term, last.Term, r.Term)
+			return fmt.Errorf("entry %d of term %d is between terms %d and %d",
+				entry.Index, entry.Term, last.Term, r.Term)
 		}
 		if err := checkEntry(entry); err != nil {
 			return fmt.Errorf("entry %d: %w", entry.Index, err)
@@ -135,7 +139,8 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkCommitted returns an error if entries differ from committed ones. Raft would remove these, although they are applied.
+// checkCommitted returns an error if entries differ from committed ones. Raft would remove these,
+// although they are applied.
 func checkCommitted(entries []*raft.Log, s State) error {
 	committed := s.AppliedIndex()
 	for _, entry := range entries {
@@ -168,7 +173,8 @@ func checkSnapshot(r *raft.InstallSnapshotRequest) error {
 	case r.Size <= 0 || r.Size > MaxSnapshot:
 		return fmt.Errorf("snapshot of %d bytes", r.Size)
 	case r.LastLogTerm > r.Term || r.LastLogIndex == 0 || r.ConfigurationIndex > r.LastLogIndex:
-		return fmt.Errorf("snapshot at entry %d of term %d, in term %d, with the configuration of entry %d", r.LastLogIndex, r.LastLogTerm, r.Term, r.ConfigurationIndex)
+		return fmt.Errorf("snapshot at entry %d of term %d, in term %d, with the configuration of entry %d",
+			r.LastLogIndex, r.LastLogTerm, r.Term, r.ConfigurationIndex)
 	}
 	_, err := storage.DecodeConfiguration(r.Configuration)
 	return err

@@ -37,7 +37,9 @@ type configuration struct{}
 func (configuration) Error() error  { return nil }
 func (configuration) Index() uint64 { return 1 }
 func (configuration) Configuration() raft.Configuration {
-	return raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a"}, {ID: "r", Address: "r", Suffrage: raft.Nonvoter}}}
+	return raft.Configuration{
+		Servers: []raft.Server{{ID: "a", Address: "a"}, {ID: "r", Address: "r", Suffrage: raft.Nonvoter}},
+	}
 }
 
 // header returns the header of requests from that replica.
@@ -58,12 +60,18 @@ func TestCheckedEntries(t *testing.T) {
 		want    string // part of the error, "" for none
 	}{
 		"all kinds": {[]*raft.Log{{Index: 8, Term: 3, Data: good}, {Index: 9, Term: 4, Type: raft.LogNoop},
-			{Index: 10, Term: 4, Type: raft.LogConfiguration, Data: servers(a, b)}, {Index: 11, Term: 4, Type: raft.LogBarrier}}, ""},
+			{
+				Index: 10,
+				Term:  4,
+				Type:  raft.LogConfiguration,
+				Data:  servers(a, b),
+			}, {Index: 11, Term: 4, Type: raft.LogBarrier}}, ""},
 		// Every replica refuses it in the same way, so it may be in the log.
-		"malformed":            {[]*raft.Log{{Index: 8, Term: 3, Data: fsm.Header{}.AppendEntry(nil, 9, nil)}}, ""},
-		"nil":                  {[]*raft.Log{{Index: 8, Term: 3, Data: good}, nil}, "nothing behind entry 8"},
-		"gap":                  {[]*raft.Log{{Index: 9, Term: 3, Data: good}}, "entry 9 follows entry 7"},
-		"twice":                {[]*raft.Log{{Index: 8, Term: 3, Data: good}, {Index: 8, Term: 3, Data: good}}, "entry 8 follows entry 8"},
+		"malformed": {[]*raft.Log{{Index: 8, Term: 3, Data: fsm.Header{}.AppendEntry(nil, 9, nil)}}, ""},
+		"nil":       {[]*raft.Log{{Index: 8, Term: 3, Data: good}, nil}, "nothing behind entry 8"},
+		"gap":       {[]*raft.Log{{Index: 9, Term: 3, Data: good}}, "entry 9 follows entry 7"},
+		"twice": {[]*raft.Log{{Index: 8, Term: 3, Data: good}, {Index: 8, Term: 3, Data: good}},
+			"entry 8 follows entry 8"},
 		"falling term":         {[]*raft.Log{{Index: 8, Term: 2, Data: good}}, "term 2"},
 		"term of the future":   {[]*raft.Log{{Index: 8, Term: 5, Data: good}}, "term 5"},
 		"damaged":              {[]*raft.Log{{Index: 8, Term: 3, Data: append([]byte{9}, good...)}}, "checksum"},
@@ -71,13 +79,44 @@ func TestCheckedEntries(t *testing.T) {
 		"change of the future": {[]*raft.Log{{Index: 8, Term: 3, Data: newer}}, "upgrade this replica"},
 		"type of the future":   {[]*raft.Log{{Index: 8, Term: 3, Type: 99}}, "upgrade this replica"},
 		"old type":             {[]*raft.Log{{Index: 8, Term: 3, Type: raft.LogAddPeerDeprecated}}, "type 2"},
-		"no configuration":     {[]*raft.Log{{Index: 8, Term: 3, Type: raft.LogConfiguration, Data: []byte("x")}}, "configuration"},
-		"no voter":             {[]*raft.Log{{Index: 8, Term: 3, Type: raft.LogConfiguration, Data: servers()}}, "no server votes"},
-		"server twice":         {[]*raft.Log{{Index: 8, Term: 3, Type: raft.LogConfiguration, Data: servers(a, a)}}, "twice"},
-		"server without id":    {[]*raft.Log{{Index: 8, Term: 3, Type: raft.LogConfiguration, Data: servers(a, raft.Server{Address: "b"})}}, "no id"},
-		"unknown suffrage":     {[]*raft.Log{{Index: 8, Term: 3, Type: raft.LogConfiguration, Data: servers(raft.Server{ID: "a", Address: "a", Suffrage: 7})}}, "suffrage"},
+		"no configuration": {[]*raft.Log{{
+			Index: 8,
+			Term:  3,
+			Type:  raft.LogConfiguration,
+			Data:  []byte("x"),
+		}}, "configuration"},
+		"no voter": {[]*raft.Log{{
+			Index: 8,
+			Term:  3,
+			Type:  raft.LogConfiguration,
+			Data:  servers(),
+		}}, "no server votes"},
+		"server twice": {[]*raft.Log{{
+			Index: 8,
+			Term:  3,
+			Type:  raft.LogConfiguration,
+			Data:  servers(a, a),
+		}}, "twice"},
+		"server without id": {[]*raft.Log{{
+			Index: 8,
+			Term:  3,
+			Type:  raft.LogConfiguration,
+			Data:  servers(a, raft.Server{Address: "b"}),
+		}}, "no id"},
+		"unknown suffrage": {[]*raft.Log{{
+			Index: 8,
+			Term:  3,
+			Type:  raft.LogConfiguration,
+			Data:  servers(raft.Server{ID: "a", Address: "a", Suffrage: 7}),
+		}}, "suffrage"},
 	} {
-		r := &raft.AppendEntriesRequest{RPCHeader: header("a"), Term: 4, PrevLogEntry: 7, PrevLogTerm: 3, Entries: c.entries}
+		r := &raft.AppendEntriesRequest{
+			RPCHeader:    header("a"),
+			Term:         4,
+			PrevLogEntry: 7,
+			PrevLogTerm:  3,
+			Entries:      c.entries,
+		}
 		checkError(t, name, Check(r, "a", follower{term: 4, last: 7, leader: "a"}), c.want)
 	}
 }
@@ -102,30 +141,37 @@ func TestCheckedSendersAndTerms(t *testing.T) {
 		state   follower
 		want    string
 	}{
-		"heartbeat":                     {beat("a", 4), "a", now, ""},
-		"of a new leader":               {beat("b", 5), "b", now, ""},
-		"of a leader not known yet":     {beat("b", 4), "b", elections, ""},
-		"of a second leader":            {beat("b", 4), "b", now, "the leader of term 4 is a"},
-		"of term 0":                     {beat("b", 0), "b", follower{}, "term 0"},
-		"in the name of another":        {beat("a", 4), "b", now, "claims to be"},
-		"at the address of another":     {&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("a"), Addr: []byte("b")}, Term: 4}, "a", now, "claims to be"},
-		"in nobody's name":              {&raft.AppendEntriesRequest{Term: 4}, "b", now, "claims to be"},
-		"vote":                          {vote("a", 5, false), "a", now, ""},
-		"after years":                   {vote("a", 4+maxTermJump, false), "a", now, ""},
-		"after too many years":          {vote("a", 5+maxTermJump, false), "a", now, "too far ahead"},
-		"last term":                     {vote("a", math.MaxUint64-1, false), "a", now, "too far ahead"},
-		"pre-vote for the last term":    {&raft.RequestPreVoteRequest{RPCHeader: header("a"), Term: math.MaxUint64}, "a", now, "too far ahead"},
-		"heartbeat of the last term":    {beat("a", math.MaxUint64), "a", now, "too far ahead"},
-		"to a blank replica":            {beat("a", 5+maxTermJump), "a", follower{}, ""},
-		"the last to a blank replica":   {beat("a", math.MaxUint64-1), "a", follower{}, "too far ahead"},
-		"last entry of its own term":    {&raft.RequestVoteRequest{RPCHeader: header("a"), Term: 5, LastLogTerm: 5}, "a", now, "an entry of term 5"},
-		"and in a pre-vote":             {&raft.RequestPreVoteRequest{RPCHeader: header("a"), Term: 5, LastLogTerm: 6}, "a", now, "an entry of term 6"},
-		"transfer to a voter":           {vote("a", 5, true), "a", now, ""},
-		"transfer to a reader":          {vote("r", 5, true), "r", now, "does not vote"},
-		"transfer to a stranger":        {vote("x", 5, true), "x", now, "does not vote"},
-		"TimeoutNow of the leader":      {&raft.TimeoutNowRequest{RPCHeader: header("a")}, "a", now, ""},
-		"TimeoutNow of another":         {&raft.TimeoutNowRequest{RPCHeader: header("b")}, "b", now, "only the leader"},
-		"TimeoutNow without any leader": {&raft.TimeoutNowRequest{RPCHeader: header("b")}, "b", elections, "only the leader"},
+		"heartbeat":                 {beat("a", 4), "a", now, ""},
+		"of a new leader":           {beat("b", 5), "b", now, ""},
+		"of a leader not known yet": {beat("b", 4), "b", elections, ""},
+		"of a second leader":        {beat("b", 4), "b", now, "the leader of term 4 is a"},
+		"of term 0":                 {beat("b", 0), "b", follower{}, "term 0"},
+		"in the name of another":    {beat("a", 4), "b", now, "claims to be"},
+		"at the address of another": {&raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ID: []byte("a"), Addr: []byte("b")},
+			Term:      4,
+		}, "a", now, "claims to be"},
+		"in nobody's name":     {&raft.AppendEntriesRequest{Term: 4}, "b", now, "claims to be"},
+		"vote":                 {vote("a", 5, false), "a", now, ""},
+		"after years":          {vote("a", 4+maxTermJump, false), "a", now, ""},
+		"after too many years": {vote("a", 5+maxTermJump, false), "a", now, "too far ahead"},
+		"last term":            {vote("a", math.MaxUint64-1, false), "a", now, "too far ahead"},
+		"pre-vote for the last term": {&raft.RequestPreVoteRequest{RPCHeader: header("a"), Term: math.MaxUint64},
+			"a", now, "too far ahead"},
+		"heartbeat of the last term":  {beat("a", math.MaxUint64), "a", now, "too far ahead"},
+		"to a blank replica":          {beat("a", 5+maxTermJump), "a", follower{}, ""},
+		"the last to a blank replica": {beat("a", math.MaxUint64-1), "a", follower{}, "too far ahead"},
+		"last entry of its own term": {&raft.RequestVoteRequest{RPCHeader: header("a"), Term: 5, LastLogTerm: 5},
+			"a", now, "an entry of term 5"},
+		"and in a pre-vote": {&raft.RequestPreVoteRequest{RPCHeader: header("a"), Term: 5, LastLogTerm: 6},
+			"a", now, "an entry of term 6"},
+		"transfer to a voter":      {vote("a", 5, true), "a", now, ""},
+		"transfer to a reader":     {vote("r", 5, true), "r", now, "does not vote"},
+		"transfer to a stranger":   {vote("x", 5, true), "x", now, "does not vote"},
+		"TimeoutNow of the leader": {&raft.TimeoutNowRequest{RPCHeader: header("a")}, "a", now, ""},
+		"TimeoutNow of another":    {&raft.TimeoutNowRequest{RPCHeader: header("b")}, "b", now, "only the leader"},
+		"TimeoutNow without any leader": {&raft.TimeoutNowRequest{RPCHeader: header("b")}, "b",
+			elections, "only the leader"},
 	} {
 		checkError(t, name, Check(c.request, c.from, c.state), c.want)
 	}
@@ -138,8 +184,10 @@ func TestCheckedHistory(t *testing.T) {
 		terms []uint64 // of the entries from 1 on; three are committed, in term 1
 		want  string
 	}{
-		"again": {[]uint64{1, 1, 1, 2}, ""}, "removed here": {[]uint64{2, 2}, "entry 2 of term 2 is committed here with term 1"},
-		"last one": {[]uint64{1, 1, 2}, "entry 3"}, "behind them": {[]uint64{1, 1, 1, 3}, ""},
+		"again":        {[]uint64{1, 1, 1, 2}, ""},
+		"removed here": {[]uint64{2, 2}, "entry 2 of term 2 is committed here with term 1"},
+		"last one":     {[]uint64{1, 1, 2}, "entry 3"},
+		"behind them":  {[]uint64{1, 1, 1, 3}, ""},
 	} {
 		r := &raft.AppendEntriesRequest{RPCHeader: header("a"), Term: 4}
 		for i, term := range c.terms {
@@ -150,8 +198,16 @@ func TestCheckedHistory(t *testing.T) {
 }
 
 func TestCheckedSnapshots(t *testing.T) {
-	sound := raft.InstallSnapshotRequest{RPCHeader: header("a"), SnapshotVersion: 1, Term: 4, LastLogIndex: 9, LastLogTerm: 3, ConfigurationIndex: 2,
-		Configuration: servers(raft.Server{ID: "a", Address: "a"}), Size: 100}
+	sound := raft.InstallSnapshotRequest{
+		RPCHeader:          header("a"),
+		SnapshotVersion:    1,
+		Term:               4,
+		LastLogIndex:       9,
+		LastLogTerm:        3,
+		ConfigurationIndex: 2,
+		Configuration:      servers(raft.Server{ID: "a", Address: "a"}),
+		Size:               100,
+	}
 	for name, c := range map[string]struct {
 		change func(*raft.InstallSnapshotRequest)
 		want   string
@@ -162,9 +218,11 @@ func TestCheckedSnapshots(t *testing.T) {
 		"too long":          {func(r *raft.InstallSnapshotRequest) { r.Size = MaxSnapshot + 1 }, "bytes"},
 		"of negative size":  {func(r *raft.InstallSnapshotRequest) { r.Size = -1 }, "bytes"},
 		"of a later term":   {func(r *raft.InstallSnapshotRequest) { r.LastLogTerm = 5 }, "of term 5"},
-		"of nothing":        {func(r *raft.InstallSnapshotRequest) { r.LastLogIndex, r.ConfigurationIndex = 0, 0 }, "at entry 0"},
-		"ends too early":    {func(r *raft.InstallSnapshotRequest) { r.ConfigurationIndex = 10 }, "of entry 10"},
-		"no configuration":  {func(r *raft.InstallSnapshotRequest) { r.Configuration = []byte("x") }, "configuration"},
+		"of nothing": {func(r *raft.InstallSnapshotRequest) {
+			r.LastLogIndex, r.ConfigurationIndex = 0, 0
+		}, "at entry 0"},
+		"ends too early":   {func(r *raft.InstallSnapshotRequest) { r.ConfigurationIndex = 10 }, "of entry 10"},
+		"no configuration": {func(r *raft.InstallSnapshotRequest) { r.Configuration = []byte("x") }, "configuration"},
 	} {
 		r := sound
 		c.change(&r)
@@ -187,9 +245,18 @@ func BenchmarkCheck(b *testing.B) {
 	for range changes {
 		batch = fsm.AppendChange(batch, new(fsm.Register(12345, "some-topic-name", "channel")))
 	}
-	entry := fsm.Header{Replica: strings.Repeat("a", 32), Incarnation: 1 << 33, First: 1 << 20}.AppendEntry(nil, changes, batch)
-	r := &raft.AppendEntriesRequest{RPCHeader: header("a"), Term: 4, PrevLogEntry: 7, PrevLogTerm: 3,
-		Entries: []*raft.Log{{Index: 8, Term: 4, Data: entry}}}
+	entry := fsm.Header{
+		Replica:     strings.Repeat("a", 32),
+		Incarnation: 1 << 33,
+		First:       1 << 20,
+	}.AppendEntry(nil, changes, batch)
+	r := &raft.AppendEntriesRequest{
+		RPCHeader:    header("a"),
+		Term:         4,
+		PrevLogEntry: 7,
+		PrevLogTerm:  3,
+		Entries:      []*raft.Log{{Index: 8, Term: 4, Data: entry}},
+	}
 	state := follower{term: 4, last: 7, leader: "a"}
 	b.ReportAllocs()
 	for b.Loop() {

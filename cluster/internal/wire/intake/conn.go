@@ -46,8 +46,8 @@ func newRequest(kind byte) any {
 	return nil
 }
 
-// Conn is an accepted connection of Raft. It replaces the library's own reader (net_transport.go, handleConn), which has
-// no limits.
+// Conn is an accepted connection of Raft. It replaces the library's own reader (net_transport.go,
+// handleConn), which has no limits.
 type Conn struct {
 	*LimitedConn
 	paced   *PacedReader
@@ -139,8 +139,8 @@ func (c *Conn) Answer(a raft.RPCResponse) error {
 	return c.out.Flush()
 }
 
-// Snapshot returns the bytes of the snapshot that follows an InstallSnapshotRequest. A read fails when the snapshot stands
-// still for stall, or arrives at less than minRate.
+// Snapshot returns the bytes of the snapshot that follows an InstallSnapshotRequest. A read fails
+// when the snapshot stands still for stall, or arrives at less than minRate.
 func (c *Conn) Snapshot(size int64, stall time.Duration) io.Reader {
 	c.paced.Begin(stall)
 	return io.LimitReader(c.in, size)

@@ -29,10 +29,17 @@ func encode(t testing.TB, kind byte, request any) []byte {
 
 // entries returns a request with n entries of the same length.
 func entries(n, length int) *raft.AppendEntriesRequest {
-	r := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("a"), Addr: []byte("a")}, Term: 7}
+	r := &raft.AppendEntriesRequest{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("a"), Addr: []byte("a")},
+		Term:      7,
+	}
 	for i := range n {
-		r.Entries = append(r.Entries, &raft.Log{Index: uint64(i + 1), Term: 7, Data: bytes.Repeat([]byte{byte(i + 1)}, length),
-			AppendedAt: time.Unix(1, 2).UTC()})
+		r.Entries = append(r.Entries, &raft.Log{
+			Index:      uint64(i + 1),
+			Term:       7,
+			Data:       bytes.Repeat([]byte{byte(i + 1)}, length),
+			AppendedAt: time.Unix(1, 2).UTC(),
+		})
 	}
 	return r
 }
@@ -80,13 +87,26 @@ func TestRequestsArriveAsTheyWereSent(t *testing.T) {
 	h := raft.RPCHeader{ProtocolVersion: 3, ID: []byte("a"), Addr: []byte("a")}
 	want := []any{
 		entries(3, 100), entries(256, 10), entries(1, 3<<20), entries(0, 0), entries(2, 512<<10),
-		&raft.RequestVoteRequest{RPCHeader: h, Term: 1 << 40, LastLogIndex: 300, LastLogTerm: 70000, LeadershipTransfer: true},
+		&raft.RequestVoteRequest{
+			RPCHeader:          h,
+			Term:               1 << 40,
+			LastLogIndex:       300,
+			LastLogTerm:        70000,
+			LeadershipTransfer: true,
+		},
 		&raft.RequestPreVoteRequest{RPCHeader: h, Term: 9},
 		&raft.TimeoutNowRequest{RPCHeader: h},
-		&raft.InstallSnapshotRequest{RPCHeader: h, SnapshotVersion: 1, Term: 3, Configuration: make([]byte, 1000), Size: 1 << 33},
+		&raft.InstallSnapshotRequest{
+			RPCHeader:       h,
+			SnapshotVersion: 1,
+			Term:            3,
+			Configuration:   make([]byte, 1000),
+			Size:            1 << 33,
+		},
 	}
 	var sent []byte
-	for i, kind := range []byte{appendEntries, appendEntries, appendEntries, appendEntries, appendEntries, requestVote, requestPreVote, timeoutNow, installSnapshot} {
+	for i, kind := range []byte{appendEntries, appendEntries, appendEntries, appendEntries,
+		appendEntries, requestVote, requestPreVote, timeoutNow, installSnapshot} {
 		sent = append(sent, encode(t, kind, want[i])...)
 	}
 	got, err := received(t, sent)
@@ -107,10 +127,12 @@ func TestRequestsBeyondTheLimits(t *testing.T) {
 		sent []byte
 		want string
 	}{
-		"4 GiB claimed":                  {append(head, 0x91, 0x81, 0xa4, 'D', 'a', 't', 'a', 0xc6, 0xff, 0xff, 0xff, 0xff), "bytes"},
-		"50 MB sent":                     {encode(t, appendEntries, entries(4, 12<<20+1)), "bytes"},
-		"2^32 values":                    {append(head, 0xdd, 0xff, 0xff, 0xff, 0xff), "values"},
-		"100,000 of a byte":              {append(append(head, 0xdd, 0, 1, 0x86, 0xa0), bytes.Repeat([]byte{0x80}, 100_000)...), "values"},
+		"4 GiB claimed": {append(head, 0x91, 0x81, 0xa4, 'D', 'a', 't', 'a',
+			0xc6, 0xff, 0xff, 0xff, 0xff), "bytes"},
+		"50 MB sent":  {encode(t, appendEntries, entries(4, 12<<20+1)), "bytes"},
+		"2^32 values": {append(head, 0xdd, 0xff, 0xff, 0xff, 0xff), "values"},
+		"100,000 of a byte": {append(append(head, 0xdd, 0, 1, 0x86, 0xa0),
+			bytes.Repeat([]byte{0x80}, 100_000)...), "values"},
 		"unknown kind":                   {[]byte{9, 0x80}, "kind 9"},
 		"half":                           {encode(t, appendEntries, entries(1, 100))[:50], "unexpected EOF"},
 		"HTTP":                           {[]byte("GET / HTTP/1.1\r\n\r\n"), "not a request"},

@@ -4,6 +4,6 @@
 // checks them, and panics on an entry that does not decode. So one broken message could end every replica, and each of
 // its later starts.
 //
-// Conn reads the requests of one connection, within limits. Limiter bounds the connections of each replica. Check refuses a
-// request that no sound replica sends.
+// Conn reads the requests of one connection, within limits. Limiter bounds the connections of each
+// replica. Check refuses a request that no sound replica sends.
 package intake

@@ -118,7 +118,8 @@ func (g *LimitedConn) Close() error {
 	return g.Conn.Close()
 }
 
-// Leave ends the count of a connection, which stays open. It returns false if the connection was closed for another one.
+// Leave ends the count of a connection, which stays open. It returns false if the connection was
+// closed for another one.
 func (g *LimitedConn) Leave() bool {
 	c := g.limiter
 	c.mu.Lock()

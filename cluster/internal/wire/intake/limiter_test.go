@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A replica with too many connections loses the one that was silent for longest. Others keep theirs, and all replicas that are
-// not known share one place.
+// A replica with too many connections loses the one that was silent for longest. Others keep
+// theirs, and all replicas that are not known share one place.
 func TestLimiter(t *testing.T) {
 	const most = 32
 	c := &Limiter{Max: most, Known: func(id string) bool { return len(id) == 1 }}

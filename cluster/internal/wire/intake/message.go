@@ -10,12 +10,13 @@ import (
 )
 
 const (
-	// maxMessage bounds a request in bytes, without the snapshot behind it. A sound one has a mebibyte or one entry, see
-	// wire.pieceBytes.
+	// maxMessage bounds a request in bytes, without the snapshot behind it. A sound one has a
+	// mebibyte or one entry, see wire.pieceBytes.
 	maxMessage = 40 << 20
 	// usualMessage is what a request may have before it needs Limiter's place for a large one.
 	usualMessage = 2 << 20
-	// maxValues bounds the values in a request, keys included. An empty entry has one byte here and a hundred in memory.
+	// maxValues bounds the values in a request, keys included. An empty entry has one byte here and
+	// a hundred in memory.
 	maxValues = 8192
 	// readStep bounds the memory that is allocated before its bytes have arrived.
 	readStep = 64 << 10
@@ -88,7 +89,8 @@ type format struct {
 var formats = [32]format{
 	{}, {unknown: true}, {}, {}, // nil, never used, false, true
 	{length: 1, bytes: 1}, {length: 2, bytes: 1}, {length: 4, bytes: 1}, // bytes
-	{length: 1, bytes: 1, more: 1}, {length: 2, bytes: 1, more: 1}, {length: 4, bytes: 1, more: 1}, // extensions, with their type
+	// extensions, with their type
+	{length: 1, bytes: 1, more: 1}, {length: 2, bytes: 1, more: 1}, {length: 4, bytes: 1, more: 1},
 	{more: 4}, {more: 8}, // floating point
 	{more: 1}, {more: 2}, {more: 4}, {more: 8}, // unsigned
 	{more: 1}, {more: 2}, {more: 4}, {more: 8}, // signed

@@ -90,7 +90,8 @@ func List(o Options) ([]Result, error) {
 }
 
 func selected(o Options) ([]check, error) {
-	all := slices.Concat(protocolChecks(), identifyChecks(), registerChecks(), disconnectChecks(), readChecks(), changeChecks(), tombstoneChecks())
+	all := slices.Concat(protocolChecks(), identifyChecks(), registerChecks(), disconnectChecks(),
+		readChecks(), changeChecks(), tombstoneChecks())
 	for _, id := range o.Only {
 		if !slices.ContainsFunc(all, func(c check) bool { return c.ID == id }) {
 			return nil, fmt.Errorf("%w: %s", ErrUnknown, id)
@@ -102,7 +103,8 @@ func selected(o Options) ([]check, error) {
 // Run runs the selected checks, one after another. It returns an error if the program does not answer at all, or if the
 // context ends. The verdict then has the results so far.
 func Run(ctx context.Context, target Target, o Options) (Verdict, error) {
-	target.patience, target.lifetime = cmp.Or(target.patience, defaultPatience), cmp.Or(target.lifetime, longestLifetime)
+	target.patience, target.lifetime = cmp.Or(target.patience, defaultPatience),
+		cmp.Or(target.lifetime, longestLifetime)
 	v := Verdict{TCP: target.TCP, HTTP: target.HTTP, Checks: []Result{}, Left: []string{}}
 	rows, err := selected(o)
 	if err == nil {

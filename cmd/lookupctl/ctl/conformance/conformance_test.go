@@ -32,7 +32,8 @@ func TestGoodProgramPasses(t *testing.T) {
 	f := startFake(t, "")
 	f.topics["real"] = map[*session]time.Time{}
 	v, err := Run(t.Context(), f.target(), everything)
-	if err != nil || len(v.failed()) > 0 || v.Passed != len(v.Checks) || v.Version != "1.3.0" || v.NotRun+len(v.Left) > 0 {
+	if err != nil || len(v.failed()) > 0 || v.Passed != len(v.Checks) || v.Version != "1.3.0" ||
+		v.NotRun+len(v.Left) > 0 {
 		t.Errorf("%+v, %v", v, err)
 	}
 	if left := f.left(); !slices.Equal(left, []string{"real"}) {
@@ -96,13 +97,22 @@ func nonsense(t *testing.T) Target {
 			})
 		}
 	})
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusTeapot)
+	}))
 	t.Cleanup(func() {
 		s.Close()
 		_ = l.Close()
 		wg.Wait()
 	})
-	return Target{TCP: l.Addr().String(), HTTP: s.URL, Client: s.Client(), Timeout: time.Second, patience: time.Millisecond, lifetime: time.Millisecond}
+	return Target{
+		TCP:      l.Addr().String(),
+		HTTP:     s.URL,
+		Client:   s.Client(),
+		Timeout:  time.Second,
+		patience: time.Millisecond,
+		lifetime: time.Millisecond,
+	}
 }
 
 func TestEveryCheckCanFail(t *testing.T) {
@@ -155,7 +165,8 @@ func TestNoAnswer(t *testing.T) {
 	f := startFake(t, "")
 	none := f.target()
 	none.TCP = "127.0.0.1:1"
-	if v, err := Run(t.Context(), none, everything); err == nil || !strings.Contains(err.Error(), "TCP port") || len(v.Checks) > 0 {
+	if v, err := Run(t.Context(), none, everything); err == nil || !strings.Contains(err.Error(), "TCP port") ||
+		len(v.Checks) > 0 {
 		t.Errorf("no TCP: %v", err)
 	}
 	none.HTTP = "http://127.0.0.1:1"

@@ -46,8 +46,13 @@ type session struct {
 
 func startFake(t *testing.T, fault string) *fake {
 	t.Helper()
-	f := &fake{fault: fault, lifetime: 300 * time.Millisecond, sessions: map[*session]bool{},
-		topics: map[string]map[*session]time.Time{}, channels: map[[2]string]map[*session]bool{}}
+	f := &fake{
+		fault:    fault,
+		lifetime: 300 * time.Millisecond,
+		sessions: map[*session]bool{},
+		topics:   map[string]map[*session]time.Time{},
+		channels: map[[2]string]map[*session]bool{},
+	}
 	var err error
 	if f.tcp, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
@@ -72,8 +77,14 @@ func startFake(t *testing.T, fault string) *fake {
 }
 
 func (f *fake) target() Target {
-	return Target{TCP: f.tcp.Addr().String(), HTTP: f.http.URL, Client: f.http.Client(), Timeout: 2 * time.Second,
-		patience: 50 * time.Millisecond, lifetime: 2 * time.Second}
+	return Target{
+		TCP:      f.tcp.Addr().String(),
+		HTTP:     f.http.URL,
+		Client:   f.http.Client(),
+		Timeout:  2 * time.Second,
+		patience: 50 * time.Millisecond,
+		lifetime: 2 * time.Second,
+	}
 }
 
 // left returns the topics and channels that exist.
@@ -133,7 +144,8 @@ func (f *fake) identify(r io.Reader) (*session, string) {
 		return nil, "E_BAD_BODY body"
 	}
 	s := &session{}
-	if err := json.Unmarshal(body, s); err != nil || s.Address == "" || s.TCPPort == 0 || s.HTTPPort == 0 || s.Version == "" && !f.has("no version") {
+	if err := json.Unmarshal(body, s); err != nil || s.Address == "" || s.TCPPort == 0 ||
+		s.HTTPPort == 0 || s.Version == "" && !f.has("no version") {
 		return nil, "E_BAD_BODY fields"
 	}
 	f.mu.Lock()
@@ -239,7 +251,10 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.Method == http.MethodOptions {
-		w.Header().Set("Allow", map[string]string{"/topics": "GET, OPTIONS", "/topic/create": "OPTIONS, POST"}[r.URL.Path])
+		w.Header().Set("Allow", map[string]string{
+			"/topics":       "GET, OPTIONS",
+			"/topic/create": "OPTIONS, POST",
+		}[r.URL.Path])
 		return
 	}
 	status, body := f.route(r)
@@ -267,7 +282,8 @@ func (f *fake) route(r *http.Request) (int, any) {
 	switch path := r.URL.Path; {
 	case !slices.Contains(reads, path) && !slices.Contains(changes, path):
 		return 404, "NOT_FOUND"
-	case (r.Method != http.MethodGet || !slices.Contains(reads, path)) && (r.Method != http.MethodPost || !slices.Contains(changes, path)) && !f.has("any method"):
+	case (r.Method != http.MethodGet || !slices.Contains(reads, path)) &&
+		(r.Method != http.MethodPost || !slices.Contains(changes, path)) && !f.has("any method"):
 		return 405, "METHOD_NOT_ALLOWED"
 	case err != nil:
 		return 400, "INVALID_REQUEST"
@@ -374,7 +390,9 @@ func (f *fake) change(path string, query url.Values) (int, any) {
 		return 200, nil
 	case path == "/topic/delete":
 		delete(f.topics, topic)
-		maps.DeleteFunc(f.channels, func(k [2]string, _ map[*session]bool) bool { return k[0] == topic && !f.has("keeps channels") })
+		maps.DeleteFunc(f.channels, func(k [2]string, _ map[*session]bool) bool {
+			return k[0] == topic && !f.has("keeps channels")
+		})
 		return 200, nil
 	case !f.valid(topic):
 		return 400, "INVALID_ARG_TOPIC"

@@ -240,6 +240,8 @@ func (r *run) names(producers []producer) (names []string) {
 // statusOf expects a status, whatever the body.
 func statusOf(target string, want int) step {
 	return func(r *run) error {
-		return r.asks(http.MethodGet, target, func(at string, a answer) error { return compare(at, fmt.Sprint(want), fmt.Sprint(a.status)) })
+		return r.asks(http.MethodGet, target, func(at string, a answer) error {
+			return compare(at, fmt.Sprint(want), fmt.Sprint(a.status))
+		})
 	}
 }

@@ -48,7 +48,8 @@ const ephemeral = "#ephemeral"
 // byte longer, and $EPHMAX has room for the suffix #ephemeral.
 func (r *run) expand(text string) string {
 	long := func(n int) string { return r.name + strings.Repeat("x", n-len(r.name)) }
-	return strings.NewReplacer("$MAX", long(longestName), "$OVER", long(longestName+1), "$EPHMAX", long(longestName-len(ephemeral)), "$", r.name).Replace(text)
+	return strings.NewReplacer("$MAX", long(longestName), "$OVER", long(longestName+1), "$EPHMAX",
+		long(longestName-len(ephemeral)), "$", r.name).Replace(text)
 }
 
 // note has cleanup delete a topic, if it is one of the check.
@@ -84,8 +85,8 @@ func (r *run) cleanup() []string {
 	return left
 }
 
-// until repeats a question until the answer is the expected one, or the time is over. A change may become visible a moment
-// after its OK, and a closed connection is noticed a moment later.
+// until repeats a question until the answer is the expected one, or the time is over. A change may
+// become visible a moment after its OK, and a closed connection is noticed a moment later.
 func (r *run) until(limit time.Duration, ask func() error) error {
 	pause := 5 * time.Millisecond
 	for start := time.Now(); ; pause = min(2*pause, time.Second) {

@@ -76,8 +76,8 @@ func ending(err error) (string, error) {
 	return "", err
 }
 
-// hangUp closes the connection as an nsqd does that ends. It reads what is still to come, because a connection with unread
-// answers ends by a reset, which looks like a failure.
+// hangUp closes the connection as an nsqd does that ends. It reads what is still to come, because a
+// connection with unread answers ends by a reset, which looks like a failure.
 func (c *conn) hangUp() {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		_ = tcp.CloseWrite()
@@ -183,7 +183,8 @@ func framed(body string) string {
 
 // identity returns the body with which an nsqd identifies itself.
 func (r *run) identity(nsqd string, tcpPort int) string {
-	return fmt.Sprintf(`{"broadcast_address":%q,"hostname":%q,"tcp_port":%d,"http_port":4151,"version":"1.3.0"}`, r.host(nsqd), nsqd, tcpPort)
+	return fmt.Sprintf(`{"broadcast_address":%q,"hostname":%q,"tcp_port":%d,"http_port":4151,"version":"1.3.0"}`,
+		r.host(nsqd), nsqd, tcpPort)
 }
 
 // identified expects the answer to IDENTIFY, which is an object with these fields.

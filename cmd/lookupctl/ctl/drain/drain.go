@@ -103,7 +103,8 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 	if colon < 0 {
 		return Left{}, fmt.Errorf("%q has no HTTP port", node)
 	}
-	url := "http://" + net.JoinHostPort(node[:colon], node[colon+1:]) + "/stats?format=json&include_clients=false&include_mem=false"
+	url := "http://" + net.JoinHostPort(node[:colon], node[colon+1:]) +
+		"/stats?format=json&include_clients=false&include_mem=false"
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return Left{}, fmt.Errorf("make a request: %w", err)
@@ -129,8 +130,8 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 	return answer.left(), nil
 }
 
-// quietLooks is how many times in a row an nsqd must be empty, without new messages since the time before. Clients that poll
-// /publishers may send some until then.
+// quietLooks is how many times in a row an nsqd must be empty, without new messages since the time
+// before. Clients that poll /publishers may send some until then.
 const quietLooks = 3
 
 // Watch decides when an nsqd may be stopped. The zero value is ready.

@@ -17,7 +17,8 @@ func TestAsk(t *testing.T) {
 		{"topic_name":"unread","depth":2,"message_count":2,"channels":[]},
 		{"topic_name":"waits","depth":3,"message_count":3,"paused":true,"channels":[{"channel_name":"c"}]}]`
 	const want = "21 left: orders 16 (channel mail has no consumer, channel slow is paused), unread 2 (the topic has no channel), waits 3 (the topic is paused)"
-	for _, answer := range []string{`{"version":"1.3.0",` + topics + `}`, `{"status_code":200,"data":{` + topics + `}}`} {
+	for _, answer := range []string{`{"version":"1.3.0",` + topics + `}`,
+		`{"status_code":200,"data":{` + topics + `}}`} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/stats" || r.URL.Query().Get("format") != "json" {
 				http.NotFound(w, r)
@@ -30,7 +31,10 @@ func TestAsk(t *testing.T) {
 		}
 		server.Close()
 	}
-	many := Left{Topics: []Topic{{Name: "a", Messages: 1}, {Name: "b"}, {Name: "c"}, {Name: "d"}, {Name: "e"}, {Name: "f"}, {Name: "g"}}}
+	many := Left{
+		Topics: []Topic{{Name: "a", Messages: 1}, {Name: "b"}, {Name: "c"}, {Name: "d"},
+			{Name: "e"}, {Name: "f"}, {Name: "g"}},
+	}
 	if got := many.String(); got != "1 left: a 1, b 0, c 0, d 0, e 0, and 2 more topics" {
 		t.Error(got)
 	}

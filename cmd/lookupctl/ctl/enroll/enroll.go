@@ -1,5 +1,6 @@
-// Package enroll tells an nsqd, while it runs, to register at all replicas of a cluster. It keeps the nsqd's old addresses until
-// the nsqd is connected to every replica, so that lookups never miss the nsqd.
+// Package enroll tells an nsqd, while it runs, to register at all replicas of a cluster. It keeps
+// the nsqd's old addresses until the nsqd is connected to every replica, so that lookups never miss
+// the nsqd.
 package enroll
 
 import (
@@ -94,8 +95,9 @@ func (c Cluster) checkDistinct() error {
 			continue
 		}
 		if other, taken := names[r.TCP]; taken {
-			return fmt.Errorf("%s and %s both announce %s, as behind a load balancer, so an nsqd cannot list each replica: "+
-				"start it with -lookupd-tcp-address=%[3]s", other, r.Name, r.TCP)
+			return fmt.Errorf(
+				"%s and %s both announce %s, as behind a load balancer, so an nsqd cannot list each replica: "+
+					"start it with -lookupd-tcp-address=%[3]s", other, r.Name, r.TCP)
 		}
 		names[r.TCP] = r.Name
 	}
@@ -129,7 +131,8 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 		case time.Now().After(limit) && err != nil:
 			return fmt.Errorf("it is not known to which replicas nsqd %s is connected: %w", node, err)
 		case time.Now().After(limit):
-			return fmt.Errorf("nsqd %s does not connect to %s within %s, and keeps its old addresses too: can its machine reach that address?",
+			return fmt.Errorf(
+				"nsqd %s does not connect to %s within %s, and keeps its old addresses too: can its machine reach that address?",
 				node, strings.Join(lacking, ", "), c.Patience)
 		case !await.Sleep(ctx, c.PollEvery):
 			return ctx.Err()
@@ -142,7 +145,10 @@ func (c Cluster) lacking(nsqds []api.Nsqd, node string, info nsqdapi.Info) (lack
 	connected := map[string]bool{}
 	for _, n := range nsqds {
 		// The ports that it announces may differ from its own, as in a container.
-		if node != net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)) && (info != nsqdapi.Info{BroadcastAddress: n.BroadcastAddress, TCPPort: n.TCPPort}) {
+		if node != net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)) && (info != nsqdapi.Info{
+			BroadcastAddress: n.BroadcastAddress,
+			TCPPort:          n.TCPPort,
+		}) {
 			continue
 		}
 		for _, s := range n.Sessions {

@@ -57,13 +57,24 @@ func TestEnroll(t *testing.T) {
 		"another name":           {before: "lb", lists: "lb r1 r2 r3, r1 r2 r3", after: "r1 r2 r3"},
 		"another name, and keep": {before: "lb", keep: true, lists: "lb r1 r2 r3", after: "lb r1 r2 r3"},
 		"all":                    {before: "r3 r2 r1", after: "r3 r2 r1"},
-		"an address that it cannot reach": {before: "lb", unreachable: "r2", lists: "lb r1 r2 r3", after: "lb r1 r2 r3",
-			fails: "does not connect to r2 at r2 within 20ms, and keeps its old addresses too"},
+		"an address that it cannot reach": {
+			before:      "lb",
+			unreachable: "r2",
+			lists:       "lb r1 r2 r3",
+			after:       "lb r1 r2 r3",
+			fails:       "does not connect to r2 at r2 within 20ms, and keeps its old addresses too",
+		},
 	} {
 		f := &fakeNsqd{addresses: strings.Fields(c.before), unreachable: c.unreachable}
 		server := httptest.NewServer(f)
-		cluster := Cluster{Replicas: []Replica{{"r1", "r1", true}, {"r2", "r2", true}, {"r3", "r3", false}}, Nsqds: nsqdapi.Client{HTTP: server.Client()},
-			Connected: f.connected, Keep: c.keep, Patience: 20 * time.Millisecond, PollEvery: time.Millisecond}
+		cluster := Cluster{
+			Replicas:  []Replica{{"r1", "r1", true}, {"r2", "r2", true}, {"r3", "r3", false}},
+			Nsqds:     nsqdapi.Client{HTTP: server.Client()},
+			Connected: f.connected,
+			Keep:      c.keep,
+			Patience:  20 * time.Millisecond,
+			PollEvery: time.Millisecond,
+		}
 		got, err := cluster.Enroll(t.Context(), strings.TrimPrefix(server.URL, "http://"))
 		server.Close()
 		if c.fails == "" != (err == nil) || err != nil && !strings.Contains(err.Error(), c.fails) {
@@ -97,17 +108,32 @@ func TestUnknownConnections(t *testing.T) {
 	f := &fakeNsqd{addresses: []string{"r1"}}
 	server := httptest.NewServer(f)
 	defer server.Close()
-	c := Cluster{Nsqds: nsqdapi.Client{HTTP: server.Client()}, Connected: func(context.Context) ([]api.Nsqd, error) { return nil, errors.New("no answer") }}
-	if _, err := c.Enroll(t.Context(), strings.TrimPrefix(server.URL, "http://")); err == nil || !strings.Contains(err.Error(), "not known") {
+	c := Cluster{
+		Nsqds:     nsqdapi.Client{HTTP: server.Client()},
+		Connected: func(context.Context) ([]api.Nsqd, error) { return nil, errors.New("no answer") },
+	}
+	if _, err := c.Enroll(t.Context(), strings.TrimPrefix(server.URL, "http://")); err == nil ||
+		!strings.Contains(err.Error(), "not known") {
 		t.Error(err)
 	}
 }
 
 func TestReplicas(t *testing.T) {
 	here := api.Addresses{TCP: "h:4160"}
-	got, unknown := Replicas([]api.Member{{Name: "r1", Role: "leader", Alive: true, Addresses: here}, {Name: "r2", Role: "voter"},
-		{Name: "r3", Role: "reader", Addresses: here}, {Name: "r4", Role: "none", Addresses: here}, {Name: "r5", Role: "voter", Leaving: true, Addresses: here}})
-	if want := []Replica{{"r1", "h:4160", true}, {"r3", "h:4160", false}}; !slices.Equal(got, want) || !slices.Equal(unknown, []string{"r2"}) {
+	got, unknown := Replicas([]api.Member{{
+		Name:      "r1",
+		Role:      "leader",
+		Alive:     true,
+		Addresses: here,
+	}, {Name: "r2", Role: "voter"},
+		{Name: "r3", Role: "reader", Addresses: here}, {Name: "r4", Role: "none", Addresses: here}, {
+			Name:      "r5",
+			Role:      "voter",
+			Leaving:   true,
+			Addresses: here,
+		}})
+	if want := []Replica{{"r1", "h:4160", true}, {"r3", "h:4160", false}}; !slices.Equal(got, want) ||
+		!slices.Equal(unknown, []string{"r2"}) {
 		t.Errorf("%v, %v", got, unknown)
 	}
 }

@@ -1,5 +1,5 @@
-// Package shadow compares what nsqlookupds and a cluster of raftlookupd answer, poll after poll. It is pure: it neither sends
-// requests nor reads the clock.
+// Package shadow compares what nsqlookupds and a cluster of raftlookupd answer, poll after poll. It
+// is pure: it neither sends requests nor reads the clock.
 package shadow
 
 import (
@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// patience is in how many polls in a row a difference must be seen to count. Both sides are asked at different moments, so a
-// change may reach one side only after it was asked.
+// patience is in how many polls in a row a difference must be seen to count. Both sides are asked
+// at different moments, so a change may reach one side only after it was asked.
 const patience = 3
 
 // Fact is a part of an answer, such as a channel in the answer to /lookup.
@@ -38,8 +38,8 @@ func (f Fact) String() string {
 	return text
 }
 
-// Tombstoned is the detail of an nsqd that is hidden from a topic. A tombstone lasts only a moment, and each server has its own,
-// so such an nsqd is not compared for that topic.
+// Tombstoned is the detail of an nsqd that is hidden from a topic. A tombstone lasts only a moment,
+// and each server has its own, so such an nsqd is not compared for that topic.
 const Tombstoned = "tombstoned"
 
 // Answers has the facts of all answers of one side. Those of several nsqlookupds are united.
@@ -78,7 +78,8 @@ type Comparison struct {
 	past []Difference // lasted, and are over
 }
 
-// Add compares the answers of a poll. It returns the differences that count from now on, and those of them that are over.
+// Add compares the answers of a poll. It returns the differences that count from now on, and those
+// of them that are over.
 func (c *Comparison) Add(nsqlookupds, cluster Answers, at time.Time) (begun, over []Difference) {
 	c.Polls++
 	now := make(map[key]open)

@@ -19,7 +19,8 @@ func topics(names ...string) Answers {
 
 func TestDifferencesThatPassDoNotCount(t *testing.T) {
 	var c Comparison
-	for poll, cluster := range []Answers{topics("a"), topics("a"), topics("a", "b"), topics("a", "b", "c"), topics("a", "b")} {
+	for poll, cluster := range []Answers{topics("a"), topics("a"), topics("a", "b"),
+		topics("a", "b", "c"), topics("a", "b")} {
 		if begun, over := c.Add(topics("a", "b"), cluster, at(poll)); len(begun)+len(over) > 0 {
 			t.Errorf("poll %d: %v and %v", poll, begun, over)
 		}
@@ -45,7 +46,8 @@ func TestDifferencesThatLastCount(t *testing.T) {
 			cluster.Unite(topics("c"))
 		}
 		begun, over := c.Add(topics("a", "b"), cluster, at(poll))
-		if poll == 3 != (len(begun) == 1 && begun[0] == missing) || poll == 5 != (len(begun) == 1 && begun[0] == extra) {
+		if poll == 3 != (len(begun) == 1 && begun[0] == missing) ||
+			poll == 5 != (len(begun) == 1 && begun[0] == extra) {
 			t.Errorf("poll %d: begun %v", poll, begun)
 		}
 		if poll == 4 != (len(over) == 1 && over[0].Fact == missing.Fact && over[0].Until.Equal(at(4))) {
@@ -90,7 +92,8 @@ func TestTombstonesAreNotCompared(t *testing.T) {
 		t.Error(c.Differences())
 	}
 	c.Add(Answers{hidden: true, other: true}, Answers{listed: true}, at(2))
-	if all := c.Differences(); len(all) != 1 || all[0].String() != "nsqd n1:4151 of topic u in /lookup (version 1.3.0)" {
+	if all := c.Differences(); len(all) != 1 ||
+		all[0].String() != "nsqd n1:4151 of topic u in /lookup (version 1.3.0)" {
 		t.Error(all)
 	}
 }

@@ -1,5 +1,5 @@
-// Package topology compares the topics and channels that a file declares with those of a registry. It is pure: it neither
-// reads files nor sends requests.
+// Package topology compares the topics and channels that a file declares with those of a registry.
+// It is pure: it neither reads files nor sends requests.
 package topology
 
 import (
@@ -152,13 +152,13 @@ type Holders func(topic, channel string) []string
 // Options say what belongs to a plan.
 type Options struct {
 	Prune bool // deletions
-	// SkipNsqds leaves out channels that only nsqds lack. They are part of a plan because an nsqd asks for channels only when it
-	// creates a topic.
+	// SkipNsqds leaves out channels that only nsqds lack. They are part of a plan because an nsqd
+	// asks for channels only when it creates a topic.
 	SkipNsqds bool
 }
 
-// Plan returns the changes that lead from the present topics to the declared ones, by topic and channel. Neither may have
-// ephemeral ones.
+// Plan returns the changes that lead from the present topics to the declared ones, by topic and
+// channel. Neither may have ephemeral ones.
 func Plan(declared, present Topics, holders Holders, o Options) []Change {
 	changes := []Change{}
 	superfluous := func(topic, channel string) {

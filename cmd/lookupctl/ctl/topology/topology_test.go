@@ -13,7 +13,8 @@ func TestParse(t *testing.T) {
 	if err != nil || got.String() != file {
 		t.Errorf("%v\n%s", err, got)
 	}
-	if got, err := Parse("[topics]\nt = [\"b\", \"a\", \"b\"]"); err != nil || !slices.Equal(got["t"], []string{"a", "b"}) {
+	if got, err := Parse("[topics]\nt = [\"b\", \"a\", \"b\"]"); err != nil ||
+		!slices.Equal(got["t"], []string{"a", "b"}) {
 		t.Errorf("%v, %v", got, err)
 	}
 	if got, err := Parse("[topics]"); err != nil || len(got) != 0 {
@@ -50,7 +51,12 @@ func TestLasting(t *testing.T) {
 func TestPlan(t *testing.T) {
 	declared := Topics{"new": {"c"}, "same": {"a"}, "changed": {"a", "b"}}
 	present := Topics{"same": {"a"}, "changed": {"b", "old", "used"}, "old": {"c"}, "used": {"c"}}
-	has := map[string][]string{"used:": {"n1:4151"}, "changed:": {"n1:4151", "n2:4151"}, "changed:used": {"n1:4151", "n2:4151"}, "changed:b": {"n1:4151"}}
+	has := map[string][]string{
+		"used:":        {"n1:4151"},
+		"changed:":     {"n1:4151", "n2:4151"},
+		"changed:used": {"n1:4151", "n2:4151"},
+		"changed:b":    {"n1:4151"},
+	}
 	holders := func(topic, channel string) []string { return has[topic+":"+channel] }
 	for options, want := range map[Options]string{
 		{}: `+ channel a of topic changed, also at n1:4151, n2:4151
@@ -85,7 +91,9 @@ func TestPlan(t *testing.T) {
 			t.Errorf("planned\n%s\nwant\n%s", got, want)
 		}
 	}
-	if changes := Plan(declared, declared, func(string, string) []string { return nil }, Options{Prune: true}); len(changes) != 0 {
+	if changes := Plan(declared, declared, func(string, string) []string {
+		return nil
+	}, Options{Prune: true}); len(changes) != 0 {
 		t.Errorf("of what is there: %v", changes)
 	}
 }

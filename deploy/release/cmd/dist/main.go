@@ -26,7 +26,8 @@ func main() {
 func run() error {
 	chosen := flag.String("targets", "", "build only for these platforms, such as linux/amd64,windows/amd64")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "Usage: dist [-targets OS/ARCH,…] FOLDER\n\nIt must run in deploy/release. make dist does that.")
+		fmt.Fprintln(flag.CommandLine.Output(),
+			"Usage: dist [-targets OS/ARCH,…] FOLDER\n\nIt must run in deploy/release. make dist does that.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -74,7 +75,8 @@ func sourceTime() (time.Time, error) {
 	if seconds == "" {
 		out, err := exec.Command("git", "log", "-1", "--format=%ct").Output()
 		if err != nil {
-			return time.Time{}, fmt.Errorf("find the time of the commit: %w: without git set SOURCE_DATE_EPOCH to seconds since 1970", err)
+			return time.Time{}, fmt.Errorf(
+				"find the time of the commit: %w: without git set SOURCE_DATE_EPOCH to seconds since 1970", err)
 		}
 		seconds = strings.TrimSpace(string(out))
 	}

@@ -10,7 +10,8 @@ import (
 
 func main() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "Usage: documents FOLDER\n\nIt must run in the root of the repository. make install does that.")
+		fmt.Fprintln(os.Stderr,
+			"Usage: documents FOLDER\n\nIt must run in the root of the repository. make install does that.")
 		os.Exit(2)
 	}
 	files, err := documents.Installed(".")
