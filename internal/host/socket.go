@@ -1,0 +1,35 @@
+package host
+
+import (
+	"net"
+
+	"github.com/raftlookupd/raftlookupd/internal/platform"
+)
+
+// TCPConn is the part of *net.TCPConn that simulated connections also implement. Assert this interface instead of the
+// concrete type.
+type TCPConn interface {
+	net.Conn
+	CloseWrite() error
+	SetLinger(seconds int) error
+	SetKeepAliveConfig(net.KeepAliveConfig) error
+}
+
+var _ TCPConn = (*net.TCPConn)(nil)
+
+// SendQueuer is implemented by simulated connections. It reports what TCP_INFO and SIOCOUTQ report about a socket.
+type SendQueuer interface {
+	// SendQueue returns the number of written bytes that the peer has not acknowledged, and whether the connection
+	// has been reset or closed.
+	SendQueue() (unacked int, reset bool)
+}
+
+// Unacked returns the number of bytes written to c that the peer has not acknowledged. It returns 0 if that is unknown,
+// so c must be the socket itself and not a wrapper.
+func Unacked(c net.Conn) int {
+	if simulated, ok := c.(SendQueuer); ok {
+		unacked, _ := simulated.SendQueue()
+		return unacked
+	}
+	return platform.Unacked(c)
+}
