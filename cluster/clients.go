@@ -118,7 +118,7 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 		return api.ErrDiskFull
 	}
 	if needed, inForce := c.Kind.Format(), r.view.Registry.Head().Format(); needed > inForce {
-		return api.Refuse(api.ErrRefused,
+		return api.Errorf(api.ErrRefused,
 			"this needs format %d of log entries, and format %d is in force: upgrade every replica first; "+
 				"'lookupctl members' shows their versions", needed, inForce)
 	}

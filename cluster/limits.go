@@ -98,12 +98,12 @@ func (l Limits) reject(c fsm.Change, flag limitFlag) error {
 	l.Counters.Add(counters.Limits, listener, string(flag))
 	switch flag {
 	case maxTopics:
-		return api.Refuse(api.ErrLimit, "there are %d topics already, and -%s allows no more", l.Topics, flag)
+		return api.Errorf(api.ErrLimit, "there are %d topics already, and -%s allows no more", l.Topics, flag)
 	case maxChannelsPerTopic:
-		return api.Refuse(api.ErrLimit, "topic %s has %d channels already, and -%s allows no more",
+		return api.Errorf(api.ErrLimit, "topic %s has %d channels already, and -%s allows no more",
 			c.Topic, l.ChannelsPerTopic, flag)
 	default:
-		return api.Refuse(api.ErrLimit, "this nsqd would have more than the %d registrations that -%s allows",
+		return api.Errorf(api.ErrLimit, "this nsqd would have more than the %d registrations that -%s allows",
 			l.Registrations, flag)
 	}
 }

@@ -20,7 +20,7 @@ import (
 // joining makes a replica join a cluster, and form none.
 func joining(cfg *Config) { cfg.BootstrapExpect = 0 }
 
-func (c *testCluster) role(id string) string { return c.leader().view.Role(id) }
+func (c *testCluster) role(id string) string { return string(c.leader().view.Role(id)) }
 
 func (c *testCluster) awaitRole(id, role string) {
 	c.t.Helper()

@@ -19,7 +19,7 @@ import (
 // refused checks that an operation returned a refusal of the given kind with all the given words.
 func refused(t *testing.T, err, kind error, words ...string) {
 	t.Helper()
-	refusal, ok := api.AsRefusal(err)
+	refusal, ok := api.AsPermanent(err)
 	if !ok || !errors.Is(err, kind) {
 		t.Errorf("error %v, want a refusal (%v)", err, kind)
 		return

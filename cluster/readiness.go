@@ -30,7 +30,7 @@ func readinessOf(r *Replica) (ok bool, fault, reason string) {
 		diverges:  r.dispatcher.diverges.Load(),
 		stopped:   r.view.Raft.State() == raft.Shutdown,
 		overlay:   r.overlay.On(),
-		joining:   r.view.Role(r.view.Data.ID) == "joining",
+		joining:   r.view.Role(r.view.Data.ID) == api.RoleJoining,
 		age:       r.reads.Age(),
 		isolation: r.cfg.IsolationTimeout,
 	}
@@ -82,9 +82,9 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 	case errors.Is(f.refusal, api.ErrUnanswered):
 		return false, findings.NoLeader, fmt.Sprintf("has had no answer from the leader for %s", f.isolation)
 	case f.closed != nil:
-		return false, findings.CutLink, fmt.Sprintf("cannot connect to the leader: %s", api.OneLine(f.closed))
+		return false, findings.Partition, fmt.Sprintf("cannot connect to the leader: %s", api.OneLine(f.closed))
 	case f.diverges:
-		return false, findings.Differs, "its registry differs from the leader's"
+		return false, findings.Diverged, "its registry differs from the leader's"
 	case f.stopped:
 		return false, findings.NotReady, "is stopping"
 	case f.age > f.isolation && !f.overlay:

@@ -106,10 +106,10 @@ func (r *Replica) Tombstone(id uint64) (since, until time.Time) {
 // leader of the cluster there then adds it. member is true if this replica is part of that cluster already.
 //
 // A replica that has formed a cluster of its own, without others and with an empty registry, restarts for it: see
-// Restart. Join may block for seconds. If its error is a refusal (api.AsRefusal), nothing was changed.
+// Restart. Join may block for seconds. If its error is a refusal (api.AsPermanent), nothing was changed.
 func (r *Replica) Join(ctx context.Context, address string) (member bool, err error) {
 	if err := r.cfg.checkPorts([]string{address}); err != nil {
-		return false, api.Refuse(api.ErrRefused, "%v", err)
+		return false, api.Errorf(api.ErrRefused, "%v", err)
 	}
 	return r.membership.Join(ctx, address)
 }
@@ -119,19 +119,19 @@ func (r *Replica) Join(ctx context.Context, address string) (member bool, err er
 // restart, see Restart: it is blank then, has a new id, and waits for Join.
 //
 // Leave first checks that the rest of the cluster can go on. With force it also removes dead replicas if that is
-// needed. It may block for seconds, even after the context has ended. If its error is a refusal (api.AsRefusal),
+// needed. It may block for seconds, even after the context has ended. If its error is a refusal (api.AsPermanent),
 // nothing was changed.
 func (r *Replica) Leave(ctx context.Context, force bool) error { return r.membership.Leave(ctx, force) }
 
 // Remove removes a dead replica from the cluster, and returns its id. id may be "" if only one replica has the name.
 // The last argument, force, has no effect, because a dead replica can always be removed on its own. Remove may block
-// until the context is canceled. If its error is a refusal (api.AsRefusal), nothing was changed.
+// until the context is canceled. If its error is a refusal (api.AsPermanent), nothing was changed.
 func (r *Replica) Remove(ctx context.Context, name, id string, _ bool) (removed string, err error) {
 	return r.leader.Remove(ctx, name, id)
 }
 
 // Transfer transfers leadership to the replica with the given name, or to the one with the longest log if name is "".
-// It returns the name of the new leader. Transfer may block for seconds. If its error is a refusal (api.AsRefusal),
+// It returns the name of the new leader. Transfer may block for seconds. If its error is a refusal (api.AsPermanent),
 // nothing was changed.
 func (r *Replica) Transfer(ctx context.Context, name string) (leader string, err error) {
 	return r.leader.Transfer(ctx, name)
@@ -139,7 +139,7 @@ func (r *Replica) Transfer(ctx context.Context, name string) (leader string, err
 
 // Keyring changes the keys that the replicas of the cluster share, and returns their fingerprints.
 // action is rotate, install, use or remove, as in the help of 'lookupctl keyring', or "" for no
-// change. Keyring may block for seconds. If its error is a refusal (api.AsRefusal), nothing was
+// change. Keyring may block for seconds. If its error is a refusal (api.AsPermanent), nothing was
 // changed.
 func (r *Replica) Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error) {
 	return r.leader.Keyring(ctx, action, fingerprint)

@@ -43,7 +43,7 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 		ID:        r.view.Data.ID,
 		Version:   r.cfg.Version,
 		ClusterID: r.view.Data.Cluster(),
-		Role:      r.view.Role(r.view.Data.ID),
+		Role:      api.Role(r.view.Role(r.view.Data.ID)),
 		Reader:    r.cfg.Reader,
 		Term:      r.view.Raft.CurrentTerm(),
 		Ready:     ready,
@@ -136,7 +136,7 @@ func (r *Replica) memberStatus(survey map[string]peers.Seen) []api.Member {
 // means that it was part of it. After a removal, gossip may believe for some seconds that the
 // replica lives.
 func isOver(m api.Member, seen peers.Liveness, added bool) bool {
-	return m.Role == "none" && seen.State != peers.Alive &&
+	return m.Role == api.RoleNone && seen.State != peers.Alive &&
 		(added || seen.State == peers.Dead && m.Health == seen.Health)
 }
 
@@ -167,7 +167,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		s.LastContactMS, s.Divergences = seen.Stats.LastContactMS, seen.Stats.Divergences
 	}
 	if s.ClusterTLS.Mode == "" && known.Format > 0 { // it has told what it speaks
-		s.ClusterTLS.Mode = known.TLS.String()
+		s.ClusterTLS.Mode = api.TLSMode(known.TLS.String())
 	}
 	if !seen.Since.IsZero() {
 		s.GoneMS = max(1, time.Since(seen.Since).Milliseconds())
@@ -175,18 +175,18 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 	if m, gossiped := r.view.Members.Get(id); gossiped {
 		s.Name, s.Addresses, s.Leaving = m.Name, m.Addresses(m.Gossip), m.Left
 		if m.Alive && !m.IsOf(r.view.ClusterID()) {
-			s.Alive, s.Health, s.GoneMS = false, findings.OfAnother, 0
+			s.Alive, s.Health, s.GoneMS = false, api.HealthOtherCluster, 0
 		}
 	}
 	if seen.State != peers.Alive && seen.Stats.ID != "" { // only this replica does not reach it
-		s.Alive, s.Health, s.GoneMS = true, "healthy", 0
+		s.Alive, s.Health, s.GoneMS = true, api.HealthHealthy, 0
 	}
 	if last := seen.Last.TLS; s.ClusterTLS.Until.IsZero() &&
 		(s.ClusterTLS.Mode == "" || s.ClusterTLS.Mode == last.Mode) {
 		s.ClusterTLS = last
 	}
-	if s.Health == "healthy" && seen.Stats.Unready != "" {
-		s.Health = seen.Stats.Unready
+	if s.Health == api.HealthHealthy && seen.Stats.Unready != "" {
+		s.Health = api.Health(seen.Stats.Unready)
 	}
 	return s
 }

@@ -125,7 +125,7 @@ func TestStatusBeforeItIsReady(t *testing.T) {
 	defer g.open()
 	g.hang(2)
 	r := open(t, cfg)
-	if s := r.Status(t.Context()); s.Ready || s.Reason == "" || s.Members[0].Health != s.Reason {
+	if s := r.Status(t.Context()); s.Ready || s.Reason == "" || s.Members[0].Health != api.Health(s.Reason) {
 		t.Errorf("status %+v", s)
 	}
 	eventually.True(t, eventually.Soon, "its first change is pending once it is part of a cluster", func() error {
@@ -233,7 +233,7 @@ func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
 	})
 	c.replicas[sick].dispatcher.diverges.Store(true)
 	tell("that it is not ready", func(_ api.Status, m api.Member) bool {
-		return m.Health == "its registry differs from the leader's" && m.CannotLead == m.Health
+		return m.Health == "its registry differs from the leader's" && m.CannotLead == string(m.Health)
 	})
 }
 
@@ -252,7 +252,7 @@ func TestIsOver(t *testing.T) {
 		"silent stranger":    {"none", peers.Unreachable, false, false},
 		"removed, and alive": {"none", peers.Alive, true, false},
 	} {
-		if got := isOver(api.Member{Role: c.role, Health: "h"}, peers.Liveness{State: c.state, Health: "h"},
+		if got := isOver(api.Member{Role: api.Role(c.role), Health: "h"}, peers.Liveness{State: c.state, Health: "h"},
 			c.added); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}

@@ -19,7 +19,7 @@ func (c *testCluster) awaitTLS(mode string) {
 		for _, r := range c.running() {
 			s := r.Status(c.t.Context())
 			for _, m := range s.Members {
-				if m.ClusterTLS.Mode != mode || m.ClusterTLS.Plain > 0 || len(s.Members) != len(c.replicas) {
+				if string(m.ClusterTLS.Mode) != mode || m.ClusterTLS.Plain > 0 || len(s.Members) != len(c.replicas) {
 					return fmt.Errorf("%s sees %+v", r.Name(), s.Members)
 				}
 			}

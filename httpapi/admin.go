@@ -77,8 +77,8 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) answer {
 func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
 	var removed []api.RemovedReplica
 	for _, old := range before {
-		stays := slices.ContainsFunc(now.Members, func(m api.Member) bool { return m.ID == old.ID && m.Role != "none" })
-		if old.Role != "none" && old.ID != now.ID && !stays {
+		stays := slices.ContainsFunc(now.Members, func(m api.Member) bool { return m.ID == old.ID && m.Role != api.RoleNone })
+		if old.Role != api.RoleNone && old.ID != now.ID && !stays {
 			removed = append(removed, api.RemovedReplica{Name: old.Name, ID: old.ID})
 		}
 	}
@@ -138,7 +138,7 @@ func (s *Server) adminAnswer(w http.ResponseWriter, r *http.Request, refused str
 	if err == nil {
 		return s.encode(w, done)
 	}
-	known, ok := api.AsRefusal(err)
+	known, ok := api.AsPermanent(err)
 	if !ok {
 		return s.requestError(r, err)
 	}

@@ -31,7 +31,7 @@ func (f fakeAdmin) Join(_ context.Context, address string) (bool, error) {
 
 func (f fakeAdmin) Leave(_ context.Context, force bool) error {
 	if !force {
-		return api.Refuse(api.ErrRefused, "one, two")
+		return api.Errorf(api.ErrRefused, "one, two")
 	}
 	return f.err
 }
@@ -41,7 +41,7 @@ func (f fakeAdmin) Remove(_ context.Context, name, id string, force bool) (strin
 }
 
 func (f fakeAdmin) Keyring(_ context.Context, action, key string) (api.Keyring, error) {
-	return api.Keyring{Keys: []api.SharedKey{{Purpose: action, Fingerprint: key}}}, f.err
+	return api.Keyring{Keys: []api.SharedKey{{Purpose: api.KeyPurpose(action), Fingerprint: key}}}, f.err
 }
 
 func (f fakeAdmin) Transfer(_ context.Context, name string) (string, error) {
@@ -93,7 +93,7 @@ func TestForcedLeaveReportsRemovals(t *testing.T) {
 	const failed = `503 {"message":"NOT_COMMITTED","reason":"the replica has not left, but [r3 (id c)] had been removed by then: no"}`
 	for want, err := range map[string]error{
 		`200 {"message":"LEFT","removed":[{"name":"r3","id":"c"}]}`: nil,
-		failed: api.Refuse(api.ErrRefused, "no"),
+		failed: api.Errorf(api.ErrRefused, "no"),
 	} {
 		admin := forcingAdmin{fakeAdmin{err: err}, new(atomic.Bool)}
 		replica := withOperations(t, admin)
@@ -122,9 +122,9 @@ func TestAdministrationThatFails(t *testing.T) {
 	for want, err := range map[string]error{
 		`503 {"message":"NO_LEADER"}`: api.ErrNoLeader,
 		`502 {"message":"NO_ANSWER","reason":"x: ask \"r2\""}`: fmt.Errorf("x: %w",
-			api.Refuse(api.ErrNoAnswer, `ask "r2"`)),
+			api.Errorf(api.ErrNoAnswer, `ask "r2"`)),
 		`500 {"message":"INTERNAL_ERROR"}`:                      errors.New("secret"),
-		`404 {"message":"NO_SUCH_REPLICA","reason":"line one"}`: api.Refuse(api.ErrNoSuchReplica, "line one"),
+		`404 {"message":"NO_SUCH_REPLICA","reason":"line one"}`: api.Errorf(api.ErrNoSuchReplica, "line one"),
 	} {
 		s := start(t, Config{Replica: withOperations(t, fakeAdmin{err: err})})
 		code, body, _ := strings.Cut(want, " ")

@@ -174,7 +174,7 @@ type objectLimiter struct {
 func (l *objectLimiter) Read(p []byte) (int, error) {
 	room := l.start + maxApplyObjectBytes - l.offset
 	if room <= 0 {
-		return 0, api.Refuse(errBodyTooLarge, "an object in the request body exceeds the limit of %s",
+		return 0, api.Errorf(errBodyTooLarge, "an object in the request body exceeds the limit of %s",
 			formatBytes(maxApplyObjectBytes))
 	}
 	n, err := l.body.Read(p[:min(int64(len(p)), room)])

@@ -378,7 +378,7 @@ func TestForbiddenIsForClientsWithCredentials(t *testing.T) {
 
 func TestLimitNamesItsReason(t *testing.T) {
 	f := newFakeReplica(t)
-	f.changeErr = api.Refuse(api.ErrLimit, "there are 7 topics already")
+	f.changeErr = api.Errorf(api.ErrLimit, "there are 7 topics already")
 	s := New(Config{Replica: f})
 	defer func() { _ = s.Close(t.Context()) }()
 	w := httptest.NewRecorder()

@@ -109,7 +109,7 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) answer {
 func restoreError(err error) error {
 	var limit *api.Error
 	if (errors.Is(err, errBadBody) || errors.Is(err, errBodyTooLarge)) && errors.As(err, &limit) {
-		return api.Refuse(limit, "nothing was restored: %s", limit.Reason)
+		return api.Errorf(limit, "nothing was restored: %s", limit.Reason)
 	}
 	return err
 }

@@ -114,7 +114,7 @@ func (b *limitedBody) read(p []byte) (int, error) {
 	b.chunkLeft -= n
 	// Only bytes that have arrived are charged, so a client cannot take the budget with a header.
 	if b.rule.buffered && !b.server.buffered.grow(&b.charged, int64(n)) {
-		return 0, api.Refuse(api.ErrOverloaded,
+		return 0, api.Errorf(api.ErrOverloaded,
 			"the bodies of concurrent requests exceed the limit of %s; try again", formatBytes(maxBufferedBytes))
 	}
 	return n, err
@@ -136,12 +136,12 @@ func (b *limitedBody) explain(err error) error {
 		if b.rule.large {
 			kind = errBodyTooLarge
 		}
-		return api.Refuse(kind, "the request body exceeds the limit of %s", formatBytes(b.rule.maxBytes))
+		return api.Errorf(kind, "the request body exceeds the limit of %s", formatBytes(b.rule.maxBytes))
 	case tooSlow && b.rule.large:
-		return api.Refuse(errBadBody, "the request body arrived too slowly: the limit is %s for each %s",
+		return api.Errorf(errBadBody, "the request body arrived too slowly: the limit is %s for each %s",
 			timeout, formatBytes(bodyChunk))
 	case tooSlow:
-		return api.Refuse(errBadBody, "the request body did not arrive within the limit of %s", timeout)
+		return api.Errorf(errBadBody, "the request body did not arrive within the limit of %s", timeout)
 	}
 	return err
 }

@@ -109,7 +109,7 @@ func (s *Server) currentStatus(r *http.Request) api.Status {
 	status.Registry.WithoutChannels = s.cfg.Channels.Lacking()
 	if visible := visibleTopics(r); visible != nil {
 		status.Findings = slices.DeleteFunc(status.Findings, func(f api.Finding) bool {
-			return findings.NamesNsqds(f) && len(f.Topics) == 0 ||
+			return findings.MentionsNsqds(f) && len(f.Topics) == 0 ||
 				slices.ContainsFunc(f.Topics, func(topic string) bool { return !visible(topic) })
 		})
 		status.Summary = findings.Summarize(&status)

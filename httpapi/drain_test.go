@@ -122,7 +122,7 @@ func TestDrainRequests(t *testing.T) {
 			t.Errorf("%.80s: %s after %+v, want %s after %+v", c.query, got, last, c.want, c.change)
 		}
 	}
-	f.onChange = func(context.Context) error { return api.Refuse(api.ErrRefused, "upgrade every replica first") }
+	f.onChange = func(context.Context) error { return api.Errorf(api.ErrRefused, "upgrade every replica first") }
 	if got := exchange(t, s.addr, "POST /producer/drain?node=one:4151", ""); !strings.Contains(got, "409 Conflict") ||
 		!strings.Contains(got, `{"message":"DRAIN_REFUSED","reason":"upgrade every replica first"}`) {
 		t.Errorf("too old: %s", got)

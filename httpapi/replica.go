@@ -55,7 +55,7 @@ type Replica interface {
 
 // Operations change the cluster, or save and restore the whole registry. They may block for seconds.
 //
-// A refusal (see api.AsRefusal) is answered with its reason, any other error as Replica says.
+// A refusal (see api.AsPermanent) is answered with its reason, any other error as Replica says.
 type Operations interface {
 	// Join makes this replica look for its cluster at a gossip address. It reports whether the
 	// replica is a member already.

@@ -246,7 +246,7 @@ func TestCloseDuringEverything(t *testing.T) {
 func TestRefusedRegistrationsAreLoggedOnce(t *testing.T) {
 	var out output.Text
 	r := &fakeReplica{
-		change: func(string) (bool, error) { return false, api.Refuse(api.ErrLimit, "there are 7 topics already") },
+		change: func(string) (bool, error) { return false, api.Errorf(api.ErrLimit, "there are 7 topics already") },
 	}
 	_, addr := start(t, Config{Open: r.open, Logger: slog.New(slog.NewTextHandler(&out, nil))})
 	answers := talk(t, addr, magicV1+identify(identifyBody)+strings.Repeat("REGISTER t\n", 3))

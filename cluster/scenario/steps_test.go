@@ -179,7 +179,7 @@ func (w *world) run(line string) {
 
 // reasonOf returns what an operator reads of an error.
 func reasonOf(err error) string {
-	if r, ok := api.AsRefusal(err); ok {
+	if r, ok := api.AsPermanent(err); ok {
 		return r.Reason
 	}
 	return err.Error()

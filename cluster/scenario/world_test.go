@@ -278,7 +278,7 @@ func (w *world) role(name string) (string, error) {
 	}
 	for _, m := range l.Status(w.t.Context()).Members {
 		if r := w.replica(name); m.Name == name && (r == nil || m.ID == r.ID()) {
-			return m.Role, nil
+			return string(m.Role), nil
 		}
 	}
 	return "none", nil

@@ -270,7 +270,7 @@ func (s *scene) measures(r *fleet.Replica, f api.Finding) error {
 	if len(where) == 0 {
 		where = []string{""}
 	}
-	value := map[string]int{"warning": 1, "problem": 2}[f.Severity]
+	value := map[string]int{"warning": 1, "problem": 2}[string(f.Severity)]
 	for _, name := range where {
 		if line := fmt.Sprintf("raftlookupd_finding{kind=%q,replica=%q} %d\n",
 			f.Kind, name, value); !strings.Contains(string(a.Body), line) {
@@ -284,7 +284,7 @@ func (s *scene) measures(r *fleet.Replica, f api.Finding) error {
 func list(all []api.Finding) string {
 	var texts []string
 	for _, f := range all {
-		texts = append(texts, strings.Join(append([]string{f.Severity, f.Kind}, f.Where...), " "))
+		texts = append(texts, strings.Join(append([]string{string(f.Severity), f.Kind}, f.Where...), " "))
 	}
 	return strings.Join(texts, "; ")
 }

@@ -24,13 +24,13 @@ func (e *Error) Is(target error) bool {
 	return ok && t.Code == e.Code && t.Message == e.Message && (t.Reason == "" || t.Reason == e.Reason)
 }
 
-// Refuse returns an error of that kind with a reason of its own.
-func Refuse(kind *Error, format string, args ...any) error {
+// Errorf returns an error of that kind with a reason of its own.
+func Errorf(kind *Error, format string, args ...any) error {
 	return &Error{kind.Code, kind.Message, fmt.Sprintf(format, args...)}
 }
 
-// AsRefusal returns the Error in err if asking again does not help: it is no "unavailable".
-func AsRefusal(err error) (refusal *Error, ok bool) {
+// AsPermanent returns the Error in err if asking again does not help: it is no "unavailable".
+func AsPermanent(err error) (refusal *Error, ok bool) {
 	return refusal, errors.As(err, &refusal) && refusal.Code != http.StatusServiceUnavailable
 }
 
@@ -56,10 +56,10 @@ var (
 	ErrLeft = unavailable("ISOLATED", "this replica leaves its cluster, or has left it, and takes no nsqds")
 )
 
-// ErrLimit is the kind of refusal of a change that would exceed a limit for clients; see Refuse.
+// ErrLimit is the kind of refusal of a change that would exceed a limit for clients; see Errorf.
 var ErrLimit = &Error{Code: http.StatusTooManyRequests, Message: "LIMIT_REACHED"}
 
-// The kinds of refusals of an operation on the cluster; see Refuse. HTTP answers ErrRefused with
+// The kinds of refusals of an operation on the cluster; see Errorf. HTTP answers ErrRefused with
 // the operation before it, as in JOIN_REFUSED.
 var (
 	ErrRefused       = &Error{Code: http.StatusConflict, Message: "REFUSED"}

@@ -1,11 +1,5 @@
 package api
 
-// The purposes of a SharedKey.
-const (
-	KeyOfMembers = "members" // replicas prove with it that they are part of the cluster
-	KeyOfGossip  = "gossip"  // it encrypts gossip
-)
-
 // Keyring tells which keys the replicas of a cluster share, without the keys.
 type Keyring struct {
 	Keys      []SharedKey   `json:"keys"`
@@ -16,11 +10,11 @@ type Keyring struct {
 
 // SharedKey is one key.
 type SharedKey struct {
-	Purpose     string `json:"purpose"`
-	Fingerprint string `json:"fingerprint"` // 8 hexadecimal digits
-	InUse       bool   `json:"in_use"`      // by the leader; other keys are only accepted
-	Installed   int    `json:"installed"`   // number of replicas that have it
-	UsedBy      int    `json:"used_by"`     // number of replicas that use it
+	Purpose     KeyPurpose `json:"purpose"`
+	Fingerprint string     `json:"fingerprint"` // 8 hexadecimal digits
+	InUse       bool       `json:"in_use"`      // by the leader; other keys are only accepted
+	Installed   int        `json:"installed"`   // number of replicas that have it
+	UsedBy      int        `json:"used_by"`     // number of replicas that use it
 }
 
 // KeysMissing is a replica that has not confirmed the newest keys.

@@ -10,6 +10,6 @@ func (s *Status) SharesHTTPAddress(id string) bool {
 		return false
 	}
 	return slices.ContainsFunc(s.Members, func(m Member) bool {
-		return m.ID != id && m.Role != "none" && m.Addresses.HTTP == s.Members[i].Addresses.HTTP
+		return m.ID != id && m.Role != RoleNone && m.Addresses.HTTP == s.Members[i].Addresses.HTTP
 	})
 }

@@ -31,7 +31,7 @@ type Status struct {
 	ID         string `json:"id"`
 	Version    string `json:"version"`
 	ClusterID  string `json:"cluster_id"`
-	Role       string `json:"role"`   // leader, voter, joining, reader or none
+	Role       Role   `json:"role"`
 	Reader     bool   `json:"reader"` // it was started not to vote
 	Leader     string `json:"leader"`
 	Term       uint64 `json:"term"`
@@ -70,16 +70,10 @@ type Voting struct {
 
 // Summary says in two sentences how the cluster is.
 type Summary struct {
-	Severity string `json:"severity"` // of the worst finding, "" for none
-	Title    string `json:"title"`
-	Text     string `json:"text"`
+	Severity Severity `json:"severity"` // of the worst finding, "" for none
+	Title    string   `json:"title"`
+	Text     string   `json:"text"`
 }
-
-// The values of Member.WithoutQuorum.
-const (
-	WithoutQuorumServe   = "serve"
-	WithoutQuorumOverlay = "overlay"
-)
 
 // Progress says how much of the log a replica has.
 type Progress struct {
@@ -92,7 +86,7 @@ type Progress struct {
 // Finding is something that is wrong, or will be. Those in the status are the same at every
 // replica. Package findings makes them.
 type Finding struct {
-	Severity string   `json:"severity"`        // problem, warning or note
+	Severity Severity `json:"severity"`
 	Check    string   `json:"check,omitempty"` // the check of lookupctl doctor that has found it; the status has none
 	Kind     string   `json:"kind"`            // such as slow_disk
 	Where    []string `json:"where"`           // names of the replicas
@@ -150,9 +144,9 @@ type Claim struct {
 type Member struct {
 	Name         string `json:"name"`
 	ID           string `json:"id"`
-	Role         string `json:"role"`
+	Role         Role   `json:"role"`
 	Alive        bool   `json:"alive"`
-	Health       string `json:"health"`
+	Health       Health `json:"health"`
 	AppliedIndex uint64 `json:"applied_index"`
 	// entries behind the newest that is known; 0 also when it does not answer
 	Lag uint64 `json:"lag"`
@@ -167,7 +161,7 @@ type Member struct {
 	Addresses     Addresses `json:"addresses"`
 
 	// WithoutQuorum is its -without-quorum, or empty if that is not known.
-	WithoutQuorum string `json:"without_quorum,omitempty"`
+	WithoutQuorum WithoutQuorum `json:"without_quorum,omitempty"`
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 
@@ -190,7 +184,7 @@ type Fitness struct {
 // ClusterTLS says how a replica connects to others. One that does not answer has only a Mode, as it
 // was heard last. Release 0.1.0 has none.
 type ClusterTLS struct {
-	Mode   string    `json:"mode"`        // off, prefer or require, as in -cluster-tls
+	Mode   TLSMode   `json:"mode"`
 	Cert   string    `json:"certificate"` // common name of its certificate
 	Issuer string    `json:"issuer"`      // likewise
 	Until  time.Time `json:"not_after"`

@@ -14,8 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// Wording has the names of options, for the reasons of refused connections.
-type Wording struct {
+// FlagNames has the names of options, for the reasons of refused connections.
+type FlagNames struct {
 	CA         string // file of the CAs that sign the certificates of the other side
 	Cert       string // certificate of this replica
 	ClientAuth string // demands certificates of clients
@@ -25,9 +25,9 @@ type Wording struct {
 	NoTLS      string // what to do about a server without TLS
 }
 
-// Wordings of the ports.
+// The flag names of the client ports and of the cluster port.
 var (
-	ForClients = Wording{
+	ForClients = FlagNames{
 		CA:         "-tls-root-ca-file",
 		Cert:       "-tls-cert",
 		ClientAuth: "-tls-client-auth-policy",
@@ -35,7 +35,7 @@ var (
 		TLSOnly:    "-tls-required demands it",
 		Distrusted: "give it the CA that signed -tls-cert, and connect to a name or an address that the certificate has",
 	}
-	ForReplicas = Wording{
+	ForReplicas = FlagNames{
 		CA:         "-cluster-tls-ca",
 		Cert:       "-cluster-tls-cert",
 		ClientAuth: "-cluster-tls",
@@ -51,7 +51,7 @@ const CauseInterrupted = "interrupted"
 
 // Explain returns why the handshake of a listener with a client failed, and what to do, on one
 // line. cause is one of a few words for that, for counting.
-func (w Wording) Explain(err error) (cause, reason string) {
+func (w FlagNames) Explain(err error) (cause, reason string) {
 	var bad *tls.CertificateVerificationError
 	if errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0 {
 		return "certificate", fmt.Sprintf("the client's certificate is refused: %s; it is %s",
@@ -77,7 +77,7 @@ func (w Wording) Explain(err error) (cause, reason string) {
 
 // ExplainServer returns why the handshake with a server failed, and what to do, on one line.
 // speaksTLS is false if the server has not begun one.
-func (w Wording) ExplainServer(err error) (reason string, speaksTLS bool) {
+func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 	var bad *tls.CertificateVerificationError
 	var record tls.RecordHeaderError
 	alert := alertOf(err)
@@ -122,7 +122,7 @@ func isInterrupted(err error) bool {
 }
 
 // rule returns which rule a certificate breaks, and what to do.
-func (w Wording) rule(err error) string {
+func (w FlagNames) rule(err error) string {
 	var invalid x509.CertificateInvalidError
 	var authority x509.UnknownAuthorityError
 	var host x509.HostnameError

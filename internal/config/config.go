@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
@@ -92,7 +93,7 @@ type Membership struct {
 
 // ClusterTLS holds the settings that protect what replicas send to each other. All files but GossipKeys are PEM files.
 type ClusterTLS struct {
-	Mode string // off, prefer, require
+	Mode api.TLSMode
 	CA   string // CAs that sign the certificates of replicas
 	Cert string
 	Key  string
@@ -115,7 +116,7 @@ type Timing struct {
 // Reads holds the settings that decide what reads return.
 type Reads struct {
 	Consistency   string // a level of package consistency
-	WithoutQuorum string // serve, overlay
+	WithoutQuorum api.WithoutQuorum
 }
 
 // Default returns the Config of a command line without flags on a machine with that hostname.
@@ -144,11 +145,11 @@ func defaults(hostname string) Config {
 		Membership: Membership{
 			ClusterAddress: "0.0.0.0:4162",
 			GossipAddress:  "0.0.0.0:4163",
-			ClusterTLS:     ClusterTLS{Mode: "off", Name: "raftlookupd"},
+			ClusterTLS:     ClusterTLS{Mode: api.TLSOff, Name: "raftlookupd"},
 		},
 		Timing: Timing{
 			RegisterWindow:   256,
-			Reads:            Reads{Consistency: consistency.Local.String(), WithoutQuorum: "serve"},
+			Reads:            Reads{Consistency: consistency.Local.String(), WithoutQuorum: api.WithoutQuorumServe},
 			CommitTimeout:    700 * time.Millisecond,
 			ReplicaGrace:     60 * time.Second,
 			IsolationTimeout: 30 * time.Second,

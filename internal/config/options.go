@@ -409,7 +409,7 @@ func clusterTLS() []option {
 			group: groupCluster,
 			arg:   "off|prefer|require",
 			usage: "TLS between replicas: prefer also accepts replicas without it, require refuses them",
-			field: wordField(func(c *Config) *string { return &c.ClusterTLS.Mode }),
+			field: wordField(func(c *Config) *string { return (*string)(&c.ClusterTLS.Mode) }),
 		},
 		{
 			name:  "cluster-tls-ca",
@@ -470,7 +470,7 @@ func timing() []option {
 			group: groupTiming,
 			arg:   "serve|overlay",
 			usage: "while no majority commits changes: serve answers with the committed ones, and later disconnects nsqds; overlay also answers with those of its own nsqds, and keeps them",
-			field: wordField(func(c *Config) *string { return &c.Reads.WithoutQuorum }),
+			field: wordField(func(c *Config) *string { return (*string)(&c.Reads.WithoutQuorum) }),
 		},
 		{
 			name:  "commit-timeout",

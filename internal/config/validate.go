@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
@@ -94,15 +95,15 @@ var validDNSName = regexp.MustCompile(
 	`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`).MatchString
 
 func (c ClusterTLS) validate(v *violations) {
-	v.oneOf("cluster-tls", c.Mode, "off", "prefer", "require")
+	v.oneOf("cluster-tls", string(c.Mode), "off", "prefer", "require")
 	if !validDNSName(c.Name) || len(c.Name) > 200 {
 		v.add("-cluster-tls-name: must be a DNS name, not %q", c.Name)
 	}
 	for _, file := range []struct{ name, path string }{{"ca", c.CA}, {"cert", c.Cert}, {"key", c.Key}} {
 		switch {
-		case c.Mode == "off" && file.path != "":
+		case c.Mode == api.TLSOff && file.path != "":
 			v.add("-cluster-tls-%s: has no effect without -cluster-tls=prefer or require", file.name)
-		case (c.Mode == "prefer" || c.Mode == "require") && file.path == "":
+		case c.Mode.Enabled() && file.path == "":
 			v.add("-cluster-tls=%s: needs -cluster-tls-%s", c.Mode, file.name)
 		}
 	}
@@ -246,7 +247,7 @@ func (c *Config) validateTiming(v *violations) {
 	if _, err := consistency.Parse(c.Reads.Consistency); err != nil {
 		v.add("-read-consistency: %v", err)
 	}
-	v.oneOf("without-quorum", c.Reads.WithoutQuorum, "serve", "overlay")
+	v.oneOf("without-quorum", string(c.Reads.WithoutQuorum), "serve", "overlay")
 	if c.BootstrapExpect < 0 {
 		v.add("-bootstrap-expect: must not be negative, not %d", c.BootstrapExpect)
 	}

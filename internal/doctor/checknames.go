@@ -53,15 +53,15 @@ func checkOf(f Finding) string {
 			return checkHTTP
 		}
 		return checkCertificates
-	case findings.Differs, findings.NsqdChannels, findings.TopicIdle, findings.TopicDeleted, findings.ChannelUnheld,
+	case findings.Diverged, findings.NsqdChannels, findings.TopicIdle, findings.TopicDeleted, findings.ChannelUnheld,
 		findings.CopyFailed:
 		return checkRegistry
-	case findings.WrongClock, findings.TLSHandshakes, stepReach:
+	case findings.ClockSkew, findings.TLSHandshakes, stepReach:
 		return checkHTTP
 	case findings.NsqdAddress, findings.NsqdGone, findings.NotEnrolled, kindOverlayOff, kindOverlayUnsafe,
 		kindSingleReplica:
 		return checkNsqds
-	case findings.SilentNames, stepNames:
+	case findings.DNSFailure, stepNames:
 		return checkNames
 	}
 	return checkMembers

@@ -26,7 +26,7 @@ func TestCheckIsDerivedFromKind(t *testing.T) {
 		{kind: "names on this machine", check: "names"},
 	} {
 		cluster := reachable()
-		cluster.Status.Findings = []api.Finding{{Severity: Warning, Kind: c.kind, What: c.what}}
+		cluster.Status.Findings = []api.Finding{{Severity: api.Warning, Kind: c.kind, What: c.what}}
 		r := cluster.Examine(t.Context(), time.Minute)
 		if f := r.Findings[0]; f.Check != c.check || f.Kind != c.kind || !slices.Contains(r.Checks, c.check) {
 			t.Errorf("%+v in %q, want the check %q", f, r.Checks, c.check)

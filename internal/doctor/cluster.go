@@ -79,9 +79,9 @@ func isAddress(host string) bool {
 // no guesses about what follows.
 func (c *Cluster) living() []api.Member {
 	return slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
-		return m.Role == "none" || !m.Alive || m.Addresses.HTTP == "" ||
+		return m.Role == api.RoleNone || !m.Alive || m.Addresses.HTTP == "" ||
 			slices.ContainsFunc(c.Status.Findings, func(f Finding) bool {
-				return f.Severity == Problem && slices.Contains(f.Where, m.Name)
+				return f.Severity == api.Problem && slices.Contains(f.Where, m.Name)
 			})
 	})
 }
@@ -101,7 +101,7 @@ func (c *Cluster) answers(ctx context.Context) []Finding {
 func (c *Cluster) judge(m api.Member, a Answer) []Finding {
 	if a.Err != nil {
 		return []Finding{{
-			Severity: Warning,
+			Severity: api.Warning,
 			Where:    []string{m.Name},
 			What: fmt.Sprintf("this machine cannot reach the HTTP port of %s at %s: %v",
 				m.Name, m.Addresses.HTTP, a.Err),
@@ -110,7 +110,7 @@ func (c *Cluster) judge(m api.Member, a Answer) []Finding {
 		}}
 	}
 	var found []Finding
-	if !c.found(m, findings.WrongClock) {
+	if !c.found(m, findings.ClockSkew) {
 		found = skew(m.Name, a.Ahead)
 	}
 	if !c.found(m, findings.Certificate) {
@@ -134,10 +134,10 @@ func expiry(now, from, until time.Time, what string) []Finding {
 	case until.IsZero() || !findings.RenewalDue(now, from, until):
 		return nil
 	case left <= 0:
-		return []Finding{{Severity: Problem, What: what + " has expired", Why: "others refuse it", Do: do}}
+		return []Finding{{Severity: api.Problem, What: what + " has expired", Why: "others refuse it", Do: do}}
 	}
 	return []Finding{{
-		Severity: Warning,
+		Severity: api.Warning,
 		What:     fmt.Sprintf("%s expires in %s", what, findings.Count(int(left.Hours()/24), "day")),
 		Why:      "others will refuse it then",
 		Do:       do,
@@ -178,7 +178,7 @@ func unresolved(
 				mu.Lock()
 				defer mu.Unlock()
 				found = append(found, Finding{
-					Severity: Warning,
+					Severity: api.Warning,
 					What: fmt.Sprintf("the name %s, which %s announces, has no address on this machine",
 						host, user),
 					Why: "consumers and nsqds must resolve it, or they cannot connect",

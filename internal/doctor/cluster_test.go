@@ -23,7 +23,7 @@ var clusters = map[string]struct {
 	"healthy": {change: func(*Cluster) {}},
 	"what the replicas find": {func(c *Cluster) {
 		c.Status.Findings = []api.Finding{{
-			Severity: Warning,
+			Severity: api.Warning,
 			Kind:     "slow_disk",
 			Where:    []string{"r3"},
 			What:     "the disk of r3 is slow",
@@ -37,7 +37,7 @@ var clusters = map[string]struct {
 	"a known cause": {func(c *Cluster) {
 		c.unreachable("r2")
 		c.Status.Findings = []api.Finding{{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     "certificate",
 			Where:    []string{"r2"},
 			What:     "certificates have expired",
@@ -99,8 +99,8 @@ func expect(t *testing.T, name string, r Report, want []string) {
 	var got []string
 	problems := 0
 	for _, f := range r.Findings {
-		got = append(got, f.Severity+" "+f.What)
-		if f.Severity == Problem {
+		got = append(got, string(f.Severity)+" "+f.What)
+		if f.Severity == api.Problem {
 			problems++
 		}
 		if f.Why == "" || f.Do == "" || !slices.Contains(r.Checks, f.Check) {

@@ -21,9 +21,9 @@ const (
 // together. It infers the lists from the sessions, so it needs a cluster that has settled.
 func (c *Cluster) deployment() []Finding {
 	voters := slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
-		return m.Role != "leader" && m.Role != "voter"
+		return !m.Role.Votes()
 	})
-	unhealthy := slices.ContainsFunc(voters, func(m api.Member) bool { return m.Health != "healthy" })
+	unhealthy := slices.ContainsFunc(voters, func(m api.Member) bool { return m.Health != api.HealthHealthy })
 	if len(voters) < 2 || len(c.Nsqds) == 0 || unhealthy || c.Reconnecting || len(c.Status.Replaces) > 0 {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (c *Cluster) deployment() []Finding {
 	var notes []Finding
 	if without := namesWith(voters, api.WithoutQuorumServe); len(partial) == 0 && len(without) > 0 {
 		notes = append(notes, Finding{
-			Severity: Note,
+			Severity: api.Note,
 			Kind:     kindOverlayOff,
 			Where:    without,
 			What:     "every nsqd lists all replicas, but overlay is off: on " + list(without),
@@ -51,7 +51,7 @@ func (c *Cluster) deployment() []Finding {
 	}
 	if with := namesWith(voters, api.WithoutQuorumOverlay); len(partial) > 0 && len(with) > 0 {
 		notes = append(notes, Finding{
-			Severity: Note,
+			Severity: api.Note,
 			Kind:     kindOverlayUnsafe,
 			Where:    with,
 			What:     "overlay is on, but not every nsqd lists all replicas: " + list(partial),
@@ -62,7 +62,7 @@ func (c *Cluster) deployment() []Finding {
 	}
 	if len(single) > 0 {
 		notes = append(notes, Finding{
-			Severity: Note,
+			Severity: api.Note,
 			Kind:     kindSingleReplica,
 			What: fmt.Sprintf("only one replica is connected to %s: %s",
 				findings.Count(len(single), "nsqd"), list(single)),
@@ -87,7 +87,7 @@ func connectedTo(n api.Nsqd, m api.Member) bool {
 }
 
 // namesWith returns the names of the members with the given -without-quorum.
-func namesWith(members []api.Member, withoutQuorum string) []string {
+func namesWith(members []api.Member, withoutQuorum api.WithoutQuorum) []string {
 	var names []string
 	for _, m := range members {
 		if m.WithoutQuorum == withoutQuorum {

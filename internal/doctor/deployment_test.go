@@ -22,7 +22,7 @@ func reachable() *Cluster {
 func TestDeploymentNotes(t *testing.T) {
 	all := []string{"r1", "r2", "r3"}
 	for name, c := range map[string]struct {
-		withoutQuorum string
+		withoutQuorum api.WithoutQuorum
 		sessions      []string
 		sharedName    bool
 		reconnecting  bool

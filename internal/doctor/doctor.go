@@ -17,13 +17,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// The severities of a Finding.
-const (
-	Problem = findings.Problem
-	Warning = findings.Warning
-	Note    = findings.Note
-)
-
 // Finding describes a problem, and what to do about it.
 type Finding = api.Finding
 
@@ -66,9 +59,9 @@ func Examine(ctx context.Context, limit time.Duration, checks []Check) Report {
 			f.Topics = append([]string{}, f.Topics...)
 			r.Findings = append(r.Findings, f)
 			switch f.Severity {
-			case Problem:
+			case api.Problem:
 				r.Problems++
-			case Note:
+			case api.Note:
 				r.Notes++
 			default:
 				r.Warnings++

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
@@ -19,10 +20,10 @@ import (
 // it.
 func (m machine) lockedOut(ctx context.Context, ip, address, seed string) []Finding {
 	const why = "this replica cannot join its cluster"
-	secured := m.ClusterTLS.Mode != "off"
+	secured := m.ClusterTLS.Mode != api.TLSOff
 	if secured {
 		if o := m.obstacle(ctx, ip, address); o.What != "" {
-			return []Finding{{Severity: Problem, What: o.What, Why: why, Do: o.Do}}
+			return []Finding{{Severity: api.Problem, What: o.What, Why: why, Do: o.Do}}
 		}
 		return nil // the cluster gives the key of gossip to a replica with a certificate
 	}
@@ -31,9 +32,9 @@ func (m machine) lockedOut(ctx context.Context, ip, address, seed string) []Find
 		return nil
 	}
 	if o := m.obstacle(ctx, ip, address); o.What != "" {
-		return []Finding{{Severity: Problem, What: o.What, Why: why, Do: o.Do}}
+		return []Finding{{Severity: api.Problem, What: o.What, Why: why, Do: o.Do}}
 	}
-	f := Finding{Severity: Problem, Why: why, Do: "start both with the same -gossip-key-file, or with -cluster-tls"}
+	f := Finding{Severity: api.Problem, Why: why, Do: "start both with the same -gossip-key-file, or with -cluster-tls"}
 	switch kind, answered := answerByTCP(ctx, address); {
 	case answered && kind == encrypted && m.ClusterTLS.GossipKeys == "":
 		f.What = fmt.Sprintf("gossip at %s of -join (%s) is encrypted, and this replica has no key", address, seed)
@@ -54,7 +55,7 @@ func (m machine) lockedOut(ctx context.Context, ip, address, seed string) []Find
 // here, or the one before that of gossip.
 func (m machine) obstacle(ctx context.Context, ip, address string) certs.Obstacle {
 	var own *certs.Peers
-	if c := m.ClusterTLS; c.Mode != "off" {
+	if c := m.ClusterTLS; c.Mode != api.TLSOff {
 		var err error
 		if own, err = certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name); err != nil {
 			return certs.Obstacle{} // another check reports it

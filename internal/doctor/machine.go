@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/config"
@@ -53,7 +54,7 @@ func Machine(args, environ []string) []Check {
 func misconfigured(err error) (found []Finding) {
 	for line := range strings.SplitSeq(err.Error(), "\n") {
 		found = append(found, Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			What:     line,
 			Why:      "the replica does not start",
 			Do:       "correct the setting; 'raftlookupd -help' lists all",
@@ -65,7 +66,7 @@ func misconfigured(err error) (found []Finding) {
 func doubtful(warnings []string) (found []Finding) {
 	for _, warning := range warnings {
 		found = append(found, Finding{
-			Severity: Warning,
+			Severity: api.Warning,
 			What:     warning,
 			Why:      "a setting may not do what it was written for",
 			Do:       "correct it; 'raftlookupd config' shows the settings in effect",
@@ -96,7 +97,7 @@ func (m machine) disk(ctx context.Context) []Finding {
 		temporary := false
 		if m.DataPath, temporary = places.Choose(len(m.Join) == 0); temporary {
 			return []Finding{{
-				Severity: Warning,
+				Severity: api.Warning,
 				What:     "no folder for the data can be written",
 				Why:      "a replica here forgets everything when it stops",
 				Do:       "give -data-path a directory of the replica's user",
@@ -138,7 +139,7 @@ func (m machine) disk(ctx context.Context) []Finding {
 		return append(found, slow(dir, r.times, m.CommitTimeout)...)
 	case <-ctx.Done():
 		return append(found, Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			What:     "the disk of " + dir + " does not finish writing",
 			Why:      "a replica there commits nothing, and ends",
 			Do:       "repair or replace the disk",
@@ -148,7 +149,7 @@ func (m machine) disk(ctx context.Context) []Finding {
 
 func unwritable(dir string, err error) []Finding {
 	return []Finding{{
-		Severity: Problem,
+		Severity: api.Problem,
 		What:     fmt.Sprintf("the data path %s cannot be written: %v", dir, err),
 		Why:      "a replica does not start without it",
 		Do:       "give -data-path a directory of the replica's user, and run doctor as that user",
@@ -161,7 +162,7 @@ func lowOnSpace(dir string, free int64) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Severity: Problem,
+		Severity: api.Problem,
 		What:     fmt.Sprintf("%s has only %d MiB left", dir, free>>20),
 		Why:      fmt.Sprintf("a replica needs %d MiB, and takes no changes when its disk is full", roomNeeded>>20),
 		Do:       "make room, or choose another -data-path",
@@ -199,13 +200,13 @@ func slow(dir string, times []time.Duration, commit time.Duration) []Finding {
 	switch {
 	case worst >= commit/2: // a change is stored by the leader, and by another replica
 		return []Finding{{
-			Severity: Problem,
+			Severity: api.Problem,
 			What:     what,
 			Why:      "nsqds wait a second for an answer, then disconnect",
 			Do:       do,
 		}}
 	case median >= slowSync:
-		return []Finding{{Severity: Warning, What: what, Why: "each change waits for that", Do: do}}
+		return []Finding{{Severity: api.Warning, What: what, Why: "each change waits for that", Do: do}}
 	}
 	return nil
 }
@@ -223,7 +224,7 @@ func fewFiles(n uint64) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Severity: Warning,
+		Severity: api.Warning,
 		What:     fmt.Sprintf("a process may open only %d files here", n),
 		Why:      "each nsqd and each HTTP client needs one",
 		Do:       "raise the hard limit: 'ulimit -Hn', or LimitNOFILE of the systemd unit",
@@ -252,7 +253,7 @@ func (m machine) ports(ctx context.Context) (found []Finding) {
 		}
 		if err != nil {
 			found = append(found, Finding{
-				Severity: Problem,
+				Severity: api.Problem,
 				What:     fmt.Sprintf("%s %s cannot be used: %v", flag, address, err),
 				Why:      "the replica does not start",
 				Do:       "stop the program that uses the port, or give another " + flag,
@@ -261,7 +262,7 @@ func (m machine) ports(ctx context.Context) (found []Finding) {
 	}
 	if len(found) == len(addresses) {
 		return []Finding{{
-			Severity: Warning,
+			Severity: api.Warning,
 			What:     "all ports of the replica are in use",
 			Why:      "it runs already, or another one does",
 			Do:       "nothing if it is to run; a second one needs ports of its own",
@@ -276,7 +277,7 @@ func (m machine) security() (found []Finding) {
 	errs, expiring := Files(m.Config)
 	for _, err := range errs {
 		found = append(found, Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			What:     err.Error(),
 			Why:      "the replica does not start",
 			Do:       "repair the file; 'lookupctl tls inspect' shows certificates",
@@ -360,7 +361,7 @@ func (m machine) broadcast(ctx context.Context) []Finding {
 
 func announced(ctx context.Context, resolve func(context.Context, string) ([]string, error), host string) []Finding {
 	f := Finding{
-		Severity: Problem,
+		Severity: api.Problem,
 		Why:      "nsqds ask there for the channels of new topics, and would lose messages",
 		Do:       "set -broadcast-address to a name or an address that nsqds reach",
 	}
@@ -370,11 +371,11 @@ func announced(ctx context.Context, resolve func(context.Context, string) ([]str
 	}
 	ips, err := resolve(ctx, strings.Trim(host, "[]"))
 	if err != nil {
-		f.Severity, f.What = Warning, fmt.Sprintf("the broadcast address %s has no IP address on this machine", host)
+		f.Severity, f.What = api.Warning, fmt.Sprintf("the broadcast address %s has no IP address on this machine", host)
 		return []Finding{f}
 	}
 	if !slices.ContainsFunc(ips, func(ip string) bool { return !hostaddr.IsLoopback(ip) }) {
-		f.Severity, f.What = Warning, fmt.Sprintf("the broadcast address %s is %s on this machine", host, list(ips))
+		f.Severity, f.What = api.Warning, fmt.Sprintf("the broadcast address %s is %s on this machine", host, list(ips))
 		f.Why = "if it is so in DNS too, nsqds on other machines cannot ask there for the channels of new topics"
 		return []Finding{f}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 )
 
@@ -73,7 +74,7 @@ func TestMachine(t *testing.T) {
 			}
 			for _, f := range check.Run(ctx) {
 				if !strings.Contains(f.What, "the disk of ") { // the test machine may have a slow disk
-					got = append(got, f.Severity+" "+f.What)
+					got = append(got, string(f.Severity)+" "+f.What)
 				}
 			}
 		}
@@ -92,7 +93,7 @@ func TestSlowDisk(t *testing.T) {
 		"problem": {ms, ms, 400 * ms},
 	} {
 		if got := slow("/data", times, 700*ms); want == "" && got != nil ||
-			want != "" && (len(got) != 1 || got[0].Severity != want) {
+			want != "" && (len(got) != 1 || string(got[0].Severity) != want) {
 			t.Errorf("%v: %+v, want %q", times, got, want)
 		}
 	}
@@ -148,7 +149,7 @@ func TestSeed(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel() // so that no name server is asked
-	if found = m.seed(ended, "no-such-name.invalid"); len(found) != 1 || found[0].Severity != Problem {
+	if found = m.seed(ended, "no-such-name.invalid"); len(found) != 1 || found[0].Severity != api.Problem {
 		t.Errorf("unknown name: %+v", found)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -64,7 +65,7 @@ func (m machine) seed(ctx context.Context, seed string) (found []Finding) {
 	ips, err := net.DefaultResolver.LookupHost(ctx, host)
 	if err != nil {
 		return []Finding{{
-			Severity: Problem,
+			Severity: api.Problem,
 			What:     fmt.Sprintf("the name %s in -join has no IP address on this machine", host),
 			Why:      "the replica does not find its cluster there",
 			Do:       "correct the name, or add it to DNS",
@@ -77,7 +78,7 @@ func (m machine) seed(ctx context.Context, seed string) (found []Finding) {
 		}
 		if err := dial(ctx, address); err != nil {
 			found = append(found, Finding{
-				Severity: Warning,
+				Severity: api.Warning,
 				What:     fmt.Sprintf("nothing answers at %s of -join (%s): %v", address, seed, err),
 				Why:      "if a replica runs there, this one cannot join it",
 				Do:       "start that replica, or let this machine reach its ports 4162 (TCP) and 4163 (TCP and UDP)",
@@ -136,7 +137,7 @@ func answersPing(ctx context.Context, address string, packet []byte) bool {
 
 // skew returns a warning if another clock differs from that of this machine.
 func skew(name string, ahead time.Duration) []Finding {
-	if ahead.Abs() <= findings.MostSkew {
+	if ahead.Abs() <= findings.MaxClockSkew {
 		return nil
 	}
 	word := "ahead of"
@@ -144,7 +145,7 @@ func skew(name string, ahead time.Duration) []Finding {
 		word = "behind"
 	}
 	return []Finding{{
-		Severity: Warning,
+		Severity: api.Warning,
 		What: fmt.Sprintf("the clock of %s is %s %s that of this machine",
 			name, ahead.Abs().Round(time.Second), word),
 		Why: "certificates and tokens begin and end at the wrong time, and logs cannot be compared",

@@ -12,7 +12,7 @@ import (
 )
 
 // votes reports whether a replica votes.
-func votes(m api.Member) bool { return m.Role == "leader" || m.Role == "voter" }
+func votes(m api.Member) bool { return m.Role.Votes() }
 
 // Restart says whether a replica may be stopped now.
 type Restart struct {
@@ -27,7 +27,7 @@ type Restart struct {
 // each nsqd is connected, because the nsqds know only one address.
 func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Restart, error) {
 	r := Restart{Name: name, Leads: s.Leader == name, Reasons: []string{}}
-	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Role != "none" })
+	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Role != api.RoleNone })
 	if i < 0 {
 		var names []string
 		for _, m := range s.Members {
@@ -95,7 +95,7 @@ func cutOff(nsqds []api.Nsqd, replicas map[string]bool) (lost []string) {
 // StillJoining returns a reason for each living replica that is to vote and does not yet.
 func StillJoining(s *api.Status) (reasons []string) {
 	for _, m := range s.Members {
-		if m.Alive && !m.Leaving && m.Health != findings.OfAnother && (m.Role == "joining" || m.Role == "none") {
+		if m.Alive && !m.Leaving && m.Health != api.HealthOtherCluster && (m.Role == api.RoleJoining || m.Role == api.RoleNone) {
 			reasons = append(reasons, m.Name+" does not vote yet")
 		}
 	}

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// MostSkew is how much clocks may differ. Certificates and tokens have times, and so have the lines of logs.
-	MostSkew = 5 * time.Second
+	// MaxClockSkew is how much clocks may differ. Certificates and tokens have times, and so have the lines of logs.
+	MaxClockSkew = 5 * time.Second
 	// RenewBefore is how long before its expiry a long-lived certificate is due for renewal.
 	RenewBefore = 30 * 24 * time.Hour
 	// renewFraction limits that time to a part of a certificate's lifetime. By default cert-manager
@@ -50,15 +50,15 @@ func (j *judge) clocks() {
 		right = all[(len(all)-1)/2]
 	}
 	f := api.Finding{
-		Severity: Warning,
-		Kind:     WrongClock,
+		Severity: api.Warning,
+		Kind:     ClockSkew,
 		Why:      "certificates and tokens begin and end at the wrong time there, and logs cannot be compared",
 	}
 	var texts []string
 	for _, m := range j.members {
 		off, known := ahead[m.ID]
 		off -= right
-		differs := known && off.Abs() > MostSkew
+		differs := known && off.Abs() > MaxClockSkew
 		if !shut[m.ID] && !differs {
 			continue
 		}
@@ -68,8 +68,8 @@ func (j *judge) clocks() {
 				m.Name, lasting(off), map[bool]string{true: "behind", false: "ahead"}[off < 0])
 		}
 		f.Where, texts = append(f.Where, m.Name), append(texts, text)
-		if shut[m.ID] || !m.Alive || m.Health != "healthy" {
-			f.Severity, f.Why = Problem,
+		if shut[m.ID] || !m.Alive || m.Health != api.HealthHealthy {
+			f.Severity, f.Why = api.Problem,
 				"certificates count as ended or not begun, and connections are refused; "+j.effect()
 			j.known[m.ID] = true
 		}
@@ -162,7 +162,7 @@ func (j *judge) certificates() {
 			}
 		}
 		f := api.Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     Certificate,
 			Where:    names,
 			What:     "certificates have expired: " + listed(texts),
@@ -171,7 +171,7 @@ func (j *judge) certificates() {
 				listed(names), verb(len(names), "loads them", "load them"), verb(len(names), "itself", "themselves")),
 		}
 		if left := some[0].until.Sub(j.Now); left > 0 {
-			f.Severity, f.What = Warning, fmt.Sprintf("certificates expire in %s: %s", lasting(left), listed(texts))
+			f.Severity, f.What = api.Warning, fmt.Sprintf("certificates expire in %s: %s", lasting(left), listed(texts))
 			f.Why = "connections will be refused then"
 		}
 		j.add(f)
@@ -209,13 +209,13 @@ func (j *judge) strangers() {
 			j.known[m.ID] = true
 		}
 	}
-	j.add(j.refused(OtherKeys, odd))
+	j.add(j.refused(KeyMismatch, odd))
 }
 
 // keys is about replicas that refuse each other, because of their keys or their certificates. It
 // blames the one with which most do.
 func (j *judge) keys() {
-	for _, kind := range []string{OtherKeys, Certificate} {
+	for _, kind := range []string{KeyMismatch, Certificate} {
 		refusals := make(map[string]int)
 		for _, m := range j.members {
 			for id, why := range j.Reports[m.ID].Refused {
@@ -262,12 +262,12 @@ func (j *judge) refused(kind string, odd []api.Member) api.Finding {
 	var names []string
 	renew := odd[0] // not the leader, which has all data
 	for _, m := range odd {
-		if names = append(names, m.Name); renew.Role == "leader" {
+		if names = append(names, m.Name); renew.Role == api.RoleLeader {
 			renew = m
 		}
 	}
 	f := api.Finding{
-		Severity: Problem,
+		Severity: api.Problem,
 		Kind:     kind,
 		Where:    names,
 		What:     odd[0].Name + " has other keys than the rest of the cluster",
@@ -293,7 +293,7 @@ func (j *judge) refused(kind string, odd []api.Member) api.Finding {
 func (j *judge) links() {
 	for i, a := range j.members {
 		for _, b := range j.members[i+1:] {
-			there, back := j.Reports[a.ID].Refused[b.ID] == CutLink, j.Reports[b.ID].Refused[a.ID] == CutLink
+			there, back := j.Reports[a.ID].Refused[b.ID] == Partition, j.Reports[b.ID].Refused[a.ID] == Partition
 			if !a.Alive || !b.Alive || j.known[a.ID] || j.known[b.ID] || !there && !back {
 				continue
 			}
@@ -301,8 +301,8 @@ func (j *judge) links() {
 			const advice = "look for a firewall, a route or a wrong MTU between %s and %s; " +
 				"on both: `sudo nft list ruleset`"
 			f := api.Finding{
-				Severity: Problem,
-				Kind:     CutLink,
+				Severity: api.Problem,
+				Kind:     Partition,
 				Where:    []string{a.Name, b.Name},
 				What:     fmt.Sprintf("%s and %s do not reach each other", a.Name, b.Name),
 				Why:      j.effect(),
@@ -319,7 +319,7 @@ func (j *judge) links() {
 	}
 	for id := range j.Reports { // what follows for a replica without the leader is no finding of its own
 		for _, why := range j.Reports[id].Refused {
-			j.known[id] = j.known[id] || why == CutLink && j.Reports[id].Fault != ""
+			j.known[id] = j.known[id] || why == Partition && j.Reports[id].Fault != ""
 		}
 	}
 }
@@ -334,8 +334,8 @@ func (j *judge) names() {
 	}
 	if len(where) > 0 {
 		j.add(api.Finding{
-			Severity: Warning,
-			Kind:     SilentNames,
+			Severity: api.Warning,
+			Kind:     DNSFailure,
 			Where:    where,
 			What:     "name servers do not answer " + listed(where),
 			Why:      "the replicas go on with the addresses that they know, but new replicas, nsqds and consumers may not find each other",

@@ -28,8 +28,8 @@ const (
 // its version does not know. Every client that may read the status sees the text, so it must not
 // contain secrets or topic names.
 type Condition struct {
-	Kind     string `json:"kind"`
-	Severity string `json:"severity"`
+	Kind     string       `json:"kind"`
+	Severity api.Severity `json:"severity"`
 	// Subject distinguishes conditions of one kind on one replica, for example by file. It may be
 	// empty.
 	Subject string `json:"subject,omitempty"`
@@ -101,7 +101,7 @@ func (c *Conditions) Active() []Condition {
 	all := c.unexpired(time.Now())
 	slices.SortFunc(all, func(a, b Condition) int {
 		return cmp.Or(
-			cmp.Compare(Level(b.Severity), Level(a.Severity)),
+			cmp.Compare(b.Severity.Level(), a.Severity.Level()),
 			strings.Compare(a.Kind, b.Kind),
 			strings.Compare(a.Subject, b.Subject),
 		)
@@ -142,7 +142,7 @@ func truncate(text string, limit int) string {
 // checkConditions turns the conditions that replicas report into findings.
 func (j *judge) checkConditions() {
 	for _, m := range j.Status.Members {
-		if m.Health == OfAnother {
+		if m.Health == api.HealthOtherCluster {
 			continue
 		}
 		explained := j.known[m.ID]

@@ -7,13 +7,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 func TestConditionBecomesAFinding(t *testing.T) {
 	var conditions Conditions
 	conditions.Set(Condition{
 		Kind:      "from_a_later_release",
-		Severity:  Problem,
+		Severity:  api.Problem,
 		What:      Replica + " is on fire",
 		Why:       "it is hot",
 		Do:        "on " + Replica + ": `true`",
@@ -49,9 +51,9 @@ func TestConditionsFitInAReport(t *testing.T) {
 	var conditions Conditions
 	for i := range 100 {
 		long := strings.Repeat("é", 5000)
-		conditions.Set(Condition{Kind: "a", Severity: Warning, Subject: strconv.Itoa(i), What: long})
+		conditions.Set(Condition{Kind: "a", Severity: api.Warning, Subject: strconv.Itoa(i), What: long})
 	}
-	conditions.Set(Condition{Kind: "z", Severity: Problem})
+	conditions.Set(Condition{Kind: "z", Severity: api.Problem})
 	active := conditions.Active()
 	encoded, err := json.Marshal(active)
 	if err != nil || len(encoded) > maxConditionsSize+100 || len(active) < 2 || active[0].Kind != "z" {
@@ -61,13 +63,13 @@ func TestConditionsFitInAReport(t *testing.T) {
 
 func TestNoteColorsNothing(t *testing.T) {
 	f := three()
-	f.say(0, func(r *Report) { r.Conditions = []Condition{{Kind: "a", Severity: Note}} })
+	f.say(0, func(r *Report) { r.Conditions = []Condition{{Kind: "a", Severity: api.Note}} })
 	f.Status.Findings, f.Status.Voting = Of(f), VotingOf(f)
 	if sum := Summarize(&f.Status); len(f.Status.Findings) != 1 || sum.Severity != "" || sum.Title != "All is well" {
 		t.Errorf("summary %+v of %+v", sum, f.Status.Findings)
 	}
 	f.lose(2, "gone")
-	if found := Of(f); len(found) != 2 || found[1].Severity != Note {
+	if found := Of(f); len(found) != 2 || found[1].Severity != api.Note {
 		t.Errorf("the note is not last: %+v", found)
 	}
 }

@@ -22,7 +22,7 @@ func (j *judge) fullDisks() {
 			at = " " + Quote(r.DataPath)
 		}
 		j.add(api.Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     DiskFull,
 			Where:    []string{m.Name},
 			What:     "the disk of " + m.Name + " is full",
@@ -39,7 +39,7 @@ func (j *judge) slowDisks() {
 			continue
 		}
 		slow := api.Finding{
-			Severity: Warning,
+			Severity: api.Warning,
 			Kind:     SlowDisk,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("the disk of %s is slow: a write takes %s", m.Name, write),
@@ -47,9 +47,9 @@ func (j *judge) slowDisks() {
 				"find what else uses that disk, or move the data path to a faster one; on %s: `iostat -x 5`", m.Name),
 		}
 		switch {
-		case m.Role == "leader":
+		case m.Role == api.RoleLeader:
 			slow.Why = m.Name + " leads, so each change takes at least that long"
-		case m.Role != "voter":
+		case m.Role != api.RoleVoter:
 			slow.Why = "lookups there are older by that time"
 		case write >= HangingWrite:
 			slow.Why = m.Name + " could not win an election in time; " + j.effect()
@@ -57,7 +57,7 @@ func (j *judge) slowDisks() {
 			slow.Why = "when another voter fails, changes and elections wait for this disk"
 		}
 		if write >= HangingWrite {
-			slow.Severity = Problem
+			slow.Severity = api.Problem
 		}
 		j.add(slow)
 	}
@@ -72,7 +72,7 @@ func (j *judge) files() {
 			continue
 		}
 		f := api.Finding{
-			Severity: Warning,
+			Severity: api.Warning,
 			Kind:     FewFiles,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s may open only %d files", m.Name, r.MaxFiles),
@@ -81,7 +81,7 @@ func (j *judge) files() {
 				"for good, set LimitNOFILE=65536 in its unit; at once, on %s: `sudo prlimit --nofile=65536:65536 --pid $(pidof raftlookupd)`", m.Name),
 		}
 		if full {
-			f.Severity, f.What = Problem,
+			f.Severity, f.What = api.Problem,
 				fmt.Sprintf("%s has %d files open, and may open only %d", m.Name, r.OpenFiles, r.MaxFiles)
 			f.Why = "it refuses connections of nsqds, clients and other replicas; each needs one"
 		}

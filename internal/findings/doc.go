@@ -6,7 +6,7 @@
 // is down because of its certificate is not also reported as down.
 //
 // A new kind of finding is a constant in Kinds, and either a check that Of calls or a Condition that
-// a component raises. ErrorLog reports the repeated errors that neither of them covers. Diary
+// a component raises. ErrorLog reports the repeated errors that neither of them covers. Tracker
 // remembers since when each finding has lasted.
 //
 // Of contacts no replica and reads no clock. The package starts no goroutine.

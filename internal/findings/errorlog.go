@@ -46,7 +46,7 @@ type ErrorLog struct {
 type errorSeries struct {
 	text string
 	// severity is Note for an error that a client caused, because anybody can send a bad request.
-	severity    string
+	severity    api.Severity
 	count       int
 	first, last time.Time
 	longestGap  time.Duration
@@ -59,7 +59,7 @@ func (s *errorSeries) repeating(now time.Time) bool {
 }
 
 func (s *errorSeries) outranks(other *errorSeries) bool {
-	return cmp.Or(cmp.Compare(Level(s.severity), Level(other.severity)), cmp.Compare(s.count, other.count)) > 0
+	return cmp.Or(cmp.Compare(s.severity.Level(), other.severity.Level()), cmp.Compare(s.count, other.count)) > 0
 }
 
 // Watch returns a logger that writes to log and records its errors, whatever its level is.
@@ -67,7 +67,7 @@ func (l *ErrorLog) Watch(log *slog.Logger) *slog.Logger {
 	return slog.New(errorHandler{next: log.Handler(), errors: l})
 }
 
-func (l *ErrorLog) record(now time.Time, severity, message, cause string) {
+func (l *ErrorLog) record(now time.Time, severity api.Severity, message, cause string) {
 	text := truncate(message, maxErrorText)
 	key := digits.ReplaceAllString(text, "0")
 	if cause != "" {
@@ -122,11 +122,11 @@ func (l *ErrorLog) ObserveStarts(starts map[string]uint64) {
 // causesErrors reports whether replicas log errors as a consequence of a finding.
 func causesErrors(f api.Finding) bool {
 	switch f.Kind {
-	case Down, NotReady, NoLeader, NoCluster, CutLink, OtherKeys, DiskFull, Differs, SplitBrain, Restarting,
+	case Down, NotReady, NoLeader, NoCluster, Partition, KeyMismatch, DiskFull, Diverged, SplitBrain, Restarting,
 		ReplicationStalled, CopyFailed:
-		return f.Severity != Note
-	case WrongClock, Certificate, FewFiles, SlowDisk:
-		return f.Severity == Problem
+		return f.Severity != api.Note
+	case ClockSkew, Certificate, FewFiles, SlowDisk:
+		return f.Severity == api.Problem
 	}
 	return false
 }
@@ -173,13 +173,13 @@ func (h errorHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelError {
 		return h.next.Handle(ctx, r)
 	}
-	severity, cause := Warning, ""
+	severity, cause := api.Warning, ""
 	for attr := range r.Attrs {
 		switch attr.Key {
 		case "error", "reason":
 			cause = attr.Value.String()
 		case "client":
-			severity = Note
+			severity = api.Note
 		}
 	}
 	h.errors.record(time.Now(), severity, r.Message, cause)

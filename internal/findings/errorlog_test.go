@@ -63,7 +63,7 @@ func TestErrorsOfAClientAreOnlyANote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var errorLog ErrorLog
 		log := errorLog.Watch(slog.New(slog.DiscardHandler))
-		repeat := func(message string, args ...any) string {
+		repeat := func(message string, args ...any) api.Severity {
 			for range minErrorCount {
 				time.Sleep(minErrorSpan)
 				log.Error("answered with a fatal error", "client", "10.0.0.9:5000")
@@ -71,10 +71,10 @@ func TestErrorsOfAClientAreOnlyANote(t *testing.T) {
 			}
 			return errorLog.Repeated()[0].Severity
 		}
-		if got := repeat("rejected", "client", "10.0.0.9:5000"); got != Note {
+		if got := repeat("rejected", "client", "10.0.0.9:5000"); got != api.Note {
 			t.Errorf("a client's errors: %s", got)
 		}
-		if got := repeat("snapshot failed"); got != Warning {
+		if got := repeat("snapshot failed"); got != api.Warning {
 			t.Errorf("a rarer error of the replica: %s", got)
 		}
 	})

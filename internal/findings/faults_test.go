@@ -21,7 +21,7 @@ func wantFindings(t *testing.T, f Facts, want ...string) api.Status {
 	}
 	for i, got := range s.Findings {
 		where := strings.Join(got.Where, ",")
-		text := strings.Join([]string{got.Severity, got.Kind, where, got.What, got.Why, got.Do}, " ")
+		text := strings.Join([]string{string(got.Severity), got.Kind, where, got.What, got.Why, got.Do}, " ")
 		for part := range strings.SplitSeq(want[i], "|") {
 			if !strings.Contains(text, part) {
 				t.Errorf("%q lacks %q", text, part)
@@ -49,7 +49,7 @@ func TestRecoveredMemberIsNotJustDown(t *testing.T) {
 	f.say(0, func(r *Report) { r.Strays = []Stray{{ID: "3", Name: "r3"}} })
 	sighting := f.join("r4", "none")
 	sighting.Name = "r3"
-	sighting.Health = OfAnother
+	sighting.Health = api.HealthOtherCluster
 	wantFindings(t, f, "problem split_brain r3")
 }
 

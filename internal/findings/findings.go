@@ -15,23 +15,23 @@ const (
 	NotReady      = "not_ready"
 	NoLeader      = "no_leader"
 	NoCluster     = "no_cluster"
-	CutLink       = "cut_link"
-	WrongClock    = "wrong_clock"
+	Partition     = "cut_link"
+	ClockSkew     = "wrong_clock"
 	Certificate   = "certificate"
-	OtherKeys     = "other_keys"
+	KeyMismatch   = "other_keys"
 	DiskFull      = "disk_full"
 	SlowDisk      = "slow_disk"
-	Differs       = "registry_differs"
+	Diverged      = "registry_differs"
 	Behind        = "behind"
 	FewFiles      = "few_open_files"
-	SilentNames   = "silent_name_servers"
+	DNSFailure    = "silent_name_servers"
 	Stuck         = "stuck_changes"
 	Overlay       = "uncommitted_lookups"
 	Voters        = "number_of_voters"
 	Versions      = "different_versions"
 	Address       = "wrong_address"
 	ShortTimeout  = "short_raft_timeout"
-	Forgets       = "temporary_data_path"
+	TempDataPath  = "temporary_data_path"
 	ClosedPorts   = "closed_cluster_ports"
 	NsqdGone      = "nsqd_gone"
 	NsqdAddress   = "nsqd_address"
@@ -51,14 +51,11 @@ const (
 	RepeatedErrors     = "repeated_errors"
 )
 
-// OfAnother is the health of a living replica of another cluster.
-const OfAnother = "of another cluster"
-
 // Kinds returns all kinds.
 func Kinds() []string {
 	return []string{
-		Down, NotReady, NoLeader, NoCluster, CutLink, WrongClock, Certificate, OtherKeys, DiskFull, SlowDisk,
-		Differs, Behind, FewFiles, SilentNames, Stuck, Overlay, Voters, Versions, Address, ShortTimeout, Forgets,
+		Down, NotReady, NoLeader, NoCluster, Partition, ClockSkew, Certificate, KeyMismatch, DiskFull, SlowDisk,
+		Diverged, Behind, FewFiles, DNSFailure, Stuck, Overlay, Voters, Versions, Address, ShortTimeout, TempDataPath,
 		ClosedPorts, NsqdGone, NsqdAddress, NsqdChannels, NotEnrolled, TopicIdle, TopicDeleted,
 		ChannelUnheld, SplitBrain, Restarting, TLSHandshakes, ReplicationStalled, CopyFailed, RestartBlocked,
 		RepeatedErrors,
@@ -90,7 +87,7 @@ type judge struct {
 	known map[string]bool
 }
 
-// Of returns all findings, problems first. Since is only set if the facts tell it, see Diary.
+// Of returns all findings, problems first. Since is only set if the facts tell it, see Tracker.
 //
 // Do has what to type between backticks, and before it where or why.
 func Of(f Facts) []api.Finding {
@@ -109,7 +106,7 @@ func Of(f Facts) []api.Finding {
 		j.checkSplitBrain, j.checkLostData, j.checkRestartLoops, j.down, j.links, j.unready, j.leaderless, j.stuck,
 		j.slowDisks, j.behind, j.voters, j.versions, j.addresses, j.shortTimeout, j.outsiders,
 	}
-	if f.Status.Role == "none" {
+	if f.Status.Role == api.RoleNone {
 		checks = []func(){j.noCluster, j.shortTimeout, j.checkConditions}
 	}
 	checks = append(checks,
@@ -133,7 +130,7 @@ func (j *judge) add(f api.Finding) {
 
 // membersOf returns the members that belong to the cluster.
 func membersOf(s *api.Status) []api.Member {
-	return slices.DeleteFunc(slices.Clone(s.Members), func(m api.Member) bool { return m.Role == "none" })
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m api.Member) bool { return m.Role == api.RoleNone })
 }
 
 // leaderOf returns the name of the leader, "" for none. A replica that hears no leader may know
@@ -148,7 +145,7 @@ func leaderOf(s *api.Status) string {
 }
 
 // votes reports whether a replica votes.
-func votes(m api.Member) bool { return m.Role == "leader" || m.Role == "voter" }
+func votes(m api.Member) bool { return m.Role.Votes() }
 
 // listed joins names, as in "r1, r2 and r3". Of many it returns the first, and how many more there are.
 func listed(names []string) string {

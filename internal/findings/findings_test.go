@@ -42,7 +42,7 @@ func (f *Facts) join(name, role string) *api.Member {
 	f.Status.Members = append(f.Status.Members, api.Member{
 		Name:    name,
 		ID:      id,
-		Role:    role,
+		Role:    api.Role(role),
 		Alive:   true,
 		Health:  "healthy",
 		Version: "0.3.0",
@@ -60,13 +60,13 @@ func (f *Facts) join(name, role string) *api.Member {
 
 // lose makes a member answer nobody.
 func (f *Facts) lose(i int, health string) {
-	f.Status.Members[i].Alive, f.Status.Members[i].Health, f.Status.Members[i].GoneMS = false, health, 5000
+	f.Status.Members[i].Alive, f.Status.Members[i].Health, f.Status.Members[i].GoneMS = false, api.Health(health), 5000
 	delete(f.Reports, f.Status.Members[i].ID)
 }
 
 // fail makes a member not ready.
 func (f *Facts) fail(i int, fault, health string) {
-	f.Status.Members[i].Health = health
+	f.Status.Members[i].Health = api.Health(health)
 	f.say(i, func(r *Report) { r.Fault = fault })
 }
 
@@ -186,15 +186,15 @@ var causes = map[string]struct {
 		change: func(f *Facts) { f.join("r4", "none"); f.fail(3, NoLeader, "has not caught up since its start") },
 	},
 	"one of another cluster": {func(f *Facts) {
-		f.join("r4", "none").Health = OfAnother
+		f.join("r4", "none").Health = api.HealthOtherCluster
 	}, []string{"note|no_cluster|r4|r4 is part of another cluster|may join the wrong"}, "All is well"},
 	"started without -join at first": {func(f *Facts) {
-		f.join("r4", "none").Health = OfAnother
+		f.join("r4", "none").Health = api.HealthOtherCluster
 		f.Status.WaitingFor = "it is the only replica of its own cluster"
 	}, []string{"problem|no_cluster|r1|r1 is a cluster of its own, without r4|`lookupctl join ADDRESS`"},
 		"It works, but r1 is a cluster of its own"},
 	"the same with topics": {func(f *Facts) {
-		f.join("r4", "none").Health = OfAnother
+		f.join("r4", "none").Health = api.HealthOtherCluster
 		f.Status.WaitingFor, f.Status.Registry.Topics = "it is the only replica of its own cluster", 1
 	}, []string{"problem|no_cluster|r1|have the others join it; otherwise move its data away"},
 		"r1 is a cluster of its own"},
@@ -220,7 +220,7 @@ var causes = map[string]struct {
 		f.leaderless(time.Minute)
 	}, []string{"problem|disk_full|r2|changes are stopped", "problem|disk_full|r3"}, "Changes are stopped"},
 	"another registry": {func(f *Facts) {
-		f.fail(1, Differs, "its registry differs from the leader's")
+		f.fail(1, Diverged, "its registry differs from the leader's")
 		f.Status.Members[1].Divergences = 1
 	}, []string{"problem|registry_differs|r2|mv /data /data.old"}, "registry of r2 differs"},
 	"with a space in its data path": {func(f *Facts) {
@@ -254,7 +254,7 @@ var causes = map[string]struct {
 		f.Status.Members[1].ClusterTLS.Until = now.Add(RenewBefore + time.Minute) // by the clock of the others
 	}, []string{"warning|wrong_clock|r1|the clock of r1 is 1h0m behind"}, "soon"},
 	"a clock that shuts others out": {func(f *Facts) {
-		f.fail(2, CutLink, "cannot connect to the leader: TLS")
+		f.fail(2, Partition, "cannot connect to the leader: TLS")
 		f.say(2, func(r *Report) { r.ClockMS += 1e12 })
 		f.cut(Certificate, 0, 2)
 		f.cut(Certificate, 1, 2)
@@ -326,8 +326,8 @@ var causes = map[string]struct {
 		f.cut(Certificate, 1, 2)
 	}, []string{"problem|certificate|r3|do not fit together"}, "certificates of r3"},
 	"other keys": {func(f *Facts) {
-		f.cut(OtherKeys, 0, 1)
-		f.cut(OtherKeys, 1, 2)
+		f.cut(KeyMismatch, 0, 1)
+		f.cut(KeyMismatch, 1, 2)
 		f.lose(1, "does not answer")
 	}, []string{"problem|other_keys|r2|r2 has other keys"}, "other keys"},
 	"other keys that answer": {func(f *Facts) { // as r1 sees it
@@ -350,26 +350,26 @@ var causes = map[string]struct {
 	}, []string{"problem|other_keys|r1|r1 has other keys|the cluster goes on|mv /data /data.old"}, "r1 has other keys"},
 	"keys of two": {func(f *Facts) {
 		f.Status.Members = f.Status.Members[:2]
-		f.cut(OtherKeys, 0, 1)
+		f.cut(KeyMismatch, 0, 1)
 	}, []string{"problem|other_keys|r1, r2|r1 and r2 have different keys|on r2: ", "warning|number_of_voters"},
 		"different keys"},
 	"keys replaced now": {change: func(f *Facts) {
 		f.Status.Members[1].Key, f.Status.Members[0].Key, f.Status.Members[2].Key = "aa", "aa", "bb"
 	}},
 	"a cut link": {func(f *Facts) {
-		f.cut(CutLink, 0, 1)
+		f.cut(Partition, 0, 1)
 	}, []string{"problem|cut_link|r1, r2|r1 and r2 do not reach each other|MTU|`sudo nft"},
 		"r1 and r2 do not reach each other|no other may fail"},
 	"a one-way link": {func(f *Facts) {
-		f.say(1, func(r *Report) { r.Refused = map[string]string{"1": CutLink} })
+		f.say(1, func(r *Report) { r.Refused = map[string]string{"1": Partition} })
 	}, []string{"problem|cut_link|r1, r2|r2 does not reach r1"}, "r2 does not reach r1"},
 	"the leader is known to others": {func(f *Facts) {
-		f.cut(CutLink, 0, 1)
+		f.cut(Partition, 0, 1)
 		f.leaderless(time.Minute)
 		f.Status.Members[1].LedMS = 5000
 	}, []string{"problem|cut_link|r1, r2|the cluster goes on"}, "do not reach|r2 leads"},
 	"cut from leader": {func(f *Facts) {
-		f.cut(CutLink, 0, 1)
+		f.cut(Partition, 0, 1)
 		f.fail(1, NoLeader, "has heard no leader for 20s")
 	}, []string{"problem|cut_link|r1, r2"}, "do not reach"},
 	"silent names": {func(f *Facts) {
@@ -527,7 +527,7 @@ func TestOf(t *testing.T) {
 			continue
 		}
 		for i, got := range found {
-			text := strings.Join([]string{got.Severity, got.Kind, strings.Join(got.Where, ", "),
+			text := strings.Join([]string{string(got.Severity), got.Kind, strings.Join(got.Where, ", "),
 				got.What, got.Why, got.Do}, "|")
 			for part := range strings.SplitSeq(c.want[i], "|") {
 				if !strings.Contains(text, part) || got.Why == "" || !slices.Contains(Kinds(), got.Kind) ||

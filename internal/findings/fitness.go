@@ -20,8 +20,8 @@ const (
 // does not count when another one is to be stopped.
 func CannotLead(m api.Member) string {
 	switch {
-	case m.Health != "" && m.Health != "healthy":
-		return m.Health
+	case m.Health != "" && m.Health != api.HealthHealthy:
+		return string(m.Health)
 	case !m.Alive:
 		return "does not answer"
 	case m.Lag >= FarBehind:

@@ -55,7 +55,7 @@ func (j *judge) checkHandshakes() {
 	}
 	for _, cause := range slices.Sorted(maps.Keys(addresses)) {
 		f := api.Finding{
-			Severity: Warning,
+			Severity: api.Warning,
 			Kind:     TLSHandshakes,
 			Where:    distinct(replicas[cause]),
 			What:     "TLS handshakes keep failing: from " + listed(distinct(addresses[cause])),

@@ -33,7 +33,7 @@ func (j *judge) checkLostData() {
 		do = "bring back the other voters, so that they elect a leader that admits the empty ones: `lookupctl members`"
 	}
 	j.add(api.Finding{
-		Severity: Problem,
+		Severity: api.Problem,
 		Kind:     Down,
 		Where:    names,
 		What:     fmt.Sprintf("%s came back without %s data", listed(names), verb(len(names), "its", "their")),
@@ -46,7 +46,7 @@ func (j *judge) checkLostData() {
 func (j *judge) hasBlankSuccessor(m api.Member) bool {
 	return slices.ContainsFunc(j.Status.Members, func(other api.Member) bool {
 		sameAddress := other.Addresses.Cluster != "" && other.Addresses.Cluster == m.Addresses.Cluster
-		return other.Role == "none" && other.Alive && (other.Name == m.Name || sameAddress)
+		return other.Role == api.RoleNone && other.Alive && (other.Name == m.Name || sameAddress)
 	})
 }
 

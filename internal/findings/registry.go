@@ -50,9 +50,9 @@ type WrongNsqd struct {
 	Fault string
 }
 
-// NamesNsqds reports whether a finding may name nsqds, clients or files. A client with access to
+// MentionsNsqds reports whether a finding may name nsqds, clients or files. A client with access to
 // only some topics sees such a finding only if it is about those topics.
-func NamesNsqds(f api.Finding) bool {
+func MentionsNsqds(f api.Finding) bool {
 	return slices.Contains([]string{NsqdGone, NsqdAddress, TLSHandshakes, RepeatedErrors, RestartBlocked}, f.Kind)
 }
 
@@ -83,7 +83,7 @@ func (j *judge) goneNsqds() {
 	}
 	them := verb(len(names), "it", "them")
 	f := api.Finding{
-		Severity: Warning,
+		Severity: api.Warning,
 		Kind:     NsqdGone,
 		Since:    since,
 		What:     fmt.Sprintf("%s went, and did not come back: %s", Count(len(names), "nsqd"), listed(texts)),
@@ -97,7 +97,7 @@ func (j *judge) goneNsqds() {
 	if len(idle) > 0 {
 		slices.Sort(idle)
 		idle = slices.Compact(idle)
-		f.Severity, f.Topics = Problem, idle
+		f.Severity, f.Topics = api.Problem, idle
 		f.Why = fmt.Sprintf("no nsqd has the %s %s now; %s", verb(len(idle), "topic", "topics"), some(idle), f.Why)
 	}
 	j.add(f)
@@ -114,7 +114,7 @@ func some(topics []string) string {
 func (j *judge) nsqdAddresses() {
 	for _, n := range j.Registry.Addresses[:min(len(j.Registry.Addresses), mostNsqds)] {
 		j.add(api.Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     NsqdAddress,
 			What: fmt.Sprintf("the nsqd %s on %s announces an address that leads nowhere: %s",
 				n.Name, n.Host, n.Fault),
@@ -131,7 +131,7 @@ func (j *judge) nsqdAddresses() {
 		}
 		slices.Sort(where)
 		j.add(api.Finding{
-			Severity: Warning,
+			Severity: api.Warning,
 			Kind:     NsqdAddress,
 			Where:    slices.Compact(where),
 			What: fmt.Sprintf("nsqds on several machines announce the same address %s: %s",
@@ -149,7 +149,7 @@ func (j *judge) channels() {
 			continue
 		}
 		f := api.Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     NsqdChannels,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s did not get the channels of a new topic from %s", Count(n, "nsqd"), m.Name),
@@ -173,7 +173,7 @@ func (j *judge) notEnrolled() {
 			continue
 		}
 		j.add(api.Finding{
-			Severity: Warning,
+			Severity: api.Warning,
 			Kind:     NotEnrolled,
 			Where:    []string{name},
 			What:     "no nsqd is connected to " + name + ", though they are to other replicas",

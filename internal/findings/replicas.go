@@ -27,7 +27,7 @@ func (j *judge) noCluster() {
 		return
 	}
 	f := api.Finding{
-		Severity: Problem,
+		Severity: api.Problem,
 		Kind:     NoCluster,
 		Where:    []string{s.Name},
 		What:     s.Name + " is part of no cluster",
@@ -58,12 +58,12 @@ func (j *judge) outsiders() {
 	strays := j.strays()
 	for _, m := range j.Status.Members {
 		switch {
-		case m.Role != "none" || slices.ContainsFunc(strays, func(s Stray) bool { return s.Name == m.Name }):
-		case m.Health == OfAnother:
+		case m.Role != api.RoleNone || slices.ContainsFunc(strays, func(s Stray) bool { return s.Name == m.Name }):
+		case m.Health == api.HealthOtherCluster:
 			foreign = append(foreign, m.Name)
 		case m.Alive && j.Reports[m.ID].Fault == NoCluster:
 			j.add(api.Finding{
-				Severity: Warning,
+				Severity: api.Warning,
 				Kind:     NoCluster,
 				Where:    []string{m.Name},
 				What:     fmt.Sprintf("%s at %s is to join, but is refused", m.Name, m.Addresses.HTTP),
@@ -81,7 +81,7 @@ func (j *judge) outsiders() {
 				j.anew(api.Member{ID: s.ID, Name: s.Name})
 		}
 		j.add(api.Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     NoCluster,
 			Where:    []string{s.Name},
 			What:     fmt.Sprintf("%s is a cluster of its own, without %s", s.Name, listed(foreign)),
@@ -92,7 +92,7 @@ func (j *judge) outsiders() {
 		// An unrelated cluster may simply have inherited the IP address of a replica that is gone.
 		n := len(foreign)
 		j.add(api.Finding{
-			Severity: Note,
+			Severity: api.Note,
 			Kind:     NoCluster,
 			Where:    foreign,
 			What:     fmt.Sprintf("%s %s part of another cluster: -join leads there", listed(foreign), are(n)),
@@ -118,11 +118,11 @@ func (j *judge) down() {
 			others = append(others, m)
 		}
 	}
-	j.addDown(Problem, voters)
-	j.addDown(Warning, others)
+	j.addDown(api.Problem, voters)
+	j.addDown(api.Warning, others)
 }
 
-func (j *judge) addDown(severity string, down []api.Member) {
+func (j *judge) addDown(severity api.Severity, down []api.Member) {
 	if len(down) == 0 {
 		return
 	}
@@ -132,7 +132,7 @@ func (j *judge) addDown(severity string, down []api.Member) {
 	for _, m := range down {
 		j.known[m.ID] = true
 		names, longest, silent = append(names, m.Name), max(longest, m.GoneMS), silent ||
-			m.Health != "gone" || j.Reports[j.Status.ID].Refused[m.ID] != ""
+			m.Health != api.HealthGone || j.Reports[j.Status.ID].Refused[m.ID] != ""
 	}
 	f := api.Finding{
 		Severity: severity,
@@ -145,7 +145,7 @@ func (j *judge) addDown(severity string, down []api.Member) {
 		f.What = listed(names) + " " + verb(len(names), "does", "do") + " not answer"
 		f.Why = verb(len(names), "it", "they") + " may be down, paused, or cut off; " + f.Why
 	}
-	if severity == Warning {
+	if severity == api.Warning {
 		f.Why = verb(len(names), "it does", "they do") + " not vote, so changes go on"
 	}
 	if longest > 0 {
@@ -176,13 +176,13 @@ func (j *judge) unready() {
 	for _, m := range j.members {
 		r := j.Reports[m.ID]
 		noLeader := r.Fault == NoLeader && j.leader == "" // the finding about the cluster says so
-		unheard := m.Health == "not in gossip" && j.shutOut
-		if !m.Alive || m.Health == "healthy" || m.Health == "" || j.known[m.ID] || noLeader || j.isYoung(m) || unheard {
+		unheard := m.Health == api.HealthNotInGossip && j.shutOut
+		if !m.Alive || m.Health == api.HealthHealthy || m.Health == "" || j.known[m.ID] || noLeader || j.isYoung(m) || unheard {
 			continue
 		}
 		j.known[m.ID] = true
 		f := api.Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     NotReady,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s is not ready: it %s", m.Name, m.Health),
@@ -192,8 +192,8 @@ func (j *judge) unready() {
 		if m.LookupsFail {
 			f.Why = "it rejects every lookup; " + j.effect()
 		}
-		if m.Health == "not in gossip" {
-			f.Kind, f.What = CutLink, "gossip does not reach "+m.Name+", though calls do"
+		if m.Health == api.HealthNotInGossip {
+			f.Kind, f.What = Partition, "gossip does not reach "+m.Name+", though calls do"
 			f.Why = "the others learn late of its faults and of its new addresses"
 			f.Do = fmt.Sprintf(
 				"let replicas reach port %s by TCP and UDP; on %s, to see what is closed: `sudo nft list ruleset`",
@@ -220,7 +220,7 @@ func (j *judge) leaderless() {
 		return
 	}
 	f := api.Finding{
-		Severity: Problem,
+		Severity: api.Problem,
 		Kind:     NoLeader,
 		Where:    []string{},
 		What:     "no leader is elected",
@@ -242,7 +242,7 @@ func (j *judge) stuck() {
 		r := j.Reports[m.ID]
 		if r.Overlay {
 			j.add(api.Finding{
-				Severity: Warning,
+				Severity: api.Warning,
 				Kind:     Overlay,
 				Where:    []string{m.Name},
 				What:     "lookups at " + m.Name + " include what no majority has committed",
@@ -252,7 +252,7 @@ func (j *judge) stuck() {
 		}
 		if time.Duration(r.PendingMS)*time.Millisecond >= stuckFor && !r.Overlay && j.leader != "" && !j.known[m.ID] {
 			j.add(api.Finding{
-				Severity: Warning,
+				Severity: api.Warning,
 				Kind:     Stuck,
 				Where:    []string{m.Name},
 				What:     "changes of " + m.Name + " are not committed",
@@ -268,7 +268,7 @@ func (j *judge) behind() {
 	for _, m := range j.members {
 		if m.Alive && m.Lag >= FarBehind && !j.known[m.ID] && !j.isYoung(m) {
 			j.add(api.Finding{
-				Severity: Warning,
+				Severity: api.Warning,
 				Kind:     Behind,
 				Where:    []string{m.Name},
 				What:     m.Name + " lacks many log entries",
@@ -284,13 +284,13 @@ func (j *judge) behind() {
 // registries is about registries that differ from the leader's.
 func (j *judge) registries() {
 	for _, m := range j.members {
-		if m.Divergences == 0 && j.Reports[m.ID].Fault != Differs {
+		if m.Divergences == 0 && j.Reports[m.ID].Fault != Diverged {
 			continue
 		}
 		j.known[m.ID] = true
 		j.add(api.Finding{
-			Severity: Problem,
-			Kind:     Differs,
+			Severity: api.Problem,
+			Kind:     Diverged,
 			Where:    []string{m.Name},
 			What:     "the registry of " + m.Name + " differs from the leader's",
 			Why:      "its answers are wrong, after an error of its memory or disk, or because of a bug in raftlookupd",

@@ -32,7 +32,7 @@ type Report struct {
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 	// WithoutQuorum is its -without-quorum. It is empty before release 0.4.0.
-	WithoutQuorum string `json:"without_quorum,omitempty"`
+	WithoutQuorum api.WithoutQuorum `json:"without_quorum,omitempty"`
 	// RestartLoops holds the replicas that this one sees restarting, by id.
 	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
 	Strays       []Stray                `json:"strays,omitempty"`

@@ -34,7 +34,7 @@ func (j *judge) checkRestartLoops() {
 		j.known[m.ID] = true
 		within := lasting(time.Duration(loop.WithinMS) * time.Millisecond)
 		j.add(api.Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     Restarting,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s keeps restarting: %d starts in %s", m.Name, loop.Starts, within),

@@ -21,12 +21,12 @@ type Link struct {
 }
 
 func (j *judge) voters() {
-	if slices.ContainsFunc(j.members, func(m api.Member) bool { return m.Role == "joining" }) {
+	if slices.ContainsFunc(j.members, func(m api.Member) bool { return m.Role == api.RoleJoining }) {
 		return // it will vote soon
 	}
 	if left := j.Status.Replaces; len(left) > 0 {
 		j.add(api.Finding{
-			Severity: Note,
+			Severity: api.Note,
 			Kind:     Voters,
 			What: fmt.Sprintf("a migration is in progress: %s left to replace (%s)",
 				Count(len(left), "nsqlookupd"), listed(left)),
@@ -46,7 +46,7 @@ func (j *judge) voters() {
 
 // NumberOfVoters returns a finding unless a cluster has three, five or another odd number of voters.
 func NumberOfVoters(n int) (f api.Finding, wrong bool) {
-	f = api.Finding{Severity: Warning, Kind: Voters, Do: "add a replica"}
+	f = api.Finding{Severity: api.Warning, Kind: Voters, Do: "add a replica"}
 	switch {
 	case n == 1:
 		f.What, f.Why, f.Do = "there is only one voter", "when it is down, nothing can be changed or looked up",
@@ -84,7 +84,7 @@ func (j *judge) versions() {
 	}
 	slices.Sort(where)
 	j.add(api.Finding{
-		Severity: Warning,
+		Severity: api.Warning,
 		Kind:     Versions,
 		Where:    where,
 		What:     "the replicas run different versions: " + strings.Join(texts, "; "),
@@ -130,7 +130,7 @@ func (j *judge) addresses() {
 				continue // not known
 			}
 			f := api.Finding{
-				Severity: Problem,
+				Severity: api.Problem,
 				Kind:     Address,
 				Where:    []string{m.Name},
 				Do: fmt.Sprintf("start %s with a name or an address that the others reach: `%s NAME`",
@@ -192,7 +192,7 @@ func (j *judge) shortTimeout() {
 	}
 	slices.Sort(short)
 	j.add(api.Finding{
-		Severity: Warning,
+		Severity: api.Warning,
 		Kind:     ShortTimeout,
 		Where:    short,
 		What: fmt.Sprintf("-raft-timeout is too short: a round trip from %s to %s takes %s",
@@ -207,8 +207,8 @@ func (j *judge) forgetful() {
 	for _, m := range j.Status.Members {
 		if j.Reports[m.ID].Temporary {
 			j.add(api.Finding{
-				Severity: Warning,
-				Kind:     Forgets,
+				Severity: api.Warning,
+				Kind:     TempDataPath,
 				Where:    []string{m.Name},
 				What: m.Name +
 					" keeps its data in a temporary folder, because it was given no -data-path and found no other place",
@@ -225,7 +225,7 @@ func (j *judge) closedPorts() {
 		return
 	}
 	j.add(api.Finding{
-		Severity: Warning,
+		Severity: api.Warning,
 		Kind:     ClosedPorts,
 		Where:    []string{j.Status.Name},
 		What: fmt.Sprintf("no other replica can join %s, because it cannot use a port for replicas: %s",

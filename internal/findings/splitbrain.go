@@ -25,7 +25,7 @@ func (j *judge) strays() []Stray {
 			}
 		}
 		inGossip := slices.ContainsFunc(j.Status.Members, func(other api.Member) bool {
-			return other.Health == OfAnother && other.Name == m.Name
+			return other.Health == api.HealthOtherCluster && other.Name == m.Name
 		})
 		stray := Stray{ID: m.ID, Name: m.Name}
 		if j.leader == "" && !m.Alive && inGossip && !slices.Contains(all, stray) {
@@ -49,7 +49,7 @@ func (j *judge) checkSplitBrain() {
 	self := api.Member{ID: j.Status.ID, Name: j.Status.Name}
 	if j.leader == "" {
 		j.add(api.Finding{
-			Severity: Problem,
+			Severity: api.Problem,
 			Kind:     NoCluster,
 			Where:    []string{self.Name},
 			What: fmt.Sprintf("%s %s part of another cluster now, without %s",
@@ -60,7 +60,7 @@ func (j *judge) checkSplitBrain() {
 		return
 	}
 	j.add(api.Finding{
-		Severity: Problem,
+		Severity: api.Problem,
 		Kind:     SplitBrain,
 		Where:    names,
 		What:     fmt.Sprintf("split brain with %s: one cluster became two after raftlookupd recover", listed(names)),

@@ -18,11 +18,11 @@ func Summarize(s *api.Status) api.Summary {
 		Title: "All is well",
 		Text:  fmt.Sprintf("%d of %d voters %s healthy", v.Able, v.Voters, are(v.Able)),
 	}
-	if len(s.Findings) > 0 && s.Findings[0].Severity != Note {
+	if len(s.Findings) > 0 && s.Findings[0].Severity != api.Note {
 		sum.Severity = s.Findings[0].Severity
 	}
 	switch {
-	case s.Role == "none":
+	case s.Role == api.RoleNone:
 		sum.Title, sum.Text = s.Name+" is part of no cluster", "It is not ready to serve."
 		if s.WaitingFor != "" {
 			sum.Text = Sentence(s.WaitingFor)
@@ -32,7 +32,7 @@ func Summarize(s *api.Status) api.Summary {
 		return sum
 	case leader == "" && v.Able >= v.Needed && time.Duration(s.LeaderlessMS)*time.Millisecond < electing:
 		return api.Summary{
-			Severity: Warning,
+			Severity: api.Warning,
 			Title:    "A new leader is being elected",
 			Text:     "Changes wait for it, " + lookupState(s) + ". That takes about a second.",
 		}
@@ -43,13 +43,13 @@ func Summarize(s *api.Status) api.Summary {
 			Text:     s.Name + " makes no changes, and " + lookupState(s) + ". The others may go on without it.",
 		}
 	case leader == "":
-		sum.Severity, sum.Title = Problem, "Changes are stopped, "+lookupState(s)
+		sum.Severity, sum.Title = api.Problem, "Changes are stopped, "+lookupState(s)
 	case len(s.Findings) > 0 && s.Findings[0].Kind == SplitBrain:
 		sum.Title = "Split brain: this cluster has become two"
-	case sum.Severity == Problem:
+	case sum.Severity == api.Problem:
 		what, _, _ := strings.Cut(s.Findings[0].What, ": ")
 		sum.Title = "It works, but " + what
-	case sum.Severity == Warning:
+	case sum.Severity == api.Warning:
 		sum.Title = "It works, but look at this soon"
 	case v.Voters > 2 && v.MayFail == 0: // and no finding says why
 		sum.Title = "A replica is starting"
@@ -74,7 +74,7 @@ func Summarize(s *api.Status) api.Summary {
 
 // isShutOut reports whether the worst finding says why others refuse this replica, and it alone.
 func isShutOut(s *api.Status) bool {
-	return len(s.Findings) > 0 && slices.Contains([]string{WrongClock, Certificate, OtherKeys}, s.Findings[0].Kind) &&
+	return len(s.Findings) > 0 && slices.Contains([]string{ClockSkew, Certificate, KeyMismatch}, s.Findings[0].Kind) &&
 		slices.Equal(s.Findings[0].Where, []string{s.Name})
 }
 

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 func TestQuote(t *testing.T) {
@@ -30,7 +32,7 @@ func TestLeftBehind(t *testing.T) {
 	f.lose(1, "gone")
 	f.lose(2, "gone")
 	f.leaderless(time.Minute)
-	f.join("r4", "none").Health = OfAnother
+	f.join("r4", "none").Health = api.HealthOtherCluster
 	f.Status.Members[3].Name = "r2"
 	found := Of(f)
 	if len(found) != 2 || !strings.Contains(found[0].What, "r2 is part of another cluster now, without r1") ||

@@ -38,7 +38,7 @@ func (j *judge) checkIdleTopics() {
 		return
 	}
 	j.add(api.Finding{
-		Severity: Note,
+		Severity: api.Note,
 		Kind:     TopicIdle,
 		Topics:   idle,
 		What: fmt.Sprintf("%s %s channels, but no nsqd: %s",
@@ -61,7 +61,7 @@ func (j *judge) checkUnheldChannels() {
 	}
 	if len(deleted) > 0 {
 		f := unheldFinding(deleted, verb(len(deleted), "was", "were")+" deleted at the nsqds, but not in the registry")
-		f.Severity = Warning
+		f.Severity = api.Warning
 		j.add(f)
 	}
 	if len(declared) > 0 {
@@ -85,7 +85,7 @@ func unheldFinding(channels []UnheldChannel, state string) api.Finding {
 		list += fmt.Sprintf(" and %d more", more)
 	}
 	return api.Finding{
-		Severity: Note,
+		Severity: api.Note,
 		Kind:     ChannelUnheld,
 		Topics:   distinct(topics),
 		What:     fmt.Sprintf("%s %s: %s", Count(len(channels), "channel"), state, list),
@@ -125,7 +125,7 @@ func (j *judge) checkDeletedTopics() {
 			at = append(at[:min(len(at), mostCommands)], "others")
 		}
 		j.add(api.Finding{
-			Severity: Warning,
+			Severity: api.Warning,
 			Kind:     TopicDeleted,
 			Topics:   []string{topic},
 			What: fmt.Sprintf("the topic %s was deleted in the registry: %s still %s it",

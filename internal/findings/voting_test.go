@@ -25,7 +25,7 @@ func TestVotingOf(t *testing.T) {
 			f.lose(2, "gone")
 		}, api.Voting{Voters: 3, Able: 1, Needed: 2, Critical: []string{"r1"}}},
 		"a cut link": {func(f *Facts) {
-			f.cut(CutLink, 0, 1)
+			f.cut(Partition, 0, 1)
 		}, api.Voting{Voters: 3, Able: 3, Needed: 2, Critical: []string{"r3"}}},
 		"one is late": {func(f *Facts) {
 			f.refuse(0, Silent, 2)
@@ -35,7 +35,7 @@ func TestVotingOf(t *testing.T) {
 			f.join("r5", "voter")
 			f.join("r6", "reader")
 		}, api.Voting{Voters: 5, Able: 5, Needed: 3, MayFail: 2, Critical: []string{}}},
-		"a ring of four": {func(f *Facts) { f.join("r4", "voter"); f.cut(CutLink, 0, 2); f.cut(CutLink, 1, 3) },
+		"a ring of four": {func(f *Facts) { f.join("r4", "voter"); f.cut(Partition, 0, 2); f.cut(Partition, 1, 3) },
 			api.Voting{Voters: 4, Able: 4, Needed: 3, MayFail: 1, Critical: []string{}}},
 		"none": {func(f *Facts) { f.Status.Members = nil }, api.Voting{Critical: []string{}}},
 	} {

@@ -219,7 +219,7 @@ func (c *copier) finish(err error) {
 func (c *copier) condition(err error, advice string) findings.Condition {
 	return findings.Condition{
 		Kind:     findings.CopyFailed,
-		Severity: findings.Problem,
+		Severity: api.Problem,
 		Subject:  c.source.String(),
 		What: fmt.Sprintf("%s could not copy from an nsqlookupd: copied %s from %s: %s",
 			findings.Replica, c.summary(), c.source, api.OneLine(err)),

@@ -151,7 +151,7 @@ func TestIncompleteCopyIsAFinding(t *testing.T) {
 		var limited copyTest
 		limited.cluster.accept = func(topic string) error {
 			if topic == "t7" {
-				return api.Refuse(api.ErrLimit, "too many")
+				return api.Errorf(api.ErrLimit, "too many")
 			}
 			return nil
 		}

@@ -86,7 +86,7 @@ func (p pilotRaft) AddVoter(
 		voters[string(id)] = true
 		answering, err := p.leader.view.CheckMajority(context.Background(), voters)
 		if !answering[string(id)] {
-			return api.Refuse(api.ErrRefused, "replica %s does not answer", p.leader.view.NameOf(string(id)))
+			return api.Errorf(api.ErrRefused, "replica %s does not answer", p.leader.view.NameOf(string(id)))
 		}
 		if err != nil {
 			return err

@@ -204,7 +204,7 @@ func (l *Leader) GiveUpSurplusVote() {
 func (l *Leader) resign(ctx context.Context, id string) error {
 	return l.removeDeparting(id, func() error {
 		if !l.isSurplusVoter(id) {
-			return api.Refuse(api.ErrRefused, "replica %s keeps its vote", l.view.NameOf(id))
+			return api.Errorf(api.ErrRefused, "replica %s keeps its vote", l.view.NameOf(id))
 		}
 		return l.view.CheckQuorumWithout(ctx, id)
 	})

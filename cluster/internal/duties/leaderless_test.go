@@ -33,7 +33,7 @@ func TestRequestsToTheLeader(t *testing.T) {
 	}{
 		"done":            {leader: "z"},
 		"repeated":        {leader: "z", fails: 3, took: 3 * requestRetry},
-		"refused":         {leader: "z", answer: api.Refuse(api.ErrRefused, "no"), err: api.ErrRefused},
+		"refused":         {leader: "z", answer: api.Errorf(api.ErrRefused, "no"), err: api.ErrRefused},
 		"never done":      {leader: "z", answer: errBusy, err: api.ErrNotCommitted, took: requestTimeout},
 		"no leader":       {err: api.ErrNoLeader, took: requestTimeout},
 		"a silent leader": {leader: "gone", err: api.ErrNotCommitted, took: requestTimeout},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -186,7 +187,7 @@ func blackHoleCondition(id, name, address string) findings.Condition {
 	}
 	return findings.Condition{
 		Kind:     findings.ReplicationStalled,
-		Severity: findings.Problem,
+		Severity: api.Problem,
 		Subject:  id,
 		What: fmt.Sprintf("large packets are lost between %s and %s: heartbeats arrive, so suspect the MTU",
 			findings.Replica, name),

@@ -13,7 +13,7 @@ import (
 
 // Remove removes a dead replica from the cluster and returns its id. name or id may be "". It blocks
 // until the leader has responded, for requestTimeout at most. If its error is a refusal
-// (api.AsRefusal), nothing was changed.
+// (api.AsPermanent), nothing was changed.
 //
 // It never removes a second replica: the voters that respond are a quorum with the dead one, so they
 // are also a quorum without it. Removing a former member succeeds, because the leader may have been
@@ -47,10 +47,10 @@ func (l *Leader) formerMember(name string) string {
 func checkTarget(name, id string, in bool, actual string) error {
 	switch {
 	case !in:
-		return api.Refuse(api.ErrNoSuchReplica,
+		return api.Errorf(api.ErrNoSuchReplica,
 			"no replica of this cluster has the id %s: lookupctl members lists them", id)
 	case name != "" && name != actual:
-		return api.Refuse(api.ErrNoSuchReplica,
+		return api.Errorf(api.ErrNoSuchReplica,
 			"the replica with the id %s is called %s, not %s: lookupctl members lists them", id, actual, name)
 	}
 	return nil
@@ -147,9 +147,9 @@ type removal struct {
 func (r removal) check() error {
 	switch {
 	case r.keeps != "":
-		return api.Refuse(api.ErrRefused, "replica %s %s", r.name, r.keeps)
+		return api.Errorf(api.ErrRefused, "replica %s %s", r.name, r.keeps)
 	case r.votes && r.voters == 1:
-		return api.Refuse(api.ErrRefused,
+		return api.Errorf(api.ErrRefused,
 			"replica %s is the only one that votes, and the cluster cannot go on without it", r.name)
 	}
 	return nil

@@ -63,7 +63,7 @@ var errNotDone = errors.New("the leader could not carry out the request")
 
 // replyOf turns the result of Handle into a reply.
 func replyOf(id string, err error) reply {
-	refusal, refused := api.AsRefusal(err)
+	refusal, refused := api.AsPermanent(err)
 	switch {
 	case err == nil:
 		return reply{ID: id}
@@ -81,9 +81,9 @@ func (r reply) result() (id string, err error) {
 	case "":
 		return r.ID, nil
 	case kindRefused:
-		return "", api.Refuse(api.ErrRefused, "%s", r.Reason)
+		return "", api.Errorf(api.ErrRefused, "%s", r.Reason)
 	case kindNoReplica:
-		return "", api.Refuse(api.ErrNoSuchReplica, "%s", r.Reason)
+		return "", api.Errorf(api.ErrNoSuchReplica, "%s", r.Reason)
 	}
 	return "", fmt.Errorf("%w: %s", errNotDone, r.Reason)
 }
@@ -96,7 +96,7 @@ func (l *Leader) forwardToLeader(ctx context.Context, r Request) (id string, err
 	defer cancel()
 	for {
 		id, err := l.tryForward(ctx, r)
-		if _, refused := api.AsRefusal(err); err == nil || refused {
+		if _, refused := api.AsPermanent(err); err == nil || refused {
 			return id, err
 		}
 		l.view.Log.Debug("the leader has not carried out a request yet", "verb", r.Verb, "error", err)
@@ -149,7 +149,7 @@ func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 		raw, err := json.Marshal(has)
 		return string(raw), err
 	}
-	return "", api.Refuse(api.ErrRefused, "the leader, %s, does not know the request %q: is it of an older version?",
+	return "", api.Errorf(api.ErrRefused, "the leader, %s, does not know the request %q: is it of an older version?",
 		l.view.Data.Name, r.Verb)
 }
 

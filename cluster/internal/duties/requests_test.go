@@ -15,8 +15,8 @@ func TestReply(t *testing.T) {
 		want error
 	}{
 		"done":            {nil, nil},
-		"refused":         {api.Refuse(api.ErrRefused, "why"), api.ErrRefused},
-		"no such replica": {api.Refuse(api.ErrNoSuchReplica, "why"), api.ErrNoSuchReplica},
+		"refused":         {api.Errorf(api.ErrRefused, "why"), api.ErrRefused},
+		"no such replica": {api.Errorf(api.ErrNoSuchReplica, "why"), api.ErrNoSuchReplica},
 		"failed":          {errors.New("no"), errNotDone},
 		"no leader":       {api.ErrNoLeader, errNotDone},
 	} {
@@ -24,7 +24,7 @@ func TestReply(t *testing.T) {
 		if !errors.Is(err, c.want) || (err == nil) != (id == "id") {
 			t.Errorf("%s: %q, %v", name, id, err)
 		}
-		if refusal, ok := api.AsRefusal(err); ok && refusal.Reason != "why" {
+		if refusal, ok := api.AsPermanent(err); ok && refusal.Reason != "why" {
 			t.Errorf("%s: reason %q", name, refusal.Reason)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -205,7 +206,7 @@ const steppedAsideReported = 30 * time.Second
 
 var steppedAsideCondition = findings.Condition{
 	Kind:     findings.ReplicationStalled,
-	Severity: findings.Warning,
+	Severity: api.Warning,
 	Subject:  "stepped aside",
 	What:     findings.Replica + " gave up leadership: its heartbeats arrived, but its log entries did not",
 	Why:      "changes waited until another voter took over",
@@ -216,7 +217,7 @@ var steppedAsideCondition = findings.Condition{
 func stallCondition(lasted time.Duration) findings.Condition {
 	return findings.Condition{
 		Kind:     findings.ReplicationStalled,
-		Severity: findings.Problem,
+		Severity: api.Problem,
 		What: fmt.Sprintf("the leader %s has committed nothing for %s: heartbeats arrive, but log entries do not",
 			findings.Replica, lasted.Round(time.Second)),
 		Why: "changes wait, and no other voter can reach a majority any faster",

@@ -34,7 +34,7 @@ func (l *Leader) HandOver() {
 }
 
 // Transfer transfers leadership to the replica with the given name, or to the one with the longest log if name is "".
-// It returns the name of the new leader. Transfer may block for seconds. If its error is a refusal (api.AsRefusal),
+// It returns the name of the new leader. Transfer may block for seconds. If its error is a refusal (api.AsPermanent),
 // nothing was changed.
 func (l *Leader) Transfer(ctx context.Context, name string) (leader string, err error) {
 	id, err := l.forwardToLeader(ctx, Request{Verb: verbTransfer, Name: name, From: l.view.Term().Leader})
@@ -62,16 +62,16 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 	case id == "":
 		best, ok := l.successor(ctx)
 		if !ok {
-			return "", api.Refuse(api.ErrRefused, "no other replica that votes answers: %s stays the leader",
+			return "", api.Errorf(api.ErrRefused, "no other replica that votes answers: %s stays the leader",
 				l.view.Data.Name)
 		}
 		id = best
 	case !l.view.Voters()[id]:
-		return "", api.Refuse(api.ErrRefused, "replica %s does not vote, so it cannot lead", l.view.NameOf(id))
+		return "", api.Errorf(api.ErrRefused, "replica %s does not vote, so it cannot lead", l.view.NameOf(id))
 	}
 	s, answered := l.view.StatsOf(ctx, []string{id})[id]
 	if why := cannotLead(s, answered, l.view.Raft.LastIndex()); why != "" {
-		return "", api.Refuse(api.ErrRefused, "replica %s %s", l.view.NameOf(id), why)
+		return "", api.Errorf(api.ErrRefused, "replica %s %s", l.view.NameOf(id), why)
 	}
 	return id, l.TransferTo(ctx, id)
 }

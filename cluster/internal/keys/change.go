@@ -18,11 +18,11 @@ var ErrPlain = errors.New("gossip keys travel only over TLS: start every replica
 //   - use: the key of gossip with the fingerprint encrypts from now on
 //   - remove: the key of gossip with the fingerprint is accepted no more
 //
-// A refusal is one that api.AsRefusal knows. Change blocks until the disk has the keys.
+// A refusal is one that api.AsPermanent knows. Change blocks until the disk has the keys.
 func (k *Keeper) Change(action, fingerprint string) (api.Keyring, error) {
 	cluster := k.cluster.ClusterID()
 	if k.store.Get(cluster).Cluster == "" {
-		return api.Keyring{}, api.Refuse(api.ErrRefused,
+		return api.Keyring{}, api.Errorf(api.ErrRefused,
 			"the cluster has no keys yet: its leader makes them now, so try again")
 	}
 	if action != "" {
@@ -67,14 +67,14 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 			return c.now, nil
 		}
 		if !c.encrypted && len(c.now.Gossip.Keys) > 0 { // TLS was turned off again
-			return c.now, api.Refuse(api.ErrRefused, "%s", ErrPlain)
+			return c.now, api.Errorf(api.ErrRefused, "%s", ErrPlain)
 		}
 		return c.now.Rotated(), nil
 	case c.now.Rotating():
-		return next, api.Refuse(api.ErrRefused, "all keys are being replaced: see 'lookupctl keyring status'")
+		return next, api.Errorf(api.ErrRefused, "all keys are being replaced: see 'lookupctl keyring status'")
 	case action == "install":
 		if !c.encrypted {
-			return next, api.Refuse(api.ErrRefused, "%s", ErrPlain)
+			return next, api.Errorf(api.ErrRefused, "%s", ErrPlain)
 		}
 		if len(next.Gossip.Keys) == 0 {
 			next.Gossip = c.file // takes over from -gossip-key-file
@@ -82,20 +82,20 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 		next.Gossip = next.Gossip.With(New())
 		return next, nil
 	case action != "use" && action != "remove":
-		return next, api.Refuse(api.ErrRefused, "the leader does not know how to %q keys: is it of an older version?",
+		return next, api.Errorf(api.ErrRefused, "the leader does not know how to %q keys: is it of an older version?",
 			action)
 	case i < 0:
-		return next, api.Refuse(api.ErrRefused, "no key of gossip has the fingerprint %q: the ring has %s",
+		return next, api.Errorf(api.ErrRefused, "no key of gossip has the fingerprint %q: the ring has %s",
 			fingerprint, cmp.Or(strings.Join(c.now.Gossip.Fingerprints(), ", "), "none"))
 	case len(c.waiting) > 0:
-		return next, api.Refuse(api.ErrRefused,
+		return next, api.Errorf(api.ErrRefused,
 			"%s has not confirmed the present keys, and would be locked out: start it first, or remove it from the cluster",
 			strings.Join(c.waiting, ", "))
 	case action == "use":
 		next.Gossip = next.Gossip.Using(i)
 		return next, nil
 	case i == 0:
-		return next, api.Refuse(api.ErrRefused, "key %s is in use: use another one first", fingerprint)
+		return next, api.Errorf(api.ErrRefused, "key %s is in use: use another one first", fingerprint)
 	}
 	next.Gossip = next.Gossip.Without(i)
 	return next, nil
@@ -111,7 +111,7 @@ func (k *Keeper) describe(now Keys) api.Keyring {
 		Waiting:   []api.KeysMissing{},
 	}
 	for _, ring := range []struct {
-		purpose string
+		purpose api.KeyPurpose
 		of      func(Keys) Ring
 	}{{api.KeyOfMembers, func(k Keys) Ring {
 		return k.Members

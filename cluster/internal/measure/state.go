@@ -121,7 +121,7 @@ func showFindings(own string, found []api.Finding, show metrics.Show) {
 		}
 		for _, name := range where {
 			labels := [2]string{f.Kind, name}
-			values[labels] = max(values[labels], float64(findings.Level(f.Severity)))
+			values[labels] = max(values[labels], float64(f.Severity.Level()))
 		}
 	}
 	for labels, value := range values {

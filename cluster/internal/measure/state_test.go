@@ -10,11 +10,11 @@ import (
 
 // Each finding has a value for each replica that it concerns. Two replicas may have one name for a moment.
 func TestFindingsAsAMetric(t *testing.T) {
-	of := func(severity, kind string, where ...string) api.Finding {
+	of := func(severity api.Severity, kind string, where ...string) api.Finding {
 		return api.Finding{Severity: severity, Kind: kind, Where: where}
 	}
-	found := []api.Finding{of(findings.Problem, findings.SlowDisk, "r2"), of(findings.Warning, findings.SlowDisk, "r2"),
-		of(findings.Warning, findings.ShortTimeout, "r1", "r3")}
+	found := []api.Finding{of(api.Problem, findings.SlowDisk, "r2"), of(api.Warning, findings.SlowDisk, "r2"),
+		of(api.Warning, findings.ShortTimeout, "r1", "r3")}
 	got := map[string]float64{}
 	showFindings("r1", found, func(value float64, labels ...string) {
 		key := labels[0] + " " + labels[1]

@@ -19,7 +19,7 @@ import (
 // leader of the cluster there then adds it. member is true if this replica is part of that cluster already.
 //
 // A replica that has formed a cluster of its own, without others and with an empty registry, restarts for it: see
-// Restart. Join may block for seconds. If its error is a refusal (api.AsRefusal), nothing was changed.
+// Restart. Join may block for seconds. If its error is a refusal (api.AsPermanent), nothing was changed.
 func (m *Membership) Join(ctx context.Context, address string) (member bool, err error) {
 	address = gossip.WithPorts([]string{address})[0]
 	if m.isServerAddress(ctx, address) {
@@ -76,7 +76,7 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	cluster := clusterAt(contacts)
 	found := cluster != "" && cluster != m.View.Data.Cluster()
 	if !found && !(isLocked(contacts) && m.canFetchKeysAt(ctx, address)) {
-		return cmp.Or(m.checkContacts(ctx, address, contacts), api.Refuse(api.ErrRefused,
+		return cmp.Or(m.checkContacts(ctx, address, contacts), api.Errorf(api.ErrRefused,
 			"the replica at %s is not part of a cluster: start one there first, or name another", address))
 	}
 	m.Left.Store(true) // from here on it accepts no nsqds and no new replicas
@@ -116,14 +116,14 @@ type holdings struct {
 func (h holdings) check() error {
 	switch {
 	case h.servers > 1:
-		return api.Refuse(api.ErrRefused,
+		return api.Errorf(api.ErrRefused,
 			"replica %s is part of cluster %.8s… of %d replicas: let it leave first (lookupctl leave)",
 			h.name, h.cluster, h.servers)
 	case h.servers == 0 && h.cluster != "":
-		return api.Refuse(api.ErrRefused, "replica %s was added to cluster %.8s…, and has not received its log yet: "+
+		return api.Errorf(api.ErrRefused, "replica %s was added to cluster %.8s…, and has not received its log yet: "+
 			"let it leave first (lookupctl leave), or stop it and move its data path away", h.name, h.cluster)
 	case h.topics > 0 || h.producers > 0 || h.sessions > 0 || h.unapplied:
-		return api.Refuse(api.ErrRefused,
+		return api.Errorf(api.ErrRefused,
 			"replica %s has a registry of its own, with %d topics and %d producers, that it would lose: "+
 				"save it with lookupctl snapshot save, then stop it, move its data path away, and start it again with -join",
 			h.name, h.topics, h.producers)
@@ -156,13 +156,13 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 		failure = errors.Join(failure, c.Err)
 	}
 	if failure == nil {
-		return api.Refuse(api.ErrRefused, "only this replica is at %s: name another replica's gossip address", address)
+		return api.Errorf(api.ErrRefused, "only this replica is at %s: name another replica's gossip address", address)
 	}
 	ctx = context.WithoutCancel(ctx)
 	if wrong := cmp.Or(m.View.Port.WrongPort(ctx, address), m.lockedOutAt(ctx, address)); wrong != "" {
-		return api.Refuse(api.ErrNoAnswer, "%s", wrong)
+		return api.Errorf(api.ErrNoAnswer, "%s", wrong)
 	}
-	return api.Refuse(api.ErrNoAnswer,
+	return api.Errorf(api.ErrNoAnswer,
 		"no replica answers at gossip address %s (%s): "+
 			"is it the -gossip-address of a running replica, port %d by default?",
 		address, api.OneLine(failure), gossip.DefaultPort)

@@ -18,7 +18,7 @@ import (
 // told to join a cluster. With force the leader first removes dead replicas if too few would remain.
 //
 // Leave may block for seconds and ignores the end of ctx, because a replica must not stay half removed. If its error is
-// a refusal (api.AsRefusal), nothing was changed.
+// a refusal (api.AsPermanent), nothing was changed.
 func (m *Membership) Leave(ctx context.Context, force bool) error {
 	ctx = context.WithoutCancel(ctx)
 	_, in := m.View.Servers()[m.View.Data.ID]
@@ -39,7 +39,7 @@ func (m *Membership) Leave(ctx context.Context, force bool) error {
 		return m.RestartBlank(nil)
 	}
 	if m.Left.Swap(true) {
-		return api.Refuse(api.ErrRefused, "replica %s is leaving already", m.View.Data.Name)
+		return api.Errorf(api.ErrRefused, "replica %s is leaving already", m.View.Data.Name)
 	}
 	m.View.Gossip.Update()
 	m.Journal.Flush(m.View.Log)
@@ -66,9 +66,9 @@ type departure struct {
 func (d departure) check() error {
 	switch {
 	case !d.in && !d.hasState:
-		return api.Refuse(api.ErrRefused, "replica %s is part of no cluster", d.name)
+		return api.Errorf(api.ErrRefused, "replica %s is part of no cluster", d.name)
 	case d.votes && d.voters == 1:
-		return api.Refuse(api.ErrRefused,
+		return api.Errorf(api.ErrRefused,
 			"replica %s is the only one that votes, and the cluster cannot go on without it; "+
 				"to end the cluster, stop its replicas", d.name)
 	}

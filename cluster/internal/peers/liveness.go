@@ -3,6 +3,8 @@ package peers
 import (
 	"fmt"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // silentFor is how long a replica without any answer may just be paused or isolated. A replica that
@@ -79,7 +81,7 @@ const (
 // Liveness says whether a replica is alive, see Lookout.
 type Liveness struct {
 	State  State
-	Health string    // the word for it in the status of a cluster, such as "healthy" or "gone"
+	Health api.Health
 	Since  time.Time // when it stopped to answer; zero if it is alive or was never called
 }
 
@@ -114,24 +116,24 @@ func judgeLiveness(now time.Time, v callResults, gossip gossipWord) Liveness {
 	if v.since.IsZero() {
 		switch lately := !v.heard.IsZero() && now.Sub(v.heard) < silentFor; {
 		case gossip.hears:
-			return Liveness{State: Alive, Health: "healthy"}
+			return Liveness{State: Alive, Health: api.HealthHealthy}
 		case lately && !gossip.gone.IsZero() && now.Sub(gossip.gone) < gossipReturns: // after a pause of either replica
-			return Liveness{State: Alive, Health: "healthy"}
+			return Liveness{State: Alive, Health: api.HealthHealthy}
 		case lately:
-			return Liveness{State: Alive, Health: "not in gossip"}
+			return Liveness{State: Alive, Health: api.HealthNotInGossip}
 		case gossip.gone.IsZero():
-			return Liveness{State: Unreachable, Health: "not seen"}
+			return Liveness{State: Unreachable, Health: api.HealthNotSeen}
 		}
-		return Liveness{State: Unreachable, Health: "gone", Since: gossip.gone}
+		return Liveness{State: Unreachable, Health: api.HealthGone, Since: gossip.gone}
 	}
-	l := Liveness{State: Unreachable, Health: "does not answer", Since: v.since}
+	l := Liveness{State: Unreachable, Health: api.HealthUnresponsive, Since: v.since}
 	for _, earlier := range []time.Time{gossip.gone, v.lost} {
 		if earlier.After(v.heard) && earlier.Before(l.Since) {
 			l.Since = earlier
 		}
 	}
 	if !gossip.hears && (v.absent || now.Sub(l.Since) >= silentFor) {
-		l.State, l.Health = Dead, "gone"
+		l.State, l.Health = Dead, api.HealthGone
 	}
 	return l
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -114,7 +115,7 @@ func (l *Lookout) Refusal(id string) string {
 	calls := l.Book.results(id)
 	why := calls.refused(time.Now())
 	if why == findings.Silent && l.heard.livesSince(id, calls.since) {
-		return findings.CutLink
+		return findings.Partition
 	}
 	return why
 }
@@ -122,7 +123,7 @@ func (l *Lookout) Refusal(id string) string {
 // LivenessOf decides whether the replica with the given id is alive, from what is known already. It does not block.
 func (l *Lookout) LivenessOf(id string) Liveness {
 	if id == l.ID {
-		return Liveness{State: Alive, Health: "healthy"}
+		return Liveness{State: Alive, Health: api.HealthHealthy}
 	}
 	calls, word := l.Book.results(id), l.gossipWord(id)
 	word.hears = word.hears && calls.pingFailed.IsZero()

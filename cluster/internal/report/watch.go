@@ -33,7 +33,7 @@ type Watcher struct {
 	View   *view.View
 	Closed string // why other replicas cannot connect to this one, "" if they can
 
-	diary findings.Diary
+	tracker findings.Tracker
 
 	mu       sync.Mutex
 	voting   api.Voting // at the last look
@@ -67,7 +67,7 @@ func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.S
 	}
 	s.Voting = findings.VotingOf(f)
 	s.Findings = findings.Of(f)
-	w.diary.Date(f.Now, s.Findings)
+	w.tracker.Date(f.Now, s.Findings)
 	s.Summary = findings.Summarize(s)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,7 +75,7 @@ func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.S
 }
 
 // Findings returns those that last.
-func (w *Watcher) Findings() []api.Finding { return w.diary.Current() }
+func (w *Watcher) Findings() []api.Finding { return w.tracker.Current() }
 
 // MayFail returns how many more voters may fail, as it was at the last look.
 func (w *Watcher) MayFail() int {
@@ -133,7 +133,7 @@ func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog
 	concerns := func(f api.Finding) bool { return w.View.Term().Own || slices.Contains(f.Where, w.View.Data.Name) }
 	await.Tick(ctx, period, func(time.Duration) {
 		look(ctx)
-		due, over := w.diary.Due(time.Now(), concerns)
+		due, over := w.tracker.Due(time.Now(), concerns)
 		for _, f := range due {
 			log.Warn(f.What, "why", f.Why, "do", f.Do, "for", time.Since(f.Since).Round(time.Second))
 		}

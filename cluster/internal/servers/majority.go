@@ -41,6 +41,6 @@ func checkMajority(voters, answering int) error {
 	if answering >= need {
 		return nil
 	}
-	return api.Refuse(api.ErrRefused, "%d replicas would vote, but only %d answer, and each commit needs %d: "+
+	return api.Errorf(api.ErrRefused, "%d replicas would vote, but only %d answer, and each commit needs %d: "+
 		"start the others again first, or remove the dead ones (lookupctl remove)", voters, answering, need)
 }

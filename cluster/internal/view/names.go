@@ -36,9 +36,9 @@ func onlyID(name string, found []string) (string, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return "", api.Refuse(api.ErrNoSuchReplica,
+		return "", api.Errorf(api.ErrNoSuchReplica,
 			"no replica of this cluster is called %s: lookupctl members lists them", name)
 	}
-	return "", api.Refuse(api.ErrRefused, "%d replicas have the name %s (ids %s): give the id instead",
+	return "", api.Errorf(api.ErrRefused, "%d replicas have the name %s (ids %s): give the id instead",
 		len(found), name, strings.Join(found, ", "))
 }

@@ -24,7 +24,7 @@ func TestRoleOf(t *testing.T) {
 		"reader":                 {nonvoter, true, "b", true, "reader"},
 		"newcomer":               {nonvoter, true, "b", false, "joining"},
 	} {
-		if got := roleOf(c.server, c.in, c.leader, c.reader); got != c.want {
+		if got := roleOf(c.server, c.in, c.leader, c.reader); string(got) != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}

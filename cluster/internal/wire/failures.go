@@ -24,7 +24,7 @@ func whyRefused(err error) string {
 	case errors.As(err, &secure):
 		return secure.kind
 	case err != nil && strings.Contains(err.Error(), unproved):
-		return findings.OtherKeys
+		return findings.KeyMismatch
 	}
 	return findings.Silent
 }

@@ -173,11 +173,11 @@ func TestHalfABatch(t *testing.T) {
 func TestArrivalsAreBounded(t *testing.T) {
 	l := &arrivals{listenTCP(t), &intake.Limiter{Max: 2}}
 	secured := dualport.New(l, dualport.Config{
-		Name:    "port",
-		TLS:     certstest.New(t, "ours").Peers(t, true).Server(),
-		Timeout: time.Minute,
-		Logger:  slog.New(slog.DiscardHandler),
-		Wording: certs.ForReplicas,
+		Name:      "port",
+		TLS:       certstest.New(t, "ours").Peers(t, true).Server(),
+		Timeout:   time.Minute,
+		Logger:    slog.New(slog.DiscardHandler),
+		FlagNames: certs.ForReplicas,
 	})
 	defer func() { _ = secured.Close() }()
 	var silent []net.Conn

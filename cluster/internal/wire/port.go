@@ -121,13 +121,13 @@ func (p *Port) Serve() {
 	p.Listener = &arrivals{p.Listener, &intake.Limiter{Max: maxArrivals}} // below TLS, because its handshakes count too
 	if p.TLS != nil {
 		p.Listener = dualport.New(p.Listener, dualport.Config{
-			Name:     "cluster port",
-			TLS:      p.TLS.Server(),
-			TLSOnly:  p.TLS.Required,
-			Timeout:  p.Book.Wait(greetingTimeout),
-			Logger:   p.log,
-			Wording:  certs.ForReplicas,
-			Counters: p.TLS.Counters,
+			Name:      "cluster port",
+			TLS:       p.TLS.Server(),
+			TLSOnly:   p.TLS.Required,
+			Timeout:   p.Book.Wait(greetingTimeout),
+			Logger:    p.log,
+			FlagNames: certs.ForReplicas,
+			Counters:  p.TLS.Counters,
 		})
 	}
 	listener := p.Listener

@@ -145,7 +145,7 @@ func (c *trackedConn) encrypt(ctx context.Context, id, address string) error {
 
 // DescribeTLS returns what this replica speaks with others, and the certificate that it shows.
 func (p *Port) DescribeTLS() api.ClusterTLS {
-	d := api.ClusterTLS{Mode: p.TLS.Use().String(), Plain: len(p.withoutTLS())}
+	d := api.ClusterTLS{Mode: api.TLSMode(p.TLS.Use().String()), Plain: len(p.withoutTLS())}
 	if p.TLS == nil {
 		return d
 	}

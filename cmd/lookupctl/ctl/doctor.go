@@ -127,12 +127,12 @@ func (p *program) writeReport(pg *page, r doctor.Report) {
 func (p *program) writeFinding(pg *page, f api.Finding) {
 	look := bold
 	switch f.Severity {
-	case doctor.Problem:
+	case api.Problem:
 		look = bad
-	case doctor.Note:
+	case api.Note:
 		look = plain
 	}
-	pg.fact(strings.ToUpper(f.Severity), look, "%s", f.What)
+	pg.fact(strings.ToUpper(string(f.Severity)), look, "%s", f.What)
 	pg.fact("why", plain, "%s", f.Why)
 	pg.fact("do", plain, "%s", p.asTyped(f.Do))
 }

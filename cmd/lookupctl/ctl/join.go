@@ -109,13 +109,13 @@ func (p *program) join(ctx context.Context, args []string) error {
 	document := Joined{
 		Name:      s.Name,
 		ID:        s.ID,
-		Role:      s.Role,
+		Role:      string(s.Role),
 		ClusterID: s.ClusterID,
 		Leader:    s.Leader,
 		Already:   j.already,
 	}
 	return p.show(document, func(pg *page) {
-		does := map[string]string{roleLeader: "leads", roleVoter: "votes", roleReader: "is a reader"}[s.Role]
+		does := map[api.Role]string{api.RoleLeader: "leads", api.RoleVoter: "votes", api.RoleReader: "is a reader"}[s.Role]
 		pg.line("%s %s, in cluster %s of %s",
 			s.Name, does, orDash(s.ClusterID), findings.Count(s.Voting.Voters, "voter"))
 	})
@@ -139,10 +139,10 @@ const reasonRefused = "is refused by the cluster that it is to join"
 // done reports whether the replica has joined. A replica that led a cluster of its own leads it until it leaves
 // it, so its role alone does not say so.
 func (j *joinRun) done(s *api.Status) bool {
-	if !j.already && j.before.Role != roleNone && s.ID == j.before.ID && s.ClusterID == j.before.ClusterID {
+	if !j.already && j.before.Role != api.RoleNone && s.ID == j.before.ID && s.ClusterID == j.before.ClusterID {
 		return false
 	}
-	return s.Role == roleVoter || s.Role == roleLeader || s.Role == roleReader && s.Reader && s.Ready
+	return s.Role == api.RoleVoter || s.Role == api.RoleLeader || s.Role == api.RoleReader && s.Reader && s.Ready
 }
 
 // lacks returns what the replica still has to do until it has joined, and prints the progress. It returns an error when
@@ -161,7 +161,7 @@ func (j *joinRun) lacks(s *api.Status) (string, error) {
 		return "", nil
 	case time.Since(j.accepted) >= j.refusedFor:
 		return "", fmt.Errorf("%s cannot join: %s", s.Name, s.WaitingFor)
-	case s.Role != roleJoining && s.Role != roleReader:
+	case s.Role != api.RoleJoining && s.Role != api.RoleReader:
 		why := cmp.Or(s.WaitingFor, "the cluster has not added it yet")
 		j.noteOnce("waiting: " + why)
 		return why, nil

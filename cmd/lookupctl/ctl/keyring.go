@@ -134,7 +134,7 @@ func (p *program) showKeyring(k api.Keyring) error {
 		for _, key := range k.Keys {
 			encrypted = encrypted || key.Purpose == api.KeyOfGossip
 			of := func(n int) string { return fmt.Sprintf("%d/%d", n, k.Replicas) }
-			rows = append(rows, cells(key.Purpose, key.Fingerprint, of(key.Installed), of(key.UsedBy)))
+			rows = append(rows, cells(string(key.Purpose), key.Fingerprint, of(key.Installed), of(key.UsedBy)))
 		}
 		pg.table(rows)
 		if !encrypted {

@@ -46,10 +46,10 @@ func (p *program) leave(ctx context.Context, force bool) error {
 	p.note("%s is leaving", before.Name)
 	// The replica restarts without its cluster.
 	_, err = p.pollUntil(ctx, "left", before, func(s *api.Status) (string, error) {
-		if s.Role == roleNone || s.ID != before.ID {
+		if s.Role == api.RoleNone || s.ID != before.ID {
 			return "", nil
 		}
-		return "it says that it is still a " + s.Role, nil
+		return "it says that it is still a " + string(s.Role), nil
 	})
 	if err != nil {
 		return err
@@ -66,7 +66,7 @@ func (p *program) leave(ctx context.Context, force bool) error {
 		}
 		rows := [][]cell{head("REMAINS", "ROLE", "HEALTH", "HTTP")}
 		for _, m := range left.Remain {
-			rows = append(rows, cells(m.Name, m.Role, orDash(m.Health), orDash(m.Addresses.HTTP)))
+			rows = append(rows, cells(m.Name, string(m.Role), orDash(m.Health), orDash(m.Addresses.HTTP)))
 		}
 		pg.table(rows)
 	})
@@ -80,7 +80,7 @@ const (
 // remainingMembers asks the other members until one confirms that the replica is out. If none does,
 // it returns the other members as they were before, and false.
 func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]api.Member, bool) {
-	isOut := func(m api.Member) bool { return m.ID == before.ID || m.Role == roleNone }
+	isOut := func(m api.Member) bool { return m.ID == before.ID || m.Role == api.RoleNone }
 	remain := slices.DeleteFunc(before.Members, isOut)
 	var bases []string
 	for _, m := range remain {
@@ -94,7 +94,7 @@ func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]a
 		if err != nil {
 			break
 		}
-		if !slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.ID == before.ID && m.Role != roleNone }) {
+		if !slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.ID == before.ID && m.Role != api.RoleNone }) {
 			return slices.DeleteFunc(s.Members, isOut), true
 		}
 		if !await.Sleep(ctx, p.pollEvery) {

@@ -188,7 +188,7 @@ func typeable(names []string) []string {
 }
 
 // orDash returns the text, or "-" if it is empty.
-func orDash(text string) string { return cmp.Or(text, "-") }
+func orDash[S ~string](text S) string { return cmp.Or(string(text), "-") }
 
 // humanDuration formats a duration such as 3m12s, and from one day on such as 41d16h.
 func humanDuration(d time.Duration) string {

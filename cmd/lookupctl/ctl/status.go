@@ -151,7 +151,7 @@ func conflict(c api.Conflict) string {
 
 func caughtUp(s *api.Status) string {
 	switch {
-	case s.Role == roleLeader:
+	case s.Role == api.RoleLeader:
 		return ""
 	case s.LastContactMS < 0:
 		return ", not caught up yet"
@@ -209,7 +209,7 @@ func memberRow(m api.Member, about []api.Finding) []cell {
 		gone = humanDuration(millis(m.GoneMS))
 	}
 	health := orDash(m.Health)
-	if m.Leaving && m.Role != roleNone {
+	if m.Leaving && m.Role != api.RoleNone {
 		health += ", leaving"
 	}
 	if m.Divergences > 0 {
@@ -218,23 +218,14 @@ func memberRow(m api.Member, about []api.Finding) []cell {
 	if slices.ContainsFunc(about, func(f api.Finding) bool { return f.Kind == findings.SlowDisk }) {
 		health += ", a write takes " + millis(m.WriteMS).String()
 	}
-	row := cells(m.Name, m.Role, health, applied, behind, orDash(m.Version), orDash(m.Addresses.TCP),
+	row := cells(m.Name, string(m.Role), health, applied, behind, orDash(m.Version), orDash(m.Addresses.TCP),
 		orDash(m.Addresses.HTTP), gone)
-	row[2].style = look(m.Alive && m.Health == "healthy" && len(about) == 0)
-	if m.Role == roleLeader {
+	row[2].style = look(m.Alive && m.Health == api.HealthHealthy && len(about) == 0)
+	if m.Role == api.RoleLeader {
 		row[1].style = bold
 	}
 	return row
 }
-
-// The roles of a replica.
-const (
-	roleLeader  = "leader"
-	roleVoter   = "voter"
-	roleJoining = "joining" // does not vote yet; release 0.1.0 calls it reader
-	roleReader  = "reader"
-	roleNone    = "none"
-)
 
 func memberNames(members []api.Member) []string {
 	var names []string
@@ -247,7 +238,7 @@ func memberNames(members []api.Member) []string {
 // votersAlive returns how many voters answer.
 func votersAlive(s *api.Status) (alive int) {
 	for _, m := range s.Members {
-		if m.Alive && (m.Role == roleLeader || m.Role == roleVoter) {
+		if m.Alive && (m.Role == api.RoleLeader || m.Role == api.RoleVoter) {
 			alive++
 		}
 	}
@@ -257,7 +248,7 @@ func votersAlive(s *api.Status) (alive int) {
 // notInCluster returns what a replica without a cluster is waiting for, with its name. It returns "" for other
 // replicas.
 func notInCluster(s *api.Status) string {
-	if s.Role != roleNone || s.WaitingFor == "" {
+	if s.Role != api.RoleNone || s.WaitingFor == "" {
 		return ""
 	}
 	return s.Name + " is part of no cluster: " + s.WaitingFor

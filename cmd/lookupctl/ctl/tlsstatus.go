@@ -70,7 +70,7 @@ they trust the CA. Health checks are not listed either, because they are never r
 // assessTLS decides whether requiring TLS would cut off a replica, or a client that was seen within
 // the window.
 func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSStatus {
-	members = slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Role == roleNone })
+	members = slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Role == api.RoleNone })
 	withoutTLS := 0
 	offersHTTPS := false
 	for _, m := range members {
@@ -108,7 +108,7 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 // the number of replicas that have no certificate, and so explain a plain connection each.
 func clusterTLSObstacle(m api.Member, withoutTLS int, now time.Time) string {
 	switch {
-	case m.ClusterTLS.Mode == "off":
+	case m.ClusterTLS.Mode == api.TLSOff:
 		return "start it with -cluster-tls=prefer"
 	case !m.Alive:
 		return "bring it back: " + orDash(m.Health)

@@ -69,7 +69,7 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 		return v, fmt.Errorf("%s has applied nothing since its start, so there is nothing to compare; "+
 			"wait until it is ready, or give another replica with --addr", s.Name)
 	}
-	members := slices.DeleteFunc(s.Members, func(m api.Member) bool { return m.Role == roleNone })
+	members := slices.DeleteFunc(s.Members, func(m api.Member) bool { return m.Role == api.RoleNone })
 	v = Verified{Index: s.Registry.Index, Replicas: make([]Fingerprint, len(members)), Agree: len(members) > 0}
 	var wg sync.WaitGroup
 	for i, m := range members {
@@ -78,7 +78,7 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 	wg.Wait()
 	reference := "" // the fingerprint of the leader or, if that is unknown, the first
 	for i, f := range v.Replicas {
-		if f.Fingerprint != "" && (reference == "" || members[i].Role == roleLeader) {
+		if f.Fingerprint != "" && (reference == "" || members[i].Role == api.RoleLeader) {
 			reference = f.Fingerprint
 		}
 	}
@@ -99,7 +99,7 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) Fingerprint {
 	f := Fingerprint{Name: m.Name, ID: m.ID, HTTP: m.Addresses.HTTP}
 	if m.ID != s.ID && !m.Alive {
-		f.Verdict = cmp.Or(m.Health, "gone") // as 'members' says
+		f.Verdict = string(cmp.Or(m.Health, api.HealthGone)) // as 'members' says
 		return f
 	}
 	base := schemeOf(p.client.serving()) + "://" + m.Addresses.HTTP

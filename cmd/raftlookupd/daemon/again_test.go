@@ -26,7 +26,7 @@ func (r *running) becomes(role string) {
 	r.t.Helper()
 	eventually.True(r.t, soon, "role "+role, func() error {
 		s, err := r.status()
-		if err == nil && s.Role != role {
+		if err == nil && string(s.Role) != role {
 			err = fmt.Errorf("it is %s: %s%s", s.Role, s.Reason, s.WaitingFor)
 		}
 		return err

@@ -271,7 +271,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		Left:            d.left,
 		Limits: cluster.Limits{
 			RegisterWindow:   d.cfg.RegisterWindow,
-			Overlay:          d.cfg.Reads.WithoutQuorum == "overlay",
+			Overlay:          d.cfg.Reads.WithoutQuorum == api.WithoutQuorumOverlay,
 			Topics:           d.cfg.Security.MaxTopics,
 			ChannelsPerTopic: d.cfg.Security.MaxChannelsPerTopic,
 			Registrations:    d.cfg.Security.MaxRegistrationsPerNsqd,

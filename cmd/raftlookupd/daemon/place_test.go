@@ -35,7 +35,7 @@ func TestNoDataPath(t *testing.T) {
 		t.Error(err)
 	}
 	second := start(t, without("r2"))
-	if found := second.findings(); len(found) != 1 || found[0].Kind != findings.Forgets || found[0].Where[0] != "r2" {
+	if found := second.findings(); len(found) != 1 || found[0].Kind != findings.TempDataPath || found[0].Where[0] != "r2" {
 		t.Errorf("findings %v", found)
 	}
 	if left := temporaryFolders(t); left != 1 {
@@ -70,7 +70,7 @@ func (r *running) findings() (found []api.Finding) {
 		r.t.Fatal(errors.Join(err, errors.New(body)))
 	}
 	for _, f := range s.Findings {
-		if f.Kind == findings.Forgets || f.Kind == findings.ClosedPorts {
+		if f.Kind == findings.TempDataPath || f.Kind == findings.ClosedPorts {
 			found = append(found, f)
 		}
 	}

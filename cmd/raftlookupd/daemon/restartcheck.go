@@ -91,7 +91,7 @@ func (d *Daemon) watchRestartability(ctx context.Context, checks []restartCheck)
 			}
 			d.conditions.Set(findings.Condition{
 				Kind:     findings.RestartBlocked,
-				Severity: findings.Problem,
+				Severity: api.Problem,
 				Subject:  check.subject,
 				What:     findings.Replica + " would not start again: " + api.OneLine(err),
 				Why:      "it keeps running with what it has already loaded, but its next start would fail",

@@ -34,11 +34,11 @@ const handshakeTimeout = 5 * time.Second
 
 // loadFiles reads the auth file, the networks file, and the certificates of the ports, if there are any.
 func (d *Daemon) loadFiles() (err error) {
-	if c := d.cfg.ClusterTLS; c.Mode == "prefer" || c.Mode == "require" {
+	if c := d.cfg.ClusterTLS; c.Mode == api.TLSPrefer || c.Mode == api.TLSRequire {
 		if d.peers, err = certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name); err != nil {
 			return fmt.Errorf("set up TLS between replicas: %w", err)
 		}
-		d.peers.Required, d.peers.Counters = c.Mode == "require", &d.counters
+		d.peers.Required, d.peers.Counters = c.Mode == api.TLSRequire, &d.counters
 	}
 	if d.cfg.Security.AuthFile != "" {
 		if d.auth, err = auth.Open(d.cfg.Security.AuthFile); err != nil {
@@ -134,8 +134,8 @@ func (d *Daemon) withTLS(l net.Listener, c dualport.Config) net.Listener {
 	if d.certs != nil {
 		c.TLS = d.certs.Config()
 	}
-	c.Timeout, c.Logger, c.Wording = handshakeTimeout, d.log, certs.ForClients
-	c.Wording.TLSOnly = "-tls-required=" + d.cfg.Security.Required +
+	c.Timeout, c.Logger, c.FlagNames = handshakeTimeout, d.log, certs.ForClients
+	c.FlagNames.TLSOnly = "-tls-required=" + d.cfg.Security.Required +
 		" refuses that, though nsqd speaks no TLS here by itself: run a TLS client beside it, " +
 		"or set -tls-required=true, which only redirects HTTP"
 	c.Counters = &d.counters

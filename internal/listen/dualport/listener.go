@@ -22,13 +22,13 @@ const handshake = 0x16
 
 // Config configures a Listener.
 type Config struct {
-	Name     string        // of the listener in the log, such as "HTTP"
-	TLS      *tls.Config   // nil: all connections are plain
-	Timeout  time.Duration // for the first byte, and again for the handshake
-	TLSOnly  bool          // plain connections are closed
-	Logger   *slog.Logger  // required
-	Wording  certs.Wording // names the options of the listener in the log
-	Counters *counters.Set
+	Name      string          // of the listener in the log, such as "HTTP"
+	TLS       *tls.Config     // nil: all connections are plain
+	Timeout   time.Duration   // for the first byte, and again for the handshake
+	TLSOnly   bool            // plain connections are closed
+	Logger    *slog.Logger    // required
+	FlagNames certs.FlagNames // names the options of the listener in the log
+	Counters  *counters.Set
 	// ProxyFrom has the networks of proxies. A connection from there must begin with a header of
 	// the PROXY protocol, and has the client's address as its remote one.
 	ProxyFrom gate.Networks
@@ -155,7 +155,7 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 	if c.first[0] != handshake || l.cfg.TLS == nil {
 		if l.cfg.TLSOnly {
 			l.reportFailure(c, "no_tls")
-			l.refuse(c, "no_tls", "it does not speak TLS, and "+l.cfg.Wording.TLSOnly)
+			l.refuse(c, "no_tls", "it does not speak TLS, and "+l.cfg.FlagNames.TLSOnly)
 			return nil
 		}
 		return c
@@ -166,7 +166,7 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 	if err := secure.HandshakeContext(ctx); errors.Is(err, net.ErrClosed) { // by Close
 		return nil
 	} else if err != nil {
-		cause, reason := l.cfg.Wording.Explain(err)
+		cause, reason := l.cfg.FlagNames.Explain(err)
 		l.reportFailure(c, cause)
 		l.refuse(c, cause, reason)
 		return nil

@@ -50,7 +50,7 @@ func listen(t *testing.T, only bool, timeout time.Duration, proxies ...netip.Pre
 		TLSOnly:   only,
 		ProxyFrom: proxies,
 		Logger:    slog.New(slog.NewTextHandler(log, nil)),
-		Wording:   certs.ForClients,
+		FlagNames: certs.ForClients,
 	})
 	t.Cleanup(func() { _ = l.Close() })
 	return l, log

@@ -42,7 +42,7 @@ func (w *Watches) Enter(kind, client string) error {
 		return nil
 	}
 	w.Leave()
-	err := api.Refuse(api.ErrLimit,
+	err := api.Errorf(api.ErrLimit,
 		"this replica has %d streams and waiting reads already, and -max-watches allows no more: ask another replica",
 		w.max)
 	w.counters.Add(counters.Limits, "http", "max-watches")

@@ -29,7 +29,7 @@ var (
 			{"http", "max-connections"},
 			{"http", "max-connections-per-address"}, {"http", "max-topics"},
 			{"http", "max-channels-per-topic"}, {"http", "max-watches"}}}
-	// Handshakes has the reason of certs.Wording.Explain, or the rule that demands TLS or a PROXY header.
+	// Handshakes has the reason of certs.FlagNames.Explain, or the rule that demands TLS or a PROXY header.
 	Handshakes = &Family{"raftlookupd_tls_handshake_failures_total",
 		"Connections that were closed during the TLS handshake, or for the lack of one.",
 		[2]string{"listener", "reason"},

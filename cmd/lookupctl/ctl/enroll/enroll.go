@@ -28,7 +28,7 @@ type Replica struct {
 func Replicas(members []api.Member) (replicas []Replica, unknown []string) {
 	for _, m := range members {
 		switch {
-		case m.Role == "none" || m.Leaving:
+		case m.Role == api.RoleNone || m.Leaving:
 		case m.Addresses.TCP == "":
 			unknown = append(unknown, m.Name)
 		default:

@@ -10,8 +10,8 @@ import (
 
 // The log names a finding once a minute while it lasts, and once when it is over. A figure may fall
 // below its limit in between.
-func TestDiary(t *testing.T) {
-	var d Diary
+func TestTracker(t *testing.T) {
+	var d Tracker
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	var log []string
 	for second := range 200 {
@@ -43,7 +43,7 @@ func TestDiary(t *testing.T) {
 
 // A finding may tell since when it lasts. Each deleted topic has a time of its own.
 func TestSince(t *testing.T) {
-	var d Diary
+	var d Tracker
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for second, step := range []struct {
 		finding api.Finding
@@ -63,11 +63,11 @@ func TestSince(t *testing.T) {
 	}
 }
 
-func TestDiaryKeepsNotesApartAndDoesNotLogThem(t *testing.T) {
-	var d Diary
-	d.Date(now, []api.Finding{{Kind: ChannelUnheld, Severity: Warning}, {Kind: ChannelUnheld, Severity: Note}})
+func TestTrackerKeepsNotesApartAndDoesNotLogThem(t *testing.T) {
+	var d Tracker
+	d.Date(now, []api.Finding{{Kind: ChannelUnheld, Severity: api.Warning}, {Kind: ChannelUnheld, Severity: api.Note}})
 	due, _ := d.Due(now, func(api.Finding) bool { return true })
-	if len(d.Current()) != 2 || len(due) != 1 || due[0].Severity != Warning {
+	if len(d.Current()) != 2 || len(due) != 1 || due[0].Severity != api.Warning {
 		t.Errorf("current %+v, due %+v", d.Current(), due)
 	}
 }

@@ -15,8 +15,8 @@ const (
 	repeat = time.Minute
 )
 
-// Diary remembers since when each finding lasts. The zero value is ready. Its methods may be called from any goroutine.
-type Diary struct {
+// Tracker remembers since when each finding lasts. The zero value is ready. Its methods may be called from any goroutine.
+type Tracker struct {
 	mu    sync.Mutex
 	pages map[string]*entry // by kind and replicas, or kind and topic
 }
@@ -29,7 +29,7 @@ type entry struct {
 
 // Date notes the findings of now, and sets since when each lasts. What a finding tells of that
 // counts, unless it varies by less than gap.
-func (d *Diary) Date(now time.Time, found []api.Finding) {
+func (d *Tracker) Date(now time.Time, found []api.Finding) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.pages == nil {
@@ -38,8 +38,8 @@ func (d *Diary) Date(now time.Time, found []api.Finding) {
 	for i := range found {
 		f := &found[i]
 		about := append([]string{f.Kind}, f.Where...)
-		if f.Severity == Note { // A note must not displace a warning of the same kind.
-			about = append(about, Note)
+		if f.Severity == api.Note { // A note must not displace a warning of the same kind.
+			about = append(about, string(api.Note))
 		}
 		if f.Kind == TopicDeleted { // each topic has its own
 			about = append(about, f.Topics...)
@@ -62,7 +62,7 @@ func (d *Diary) Date(now time.Time, found []api.Finding) {
 
 // Due returns the findings that the log should name now, and those that are over and that it has
 // named. concerns reports whether a finding concerns the log.
-func (d *Diary) Due(now time.Time, concerns func(api.Finding) bool) (due, over []api.Finding) {
+func (d *Tracker) Due(now time.Time, concerns func(api.Finding) bool) (due, over []api.Finding) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for key, e := range d.pages {
@@ -72,7 +72,7 @@ func (d *Diary) Due(now time.Time, concerns func(api.Finding) bool) (due, over [
 			if !e.logged.IsZero() {
 				over = append(over, e.finding)
 			}
-		case e.finding.Severity != Note && now.Sub(e.logged) >= repeat && concerns(e.finding):
+		case e.finding.Severity != api.Note && now.Sub(e.logged) >= repeat && concerns(e.finding):
 			e.logged = now
 			due = append(due, e.finding)
 		}
@@ -81,7 +81,7 @@ func (d *Diary) Due(now time.Time, concerns func(api.Finding) bool) (due, over [
 }
 
 // Current returns the findings that last.
-func (d *Diary) Current() (found []api.Finding) {
+func (d *Tracker) Current() (found []api.Finding) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, e := range d.pages {
