@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 // ErrVersion is returned by Parse after it has printed the version.
@@ -24,17 +25,15 @@ type Config struct {
 
 // Lookup holds the settings of the protocols that NSQ's programs speak.
 type Lookup struct {
-	TCPAddress        string // host:port
-	HTTPAddress       string // host:port
-	BroadcastAddress  string // host
-	Nsqds             Nsqds
-	TombstoneLifetime time.Duration
+	TCPAddress       string // host:port
+	HTTPAddress      string // host:port
+	BroadcastAddress string // host
+	Nsqds            Nsqds
 }
 
 // Nsqds holds the settings of how a replica treats its nsqds.
 type Nsqds struct {
-	InactiveTimeout time.Duration // without a PING
-	CreateChannels  bool          // create at them the channels that they lack
+	CreateChannels bool // create at them the channels that they lack
 }
 
 // Security holds the settings of who may connect to the ports for clients and nsqds, and do what.
@@ -104,13 +103,9 @@ type ClusterTLS struct {
 
 // Timing holds the limits that decide when an answer is OK, and when a replica or an nsqd counts as lost.
 type Timing struct {
-	RegisterWindow   int // changes of a session that may be answered OK before their commit
-	Reads            Reads
-	CommitTimeout    time.Duration
-	ReplicaGrace     time.Duration
-	DeadAfter        time.Duration // 0 lets the leader decide
-	IsolationTimeout time.Duration
-	RaftTimeout      time.Duration
+	RegisterWindow int // changes of a session that may be answered OK before their commit
+	Reads          Reads
+	tuning.Settings
 }
 
 // Reads holds the settings that decide what reads return.
@@ -130,11 +125,9 @@ func Default(hostname string) Config {
 func defaults(hostname string) Config {
 	return Config{
 		Lookup: Lookup{
-			TCPAddress:        "0.0.0.0:4160",
-			HTTPAddress:       "0.0.0.0:4161",
-			BroadcastAddress:  hostname,
-			Nsqds:             Nsqds{InactiveTimeout: 5 * time.Minute},
-			TombstoneLifetime: 45 * time.Second,
+			TCPAddress:       "0.0.0.0:4160",
+			HTTPAddress:      "0.0.0.0:4161",
+			BroadcastAddress: hostname,
 		},
 		Security: Security{Required: "false", MinVersion: "tls1.2"},
 		Log:      Log{Level: "info", Format: "text", Prefix: "[nsqlookupd] "},
@@ -148,12 +141,16 @@ func defaults(hostname string) Config {
 			ClusterTLS:     ClusterTLS{Mode: api.TLSOff, Name: "raftlookupd"},
 		},
 		Timing: Timing{
-			RegisterWindow:   256,
-			Reads:            Reads{Consistency: consistency.Local.String(), WithoutQuorum: api.WithoutQuorumServe},
-			CommitTimeout:    700 * time.Millisecond,
-			ReplicaGrace:     60 * time.Second,
-			IsolationTimeout: 30 * time.Second,
-			RaftTimeout:      300 * time.Millisecond,
+			RegisterWindow: 256,
+			Reads:          Reads{Consistency: consistency.Local.String(), WithoutQuorum: api.WithoutQuorumServe},
+			Settings: tuning.Settings{
+				InactiveTimeout:   5 * time.Minute,
+				TombstoneLifetime: 45 * time.Second,
+				CommitTimeout:     700 * time.Millisecond,
+				ReplicaGrace:      60 * time.Second,
+				IsolationTimeout:  30 * time.Second,
+				RaftTimeout:       300 * time.Millisecond,
+			},
 		},
 	}
 }

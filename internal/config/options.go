@@ -182,7 +182,7 @@ func lookup() []option {
 			group: groupLookup,
 			arg:   "DURATION",
 			usage: "lookups leave out an nsqd that has sent no PING for this long",
-			field: durationField(func(c *Config) *duration { return &c.Nsqds.InactiveTimeout }),
+			field: durationField(func(c *Config) *duration { return &c.InactiveTimeout }),
 		},
 		{
 			name:  "tombstone-lifetime",

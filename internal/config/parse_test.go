@@ -146,7 +146,7 @@ tombstone_lifetime = "10s"
 	want := changed(t, func(c *Config) {
 		c.Log.Level, c.Log.Prefix = "warn", "[x] "
 		c.TCPAddress, c.HTTPAddress = "127.0.0.1:5160", "127.0.0.1:5161"
-		c.Nsqds.InactiveTimeout, c.TombstoneLifetime = time.Minute, 10*time.Second
+		c.InactiveTimeout, c.TombstoneLifetime = time.Minute, 10*time.Second
 	})
 	args := []string{"-log-level=warn", "-log-prefix=[x] ", "-verbose", "-tcp-address=127.0.0.1:5160",
 		"--http-address", "127.0.0.1:5161", "-inactive-producer-timeout=1m", "-tombstone-lifetime=10s"}

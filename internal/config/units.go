@@ -16,9 +16,9 @@ const twoPings = 30 * time.Second
 
 // doubts warns of settings that are valid, but may not mean what the operator wanted.
 func (c *Config) doubts(warn func(format string, args ...any)) {
-	if at, ok := c.given["inactive-producer-timeout"]; ok && c.Nsqds.InactiveTimeout < twoPings {
+	if at, ok := c.given["inactive-producer-timeout"]; ok && c.InactiveTimeout < twoPings {
 		warn("%s: nsqds send a PING every 15 seconds, so with %v lookups leave out some that live: write 30s or more",
-			at, c.Nsqds.InactiveTimeout)
+			at, c.InactiveTimeout)
 	}
 	if c.Security.RequiresClientCertificate() && !c.Given("tls-required") {
 		warn("%s: %s also closes plain HTTP. nsqd cannot present a certificate, so it will create new topics without "+

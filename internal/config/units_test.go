@@ -10,15 +10,17 @@ import (
 func TestNumbersWithoutAUnit(t *testing.T) {
 	const own = "commit_timeout = 500\ndead_after = 600000\nisolation_timeout = 30000\nraft_timeout = 300\nreplica_grace = 60000"
 	old, err := Parse([]string{"-config=" + file(t, own)}, nil, io.Discard)
-	if want := (Timing{256, Default("h").Reads, 500 * time.Millisecond, time.Minute, 10 * time.Minute,
-		30 * time.Second, 300 * time.Millisecond}); err != nil || old.Timing != want || len(old.Log.Warnings) != 5 {
+	want := Default("h").Timing
+	want.CommitTimeout = 500 * time.Millisecond
+	want.DeadAfter = 10 * time.Minute
+	if err != nil || old.Timing != want || len(old.Log.Warnings) != 5 {
 		t.Errorf("%+v, %v, warnings %q", old.Timing, err, old.Log.Warnings)
 	}
 
 	args := []string{"-config=" + file(t, "inactive_producer_timeout = 60000\ntombstone_lifetime = 0")}
 	c, err := Parse(args, nil, io.Discard)
-	if err != nil || c.Nsqds.InactiveTimeout != time.Minute {
-		t.Errorf("nsqlookupd's own: %v, %v", c.Nsqds.InactiveTimeout, err)
+	if err != nil || c.InactiveTimeout != time.Minute {
+		t.Errorf("nsqlookupd's own: %v, %v", c.InactiveTimeout, err)
 	}
 	if w := c.Log.Warnings; len(w) != 1 ||
 		!strings.Contains(w[0], `inactive_producer_timeout: 60000 has no unit and means 1m0s`) {

@@ -235,8 +235,8 @@ func (v *violations) clash(name, address, otherName, other string) {
 func everyInterface(host string) bool { return host == "" || host == "0.0.0.0" || host == "::" }
 
 func (c *Config) validateTiming(v *violations) {
-	if c.Nsqds.InactiveTimeout <= 0 {
-		v.add("-inactive-producer-timeout: must be above 0, not %v", c.Nsqds.InactiveTimeout)
+	if c.InactiveTimeout <= 0 {
+		v.add("-inactive-producer-timeout: must be above 0, not %v", c.InactiveTimeout)
 	}
 	if c.TombstoneLifetime < 0 {
 		v.add("-tombstone-lifetime: must not be negative, not %v", c.TombstoneLifetime)

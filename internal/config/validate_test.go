@@ -78,7 +78,7 @@ func TestValidateRefuses(t *testing.T) {
 			}, func(c *Config) { c.ClusterAdvertiseAddress = "a:b:c" },
 		},
 		"-gossip-advertise-address: ":  {func(c *Config) { c.GossipAdvertiseAddress = "two words" }},
-		"-inactive-producer-timeout: ": {func(c *Config) { c.Nsqds.InactiveTimeout = 0 }},
+		"-inactive-producer-timeout: ": {func(c *Config) { c.InactiveTimeout = 0 }},
 		"-tombstone-lifetime: ":        {func(c *Config) { c.TombstoneLifetime = -1 }},
 		"-register-window: ":           {func(c *Config) { c.RegisterWindow = -1 }},
 		"-bootstrap-expect: must":      {func(c *Config) { c.BootstrapExpect = -1 }},

@@ -282,7 +282,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		DeadAfter:         d.cfg.DeadAfter,
 		IsolationTimeout:  d.cfg.IsolationTimeout,
 		RaftTimeout:       d.cfg.RaftTimeout,
-		InactiveTimeout:   d.cfg.Nsqds.InactiveTimeout,
+		InactiveTimeout:   d.cfg.InactiveTimeout,
 		TombstoneLifetime: d.cfg.TombstoneLifetime,
 		Logger:            d.log,
 		Conditions:        &d.conditions,

@@ -1,0 +1,98 @@
+package api
+
+// The types in this file are encoded as their string values. A newer release may send a value that
+// is not listed here.
+
+// Role is the part that a replica plays in its Raft cluster.
+type Role string
+
+// The roles of a replica.
+const (
+	RoleLeader  Role = "leader"
+	RoleVoter   Role = "voter"
+	RoleJoining Role = "joining" // a non-voter that awaits promotion; release 0.1.0 reports "reader"
+	RoleReader  Role = "reader"  // a non-voter that was started with -reader
+	RoleNone    Role = "none"    // not in the Raft configuration
+)
+
+// Votes reports whether a replica with this role counts toward the quorum.
+func (r Role) Votes() bool { return r == RoleLeader || r == RoleVoter }
+
+// Health describes the condition of a member as another replica sees it. For a member that is alive
+// but not ready, the value is that member's Status.Reason instead of one of the constants.
+type Health string
+
+// The fixed values of Health.
+const (
+	// HealthHealthy means that the member responds and is ready.
+	HealthHealthy Health = "healthy"
+	// HealthNotInGossip means that the member responds on its cluster port, but not to gossip.
+	HealthNotInGossip Health = "not in gossip"
+	// HealthNotSeen means that this replica has had no contact with the member since it started.
+	HealthNotSeen Health = "not seen"
+	// HealthUnresponsive means that calls to the member fail, but it is not yet considered dead.
+	HealthUnresponsive Health = "does not answer"
+	// HealthGone means that the member responds neither to calls nor to gossip.
+	HealthGone Health = "gone"
+	// HealthOtherCluster means that the replica is running, but belongs to a different cluster.
+	HealthOtherCluster Health = "of another cluster"
+)
+
+// TLSMode is a value of -cluster-tls.
+type TLSMode string
+
+// The TLS modes of the cluster port.
+const (
+	TLSOff     TLSMode = "off"
+	TLSPrefer  TLSMode = "prefer"  // use TLS with the replicas that support it
+	TLSRequire TLSMode = "require" // reject plaintext connections
+)
+
+// Enabled reports whether the mode uses TLS at all.
+func (m TLSMode) Enabled() bool { return m == TLSPrefer || m == TLSRequire }
+
+// WithoutQuorum is a value of -without-quorum: what lookups return while nothing can be committed.
+type WithoutQuorum string
+
+// The values of WithoutQuorum.
+const (
+	// WithoutQuorumServe serves the last committed registry.
+	WithoutQuorumServe WithoutQuorum = "serve"
+	// WithoutQuorumOverlay also serves the replica's own uncommitted changes.
+	WithoutQuorumOverlay WithoutQuorum = "overlay"
+)
+
+// Severity ranks a Finding.
+type Severity string
+
+// The severities of a finding.
+const (
+	// Problem means that something does not work, or is about to fail.
+	Problem Severity = "problem"
+	// Warning means that the cluster works, but less well or less safely than it could.
+	Warning Severity = "warning"
+	// Note is information about a state that may well be intended. It is not highlighted or logged,
+	// raises no alert and does not change the exit code of lookupctl doctor.
+	Note Severity = "note"
+)
+
+// Level returns the value of the metric raftlookupd_finding for the severity. A note is 0, because
+// alert rules fire on any value above 0.
+func (s Severity) Level() int {
+	switch s {
+	case Problem:
+		return 2
+	case Warning:
+		return 1
+	}
+	return 0
+}
+
+// KeyPurpose identifies what a SharedKey is used for.
+type KeyPurpose string
+
+// The purposes of a SharedKey.
+const (
+	KeyOfMembers KeyPurpose = "members" // authenticates replicas as members of the cluster
+	KeyOfGossip  KeyPurpose = "gossip"  // encrypts gossip
+)
