@@ -1,10 +1,4 @@
-// Package e2e holds black-box tests. They run the real raftlookupd beside the real nsqlookupd, nsqd, nsqadmin,
-// nsq_to_file and a go-nsq consumer.
-//
-// The tests use raftlookupd by its command line, its ports and its signals. They import only package discovery, which
-// is public; raftlookupd's own packages test the inside of a replica. Each program ends with the test that starts it,
-// or with the test process.
-//
-// README.md explains how to run the tests and how to read a failure. DESIGN.md has the decisions, and DIFFERENCES.md
-// the deliberate differences from nsqlookupd.
+// Package e2e is the root of the black-box tests, which run the real raftlookupd together with the
+// real nsqlookupd, nsqd, nsqadmin, nsq_to_file and go-nsq. The tests are in the suites below this
+// directory and share package harness. README.md lists the suites and explains how to run them.
 package e2e

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // backPatience is longer than the backoff of hashicorp/raft for an unreachable peer (10.24 s).
@@ -26,7 +26,7 @@ func TestBackAfterCut(t *testing.T) {
 
 // TestBackAfterLongCut does the same after ten minutes.
 func TestBackAfterLongCut(t *testing.T) {
-	labtest.Long(t)
+	harness.Long(t)
 	backAfterCut(t, 10*time.Minute)
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
@@ -24,7 +24,7 @@ func TestHandOver(t *testing.T) {
 
 // TestHandOverAtDefaults does the same with the default times.
 func TestHandOverAtDefaults(t *testing.T) {
-	labtest.Long(t)
+	harness.Long(t)
 	handOver(t, 100*time.Second)
 }
 

@@ -5,17 +5,17 @@ import (
 	"os"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // allRows has the measurements of all tests.
 var allRows table
 
 func TestMain(m *testing.M) {
-	os.Exit(labtest.Main(m, func() error {
-		if err := allRows.publish(os.Getenv("E2E_TABLE")); err != nil {
-			return fmt.Errorf("write the table: %w", err)
-		}
-		return nil
-	}))
+	code := harness.Main(m, 10)
+	if err := allRows.publish(os.Getenv("E2E_TABLE")); err != nil {
+		fmt.Fprintln(os.Stderr, "write the table:", err)
+		code = 1
+	}
+	os.Exit(code)
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
@@ -28,7 +28,7 @@ type scene struct {
 // newScene starts replicas and a watcher. The test runs beside others.
 func newScene(t *testing.T, replicas int, args ...string) *scene {
 	t.Helper()
-	s := &scene{T: t, Fleet: labtest.New(t, replicas, args...), ctx: t.Context()}
+	s := &scene{T: t, Fleet: harness.NewFleet(t, replicas, args...), ctx: t.Context()}
 	s.must(s.Form(s.ctx))
 	_, err := fleet.Until(s.ctx, backPatience, func() error { return s.FormatInForce(s.ctx) })
 	s.must(err)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // pingInterval is the time between PINGs of nsqd. The first one follows that long after its start.
@@ -69,7 +69,7 @@ func TestPauseTwo(t *testing.T) {
 
 // TestPauses pauses one and two replicas, for different times from half a second to just below the grace.
 func TestPauses(t *testing.T) {
-	labtest.Long(t)
+	harness.Long(t)
 	t.Parallel()
 	for _, pause := range []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second,
 		5 * time.Second, 10 * time.Second,

@@ -27,7 +27,7 @@ func Build(dir, root string, flags ...string) (Programs, error) {
 	if built := os.Getenv(Built); built != "" && len(flags) == 0 {
 		return p, link(built, dir)
 	}
-	env := os.Environ()
+	var env []string
 	if len(flags) > 0 {
 		env = append(env, "CGO_ENABLED=1") // -race needs it
 	}
@@ -38,7 +38,8 @@ func Build(dir, root string, flags ...string) (Programs, error) {
 
 func run(dir string, env []string, args ...string) error {
 	cmd := exec.Command("go", args...)
-	cmd.Dir, cmd.Env = dir, env
+	cmd.Dir = dir
+	cmd.Env = append(append(os.Environ(), "GOWORK=off"), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go %v in %s: %w\n%s", args, dir, err, out)
 	}

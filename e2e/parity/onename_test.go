@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // documented returns the first code block of a language below a heading of docs/deploying.md.
@@ -30,10 +30,10 @@ func documented(t *testing.T, heading, language string) string {
 // TestOneName follows the recipe "One name or a load balancer", with its settings and its HAProxy
 // configuration. Topics that nsqds create during a rolling restart must lose no message.
 func TestOneName(t *testing.T) {
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	ctx := t.Context()
 	_, err := exec.LookPath("haproxy")
-	labtest.Needs(t, err)
+	harness.Needs(t, err)
 	balancer, err := f.Lab.Add("balancer")
 	must(t, err)
 	addresses := []string{"lookup.example.com", balancer.IP}

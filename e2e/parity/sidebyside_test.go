@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 const (
@@ -36,7 +36,7 @@ type pair struct {
 // newPair starts both sites with two running nsqds each, and prepares as many spare ones as requested.
 func newPair(t *testing.T, topics []string, spareNsqds int, flags ...string) *pair {
 	t.Helper()
-	f := labtest.New(t, 3, append(flags, "-without-quorum=overlay")...)
+	f := harness.NewFleet(t, 3, append(flags, "-without-quorum=overlay")...)
 	var nsqlookupds []*fleet.Replica
 	for i := range f.Replicas {
 		l, err := f.Stock(fmt.Sprint("stock", i+1))
@@ -164,7 +164,7 @@ func TestSideBySide(t *testing.T) {
 	t.Parallel()
 	t.Run("leader down", func(t *testing.T) { testOneDown(t, 0) })
 	t.Run("follower down", func(t *testing.T) {
-		labtest.Long(t)
+		harness.Long(t)
 		testOneDown(t, 1)
 	})
 	t.Run("two down", testTwoDown)
@@ -306,7 +306,7 @@ func testDeleteAndRestore(t *testing.T) {
 }
 
 func testDeleteAndRestart(t *testing.T) {
-	labtest.Long(t)
+	harness.Long(t)
 	p := newPair(t, []string{events}, 0)
 	p.deleteLiveTopic()
 	p.both(func(ctx context.Context, s *site) error { return s.restartLookupds(ctx) })
@@ -319,7 +319,7 @@ func testDeleteAndRestart(t *testing.T) {
 // A replica without a majority cannot tell an nsqd that stopped from one that moved to the other
 // replicas, so it keeps listing it. That must end one grace period after the majority is back.
 func testNsqdStopsWithoutQuorum(t *testing.T) {
-	labtest.Long(t)
+	harness.Long(t)
 	p := newPair(t, []string{events}, 1)
 	powerOn := p.powerOff(0, 1)
 	p.replaceNsqd(0, 2)
@@ -332,7 +332,7 @@ func testNsqdStopsWithoutQuorum(t *testing.T) {
 // A replica that starts without a majority serves nothing, because its registry may be arbitrarily
 // old. It must serve as soon as a second replica is back.
 func testOneOfThreeReturns(t *testing.T) {
-	labtest.Long(t)
+	harness.Long(t)
 	p := newPair(t, []string{events, late}, 0)
 	p.compareDelivery()
 	second, last := p.powerOff(1), p.powerOff(2)

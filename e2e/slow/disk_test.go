@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 const (
@@ -29,7 +29,7 @@ func within(t *testing.T, what string, check func() error) {
 // maySlow lets the test slow down the disk of a replica that has not started.
 func maySlow(t *testing.T, r *fleet.Replica) {
 	t.Helper()
-	labtest.Needs(t, r.MaySlowSyncs())
+	harness.Needs(t, r.MaySlowSyncs())
 }
 
 // start starts all replicas, and does not wait.
@@ -47,7 +47,7 @@ func TestAllDisksSlow(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []time.Duration{100 * ms, 500 * ms} {
 		t.Run(sync.String(), func(t *testing.T) {
-			f := labtest.New(t, 3)
+			f := harness.NewFleet(t, 3)
 			for _, r := range f.Replicas {
 				maySlow(t, r)
 				r.SlowSyncs(sync)
@@ -64,7 +64,7 @@ func TestAllDisksSlow(t *testing.T) {
 // two must elect a leader.
 func TestLeaderLostBesideSlowDisk(t *testing.T) {
 	const sync = 300 * ms
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	slow, leaders := f.Replicas[0], f.Replicas[1:]
 	maySlow(t, slow)
 	if err := f.Form(t.Context()); err != nil {
@@ -106,7 +106,7 @@ func TestLeaderWithSlowDisk(t *testing.T) {
 	for _, sync := range []time.Duration{400 * ms, 800 * ms} {
 		t.Run(sync.String(), func(t *testing.T) {
 			const watched = 8 * time.Second
-			f := labtest.New(t, 3)
+			f := harness.NewFleet(t, 3)
 			slow := f.Replicas[0]
 			maySlow(t, slow)
 			if err := f.Form(t.Context()); err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // advised matches the value that lookupctl doctor recommends, which it names first.
@@ -22,9 +22,9 @@ func TestSlowLinks(t *testing.T) {
 	if os.Getenv("E2E_LONG") == "1" {
 		quiet = 5 * time.Minute
 	}
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	for _, r := range f.Replicas {
-		labtest.Needs(t, f.Lab.Distance(r.Node, oneWay))
+		harness.Needs(t, f.Lab.Distance(r.Node, oneWay))
 	}
 	start(t, f)
 	var timeout string

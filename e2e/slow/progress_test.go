@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
@@ -88,7 +88,7 @@ func awaitMTUFinding(t *testing.T, r *fleet.Replica, want bool) {
 
 // A leader whose entries are lost steps aside, and catches up when the network is repaired.
 func TestBlackHoleAroundTheLeader(t *testing.T) {
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	formLedByFirst(t, f)
 	first, others := f.Replicas[0], f.Replicas[1:]
 	heal := blackHole(t, f, netlab.Around(first.Node, fleet.Nodes(others...)...))
@@ -104,7 +104,7 @@ func TestBlackHoleAroundTheLeader(t *testing.T) {
 
 // The leader commits its own entries, but receives no forwarded batch. Only one follower has any.
 func TestBlackHoleTowardsTheLeader(t *testing.T) {
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	formLedByFirst(t, f)
 	first, others := f.Replicas[0], f.Replicas[1:]
 	blackHole(t, f, append(netlab.OneWay(others[0].Node, first.Node), netlab.OneWay(others[1].Node, first.Node)...))
@@ -113,8 +113,8 @@ func TestBlackHoleTowardsTheLeader(t *testing.T) {
 
 // Only the link between the leader and one follower is broken, so the third replica should lead.
 func TestBlackHoleOnOneLink(t *testing.T) {
-	labtest.Long(t)
-	f := labtest.New(t, 3)
+	harness.Long(t)
+	f := harness.NewFleet(t, 3)
 	formLedByFirst(t, f)
 	blackHole(t, f, netlab.Between(f.Replicas[0].Node, f.Replicas[2].Node))
 	awaitListed(t, registerMany(t, f.Replicas[2], 200), f.Replicas...)
@@ -123,8 +123,8 @@ func TestBlackHoleOnOneLink(t *testing.T) {
 // A follower that cannot forward batches to anybody sends its nsqds elsewhere. No other leader would
 // do better, so there is no election.
 func TestBlackHoleFromAFollower(t *testing.T) {
-	labtest.Long(t)
-	f := labtest.New(t, 3, "-raft-timeout", "500ms")
+	harness.Long(t)
+	f := harness.NewFleet(t, 3, "-raft-timeout", "500ms")
 	formLedByFirst(t, f)
 	last, before := f.Replicas[2], terms(t, f)
 	outbound := append(netlab.OneWay(last.Node, f.Replicas[0].Node), netlab.OneWay(last.Node, f.Replicas[1].Node)...)
@@ -148,9 +148,9 @@ func TestBlackHoleFromAFollower(t *testing.T) {
 
 // With all links equally narrow, a backlog takes seconds to commit, and no other leader would be faster.
 func TestAllLinksNarrow(t *testing.T) {
-	labtest.Long(t)
+	harness.Long(t)
 	const rate = 64 << 10
-	f := labtest.New(t, 3, "-raft-timeout", "500ms")
+	f := harness.NewFleet(t, 3, "-raft-timeout", "500ms")
 	for _, r := range f.Replicas { // Slow limits only the addresses that Move gives.
 		if err := r.Move(f.Lab.NewAddress()); err != nil {
 			t.Fatal(err)
@@ -162,7 +162,7 @@ func TestAllLinksNarrow(t *testing.T) {
 	formLedByFirst(t, f)
 	for _, r := range f.Replicas {
 		_, err := r.Node.Slow(rate, 100*time.Millisecond)
-		labtest.Needs(t, err)
+		harness.Needs(t, err)
 	}
 	before := terms(t, f)
 	awaitListed(t, registerMany(t, f.Replicas[1], 5000), f.Replicas...)

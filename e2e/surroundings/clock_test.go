@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // replaced is the time for another leader on a busy machine. It is shorter than idle connections
@@ -21,7 +21,7 @@ func TestLeaderClockLeavesCertificates(t *testing.T) {
 	if runtime.GOARCH != "amd64" {
 		t.Skip("SetWallClock needs amd64")
 	}
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	ctx := t.Context()
 	if err := errors.Join(f.Secure(), f.Form(ctx)); err != nil {
 		t.Fatal(err)

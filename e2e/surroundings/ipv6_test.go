@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // TestIPv6Only forms a cluster with the README's flags on machines whose names have only IPv6
 // addresses. Their IPv4 addresses, which the test uses, play the part of a container bridge: the
 // replicas cannot reach each other there.
 func TestIPv6Only(t *testing.T) {
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	hosts := "127.0.0.1 localhost\n"
 	var names []string
 	for i, r := range f.Replicas {

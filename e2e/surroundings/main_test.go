@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-func TestMain(m *testing.M) { os.Exit(labtest.Main(m, func() error { return nil })) }
+func TestMain(m *testing.M) { os.Exit(harness.Main(m, 10)) }

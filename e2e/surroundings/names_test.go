@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
@@ -28,7 +28,7 @@ func TestNameServerFails(t *testing.T) {
 		"swapped": netlab.NamesSwapped,
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := labtest.New(t, 3)
+			f := harness.NewFleet(t, 3)
 			ctx := t.Context()
 			server, err := f.UseNames()
 			if err = errors.Join(err, f.Form(ctx)); err != nil {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
@@ -19,7 +19,7 @@ const patience = 60 * time.Second
 
 // Three new replicas behind NATs find each other by their hostnames alone.
 func TestFormBehindNAT(t *testing.T) {
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	if err := errors.Join(f.Translate(), f.Form(t.Context())); err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func TestFormBehindNAT(t *testing.T) {
 
 // Three machines that resolve their own name to 127.0.1.1, as Debian does, may give it as their broadcast address.
 func TestGivenHostnameIsLoopback(t *testing.T) {
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	for _, r := range f.Replicas {
 		hosts := "127.0.0.1 localhost\n127.0.1.1 " + r.Name() + "\n"
 		for _, other := range f.Others(r) {
@@ -57,8 +57,8 @@ func TestGivenHostnameIsLoopback(t *testing.T) {
 // Release 0.2.0 needs flags to announce the hostname.
 func TestUpgradeBehindNAT(t *testing.T) {
 	program, err := releases.Build("../../releases", "../..", releases.Cache(os.TempDir()), releases.Second)
-	labtest.Needs(t, err)
-	f := labtest.New(t, 3)
+	harness.Needs(t, err)
+	f := harness.NewFleet(t, 3)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // TestBareStart starts a replica as a unit for nsqlookupd does: without flags, in the root
 // directory, as a user who can write nowhere, beside an nsqd that uses the ports for replicas. It
 // serves that nsqd, and says what it lacks.
 func TestBareStart(t *testing.T) {
-	f := labtest.New(t, 1)
+	f := harness.NewFleet(t, 1)
 	r, programs := f.Replicas[0], f.Programs()
 	if err := os.Chmod(filepath.Dir(programs.Raftlookupd), 0o711); err != nil { // so that the other user can run it
 		t.Fatal(err)

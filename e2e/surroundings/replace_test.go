@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -82,7 +82,7 @@ func TestReplaceAllMachines(t *testing.T) {
 		"power-off":   "x+x+x+",
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := labtest.New(t, 3, "-without-quorum=overlay")
+			f := harness.NewFleet(t, 3, "-without-quorum=overlay")
 			ctx := t.Context()
 			must(t, f.Form(ctx))
 			running := slices.Clone(f.Replicas)
@@ -156,7 +156,7 @@ func TestReplaceAllMachines(t *testing.T) {
 // A staging machine gets the IP address of an absent production replica, which production both
 // remembers and lists in -join.
 func TestReusedAddressMergesNoClusters(t *testing.T) {
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	ctx := t.Context()
 	must(t, f.Form(ctx))
 	production, reused := slices.Clone(f.Replicas[:2]), f.Replicas[2]
@@ -203,7 +203,7 @@ func TestGrowingFoundsNoSecondCluster(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 3} {
 		t.Run(fmt.Sprint("by-", n), func(t *testing.T) {
-			f := labtest.New(t, 3)
+			f := harness.NewFleet(t, 3)
 			ctx := t.Context()
 			old := slices.Clone(f.Replicas)
 			must(t, f.Secure(), f.Form(ctx))

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // TestMigrationRetry migrates some machines in place, rolls them back and keeps their data paths,
@@ -30,9 +30,9 @@ func TestMigrationRetry(t *testing.T) {
 	} {
 		t.Run(c.attempts, func(t *testing.T) {
 			if c.long {
-				labtest.Long(t)
+				harness.Long(t)
 			}
-			f := labtest.New(t, 3, "-without-quorum", "overlay")
+			f := harness.NewFleet(t, 3, "-without-quorum", "overlay")
 			for _, r := range f.Replicas {
 				startNsqlookupd(t, f, r)
 			}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
@@ -19,7 +19,7 @@ import (
 // nsqadmin. After the first step it goes back once. No message may be lost, nor a topic that only
 // an nsqlookupd knows.
 func TestRollOutInPlace(t *testing.T) {
-	f := labtest.New(t, 3)
+	f := harness.NewFleet(t, 3)
 	ctx := t.Context()
 	stock := make(map[*fleet.Replica]*netlab.Process)
 	startStock := func(r *fleet.Replica) {

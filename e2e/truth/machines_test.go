@@ -12,7 +12,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/e2e/disk"
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
 // ends ends a fault that has set end.
@@ -23,7 +23,7 @@ func (s *scene) ownDisk(t *testing.T, number int) *disk.Disk {
 	t.Helper()
 	r := s.Replicas[number-1]
 	d, err := disk.New(filepath.Join(r.Dir, "disk"), 1<<28)
-	labtest.Needs(t, err)
+	harness.Needs(t, err)
 	t.Cleanup(func() {
 		if r.Process != nil {
 			r.Process.Kill()

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -99,7 +99,7 @@ func (s *scene) telling() []*fleet.Replica {
 
 func newScene(t *testing.T) *scene {
 	t.Helper()
-	s := &scene{Fleet: labtest.New(t, 3), ctx: t.Context(), tools: t.TempDir()}
+	s := &scene{Fleet: harness.NewFleet(t, 3), ctx: t.Context(), tools: t.TempDir()}
 	for name, script := range map[string]string{
 		"sudo": `exec "$@"`, "pidof": `echo "$PID"`, "timedatectl": "", "iostat": "", "journalctl": "echo TLS",
 		"systemctl": `case "$1 $2" in "stop raftlookupd" | "restart raftlookupd") kill "$PID"; kill -CONT "$PID"; while kill -0 "$PID"; do sleep 0.1; done;; esac 2>/dev/null; true`,

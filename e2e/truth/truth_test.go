@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/labtest"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
@@ -15,7 +15,7 @@ import (
 func TestMachines(t *testing.T) {
 	s := newScene(t)
 	own := s.ownDisk(t, 2)
-	labtest.Needs(t, s.Replicas[2].MaySlowSyncs())
+	harness.Needs(t, s.Replicas[2].MaySlowSyncs())
 	s.form(t)
 	s.suffer(t, []fault{
 		{"a replica is dead", "problem replica_down r3", 0, kill(3), nil},

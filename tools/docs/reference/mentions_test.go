@@ -24,7 +24,7 @@ func TestDocumentsMentionWhatThereIs(t *testing.T) {
 	for _, top := range []string{"README.md", "CONTRIBUTING.md", "SECURITY.md", "Dockerfile",
 		"docker-compose.yml", "docs", "deploy", "e2e", "examples"} {
 		err := filepath.WalkDir(filepath.Join(root, top), func(path string, d fs.DirEntry, err error) error {
-			if path == filepath.Join(root, "e2e/testdata/corpus") {
+			if path == filepath.Join(root, "e2e/upgrade/testdata/corpus") {
 				return fs.SkipDir // It contains wrong names on purpose.
 			}
 			kinds := []string{".md", ".toml", ".yml", ".yaml", ".service", ".default", ".sh", ""}

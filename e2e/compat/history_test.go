@@ -1,0 +1,63 @@
+package compat
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// TestHistory asks each replica which client deleted a topic, and when an nsqd disconnected. It asks again after a
+// restart of the replica.
+func TestHistory(t *testing.T) {
+	t.Parallel()
+	harness.SkipForNsqlookupd(t)
+	c := harness.NewCluster(t, 3)
+	harness.Eventually(t, harness.ClusterTimeout, func() error { return c.HasFormat(harness.NewestFormat) })
+	n := harness.StartNsqdFor(t, c.TCPAddresses()[1])
+	admin := harness.StartNsqadmin(t, c.Replicas[0].Lookupd, c.Replicas[1].Lookupd, c.Replicas[2].Lookupd)
+	if err := n.Publish("orders", "a message"); err != nil {
+		t.Fatal(err)
+	}
+	harness.Eventually(t, harness.Timeout, func() error {
+		return c.CheckAll(func(l *harness.Lookupd) error { return l.HasProducers("orders", n.TCP) })
+	})
+	if err := admin.Do(http.MethodDelete, "/api/topics/orders", "", nil); err != nil {
+		t.Fatal(err)
+	}
+	n.Stop(t, syscall.SIGTERM)
+	harness.Eventually(t, harness.Timeout, func() error {
+		return c.CheckAll(func(l *harness.Lookupd) error { return errors.Join(l.HasNoTopic("orders"), l.HasNodes()) })
+	})
+
+	const at = `\S+ \S+  `
+	first := c.Replicas[0].Lookupctl(t, "history")
+	for _, r := range c.Replicas {
+		for args, want := range map[string]string{
+			"orders": `^` + at + `topic orders created by nsqd ` + n.TCP + ` through r2\n` +
+				at + `topic orders deleted by 127\.0\.0\.1 through r\d\n$`,
+			"--producer " + n.TCP: `^` + at + `nsqd ` + n.TCP + ` connected to r2 from 127\.0\.0\.1:\d+\n(.*\n)*` +
+				at + `nsqd ` + n.TCP + ` disconnected from r2; it is not listed any more\n$`,
+			"": "^" + regexp.QuoteMeta(first) + "$",
+		} {
+			if got := r.Lookupctl(t,
+				append([]string{"history"}, strings.Fields(args)...)...); !regexp.MustCompile(want).MatchString(got) {
+				t.Errorf("%s: history %s\n%s, want\n%s", r.Name, args, got, want)
+			}
+		}
+	}
+	r3 := c.Replicas[2]
+	r3.Stop(t, syscall.SIGTERM)
+	r3.Start(t)
+	harness.Eventually(t, harness.ClusterTimeout, func() error {
+		if got := r3.Lookupctl(t, "history"); !strings.HasPrefix(got, first) {
+			return fmt.Errorf("after its restart r3 has the history\n%s, r1 had\n%s", got, first)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,144 @@
+package compat
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// lifetime is short, because tests wait for it. slack is the time that a poll and a busy machine may add to 25 ms.
+const (
+	lifetime  = time.Second
+	precision = 25 * time.Millisecond
+	slack     = 400 * time.Millisecond
+)
+
+// TestInactiveAndTombstone holds that both programs remove producers and tombstones after the same times.
+func TestInactiveAndTombstone(t *testing.T) {
+	t.Parallel()
+	for _, start := range []func(*testing.T, ...string) *harness.Lookupd{harness.StartNsqlookupd,
+		harness.StartRaftlookupd} {
+		l := start(t, "-log-level", "warn", "-inactive-producer-timeout", lifetime.String(),
+			"-tombstone-lifetime", lifetime.String())
+		t.Run(l.Name+" inactive", func(t *testing.T) { testInactive(t, l) })
+		t.Run(l.Name+" tombstone", func(t *testing.T) { testTombstone(t, l) })
+	}
+}
+
+// checkTook fails the test unless about lifetime has passed since start.
+func checkTook(t *testing.T, what string, start time.Time) {
+	t.Helper()
+	if took := time.Since(start); took < lifetime-precision || took > lifetime+precision+slack {
+		t.Errorf("%s took %v, want %v and little more", what, took, lifetime)
+	}
+}
+
+func testInactive(t *testing.T, l *harness.Lookupd) {
+	const topic, key = "inactive", "nsqd-i:4150"
+	c := harness.MustConnect(t, l, "nsqd-i", topic+" channel")
+	visible := func() error { return errors.Join(l.HasProducers(topic, key), l.HasNodes(key)) }
+	gone := func() error { return errors.Join(l.HasProducers(topic), l.HasNodes()) }
+
+	lastPing := time.Time{}
+	harness.Throughout(t, 2*lifetime, func() error {
+		if time.Since(lastPing) > lifetime/5 {
+			lastPing = time.Now()
+			if err := c.ExpectOK("PING"); err != nil {
+				return err
+			}
+		}
+		return visible()
+	})
+
+	lastPing = time.Now()
+	for _, line := range []string{"PING", "REGISTER " + topic + " channel"} {
+		if err := c.ExpectOK(line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	harness.Eventually(t, harness.Timeout, gone)
+	checkTook(t, "becoming inactive", lastPing)
+	if err := stillKnown(l, topic, key); err != nil {
+		t.Error(err)
+	}
+	// REGISTER does not make a producer active: nsqlookupd updates the time at IDENTIFY and PING only.
+	if err := errors.Join(c.ExpectOK("REGISTER "+topic+" channel2"), gone()); err != nil {
+		t.Error(err)
+	}
+	if err := errors.Join(c.ExpectOK("PING"), visible()); err != nil {
+		t.Errorf("after the PING: %v", err)
+	}
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	harness.Eventually(t, harness.Timeout, func() error { return l.HasForgotten(key) })
+}
+
+// stillKnown checks that an inactive producer is in /debug, and its topic where it was.
+func stillKnown(l *harness.Lookupd, topic, key string) error {
+	rows, err := l.DebugRows()
+	if err != nil {
+		return err
+	}
+	for _, row := range []string{"client::", "topic:" + topic + ":", "channel:" + topic + ":channel"} {
+		if got := harness.Keys(rows[row]); !slices.Equal(got, []string{key}) {
+			return fmt.Errorf("row %s of /debug has %v, want %s", row, got, key)
+		}
+	}
+	topics, err := l.Topics()
+	if err == nil && !slices.Contains(topics, topic) {
+		return fmt.Errorf("topics are %v, want %s in them", topics, topic)
+	}
+	return err
+}
+
+func testTombstone(t *testing.T, l *harness.Lookupd) {
+	const topic, key = "tombstoned", "nsqd-t:4150"
+	c := harness.MustConnect(t, l, "nsqd-t", topic+" channel", "other channel")
+	start := time.Now()
+	if err := l.Post("/topic/tombstone?topic=" + topic + "&node=nsqd-t:4151"); err != nil {
+		t.Fatal(err)
+	}
+	lastPing := time.Now()
+	for _, check := range []error{l.HasProducers(topic), l.HasProducers("other", key), hasTombstone(l, topic, true)} {
+		if check != nil {
+			t.Error(check)
+		}
+	}
+	harness.Eventually(t, harness.Timeout, func() error {
+		if time.Since(lastPing) > lifetime/5 {
+			lastPing = time.Now()
+			if err := c.ExpectOK("PING"); err != nil {
+				return err
+			}
+		}
+		return l.HasProducers(topic, key)
+	})
+	checkTook(t, "the tombstone", start)
+	if err := hasTombstone(l, topic, false); err != nil {
+		t.Error(err)
+	}
+}
+
+// hasTombstone returns nil when /nodes shows one producer, and whether it is tombstoned for the topic.
+func hasTombstone(l *harness.Lookupd, topic string, want bool) error {
+	nodes, err := l.Nodes()
+	if err != nil {
+		return err
+	}
+	if len(nodes) != 1 {
+		return fmt.Errorf("%d nodes, want 1", len(nodes))
+	}
+	i := slices.Index(nodes[0].Topics, topic)
+	if i < 0 || i >= len(nodes[0].Tombstones) {
+		return fmt.Errorf("no tombstone for %s in %+v", topic, nodes[0])
+	}
+	if nodes[0].Tombstones[i] != want {
+		return fmt.Errorf("tombstoned is %v, want %v", !want, want)
+	}
+	return nil
+}

@@ -1,0 +1,188 @@
+package compat
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// difference is an answer of raftlookupd that differs from that of nsqlookupd.
+type difference struct{ to, nsqlookupd, raftlookupd string }
+
+func (d *difference) Error() string {
+	return fmt.Sprintf("answers to %s differ\n--- nsqlookupd\n%s\n--- raftlookupd\n%s",
+		d.to, d.nsqlookupd, d.raftlookupd)
+}
+
+// compare returns a *difference, or nil.
+func compare(to, nsqlookupd, raftlookupd string) error {
+	if nsqlookupd == raftlookupd {
+		return nil
+	}
+	return &difference{to, nsqlookupd, raftlookupd}
+}
+
+// twins are an nsqlookupd and a raftlookupd that get the same requests.
+type twins struct {
+	oracle, ours *harness.Lookupd
+}
+
+func startTwins(t *testing.T, args ...string) twins {
+	t.Helper()
+	return twins{harness.StartNsqlookupd(t, args...), harness.StartRaftlookupd(t, args...)}
+}
+
+// both calls f for each of the two.
+func (w twins) both(f func(*harness.Lookupd) error) error {
+	for _, l := range []*harness.Lookupd{w.oracle, w.ours} {
+		if err := f(l); err != nil {
+			return fmt.Errorf("%s: %w", l.Name, err)
+		}
+	}
+	return nil
+}
+
+// readWait is how long reads of raftlookupd wait for acknowledged changes. On a slower disk a read may be stale, so
+// that request repeats it.
+const readWait = 250 * time.Millisecond
+
+// request sends the same request to both, and compares the answers.
+func (w twins) request(method, target, body string) error {
+	theirs, _, err := canonical(w.oracle, method, target, body)
+	if err != nil {
+		return err
+	}
+	for start := time.Now(); ; {
+		ours, took, err := canonical(w.ours, method, target, body)
+		if err != nil {
+			return err
+		}
+		differ := compare(fmt.Sprintf("%s %s (after %v)", method, target, took), theirs, ours)
+		if differ == nil || method != http.MethodGet || took < readWait || time.Since(start) > harness.Timeout {
+			return differ
+		}
+	}
+}
+
+// canonical returns an answer in canonical form, and how long it took.
+func canonical(l *harness.Lookupd, method, target, body string) (string, time.Duration, error) {
+	start := time.Now()
+	a, err := harness.Request(l.Client, method, "http://"+l.HTTP+target, body)
+	if err != nil {
+		return "", 0, fmt.Errorf("%s: %s %s: %w", l.Name, method, target, err)
+	}
+	path, _, _ := strings.Cut(target, "?")
+	return canonicalAnswer(path, a), time.Since(start), nil
+}
+
+// rawRequest sends bytes that no HTTP client would send.
+func (w twins) rawRequest(text string) error {
+	var got []string
+	err := w.both(func(l *harness.Lookupd) error {
+		a, err := rawRequest(l.HTTP, text)
+		got = append(got, canonicalAnswer("", a))
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("request %q: %w", text, err)
+	}
+	return compare(fmt.Sprintf("%q", text), got[0], got[1])
+}
+
+func rawRequest(address, text string) (harness.Response, error) {
+	c, err := net.DialTimeout("tcp", address, harness.ResponseTimeout)
+	if err != nil {
+		return harness.Response{}, err
+	}
+	defer c.Close()
+	if err := c.SetDeadline(time.Now().Add(harness.ResponseTimeout)); err != nil {
+		return harness.Response{}, err
+	}
+	if _, err := c.Write([]byte(text)); err != nil {
+		return harness.Response{}, err
+	}
+	method, _, _ := strings.Cut(text, " ")
+	resp, err := http.ReadResponse(bufio.NewReader(c), &http.Request{Method: method})
+	if err != nil {
+		return harness.Response{}, err
+	}
+	return harness.ReadResponse(resp)
+}
+
+// listings compares all listings. It asks about the topics that nsqlookupd lists or still has channels of, and about
+// more.
+func (w twins) listings(more ...string) error {
+	for _, target := range []string{"/topics", "/nodes", "/debug"} {
+		if err := w.request(http.MethodGet, target, ""); err != nil {
+			return err
+		}
+	}
+	topics, err := w.knownTopics(more)
+	if err != nil {
+		return err
+	}
+	for topic := range topics {
+		query := "?topic=" + url.QueryEscape(topic)
+		if err := w.request(http.MethodGet, "/lookup"+query, ""); err != nil {
+			return err
+		}
+		if err := w.request(http.MethodGet, "/channels"+query, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w twins) knownTopics(more []string) (map[string]bool, error) {
+	known := map[string]bool{}
+	for _, topic := range more {
+		known[topic] = true
+	}
+	listed, err := w.oracle.Topics()
+	if err != nil {
+		return nil, err
+	}
+	for _, topic := range listed {
+		known[topic] = true
+	}
+	rows, err := w.oracle.DebugRows()
+	for row := range rows {
+		if parts := strings.Split(row, ":"); parts[0] != "client" {
+			known[parts[1]] = true
+		}
+	}
+	return known, err
+}
+
+var errNotEmpty = errors.New("registry is not empty after a reset")
+
+// reset empties both registries. All connections must be closed.
+func (w twins) reset() error {
+	return w.both(func(l *harness.Lookupd) error {
+		if err := l.Post("/topic/delete?topic=*"); err != nil {
+			return err
+		}
+		return harness.Poll(harness.Timeout, func() error {
+			topics, err := l.Topics()
+			if err != nil {
+				return err
+			}
+			rows, err := l.DebugRows()
+			if err != nil {
+				return err
+			}
+			if len(topics) > 0 || len(rows) > 0 {
+				return fmt.Errorf("%w: topics %v, rows %v", errNotEmpty, topics, rows)
+			}
+			return nil
+		})
+	})
+}

@@ -1,0 +1,111 @@
+package failover
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/raftlog"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
+)
+
+// trailingLogs is how many entries a leader keeps behind its snapshot. A replica that lacks more entries than these
+// gets the snapshot.
+const trailingLogs = 20480
+
+// TestLongAbsence stops replicas until the leader's log no longer has the entries that they lack, so that they get a
+// snapshot. They must restart after that as often as they are asked to, also when they are needed for the majority. The
+// same holds for a data path that the first release has written.
+func TestLongAbsence(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for some 30,000 entries")
+	}
+	t.Parallel()
+	c := harness.PrepareCluster(t, 5, harness.DefaultTimeouts...)
+	stay, away := c.Replicas[:3], c.Replicas[3:]
+	older, newer := away[0], away[1]
+	for _, r := range c.Replicas {
+		r.Bin = harness.Release(t, harness.SecondRelease) // the first release takes part only with this one
+	}
+	older.Bin = harness.Release(t, harness.FirstRelease)
+	for _, r := range c.Replicas {
+		r.Launch(t)
+	}
+	c.WaitForLeader(t)
+	c.CreateTopics(t, "before")
+	c.StopAll(t, away...)
+	c.WaitConverged(t)
+	c.CreateTopics(t, "meanwhile") // so that no stopped replica has the newest log
+	lengthenLog(t, c, stay...)
+	newer.Bin = harness.Programs.Raftlookupd
+	c.StartAll(t, away...)
+	if err := harness.HasSnapshotAt(trailingLogs, away...); err != nil {
+		t.Fatalf("not caught up by a snapshot: %v", err)
+	}
+	older.Stop(t, syscall.SIGTERM)
+	older.Launch(t)
+	if code := older.WaitExit(t); code != 1 || older.HasLogged("log not found") != nil {
+		t.Errorf("%s exits with %d: the data path is none that it cannot read", harness.FirstRelease, code)
+	}
+	older.Bin = harness.Programs.Raftlookupd
+	recoverable(t, older)
+	c.StartAll(t, older)
+	restartsTwice(t, c, newer)
+	restartsTwice(t, c, older)
+	c.StopAll(t, c.Replicas...)
+	for _, r := range away {
+		recoverable(t, r)
+	}
+	for _, r := range stay {
+		r.Bin = harness.Programs.Raftlookupd
+	}
+	c.StartAll(t, away[0], away[1], stay[0]) // the majority needs the stopped ones
+	c.StartAll(t, stay[1:]...)
+	if err := c.CheckAll(func(l *harness.Lookupd) error {
+		return errors.Join(l.HasTopic("before"), l.HasTopic("meanwhile"))
+	}); err != nil {
+		t.Error(err)
+	}
+}
+
+// lengthenLog gives a majority of replicas a log so long that another replica must get a snapshot. It writes the
+// entries while all are down, because a busy machine takes minutes to make so many changes.
+func lengthenLog(t *testing.T, c *harness.Cluster, replicas ...*harness.Replica) {
+	t.Helper()
+	c.StopAll(t, replicas...)
+	var logs []string
+	for _, r := range replicas {
+		logs = append(logs, r.DataPath)
+	}
+	if err := raftlog.Lengthen(3*trailingLogs/2, logs...); err != nil {
+		t.Fatal(err)
+	}
+	c.StartAll(t, replicas...)
+	harness.Eventually(t, harness.ClusterTimeout, func() error {
+		return harness.HasSnapshotAt(trailingLogs+1000, replicas...)
+	})
+}
+
+// restartsTwice restarts a replica after SIGTERM, and then after SIGKILL.
+func restartsTwice(t *testing.T, c *harness.Cluster, r *harness.Replica) {
+	t.Helper()
+	c.StopAll(t, r)
+	c.StartAll(t, r)
+	r.Kill()
+	c.StartAll(t, r)
+}
+
+// recoverable checks with a dry run of raftlookupd recover that a stopped replica can begin a new cluster.
+func recoverable(t *testing.T, r *harness.Replica) {
+	t.Helper()
+	cmd := exec.Command(harness.Programs.Raftlookupd, "recover", "-data-path", r.DataPath)
+	cmd.Env = subprocess.Environ()
+	out, err := cmd.CombinedOutput()
+	if err != nil || !strings.Contains(string(out), fmt.Sprintf("makes %s the only replica", r.Name)) {
+		t.Errorf("recover %s: %v: %s", r.Name, err, out)
+	}
+}

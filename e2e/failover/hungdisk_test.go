@@ -1,0 +1,119 @@
+//go:build linux
+
+package failover
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/disk"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// newDisk makes a disk that can be frozen, or skips the test where that is not possible.
+func newDisk(t *testing.T) *disk.Disk {
+	t.Helper()
+	d, err := disk.New(t.TempDir(), 64<<20)
+	switch {
+	case err != nil && os.Getenv(harness.StrictEnv) == "1":
+		t.Fatalf("no disk can be frozen, and %s=1: %v", harness.StrictEnv, err)
+	case err != nil:
+		t.Skip("no disk can be frozen: ", err)
+	}
+	t.Cleanup(func() {
+		if err := d.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return d
+}
+
+// launchLogTo starts a replica that logs into a file.
+func launchLogTo(t *testing.T, r *harness.Replica, path string) {
+	t.Helper()
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	r.Client.CloseIdleConnections()
+	r.Process = harness.StartProcessTo(t, f, nil, r.Name, r.Bin, r.Args...)
+}
+
+// isOut returns nil when the replica accepts no connections. Its process may remain, because a thread that waits for a
+// frozen disk cannot be ended.
+func isOut(r *harness.Replica) error {
+	for what, address := range map[string]string{"nsqd": r.Lookupd.TCP, "HTTP": r.Lookupd.HTTP} {
+		if c, err := net.DialTimeout("tcp", address, time.Second); err == nil {
+			_ = c.Close()
+			return fmt.Errorf("%s takes connections for %s", r.Name, what)
+		}
+	}
+	return nil
+}
+
+// TestDiskHangsWithTheLogOnIt freezes the file system with the leader's data path and its log. The others must elect a
+// leader and continue, and the old leader must neither lead nor serve.
+func TestDiskHangsWithTheLogOnIt(t *testing.T) {
+	harness.SkipForNsqlookupd(t)
+	t.Parallel()
+	ice := newDisk(t)
+	c := harness.PrepareCluster(t, 3)
+	sick := c.Replicas[0]
+	for i, arg := range sick.Args {
+		if arg == sick.DataPath {
+			sick.Args[i] = filepath.Join(ice.Dir, "data")
+		}
+	}
+	log := filepath.Join(ice.Dir, "log")
+	launchLogTo(t, sick, log)
+	for _, r := range c.Replicas[1:] {
+		r.Launch(t)
+	}
+	for leader := c.WaitForLeader(t); leader != sick; leader = c.WaitForLeader(t) {
+		if err := leader.Post("/cluster/transfer?to=" + sick.Name); err != nil {
+			t.Log(err)
+		}
+	}
+	commits(t, c, "before")
+
+	if err := ice.Freeze(); err != nil {
+		t.Fatal(err)
+	}
+	thaw := sync.OnceValue(ice.Thaw)
+	defer thaw()
+	start := time.Now()
+	sick.Unreachable = true
+	harness.Eventually(t, harness.ClusterTimeout, func() error {
+		if err := c.Running()[0].Post("/topic/create?topic=frozen"); err != nil { // the disk must allow this write
+			return err
+		}
+		_, err := c.Leader()
+		return err
+	})
+	t.Logf("another leads and commits %s after the disk was frozen", time.Since(start))
+	commits(t, c, "frozen")
+	harness.Eventually(t, harness.ClusterTimeout, func() error { return isOut(sick) })
+	t.Logf("it takes no connections %s after the disk was frozen", time.Since(start))
+	commits(t, c, "without")
+
+	if err := thaw(); err != nil {
+		t.Fatal(err)
+	}
+	if code := sick.WaitExit(t); code != 1 {
+		t.Errorf("exit code %d, want 1", code)
+	}
+	sick.Unreachable = false
+	launchLogTo(t, sick, log)
+	c.WaitForLeader(t)
+	commits(t, c, "after")
+	if said, err := os.ReadFile(log); err != nil || !strings.Contains(string(said), "the disk hangs") {
+		t.Logf("error %v; its log does not say why it ended: that line waits for the same disk", err)
+	}
+}

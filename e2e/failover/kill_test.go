@@ -1,0 +1,132 @@
+package failover
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+const (
+	registrations = 10_000
+	defaultWindow = 256 // of -register-window
+)
+
+func topicNumber(i int) string { return fmt.Sprintf("topic-%05d", i) }
+
+// TestKillInTheMiddleOfRegisters kills a cluster of one with SIGKILL while an nsqd registers its topics, and restarts
+// it.
+func TestKillInTheMiddleOfRegisters(t *testing.T) {
+	harness.SkipForNsqlookupd(t)
+	t.Parallel()
+	t.Run("window 0", func(t *testing.T) {
+		l := harness.StartRaftlookupd(t, "-log-level", "warn", "-register-window", "0")
+		answered := registerUntilKilled(t, l, registrations/2)
+		l.Start(t)
+		if kept := keptInOrder(t, l); kept < answered {
+			t.Errorf("%d topics were answered OK, %d are left", answered, kept)
+		}
+	})
+	t.Run("default window", func(t *testing.T) {
+		l := harness.StartRaftlookupd(t, "-log-level", "warn")
+		answered := registerUntilKilled(t, l, registrations/2)
+		l.Start(t)
+		if kept := keptInOrder(t, l); kept < answered-defaultWindow {
+			t.Errorf("%d topics were answered OK, %d are left: more than the window of %d is lost",
+				answered, kept, defaultWindow)
+		}
+		registerAgain(t, l)
+	})
+}
+
+// registerAfter ends the REGISTERs early on a slow disk, because that must not fail the test. Even such a disk manages
+// leastAnswered.
+const (
+	registerAfter = 15 * time.Second
+	leastAnswered = 200
+)
+
+// registerUntilKilled registers topics as an nsqd does, one command at a time. It kills the replica after enough
+// answers, and returns how many answers came.
+func registerUntilKilled(t *testing.T, l *harness.Lookupd, enough int) int {
+	t.Helper()
+	c := harness.MustConnect(t, l, "nsqd-killed")
+	var answered atomic.Int64
+	ended := make(chan error, 1)
+	go func() {
+		for i := range registrations {
+			if err := c.ExpectOK("REGISTER " + topicNumber(i)); err != nil {
+				ended <- err
+				return
+			}
+			answered.Add(1)
+		}
+		ended <- nil
+	}()
+	err := harness.Poll(registerAfter, func() error {
+		if n := int(answered.Load()); n < enough {
+			return fmt.Errorf("%d of %d REGISTERs answered", n, enough)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Log(err)
+	}
+	l.Kill()
+	if err := <-ended; err == nil {
+		t.Fatal("all REGISTERs were answered before the kill")
+	}
+	t.Logf("%d REGISTERs answered before the kill", answered.Load())
+	if answered.Load() < leastAnswered {
+		t.Fatalf("too few to be the middle; want %d", leastAnswered)
+	}
+	return int(answered.Load())
+}
+
+// keptInOrder returns the number of topics. It fails unless these are the first ones that were sent, because a lost
+// change must lose all later changes too.
+func keptInOrder(t *testing.T, l *harness.Lookupd) int {
+	t.Helper()
+	topics, err := l.Topics()
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(topics)
+	for i, topic := range topics {
+		if topic != topicNumber(i) {
+			t.Fatalf("topic %d of %d is %s: something before it is missing", i, len(topics), topic)
+		}
+	}
+	t.Logf("%d topics after the restart", len(topics))
+	return len(topics)
+}
+
+// registerAgain registers everything again, as an nsqd does after a lost connection.
+func registerAgain(t *testing.T, l *harness.Lookupd) {
+	t.Helper()
+	c := harness.MustConnect(t, l, "nsqd-killed")
+	for i := range registrations {
+		if err := c.ExpectOK("REGISTER " + topicNumber(i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := c.ExpectOK("PING"); err != nil {
+		t.Fatal(err)
+	}
+	if n := keptInOrder(t, l); n != registrations {
+		t.Errorf("%d topics, want %d", n, registrations)
+	}
+	nodes, err := l.Nodes()
+	if err != nil || len(nodes) != 1 || len(nodes[0].Topics) != registrations {
+		t.Errorf("%d nodes, %v; want one with %d topics", len(nodes), err, registrations)
+	}
+	last := topicNumber(registrations - 1)
+	for _, topic := range []string{topicNumber(0), last} {
+		if err := l.HasProducers(topic, "nsqd-killed:4150"); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -1,0 +1,179 @@
+package features
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// balancerOf returns the configuration for a load balancer in docs/deploying.md, with other
+// addresses: those of ready for the first replica there, of unready for the others, and free ones
+// for clients.
+func balancerOf(t *testing.T, program string, ready, unready *harness.Replica) (config, tcp, http string) {
+	t.Helper()
+	if _, err := exec.LookPath(program); err != nil {
+		if os.Getenv(harness.StrictEnv) == "1" {
+			t.Fatalf("%s is not installed (Debian package %s), and %s=1", program, program, harness.StrictEnv)
+		}
+		t.Skipf("%s is not installed (Debian package %s)", program, program)
+	}
+	page, err := os.ReadFile("../../docs/deploying.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, config, _ = strings.Cut(string(page), "```"+program+"\n")
+	config, _, _ = strings.Cut(config, "```\n")
+	tcp, http = harness.FreeAddress(t), harness.FreeAddress(t)
+	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
+	var replace []string
+	for ip, r := range map[string]*harness.Replica{"10.0.0.1": ready, "10.0.0.2": unready, "10.0.0.3": unready} {
+		replace = append(replace, ip+":4161", r.HTTP, ip+":4160 check port 4161", r.TCP+" check port "+port(r.HTTP))
+	}
+	replace = append(replace, "bind :4161", "bind "+http, "bind :4160", "bind "+tcp, "listen 4161", "listen "+http)
+	config = strings.NewReplacer(replace...).Replace(config)
+	if config == "" || strings.Contains(config, "10.0.0.") || !strings.Contains(config, unready.HTTP) {
+		t.Fatalf("docs/deploying.md has no configuration for %s that this test understands: %s", program, config)
+	}
+	return config, tcp, http
+}
+
+// servesAll returns an error unless 12 requests in a row are answered 200, which is more than one
+// round over all replicas.
+func servesAll(l *harness.Lookupd) error {
+	for range 12 {
+		if a, err := harness.Request(l.Client, http.MethodGet, "http://"+l.HTTP+"/topics", ""); err != nil ||
+			a.Status != http.StatusOK {
+			return errors.Join(err, fmt.Errorf("%d %s", a.Status, a.Body))
+		}
+	}
+	return nil
+}
+
+// HAProxy leaves out replicas that are not ready, for consumers and nsqds, whether it asks with GET or with OPTIONS.
+func TestHAProxy(t *testing.T) {
+	t.Parallel()
+	ready, unready := harness.StartReadyAndUnready(t)
+	for _, check := range []string{"httpchk GET /readyz", "httpchk /readyz"} {
+		config, tcp, http := balancerOf(t, "haproxy", ready, unready)
+		file := filepath.Join(t.TempDir(), "haproxy.cfg")
+		if err := os.WriteFile(file, []byte(strings.ReplaceAll(config, "httpchk GET /readyz", check)),
+			0o600); err != nil {
+			t.Fatal(err)
+		}
+		proxy := harness.StartProcess(t, "haproxy", "haproxy", "-db", "-f", file)
+		balanced := &harness.Lookupd{TCP: tcp, HTTP: http, Client: harness.NewHTTPClient()}
+		t.Cleanup(balanced.Client.CloseIdleConnections)
+		harness.Eventually(t, harness.Timeout, func() error {
+			if n := strings.Count(proxy.Stderr.String(), " is DOWN"); n != 4 { // two replicas in two parts
+				return fmt.Errorf("option %s has found %d replicas that are not ready, want 4", check, n)
+			}
+			return nil
+		})
+		if err := servesAll(balanced); err != nil {
+			t.Errorf("option %s: %v", check, err)
+		}
+		var want []string
+		for i := range 4 {
+			name := fmt.Sprintf("nsqd-%d-%d", len(check), i)
+			harness.MustConnect(t, balanced, name, "t"+fmt.Sprint(len(check)))
+			want = append(want, name)
+		}
+		got, err := ready.Lookup("t" + fmt.Sprint(len(check)))
+		for _, name := range want {
+			if err != nil || !slices.ContainsFunc(got.Producers, func(p harness.Producer) bool {
+				return p.BroadcastAddress == name
+			}) {
+				t.Errorf("option %s: %s is not at the replica that is ready: %v, %v",
+					check, name, harness.Keys(got.Producers), err)
+			}
+		}
+	}
+}
+
+// nginx asks the next replica when one is not ready.
+func TestNginx(t *testing.T) {
+	t.Parallel()
+	ready, unready := harness.StartReadyAndUnready(t)
+	config, _, http := balancerOf(t, "nginx", ready, unready)
+	balanced := startBalancer(t, "nginx", config, http)
+	if err := servesAll(balanced); err != nil {
+		t.Error(err)
+	}
+}
+
+// startBalancer starts nginx or HAProxy, and returns once it forwards requests at address.
+func startBalancer(t *testing.T, program, config, address string) *harness.Lookupd {
+	t.Helper()
+	dir := t.TempDir()
+	file := filepath.Join(dir, program+".conf")
+	args := []string{"-db", "-f", file}
+	if program == "nginx" {
+		head := "daemon off; master_process off; pid nginx.pid; error_log stderr;\nevents {}\nhttp {\naccess_log off;\n"
+		for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+			head += kind + "_temp_path " + dir + ";\n"
+		}
+		config = head + config + "}\n"
+		args = []string{"-p", dir, "-e", "stderr", "-c", file}
+	}
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	harness.StartProcess(t, program, program, args...)
+	balanced := &harness.Lookupd{HTTP: address, Client: harness.NewHTTPClient()}
+	t.Cleanup(balanced.Client.CloseIdleConnections)
+	harness.Eventually(t, harness.Timeout, func() error { return balanced.Get("/ping", nil) })
+	return balanced
+}
+
+// A 503 for one client's max_stale must not take replicas out of rotation for other clients.
+func TestBalancersIsolateStaleReads(t *testing.T) {
+	t.Parallel()
+	follower := harness.NewCluster(t, 3).Follower(t)
+	for _, program := range []string{"nginx", "haproxy"} {
+		t.Run(program, func(t *testing.T) {
+			config, _, address := balancerOf(t, program, follower, follower)
+			balanced := startBalancer(t, program, config, address)
+			rejected := 0
+			harness.Eventually(t, harness.Timeout, func() error {
+				if balanced.Get("/topics?max_stale=1ms", nil) != nil {
+					rejected++
+				}
+				if rejected < 3 {
+					return fmt.Errorf("%d reads were rejected as stale, want one for each upstream server", rejected)
+				}
+				return nil
+			})
+			if err := servesAll(balanced); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// Requests must succeed before any health check has noticed that a replica stopped or is not ready.
+// nsqd asks for a new topic's channels only once, so a single failure loses messages.
+func TestBalancersRetryAtAnotherReplica(t *testing.T) {
+	t.Parallel()
+	ready, unready := harness.StartReadyAndUnready(t)
+	stopped := harness.NewReplica(t, "r3")
+	for _, program := range []string{"nginx", "haproxy"} {
+		for name, failing := range map[string]*harness.Replica{"not ready": unready, "stopped": stopped} {
+			t.Run(program+"/"+name, func(t *testing.T) {
+				config, _, address := balancerOf(t, program, ready, failing)
+				withoutChecks := regexp.MustCompile(`(?m) check( port \d+)?$`).ReplaceAllString(config, "")
+				if err := servesAll(startBalancer(t, program, withoutChecks, address)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+	}
+}

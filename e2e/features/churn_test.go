@@ -1,0 +1,171 @@
+package features
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// churnTimes let ephemeral names and orphans expire within a round.
+var churnTimes = []string{"-replica-grace", "3s", "-isolation-timeout", "2s"}
+
+// TestChurnStaysFlat replaces nsqds, ephemeral names and replicas in rounds, and never reuses a name
+// or an address. After each round, every replica must return to the footprint of the first round.
+func TestChurnStaysFlat(t *testing.T) {
+	t.Parallel()
+	long := os.Getenv("E2E_LONG") == "1"
+	rounds, nsqds := 2, 20
+	if long {
+		rounds, nsqds = 24, 600
+	}
+	c := harness.NewCluster(t, 3, churnTimes...)
+	var first footprint
+	for round := range rounds {
+		churnNsqds(t, c, round, nsqds)
+		replaceReplica(t, c, round)
+		var now footprint
+		harness.Eventually(t, 2*harness.ClusterTimeout, func() error {
+			return c.CheckAll(func(l *harness.Lookupd) (err error) {
+				if now, err = footprintOf(l); err != nil {
+					return err
+				}
+				return now.checkIdle()
+			})
+		})
+		c.WaitConverged(t)
+		t.Logf("round %d: %s", round, now)
+		// The history is full after two long rounds. Until then it makes the snapshot grow.
+		if round == 0 || (long && round == 1) {
+			first = now
+		}
+		if now.series > first.series+10 || now.statusBytes > first.statusBytes+4096 {
+			t.Errorf("round %d: %s; at first: %s", round, now, first)
+		}
+		// The history varies in its mix of kinds and the width of its indexes, and a replaced replica
+		// leaves a record. Leaking one name per nsqd would exceed the margin within three rounds.
+		if long && now.snapshotBytes > first.snapshotBytes*11/10 {
+			t.Errorf("round %d: the snapshot grew from %d to %d bytes", round, first.snapshotBytes, now.snapshotBytes)
+		}
+	}
+	if long { // Gossip lists a dead replica for a minute.
+		harness.Eventually(t, 3*time.Minute, func() error { return c.CheckAll(hasNoDeadMembers) })
+	}
+}
+
+// churnNsqds connects n new nsqds with their own ephemeral names. They disconnect without UNREGISTER.
+func churnNsqds(t *testing.T, c *harness.Cluster, round, n int) {
+	t.Helper()
+	for i := range n {
+		id := fmt.Sprintf("%03d-%04d", round, i)
+		harness.Eventually(t, harness.ClusterTimeout, func() error {
+			nsqd, err := harness.Connect(c.Replicas[i%len(c.Replicas)].Lookupd, "nsqd-"+id,
+				"orders billing",
+				"orders tail-"+id+"#ephemeral",
+				"replies-"+id+"#ephemeral worker")
+			if err != nil {
+				return err
+			}
+			return nsqd.Close()
+		})
+	}
+}
+
+// replaceReplica adds a replica with a new name, and ends the oldest one: by kill -9 in even rounds,
+// and by leave in odd ones.
+func replaceReplica(t *testing.T, c *harness.Cluster, round int) {
+	t.Helper()
+	args := append([]string{"-bootstrap-expect", "0", "-join", c.JoinList()}, churnTimes...)
+	next := harness.NewReplica(t, fmt.Sprintf("n%03d", round), args...)
+	next.Start(t)
+	old := c.Replicas[0]
+	c.Replicas = append(c.Replicas, next)
+	(&harness.Deployment{Cluster: c}).WaitForVoters(t, 4)
+	if round%2 == 1 {
+		harness.Eventually(t, harness.ClusterTimeout, func() error {
+			_, err := old.TryLookupctl(t, "leave")
+			return err
+		})
+	}
+	old.Kill()
+	c.Replicas = c.Replicas[1:]
+}
+
+// footprint measures what a replica remembers.
+type footprint struct {
+	members       int
+	series        int
+	statusBytes   int
+	snapshotBytes int
+	metrics       map[string]float64
+}
+
+func (f footprint) String() string {
+	return fmt.Sprintf("%d series, status %d B, snapshot %d B, %.0f goroutines, heap %.0f MiB", f.series,
+		f.statusBytes, f.snapshotBytes, f.metrics["go_goroutines"], f.metrics["go_memstats_heap_inuse_bytes"]/(1<<20))
+}
+
+// checkIdle returns an error unless only the three replicas and the durable names remain.
+func (f footprint) checkIdle() error {
+	if f.members != 3 {
+		return fmt.Errorf("%d members, want 3", f.members)
+	}
+	idle := map[string]float64{"topics": 1, "channels": 1, "producers": 0, "sessions": 0, "orphans": 0}
+	for name, want := range idle {
+		if got, ok := f.metrics["raftlookupd_registry_"+name]; !ok || got != want {
+			return fmt.Errorf("%v %s, want %v", got, name, want)
+		}
+	}
+	return nil
+}
+
+func footprintOf(l *harness.Lookupd) (footprint, error) {
+	bodies := make(map[string]string)
+	for _, path := range []string{"/cluster/status", "/cluster/snapshot", "/metrics"} {
+		a, err := harness.Request(l.Client, http.MethodGet, "http://"+l.HTTP+path, "")
+		if err != nil {
+			return footprint{}, err
+		}
+		if a.Status != http.StatusOK {
+			return footprint{}, fmt.Errorf("GET %s: %d", path, a.Status)
+		}
+		bodies[path] = string(a.Body)
+	}
+	var s harness.Status
+	if err := l.Get("/cluster/status", &s); err != nil {
+		return footprint{}, err
+	}
+	f := footprint{
+		members:       len(s.Members),
+		statusBytes:   len(bodies["/cluster/status"]),
+		snapshotBytes: len(bodies["/cluster/snapshot"]),
+		metrics:       make(map[string]float64),
+	}
+	for line := range strings.Lines(bodies["/metrics"]) {
+		space := strings.LastIndexByte(line, ' ')
+		if line[0] == '#' || space < 0 {
+			continue
+		}
+		f.metrics[line[:space]], _ = strconv.ParseFloat(strings.TrimSpace(line[space:]), 64)
+		// A route's series appear at its first request, and their number is fixed.
+		if !strings.Contains(line, `route="`) {
+			f.series++
+		}
+	}
+	return f, nil
+}
+
+func hasNoDeadMembers(l *harness.Lookupd) error {
+	f, err := footprintOf(l)
+	for _, state := range []string{"dead", "left"} {
+		if n, ok := f.metrics[`raftlookupd_gossip_members{state="`+state+`"}`]; err == nil && (!ok || n > 0) {
+			err = fmt.Errorf("gossip lists %v %s replicas", n, state)
+		}
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package features
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// followed returns the address of the replica that the discovery follows.
+func followed(said *harness.Output) (string, error) {
+	_, last, ok := strings.Cut(said.String()[max(0, strings.LastIndex(said.String(), "following a replica")):],
+		"replica=http://")
+	if !ok {
+		return "", errors.New("it follows nobody")
+	}
+	return strings.Fields(last)[0], nil
+}
+
+// TestDiscovery expects the messages of a new nsqd at a consumer within milliseconds after the nsqd has registered. The
+// same holds when the replica that the consumer follows was just killed. A consumer that polls needs up to a minute.
+func TestDiscovery(t *testing.T) {
+	t.Parallel()
+	c := harness.NewCluster(t, 3)
+	r := c.Replicas
+	in, said := harness.Discover(t, "news", "followed", r[0].Lookupd, r[1].Lookupd, r[2].Lookupd)
+	polling, polled := harness.NewConsumer(t, "news", "polled")
+	if err := polling.ConnectToNSQLookupds([]string{r[0].HTTP, r[1].HTTP, r[2].HTTP}); err != nil {
+		t.Fatal(err)
+	}
+	var address string
+	harness.Eventually(t, harness.Timeout, func() (err error) {
+		address, err = followed(said)
+		return err
+	})
+	first := newcomer(t, c, "news")
+	arrive(t, first, in, "one")
+
+	for _, replica := range r {
+		if replica.HTTP == address {
+			replica.Kill()
+		}
+	}
+	if err := first.Publish("news", "two"); err != nil { // the consumer's connection does not depend on replicas
+		t.Fatal(err)
+	}
+	harness.Eventually(t, harness.Timeout, func() error { _, err := in.TimeOf("two"); return err })
+	c.WaitForLeader(t)
+	harness.Eventually(t, harness.Timeout, func() error {
+		now, err := followed(said)
+		if err == nil && now == address {
+			err = fmt.Errorf("it follows %s, which was killed", now)
+		}
+		return err
+	})
+	second := newcomer(t, c, "news")
+	arrive(t, second, in, "three")
+	if at, err := polled.TimeOf("one"); err == nil {
+		t.Errorf("the consumer that polls every minute had a message at %v", at)
+	}
+}
+
+// newcomer starts an nsqd, and returns when all running replicas know it. So the test measures only from the
+// registration of the topic.
+func newcomer(t *testing.T, c *harness.Cluster, topic string) *harness.Nsqd {
+	t.Helper()
+	var tcp []string
+	for _, r := range c.Running() {
+		tcp = append(tcp, r.Lookupd.TCP)
+	}
+	n := harness.StartNsqdFor(t, tcp...)
+	harness.Eventually(t, harness.Timeout, func() error {
+		return c.CheckAll(func(l *harness.Lookupd) error {
+			nodes, err := l.Nodes()
+			if err != nil {
+				return err
+			}
+			for _, p := range nodes {
+				if p.Key() == n.TCP {
+					return nil
+				}
+			}
+			return fmt.Errorf("%s is not known", n.TCP)
+		})
+	})
+	return n
+}
+
+// arrive publishes the first message of a topic at an nsqd, which then registers the topic. It prints the time until
+// the consumer had it.
+func arrive(t *testing.T, n *harness.Nsqd, in *harness.Arrivals, message string) {
+	t.Helper()
+	begin := time.Now()
+	if err := n.Publish("news", message); err != nil {
+		t.Fatal(err)
+	}
+	published := time.Now()
+	var at time.Time
+	const most = 5 * time.Second // far from the minute of a poll; usually some milliseconds
+	harness.Eventually(t, most, func() (err error) {
+		at, err = in.TimeOf(message)
+		return err
+	})
+	t.Logf("message %q at a new nsqd: published after %v, with the consumer after %v",
+		message, published.Sub(begin), at.Sub(begin))
+}
+
+// TestExamples sends lines with examples/producer to two nsqds, one of which dies. All lines reach examples/consumer.
+func TestExamples(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := harness.GoBuild("../../examples", dir, "./..."); err != nil {
+		t.Fatal(err)
+	}
+	c := harness.NewCluster(t, 3)
+	var replicas []string
+	for _, r := range c.Replicas {
+		replicas = append(replicas, "http://"+r.HTTP)
+	}
+	about := " -topic news -replicas " + strings.Join(replicas, ",")
+	dies, stays := newcomer(t, c, "news"), newcomer(t, c, "news")
+	for _, n := range []*harness.Nsqd{dies, stays} {
+		if err := n.Publish("news", "first"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	consumer := harness.StartProcess(t, "consumer", filepath.Join(dir, "consumer"), strings.Fields(about)...)
+	has := func(lines ...string) {
+		t.Helper()
+		harness.Eventually(t, harness.Timeout, func() error {
+			got := strings.Fields(consumer.Stdout.String())
+			for _, line := range lines {
+				if !slices.Contains(got, line) {
+					return fmt.Errorf("it has printed %q, and not %s", got, line)
+				}
+			}
+			return nil
+		})
+	}
+	killed := filepath.Join(dir, "killed")
+	input := "(echo 1; until test -e " + killed + "; do sleep 0.1; done; seq 2 9)"
+	producer := harness.StartProcess(t, "producer", "/bin/sh", "-c", input+" | "+filepath.Join(dir, "producer")+about)
+	has("first", "1")
+	dies.Kill()
+	if err := os.WriteFile(killed, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	has("2", "3", "4", "5", "6", "7", "8", "9")
+	if code := producer.WaitExit(t); code != 0 {
+		t.Errorf("producer: exit code %d", code)
+	}
+	if code := consumer.Stop(t, os.Interrupt); code != 0 {
+		t.Errorf("consumer: exit code %d", code)
+	}
+}
+
+// TestDiscoveryOfStockLookupds holds that a discovery polls nsqlookupds, which have no /watch.
+func TestDiscoveryOfStockLookupds(t *testing.T) {
+	t.Parallel()
+	one, two := harness.StartNsqlookupd(t), harness.StartNsqlookupd(t)
+	in, _ := harness.Discover(t, "news", "c", one, two)
+	for i, l := range []*harness.Lookupd{one, two} {
+		n := harness.StartNsqd(t, l)
+		message := fmt.Sprint("message ", i)
+		if err := n.Publish("news", message); err != nil {
+			t.Fatal(err)
+		}
+		harness.Eventually(t, harness.Timeout, func() error { _, err := in.TimeOf(message); return err })
+	}
+}

@@ -1,0 +1,61 @@
+package features
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// TestDoctor breaks a cluster, and expects lookupctl doctor to name each fault. can-restart must refuse a replica when
+// an nsqd has no other one, and when the others would be no majority.
+func TestDoctor(t *testing.T) {
+	harness.SkipForNsqlookupd(t)
+	t.Parallel()
+	c := harness.NewCluster(t, 3)
+	lead := c.WaitForLeader(t)
+	var others []*harness.Replica
+	for _, r := range c.Replicas {
+		if r != lead {
+			others = append(others, r)
+		}
+	}
+	says := func(want string, args ...string) {
+		t.Helper()
+		harness.Eventually(t, harness.Timeout, func() error {
+			out, err := lead.TryLookupctl(t, args...) // the error has what is on stderr
+			if said := fmt.Sprint(out, err); !strings.Contains(said, want) {
+				return fmt.Errorf("lookupctl %v says %q, want %q", args, said, want)
+			}
+			return nil
+		})
+	}
+	says("0 problems, 0 warnings", "doctor")
+
+	n := harness.StartNsqdFor(t, others[0].TCP)
+	says("1 nsqd is not connected to another replica: "+n.TCP, "can-restart", others[0].Name)
+	says("may be stopped", "can-restart", others[0].Name, "--single")
+	says("may be stopped", "can-restart", others[1].Name)
+
+	for i, host := range []string{"web1", "web2"} {
+		conn, err := harness.Open(c.Replicas[i].TCP)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		if _, err := conn.Identify(strings.Replace(harness.Identity("twice", 4150, 4151), `"hostname":"twice"`,
+			`"hostname":"`+host+`"`, 1)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := conn.Command("PING"); err != nil { // an nsqd that has just connected may only have moved
+			t.Fatal(err)
+		}
+	}
+	says("nsqds on several machines announce the same address twice:4150: web1 (", "doctor")
+
+	_ = others[1].Cmd.Process.Signal(syscall.SIGKILL)
+	says(others[1].Name+" is down", "doctor")
+	says("without it 1 voter is healthy, and changes need 2", "can-restart", others[0].Name)
+}

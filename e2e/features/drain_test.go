@@ -1,0 +1,254 @@
+package features
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nsqio/go-nsq"
+
+	"github.com/raftlookupd/raftlookupd/discovery"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// publishing is a pool of go-nsq producers that publishes all the time.
+type publishing struct {
+	list *discovery.Publishers
+	mu   sync.Mutex
+	sent map[string]int // by address
+}
+
+// publish starts a pool, which ends with the test. No message may fail.
+func publish(t *testing.T, topic string, replicas ...*harness.Replica) *publishing {
+	t.Helper()
+	cfg := discovery.Config{Topic: topic}
+	for _, r := range replicas {
+		cfg.Addresses = append(cfg.Addresses, r.HTTP)
+	}
+	list, err := discovery.NewPublishers(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &publishing{list: list, sent: map[string]int{}}
+	ctx, cancel := context.WithCancel(context.Background())
+	var routines sync.WaitGroup
+	routines.Go(func() { _ = list.Run(ctx) })
+	routines.Go(func() { p.run(ctx, t, topic) })
+	t.Cleanup(func() {
+		cancel()
+		routines.Wait()
+	})
+	return p
+}
+
+func (p *publishing) run(ctx context.Context, t *testing.T, topic string) {
+	pool := map[string]*nsq.Producer{}
+	defer func() {
+		for _, producer := range pool {
+			producer.Stop()
+		}
+	}()
+	pace := time.NewTicker(20 * time.Millisecond)
+	defer pace.Stop()
+	for ; ctx.Err() == nil; <-pace.C {
+		err := p.list.Publish(ctx, func(address string) (err error) {
+			if pool[address] == nil {
+				if pool[address], err = nsq.NewProducer(address, nsq.NewConfig()); err != nil {
+					return err
+				}
+				pool[address].SetLogger(log.New(io.Discard, "", 0), nsq.LogLevelError)
+			}
+			if err = pool[address].Publish(topic, []byte("more")); err == nil {
+				p.mu.Lock()
+				p.sent[address]++
+				p.mu.Unlock()
+			}
+			return err
+		})
+		if err != nil && ctx.Err() == nil {
+			t.Errorf("a message was not taken: %v", err)
+		}
+	}
+}
+
+// sendsTo returns nil when the pool has sent the nsqd more than that many further messages.
+func (p *publishing) sendsTo(n *harness.Nsqd, more int) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.sent[n.TCP] <= more {
+		return fmt.Errorf("%d messages were sent to %s: %v", p.sent[n.TCP], n.TCP, p.sent)
+	}
+	return nil
+}
+
+func (p *publishing) sentTo(n *harness.Nsqd) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.sent[n.TCP]
+}
+
+// hasPublishers returns nil when a replica lists exactly these nsqds for new messages.
+func hasPublishers(l *harness.Lookupd, topic string, want ...*harness.Nsqd) error {
+	var answer struct {
+		Publishers []harness.Producer `json:"publishers"`
+	}
+	if err := l.Get("/publishers?topic="+topic, &answer); err != nil {
+		return err
+	}
+	var names []string
+	for _, n := range want {
+		names = append(names, n.TCP)
+	}
+	if got := harness.Keys(answer.Publishers); !harness.SameSet(got, names) {
+		return fmt.Errorf("%s names %v for new messages of %s, want %v", l.HTTP, got, topic, names)
+	}
+	return nil
+}
+
+// drain runs lookupctl drain --wait in the background, and returns a channel for its result.
+func drain(t *testing.T, r *harness.Replica, n *harness.Nsqd) <-chan error {
+	drained := make(chan error, 1)
+	go func() {
+		out, err := r.TryLookupctl(t, "drain", n.NodeName(), "--reason", "old disk", "--wait")
+		if err == nil && !strings.Contains(out, "you may stop it") {
+			err = fmt.Errorf("it says %s", out)
+		}
+		drained <- err
+	}()
+	return drained
+}
+
+// avoids checks that the pool sends no messages to a drained nsqd while lookupctl waits until the nsqd is empty.
+func (p *publishing) avoids(t *testing.T, n *harness.Nsqd, drained <-chan error) {
+	t.Helper()
+	harness.Eventually(t, harness.Timeout, func() error {
+		if all := p.list.Addresses(); len(all) != 1 {
+			return fmt.Errorf("the pool knows %v", all)
+		}
+		return nil
+	})
+	most := p.sentTo(n) + 1 // one may be in flight
+	harness.Throughout(t, 2*time.Second, func() error {
+		if now := p.sentTo(n); now > most {
+			return fmt.Errorf("%d messages for a drained nsqd", now-most)
+		}
+		select {
+		case err := <-drained:
+			return fmt.Errorf("lookupctl returns while messages are left: %v", err)
+		default:
+			return nil
+		}
+	})
+}
+
+// TestDrain drains one of two nsqds while a pool publishes to both. The pool stops using the nsqd, consumers read its
+// messages, and then lookupctl returns. The nsqd stays drained after a restart of all replicas, until the operator ends
+// the drain.
+func TestDrain(t *testing.T) {
+	t.Parallel()
+	c := harness.NewCluster(t, 3, harness.DefaultTimeouts...)
+	old, other := harness.StartNsqdFor(t, c.TCPAddresses()...), harness.StartNsqdFor(t, c.TCPAddresses()...)
+	for _, n := range []*harness.Nsqd{old, other} {
+		if err := errors.Join(n.Post("/topic/create?topic=orders", ""),
+			n.Post("/channel/create?topic=orders&channel=archive", "")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	harness.Eventually(t, harness.Timeout, func() error {
+		return c.CheckAll(func(l *harness.Lookupd) error { return hasPublishers(l, "orders", old, other) })
+	})
+	pool := publish(t, "orders", c.Replicas...)
+	harness.Eventually(t, harness.Timeout, func() error {
+		return errors.Join(pool.sendsTo(old, 5), pool.sendsTo(other, 5))
+	})
+	if err := old.Publish("orders", "the last"); err != nil {
+		t.Fatal(err)
+	}
+
+	drained := drain(t, c.Replicas[0], old)
+	leavesOut := func(l *harness.Lookupd) error {
+		return errors.Join(hasPublishers(l, "orders", other), l.HasProducers("orders", old.TCP, other.TCP))
+	}
+	harness.Eventually(t, harness.Timeout, func() error { return c.CheckAll(leavesOut) })
+	pool.avoids(t, old, drained)
+	sent := pool.sentTo(old)
+
+	consumer, in := harness.NewConsumer(t, "orders", "archive")
+	if err := consumer.ConnectToNSQLookupds([]string{c.Replicas[1].HTTP}); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-drained; err != nil {
+		t.Fatal(err)
+	}
+	if _, err := in.TimeOf("the last"); err != nil {
+		t.Error(err)
+	}
+	if err := old.Publish("later", "a topic that comes later"); err != nil {
+		t.Fatal(err)
+	}
+
+	c.StopAll(t, c.Replicas...)
+	c.StartAll(t, c.Replicas...)
+	harness.Eventually(t, harness.ClusterTimeout, func() error {
+		return c.CheckAll(func(l *harness.Lookupd) error {
+			return errors.Join(l.HasNodes(old.TCP, other.TCP), hasPublishers(l, "later", other), leavesOut(l))
+		})
+	})
+	if out := c.Replicas[2].Lookupctl(t, "nodes"); !strings.Contains(out, "(old disk)") {
+		t.Errorf("lookupctl nodes shows\n%s", out)
+	}
+	c.Replicas[1].Lookupctl(t, "drain", old.NodeName(), "--undo")
+	harness.Eventually(t, harness.Timeout, func() error { return pool.sendsTo(old, sent+1) })
+	c.WaitConverged(t)
+}
+
+// formatOne is the last commit whose program knows only format 1.
+const formatOne = "e77910299ae16fc4869b4f6db3f3efb2ae736da9"
+
+// TestUpgradeFromFormat1 upgrades a cluster of format 1. A drain must not stop the replicas that do not know it.
+func TestUpgradeFromFormat1(t *testing.T) {
+	t.Parallel()
+	list := filepath.Join(t.TempDir(), "releases")
+	if err := os.WriteFile(list, []byte("format-1 "+formatOne+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	older := harness.ReleaseFrom(t, list, "format-1")
+	c := harness.PrepareCluster(t, 3, harness.DefaultTimeouts...)
+	for _, r := range c.Replicas {
+		r.Bin = older
+		r.Launch(t)
+	}
+	c.WaitForLeader(t)
+	harness.Eventually(t, harness.ClusterTimeout, func() error { return c.HasFormat(1) })
+	n := harness.StartNsqdFor(t, c.TCPAddresses()...)
+	drain := "/producer/drain?node=" + n.NodeName()
+	r1, r2, r3 := c.Replicas[0], c.Replicas[1], c.Replicas[2]
+	c.ReplaceBinary(t, r1, harness.Programs.Raftlookupd)
+	c.ReplaceBinary(t, r2, harness.Programs.Raftlookupd)
+	for _, leader := range []*harness.Replica{r3, r1} {
+		c.MakeLeader(t, leader)
+		if err := r2.Post(drain); err == nil || !strings.Contains(err.Error(), "upgrade every replica first") {
+			t.Errorf("a drain that %s cannot know: %v", r3.Name, err)
+		}
+		c.WaitConverged(t)
+	}
+	if err := c.HasFormat(1); err != nil {
+		t.Error(err)
+	}
+	c.ReplaceBinary(t, r3, harness.Programs.Raftlookupd)
+	harness.Eventually(t, harness.ClusterTimeout, func() error { return c.HasFormat(harness.NewestFormat) })
+	harness.Eventually(t, harness.ClusterTimeout, func() error { return r2.HasNodes(n.TCP) })
+	if err := r2.Post(drain); err != nil {
+		t.Error(err)
+	}
+	c.RequireAllRunning(t)
+	c.WaitConverged(t)
+}

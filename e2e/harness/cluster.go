@@ -1,0 +1,360 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+const (
+	// ClusterTimeout is long enough for an election or a snapshot on a busy machine.
+	ClusterTimeout = 30 * time.Second
+	LeaderRole     = "leader"
+	VoterRole      = "voter"
+	ReaderRole     = "reader"
+)
+
+// Cluster is several replicas that form one cluster. The methods skip a replica whose process has ended, or that is
+// away.
+type Cluster struct {
+	Replicas []*Replica
+}
+
+// NewCluster starts replicas r1, r2 and so on, and returns when all are ready and agree on a leader.
+func NewCluster(t testing.TB, n int, args ...string) *Cluster {
+	t.Helper()
+	c := PrepareCluster(t, n, args...)
+	for _, r := range c.Replicas {
+		r.Launch(t)
+	}
+	c.WaitForLeader(t)
+	// Before the newest format is in force, a failed replica may lose its nsqds.
+	Eventually(t, ClusterTimeout, func() error { return c.HasFormat(NewestFormat) })
+	return c
+}
+
+// PrepareCluster returns replicas that are not started yet.
+func PrepareCluster(t testing.TB, n int, args ...string) *Cluster {
+	t.Helper()
+	SkipForNsqlookupd(t)
+	c := &Cluster{}
+	common := append([]string{"-replica-grace", "10s", "-isolation-timeout", "5s"}, args...)
+	for i := range n {
+		c.Replicas = append(c.Replicas, NewReplica(t, fmt.Sprintf("r%d", i+1)))
+	}
+	c.JoinAll(append(common, "-bootstrap-expect", strconv.Itoa(n)))
+	return c
+}
+
+// JoinAll gives every replica the same join list: the current addresses of all.
+func (c *Cluster) JoinAll(common []string) {
+	common = append(slices.Clone(common), "-join", c.JoinList())
+	for _, r := range c.Replicas {
+		r.Args = append(slices.Clone(r.Args), common...)
+	}
+}
+
+// JoinList returns the join list.
+func (c *Cluster) JoinList() string {
+	var addresses []string
+	for _, r := range c.Replicas {
+		addresses = append(addresses, r.Gossip)
+	}
+	return strings.Join(addresses, ",")
+}
+
+// TCPAddresses returns the addresses for nsqds.
+func (c *Cluster) TCPAddresses() []string {
+	var addresses []string
+	for _, r := range c.Replicas {
+		addresses = append(addresses, r.Lookupd.TCP)
+	}
+	return addresses
+}
+
+// Running returns the running replicas.
+func (c *Cluster) Running() []*Replica {
+	return slices.DeleteFunc(slices.Clone(c.Replicas), func(r *Replica) bool {
+		return r.Unreachable || r.Process != nil && r.HasExited()
+	})
+}
+
+// Leader returns the leader on which all running replicas agree, once all are ready.
+func (c *Cluster) Leader() (*Replica, error) {
+	var leader string
+	for _, r := range c.Running() {
+		if err := r.Get("/readyz", nil); err != nil {
+			return nil, fmt.Errorf("%s: %w", r.Name, err)
+		}
+		s, err := r.Status()
+		if err != nil {
+			return nil, err
+		}
+		if s.Leader == "" || leader != "" && s.Leader != leader {
+			return nil, fmt.Errorf("%s says that %q leads, another that %q does", r.Name, s.Leader, leader)
+		}
+		leader = s.Leader
+	}
+	for _, r := range c.Running() {
+		if r.Name == leader {
+			return r, nil
+		}
+	}
+	return nil, fmt.Errorf("the leader %q does not run", leader)
+}
+
+// WaitForLeader waits until all running replicas are ready and agree on a running leader.
+func (c *Cluster) WaitForLeader(t testing.TB) *Replica {
+	t.Helper()
+	var leader *Replica
+	Eventually(t, ClusterTimeout, func() (err error) {
+		leader, err = c.Leader()
+		return err
+	})
+	return leader
+}
+
+// Follower returns a running replica that does not lead.
+func (c *Cluster) Follower(t testing.TB) *Replica {
+	t.Helper()
+	leader := c.WaitForLeader(t)
+	i := slices.IndexFunc(c.Running(), func(r *Replica) bool { return r != leader })
+	if i < 0 {
+		t.Fatal("no follower runs")
+	}
+	return c.Running()[i]
+}
+
+// WaitConverged waits until all running replicas have the same registry, and list it in the same bytes.
+func (c *Cluster) WaitConverged(t testing.TB) {
+	t.Helper()
+	c.WaitForLeader(t)
+	Eventually(t, ClusterTimeout, c.Converged)
+}
+
+func (c *Cluster) Converged() error {
+	index, err := c.CaughtUp()
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.SameResponse(fmt.Sprintf("/cluster/fingerprint?index=%d", index)), c.sameListings())
+}
+
+// CaughtUp returns the last log index, once all running replicas have applied it.
+func (c *Cluster) CaughtUp() (uint64, error) {
+	var index uint64
+	for i, r := range c.Running() {
+		s, err := r.Status()
+		if err != nil {
+			return 0, err
+		}
+		if i == 0 {
+			index = s.AppliedIndex
+		}
+		if s.AppliedIndex != index || s.CommitIndex != index || s.Registry.Pending > 0 {
+			return 0, fmt.Errorf("%s has applied %d of %d and has %d changes pending, another has applied %d",
+				r.Name, s.AppliedIndex, s.CommitIndex, s.Registry.Pending, index)
+		}
+	}
+	return index, nil
+}
+
+// SameResponse returns nil when all running replicas give the same bytes for a GET.
+func (c *Cluster) SameResponse(path string) error {
+	var first []byte
+	for i, r := range c.Running() {
+		a, err := Request(r.Client, http.MethodGet, "http://"+r.HTTP+path, "")
+		if err != nil {
+			return err
+		}
+		if a.Status != http.StatusOK && a.Status != http.StatusNotFound {
+			return fmt.Errorf("%s: GET %s: %d %s", r.Name, path, a.Status, a.Body)
+		}
+		if i == 0 {
+			first = a.Body
+		}
+		if string(a.Body) != string(first) {
+			return fmt.Errorf("GET %s: %s answers %s, another %s", path, r.Name, a.Body, first)
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) sameListings() error {
+	if err := errors.Join(c.SameResponse("/topics"), c.SameResponse("/nodes")); err != nil {
+		return err
+	}
+	topics, err := c.Running()[0].Topics()
+	if err != nil {
+		return err
+	}
+	for _, topic := range topics {
+		query := "?topic=" + url.QueryEscape(topic)
+		if err := errors.Join(c.SameResponse("/lookup"+query), c.SameResponse("/channels"+query)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckAll returns nil when check returns nil for all running replicas.
+func (c *Cluster) CheckAll(check func(*Lookupd) error) error {
+	for _, r := range c.Running() {
+		if err := check(r.Lookupd); err != nil {
+			return fmt.Errorf("%s: %w", r.Name, err)
+		}
+	}
+	return nil
+}
+
+// HasRole returns nil when all running replicas list the named replica once, in that role.
+func (c *Cluster) HasRole(name, role string) error {
+	for _, r := range c.Running() {
+		s, err := r.Status()
+		if err != nil {
+			return err
+		}
+		var roles []string
+		for _, m := range s.Members {
+			if m.Name == name {
+				roles = append(roles, m.Role)
+			}
+		}
+		if !slices.Equal(roles, []string{role}) {
+			return fmt.Errorf("%s lists %s as %v, want %s once", r.Name, name, roles, role)
+		}
+	}
+	return nil
+}
+
+// DefaultTimeouts are the defaults of the flags that tests of clusters shorten.
+var DefaultTimeouts = []string{"-replica-grace", "60s", "-isolation-timeout", "30s"}
+
+// CreateTopics creates topics at every running replica.
+func (c *Cluster) CreateTopics(t *testing.T, topics ...string) {
+	t.Helper()
+	for _, r := range c.Running() {
+		for _, topic := range topics {
+			if err := r.Post("/topic/create?topic=" + topic); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+// StopAll ends replicas one after another, as a service manager does.
+func (c *Cluster) StopAll(t *testing.T, replicas ...*Replica) {
+	t.Helper()
+	for _, r := range replicas {
+		if code := r.Stop(t, syscall.SIGTERM); code != 0 {
+			t.Errorf("%s: exit code %d", r.Name, code)
+		}
+	}
+}
+
+// StartAll starts replicas, and fails the test when one exits or is not ready soon.
+func (c *Cluster) StartAll(t *testing.T, replicas ...*Replica) {
+	t.Helper()
+	for _, r := range replicas {
+		r.Launch(t)
+	}
+	for _, r := range replicas {
+		Eventually(t, ClusterTimeout, func() error {
+			err := r.Serving()
+			if errors.Is(err, errExited) {
+				t.Fatalf("%s has ended: %s", r.Name, r.LastLine())
+			}
+			return err
+		})
+	}
+	c.WaitConverged(t)
+}
+
+// StartReadyAndUnready returns a replica that serves, and one that waits for its cluster.
+func StartReadyAndUnready(t *testing.T) (ready, unready *Replica) {
+	t.Helper()
+	SkipForNsqlookupd(t)
+	ready, unready = NewReplica(t, "r1"), NewReplica(t, "r2", "-bootstrap-expect", "3", "-join", FreeAddress(t))
+	ready.Start(t)
+	unready.Launch(t)
+	Eventually(t, Timeout, func() error { return unready.Unavailable("/readyz", "") })
+	return ready, unready
+}
+
+// HasTopics returns nil when all running replicas list each of the topics.
+func (c *Cluster) HasTopics(topics ...string) error {
+	return c.CheckAll(func(l *Lookupd) error {
+		for _, topic := range topics {
+			if err := l.HasTopic(topic); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// ReplaceBinary restarts a replica with another program on the same data path.
+func (c *Cluster) ReplaceBinary(t *testing.T, r *Replica, bin string) {
+	t.Helper()
+	start := time.Now()
+	if code := r.Stop(t, syscall.SIGTERM); code != 0 {
+		t.Errorf("%s: exit code %d", r.Name, code)
+	}
+	r.Bin = bin
+	r.Launch(t)
+	c.WaitForLeader(t)
+	c.RequireAllRunning(t)
+	t.Logf("%s is replaced: %v", r.Name, time.Since(start).Round(time.Millisecond))
+}
+
+// RequireAllRunning fails the test when a replica has ended.
+func (c *Cluster) RequireAllRunning(t *testing.T) {
+	t.Helper()
+	for _, r := range c.Replicas {
+		if r.HasExited() {
+			t.Fatalf("%s has ended: %s", r.Name, r.LastLine())
+		}
+	}
+}
+
+// MakeLeader makes a replica the leader.
+func (c *Cluster) MakeLeader(t *testing.T, r *Replica) {
+	t.Helper()
+	start := time.Now()
+	Eventually(t, ClusterTimeout, func() error {
+		if leader, err := c.Leader(); err != nil || leader == r {
+			return err
+		}
+		_, err := c.Running()[0].TryLookupctl(t, "transfer", r.Name)
+		return errors.Join(err, errors.New("leadership has just been moved"))
+	})
+	t.Logf("%s leads: %v", r.Name, time.Since(start).Round(time.Millisecond))
+}
+
+// NewestFormat is the format of the current program.
+const NewestFormat = 2
+
+// HasFormat returns nil when all running replicas report this format.
+func (c *Cluster) HasFormat(want uint64) error {
+	for _, r := range c.Running() {
+		var s struct {
+			Registry struct {
+				LogLevel *uint64 `json:"log_level"`
+			}
+		}
+		if err := r.Get("/cluster/status", &s); err != nil {
+			return err
+		}
+		if got := s.Registry.LogLevel; got == nil || *got != want {
+			return fmt.Errorf("%s does not say that format %d is in force", r.Name, want)
+		}
+	}
+	return nil
+}

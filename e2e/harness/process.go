@@ -1,0 +1,132 @@
+package harness
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/logscan"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
+)
+
+// exitTimeout is how long a program may take to end after a signal.
+const exitTimeout = 10 * time.Second
+
+// Output collects the output of a running program.
+type Output struct {
+	mu   sync.Mutex
+	Text bytes.Buffer
+}
+
+func (o *Output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.Text.Write(p)
+}
+
+func (o *Output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.Text.String()
+}
+
+// Tail returns the last lines for an error message, without the requests that tests repeat.
+func (o *Output) Tail() string {
+	const most = 30
+	lines := strings.Split(strings.TrimSpace(o.String()), "\n")
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, " GET /") })
+	if len(lines) > most {
+		lines = append([]string{"…"}, lines[len(lines)-most:]...)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Process is a program that a test has started. It is killed when the test ends, or when the test process dies.
+type Process struct {
+	*subprocess.Process
+	Stdout, Stderr Output
+}
+
+func StartProcess(t testing.TB, name, bin string, args ...string) *Process {
+	t.Helper()
+	return StartProcessEnv(t, nil, name, bin, args...)
+}
+
+func StartProcessEnv(t testing.TB, env []string, name, bin string, args ...string) *Process {
+	t.Helper()
+	return StartProcessTo(t, nil, env, name, bin, args...)
+}
+
+// StartProcessTo starts a program that writes stderr to a file. With nil, the test collects it.
+func StartProcessTo(t testing.TB, stderr *os.File, env []string, name, bin string, args ...string) *Process {
+	t.Helper()
+	p := &Process{}
+	cmd := exec.Command(bin, args...)
+	cmd.Dir = t.TempDir() // its files are removed with the test
+	cmd.Env = append(subprocess.Environ(), env...)
+	cmd.Stdout, cmd.Stderr = &p.Stdout, &p.Stderr
+	if stderr != nil {
+		cmd.Stderr = stderr
+	}
+	var err error
+	if p.Process, err = subprocess.Start(name, cmd); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { p.cleanUp(t) })
+	return p
+}
+
+// cleanUp ends the program, and prints its output if the test has failed.
+func (p *Process) cleanUp(t testing.TB) {
+	p.Kill()
+	if log := p.Stdout.String() + p.Stderr.String(); p.Cmd.Path == Programs.Raftlookupd {
+		for _, line := range logscan.Find(log) {
+			const most = 8000
+			at := strings.Index(log, line)
+			t.Errorf("%s wrote %s", p.Name, log[at:min(at+most, len(log))])
+		}
+	}
+	if t.Failed() {
+		t.Logf("%s %s\n%s", p.Name, strings.Join(p.Cmd.Args[1:], " "), p.Stderr.Tail())
+	}
+}
+
+// Stop sends a signal and returns the exit code.
+func (p *Process) Stop(t testing.TB, sig os.Signal) int {
+	t.Helper()
+	if err := p.Cmd.Process.Signal(sig); err != nil {
+		t.Fatalf("send %v to %s: %v", sig, p.Name, err)
+	}
+	return p.WaitExit(t)
+}
+
+// WaitExit waits until the program exits. It returns -1 when a signal has ended it.
+func (p *Process) WaitExit(t testing.TB) int {
+	t.Helper()
+	code, err := p.ExitCode(exitTimeout)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, p.Stderr.Tail())
+	}
+	return code
+}
+
+// FreeAddress returns 127.0.0.1 with a port that neither TCP nor UDP uses.
+func FreeAddress(t testing.TB) string {
+	t.Helper()
+	free, err := subprocess.FreeAddresses(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return free[0]
+}
+
+// LastLine returns the last line that the program wrote.
+func (p *Process) LastLine() string {
+	lines := strings.Split(strings.TrimSpace(p.Stderr.String()), "\n")
+	return lines[len(lines)-1]
+}

@@ -1,0 +1,127 @@
+package upgrade
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// flowPause is the time between two messages.
+const flowPause = 5 * time.Millisecond
+
+// read starts the readers of the flow, a consumer and nsq_to_file. It returns when they are connected to every nsqd.
+func (m *migration) read(t *testing.T, addresses []string) (stop func()) {
+	t.Helper()
+	dir := t.TempDir()
+	args := []string{"-topic", flowTopic, "-channel", "archive", "-output-dir", dir, "-sync-interval", "100ms",
+		"-consumer-opt", "lookupd_poll_interval,100ms"}
+	for _, a := range addresses {
+		args = append(args, "-lookupd-http-address", a)
+	}
+	m.archives = append(m.archives, dir)
+	archiver := harness.StartProcess(t, "nsq_to_file", harness.Program("nsq_to_file"), args...)
+	stopWorkers := harness.ConsumeInto(t, flowTopic, "workers", addresses, m.workers)
+	for _, n := range m.nsqds {
+		harness.Eventually(t, harness.Timeout, func() error { return hasReaders(n, len(m.archives)) })
+	}
+	return func() {
+		stopWorkers()
+		if code := archiver.Stop(t, syscall.SIGTERM); code != 0 {
+			t.Errorf("exit code of nsq_to_file %d", code)
+		}
+	}
+}
+
+// hasReaders returns nil when the channels workers and archive have that many readers each.
+func hasReaders(n *harness.Nsqd, want int) error {
+	var stats struct {
+		Topics []struct {
+			Channels []struct {
+				Name    string            `json:"channel_name"`
+				Clients []json.RawMessage `json:"clients"`
+			} `json:"channels"`
+		} `json:"topics"`
+	}
+	if err := n.Get("/stats?format=json&topic="+flowTopic, &stats); err != nil {
+		return err
+	}
+	got := map[string]int{}
+	for _, topic := range stats.Topics {
+		for _, c := range topic.Channels {
+			got[c.Name] = len(c.Clients)
+		}
+	}
+	if !maps.Equal(got, map[string]int{"workers": want, "archive": want}) {
+		return fmt.Errorf("readers at nsqd %s: %v, want %d of each", n.TCP, got, want)
+	}
+	return nil
+}
+
+// startFlow publishes to the nsqds in turn. stop ends that, and returns the messages.
+func (m *migration) startFlow(t *testing.T) (stop func() (sent []string)) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	var sent []string
+	wg.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			message := fmt.Sprintf("message %d", i)
+			if err := m.nsqds[i%len(m.nsqds)].Publish(flowTopic, message); err != nil {
+				t.Error(err)
+				return
+			}
+			sent = append(sent, message)
+			harness.Sleep(ctx, flowPause)
+		}
+	})
+	t.Cleanup(func() { cancel(); wg.Wait() })
+	return func() []string { cancel(); wg.Wait(); return sent }
+}
+
+// sameNames returns nil when ours has exactly the topics and channels of the others together.
+func sameNames(old []*harness.Lookupd, ours *harness.Lookupd) error {
+	want, err := harness.TopicsAndChannels(old...)
+	if err != nil {
+		return err
+	}
+	got, err := harness.TopicsAndChannels(ours)
+	if err == nil && !slices.Equal(got, want) {
+		err = fmt.Errorf("%s has %v, the old ones have %v", ours.Name, got, want)
+	}
+	return err
+}
+
+// sameProducers returns nil when both give the same producers for each topic of the old one.
+func sameProducers(old, ours *harness.Lookupd) error {
+	topics, err := old.Topics()
+	if err != nil {
+		return err
+	}
+	for _, topic := range topics {
+		a, err := old.Lookup(topic)
+		if err != nil {
+			return err
+		}
+		if err := ours.HasProducers(topic, harness.Keys(a.Producers)...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// linesInAll returns the lines of all files in the directories.
+func linesInAll(dirs []string) *harness.Inbox {
+	all := &harness.Inbox{Seen: map[string]bool{}}
+	for _, dir := range dirs {
+		maps.Copy(all.Seen, harness.ReadLines(dir).Seen)
+	}
+	return all
+}

@@ -1,0 +1,25 @@
+package upgrade
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/releases"
+)
+
+// lookupctl of each release reads why a replica refuses a listing. Clients that do not ask for JSON get text instead.
+func TestOldLookupctlReadsRefusals(t *testing.T) {
+	t.Parallel()
+	_, unready := harness.StartReadyAndUnready(t)
+	for _, tag := range releases.All() {
+		lookupctl := filepath.Join(filepath.Dir(harness.Release(t, tag)), "lookupctl")
+		for _, command := range []string{"lookup t", "nodes", "topics", "channels t"} {
+			if got := runOld(t, lookupctl, unready, strings.Fields(command)); got.code != 1 ||
+				!strings.Contains(got.stderr, "answers NOT_READY: ") {
+				t.Errorf("lookupctl %s of %s: %s", command, tag, got)
+			}
+		}
+	}
+}
