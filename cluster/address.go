@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
@@ -17,7 +18,7 @@ import (
 // Gossip needs an IP address. Many systems resolve the hostname to 127.0.1.1 on the machine itself,
 // so findAddress replaces such a name by an address from which the seeds can be reached. lookUp
 // returns the addresses of names of this machine.
-func (n *Network) findAddress(seeds []string, lookUp func(context.Context, string) []netip.Addr) {
+func (n *Network) findAddress(h host.Host, seeds []string, lookUp func(context.Context, string) []netip.Addr) {
 	host, port, err := net.SplitHostPort(n.Gossip.Advertise)
 	if err != nil {
 		host = n.Gossip.Advertise
@@ -29,7 +30,7 @@ func (n *Network) findAddress(seeds []string, lookUp func(context.Context, strin
 	if usable && n.ClusterAdvertise != "" {
 		return
 	}
-	facts := hostaddr.GatherFacts(seeds, n.Gossip.Bind, lookUp)
+	facts := hostaddr.GatherFacts(h, seeds, n.Gossip.Bind, lookUp)
 	found := facts.Choose().String()
 	if !usable {
 		n.Gossip.Advertise = withPort(found, port)
@@ -37,7 +38,7 @@ func (n *Network) findAddress(seeds []string, lookUp func(context.Context, strin
 	if n.ClusterAdvertise == "" {
 		n.ClusterAdvertise = found
 		if facts.Translated() {
-			n.ClusterAdvertise = hostaddr.Hostname()
+			n.ClusterAdvertise = h.Hostname()
 		}
 	}
 }

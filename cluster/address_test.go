@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"context"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
@@ -35,7 +38,9 @@ func TestFindAddress(t *testing.T) {
 			[]string{"127.0.0.1:4173"}, "localhost", "127.0.0.1"},
 	} {
 		c.n.Gossip.Bind = "0.0.0.0:4163"
-		c.n.findAddress(c.seeds, hostaddr.LookUp)
+		c.n.findAddress(host.Host{}, c.seeds, func(ctx context.Context, name string) []netip.Addr {
+			return hostaddr.LookUp(ctx, host.Host{}, name)
+		})
 		if c.n.ClusterAdvertise != c.cluster || c.n.Gossip.Advertise != c.gossip {
 			t.Errorf("%s: cluster %q, gossip %q; want %q, %q",
 				name, c.n.ClusterAdvertise, c.n.Gossip.Advertise, c.cluster, c.gossip)

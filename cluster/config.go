@@ -12,10 +12,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // Config holds the settings of a replica. Validate lists the limits of the values.
 type Config struct {
+	// Host is the machine that the replica runs on. The zero value is the real one.
+	Host host.Host
+
 	Name      string // unique among the living replicas of a cluster
 	NameGiven bool   // Name was configured; otherwise the name that the data path has stored takes precedence
 	DataPath  string // directory of the log and the snapshots; Open creates it if it is missing

@@ -10,6 +10,7 @@ import (
 // startGossip may block on a DNS lookup.
 func (r *Replica) startGossip() error {
 	cfg, port := r.cfg.Gossip, r.network.port
+	cfg.Host = r.cfg.Host
 	cfg.Deaf = r.cfg.hooks.deaf // in a copy, because greetings read r.cfg already
 	g, err := gossip.Start(cfg, gossip.Callbacks{
 		Describe: r.announcer.meta,

@@ -145,6 +145,7 @@ func (r *Replica) openPort() error {
 func (r *Replica) createParts() error {
 	d, n := r.dispatcher, &r.network
 	r.view = &view.View{
+		Host:          r.cfg.Host,
 		Configuration: n.servers,
 		Leadership:    n.leadership,
 		Log:           r.log,

@@ -8,7 +8,7 @@ import (
 
 // openData opens the data path and the stores of Raft, and repairs what a crash may have left in them.
 func (r *Replica) openData() (err error) {
-	if r.disk.data, err = storage.OpenDataPath(r.cfg.DataPath, r.cfg.Name, r.cfg.NameGiven); err != nil {
+	if r.disk.data, err = storage.OpenDataPathOn(r.cfg.Host, r.cfg.DataPath, r.cfg.Name, r.cfg.NameGiven); err != nil {
 		return err
 	}
 	data := r.disk.data
@@ -26,7 +26,7 @@ func (r *Replica) openData() (err error) {
 	if err := r.cfg.checkPorts(seeds(r.cfg, data)); err != nil {
 		return err
 	}
-	r.cfg.findAddress(seeds(r.cfg, data), r.network.book.Names.LookUpOwn)
+	r.cfg.findAddress(r.cfg.Host, seeds(r.cfg, data), r.network.book.Names.LookUpOwn)
 	stores, err := storage.OpenStores(data, newHCLog(r.log))
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // nsqd waits one second for an answer. Then it closes its connection, and connects again and registers everything
@@ -143,7 +144,7 @@ func (c *conn) causeOfEnd(err error) cause {
 func (c *conn) delivered() bool {
 	first, wait := time.Now(), time.Millisecond
 	for {
-		switch peerStateOf(c.nc) {
+		switch c.peerState() {
 		case peerHasAll:
 			return true
 		case peerReset:
@@ -157,6 +158,21 @@ func (c *conn) delivered() bool {
 		await.Sleep(c.srv.running, wait)
 		wait = min(2*wait, ackWait/10)
 	}
+}
+
+// peerState reports whether the client has acknowledged everything that was written to the connection.
+func (c *conn) peerState() peerState {
+	simulated, ok := socketOf(c.nc).(host.SendQueuer)
+	if !ok {
+		return peerStateOf(c.nc)
+	}
+	switch unacked, reset := simulated.SendQueue(); {
+	case reset:
+		return peerReset
+	case unacked > 0:
+		return peerPending
+	}
+	return peerHasAll
 }
 
 // socketOf returns the connection below TLS.

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // Obstacle says why a replica cannot speak TLS with another one. The zero value says that it can.
@@ -36,7 +38,7 @@ const (
 // Obstacle shakes hands with the replica whose cluster port has an address (host:port), and returns
 // what is wrong. It returns none if no replica speaks TLS there. p may be nil, for a replica
 // without certificate. Obstacle may block for two seconds.
-func (p *Peers) Obstacle(ctx context.Context, address string) Obstacle {
+func (p *Peers) Obstacle(ctx context.Context, h host.Host, address string) Obstacle {
 	ctx, cancel := context.WithTimeout(ctx, obstacleWait)
 	defer cancel()
 	// trusts no certificate
@@ -44,7 +46,7 @@ func (p *Peers) Obstacle(ctx context.Context, address string) Obstacle {
 	if p != nil {
 		with = p.Client()
 	}
-	err := shakeHands(ctx, address, with)
+	err := shakeHands(ctx, h, address, with)
 	var theirs *tls.CertificateVerificationError
 	switch alert := alertOf(err); {
 	case errors.As(err, &theirs) && len(theirs.UnverifiedCertificates) > 0:
@@ -80,8 +82,8 @@ func (p *Peers) obstacleOf(address string, refused *tls.CertificateVerificationE
 }
 
 // shakeHands connects to an address with TLS, and waits until the other side has judged the certificate of this one.
-func shakeHands(ctx context.Context, address string, with *tls.Config) error {
-	c, err := (&tls.Dialer{Config: with}).DialContext(ctx, "tcp", address)
+func shakeHands(ctx context.Context, h host.Host, address string, with *tls.Config) error {
+	c, err := h.DialTLS(ctx, "tcp", address, with)
 	if err != nil {
 		return err
 	}

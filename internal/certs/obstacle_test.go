@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 )
 
@@ -75,7 +76,7 @@ func TestObstacle(t *testing.T) {
 		"no TLS there":     {ours.Peers(t, true), serve(t, nil), ""},
 		"no replica there": {nil, serve(t, serverOf(t, ours)), ""},
 	} {
-		got := c.peers.Obstacle(t.Context(), c.at).String()
+		got := c.peers.Obstacle(t.Context(), host.Host{}, c.at).String()
 		if c.want == "" && got != "" || !strings.Contains(got, c.want) || got != "" && !strings.Contains(got, c.at) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

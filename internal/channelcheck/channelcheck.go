@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
@@ -28,7 +29,7 @@ const (
 	maxAsked = 10_000
 )
 
-// Config configures a Check. All fields but SharedName, Registry and TLS are required.
+// Config configures a Check. All fields but SharedName, Registry, TLS and Host are required.
 type Config struct {
 	// Nsqds returns the names of the nsqds that have identified, by IP address. It may take some milliseconds.
 	Nsqds    func() map[netip.Addr]string
@@ -41,6 +42,7 @@ type Config struct {
 	// Registry returns the channels of any topic, as of now or later. nil: no channels are created at nsqds.
 	Registry func(context.Context) (channels func(topic string) []string, err error)
 	TLS      certs.Files // for nsqds that require TLS, as nsqdapi.NewHTTP takes them
+	Host     host.Host
 }
 
 // Check notes what happens to requests for channels. It knows clients by their IP address, so nsqds
@@ -76,7 +78,7 @@ var (
 func New(cfg Config) *Check {
 	return &Check{
 		cfg:     cfg,
-		creator: newCreator(cfg.TLS),
+		creator: newCreator(cfg.Host, cfg.TLS),
 		asked:   make(map[netip.Addr]asked),
 		lacking: make(map[netip.Addr]bool),
 	}

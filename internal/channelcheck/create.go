@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
@@ -43,8 +44,8 @@ type creator struct {
 	nsqds   nsqdapi.Client
 }
 
-func newCreator(files certs.Files) *creator {
-	c := &creator{nsqds: nsqdapi.Client{HTTP: nsqdapi.NewHTTP(files, requestTime)}}
+func newCreator(h host.Host, files certs.Files) *creator {
+	c := &creator{nsqds: nsqdapi.Client{HTTP: nsqdapi.NewHTTP(h, files, requestTime)}}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // lockedOut looks for what keeps a replica here from the one whose gossip has an address (ip:port)
@@ -65,7 +66,7 @@ func (m machine) obstacle(ctx context.Context, ip, address string) certs.Obstacl
 	_, port, _ := net.SplitHostPort(m.ClusterAddress)
 	before, _ := strconv.Atoi(gossip)
 	for _, port := range []string{port, strconv.Itoa(before - 1)} {
-		if o := own.Obstacle(ctx, net.JoinHostPort(ip, port)); o.What != "" {
+		if o := own.Obstacle(ctx, host.Host{}, net.JoinHostPort(ip, port)); o.What != "" {
 			return o
 		}
 	}

@@ -4,11 +4,12 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 const (
@@ -67,7 +68,8 @@ func Reachable(ip netip.Addr) bool { return ip.IsGlobalUnicast() }
 //
 // Go listens on both IPv4 and IPv6 when it is given 0.0.0.0. That address stands for a preference:
 // IPv6 is used only if it is better connected.
-func GatherFacts(seeds []string, bind string, lookUp func(context.Context, string) []netip.Addr) AddressFacts {
+func GatherFacts(h host.Host, seeds []string, bind string,
+	lookUp func(context.Context, string) []netip.Addr) AddressFacts {
 	limit := resolveWait
 	if len(seeds) == 0 {
 		limit = standaloneResolveWait
@@ -77,13 +79,13 @@ func GatherFacts(seeds []string, bind string, lookUp func(context.Context, strin
 	ip, err := netip.ParseAddr(HostOf(bind))
 	switch {
 	case err != nil || !ip.Is4():
-		return gatherFacts(ctx, seeds, "udp", lookUp)
+		return gatherFacts(ctx, h, seeds, "udp", lookUp)
 	case !ip.IsUnspecified():
-		return gatherFacts(ctx, seeds, "udp4", lookUp)
+		return gatherFacts(ctx, h, seeds, "udp4", lookUp)
 	}
 	ipv6 := make(chan AddressFacts, 1)
-	go func() { ipv6 <- gatherFacts(ctx, seeds, "udp6", lookUp) }()
-	ipv4 := gatherFacts(ctx, seeds, "udp4", lookUp)
+	go func() { ipv6 <- gatherFacts(ctx, h, seeds, "udp6", lookUp) }()
+	ipv4 := gatherFacts(ctx, h, seeds, "udp4", lookUp)
 	if ipv4.OneHost || slices.ContainsFunc(ipv4.ToOthers, Reachable) {
 		cancel() // IPv6 cannot be better, so do not wait for DNS.
 	}
@@ -113,18 +115,18 @@ func (f AddressFacts) connectivity() int {
 }
 
 // gatherFacts is GatherFacts for one network: "udp4", "udp6", or "udp" for both.
-func gatherFacts(ctx context.Context, seeds []string, family string,
+func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string,
 	lookUp func(context.Context, string) []netip.Addr) AddressFacts {
 	f := AddressFacts{OneHost: len(seeds) > 0}
 	naming, enough := context.WithCancel(ctx)
 	defer enough()
 	named := make(chan []netip.Addr, 1)
-	go func() { named <- ofFamily(family, lookUp(naming, Hostname())) }()
+	go func() { named <- ofFamily(family, lookUp(naming, h.Hostname())) }()
 	from, to := make([]netip.Addr, len(seeds)), make([]netip.Addr, len(seeds))
 	var wg sync.WaitGroup
 	for i, seed := range seeds {
 		f.OneHost = f.OneHost && IsLoopback(seed)
-		wg.Go(func() { from[i], to[i] = route(ctx, family, seed) })
+		wg.Go(func() { from[i], to[i] = route(ctx, h, family, seed) })
 	}
 	wg.Wait()
 	for i := range seeds {
@@ -136,7 +138,7 @@ func gatherFacts(ctx context.Context, seeds []string, family string,
 	}
 	f.Hostname = <-named
 	for _, ip := range f.Hostname {
-		if Reachable(ip) && !IsOwn(ip) {
+		if Reachable(ip) && !IsOwn(h, ip) {
 			f.Outer = append(f.Outer, ip)
 		}
 	}
@@ -144,10 +146,10 @@ func gatherFacts(ctx context.Context, seeds []string, family string,
 		return f
 	}
 	for _, unused := range []string{unusedIPv4, unusedIPv6} {
-		f.Routed = append(f.Routed, SourceFor(context.WithoutCancel(ctx), family, unused))
+		f.Routed = append(f.Routed, SourceFor(context.WithoutCancel(ctx), h, family, unused))
 	}
 	f.Gateway = slices.ContainsFunc(f.Routed, Reachable)
-	all, _ := net.InterfaceAddrs() // a service manager may forbid that
+	all, _ := h.InterfaceAddrs() // a service manager may forbid that
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
 			f.Routed = append(f.Routed, prefix.Addr())
@@ -158,20 +160,20 @@ func gatherFacts(ctx context.Context, seeds []string, family string,
 }
 
 // IsOwn reports whether an IP address is one of this machine's. It asks no name server.
-func IsOwn(ip netip.Addr) bool {
-	return ip.Unmap().IsLoopback() || SourceFor(context.Background(), "udp", netip.AddrPortFrom(ip, 9).String()) == ip
+func IsOwn(h host.Host, ip netip.Addr) bool {
+	return ip.Unmap().IsLoopback() || SourceFor(context.Background(), h, "udp", netip.AddrPortFrom(ip, 9).String()) == ip
 }
 
 // SourceFor returns the local address of a connection to another machine, or the zero address if there is no route. It
 // sends nothing but requests to name servers, and blocks for them until the context ends.
-func SourceFor(ctx context.Context, family, address string) netip.Addr {
-	from, _ := route(ctx, family, address)
+func SourceFor(ctx context.Context, h host.Host, family, address string) netip.Addr {
+	from, _ := route(ctx, h, family, address)
 	return from
 }
 
 // route returns the local address and the remote one of such a connection.
-func route(ctx context.Context, family, address string) (from, to netip.Addr) {
-	c, err := new(net.Dialer).DialContext(ctx, family, address)
+func route(ctx context.Context, h host.Host, family, address string) (from, to netip.Addr) {
+	c, err := h.DialContext(ctx, family, address)
 	if err != nil {
 		return from, to
 	}
@@ -189,13 +191,13 @@ func ofFamily(family string, all []netip.Addr) []netip.Addr {
 
 // LookUp returns the IP addresses of a host. It returns none if name servers have not answered when
 // the context ends, or after resolveWait.
-func LookUp(ctx context.Context, host string) []netip.Addr {
-	if host == "" {
+func LookUp(ctx context.Context, h host.Host, name string) []netip.Addr {
+	if name == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveWait)
 	defer cancel()
-	ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", strings.Trim(host, "[]"))
+	ips, _ := h.LookupNetIP(ctx, "ip", strings.Trim(name, "[]"))
 	for i := range ips {
 		ips[i] = ips[i].Unmap()
 	}
@@ -229,10 +231,4 @@ func HostOf(address string) string {
 		host = address
 	}
 	return strings.Trim(host, "[]")
-}
-
-// Hostname returns the machine's name, or "" if it has none.
-func Hostname() string {
-	name, _ := os.Hostname()
-	return name
 }

@@ -3,6 +3,8 @@ package hostaddr
 import (
 	"net/netip"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 func ips(texts ...string) []netip.Addr {
@@ -90,7 +92,7 @@ func TestIsLoopback(t *testing.T) {
 
 func TestIsOwn(t *testing.T) {
 	for ip, want := range map[string]bool{"127.0.0.1": true, "127.0.1.1": true, "203.0.113.7": false} {
-		if got := IsOwn(netip.MustParseAddr(ip)); got != want {
+		if got := IsOwn(host.Host{}, netip.MustParseAddr(ip)); got != want {
 			t.Errorf("%s: %v, want %v", ip, got, want)
 		}
 	}

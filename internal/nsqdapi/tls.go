@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // idleTimeout is how long a connection to an nsqd stays open without a request.
@@ -24,17 +25,20 @@ const idleTimeout = 5 * time.Second
 // names the other one. It accepts the certificates of CAs that the system trusts, and of those in
 // files.CA. It shows files.Cert to nsqds that ask for a certificate. The files are read at each
 // handshake.
-func NewHTTP(files certs.Files, timeout time.Duration) *http.Client {
+func NewHTTP(h host.Host, files certs.Files, timeout time.Duration) *http.Client {
 	return &http.Client{
 		Timeout: timeout,
-		Transport: follower{&http.Transport{IdleConnTimeout: idleTimeout,
+		Transport: follower{&http.Transport{
+			IdleConnTimeout: idleTimeout,
+			DialContext:     h.DialContext,
 			DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 				c, err := settings(files)
 				if err != nil {
 					return nil, err
 				}
-				return (&tls.Dialer{Config: c}).DialContext(ctx, network, address)
-			}}},
+				return h.DialTLS(ctx, network, address, c)
+			},
+		}},
 	}
 }
 

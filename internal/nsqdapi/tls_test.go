@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // The e2e tests do this with a real nsqd. This one is about nsqds with other answers, and about
@@ -40,7 +41,7 @@ func TestNsqdsThatRequireTLS(t *testing.T) {
 	}
 	nsqd := strings.TrimPrefix(plain.URL, "http://")
 	set := func(files certs.Files) error {
-		c := Client{NewHTTP(files, time.Minute)}
+		c := Client{NewHTTP(host.Host{}, files, time.Minute)}
 		defer c.HTTP.CloseIdleConnections()
 		return c.SetLookupds(t.Context(), nsqd, []string{"a:4160"})
 	}

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/netip"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 const (
@@ -18,9 +20,9 @@ const (
 )
 
 // newClient returns an HTTP client that uses no proxy and follows no redirect.
-func newClient() *http.Client {
+func newClient(h host.Host) *http.Client {
 	return &http.Client{
-		Transport:     &http.Transport{MaxIdleConnsPerHost: parallelReads},
+		Transport:     &http.Transport{DialContext: h.DialContext, MaxIdleConnsPerHost: parallelReads},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

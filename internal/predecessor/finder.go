@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
@@ -20,6 +21,8 @@ const (
 
 // Finder identifies the lookupds on the machines of the other replicas.
 type Finder struct {
+	// Host is the machine that the requests are sent from.
+	Host host.Host
 	// Hosts are the -join addresses, with or without a port.
 	Hosts []string
 	// Port is this replica's HTTP port. The nsqlookupds that it replaces use the same one.
@@ -50,7 +53,7 @@ type machine struct {
 // probe returns what runs on each other machine, in the order of Hosts. It sends nothing to the
 // machines of members. It blocks for twice probeTimeout at most.
 func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
-	client := newClient()
+	client := newClient(f.Host)
 	defer client.CloseIdleConnections()
 	var machines []machine
 	for _, address := range f.Hosts {
@@ -125,7 +128,7 @@ func programAt(ctx context.Context, client *http.Client, address netip.AddrPort)
 // clusterAt returns the cluster of the replica at address, or "" if that is not known. replacesThis
 // reports whether that replica has seen an nsqlookupd where this one listens now.
 func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort) (id string, replacesThis bool) {
-	client := newClient()
+	client := newClient(f.Host)
 	defer client.CloseIdleConnections()
 	var status struct {
 		ClusterID string           `json:"cluster_id"`

@@ -271,7 +271,7 @@ func (m *Migration) conclude(verdict Verdict, message string) bool {
 }
 
 func (m *Migration) copyFrom(ctx, reading context.Context, source netip.AddrPort, cluster Cluster, essential bool) {
-	client := newClient()
+	client := newClient(m.finder.Host)
 	defer client.CloseIdleConnections()
 	c := &copier{
 		source:    source,

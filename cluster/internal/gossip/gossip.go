@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
@@ -33,6 +34,7 @@ const (
 
 // Gossip is the connection of this replica to the others by gossip. Its methods may be called from any goroutine.
 type Gossip struct {
+	host    host.Host
 	members *Members
 	log     *slog.Logger
 	List    *memberlist.Memberlist // joins, pings and lists nodes; Join may block for seconds
@@ -70,6 +72,7 @@ type Gossip struct {
 
 // Config says where gossip listens, and where it looks for others.
 type Config struct {
+	Host      host.Host
 	Bind      string   // host:port to listen on; port 0 for any
 	Advertise string   // host or host:port at which others reach it; "" to find it out
 	Given     bool     // Advertise was configured, and is used even if it is the name of a loopback address
@@ -105,7 +108,7 @@ func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, err
 	if _, err := me.encode(); err != nil {
 		return nil, err
 	}
-	g := &Gossip{members: ms, log: log, ask: p, name: nodeName(me), deaf: cfg.Deaf, wake: make(chan struct{}, 1)}
+	g := &Gossip{host: cfg.Host, members: ms, log: log, ask: p, name: nodeName(me), deaf: cfg.Deaf, wake: make(chan struct{}, 1)}
 	g.wrong.Store(new(string))
 	mc := memberlist.DefaultLANConfig()
 	mc.Name = g.name
@@ -169,7 +172,7 @@ func bind(mc *memberlist.Config, cfg Config) error {
 	}
 	mc.BindAddr, mc.BindPort, mc.AdvertisePort = "", port, port
 	if host != "" { // memberlist listens on all interfaces if this is a name
-		ips := hostaddr.LookUp(context.Background(), host)
+		ips := hostaddr.LookUp(context.Background(), cfg.Host, host)
 		if len(ips) == 0 {
 			return fmt.Errorf("gossip address %s has no IP address", host)
 		}
@@ -179,7 +182,7 @@ func bind(mc *memberlist.Config, cfg Config) error {
 	if h, p, err := SplitHostPort(cfg.Advertise); err == nil {
 		host, mc.AdvertisePort = h, p
 	}
-	ips := hostaddr.LookUp(context.Background(), host)
+	ips := hostaddr.LookUp(context.Background(), cfg.Host, host)
 	if len(ips) == 0 {
 		return fmt.Errorf("gossip advertise address %s has no IP address: give -gossip-advertise-address one that has",
 			host)

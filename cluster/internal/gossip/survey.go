@@ -270,7 +270,7 @@ func (g *Gossip) listensAt(ip netip.AddrPort) bool {
 	case g.bound.IsValid() && !g.bound.IsUnspecified():
 		return ip.Addr() == g.bound
 	}
-	return hostaddr.IsOwn(ip.Addr())
+	return hostaddr.IsOwn(g.host, ip.Addr())
 }
 
 // isLoopbackAlias reports whether an address is this replica's port on the loopback interface, while it

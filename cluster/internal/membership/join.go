@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
@@ -170,20 +171,20 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 
 // isServerAddress reports whether another server of this replica's cluster has the gossip address. It may ask DNS.
 func (m *Membership) isServerAddress(ctx context.Context, address string) bool {
-	return slices.ContainsFunc(m.gossipAddresses(), isAt(ctx, address))
+	return slices.ContainsFunc(m.gossipAddresses(), isAt(ctx, m.View.Host, address))
 }
 
 // isAt returns a function that reports whether the gossip address of a replica is the given one. isAt may ask DNS.
-func isAt(ctx context.Context, address string) func(server string) bool {
+func isAt(ctx context.Context, h host.Host, address string) func(server string) bool {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return func(string) bool { return false }
 	}
-	ips := hostaddr.LookUp(ctx, host)
+	ips := hostaddr.LookUp(ctx, h, host)
 	return func(server string) bool {
 		at, err := netip.ParseAddrPort(server)
 		return err == nil && strconv.Itoa(int(at.Port())) == port &&
 			(slices.Contains(ips, at.Addr()) ||
-				slices.ContainsFunc(ips, netip.Addr.IsLoopback) && hostaddr.IsOwn(at.Addr()))
+				slices.ContainsFunc(ips, netip.Addr.IsLoopback) && hostaddr.IsOwn(h, at.Addr()))
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 )
 
@@ -285,7 +286,7 @@ func TestHasGossip(t *testing.T) {
 		"another host":    {"127.0.0.2:9", there, false},
 		"nobody is there": {"127.0.0.1:9", "127.0.0.1:1", false},
 	} {
-		if got := hasGossip(t.Context(), c.port, []string{c.gossip}); got != c.want {
+		if got := hasGossip(t.Context(), host.Host{}, c.port, []string{c.gossip}); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -33,7 +33,7 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	for i, address := range ports {
 		wg.Go(func() {
 			var other peers.Hello
-			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] && hasGossip(ctx, address, addresses) {
+			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] && hasGossip(ctx, m.View.Host, address, addresses) {
 				reasons[i] = m.lockedOut(ctx, address, other)
 			}
 		})

@@ -8,13 +8,14 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // lockedOut returns which certificate or key keeps this replica from another, and what to do, or
 // "". address is the cluster port of that one, and other is the result of fetchFrom.
 func (m *Membership) lockedOut(ctx context.Context, address string, other peers.Hello) string {
 	if other.Name == "" || other.TLS != certs.NoTLS {
-		if o := m.View.Port.TLS.Obstacle(ctx, address); o.What != "" {
+		if o := m.View.Port.TLS.Obstacle(ctx, m.View.Host, address); o.What != "" {
 			return o.String()
 		}
 	}
@@ -41,7 +42,7 @@ func (m *Membership) lockedOutAt(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
 	defer cancel()
 	for _, port := range m.clusterPorts([]string{address}, m.View.Port.Book.All()) {
-		if !hasGossip(ctx, port, []string{address}) {
+		if !hasGossip(ctx, m.View.Host, port, []string{address}) {
 			continue
 		}
 		other, _ := m.View.Port.Probe(ctx, "", port)
@@ -54,13 +55,13 @@ func (m *Membership) lockedOutAt(ctx context.Context, address string) string {
 
 // hasGossip reports whether one of the gossip addresses has the host of another address, and
 // accepts connections. Otherwise a cluster port there may be of another cluster.
-func hasGossip(ctx context.Context, other string, addresses []string) bool {
+func hasGossip(ctx context.Context, h host.Host, other string, addresses []string) bool {
 	host, _, _ := net.SplitHostPort(other)
 	return slices.ContainsFunc(addresses, func(address string) bool {
 		if at, _, _ := net.SplitHostPort(address); at != host {
 			return false
 		}
-		c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		c, err := h.DialContext(ctx, "tcp", address)
 		if err != nil {
 			return false
 		}

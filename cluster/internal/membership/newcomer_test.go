@@ -19,6 +19,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
@@ -162,7 +163,7 @@ func TestLoopbackAddressIsWarnedOf(t *testing.T) {
 			t.Errorf("warned of %s", near)
 		}
 	}
-	mine := hostaddr.SourceFor(t.Context(), "udp", far)
+	mine := hostaddr.SourceFor(t.Context(), host.Host{}, "udp", far)
 	if !mine.IsValid() {
 		t.Skip("this machine has no route to another one")
 	}

@@ -25,7 +25,7 @@ func (m *Membership) WarnOfAddress(ctx context.Context) (warned bool) {
 		if err != nil || !hostaddr.Reachable(theirs.Addr()) {
 			continue
 		}
-		mine := hostaddr.SourceFor(ctx, "udp", other.Gossip)
+		mine := hostaddr.SourceFor(ctx, m.View.Host, "udp", other.Gossip)
 		if !mine.IsValid() || mine == theirs.Addr() { // it is on this machine
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
@@ -30,7 +31,7 @@ type Book struct {
 
 	RaftTimeout time.Duration              // of this replica, see Wait
 	Paused      func(since time.Time) bool // reports whether this process was suspended at some time since then
-	Names       *hostaddr.Names
+	Names       *hostaddr.Resolver
 	Space       *storage.Space // of the disk to which Save writes
 	Log         *slog.Logger
 
@@ -87,7 +88,7 @@ func NewBook() *Book {
 		Log:      slog.New(slog.DiscardHandler),
 	}
 	b.judged = sync.NewCond(&b.mu)
-	b.remember(nil)
+	b.remember(host.Host{}, nil)
 	return b
 }
 

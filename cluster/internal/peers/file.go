@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
@@ -26,13 +27,14 @@ type bookContent struct {
 	Cluster string   `json:"cluster_id"`
 	Peers   []Record `json:"peers"` // the one that was heard of last comes last
 
-	Names map[string][]netip.Addr `json:"names,omitempty"` // see hostaddr.Names.Good
+	Names map[string][]netip.Addr `json:"names,omitempty"` // see hostaddr.Resolver.Good
 }
 
 // LoadBook reads the book from a data path that belongs to a cluster. It ignores a file of another cluster, as after
 // recover. It always returns a book, which is empty if the file is missing or damaged. The error is for a warning only.
 func LoadBook(d *storage.DataPath, cluster string) (*Book, error) {
 	b := NewBook()
+	b.remember(d.Host, nil)
 	b.data, b.cluster = d, cluster
 	var c bookContent
 	_, err := d.ReadJSON(storage.BookFile, &c)
@@ -45,7 +47,7 @@ func LoadBook(d *storage.DataPath, cluster string) (*Book, error) {
 	if c.Cluster != cluster || cluster == "" || c.Format > bookFormat {
 		return b, nil
 	}
-	b.remember(c.Names)
+	b.remember(d.Host, c.Names)
 	for _, known := range c.Peers {
 		if known.ID == "" || known.ID == d.ID {
 			continue
@@ -57,13 +59,12 @@ func LoadBook(d *storage.DataPath, cluster string) (*Book, error) {
 }
 
 // remember replaces what the book knows of names.
-func (b *Book) remember(names map[string][]netip.Addr) {
-	b.Names = hostaddr.NewNames(names)
-	b.Names.Changed = func() {
+func (b *Book) remember(h host.Host, names map[string][]netip.Addr) {
+	b.Names = hostaddr.NewResolver(h, names, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.markDirty()
-	}
+	})
 }
 
 // content returns the records to save, without that of the replica me, and clears dirty.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
@@ -42,12 +44,15 @@ type DataPath struct {
 	// ID (32 hexadecimal digits) and Name are those of the Identity. They do not change while the data path is open.
 	ID, Name string
 
-	mu      sync.Mutex // guards current
-	writing sync.Mutex // held during an Update, so that one change is written at a time
+	// Host is the machine that the directory is on. Every sync goes through it.
+	Host host.Host
+
+	mu      sync.Mutex  // guards current
+	writing await.Mutex // held during an Update, so that one change is written at a time
 	current Identity
 	formed  bool // see Formed
 
-	// fsync makes a file or folder durable. It is platform.Sync, which tests replace.
+	// fsync makes a file or folder durable. It is host.Sync, which tests replace.
 	fsync func(*os.File) error
 }
 
@@ -64,10 +69,15 @@ func DataError(dir, format string, args ...any) error {
 // given name. If nameGiven, a folder of another name is refused, unless its replica has been part of no cluster:
 // then the replica is renamed. It also carries out the Reset of a replica that is Leaving. Errors wrap ErrData.
 func OpenDataPath(dir, name string, nameGiven bool) (*DataPath, error) {
+	return OpenDataPathOn(host.Host{}, dir, name, nameGiven)
+}
+
+// OpenDataPathOn is like OpenDataPath, but every sync of the data path and of its Stores goes through h.
+func OpenDataPathOn(h host.Host, dir, name string, nameGiven bool) (*DataPath, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, DataError(dir, "cannot be made: %w: choose another -data-path", err)
 	}
-	d := &DataPath{Dir: dir, fsync: platform.Sync}
+	d := &DataPath{Dir: dir, Host: h, fsync: h.Sync}
 	lock, err := os.OpenFile(d.Path(LockFile), os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, DataError(dir,

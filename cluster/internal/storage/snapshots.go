@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
@@ -19,6 +20,7 @@ import (
 // panic, or lose acknowledged entries. TestRaftTakesNoOlderSnapshot in package cluster tests the workaround.
 type SnapshotStore struct {
 	raft.SnapshotStore
+	host   host.Host
 	dir    string                  // the folder of the snapshots
 	cover  func(term uint64) error // VoteStore.cover, nil for none
 	finish func(id string) error   // DataPath.finishSnapshot, nil for none
@@ -120,7 +122,7 @@ func (s *snapshotSink) finish() error {
 	if deleted != nil && !platform.IsInUse(deleted) {
 		return deleted
 	}
-	if err := syncFolder(filepath.Join(s.store.dir, s.ID())); err != nil {
+	if err := s.store.syncFolder(filepath.Join(s.store.dir, s.ID())); err != nil {
 		return errors.Join(deleted, fmt.Errorf("sync snapshot: %w", err))
 	}
 	if s.store.finish != nil {
@@ -162,12 +164,12 @@ func (s *snapshotSink) Cancel() error {
 }
 
 // syncFolder makes the names of the files in a folder durable.
-func syncFolder(path string) error {
+func (s *SnapshotStore) syncFolder(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(platform.Sync(f), f.Close())
+	return errors.Join(s.host.Sync(f), f.Close())
 }
 
 // sync makes the newest snapshot durable, because an older version may have written it without that.
@@ -177,9 +179,9 @@ func (s *SnapshotStore) sync() error {
 		return err
 	}
 	for _, meta := range list {
-		if err := syncFolder(filepath.Join(s.dir, meta.ID)); err != nil {
+		if err := s.syncFolder(filepath.Join(s.dir, meta.ID)); err != nil {
 			return err
 		}
 	}
-	return syncFolder(s.dir)
+	return s.syncFolder(s.dir)
 }

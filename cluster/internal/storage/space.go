@@ -160,5 +160,5 @@ var spaceKey = []byte("room")
 // TrySpace writes SpaceNeeded bytes into the file of the log and removes them again. It returns the error of the disk,
 // and blocks as long as the disk does.
 func (s *Stores) TrySpace() error {
-	return errors.Join(s.Bolt.Set(spaceKey, make([]byte, SpaceNeeded)), s.Bolt.Set(spaceKey, nil))
+	return errors.Join(s.synced.Set(spaceKey, make([]byte, SpaceNeeded)), s.synced.Set(spaceKey, nil))
 }

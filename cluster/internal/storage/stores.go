@@ -25,6 +25,7 @@ type Stores struct {
 	Found     LogState      // state of the data path when it was opened
 	RaftLog   raft.LogStore // Log with the DiskWatch that Raft writes through; the owner sets it when it starts Raft
 
+	synced  *syncedBolt
 	logPath string
 	restart *restartCheck
 }
@@ -48,6 +49,7 @@ func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 		Space:     NewSpace(),
 		Snapshots: newSnapshotStore(snapshots, d.Path(SnapshotDir), found.Snapshot),
 	}
+	s.Snapshots.host = d.Host
 	s.Snapshots.finish = d.finishSnapshot
 	if err := d.shrink(found.Sizes.Total); err != nil {
 		logger.Warn("skipping the compaction of "+LogFile, "error", err)
@@ -90,11 +92,13 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 		}
 		return DataError(d.Dir, "cannot open %s: %w: %s", LogFile, err, advice)
 	}
-	if s.Stable, err = openVotes(d, checksummedNumbers{bolt}, s.Found); err != nil {
+	synced := &syncedBolt{BoltStore: bolt, host: d.Host, path: s.logPath}
+	if s.Stable, err = openVotes(d, checksummedNumbers{synced}, s.Found); err != nil {
 		return errors.Join(err, bolt.Close())
 	}
 	s.Bolt = bolt
-	s.Counted = newCountedLog(checksummedLog{bolt}, s.Found.Sizes)
+	s.synced = synced
+	s.Counted = newCountedLog(checksummedLog{synced}, s.Found.Sizes)
 	s.Snapshots.cover = s.Stable.cover
 	s.Log = &AnchoredLog{&coveredLog{s.Counted, s.Stable}, s.Snapshots.Newest}
 	return nil

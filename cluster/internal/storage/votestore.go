@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"github.com/raftlookupd/raftlookupd/internal/platform"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // termsAhead is how far the ceiling is above the term when it is set.
@@ -33,11 +33,11 @@ const termsAhead = 1024
 type VoteStore struct {
 	data  *DataPath
 	below raft.StableStore     // LogFile, with the ceiling and with the votes of older programs
-	sync  func(*os.File) error // platform.SyncData, which tests replace
+	sync  func(*os.File) error // host.SyncData, which tests replace
 
-	writing  sync.Mutex // held during a write, and guards the next two
-	file     *os.File   // nil until the first write
-	sequence uint64     // of the newest record on disk, 0 unless the file is there and valid
+	writing  await.Mutex // held during a write, and guards the next two
+	file     *os.File    // nil until the first write
+	sequence uint64      // of the newest record on disk, 0 unless the file is there and valid
 
 	mu      sync.Mutex    // guards what follows
 	now     ballot        // what Raft has stored
@@ -63,7 +63,7 @@ var voteKey = []byte("LastVote")
 // openVotes reads the term and the last vote of a data path, and writes nothing. below is its
 // LogFile, and log what was found there.
 func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, error) {
-	v := &VoteStore{data: d, below: below, sync: platform.SyncData, settled: make(chan struct{})}
+	v := &VoteStore{data: d, below: below, sync: d.Host.SyncData, settled: make(chan struct{})}
 	older, err := readOlderBallot(below)
 	if err != nil {
 		return nil, err
@@ -312,18 +312,21 @@ func (v *VoteStore) Retire() error {
 	v.writing.Lock()
 	defer v.writing.Unlock()
 	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.now.ceiling == 0 {
+	last := v.now
+	v.mu.Unlock()
+	if last.ceiling == 0 {
 		return nil
 	}
-	if v.now.votedIn > 0 { // before the term, from which on the vote counts
+	if last.votedIn > 0 { // before the term, from which on the vote counts
 		if err := v.below.Set(voteKey,
-			append(binary.BigEndian.AppendUint64(nil, v.now.votedIn), v.now.candidate...)); err != nil {
+			append(binary.BigEndian.AppendUint64(nil, last.votedIn), last.candidate...)); err != nil {
 			return fmt.Errorf("write the last vote: %w", err)
 		}
 	}
+	v.mu.Lock()
 	v.now.ceiling = 0
-	return v.below.SetUint64([]byte(termKey), v.now.term)
+	v.mu.Unlock()
+	return v.below.SetUint64([]byte(termKey), last.term)
 }
 
 // close closes the file.

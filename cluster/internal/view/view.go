@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // View has the running parts of this replica. Package cluster sets all fields before any other package gets it.
@@ -22,6 +23,7 @@ type View struct {
 	*servers.Configuration // says which replicas are servers, and which vote
 	*servers.Leadership    // says which replica leads
 
+	Host      host.Host
 	Log       *slog.Logger
 	Data      *storage.DataPath
 	Stores    *storage.Stores

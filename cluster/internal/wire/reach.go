@@ -39,7 +39,7 @@ func (p *Port) Reach(ctx context.Context, kind byte, id string) (net.Conn, error
 	var absent atomic.Int32 // addresses where the replica does not listen
 	c, address, err := race(ctx, addresses, func(ctx context.Context, address string) (net.Conn, error) {
 		c, err := p.Dial(ctx, kind, id, address)
-		var unresolved hostaddr.ErrUnresolved
+		var unresolved hostaddr.ResolveError
 		if isNotThere(err) || len(good) > 0 && errors.As(err, &unresolved) {
 			absent.Add(1)
 		}

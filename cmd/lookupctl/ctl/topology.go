@@ -15,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
@@ -171,7 +172,7 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 
 // nsqdAPI returns a client for nsqds. It does not have the token, which is for replicas.
 func (p *program) nsqdAPI() nsqdapi.Client {
-	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(p.shown.files, p.client.timeout)}
+	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(host.Host{}, p.shown.files, p.client.timeout)}
 }
 
 // adviceOnNsqd returns what to do when an nsqd could not be asked.

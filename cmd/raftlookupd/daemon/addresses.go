@@ -2,8 +2,10 @@ package daemon
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net"
+	"net/netip"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/config"
@@ -31,7 +33,7 @@ func (d *Daemon) network() cluster.Network {
 		n.Gossip = cluster.GossipConfig{Bind: loopback + ":0", Advertise: loopback, Given: true}
 		return n
 	}
-	broadcast := d.given("broadcast-address", d.cfg.BroadcastAddress, hostaddr.Hostname())
+	broadcast := d.given("broadcast-address", d.cfg.BroadcastAddress, d.host.Hostname())
 	gossip := d.given("gossip-advertise-address", d.cfg.GossipAdvertiseAddress, d.cfg.BroadcastAddress)
 	n.ClusterAdvertise = announced(d.given("cluster-advertise-address", d.cfg.ClusterAdvertiseAddress,
 		d.cfg.BroadcastAddress), d.cfg.ClusterAddress, broadcast)
@@ -52,8 +54,9 @@ func (d *Daemon) migration() *predecessor.Migration {
 	finder := predecessor.Finder{
 		Hosts:  d.cfg.Join,
 		Port:   port(d.httpPort),
-		IsOwn:  hostaddr.IsOwn,
-		LookUp: hostaddr.LookUp,
+		Host:   d.host,
+		IsOwn:  func(ip netip.Addr) bool { return hostaddr.IsOwn(d.host, ip) },
+		LookUp: func(ctx context.Context, name string) []netip.Addr { return hostaddr.LookUp(ctx, d.host, name) },
 	}
 	return predecessor.NewMigration(finder, d.cfg.BootstrapExpect, d.log, &d.conditions)
 }
@@ -71,23 +74,23 @@ func (d *Daemon) listenAlone(made net.Listener, err error) (net.Listener, error)
 		return made, err
 	}
 	if err == nil {
-		if err = tryGossip(d.cfg.GossipAddress); err == nil {
+		if err = d.tryGossip(d.cfg.GossipAddress); err == nil {
 			return made, nil
 		}
 		_ = made.Close()
 	}
 	d.closed = err.Error()
 	d.log.Warn("no other replica can join this one, because it cannot use a port for replicas", "error", err)
-	return net.Listen("tcp", loopback+":0")
+	return d.host.Listen("tcp", loopback+":0")
 }
 
 // tryGossip returns an error if gossip cannot listen on an address.
-func tryGossip(address string) error {
-	stream, err := net.Listen("tcp", address)
+func (d *Daemon) tryGossip(address string) error {
+	stream, err := d.host.Listen("tcp", address)
 	if err != nil {
 		return err
 	}
-	packets, err := net.ListenPacket("udp", address)
+	packets, err := d.host.ListenPacket("udp", address)
 	if err == nil {
 		err = packets.Close()
 	}
@@ -121,7 +124,7 @@ func (d *Daemon) given(name, address, preset string) string {
 // broadcast returns the host at which nsqds and clients reach this replica.
 func (d *Daemon) broadcast() string {
 	if hostaddr.IsUnspecified(d.cfg.BroadcastAddress) {
-		return hostaddr.Hostname()
+		return d.host.Hostname()
 	}
 	return d.cfg.BroadcastAddress
 }

@@ -9,35 +9,36 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
 // A given address is announced as it is, also when it is the hostname, which is the default. ""
 // means that the replica finds one.
 func TestAnnouncedAddresses(t *testing.T) {
-	host := hostaddr.Hostname()
+	hostname := host.Host{}.Hostname()
 	for name, c := range map[string]struct {
 		args                     []string
 		cluster, gossip, clients string
 		warned                   string // flags with spaces between them
 	}{
-		"nothing is given":          {nil, "", "", host, ""},
-		"the hostname for the port": {[]string{"-cluster-advertise-address=" + host}, host, "", host, ""},
-		"the hostname for gossip":   {[]string{"-gossip-advertise-address=" + host}, "", host, host, ""},
-		"the hostname for all":      {[]string{"-broadcast-address=" + host}, host, host, host, ""},
-		"in capitals, with a dot": {[]string{"-broadcast-address=" + strings.ToUpper(host) + "."},
-			strings.ToUpper(host) + ".", strings.ToUpper(host) + ".", strings.ToUpper(host) + ".", ""},
+		"nothing is given":          {nil, "", "", hostname, ""},
+		"the hostname for the port": {[]string{"-cluster-advertise-address=" + hostname}, hostname, "", hostname, ""},
+		"the hostname for gossip":   {[]string{"-gossip-advertise-address=" + hostname}, "", hostname, hostname, ""},
+		"the hostname for all":      {[]string{"-broadcast-address=" + hostname}, hostname, hostname, hostname, ""},
+		"in capitals, with a dot": {[]string{"-broadcast-address=" + strings.ToUpper(hostname) + "."},
+			strings.ToUpper(hostname) + ".", strings.ToUpper(hostname) + ".", strings.ToUpper(hostname) + ".", ""},
 		"a bound address": {[]string{"-broadcast-address=b", "-cluster-address=127.0.0.9:0",
 			"-gossip-address=127.0.0.8:0"}, "127.0.0.9", "127.0.0.8", "b", ""},
 		"an address for a bound one": {[]string{"-cluster-advertise-address=c:1", "-cluster-address=127.0.0.9:0"},
-			"c:1", "", host, ""},
+			"c:1", "", hostname, ""},
 		"one port as for clients": {[]string{"-broadcast-address=b", "-cluster-advertise-address=b",
 			"-cluster-address=127.0.0.9:0"}, "b", "b", "b", ""},
-		"0.0.0.0": {[]string{"-broadcast-address=0.0.0.0"}, "", "", host, "-broadcast-address"},
+		"0.0.0.0": {[]string{"-broadcast-address=0.0.0.0"}, "", "", hostname, "-broadcast-address"},
 		"0.0.0.0, and others": {[]string{"-broadcast-address=0.0.0.0", "-join=a"}, "",
-			"", host, "-broadcast-address"},
+			"", hostname, "-broadcast-address"},
 		"0.0.0.0 for the ports": {[]string{"-cluster-advertise-address=[::]:4162",
-			"-gossip-advertise-address=0.0.0.0"}, "", "", host, "-cluster-advertise-address -gossip-advertise-address"},
+			"-gossip-advertise-address=0.0.0.0"}, "", "", hostname, "-cluster-advertise-address -gossip-advertise-address"},
 		"0.0.0.0 for one, and a name": {[]string{"-broadcast-address=b", "-cluster-advertise-address=0.0.0.0"},
 			"b", "b", "b", "-cluster-advertise-address"},
 	} {

@@ -26,6 +26,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/channelcheck"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
@@ -46,6 +47,7 @@ const stopLimit = 22 * time.Second
 // Daemon is one raftlookupd.
 type Daemon struct {
 	cfg       config.Config
+	host      host.Host
 	log       *slog.Logger
 	addresses atomic.Pointer[api.Addresses]
 	left      bool // the replica has left its cluster, and waits for lookupctl join
@@ -83,8 +85,12 @@ type listeners struct {
 }
 
 // New returns a daemon for a valid configuration. It starts nothing.
-func New(cfg config.Config, log *slog.Logger) *Daemon {
+func New(cfg config.Config, log *slog.Logger) *Daemon { return NewOn(host.Host{}, cfg, log) }
+
+// NewOn is like New for a daemon that runs on h, which may be a simulated machine.
+func NewOn(h host.Host, cfg config.Config, log *slog.Logger) *Daemon {
 	d := &Daemon{
+		host:               h,
 		cfg:                cfg,
 		openLimit:          openLimit,
 		networks:           &networks.File{},
@@ -131,9 +137,9 @@ func (d *Daemon) run(ctx context.Context) error {
 	if lacks := platform.Lacks(runtime.GOOS); lacks != "" {
 		d.log.Info("on " + runtime.GOOS + " " + lacks)
 	}
-	hostname, err := os.Hostname()
-	if err != nil {
-		return fmt.Errorf("find the hostname: %w", err)
+	hostname := d.host.Hostname()
+	if hostname == "" {
+		return errors.New("cannot determine the hostname")
 	}
 	d.warnOfUnspecified()
 	if err := d.loadFiles(); err != nil {
@@ -155,7 +161,7 @@ func (d *Daemon) run(ctx context.Context) error {
 
 // watchPauses starts to watch for pauses of this process, until end is called.
 func (d *Daemon) watchPauses() (end func()) {
-	d.pauses = pause.New(func(gap time.Duration) {
+	d.pauses = pause.New(d.host, func(gap time.Duration) {
 		d.log.Warn("this process was paused: nsqds that hang up now are kept for the grace", "for", gap)
 	})
 	ctx, stop := context.WithCancel(context.Background())
@@ -214,7 +220,7 @@ func (d *Daemon) listen() error {
 		{&d.httpPort, "for HTTP on -http-address", d.cfg.HTTPAddress},
 		{&d.clusterPort, "for replicas on -cluster-address", d.cfg.ClusterAddress},
 	} {
-		made, err := net.Listen("tcp", l.address)
+		made, err := d.host.Listen("tcp", l.address)
 		if l.to == &d.clusterPort {
 			made, err = d.listenAlone(made, err)
 		}
@@ -263,6 +269,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		Name:      d.cfg.Name,
 		NameGiven: d.cfg.Given("name"),
 		DataPath:  d.cfg.DataPath,
+		Host:      d.host,
 		Version:   version.Binary,
 
 		Network:         d.network(),
@@ -316,6 +323,7 @@ func (d *Daemon) build(hostname string) {
 		Logger: d.log,
 	})
 	d.channels.Store(channelcheck.New(channelcheck.Config{
+		Host:       d.host,
 		Nsqds:      d.nsqds,
 		Registry:   d.channelsOf(),
 		TLS:        d.files(),

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 const (
@@ -28,11 +30,11 @@ type Watch struct {
 
 // New returns a Watch. Call Run at once, because the time before the first beat counts as a pause. onPause is called
 // with the length of each pause. It may be nil.
-func New(onPause func(time.Duration)) *Watch {
+func New(h host.Host, onPause func(time.Duration)) *Watch {
 	if onPause == nil {
 		onPause = func(time.Duration) {}
 	}
-	w := &Watch{read: readClocks, onPause: onPause}
+	w := &Watch{read: func() reading { return readClocks(h) }, onPause: onPause}
 	w.last = w.read()
 	return w
 }
@@ -83,10 +85,10 @@ type reading struct {
 	wall int64         // nanoseconds since 1970; set forward after a pause in which the other clocks stood still
 }
 
-func readClocks() reading {
+func readClocks(h host.Host) reading {
 	now := time.Now()
 	// wall clock: after a pause of a virtual machine only this one is set forward
-	return reading{at: now, boot: sinceBoot(), wall: now.UnixNano()}
+	return reading{at: now, boot: h.SinceBoot(), wall: now.UnixNano()}
 }
 
 // since returns the longest time since o that any of the clocks shows. A wall clock that is set forward for another

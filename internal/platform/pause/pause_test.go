@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
@@ -104,14 +105,14 @@ func TestNoPause(t *testing.T) {
 // A new Watch reads each clock of this machine, so it begins without a pause.
 func TestNew(t *testing.T) {
 	before := time.Now()
-	r := readClocks()
+	r := readClocks(host.Host{})
 	if r.at.Before(before) || time.Since(time.Unix(0, r.wall)) > time.Hour || runtime.GOOS == "linux" && r.boot <= 0 {
 		t.Errorf("read %+v", r)
 	}
 	// unless this process was paused just now
 	eventually.True(t, 30*time.Second, "no pause at the beginning", func() error {
 		var first time.Duration
-		w := New(func(d time.Duration) { first = d })
+		w := New(host.Host{}, func(d time.Duration) { first = d })
 		if paused := w.Since(before); paused {
 			return errors.New("there was one before the first beat")
 		}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
@@ -57,7 +58,7 @@ func TestStoppedProcess(t *testing.T) {
 
 // child exits with 0 if each of its goroutines has detected the pause that the clock shows.
 func child() {
-	w := New(nil)
+	w := New(host.Host{}, nil)
 	go func() { _ = w.Run(context.Background()) }()
 	var all, running sync.WaitGroup
 	for range 20 {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // silence makes name servers silent, and counts the requests. It changes net.DefaultResolver, so
@@ -32,22 +34,21 @@ func silence(t *testing.T) (asked chan struct{}) {
 func TestNamesOutliveNameServers(t *testing.T) {
 	silence(t)
 	outer := ips("203.0.113.7")
-	n := NewNames(map[string][]netip.Addr{"lookup1.example": outer})
+	changes := 0
+	n := NewResolver(host.Host{}, map[string][]netip.Addr{"lookup1.example": outer}, func() { changes++ })
 	if got := n.LookUpOwn(t.Context(), "lookup1.example"); !slices.Equal(got, outer) {
 		t.Errorf("its own name leads to %v", got)
 	}
 	soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	var unresolved ErrUnresolved
+	var unresolved ResolveError
 	if _, err := n.LookUp(soon, "lookup2.example"); !errors.As(err, &unresolved) ||
 		!errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v", err)
 	}
-	changes := 0
-	n.Changed = func() { changes++ }
 	n.SetGood("lookup2.example", outer...)
 	n.SetGood("lookup2.example", outer...)
-	if again := NewNames(n.All()); changes != 1 || !slices.Equal(again.Good("lookup2.example"), outer) {
+	if again := NewResolver(host.Host{}, n.All(), nil); changes != 1 || !slices.Equal(again.Good("lookup2.example"), outer) {
 		t.Errorf("%d changes, remembers %v", changes, again.All())
 	}
 	for i := range 2 * maxNames {
@@ -61,7 +62,7 @@ func TestNamesOutliveNameServers(t *testing.T) {
 // A name of this machine that suddenly leads to another one is not believed.
 func TestOwnNameLeadsElsewhere(t *testing.T) {
 	here, elsewhere := ips("127.0.0.1"), "203.0.113.7"
-	n := NewNames(map[string][]netip.Addr{elsewhere: here})
+	n := NewResolver(host.Host{}, map[string][]netip.Addr{elsewhere: here}, nil)
 	if got := n.LookUpOwn(t.Context(), elsewhere); !slices.Equal(got, here) { // LookUp returns an address as it is
 		t.Errorf("%v", got)
 	}

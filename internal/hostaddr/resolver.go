@@ -1,0 +1,151 @@
+package hostaddr
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
+)
+
+const (
+	// lookupLimit bounds one DNS query.
+	lookupLimit = 5 * time.Second
+	// answerKept is how long the result of a query is reused. It is longer than the pause between two attempts to
+	// connect.
+	answerKept = time.Second
+	// ownWait is how long LookUpOwn waits for DNS if it has a cached result.
+	ownWait = 500 * time.Millisecond
+	// maxNames bounds the number of hosts that a Resolver caches. A cluster has far fewer.
+	maxNames = 256
+)
+
+// Resolver caches each host's last good addresses, so that a DNS outage does not stall the cluster. It is safe for
+// concurrent use.
+type Resolver struct {
+	host    host.Host
+	changed func()
+
+	// mu guards the maps, whose keys are host names.
+	mu      sync.Mutex
+	good    map[string][]netip.Addr
+	lookups map[string]*lookup
+}
+
+// lookup is one DNS query. Its result is valid once done is closed.
+type lookup struct {
+	done chan struct{}
+	ips  []netip.Addr
+	err  error
+}
+
+// ResolveError means that DNS has no address for a host, or did not respond.
+type ResolveError struct{ error }
+
+// Unwrap returns the underlying error.
+func (e ResolveError) Unwrap() error { return e.error }
+
+// NewResolver returns a Resolver whose cache starts with the result of All in an earlier process. It calls changed
+// whenever the cache changes. changed must not block, and may be nil.
+func NewResolver(h host.Host, earlier map[string][]netip.Addr, changed func()) *Resolver {
+	r := &Resolver{
+		host:    h,
+		changed: changed,
+		good:    make(map[string][]netip.Addr),
+		lookups: make(map[string]*lookup),
+	}
+	maps.Copy(r.good, earlier)
+	return r
+}
+
+// All returns all that is remembered.
+func (r *Resolver) All() map[string][]netip.Addr {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.good)
+}
+
+// Good returns the addresses to which a host has led last, none if that is not known.
+func (r *Resolver) Good(host string) []netip.Addr {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.good[host])
+}
+
+// SetGood remembers to which addresses a host has led.
+func (r *Resolver) SetGood(host string, ips ...netip.Addr) {
+	r.mu.Lock()
+	same := slices.Equal(r.good[host], ips)
+	if !same {
+		if len(r.good) >= maxNames {
+			clear(r.good)
+		}
+		r.good[host] = slices.Clone(ips)
+	}
+	r.mu.Unlock()
+	if !same && r.changed != nil {
+		r.changed()
+	}
+}
+
+// LookUp asks name servers for the addresses of a host. The request goes on for lookupLimit when
+// the context ends, and the next call gets its answer. So a caller need not wait for slow name
+// servers, and silent ones get one request at a time. Its errors are ResolveError.
+func (r *Resolver) LookUp(ctx context.Context, host string) ([]netip.Addr, error) {
+	r.mu.Lock()
+	l, asked := r.lookups[host]
+	if !asked {
+		l = &lookup{done: make(chan struct{})}
+		r.lookups[host] = l
+		go r.ask(host, l)
+	}
+	r.mu.Unlock()
+	select {
+	case <-l.done:
+		return l.ips, l.err
+	case <-ctx.Done():
+		return nil, ResolveError{fmt.Errorf("look up %s: the name servers have not answered yet: %w", host, ctx.Err())}
+	}
+}
+
+// ask sends the request of a lookup.
+func (r *Resolver) ask(host string, l *lookup) {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
+	defer cancel()
+	ips, err := r.host.LookupNetIP(ctx, "ip", host)
+	if err != nil {
+		l.err = ResolveError{err}
+	}
+	for _, ip := range ips {
+		l.ips = append(l.ips, ip.Unmap())
+	}
+	close(l.done)
+	time.AfterFunc(answerKept, func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.lookups, host)
+	})
+}
+
+// LookUpOwn returns the addresses of a name of this machine, and remembers them. It returns the
+// earlier ones if name servers do not answer, or if they lead to another machine and the earlier
+// ones do not. It may block until the context ends.
+func (r *Resolver) LookUpOwn(ctx context.Context, host string) []netip.Addr {
+	earlier := r.Good(host)
+	if len(earlier) > 0 {
+		short, cancel := context.WithTimeout(ctx, ownWait)
+		defer cancel()
+		ctx = short
+	}
+	ips := LookUp(ctx, r.host, host)
+	isOwn := func(ip netip.Addr) bool { return IsOwn(r.host, ip) }
+	if len(ips) == 0 || (!slices.ContainsFunc(ips, isOwn) && slices.ContainsFunc(earlier, isOwn)) {
+		return earlier
+	}
+	r.SetGood(host, ips...)
+	return ips
+}
