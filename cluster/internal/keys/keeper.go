@@ -26,7 +26,7 @@ type Keeper struct {
 	rounds  rounds
 	// stepping is held during a change of the keys, and while a newcomer gets them and is added.
 	// Otherwise the cluster could take two steps in between, and the newcomer would be locked out.
-	stepping sync.Mutex
+	stepping await.Mutex
 }
 
 // Cluster tells a Keeper about the cluster of this replica. Its methods must not block.

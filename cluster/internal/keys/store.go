@@ -7,15 +7,19 @@ import (
 	"sync/atomic"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // Store keeps the keys of this replica's cluster in its data path, or only in memory if it is a
 // new(Store). Its methods may be called from any goroutine.
 type Store struct {
 	data    *storage.DataPath
-	writing sync.Mutex
+	writing await.Mutex
 	current atomic.Pointer[Keys]
 	file    atomic.Pointer[Ring]
+
+	mu          sync.Mutex
+	subscribers []func()
 
 	// Changed is called after each change. It must not block, and may be nil.
 	Changed func()
@@ -85,7 +89,22 @@ func (s *Store) Update(change func(Keys) (Keys, error)) error {
 	if changed && s.Changed != nil {
 		s.Changed()
 	}
+	if changed {
+		s.mu.Lock()
+		subscribers := s.subscribers
+		s.mu.Unlock()
+		for _, notify := range subscribers {
+			notify()
+		}
+	}
 	return err
+}
+
+// Subscribe makes Update call notify after each change, before it returns. notify must not block.
+func (s *Store) Subscribe(notify func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.subscribers = append(s.subscribers, notify)
 }
 
 func (s *Store) update(change func(Keys) (Keys, error)) (changed bool, err error) {

@@ -1,0 +1,118 @@
+package port
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
+	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
+)
+
+const (
+	// dialStagger is the time between the dials of two addresses.
+	dialStagger = 100 * time.Millisecond
+	// probeTimeout bounds the check whether the known start of a replica still answers.
+	probeTimeout = 500 * time.Millisecond
+)
+
+// Dial connects to a replica. It dials all addresses in the book, and returns the first connection
+// on which that replica answers and is accepted. It blocks for HandshakeTimeout at most. See
+// IsAbsent for its error.
+//
+// If the book has names of the replica, Dial first dials the IP addresses to which they have led
+// last. Name servers may be silent.
+func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error) {
+	addresses := p.peers.Addresses(id)
+	good := p.peers.LastIPs(addresses)
+	addresses = append(good, addresses...)
+	if len(addresses) == 0 {
+		return nil, fmt.Errorf("no address is known of replica %.8s…", id)
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.peers.Wait(HandshakeTimeout))
+	defer cancel()
+	defer context.AfterFunc(p.running, cancel)()
+	var absent atomic.Int32 // addresses where the replica does not listen
+	c, address, err := race(ctx, addresses, func(ctx context.Context, address string) (net.Conn, error) {
+		c, err := p.DialAddress(ctx, kind, id, address)
+		var unresolved hostaddr.ResolveError
+		if isAbsentAt(err) || len(good) > 0 && errors.As(err, &unresolved) {
+			absent.Add(1)
+		}
+		return c, err
+	})
+	if err != nil && int(absent.Load()) == len(addresses) {
+		return nil, absentError{err}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Contains(good, address) && p.peers.AddAddress(id, address) {
+		_ = p.peers.Save()
+	}
+	p.peers.NoteIP(address, flow.Socket(c).RemoteAddr())
+	p.noteConnection(id)
+	return c, nil
+}
+
+// race dials the addresses one after the other, dialStagger apart or as soon as one fails. It
+// returns the first connection, and the address. It blocks until all dials have ended.
+func race(
+	ctx context.Context,
+	addresses []string,
+	dial func(context.Context, string) (net.Conn, error),
+) (net.Conn, string, error) {
+	type outcome struct {
+		conn    net.Conn
+		address string
+		err     error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan outcome, len(addresses))
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	won, running := outcome{}, 0
+	var errs []error
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for next := 0; won.conn == nil && (next < len(addresses) || running > 0); {
+		more := timer.C
+		if next == len(addresses) {
+			more = nil
+		}
+		select {
+		case <-more:
+			address := addresses[next]
+			next, running = next+1, running+1
+			timer.Reset(dialStagger)
+			wg.Go(func() {
+				c, err := dial(ctx, address)
+				done <- outcome{c, address, err}
+			})
+		case o := <-done:
+			running--
+			if o.err != nil {
+				errs = append(errs, o.err)
+				timer.Reset(0)
+			} else {
+				won = o
+			}
+		}
+	}
+	cancel()
+	for ; running > 0; running-- {
+		if late := <-done; late.conn != nil {
+			_ = late.conn.Close()
+		}
+	}
+	if won.conn == nil {
+		return nil, "", errors.Join(errs...)
+	}
+	return won.conn, won.address, nil
+}

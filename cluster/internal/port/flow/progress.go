@@ -1,0 +1,124 @@
+package flow
+
+import (
+	"net"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
+)
+
+const (
+	// writeChunk is the most that a ProgressConn writes at once. Where the operating system does not
+	// report acknowledgements, a completed write is the only sign of progress.
+	writeChunk = 16 << 10
+	// PollInterval is how often a blocked sender checks whether its data is moving.
+	PollInterval = 100 * time.Millisecond
+)
+
+// ProgressConn tracks whether the data written to a connection is reaching the peer. A write returns
+// as soon as the kernel has buffered the data, which on a narrow link is long before it arrives, so
+// ProgressConn also watches TCP's acknowledgements.
+type ProgressConn struct {
+	net.Conn
+
+	mu   sync.Mutex
+	last Progress
+}
+
+// progress is the state of the data written to a ProgressConn.
+type Progress struct {
+	Written int
+	// unacked is the part of the written data that is known not to have arrived yet.
+	Unacked int
+	// MovedAt is when a write last completed or unacked last changed.
+	MovedAt time.Time
+}
+
+// Write implements net.Conn.
+func (c *ProgressConn) Write(b []byte) (int, error) {
+	sent := 0
+	for sent < len(b) {
+		n, err := c.Conn.Write(b[sent:min(len(b), sent+writeChunk)])
+		sent += n
+		if err != nil {
+			return sent, err
+		}
+		c.mu.Lock()
+		c.last.Written += n
+		c.last.MovedAt = time.Now()
+		c.mu.Unlock()
+	}
+	return sent, nil
+}
+
+// restart begins a new request on a connection whose earlier requests have all been answered.
+func (c *ProgressConn) Restart() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last = Progress{MovedAt: time.Now()}
+}
+
+// MovedAt returns the time of the last known progress.
+func (c *ProgressConn) MovedAt() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.last.MovedAt
+}
+
+// poll returns the current progress.
+func (c *ProgressConn) Poll() Progress {
+	Unacked := host.Unacked(Socket(c.Conn))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if Unacked != c.last.Unacked {
+		c.last.Unacked = Unacked
+		c.last.MovedAt = time.Now()
+	}
+	return c.last
+}
+
+// watch calls report with the progress every PollInterval. No call begins or runs after stop has
+// returned. report must not block.
+func (c *ProgressConn) Watch(report func(Progress)) (stop func()) {
+	var (
+		mu      sync.Mutex
+		timer   *time.Timer
+		stopped bool
+	)
+	mu.Lock()
+	defer mu.Unlock()
+	timer = time.AfterFunc(PollInterval, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if !stopped {
+			report(c.Poll())
+			timer.Reset(PollInterval)
+		}
+	})
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		stopped = true
+		timer.Stop()
+	}
+}
+
+// DiscardUnsent makes Close drop the data that the kernel still holds. It would otherwise compete
+// with the next attempt for the same link.
+func (c *ProgressConn) DiscardUnsent() {
+	if tcp, ok := Socket(c.Conn).(host.TCPConn); ok {
+		_ = tcp.SetLinger(0)
+	}
+}
+
+// Socket returns the connection of the operating system below others.
+func Socket(c net.Conn) net.Conn {
+	for {
+		upper, ok := c.(interface{ NetConn() net.Conn })
+		if !ok {
+			return c
+		}
+		c = upper.NetConn()
+	}
+}

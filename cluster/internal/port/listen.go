@@ -1,0 +1,132 @@
+package port
+
+import (
+	"errors"
+	"net"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/listen/dualport"
+)
+
+// acceptRetryDelay is the pause after Accept fails, for example for lack of file descriptors.
+const acceptRetryDelay = 50 * time.Millisecond
+
+// newListener adds the limit on pending handshakes and, if configured, TLS to cfg.Listener. The limit
+// sits below TLS so that it covers TLS handshakes too.
+func newListener(cfg Config) net.Listener {
+	limited := &pendingListener{cfg.Listener, &flow.Limiter{Max: maxPending}}
+	if cfg.TLS == nil {
+		return limited
+	}
+	return dualport.New(limited, dualport.Config{
+		Name:      "cluster port",
+		TLS:       cfg.TLS.Server(),
+		TLSOnly:   cfg.TLS.Required,
+		Timeout:   cfg.Peers.Wait(HandshakeTimeout),
+		Logger:    cfg.Log,
+		FlagNames: certs.ForReplicas,
+		Counters:  cfg.TLS.Counters,
+	})
+}
+
+// acceptLoop accepts connections until the listener is closed.
+func (p *Port) acceptLoop() {
+	for {
+		c, err := p.listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			if left, ok := p.repeats.Pass(time.Now(), "accept"); ok {
+				p.log.Warn("cluster port: accept failed", "error", err, "left_out", left)
+			}
+			time.Sleep(acceptRetryDelay)
+			continue
+		}
+		p.wg.Go(func() { p.accept(c) })
+	}
+}
+
+// arrivals is a listener that bounds the connections whose greeting is not complete.
+type pendingListener struct {
+	net.Listener
+	limiter *flow.Limiter
+}
+
+// Accept implements net.Listener.
+func (a *pendingListener) Accept() (net.Conn, error) {
+	c, err := a.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return a.limiter.Admit(c, ""), nil
+}
+
+// errTooManyPending is why a connection is closed in its greeting.
+var errTooManyPending = errors.New("too many connections begin at once")
+
+// accept greets a connection and runs its handler.
+func (p *Port) accept(raw net.Conn) {
+	arrival, _ := layerOf[*flow.LimitedConn](raw) // see arrivals
+	c, ok := p.track(raw)
+	if !ok {
+		arrival.Release()
+		return
+	}
+	g, err := p.acceptHandshake(c)
+	if !arrival.Release() {
+		err = errTooManyPending
+	}
+	if err != nil {
+		p.logRejected(raw.RemoteAddr(), g.from.ID, err)
+		_ = c.Close()
+		return
+	}
+	p.noteConnection(g.from.ID)
+	p.dispatch(c, g)
+}
+
+// dispatch runs the handler for a connection, or closes the connection if there is none.
+func (p *Port) dispatch(c net.Conn, req request) {
+	var handle Handler
+	switch req.kind {
+	case KindRaft:
+		handle = p.served().Raft
+	case KindJournal:
+		c = p.journals.Admit(c, req.from.ID)
+		handle = p.served().Journal
+	case KindCall:
+		c = p.calls.Admit(c, req.from.ID)
+		select {
+		case <-p.serving:
+			handle = p.handlers.Call
+		case <-p.running.Done(): // A failed start never calls Serve.
+		}
+	}
+	if handle == nil {
+		_ = c.Close()
+		return
+	}
+	handle(c, req.from)
+}
+
+// logRejected logs the first refused connection of a source, and then one summary a minute. It does
+// not log silent ones. Refused data paths are logged by judge instead.
+func (p *Port) logRejected(from net.Addr, id string, err error) {
+	var history *historyError
+	if errors.As(err, &history) || errors.Is(err, errSilent) {
+		return
+	}
+	host, _, _ := net.SplitHostPort(from.String())
+	left, ok := p.repeats.Pass(time.Now(), host+" "+id)
+	if !ok {
+		return
+	}
+	if left > 0 {
+		p.log.Warn("cluster port: refused more connections", "from", host, "count", left+1, "newest_error", err)
+		return
+	}
+	p.log.Warn("cluster port: refused a connection", "from", from.String(), "error", err)
+}

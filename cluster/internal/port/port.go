@@ -1,0 +1,223 @@
+package port
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/listen/connset"
+	"github.com/raftlookupd/raftlookupd/internal/logging"
+)
+
+// The kinds of connections. The kind is the first byte of a connection.
+const (
+	KindRaft    byte = 'R' // calls of Raft, see Transport
+	KindJournal byte = 'J' // batches for the leader, see Forwarder
+	KindCall    byte = 'C' // HTTP, see Client
+	// kindProbe asks only which start of a replica listens there. It is answered before the dialer
+	// is judged, because two replicas that judge each other would otherwise wait for each other.
+	kindProbe byte = 'P'
+
+	// HandshakeTimeout bounds the greeting on both sides, and the time to connect. See Book.Wait for
+	// this and other waits.
+	HandshakeTimeout = 2 * time.Second
+	// maxPending bounds the connections that are greeting. The oldest is closed for a new one.
+	maxPending = 256
+	// maxJournals bounds the journal connections per replica. A healthy replica briefly has two.
+	maxJournals = 8
+	// maxCalls bounds the RPC connections per replica. A healthy replica has one per call in flight.
+	maxCalls = 64
+)
+
+// ErrPartitioned is the result of a connection that Port.Cut refuses.
+var ErrPartitioned = errors.New("the network is cut")
+
+// Peer identifies a replica.
+type Peer struct {
+	ID      string // 32 hexadecimal digits
+	Cluster string // id of its cluster, "" for none
+}
+
+// Local describes this replica to its Port. Its methods must be safe for concurrent use.
+type Local interface {
+	// Self returns this replica's ID and cluster.
+	Self() Peer
+	// Hello returns the description that this replica sends in each handshake.
+	Hello() peers.Hello
+	// DataRefused is called when a member of the cluster rejects this replica's data path. The Port
+	// has already closed itself, and the replica must exit.
+	DataRefused(reason string)
+}
+
+// Config holds the dependencies of a Port.
+type Config struct {
+	// Host is the machine that the Port dials from.
+	Host host.Host
+	// Listener accepts the connections of other replicas. The Port closes it.
+	Listener net.Listener
+	Local    Local
+	// Peers supplies the addresses of other replicas, and records what each handshake reveals.
+	Peers *peers.Book
+	// Keys holds the shared keys with which replicas authenticate each other.
+	Keys *keys.Store
+	// TLS holds the certificates and the TLS mode. If it is nil, all connections are plaintext.
+	TLS *certs.Peers
+	Log *slog.Logger
+	// Partitioned, if set, makes new connections to and from a replica fail while it returns true.
+	// Only tests set it.
+	Partitioned func(id string) bool
+}
+
+// Handler serves a connection whose handshake has succeeded. It runs in its own goroutine, which
+// Port.Wait waits for, and it owns the connection.
+type Handler func(c net.Conn, from Peer)
+
+// Handlers are the parts of a replica that start after its Port. All are optional. A connection of a
+// kind that has no handler is closed after its handshake.
+type Handlers struct {
+	Raft    Handler
+	Journal Handler
+	Call    Handler
+
+	// IsServer reports whether a replica is in Raft's configuration. Without it, the Port assumes
+	// that any replica may be, and so must authenticate.
+	IsServer func(id string) bool
+	// Invited is called when a cluster opens a Raft connection to this replica while it belongs to no
+	// cluster. It joins that cluster, or returns why it does not. It may wait for the disk.
+	Invited func(cluster string) error
+	// Connected is called for each new connection to or from a replica. It must not block.
+	Connected func(id string)
+}
+
+// Port is the cluster port. It accepts and dials connections, runs their handshakes, and passes each
+// accepted connection to the handler for its kind. It is safe for concurrent use.
+type Port struct {
+	host        host.Host
+	listener    net.Listener
+	local       Local
+	peers       *peers.Book
+	keys        *keys.Store
+	tls         *certs.Peers
+	log         *slog.Logger
+	partitioned func(id string) bool
+
+	// handlers may be read once serving is closed.
+	handlers Handlers
+	serving  chan struct{}
+	journals flow.Limiter
+	calls    flow.Limiter
+
+	// running is canceled by Close.
+	running context.Context
+	cancel  context.CancelFunc
+	wg      await.Group
+
+	// open holds every connection, accepted or dialed.
+	open connset.Set[*trackedConn]
+	// mu guards the identity of the peer in each trackedConn.
+	mu sync.Mutex
+	// repeats rate-limits log messages about failed connections.
+	repeats logging.Repeats
+	// tlsRetries holds the IDs of the replicas for which retryTLS is running.
+	tlsRetries sync.Map
+	keysDiffer atomic.Bool
+}
+
+// New returns a Port that is already accepting connections. It responds to probes and to the
+// handshakes of RPC connections right away, because other replicas call back while this one announces
+// its start. Everything else waits for Serve. The caller must call Close and then Wait.
+func New(cfg Config) *Port {
+	running, cancel := context.WithCancel(context.Background())
+	p := &Port{
+		host:        cfg.Host,
+		listener:    newListener(cfg),
+		local:       cfg.Local,
+		peers:       cfg.Peers,
+		keys:        cfg.Keys,
+		tls:         cfg.TLS,
+		log:         cfg.Log,
+		partitioned: func(id string) bool { return cfg.Partitioned != nil && cfg.Partitioned(id) },
+		serving:     make(chan struct{}),
+		running:     running,
+		cancel:      cancel,
+		repeats:     logging.Repeats{Every: logging.RepeatEvery},
+	}
+	p.journals = flow.Limiter{Max: maxJournals, Known: p.isKnownServer}
+	p.calls = flow.Limiter{Max: maxCalls, Known: p.isKnownServer}
+	p.keys.Subscribe(p.DropUnauthenticated)
+	p.wg.Go(p.acceptLoop)
+	return p
+}
+
+// Serve starts passing connections to h. It does not block, and must be called at most once.
+func (p *Port) Serve(h Handlers) {
+	p.handlers = h
+	close(p.serving)
+}
+
+// served returns the handlers, or none before Serve.
+func (p *Port) served() Handlers {
+	select {
+	case <-p.serving:
+		return p.handlers
+	default:
+		return Handlers{}
+	}
+}
+
+// isKnownServer reports whether a replica is known to be in Raft's configuration.
+func (p *Port) isKnownServer(id string) bool {
+	isServer := p.served().IsServer
+	return isServer != nil && isServer(id)
+}
+
+// mayBeServer is like isKnownServer, but returns true while Raft's configuration is unknown.
+func (p *Port) mayBeServer(id string) bool {
+	isServer := p.served().IsServer
+	return isServer == nil || isServer(id)
+}
+
+// noteConnection records a new connection as a sign that the replica is alive.
+func (p *Port) noteConnection(id string) {
+	p.peers.Heard(id)
+	p.connected(id)
+}
+
+func (p *Port) connected(id string) {
+	if notify := p.served().Connected; notify != nil {
+		notify(id)
+	}
+}
+
+// Self returns this replica's ID and cluster.
+func (p *Port) Self() Peer { return p.local.Self() }
+
+// Addr returns the address that the Port listens on.
+func (p *Port) Addr() net.Addr { return p.listener.Addr() }
+
+// IsClosed reports whether Close was called.
+func (p *Port) IsClosed() bool { return p.running.Err() != nil }
+
+// Close closes the listener and all connections, also those in a TLS handshake, and refuses new
+// ones. It does not wait for other replicas.
+func (p *Port) Close() {
+	_ = p.listener.Close()
+	p.cancel()
+	p.open.Close()
+}
+
+// Drop closes all connections. New ones are still accepted.
+func (p *Port) CloseConns() { p.open.CloseIf(func(*trackedConn) bool { return true }) }
+
+// Wait blocks until the goroutines of all connections have ended.
+func (p *Port) Wait() { p.wg.Wait() }

@@ -1,0 +1,138 @@
+package raftnet
+
+import (
+	"errors"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
+)
+
+const (
+	// maxResponse bounds the response to a request of Raft in bytes, because the library would read one of
+	// any length. Today's have a few hundred.
+	maxResponse = 64 << 10
+	// bulkBytes is the size from which a request gets a deadline on progress. Heartbeats and votes are
+	// smaller, and keep their fixed deadline.
+	bulkBytes = 512
+	// maxBackoff bounds link.backoff.
+	maxBackoff = 6
+	// maxUnackedBackoff bounds the backoff that applies while TCP is retransmitting. A new connection
+	// recovers from an outage sooner than one whose retransmission timer has grown.
+	maxUnackedBackoff = 3
+)
+
+var errResponseTooLong = errors.New("the answer is too long")
+
+// link is the state of bulk requests to one replica. The library sends one at a time.
+type link struct {
+	// backoff is how many times the timeout is doubled. It grows with each request that times out,
+	// because some progress is invisible to the sender: a proxy may have buffered the request, or the
+	// replica may be writing it to a slow disk.
+	backoff atomic.Int32
+	// delivered counts the bytes that have reached the replica.
+	delivered atomic.Int64
+}
+
+// raftConn is a connection that Raft keeps for further calls.
+//
+// The library sets one deadline for a whole call, so a request that takes longer to cross the link
+// would fail every time. For bulk requests raftConn restarts that timeout whenever data moves.
+type raftConn struct {
+	flow.ProgressConn
+	stream *stream
+	id     string
+	link   *link
+	busy   atomic.Bool  // a request was written, and no answer read
+	read   atomic.Int64 // bytes since the last write
+
+	// The remaining fields describe the current call, and belong to the goroutine that makes it.
+	timeout time.Duration
+	size    int
+	// counted is the part of size that link.delivered includes.
+	counted int
+}
+
+// SetDeadline implements net.Conn. The library calls it at the start of each call.
+func (c *raftConn) SetDeadline(t time.Time) error {
+	c.timeout = max(time.Until(t), 0)
+	c.size = 0
+	c.counted = 0
+	c.Restart()
+	return c.Conn.SetDeadline(t)
+}
+
+// Write implements net.Conn.
+func (c *raftConn) Write(b []byte) (int, error) {
+	c.busy.Store(true)
+	c.read.Store(0)
+	c.size += len(b)
+	return c.transfer(c.ProgressConn.Write, b)
+}
+
+// Read implements net.Conn.
+func (c *raftConn) Read(b []byte) (int, error) {
+	n, err := c.transfer(c.Conn.Read, b)
+	if n > 0 && c.busy.Swap(false) && c.isBulk() {
+		c.answered()
+	}
+	if c.read.Add(int64(n)) > maxResponse {
+		return 0, errResponseTooLong
+	}
+	return n, err
+}
+
+func (c *raftConn) isBulk() bool { return c.size >= bulkBytes && c.timeout > 0 }
+
+// transfer runs a read or a write, and extends the deadline while a bulk request makes progress.
+func (c *raftConn) transfer(op func([]byte) (int, error), b []byte) (int, error) {
+	if !c.isBulk() {
+		return op(b)
+	}
+	c.extend(c.Poll())
+	stop := c.Watch(c.extend)
+	n, err := op(b)
+	stop()
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.link.backoff.Store(min(c.link.backoff.Load()+1, maxBackoff))
+		c.DiscardUnsent()
+	}
+	return n, err
+}
+
+// extend moves the deadline to one timeout after the last progress.
+func (c *raftConn) extend(p flow.Progress) {
+	c.count(p.Written - p.Unacked)
+	backoff := c.link.backoff.Load()
+	if p.Unacked > 0 {
+		backoff = min(backoff, maxUnackedBackoff)
+	}
+	_ = c.Conn.SetDeadline(p.MovedAt.Add(c.timeout << backoff))
+}
+
+// answered records the response to a bulk request. The backoff shrinks if half of it would have
+// been ample.
+func (c *raftConn) answered() {
+	c.count(c.size)
+	backoff := c.link.backoff.Load()
+	if backoff > 0 && time.Since(c.MovedAt()) < (c.timeout<<backoff)/4 {
+		c.link.backoff.Store(backoff - 1)
+	}
+}
+
+// count records that so many bytes of the current request have arrived.
+func (c *raftConn) count(arrived int) {
+	if arrived > c.counted {
+		c.link.delivered.Add(int64(arrived - c.counted))
+		c.counted = arrived
+	}
+}
+
+// Close implements net.Conn.
+func (c *raftConn) Close() error {
+	c.stream.mu.Lock()
+	delete(c.stream.conns, c)
+	c.stream.mu.Unlock()
+	return c.Conn.Close()
+}

@@ -1,0 +1,181 @@
+package intake
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+const (
+	// maxTermJump bounds how far a term may be ahead of this replica's. Terms grow by one with each election, so a
+	// replica would have to miss an election each second for three years. Without a bound one message could use up all
+	// terms, and no election could succeed any more.
+	maxTermJump = 100_000_000
+	// maxFirstTerm is the greatest term that a replica without a log takes. It leaves room for more
+	// jumps than can happen.
+	maxFirstTerm = 1 << 62
+	// MaxSnapshot bounds a snapshot in bytes. A registry with a million registrations takes a fiftieth of it.
+	MaxSnapshot = 4 << 30
+)
+
+// State is what the checks need to know of this replica. *raft.Raft implements all of it but TermOf.
+type State interface {
+	CurrentTerm() uint64
+	LastIndex() uint64
+	LeaderWithID() (raft.ServerAddress, raft.ServerID)
+	GetConfiguration() raft.ConfigurationFuture
+	// AppliedIndex returns the index of the last entry that is committed, as far as this replica knows.
+	AppliedIndex() uint64
+	// TermOf returns the term of an entry in the log, or an error if the log does not have it.
+	TermOf(index uint64) (uint64, error)
+}
+
+// Check returns an error for a request that no sound replica sends. from is the id of the sender,
+// "" if it is not known.
+//
+// An entry of a kind that only newer versions know is refused too, with fsm.ErrTooNew. In the log it would end this
+// replica, now and at each start.
+func Check(request any, from string, s State) error {
+	header := request.(raft.WithRPCHeader).GetRPCHeader()
+	if from == "" {
+		from = string(header.ID)
+	}
+	if string(header.ID) != from || !bytes.Equal(header.Addr, header.ID) { // a server's address is its id
+		return fmt.Errorf("it claims to be from %q at %q", header.ID, header.Addr)
+	}
+	switch r := request.(type) {
+	case *raft.AppendEntriesRequest:
+		return errors.Join(checkLeader(r.Term, from, s), checkEntries(r), checkCommitted(r.Entries, s))
+	case *raft.InstallSnapshotRequest:
+		return errors.Join(checkLeader(r.Term, from, s), checkSnapshot(r))
+	case *raft.RequestPreVoteRequest:
+		return checkCandidate(r.Term, r.LastLogTerm, s)
+	case *raft.RequestVoteRequest:
+		if r.LeadershipTransfer && !isVoter(from, s) {
+			return errors.New("it asks for leadership, and does not vote")
+		}
+		return checkCandidate(r.Term, r.LastLogTerm, s)
+	case *raft.TimeoutNowRequest:
+		if _, leader := s.LeaderWithID(); string(leader) != from {
+			return errors.New("only the leader may transfer leadership")
+		}
+	}
+	return nil
+}
+
+// CheckTerm returns an error for a term that is too far ahead of this replica's.
+func CheckTerm(term uint64, s State) error {
+	now := s.CurrentTerm()
+	if now == 0 && s.LastIndex() == 0 && term <= maxFirstTerm {
+		return nil
+	}
+	if term > now && term-now > maxTermJump {
+		return fmt.Errorf(
+			"term %d is too far ahead of %d: the sender has a fault, or this replica's data path is too old and must be moved away", term, now)
+	}
+	return nil
+}
+
+// checkLeader returns an error unless a replica may be the leader of a term.
+func checkLeader(term uint64, id string, s State) error {
+	if err := CheckTerm(term, s); err != nil {
+		return err
+	}
+	if term == 0 {
+		return errors.New("term 0 has no leader")
+	}
+	// The library forgets the leader before it changes the term. So a leader that is known while
+	// the term stays the same is the one of that term.
+	before := s.CurrentTerm()
+	_, leader := s.LeaderWithID()
+	if leader != "" && string(leader) != id && term == before && term == s.CurrentTerm() {
+		return fmt.Errorf("the leader of term %d is %s", term, leader)
+	}
+	return nil
+}
+
+// checkCandidate returns an error unless a replica whose last entry is of term last can be a
+// candidate in a term. A later last entry than it can have would win every election.
+func checkCandidate(term, last uint64, s State) error {
+	if last >= term {
+		return fmt.Errorf("a candidate in term %d has an entry of term %d", term, last)
+	}
+	return CheckTerm(term, s)
+}
+
+// votes reports whether a replica is a voter.
+func isVoter(id string, s State) bool {
+	for _, server := range s.GetConfiguration().Configuration().Servers {
+		if string(server.ID) == id {
+			return server.Suffrage == raft.Voter
+		}
+	}
+	return false
+}
+
+// checkEntries returns an error unless the entries can follow the one before them, and can be applied.
+func checkEntries(r *raft.AppendEntriesRequest) error {
+	last := storage.Entry{Index: r.PrevLogEntry, Term: r.PrevLogTerm}
+	for _, entry := range r.Entries {
+		switch {
+		case entry == nil:
+			return fmt.Errorf("there is nothing behind entry %d", last.Index)
+		case entry.Index != last.Index+1:
+			return fmt.Errorf("entry %d follows entry %d", entry.Index, last.Index)
+		case entry.Term < last.Term || entry.Term > r.Term:
+			return fmt.Errorf("entry %d of term %d is between terms %d and %d",
+				entry.Index, entry.Term, last.Term, r.Term)
+		}
+		if err := checkEntry(entry); err != nil {
+			return fmt.Errorf("entry %d: %w", entry.Index, err)
+		}
+		last = storage.Entry{Index: entry.Index, Term: entry.Term}
+	}
+	return nil
+}
+
+// checkCommitted returns an error if entries differ from committed ones. Raft would remove these,
+// although they are applied.
+func checkCommitted(entries []*raft.Log, s State) error {
+	committed := s.AppliedIndex()
+	for _, entry := range entries {
+		if entry == nil || entry.Index > committed { // new ones, as nearly always
+			return nil
+		}
+		if term, err := s.TermOf(entry.Index); err == nil && term != entry.Term {
+			return fmt.Errorf("entry %d of term %d is committed here with term %d", entry.Index, entry.Term, term)
+		}
+	}
+	return nil
+}
+
+// checkEntry returns an error unless an entry can be stored and applied.
+func checkEntry(entry *raft.Log) error {
+	switch entry.Type {
+	case raft.LogCommand:
+		return fsm.CheckApplicable(entry.Data)
+	case raft.LogNoop, raft.LogBarrier, raft.LogConfiguration:
+		return storage.CheckEntry(entry)
+	}
+	return fmt.Errorf("type %d: %w", entry.Type, fsm.ErrTooNew)
+}
+
+// checkSnapshot returns an error unless a snapshot can be received.
+func checkSnapshot(r *raft.InstallSnapshotRequest) error {
+	switch {
+	case r.SnapshotVersion != raft.SnapshotVersionMax:
+		return fmt.Errorf("snapshot of version %d: %w", r.SnapshotVersion, fsm.ErrTooNew)
+	case r.Size <= 0 || r.Size > MaxSnapshot:
+		return fmt.Errorf("snapshot of %d bytes", r.Size)
+	case r.LastLogTerm > r.Term || r.LastLogIndex == 0 || r.ConfigurationIndex > r.LastLogIndex:
+		return fmt.Errorf("snapshot at entry %d of term %d, in term %d, with the configuration of entry %d",
+			r.LastLogIndex, r.LastLogTerm, r.Term, r.ConfigurationIndex)
+	}
+	_, err := storage.DecodeConfiguration(r.Configuration)
+	return err
+}

@@ -1,0 +1,78 @@
+package raftnet
+
+import (
+	"errors"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+)
+
+const (
+	// pieceBytes bounds the entries of one AppendEntries, in bytes. The library counts entries only, up
+	// to 256 of half a MiB, and the receiver holds a whole request in memory.
+	pieceBytes = 1 << 20
+	// shortenAfter is how long a failed attempt must have lasted for the next one to carry fewer
+	// entries. A follower of release 0.3.0 drops a request that has not arrived whole after 5 s.
+	shortenAfter = 4 * time.Second
+)
+
+// errCompacted refuses a request whose entries a compaction has removed.
+var errCompacted = errors.New("the entries were removed from the log while they were read")
+
+// appendInPieces splits a request into pieces of pieceBytes, and sends them until one is refused.
+// resp is the answer to the last one.
+func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) error {
+	if storage.HasAnchor(req.Entries) {
+		return errCompacted // the library reads the log again, and sends a snapshot
+	}
+	if entriesThatFit(req.Entries) < len(req.Entries) { // a transfer of leadership would wait for all of them
+		defer t.retrier.markBusy(string(id))()
+	}
+	defer t.retrier.markBusyAfter(string(id), t.timeout)()
+	most := len(req.Entries)
+	for rest := *req; ; {
+		count := min(most, entriesThatFit(rest.Entries))
+		piece := rest
+		piece.Entries = rest.Entries[:count]
+		capCommitIndex(&piece)
+		if err := t.appendWithRetries(id, to, &piece, resp); err != nil {
+			return err
+		}
+		if len(piece.Entries) < count {
+			most = len(piece.Entries)
+		}
+		if !resp.Success || len(piece.Entries) == len(rest.Entries) {
+			return nil
+		}
+		last := piece.Entries[len(piece.Entries)-1]
+		rest.PrevLogEntry, rest.PrevLogTerm = last.Index, last.Term
+		rest.Entries = rest.Entries[len(piece.Entries):]
+	}
+}
+
+// shorten drops all but the first quarter of a request's entries, rounded up.
+func shorten(req *raft.AppendEntriesRequest) {
+	req.Entries = req.Entries[:(len(req.Entries)+3)/4]
+	capCommitIndex(req)
+}
+
+// capCommitIndex lowers the commit index of a request to the last entry that the request proves to
+// match the leader's log, as the Raft paper prescribes. hashicorp/raft lets a follower commit up to
+// the end of its own log instead, which may hold uncommitted entries of a deposed leader.
+func capCommitIndex(req *raft.AppendEntriesRequest) {
+	req.LeaderCommitIndex = ackedBy(req)
+}
+
+// entriesThatFit returns how many of the entries fit into one request, at least one if there is any.
+func entriesThatFit(entries []*raft.Log) int {
+	size := 0
+	for i, entry := range entries {
+		if size += storage.EntrySize(entry); i > 0 && size > pieceBytes {
+			return i
+		}
+	}
+	return len(entries)
+}

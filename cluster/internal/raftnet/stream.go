@@ -1,0 +1,133 @@
+package raftnet
+
+import (
+	"context"
+	"maps"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
+)
+
+// stream is the raft.StreamLayer of the library's transport, which only sends. A server's Raft address
+// is its ID, and the Dialer finds out where it listens, so any network address may change.
+type stream struct {
+	id     string
+	dialer Dialer
+
+	closed    chan struct{}
+	closeOnce sync.Once
+
+	mu sync.Mutex
+	// conns holds the open outbound connections.
+	conns map[*raftConn]struct{}
+	// links is keyed by replica ID.
+	links map[string]*link
+}
+
+// Accept implements net.Listener. It blocks until Close, because inbound connections go to
+// Transport.ServeConn instead.
+func (s *stream) Accept() (net.Conn, error) {
+	<-s.closed
+	return nil, net.ErrClosed
+}
+
+// Close implements net.Listener.
+func (s *stream) Close() error {
+	s.closeOnce.Do(func() { close(s.closed) })
+	return nil
+}
+
+// Addr implements net.Listener.
+func (s *stream) Addr() net.Addr { return idAddress(s.id) }
+
+// Dial implements raft.StreamLayer.
+func (s *stream) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	raw, err := s.dialer.Dial(ctx, port.KindRaft, string(id))
+	if err != nil {
+		return nil, err
+	}
+	return s.track(raw, string(id)), nil
+}
+
+// track adds a connection to a replica to those that dropIdle may close. It is busy, because its first call comes now.
+func (s *stream) track(raw net.Conn, id string) *raftConn {
+	c := &raftConn{
+		ProgressConn: flow.ProgressConn{Conn: raw},
+		stream:       s,
+		id:           id,
+		link:         s.link(id),
+	}
+	c.busy.Store(true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.conns == nil {
+		s.conns = make(map[*raftConn]struct{})
+	}
+	s.conns[c] = struct{}{}
+	return c
+}
+
+// link returns the state of the bulk requests to a replica.
+func (s *stream) link(id string) *link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.links == nil {
+		s.links = make(map[string]*link)
+	}
+	if s.links[id] == nil {
+		s.pruneLinks()
+		s.links[id] = new(link)
+	}
+	return s.links[id]
+}
+
+// pruneLinks forgets the replicas without a connection, so that replaced ones do not accumulate. The
+// caller holds the lock.
+func (s *stream) pruneLinks() {
+	connected := make(map[string]bool)
+	for c := range s.conns {
+		connected[c.id] = true
+	}
+	maps.DeleteFunc(s.links, func(id string, _ *link) bool { return !connected[id] })
+}
+
+// dropIdle closes the connections to a replica that are not busy.
+func (s *stream) dropIdle(id string) {
+	s.mu.Lock()
+	var idle []*raftConn
+	for c := range s.conns {
+		if c.id == id && !c.busy.Load() {
+			idle = append(idle, c)
+		}
+	}
+	s.mu.Unlock()
+	for _, c := range idle {
+		_ = c.Close()
+	}
+}
+
+// idAddress is the id of a replica as a net.Addr.
+type idAddress string
+
+// Network implements net.Addr.
+func (idAddress) Network() string { return "raft" }
+
+// String implements net.Addr.
+func (a idAddress) String() string { return string(a) }
+
+// delivered implements Transport.Delivered.
+func (s *stream) delivered(id string) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := s.links[id]; l != nil {
+		return l.delivered.Load()
+	}
+	return 0
+}

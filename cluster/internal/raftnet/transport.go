@@ -1,0 +1,295 @@
+package raftnet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/logging"
+)
+
+const (
+	// Timeout is how long a call of Raft may go without progress: see raftConn. It is short,
+	// because a leader that transfers leadership to a hanging replica commits nothing for as long.
+	Timeout = peers.HeartbeatTimeout
+	// maxIdleConns is the number of idle connections that Raft keeps to one replica.
+	maxIdleConns = 4
+	// maxInboundConns bounds the connections that one replica may hold open here. A sound one has fewer than ten.
+	maxInboundConns = 16
+)
+
+// maxInFlight is the number of AppendEntries that Raft may send to a follower before it has the answer to the first
+// one. 1 turns pipelining off.
+//
+// It works around issue 612 of hashicorp/raft. With pipelining, one AppendEntries that the follower refuses may stop
+// the replication to it until the leader restarts. Heartbeats go on meanwhile. TestPlainPipelineStrandsAFollower in
+// package librarybugs shows the issue.
+const maxInFlight = 1
+
+// Dialer connects to a replica by its ID. *port.Port implements it.
+type Dialer interface {
+	Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
+}
+
+// Config holds the dependencies of a Transport. A replica sets all of them except Fault. Tests may
+// omit all but Peers, which turns off the features that depend on them.
+type Config struct {
+	// ID is this replica's ID, which is also its Raft address.
+	ID     string
+	Dialer Dialer
+	// Peers records the result of each request.
+	Peers *peers.Book
+	// Raft returns the Raft instance that uses the Transport, or nil while that is being created. Until
+	// then the Transport neither retries nor validates requests.
+	Raft func() *raft.Raft
+
+	// LogStore is read to check that inbound entries do not replace committed ones.
+	LogStore raft.LogStore
+	// Votes holds this replica's term and vote, which must be durable before some requests proceed.
+	Votes *storage.VoteStore
+	// Disk reports whether the disk is slow, stalled or full.
+	Disk *storage.DiskWatch
+	// Snapshots is used to reopen a snapshot whose transfer has failed.
+	Snapshots raft.SnapshotStore
+	// Dir is where inbound snapshots are spooled. It defaults to the temporary directory.
+	Dir string
+
+	Log *slog.Logger
+	// RaftLog receives the library's messages and those about rejected requests.
+	RaftLog hclog.Logger
+
+	// Fault, if set, is called before each AppendEntries, and fails it by returning an error. Only
+	// tests set it.
+	Fault func(to string, heartbeat bool) error
+}
+
+// library lets Transport embed the library's transport without exporting the field.
+type library = raft.NetworkTransport
+
+// Transport implements raft.Transport on the cluster port. It sends through the library's transport,
+// but reads and validates inbound requests itself. It is safe for concurrent use.
+type Transport struct {
+	*library
+	stream  *stream
+	timeout time.Duration
+
+	peers     *peers.Book
+	raft      func() *raft.Raft
+	logStore  raft.LogStore
+	votes     *storage.VoteStore
+	disk      *storage.DiskWatch
+	snapshots raft.SnapshotStore
+	log       *slog.Logger
+	raftLog   hclog.Logger
+	fault     func(to string, heartbeat bool) error
+
+	inbound  flow.Limiter
+	incoming incoming
+	// requests carries fully received requests to Raft's main loop.
+	requests chan raft.RPC
+	// rejections rate-limits the log messages about each sender.
+	rejections logging.Repeats
+
+	contacts contacts
+	retrier  retrier
+	catchUps catchUps
+	// abstainUntil is the end of the period set by Abstain, or nil.
+	abstainUntil atomic.Pointer[time.Time]
+
+	closed    chan struct{}
+	closeOnce sync.Once
+}
+
+// New returns a Transport. The caller must pass inbound connections to ServeConn, and call Close.
+func New(cfg Config) *Transport {
+	if cfg.Raft == nil {
+		cfg.Raft = func() *raft.Raft { return nil }
+	}
+	if cfg.Log == nil {
+		cfg.Log = slog.New(slog.DiscardHandler)
+	}
+	if cfg.RaftLog == nil {
+		cfg.RaftLog = hclog.NewNullLogger()
+	}
+	outbound := &stream{id: cfg.ID, dialer: cfg.Dialer, closed: make(chan struct{})}
+	timeout := cfg.Peers.Wait(Timeout)
+	t := &Transport{
+		library: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+			Stream:          outbound,
+			MaxPool:         maxIdleConns,
+			MaxRPCsInFlight: maxInFlight,
+			Timeout:         timeout,
+			Logger:          cfg.RaftLog,
+		}),
+		stream:     outbound,
+		timeout:    timeout,
+		peers:      cfg.Peers,
+		raft:       cfg.Raft,
+		logStore:   cfg.LogStore,
+		votes:      cfg.Votes,
+		disk:       cfg.Disk,
+		snapshots:  cfg.Snapshots,
+		log:        cfg.Log,
+		raftLog:    cfg.RaftLog,
+		fault:      cfg.Fault,
+		incoming:   newIncoming(cfg.Dir),
+		requests:   make(chan raft.RPC),
+		rejections: logging.Repeats{Every: logging.RepeatEvery},
+		closed:     make(chan struct{}),
+	}
+	t.inbound = flow.Limiter{Max: maxInboundConns, Known: t.IsServer}
+	return t
+}
+
+// Close implements raft.WithClose.
+func (t *Transport) Close() error {
+	t.closeOnce.Do(func() { close(t.closed) })
+	err := t.library.Close()
+	t.inbound.Close()
+	return err
+}
+
+// IsServer reports whether a replica is part of the cluster.
+func (t *Transport) IsServer(id string) bool {
+	server := t.raft()
+	if server == nil {
+		return false
+	}
+	for _, s := range server.GetConfiguration().Configuration().Servers {
+		if string(s.ID) == id {
+			return true
+		}
+	}
+	return false
+}
+
+// RequestVote implements raft.Transport. It sends nothing before the vote of this replica for itself is on disk.
+func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest,
+	resp *raft.RequestVoteResponse) error {
+	if err := t.votes.AwaitVote(req.Term, t.closed); err != nil {
+		return err
+	}
+	sent := time.Now()
+	err := t.call(id, func() error { return t.library.RequestVote(id, to, req, resp) })
+	err = cmp.Or(err, t.checkResponse(id, resp.Term))
+	if err == nil && resp.Granted && resp.Term == req.Term {
+		t.contacts.answered(string(id), req.Term, sent)
+	}
+	return err
+}
+
+// RequestPreVote implements raft.WithPreVote.
+func (t *Transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest,
+	resp *raft.RequestPreVoteResponse) error {
+	if t.disk.DiskFull() != nil { // as leader it could not write entries
+		return storage.ErrDiskFull
+	}
+	if until := t.abstainUntil.Load(); until != nil && time.Now().Before(*until) {
+		return errAbstaining
+	}
+	err := t.call(id, func() error { return t.library.RequestPreVote(id, to, req, resp) })
+	return cmp.Or(err, t.checkResponse(id, resp.Term))
+}
+
+var errAbstaining = errors.New("not sent: this replica has just stepped aside as leader")
+
+// Abstain keeps this replica from starting an election for the duration d. It still votes, and it
+// still campaigns if a leader transfers leadership to it.
+func (t *Transport) Abstain(d time.Duration) {
+	until := time.Now().Add(d)
+	t.abstainUntil.Store(&until)
+}
+
+// TimeoutNow implements raft.Transport. Like every call, it skips idle connections that Call has closed.
+func (t *Transport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest,
+	resp *raft.TimeoutNowResponse) error {
+	return t.call(id, func() error { return t.library.TimeoutNow(id, to, req, resp) })
+}
+
+// Delivered returns how many bytes of entries and snapshots have reached a replica, including those
+// of a request that is still in flight. The count may restart at zero while there is no connection.
+func (t *Transport) Delivered(id string) int64 { return t.stream.delivered(id) }
+
+// AppendOnce sends an AppendEntries without holding the call, and records the answer.
+func (t *Transport) AppendOnce(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) error {
+	if err := t.disk.Stalled(); err != nil {
+		return err
+	}
+	sent := time.Now()
+	err := t.call(id, func() error {
+		if t.fault != nil {
+			if err := t.fault(string(id), isHeartbeat(req)); err != nil {
+				return err
+			}
+		}
+		return t.library.AppendEntries(id, to, req, resp)
+	})
+	err = cmp.Or(err, t.checkResponse(id, resp.Term))
+	if isHeartbeat(req) {
+		t.peers.Heartbeat(string(id), err)
+	}
+	if err == nil && resp.Term == req.Term {
+		t.contacts.answered(string(id), req.Term, sent)
+	}
+	if err == nil && resp.Success {
+		t.peers.SetAcked(string(id), ackedBy(req))
+	}
+	return err
+}
+
+// ackedBy returns the greatest committed index that a follower acknowledges when it accepts a request.
+func ackedBy(req *raft.AppendEntriesRequest) uint64 {
+	matched := req.PrevLogEntry
+	if n := len(req.Entries); n > 0 {
+		matched = req.Entries[n-1].Index
+	}
+	return min(matched, req.LeaderCommitIndex)
+}
+
+// Call runs f, which calls a replica, and records the result in the book. After a failure it closes
+// the idle connections to the replica, because each of them would hang too, until TCP sends again.
+// The library may still use a closed connection; then Call runs f again at once.
+func (t *Transport) call(id raft.ServerID, f func() error) error {
+	begun := time.Now()
+	var err error
+	for range maxIdleConns + 1 {
+		if err = f(); err == nil {
+			t.peers.Heard(string(id))
+			return nil
+		}
+		t.stream.dropIdle(string(id))
+		if !closedLocally(err) || t.IsShutdown() {
+			break
+		}
+	}
+	t.peers.Failed(string(id), begun, port.FailureOf(err))
+	return err
+}
+
+// closedLocally reports whether a call failed because this side had closed the connection. It also
+// looks at the text of the error, because the encoder of the library may drop the type.
+func closedLocally(err error) bool {
+	return errors.Is(err, net.ErrClosed) || strings.Contains(err.Error(), net.ErrClosed.Error())
+}
+
+// IsTimeout reports whether a call of Raft ran into its deadline. It also looks at the text of the error,
+// because the library's decoder may drop the type.
+func IsTimeout(err error) bool {
+	deadline := os.ErrDeadlineExceeded
+	return err != nil && (errors.Is(err, deadline) || strings.Contains(err.Error(), deadline.Error()))
+}

@@ -1,0 +1,74 @@
+package rpc
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// ServeJournal proposes the batches that another replica sends, and answers them, both in order, until the connection
+// closes. It refuses an entry that it cannot decode, because in the log that would end every replica.
+func ServeJournal(c net.Conn, from port.Peer, propose func(fsm.Header, []byte) func(context.Context) error) {
+	waits := make(chan func(context.Context) error, maxForwarded)
+	var wg sync.WaitGroup
+	wg.Go(func() { sendResults(c, waits) })
+	defer wg.Wait()
+	defer func() { _ = c.Close() }()
+	defer close(waits)
+	paced := flow.NewPacedReader(c)
+	r := bufio.NewReader(paced)
+	for {
+		if _, err := r.Peek(1); err != nil { // may take for ever
+			return
+		}
+		paced.Begin(batchStall)
+		entry, err := readBatch(r)
+		if err != nil {
+			return
+		}
+		paced.End()
+		h, err := fsm.CheckBatch(entry)
+		if err != nil || h.Replica != from.ID {
+			waits <- Failed(ErrRefused)
+			continue
+		}
+		waits <- propose(h, entry)
+	}
+}
+
+// readBatch reads one request. It checks the length before it allocates memory.
+func readBatch(r io.Reader) ([]byte, error) {
+	var length [4]byte
+	if _, err := io.ReadFull(r, length[:]); err != nil {
+		return nil, err
+	}
+	n := binary.BigEndian.Uint32(length[:])
+	if n > fsm.MaxEntryBytes {
+		return nil, fmt.Errorf("read batch: %d bytes", n)
+	}
+	entry := make([]byte, n)
+	_, err := io.ReadFull(r, entry)
+	return entry, err
+}
+
+// sendResults waits for the outcome of each batch and sends it.
+func sendResults(c net.Conn, waits <-chan func(context.Context) error) {
+	for wait := range waits {
+		ctx, cancel := context.WithTimeout(context.Background(), outcomeTimeout)
+		a := encodeResult(wait(ctx))
+		cancel()
+		_ = c.SetWriteDeadline(time.Now().Add(forwardTimeout))
+		if _, err := c.Write(a[:]); err != nil {
+			_ = c.Close() // the reader ends, and closes waits
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package rpc
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+)
+
+const (
+	// KeysPath is where a replica accepts the keys of its cluster from the leader (POST). With GET it gives them to
+	// replicas that have shown a certificate.
+	KeysPath = "/keys"
+	// MaxKeys bounds the encoded keys, in bytes.
+	MaxKeys = 4 << 10
+)
+
+// keysTimeout bounds GiveKeys. The other replica writes the keys to its disk, which may be slow.
+const keysTimeout = 5 * time.Second
+
+// GiveKeys implements keys.Replicas. It opens a connection of its own, because whether that is encrypted matters.
+func (c *Client) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys.Keys, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.peers.Wait(keysTimeout))
+	defer cancel()
+	conn, err := c.port.Dial(ctx, port.KindCall, id)
+	if err != nil {
+		return has, err
+	}
+	defer func() { _ = conn.Close() }()
+	if len(k.Gossip.Keys) > 0 && !port.IsEncrypted(conn) {
+		return has, keys.ErrPlain
+	}
+	body, err := json.Marshal(k)
+	if err != nil {
+		return has, err
+	}
+	answer, err := exchange(ctx, conn, http.MethodPost, body)
+	if err != nil || len(answer) == 0 {
+		return k, err
+	}
+	return has, json.Unmarshal(answer, &has)
+}
+
+// AskKeys returns the keys of the cluster that a replica at an address is part of, and what that
+// replica says of itself. This replica needs no key for that, but a certificate: it fails with
+// keys.ErrPlain without TLS.
+func (c *Client) AskKeys(ctx context.Context, address string) (k keys.Keys, other peers.Hello, err error) {
+	other, err = c.port.Probe(ctx, "", address)
+	if err != nil {
+		return k, other, err
+	}
+	conn, err := c.port.DialAddress(ctx, port.KindCall, other.ID, address)
+	if err != nil {
+		return k, other, err
+	}
+	defer func() { _ = conn.Close() }()
+	if !port.IsEncrypted(conn) {
+		return k, other, keys.ErrPlain
+	}
+	body, err := exchange(ctx, conn, http.MethodGet, nil)
+	if err != nil {
+		return k, other, err
+	}
+	return k, other, json.Unmarshal(body, &k)
+}
+
+// exchange makes one call of KeysPath over a connection, and returns the body of the answer. A
+// status but 200 is an error.
+func exchange(ctx context.Context, conn net.Conn, method string, body []byte) ([]byte, error) {
+	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
+	req, err := http.NewRequestWithContext(ctx, method, "http://replica"+KeysPath, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.Close = true
+	if err := req.Write(conn); err != nil {
+		return nil, fmt.Errorf("ask for keys: %w", err)
+	}
+	resp, err := http.ReadResponse(bufio.NewReader(conn), req)
+	if err != nil {
+		return nil, fmt.Errorf("ask for keys: %w", err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	answer, err := io.ReadAll(io.LimitReader(resp.Body, MaxKeys))
+	if err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(answer)))
+	}
+	return answer, err
+}

@@ -1,0 +1,46 @@
+package rpc
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+)
+
+const (
+	// ProbePath is the path of ServeProbe.
+	ProbePath = "/probe"
+	// MinProbe is the size of the smallest probe and of every response, in bytes. It fills a jumbo
+	// frame, and still fits in TCP's initial window, so it takes one round trip.
+	MinProbe = 10 << 10
+	// MaxProbe is the size of the largest probe. A replica of release 0.3.0 does not know ProbePath,
+	// but its HTTP server reads a body of up to 256 KiB before it responds with 404.
+	MaxProbe = 192 << 10
+)
+
+// Probe checks that a replica can be sent size bytes, and can send full-size packets back. Unlike
+// other calls it does not affect whether the replica counts as alive. It blocks until the response
+// has arrived or the context is canceled.
+func (c *Client) Probe(ctx context.Context, id string, size int) error {
+	body := bytes.NewReader(make([]byte, size))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+id+ProbePath, body)
+	if err != nil {
+		return err
+	}
+	resp, err := c.unbounded.Do(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	_, err = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse))
+	return err
+}
+
+// ServeProbe responds to Client.Probe.
+func ServeProbe(w http.ResponseWriter, req *http.Request) {
+	if _, err := io.Copy(io.Discard, http.MaxBytesReader(w, req.Body, MaxProbe)); err != nil {
+		http.Error(w, "incomplete or oversized probe", http.StatusBadRequest)
+		return
+	}
+	_, _ = w.Write(make([]byte, MinProbe))
+}
