@@ -36,7 +36,7 @@ var errDataRefused = errors.New("this replica's data path is refused by its clus
 // sends its Hello.
 //
 // The other replicas remember each start. So they notice if a data path was copied or replaced by an older one, and
-// refuse it: see peers.Book.
+// refuse it: see peers.Table.
 type announcer struct {
 	cfg      *Config
 	start    start
@@ -192,7 +192,7 @@ func (a *announcer) announceToMembers(ctx context.Context) error {
 
 // announceTo exchanges greetings with the replica that has the given id.
 func (a *announcer) announceTo(ctx context.Context, id string) {
-	ctx, cancel := context.WithTimeout(ctx, a.port.Book.Wait(announceTimeout))
+	ctx, cancel := context.WithTimeout(ctx, a.port.Book.ScaleTimeout(announceTimeout))
 	defer cancel()
 	if c, err := a.port.Reach(ctx, wire.KindCall, id); err == nil {
 		_ = c.Close()

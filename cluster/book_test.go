@@ -27,7 +27,7 @@ func TestAcknowledgementsAreKept(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	cluster := r.view.Data.Cluster()
 	kept := func() uint64 {
-		b, err := peers.LoadBook(r.view.Data, cluster)
+		b, err := peers.LoadTable(r.view.Data, cluster, peers.TableConfig{})
 		if err != nil {
 			t.Error(err)
 		}

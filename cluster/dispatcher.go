@@ -19,7 +19,7 @@ type dispatcher struct {
 	data     *storage.DataPath
 	stores   *storage.Stores
 	registry *fsm.Registry
-	book     *peers.Book
+	book     *peers.Table
 	log      *slog.Logger
 	seen     *duties.Seen
 	journal  *journal.Journal

@@ -49,7 +49,7 @@ func TestLifeIsKeptBeforeItIsAccepted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept, err := peers.LoadBook(r.view.Data, r.view.Data.Cluster())
+		kept, err := peers.LoadTable(r.view.Data, r.view.Data.Cluster(), peers.TableConfig{})
 		_ = c.Close()
 		p.Wait()
 		if err != nil || kept.Get("other").Start != l.NewestStart() {

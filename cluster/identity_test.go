@@ -40,7 +40,7 @@ func TestBookIsKeptByJoining(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually.True(t, eventually.Soon, "saved", func() error {
-		if b, err := peers.LoadBook(r.view.Data, "c"); err != nil || b.Get("a").Name != "n-a" {
+		if b, err := peers.LoadTable(r.view.Data, "c", peers.TableConfig{}); err != nil || b.Get("a").Name != "n-a" {
 			return fmt.Errorf("error %w, %+v", err, b.All())
 		}
 		return nil

@@ -62,7 +62,7 @@ func (r *Replica) startTasks() error {
 		r.view.Gossip.KeepJoining,
 		r.announcer.announceToMembers,
 		r.announcer.announceFormat,
-		r.network.book.Keep,
+		r.network.book.SaveLoop,
 		r.membership.Remember, // stores the gossip addresses of the others in the data path
 		sender.Send,
 		sender.Collect,
@@ -76,7 +76,7 @@ func (r *Replica) startTasks() error {
 		r.network.access.Run,     // elects a new leader when the old one accepts no new connections
 		// gives elections on slow disks more time
 		func(ctx context.Context) error { return r.network.elections.Run(ctx, r.network.leadership) },
-		r.view.Lookout.Run,
+		r.view.FailureDetector.Run,
 		r.reads.LeaderIndex.Run,
 		r.reads.LinearizableIndex.Run,
 		r.reads.KeepFresh,

@@ -14,7 +14,7 @@ import (
 )
 
 func TestNewsOfLostReplicas(t *testing.T) {
-	book := peers.NewBook()
+	book := peers.NewTable()
 	c := &dispatcher{
 		log:     slog.New(slog.DiscardHandler),
 		journal: journal.New("me", 3),

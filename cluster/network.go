@@ -73,7 +73,7 @@ func handleCalls(all *http.ServeMux, r *Replica) {
 		if !wire.Trusts(req.Context(), r.view.Port) {
 			s.Report = findings.Report{}
 		} else if about := req.URL.Query().Get("about"); about != "" {
-			s.About = r.view.Lookout.About(strings.Split(about, ","))
+			s.About = r.view.FailureDetector.About(strings.Split(about, ","))
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(s)

@@ -180,10 +180,10 @@ func (r *Replica) createParts() error {
 		port:          n.port,
 		transport:     n.transport,
 	}
-	r.view.Lookout = peers.NewLookout(peers.Sources{
+	r.view.FailureDetector = peers.NewFailureDetector(peers.DetectorConfig{
 		ID:      r.disk.data.ID,
-		Own:     n.own,
-		Book:    n.book,
+		Local:   n.own,
+		Table:   n.book,
 		Members: r.announcer.members,
 		Pinger:  n.gossip,
 		Asker:   n.caller,

@@ -19,14 +19,14 @@ func (r *Replica) openData() (err error) {
 	if _, err = r.network.keys.ReadFile(r.cfg.GossipKeyFile, r.log); err != nil {
 		return err
 	}
-	if r.network.book, err = peers.LoadBook(data, data.Identity().Cluster); err != nil {
+	if r.network.book, err = peers.LoadTable(data, data.Identity().Cluster, peers.TableConfig{}); err != nil {
 		r.log.Warn("cannot read what was known of the other replicas", "file", storage.BookFile, "error", err)
 	}
 	r.network.book.RaftTimeout, r.network.book.Paused = r.cfg.RaftTimeout, r.cfg.paused
 	if err := r.cfg.checkPorts(seeds(r.cfg, data)); err != nil {
 		return err
 	}
-	r.cfg.findAddress(r.cfg.Host, seeds(r.cfg, data), r.network.book.Names.LookUpOwn)
+	r.cfg.findAddress(r.cfg.Host, seeds(r.cfg, data), r.network.book.Resolver.LookUpOwn)
 	stores, err := storage.OpenStores(data, newHCLog(r.log))
 	if err != nil {
 		return err

@@ -20,13 +20,13 @@ func newHCLog(log *slog.Logger) hclog.Logger { return logging.HCLog(log, "raft")
 
 // newRaftLogger returns a logger for Raft itself or its transport. It writes names instead of ids, and leaves out
 // repeated failures.
-func newRaftLogger(log *slog.Logger, own *storage.DataPath, others *peers.Book) hclog.Logger {
+func newRaftLogger(log *slog.Logger, own *storage.DataPath, others *peers.Table) hclog.Logger {
 	return newRepeatLogger(namingLogger{newHCLog(log), func() []string { return namePairs(own, others) }})
 }
 
 // namePairs returns what strings.NewReplacer needs to replace ids by names in log lines. Each known id, in full and as
 // errors shorten it, is followed by the replica's name.
-func namePairs(own *storage.DataPath, others *peers.Book) []string {
+func namePairs(own *storage.DataPath, others *peers.Table) []string {
 	pairs := appendNames(nil, own.ID, own.Name)
 	for _, known := range others.All() {
 		pairs = appendNames(pairs, known.ID, known.Name)

@@ -134,8 +134,8 @@ func (r *replay) apply(entry *raft.Log) (err error) {
 // writeNewCluster writes the id of the new cluster, and then its configuration. After a crash in between Recover can
 // run again, and the replicas of the old cluster already refuse this one.
 func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
-	former := slices.Clone(d.Identity().Former)        // They remain if Recover runs twice.
-	book, _ := peers.LoadBook(d, d.Identity().Cluster) // A damaged file gives an empty book.
+	former := slices.Clone(d.Identity().Former)                              // They remain if Recover runs twice.
+	book, _ := peers.LoadTable(d, d.Identity().Cluster, peers.TableConfig{}) // A damaged file gives an empty book.
 	for _, peer := range book.All() {
 		former = append(former, storage.FormerPeer{ID: peer.ID, Name: peer.Name, Addresses: peer.Where()})
 	}

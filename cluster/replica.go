@@ -54,7 +54,7 @@ type Replica struct {
 // network holds the connections with other replicas, and the parts that work on them.
 type network struct {
 	keys       *keys.Store
-	book       *peers.Book
+	book       *peers.Table
 	port       *wire.Port
 	caller     wire.Client
 	transport  *wire.Transport

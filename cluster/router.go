@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // router sends batches of the journal to the leader: to this replica's own Raft, or over the cluster port. It
@@ -18,7 +18,7 @@ type router struct {
 	view   *view.View
 	leader *duties.Leader // proposes entries to this replica's Raft
 
-	mu        sync.Mutex      // held while the leader is dialled
+	mu        await.Mutex     // held while the leader is dialled
 	forwarder *wire.Forwarder // nil before the first connection to a leader
 	term      *servers.Term   // of forwarder
 }

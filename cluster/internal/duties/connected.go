@@ -136,7 +136,7 @@ func (l *Leader) watchPlace(ctx context.Context) {
 			return
 		}
 		l.view.Log.Warn("handing leadership over: "+why, "to", l.view.NameOf(choice))
-		ctx, cancel := context.WithTimeout(ctx, l.view.Port.Book.Wait(2*wire.TransportTimeout))
+		ctx, cancel := context.WithTimeout(ctx, l.view.Port.Book.ScaleTimeout(2*wire.TransportTimeout))
 		defer cancel()
 		var err error
 		if slow && !l.view.Transport.Holder.Holds(choice) {

@@ -10,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -44,8 +45,8 @@ type Leader struct {
 	admissions    atomic.Pointer[admissions] // of the replicas that are not added yet; never nil
 	keys          *keys.Keeper
 	newcomers     newcomers
-	reconfiguring sync.Mutex // held during each change of Raft's configuration
-	Leaving       sync.Map   // incarnations, by id, of the replicas that were removed because they leave
+	reconfiguring await.Mutex // held during each change of Raft's configuration
+	Leaving       sync.Map    // incarnations, by id, of the replicas that were removed because they leave
 
 	// JoinsOtherCluster is membership.Membership.JoinsOtherCluster. Set it before Run.
 	JoinsOtherCluster func() string
@@ -71,7 +72,7 @@ func New(v *view.View, cfg Config, seen *Seen, logger hclog.Logger, fail func(er
 		keys:   keys.NewKeeper(v.Port.Keys, v, v.Port, v.Port.TLS.Use(), v.Log),
 	}
 	l.transfers = &transferWatch{
-		call:     v.Port.Book.Wait(wire.TransportTimeout),
+		call:     v.Port.Book.ScaleTimeout(wire.TransportTimeout),
 		failed:   fail,
 		election: func() time.Duration { return v.Raft.ReloadableConfig().ElectionTimeout },
 	}

@@ -58,7 +58,7 @@ func leads(t *testing.T, voters ...string) *leading {
 	}
 	all := raftleader.Cluster(t, &machine{registry: registry, applied: applied}, ids...)
 	l.raft = all[0]
-	port := &wire.Port{Book: peers.NewBook(), Keys: new(keys.Store)}
+	port := &wire.Port{Book: peers.NewTable(), Keys: new(keys.Store)}
 	v := &view.View{
 		Log:       slog.New(slog.DiscardHandler),
 		Raft:      l.raft.Raft,
@@ -77,10 +77,10 @@ func leads(t *testing.T, voters ...string) *leading {
 	v.Leadership = servers.NewLeadership("me", v.Raft)
 	// a test may put another one in its place
 	go func(of *servers.Leadership) { _ = of.Follow(t.Context(), v.Raft) }(v.Leadership)
-	v.Lookout = peers.NewLookout(peers.Sources{
+	v.FailureDetector = peers.NewFailureDetector(peers.DetectorConfig{
 		ID:      "me",
-		Own:     &ownAnswers{v.Configuration, peers.Stats{ID: "me"}},
-		Book:    port.Book,
+		Local:   &ownAnswers{v.Configuration, peers.Stats{ID: "me"}},
+		Table:   port.Book,
 		Members: v.Members,
 		Pinger:  deaf{},
 		Asker:   v.Caller,

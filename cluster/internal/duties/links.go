@@ -81,7 +81,7 @@ func (w *progressWatch) watchLinks(ctx context.Context) {
 // answersHeartbeats reports whether small packets get to a replica and back.
 func (w *progressWatch) answersHeartbeats(term uint64, id string) bool {
 	last := w.view.Transport.Contacts.In(term, []string{id})[0]
-	return time.Since(last) < w.view.Port.Book.Wait(wire.TransportTimeout)
+	return time.Since(last) < w.view.Port.Book.ScaleTimeout(wire.TransportTimeout)
 }
 
 // keepLinks makes links hold exactly the given replicas.
@@ -120,7 +120,7 @@ func (w *progressWatch) beginProbe(id string) bool {
 // losesProbe reports whether a probe of a replica times out while its heartbeats get through.
 func (w *progressWatch) losesProbe(ctx context.Context, term uint64, id string) bool {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, w.view.Port.Book.Wait(probeWait))
+	ctx, cancel := context.WithTimeout(ctx, w.view.Port.Book.ScaleTimeout(probeWait))
 	defer cancel()
 	var failure net.Error
 	timedOut := errors.As(w.view.Caller.Probe(ctx, id, wire.MinProbe), &failure) && failure.Timeout()

@@ -55,7 +55,7 @@ func TestPromotionsAndDemotions(t *testing.T) {
 // last contact is negative.
 func TestWhatAutopilotSees(t *testing.T) {
 	l := loneLeader(t)
-	l.view.Own.(*ownAnswers).stats.LastContactMS = -1
+	l.view.Local.(*ownAnswers).stats.LastContactMS = -1
 	if err := l.view.Raft.AddNonvoter("gone", "gone", 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}

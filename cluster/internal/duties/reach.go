@@ -58,7 +58,7 @@ func ownReach(v *view.View, reached []string) reachAnswer {
 		LastIndex: v.Raft.LastIndex(),
 		WriteMS:   v.Transport.Disk.WriteTime().Milliseconds(),
 		TripsMS:   make(map[string]int64),
-		LastTerm:  v.Own.Stats().LastTerm,
+		LastTerm:  v.Local.Stats().LastTerm,
 		DiskFull:  v.Transport.Disk.DiskFull() != nil,
 	}
 	for _, id := range reached {
@@ -91,7 +91,7 @@ func (l *Leader) ServeReach(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "invalid probe size", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(req.Context(), l.view.Port.Book.Wait(reachAskWait))
+	ctx, cancel := context.WithTimeout(req.Context(), l.view.Port.Book.ScaleTimeout(reachAskWait))
 	defer cancel()
 	servers := l.view.Servers()
 	var ids []string

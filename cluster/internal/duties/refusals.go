@@ -76,7 +76,7 @@ func (l *Leader) ServeAdmission(w http.ResponseWriter, req *http.Request) {
 
 // unreachable returns why the leader cannot connect to a replica that it has added, or "" if it can.
 func (l *Leader) unreachable(ctx context.Context, id string) string {
-	ctx, cancel := context.WithTimeout(ctx, l.view.Port.Book.Wait(wire.CallTimeout/2))
+	ctx, cancel := context.WithTimeout(ctx, l.view.Port.Book.ScaleTimeout(wire.CallTimeout/2))
 	defer cancel()
 	c, err := l.view.Port.Reach(ctx, wire.KindCall, id)
 	if err == nil {

@@ -113,7 +113,7 @@ func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, er
 	voters := l.view.Voters()
 	facts := removal{name: l.view.NameOf(r.ID), votes: voters[r.ID], voters: len(voters)}
 	if !r.Leaving {
-		facts.keeps = l.view.Probe(ctx, r.ID).Keeps(time.Now())
+		facts.keeps = l.view.Probe(ctx, r.ID).WhyNotDead(time.Now())
 	}
 	if err := facts.check(); err != nil || !facts.votes {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// These times grow with -raft-timeout: see peers.Book.Wait.
+// These times grow with -raft-timeout: see peers.Table.ScaleTimeout.
 const (
 	// stallCheck is how often the leader looks at its commit index.
 	stallCheck = 250 * time.Millisecond
@@ -64,7 +64,7 @@ func (w *progressWatch) watchCommits(ctx context.Context) {
 	defer w.conditions.Clear(findings.ReplicationStalled, "")
 	var clock stallClock
 	var current stall
-	scale := w.view.Port.Book.Wait
+	scale := w.view.Port.Book.ScaleTimeout
 	await.Tick(ctx, stallCheck, func(step time.Duration) {
 		committed := w.view.Raft.CommitIndex()
 		lasted := clock.advance(committed, w.view.Raft.LastIndex(), step)
@@ -189,7 +189,7 @@ func (w *progressWatch) successorOnRequest(ctx context.Context, wanted string) (
 // stepAside hands leadership to a voter that lacks this leader's newest entries. None of those is
 // committed, and the journals that they came from send them again.
 func (w *progressWatch) stepAside(ctx context.Context, to string) error {
-	scale := w.view.Port.Book.Wait
+	scale := w.view.Port.Book.ScaleTimeout
 	w.view.Transport.Abstain(scale(abstention))
 	ctx, cancel := context.WithTimeout(ctx, scale(2*wire.TransportTimeout))
 	defer cancel()

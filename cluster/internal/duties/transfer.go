@@ -22,7 +22,7 @@ func (l *Leader) HandOver() {
 	if !l.view.Term().Own {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), l.view.Port.Book.Wait(2*wire.TransportTimeout))
+	ctx, cancel := context.WithTimeout(context.Background(), l.view.Port.Book.ScaleTimeout(2*wire.TransportTimeout))
 	defer cancel()
 	to, ok := l.successor(ctx)
 	if !ok {

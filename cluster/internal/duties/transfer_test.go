@@ -154,7 +154,7 @@ func loneLeader(t *testing.T) *Leader {
 		Raft:      raftleader.Start(t, "me"),
 		Registry:  fsm.New(),
 		Members:   gossip.NewMembers(),
-		Port:      &wire.Port{Book: peers.NewBook(), Keys: new(keys.Store)},
+		Port:      &wire.Port{Book: peers.NewTable(), Keys: new(keys.Store)},
 		Transport: new(wire.Transport),
 		Stores:    &storage.Stores{Log: raft.NewInmemStore()},
 		Data:      &storage.DataPath{ID: "me"},
@@ -164,10 +164,10 @@ func loneLeader(t *testing.T) *Leader {
 	v.Applied = new(await.Progress)
 	v.Configuration = servers.NewConfiguration("me", v.Raft, nil)
 	v.Leadership = servers.NewLeadership("me", v.Raft)
-	v.Lookout = peers.NewLookout(peers.Sources{
+	v.FailureDetector = peers.NewFailureDetector(peers.DetectorConfig{
 		ID:      "me",
-		Own:     &ownAnswers{v.Configuration, peers.Stats{ID: "me"}},
-		Book:    v.Port.Book,
+		Local:   &ownAnswers{v.Configuration, peers.Stats{ID: "me"}},
+		Table:   v.Port.Book,
 		Members: v.Members,
 	})
 	return New(v, Config{}, NewSeen(), nil, func(err error) { t.Errorf("closed: %v", err) })

@@ -90,7 +90,7 @@ func (a *Access) connect(ctx context.Context, id string) error {
 // err is nil if it has. Closed does not block.
 func (a *Access) Closed() (leader string, err error) {
 	f := a.fault.Load()
-	if f == nil || f.leader != a.view.Term().Leader || time.Since(f.since) < a.view.Port.Book.Wait(accessLimit) {
+	if f == nil || f.leader != a.view.Term().Leader || time.Since(f.since) < a.view.Port.Book.ScaleTimeout(accessLimit) {
 		return "", nil
 	}
 	return f.leader, f.err
@@ -144,7 +144,7 @@ func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 	known := a.view.Term().Leader
 	ended := closed != "" && closed == leader
 	if known == "" && a.view.Voters()[leader] {
-		ctx, cancel := context.WithTimeout(ctx, a.view.Port.Book.Wait(askWait))
+		ctx, cancel := context.WithTimeout(ctx, a.view.Port.Book.ScaleTimeout(askWait))
 		defer cancel()
 		ended = a.connect(ctx, leader) != nil
 	}

@@ -124,7 +124,7 @@ func successor(voters int, answers map[string]answer) (best string, ok bool) {
 
 // look asks a replica whether it leads. It blocks for askWait at most.
 func (w *Succession) look(ctx context.Context, id string) answer {
-	ctx, cancel := context.WithTimeout(ctx, w.view.Port.Book.Wait(askWait))
+	ctx, cancel := context.WithTimeout(ctx, w.view.Port.Book.ScaleTimeout(askWait))
 	defer cancel()
 	ended := false
 	for range looks {
@@ -138,7 +138,7 @@ func (w *Succession) look(ctx context.Context, id string) answer {
 
 // answerOf returns the answer of this replica.
 func answerOf(v *view.View, ended bool) answer {
-	mine := v.Own.Stats()
+	mine := v.Local.Stats()
 	return answer{Ended: ended, LastIndex: mine.LastIndex, LastTerm: mine.LastTerm, Slow: mine.IsSlow()}
 }
 

@@ -53,7 +53,7 @@ func (r Replica) ofRaft() []metrics.Reading {
 		metrics.Gauge("raftlookupd_commit_index", "Newest log entry that this replica knows to be committed.",
 			metrics.Value(r.Raft.CommitIndex)),
 		metrics.Gauge("raftlookupd_applied_index", "Newest log entry that the registry has applied.",
-			metrics.Value(func() uint64 { return r.Own.Stats().AppliedIndex })),
+			metrics.Value(func() uint64 { return r.Local.Stats().AppliedIndex })),
 		metrics.Gauge("raftlookupd_last_contact_seconds",
 			"Time since this replica had applied all that was committed, or since its start. 0 on the leader.",
 			metrics.Value(r.lastContact)),
@@ -173,7 +173,7 @@ func (r Replica) ofRegistry() []metrics.Reading {
 		count("tombstones", "Producers that are hidden from a topic.", func(c fsm.Counts) int { return c.Tombstones }),
 		metrics.Counter("raftlookupd_registry_divergences_total",
 			"Times when the registry has differed from the leader's.", metrics.Value(func() int64 {
-				return r.Own.Stats().Divergences
+				return r.Local.Stats().Divergences
 			})),
 		metrics.Gauge("raftlookupd_producer_address_conflicts",
 			"Broadcast addresses that nsqds of different machines announce.",

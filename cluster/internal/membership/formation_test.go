@@ -152,7 +152,7 @@ func TestOneClusterOnly(t *testing.T) {
 // others, and closes the connections over which it was a newcomer.
 func TestBecomeMember(t *testing.T) {
 	r, other := newReplica(t, nil), newReplica(t, nil)
-	book, err := peers.LoadBook(r.View.Data, "")
+	book, err := peers.LoadTable(r.View.Data, "", peers.TableConfig{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func TestBecomeMember(t *testing.T) {
 	}
 	r.awaitOwn(t, "it is part of the cluster", func(m gossip.Meta) bool { return m.Cluster == "c" })
 	eventually.True(t, eventually.Soon, "the book is stored", func() error {
-		stored, err := peers.LoadBook(r.View.Data, "c")
+		stored, err := peers.LoadTable(r.View.Data, "c", peers.TableConfig{})
 		if err == nil && len(stored.Addresses("z")) == 0 {
 			err = errors.New("it is empty")
 		}

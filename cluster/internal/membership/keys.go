@@ -25,7 +25,7 @@ const fetchWait = 3 * time.Second
 // which certificate or key is missing or wrong, and what to do, or "". addresses are those of
 // gossip. FetchKeys may block for three seconds.
 func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found bool, why string) {
-	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.ScaleTimeout(fetchWait))
 	defer cancel()
 	ports := m.clusterPorts(addresses, m.View.Port.Book.All())
 	newer, reasons := make([]bool, len(ports)), make([]string, len(ports))
@@ -95,7 +95,7 @@ func (m *Membership) keysAt(ctx context.Context, address string) (k keys.Keys, f
 	if m.View.Port.TLS == nil {
 		return keys.Keys{}, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.ScaleTimeout(fetchWait))
 	defer cancel()
 	for _, port := range m.clusterPorts([]string{address}, nil) {
 		k, _, err := wire.AskKeys(ctx, m.View.Port, port)
@@ -113,7 +113,7 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	if m.View.Port.TLS == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.ScaleTimeout(fetchWait))
 	defer cancel()
 	_, wanted, _ := net.SplitHostPort(address)
 	return slices.ContainsFunc(m.clusterPorts([]string{address}, nil), func(port string) bool {

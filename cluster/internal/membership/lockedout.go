@@ -39,7 +39,7 @@ func nameKey(fingerprint string) string {
 // lockedOutAt returns the first result of lockedOut for the replicas on the host of a gossip
 // address. It may block for three seconds.
 func (m *Membership) lockedOutAt(ctx context.Context, address string) string {
-	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.Wait(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.ScaleTimeout(fetchWait))
 	defer cancel()
 	for _, port := range m.clusterPorts([]string{address}, m.View.Port.Book.All()) {
 		if !hasGossip(ctx, m.View.Host, port, []string{address}) {

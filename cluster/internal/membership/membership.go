@@ -8,6 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // Leader carries out what takes this replica out of its cluster. Its methods may block for seconds.
@@ -42,6 +43,6 @@ type Membership struct {
 	Restarts    chan struct{}              // see Restart
 	restartOnce sync.Once
 
-	deciding sync.Mutex // held by Join, and by Form while it may form a cluster, so that only one of the two happens
-	forming  sync.Mutex // held while this replica gets its cluster: by forming it, or by the invitation of a leader
+	deciding await.Mutex // held by Join, and by Form while it may form a cluster, so that only one of the two happens
+	forming  await.Mutex // held while this replica gets its cluster: by forming it, or by the invitation of a leader
 }

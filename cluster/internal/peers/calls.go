@@ -6,66 +6,66 @@ import (
 	"time"
 )
 
-// greetingTrips is more than the number of round trips that a call takes if it has to connect first.
-const greetingTrips = 6
+// handshakeTrips is more than the number of round trips that a call takes if it has to connect first.
+const handshakeTrips = 6
 
 // Failed records that a call to a replica, which began at a time, has got no answer. A replica that
 // has answered anything since then is not silent. Nor is one whose link takes as long for a
 // greeting and a call.
-func (b *Book) Failed(id string, begun time.Time, f Failure) {
+func (t *Table) Failed(id string, begun time.Time, f Failure) {
 	if errors.Is(f.Err, context.Canceled) { // the caller did not wait for the answer
 		return
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known, ok := b.records[id]
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known, ok := t.records[id]
 	if !ok {
-		known = b.record(id)
+		known = t.record(id)
 	}
 	var late interface{ Timeout() bool }
 	if errors.As(f.Err, &late) && late.Timeout() &&
-		(known.calls.heard.After(begun) || time.Since(begun) < greetingTrips*known.calls.trips.smallest()) {
+		(known.calls.heard.After(begun) || time.Since(begun) < handshakeTrips*known.calls.trips.smallest()) {
 		return
 	}
 	known.calls = known.calls.failed(time.Now(), f)
 }
 
 // Heartbeat records the result of a heartbeat of Raft to a replica.
-func (b *Book) Heartbeat(id string, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known, ok := b.records[id]
+func (t *Table) Heartbeat(id string, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known, ok := t.records[id]
 	switch {
 	case !ok:
 	case err == nil:
 		known.calls.heartbeats = failure{}
 	default:
-		known.calls.heartbeats = known.calls.heartbeats.and(time.Now(), b.Wait(stillFailing))
+		known.calls.heartbeats = known.calls.heartbeats.and(time.Now(), t.ScaleTimeout(stillFailing))
 	}
 }
 
 // ResetHeartbeats clears the failures of all heartbeats, because the leader has changed.
-func (b *Book) ResetHeartbeats() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, known := range b.records {
+func (t *Table) ResetHeartbeats() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, known := range t.records {
 		known.calls.heartbeats = failure{}
 	}
 }
 
 // Unreachable returns the ids of replicas whose heartbeats have failed for the duration d. Failures
 // before a pause of this process do not count, because answers may have come during the pause.
-func (b *Book) Unreachable(d time.Duration) []string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (t *Table) Unreachable(d time.Duration) []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	var ids []string
 	now := time.Now()
-	for id, known := range b.records {
+	for id, known := range t.records {
 		switch beats := &known.calls.heartbeats; {
 		case beats.last.IsZero():
-		case b.Paused(beats.first):
+		case t.Paused(beats.first):
 			beats.first = now
-		case beats.lasts(d, now, b.Wait(stillFailing)):
+		case beats.lasts(d, now, t.ScaleTimeout(stillFailing)):
 			ids = append(ids, id)
 		}
 	}
@@ -73,10 +73,10 @@ func (b *Book) Unreachable(d time.Duration) []string {
 }
 
 // SetLost records whether the leader counts a replica as lost.
-func (b *Book) SetLost(id string, lost bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known, ok := b.records[id]
+func (t *Table) SetLost(id string, lost bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known, ok := t.records[id]
 	switch {
 	case !ok:
 	case lost:
@@ -87,10 +87,10 @@ func (b *Book) SetLost(id string, lost bool) {
 }
 
 // setPing records whether a replica that does not answer calls has answered a ping by gossip.
-func (b *Book) setPing(id string, answers bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known, ok := b.records[id]
+func (t *Table) setPing(id string, answers bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known, ok := t.records[id]
 	switch {
 	case !ok || known.calls.since.IsZero(): // it has answered a call since
 	case answers:
@@ -102,14 +102,14 @@ func (b *Book) setPing(id string, answers bool) {
 
 // results returns the callResults of a replica. After a pause of this process, the time without answers starts again at
 // zero, because no answer could be received meanwhile.
-func (b *Book) results(id string) callResults {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known, ok := b.records[id]
+func (t *Table) results(id string) callResults {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known, ok := t.records[id]
 	if !ok {
 		return callResults{}
 	}
-	if v := &known.calls; !v.since.IsZero() && !v.absent && b.Paused(v.since) {
+	if v := &known.calls; !v.since.IsZero() && !v.absent && t.Paused(v.since) {
 		v.since = time.Now()
 		v.heard = v.since // so that earlier reports of gossip and of the leader do not count either
 	}
@@ -144,16 +144,16 @@ func (r roundTrips) smallest() time.Duration {
 }
 
 // RoundTrip returns how long a message to a replica and its answer take, 0 if that is not known.
-func (b *Book) RoundTrip(id string) time.Duration {
-	known := b.Get(id)
+func (t *Table) RoundTrip(id string) time.Duration {
+	known := t.Get(id)
 	return known.calls.trips.smallest()
 }
 
 // NoteRoundTrip records how long a replica has taken to answer a call.
-func (b *Book) NoteRoundTrip(id string, took time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if known, ok := b.records[id]; ok {
+func (t *Table) NoteRoundTrip(id string, took time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if known, ok := t.records[id]; ok {
 		known.calls.trips = known.calls.trips.and(time.Now(), max(took, 1))
 	}
 }

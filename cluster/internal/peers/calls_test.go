@@ -69,7 +69,7 @@ func TestWhatCountsAsSilence(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b, begun := NewBook(), time.Now()
+				b, begun := NewTable(), time.Now()
 				b.AddAddress("id", "h:1")
 				if tc.trip > 0 {
 					b.NoteRoundTrip("id", tc.trip)
@@ -95,7 +95,7 @@ func TestWait(t *testing.T) {
 		500 * time.Millisecond: time.Second,
 		2 * time.Second:        4 * time.Second,
 	} {
-		if got := (&Book{RaftTimeout: timeout}).Wait(time.Second); got != want {
+		if got := (&Table{TableConfig: TableConfig{RaftTimeout: timeout}}).ScaleTimeout(time.Second); got != want {
 			t.Errorf("-raft-timeout %s: %s, not %s", timeout, got, want)
 		}
 	}

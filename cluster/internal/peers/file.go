@@ -11,18 +11,16 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/await"
-	"github.com/raftlookupd/raftlookupd/internal/host"
-	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
 const (
-	bookFormat = 1
+	fileFormat = 1
 	// saveEvery is how often acknowledged indexes are saved.
 	saveEvery = 3 * time.Second
 )
 
-// bookContent is the content of storage.BookFile.
-type bookContent struct {
+// fileContent is the content of storage.BookFile.
+type fileContent struct {
 	Format  int      `json:"format"`
 	Cluster string   `json:"cluster_id"`
 	Peers   []Record `json:"peers"` // the one that was heard of last comes last
@@ -30,49 +28,36 @@ type bookContent struct {
 	Names map[string][]netip.Addr `json:"names,omitempty"` // see hostaddr.Resolver.Good
 }
 
-// LoadBook reads the book from a data path that belongs to a cluster. It ignores a file of another cluster, as after
+// LoadTable reads the book from a data path that belongs to a cluster. It ignores a file of another cluster, as after
 // recover. It always returns a book, which is empty if the file is missing or damaged. The error is for a warning only.
-func LoadBook(d *storage.DataPath, cluster string) (*Book, error) {
-	b := NewBook()
-	b.remember(d.Host, nil)
-	b.data, b.cluster = d, cluster
-	var c bookContent
+func LoadTable(d *storage.DataPath, cluster string, cfg TableConfig) (*Table, error) {
+	var c fileContent
 	_, err := d.ReadJSON(storage.BookFile, &c)
+	if err != nil || c.Cluster != cluster || cluster == "" || c.Format > fileFormat {
+		c = fileContent{}
+	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return b, nil
+		err = nil
 	}
-	if err != nil {
-		return b, err
-	}
-	if c.Cluster != cluster || cluster == "" || c.Format > bookFormat {
-		return b, nil
-	}
-	b.remember(d.Host, c.Names)
+	t := newTable(cfg, d.Host, c.Names)
+	t.data = d
+	t.cluster = cluster
 	for _, known := range c.Peers {
 		if known.ID == "" || known.ID == d.ID {
 			continue
 		}
-		*b.record(known.ID) = known
-		b.record(known.ID).Addresses = known.Addresses[:min(len(known.Addresses), maxAddresses)]
+		*t.record(known.ID) = known
+		t.record(known.ID).Addresses = known.Addresses[:min(len(known.Addresses), maxAddresses)]
 	}
-	return b, nil
-}
-
-// remember replaces what the book knows of names.
-func (b *Book) remember(h host.Host, names map[string][]netip.Addr) {
-	b.Names = hostaddr.NewResolver(h, names, func() {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.markDirty()
-	})
+	return t, err
 }
 
 // content returns the records to save, without that of the replica me, and clears dirty.
-func (b *Book) content(me string) bookContent {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	c := bookContent{Format: bookFormat, Cluster: b.cluster, Names: b.Names.All()}
-	for _, known := range b.records {
+func (t *Table) content(me string) fileContent {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := fileContent{Format: fileFormat, Cluster: t.cluster, Names: t.Resolver.All()}
+	for _, known := range t.records {
 		if known.ID != me {
 			r := *known
 			r.Addresses = slices.Clone(known.Addresses)
@@ -80,23 +65,23 @@ func (b *Book) content(me string) bookContent {
 		}
 	}
 	slices.SortFunc(c.Peers, func(x, y Record) int { return cmp.Compare(x.heard, y.heard) })
-	b.dirty = false
+	t.dirty = false
 	return c
 }
 
 // Keep saves the book until the context ends: at once after a greeting or gossip has changed it,
 // and every saveEvery for acknowledged indexes.
-func (b *Book) Keep(ctx context.Context) error {
-	t := time.NewTicker(saveEvery)
-	defer t.Stop()
+func (t *Table) SaveLoop(ctx context.Context) error {
+	ticker := time.NewTicker(saveEvery)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-b.changed:
-		case <-t.C:
+		case <-t.changed:
+		case <-ticker.C:
 		}
-		if b.Save() != nil {
+		if t.Save() != nil {
 			await.Sleep(ctx, saveEvery)
 		}
 	}
@@ -104,33 +89,33 @@ func (b *Book) Keep(ctx context.Context) error {
 
 // Save writes the book to its data path if it has changed and this replica is part of a cluster. It
 // blocks until the disk has the file, and logs an error.
-func (b *Book) Save() error {
-	err := b.save()
+func (t *Table) Save() error {
+	err := t.save()
 	if err != nil {
-		b.Space.WarnOfWrite(b.Log, "cannot save what is known of the other replicas", err)
+		t.Space.WarnOfWrite(t.Log, "cannot save what is known of the other replicas", err)
 	}
 	return err
 }
 
-func (b *Book) save() error {
-	if b.data == nil {
+func (t *Table) save() error {
+	if t.data == nil {
 		return nil
 	}
-	b.writing.Lock()
-	defer b.writing.Unlock()
-	b.mu.Lock()
-	if b.cluster == "" {
-		b.cluster = b.data.Cluster()
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	t.mu.Lock()
+	if t.cluster == "" {
+		t.cluster = t.data.Cluster()
 	}
-	nothing := !b.dirty || b.cluster == ""
-	b.mu.Unlock()
+	nothing := !t.dirty || t.cluster == ""
+	t.mu.Unlock()
 	if nothing {
 		return nil
 	}
-	if err := b.data.WriteJSON(storage.BookFile, b.content(b.data.ID)); err != nil {
-		b.mu.Lock()
-		b.dirty = true
-		b.mu.Unlock()
+	if err := t.data.WriteJSON(storage.BookFile, t.content(t.data.ID)); err != nil {
+		t.mu.Lock()
+		t.dirty = true
+		t.mu.Unlock()
 		return err
 	}
 	return nil

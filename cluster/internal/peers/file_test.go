@@ -22,7 +22,7 @@ func TestBookFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	load := func(cluster string) Record {
-		b, err := LoadBook(d, cluster)
+		b, err := LoadTable(d, cluster, TableConfig{})
 		if err != nil {
 			t.Error(err)
 		}
@@ -47,13 +47,13 @@ func TestBookFile(t *testing.T) {
 	if err := os.WriteFile(path, whole[:len(whole)/2], 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := LoadBook(d, cluster); err == nil || len(b.All()) > 0 {
+	if b, err := LoadTable(d, cluster, TableConfig{}); err == nil || len(b.All()) > 0 {
 		t.Errorf("a damaged file: error %v, %v", err, b.All())
 	}
 }
 
 // The file has the replica that was heard of last at the end, so after a restart the oldest records are removed first.
-// LoadBook does not read a file that is too large.
+// LoadTable does not read a file that is too large.
 func TestBookFileKeepsTheOrder(t *testing.T) {
 	d, b := emptyBook(t)
 	for _, id := range []string{"a", "b", "c"} {
@@ -63,7 +63,7 @@ func TestBookFileKeepsTheOrder(t *testing.T) {
 	if err := b.Save(); err != nil {
 		t.Fatal(err)
 	}
-	b, err := LoadBook(d, cluster)
+	b, err := LoadTable(d, cluster, TableConfig{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestBookFileKeepsTheOrder(t *testing.T) {
 	if err := os.WriteFile(path, []byte(flipped), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := LoadBook(d, cluster); err == nil || len(b.All()) > 0 {
+	if b, err := LoadTable(d, cluster, TableConfig{}); err == nil || len(b.All()) > 0 {
 		t.Errorf("with a flipped bit: error %v, %v", err, b.All())
 	}
 	newer := b.content(d.ID)
@@ -90,13 +90,13 @@ func TestBookFileKeepsTheOrder(t *testing.T) {
 	if err := d.WriteJSON(storage.BookFile, newer); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := LoadBook(d, cluster); err != nil || len(b.All()) > 0 {
+	if b, err := LoadTable(d, cluster, TableConfig{}); err != nil || len(b.All()) > 0 {
 		t.Errorf("of a newer version: error %v, %v", err, b.All())
 	}
 	if err := os.WriteFile(path, append(whole, make([]byte, 1<<20)...), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := LoadBook(d, cluster); err == nil || len(b.All()) > 0 || !strings.Contains(err.Error(), "bytes") {
+	if b, err := LoadTable(d, cluster, TableConfig{}); err == nil || len(b.All()) > 0 || !strings.Contains(err.Error(), "bytes") {
 		t.Errorf("too large: error %v, %v", err, b.All())
 	}
 }
@@ -124,7 +124,7 @@ func TestBookIsSavedAfterAFailure(t *testing.T) {
 	if err := b.Save(); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := LoadBook(d, cluster); err != nil || b.Get("a").Acked != 12 {
+	if b, err := LoadTable(d, cluster, TableConfig{}); err != nil || b.Get("a").Acked != 12 {
 		t.Errorf("error %v, %+v", err, b.All())
 	}
 }
@@ -133,14 +133,14 @@ func TestBookIsSavedAfterAFailure(t *testing.T) {
 const cluster = "cluster"
 
 // emptyBook returns a new data path, and its book.
-func emptyBook(t *testing.T) (*storage.DataPath, *Book) {
+func emptyBook(t *testing.T) (*storage.DataPath, *Table) {
 	t.Helper()
 	d, err := storage.OpenDataPath(t.TempDir(), "r1", true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(d.Close)
-	b, err := LoadBook(d, cluster)
+	b, err := LoadTable(d, cluster, TableConfig{})
 	if err != nil {
 		t.Fatal(err)
 	}

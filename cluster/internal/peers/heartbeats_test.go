@@ -11,13 +11,13 @@ import (
 // Unreachable returns a replica only when its heartbeats keep failing. One failed heartbeat is not enough.
 func TestUnreachable(t *testing.T) {
 	const limit = 600 * time.Millisecond
-	failed := func(b *Book) { b.Heartbeat("id", io.EOF) }
-	answered := func(b *Book) { b.Heartbeat("id", nil) }
-	heard := func(b *Book) { b.Heard("id") }
-	elected := (*Book).ResetHeartbeats
+	failed := func(b *Table) { b.Heartbeat("id", io.EOF) }
+	answered := func(b *Table) { b.Heartbeat("id", nil) }
+	heard := func(b *Table) { b.Heard("id") }
+	elected := (*Table).ResetHeartbeats
 	type step struct {
 		after time.Duration
-		note  func(*Book)
+		note  func(*Table)
 	}
 	for name, tc := range map[string]struct {
 		steps  []step
@@ -40,7 +40,7 @@ func TestUnreachable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b, first := NewBook(), time.Time{}
+				b, first := NewTable(), time.Time{}
 				b.AddAddress("id", "h:1")
 				for _, s := range tc.steps {
 					time.Sleep(s.after)
@@ -64,7 +64,7 @@ func TestUnreachable(t *testing.T) {
 func TestUnreachableAfterAPause(t *testing.T) {
 	const limit = 600 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
-		b := NewBook()
+		b := NewTable()
 		b.AddAddress("id", "h:1")
 		fails := func(d time.Duration) {
 			for end := time.Now().Add(d); !time.Now().After(end); time.Sleep(100 * time.Millisecond) {

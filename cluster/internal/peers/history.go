@@ -8,21 +8,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// Judgement is the result of comparing the Hello of a replica with the Record of its id. It tells a
+// Verdict is the result of comparing the Hello of a replica with the Record of its id. It tells a
 // replica from one on a copy of its data path.
-type Judgement int
+type Verdict int
 
 const (
-	SameStart  Judgement = iota // the known start, or one that cannot be compared
-	LaterStart                  // a newer start of the same history; accepted if the known one has ended
-	OlderStart                  // an older start than the known one
+	SameStart  Verdict = iota // the known start, or one that cannot be compared
+	LaterStart                // a newer start of the same history; accepted if the known one has ended
+	OlderStart                // an older start than the known one
 	// a start that does not descend from the known one: there are two copies of one data path
 	CopiedStart
 	ShortLog  // its log ends before the last entry that its id has acknowledged
 	StillRuns // a newer start, but the known one still answers
 )
 
-// Meeting is the result of Book.Meet.
+// Meeting is the result of Table.Meet.
 type Meeting struct {
 	Refusal string // why the replica is refused, and what to do; "" if it is accepted
 	IsNew   bool   // the start that was refused last was another one
@@ -33,26 +33,26 @@ type Meeting struct {
 // Meet accepts or refuses a replica by its Hello, and records the result. It accepts a newer start
 // only if the known one does not answer any more. So of two copies of a data path the running one
 // stays, and the other ends. answers finds out whether the known start answers, and may block.
-func (b *Book) Meet(id string, said Hello, answers func(known Record, said Hello) bool) Meeting {
-	known, done := b.beginJudging(id, said.NewestStart())
+func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hello) bool) Meeting {
+	known, done := t.beginJudging(id, said.NewestStart())
 	m := Meeting{Done: done}
 	runs := judge(known, said, true) == StillRuns && answers(known, said)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	r := b.record(id)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.record(id)
 	if v := judge(*r, said, runs); v.Refuses() {
 		m.Refusal, m.IsNew, r.lastRefused = v.Explain(*r, said), r.lastRefused != said.NewestStart(), said.NewestStart()
-		m.Changed = (v == StillRuns || v == CopiedStart) && b.refuse(r, said.NewestStart())
+		m.Changed = (v == StillRuns || v == CopiedStart) && t.refuse(r, said.NewestStart())
 	} else {
-		m.Changed = b.learn(r, said)
+		m.Changed = t.learn(r, said)
 	}
 	return m
 }
 
 // Judge compares the Hello of a replica with its record, and returns both the record and the
 // result. It records nothing.
-func (b *Book) Judge(id string, said Hello) (Record, Judgement) {
-	known := b.Get(id)
+func (t *Table) Judge(id string, said Hello) (Record, Verdict) {
+	known := t.Get(id)
 	known.ID = id
 	return known, judge(known, said, false)
 }
@@ -60,7 +60,7 @@ func (b *Book) Judge(id string, said Hello) (Record, Judgement) {
 // judge compares the Hello of a replica with the record of its id. It accepts only the known start
 // and those that descend from it. It compares the last index once for each start, because later
 // acknowledgements may overtake the Hello. runs says that the known start still answers.
-func judge(known Record, said Hello, runs bool) Judgement {
+func judge(known Record, said Hello, runs bool) Verdict {
 	now := said.NewestStart()
 	if now != known.Start && slices.ContainsFunc(known.Refused, said.Includes) {
 		return CopiedStart
@@ -90,7 +90,7 @@ func judge(known Record, said Hello, runs bool) Judgement {
 }
 
 // Refuses reports whether the replica is refused. It must end then.
-func (j Judgement) Refuses() bool { return j >= OlderStart }
+func (j Verdict) Refuses() bool { return j >= OlderStart }
 
 // adviceNewStart tells the operator what to do with the data path of a refused replica. When a new
 // replica of the same name joins, the leader removes the former one.
@@ -99,7 +99,7 @@ const adviceNewStart = "start it on its newest data path; if that is lost, move 
 	"when a majority is lost that way, see raftlookupd recover"
 
 // Explain returns one line that says why a replica is refused, and what to do; "" if it is not refused.
-func (j Judgement) Explain(known Record, said Hello) string {
+func (j Verdict) Explain(known Record, said Hello) string {
 	start := said.NewestStart().Number
 	who := fmt.Sprintf("replica %s (%.8s…)", said.Name, known.ID)
 	switch j {
@@ -127,28 +127,28 @@ func (j Judgement) Explain(known Record, said Hello) string {
 // of that replica is judged, and keeps others out until done is called. So a new start is judged
 // once, however many connections it opens. The known start does not wait, because the disk may hang
 // while the book is saved, and the replica would seem to be silent.
-func (b *Book) beginJudging(id string, now storage.Start) (known Record, done func()) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (t *Table) beginJudging(id string, now storage.Start) (known Record, done func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for {
 		known = Record{}
-		if r, ok := b.records[id]; ok {
+		if r, ok := t.records[id]; ok {
 			known = *r
 		}
 		if now.Number == 0 || now == known.Start {
 			return known, func() {}
 		}
-		if !b.judging[id] {
+		if !t.judging[id] {
 			break
 		}
-		b.judged.Wait()
+		t.judged.Wait()
 	}
-	b.judging[id] = true
+	t.judging[id] = true
 	return known, func() {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		delete(b.judging, id)
-		b.judged.Broadcast()
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		delete(t.judging, id)
+		t.judged.Broadcast()
 	}
 }
 
@@ -158,19 +158,19 @@ const maxRefused = 8
 // refuse records a start as that of a copy, and reports whether that is new. A service manager may
 // restart the copy so often that its known starts do not reach back to the original, which may be
 // paused just then. The caller holds the lock.
-func (b *Book) refuse(known *Record, start storage.Start) bool {
+func (t *Table) refuse(known *Record, start storage.Start) bool {
 	if slices.Contains(known.Refused, start) {
 		return false
 	}
 	all := append(slices.Clone(known.Refused), start) // copies of the record share the old ones
 	known.Refused = all[max(0, len(all)-maxRefused):]
-	b.markDirty()
+	t.markDirty()
 	return true
 }
 
 // learn updates a record from an accepted Hello, and reports whether the book must be saved before
 // the connection is used. The caller holds the lock.
-func (b *Book) learn(known *Record, said Hello) (changed bool) {
+func (t *Table) learn(known *Record, said Hello) (changed bool) {
 	if said.Name == "" {
 		return false
 	}
@@ -189,7 +189,7 @@ func (b *Book) learn(known *Record, said Hello) (changed bool) {
 	changed = changed || known.Name != before.Name || known.Start != before.Start ||
 		known.Incarnation != before.Incarnation
 	if changed || known.Replica != before.Replica || known.Reader != before.Reader {
-		b.markDirty()
+		t.markDirty()
 	}
 	return changed
 }

@@ -20,7 +20,7 @@ func TestJudge(t *testing.T) {
 		known Record
 		said  storage.Starts
 		last  uint64
-		want  Judgement
+		want  Verdict
 	}{
 		"nothing is known":                         {Record{}, now, 0, SameStart},
 		"it tells none":                            {of(9, 9, 90), storage.Starts{}, 0, SameStart},

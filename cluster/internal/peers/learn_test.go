@@ -10,7 +10,7 @@ import (
 )
 
 // greet makes a book meet a replica whose known start does not answer, and returns whether the result must be saved.
-func greet(t *testing.T, b *Book, id string, said Hello) (changed bool) {
+func greet(t *testing.T, b *Table, id string, said Hello) (changed bool) {
 	t.Helper()
 	m := b.Meet(id, said, func(Record, Hello) bool { return false })
 	m.Done()
@@ -22,7 +22,7 @@ func greet(t *testing.T, b *Book, id string, said Hello) (changed bool) {
 
 // Gossip of the same or an older start does not change what a greeting has told.
 func TestBookLearns(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	first := storage.Starts{}.Next()
 	said := Hello{Replica: Replica{Name: "n", Version: "2", Format: 1, Incarnation: 5}, Starts: first, Address: "h:1"}
 	if !greet(t, b, "a", said) {
@@ -51,7 +51,7 @@ func TestBookLearns(t *testing.T) {
 }
 
 func TestBookHandsOutCopies(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	b.AddAddress("a", "h:1")
 	b.Get("a").Addresses[0] = "x"
 	b.All()[0].Addresses[0] = "x"
@@ -62,7 +62,7 @@ func TestBookHandsOutCopies(t *testing.T) {
 
 // Heard does not create a record for an unknown id.
 func TestHeardCreatesNoRecord(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	b.SetAcked("a", 7)
 	b.SetAcked("a", 5)
 	if known := b.Get("a"); !known.calls.heard.IsZero() || known.Acked != 7 {
@@ -78,7 +78,7 @@ func TestHeardCreatesNoRecord(t *testing.T) {
 
 // A record keeps the newest refused starts.
 func TestBookKeepsRefusedStarts(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	for n := range uint64(2 * maxRefused) {
 		for _, isNew := range []bool{true, false} {
 			if got := b.refuse(b.record("a"), storage.Start{Number: n + 1, Nonce: 9}); got != isNew {
@@ -94,7 +94,7 @@ func TestBookKeepsRefusedStarts(t *testing.T) {
 
 // A greeting of another version may omit fields. The record keeps their values.
 func TestBookKeepsWhatAGreetingOmits(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	l := storage.Starts{}.Next()
 	greet(t, b, "a", Hello{Replica: Replica{Name: "n", Format: 1, Gossip: "h:4163"}, Starts: l})
 	greet(t, b, "a", Hello{Replica: Replica{Name: "n", Format: 1}})
@@ -105,7 +105,7 @@ func TestBookKeepsWhatAGreetingOmits(t *testing.T) {
 
 // A record has each address once, and the one that answered last comes first.
 func TestBookKeepsAnAddressOnce(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	for _, address := range []string{"h:1", "h:2", "h:1"} {
 		b.AddAddress("a", address)
 	}
@@ -141,7 +141,7 @@ func TestHasNewStart(t *testing.T) {
 
 // A greeting tells whether a replica votes. One of a release that does not tell changes nothing.
 func TestBookLearnsOfReaders(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	for i, reader := range []*bool{new(true), nil, new(false), nil} {
 		greet(t, b, "a", Hello{Replica: Replica{Name: "n"}, Reader: reader})
 		if is, want := b.Get("a").Reader, i < 2; is != want {
@@ -154,7 +154,7 @@ func TestBookLearnsOfReaders(t *testing.T) {
 func TestOlderStartIsNotLearned(t *testing.T) {
 	first := storage.Starts{}.Next()
 	second := first.Next()
-	b := NewBook()
+	b := NewTable()
 	for _, step := range []struct {
 		said    storage.Starts
 		refused bool
@@ -176,7 +176,7 @@ func TestOlderStartIsNotLearned(t *testing.T) {
 // While a newer start is judged, the known one is accepted without delay. The newer one is refused
 // once, and reported once.
 func TestKnownStartDoesNotWait(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	said := func(l storage.Starts) Hello { return Hello{Replica: Replica{Name: "other"}, Starts: l} }
 	first := storage.Starts{}.Next()
 	greet(t, b, "id", said(first))

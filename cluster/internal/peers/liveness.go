@@ -7,9 +7,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// silentFor is how long a replica without any answer may just be paused or isolated. A replica that
+// deadAfterSilence is how long a replica without any answer may just be paused or isolated. A replica that
 // has answered within that time counts as alive.
-const silentFor = 10 * time.Second
+const deadAfterSilence = 10 * time.Second
 
 // gossipReturns is how long gossip may miss a replica that answers calls.
 const gossipReturns = 5 * time.Second
@@ -65,7 +65,7 @@ func (r callResults) isAbsent() bool { return !r.since.IsZero() && r.absent }
 // mayBeDead reports whether the calls allow that the replica is dead: no process listens at its
 // addresses, or it has not answered for 10 s.
 func (r callResults) mayBeDead(now time.Time) bool {
-	return !r.since.IsZero() && (r.absent || now.Sub(r.since) >= silentFor)
+	return !r.since.IsZero() && (r.absent || now.Sub(r.since) >= deadAfterSilence)
 }
 
 // State is the state of another replica.
@@ -78,29 +78,29 @@ const (
 	Dead                     // its process has ended, or it has been unreachable for 10 s
 )
 
-// Liveness says whether a replica is alive, see Lookout.
+// Liveness says whether a replica is alive, see FailureDetector.
 type Liveness struct {
 	State  State
 	Health api.Health
 	Since  time.Time // when it stopped to answer; zero if it is alive or was never called
 }
 
-// Keeps returns why a replica must not be removed as a dead one, "" if it may be.
-func (l Liveness) Keeps(now time.Time) string {
+// WhyNotDead returns why a replica must not be removed as a dead one, "" if it may be.
+func (l Liveness) WhyNotDead(now time.Time) string {
 	switch l.State {
 	case Alive:
 		return "is alive: ask it to leave instead (lookupctl leave, with its --addr)"
 	case Unreachable:
 		return fmt.Sprintf(
 			"does not answer, but may only be paused or cut off: end its process, or try again when it has been silent "+
-				"for %s (%s so far) and gossip does not hear it either", silentFor,
+				"for %s (%s so far) and gossip does not hear it either", deadAfterSilence,
 			max(0, now.Sub(l.Since)).Round(time.Second))
 	}
 	return ""
 }
 
-// gossipWord is the state of a replica in gossip.
-type gossipWord struct {
+// gossipState is the state of a replica in gossip.
+type gossipState struct {
 	hears bool      // the replica answers gossip
 	gone  time.Time // when it stopped to answer gossip; zero if it never has
 }
@@ -112,9 +112,9 @@ type gossipWord struct {
 // addresses, or when it has not answered for 10 s. A killed process refuses connections at once. One that is paused or
 // isolated is silent, and may return at any moment. Gossip alone does not decide, because it notices a death only after
 // 5 to 15 s.
-func judgeLiveness(now time.Time, v callResults, gossip gossipWord) Liveness {
+func judgeLiveness(now time.Time, v callResults, gossip gossipState) Liveness {
 	if v.since.IsZero() {
-		switch lately := !v.heard.IsZero() && now.Sub(v.heard) < silentFor; {
+		switch lately := !v.heard.IsZero() && now.Sub(v.heard) < deadAfterSilence; {
 		case gossip.hears:
 			return Liveness{State: Alive, Health: api.HealthHealthy}
 		case lately && !gossip.gone.IsZero() && now.Sub(gossip.gone) < gossipReturns: // after a pause of either replica
@@ -132,7 +132,7 @@ func judgeLiveness(now time.Time, v callResults, gossip gossipWord) Liveness {
 			l.Since = earlier
 		}
 	}
-	if !gossip.hears && (v.absent || now.Sub(l.Since) >= silentFor) {
+	if !gossip.hears && (v.absent || now.Sub(l.Since) >= deadAfterSilence) {
 		l.State, l.Health = Dead, api.HealthGone
 	}
 	return l

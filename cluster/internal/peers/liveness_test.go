@@ -11,10 +11,10 @@ import (
 func TestJudgeLiveness(t *testing.T) {
 	now := time.Now()
 	ago := func(seconds float64) time.Time { return now.Add(-time.Duration(seconds * float64(time.Second))) }
-	hears, never, gone := gossipWord{hears: true}, gossipWord{}, gossipWord{gone: ago(3)}
+	hears, never, gone := gossipState{hears: true}, gossipState{}, gossipState{gone: ago(3)}
 	for name, c := range map[string]struct {
 		v      callResults
-		gossip gossipWord
+		gossip gossipState
 		want   Liveness
 	}{
 		"it answers": {callResults{heard: ago(1)}, hears,
@@ -22,7 +22,7 @@ func TestJudgeLiveness(t *testing.T) {
 		"it answers, and gossip lags behind": {callResults{heard: ago(1)}, gone,
 			Liveness{Alive, "healthy", time.Time{}}},
 		"it answers, and gossip misses it": {callResults{heard: ago(1)},
-			gossipWord{gone: ago(6)}, Liveness{Alive, "not in gossip", time.Time{}}},
+			gossipState{gone: ago(6)}, Liveness{Alive, "not in gossip", time.Time{}}},
 		"it answers, and gossip never saw it": {callResults{heard: ago(1)}, never,
 			Liveness{Alive, "not in gossip", time.Time{}}},
 		"nobody has asked, gossip hears it": {callResults{}, hears, Liveness{Alive, "healthy", time.Time{}}},
@@ -81,7 +81,7 @@ func TestCallResults(t *testing.T) {
 
 // A call that its caller has canceled is not recorded as a failure.
 func TestCanceledCallIsNotRecorded(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	b.AddAddress("id", "h:1")
 	b.Failed("id", time.Now(), Failure{Err: fmt.Errorf("ask: %w", context.Canceled)})
 	if v := b.Get("id").calls; !v.since.IsZero() {
@@ -95,7 +95,7 @@ func TestCanceledCallIsNotRecorded(t *testing.T) {
 
 // After a pause of this process, the time without answers starts again at zero. A refused connection still counts.
 func TestFailuresAcrossAPause(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	b.Failed("silent", time.Now(), Failure{})
 	b.Failed("absent", time.Now(), Failure{Absent: true})
 	began := time.Now()
@@ -103,7 +103,7 @@ func TestFailuresAcrossAPause(t *testing.T) {
 	b.SetLost("silent", true)
 	began = time.Now()
 	v := b.results("silent")
-	if l := judgeLiveness(time.Now().Add(silentFor/2), v, gossipWord{gone: began}); !l.Since.After(began) {
+	if l := judgeLiveness(time.Now().Add(deadAfterSilence/2), v, gossipState{gone: began}); !l.Since.After(began) {
 		t.Error("the silence is as old as before")
 	}
 	if v := b.results("absent"); v.since.After(began) {
@@ -114,7 +114,7 @@ func TestFailuresAcrossAPause(t *testing.T) {
 func TestKeeps(t *testing.T) {
 	now := time.Now()
 	for state, want := range map[State]string{Alive: "ask it to leave", Unreachable: "(4s so far)", Dead: ""} {
-		if got := (Liveness{State: state, Since: now.Add(-4 * time.Second)}).Keeps(now); !strings.Contains(got, want) ||
+		if got := (Liveness{State: state, Since: now.Add(-4 * time.Second)}).WhyNotDead(now); !strings.Contains(got, want) ||
 			(got == "") != (want == "") {
 			t.Errorf("%v: %q, want %q", state, got, want)
 		}
@@ -131,8 +131,8 @@ func TestMayBeDead(t *testing.T) {
 		"never called":              {callResults{}, false},
 		"answers":                   {callResults{heard: now}, false},
 		"refuses connections":       {callResults{since: now, absent: true}, true},
-		"does not answer":           {callResults{since: ago(silentFor - time.Second)}, false},
-		"has not answered for long": {callResults{since: ago(silentFor)}, true},
+		"does not answer":           {callResults{since: ago(deadAfterSilence - time.Second)}, false},
+		"has not answered for long": {callResults{since: ago(deadAfterSilence)}, true},
 	} {
 		if got := c.calls.mayBeDead(now); got != c.want {
 			t.Errorf("%s: %v", name, got)

@@ -8,11 +8,11 @@ import (
 
 // StatsOf asks the replicas with the given ids for their Stats, all at the same time. The result has the ids of those
 // that answered. StatsOf blocks until the last one has answered or failed to, at most for as long as one call takes.
-func (l *Lookout) StatsOf(ctx context.Context, ids []string) map[string]Stats {
+func (d *FailureDetector) StatsOf(ctx context.Context, ids []string) map[string]Stats {
 	return await.AnswersOf(ids, func(id string) (Stats, error) {
-		if id == l.ID {
-			return l.Own.Stats(), nil
+		if id == d.ID {
+			return d.Local.Stats(), nil
 		}
-		return l.Asker.Stats(ctx, id)
+		return d.Asker.Stats(ctx, id)
 	})
 }

@@ -79,28 +79,28 @@ func (s *surveys) run(ctx context.Context, list func() []string, probe func(ctx 
 }
 
 // Run makes the surveys that Survey asks for, until the context ends.
-func (l *Lookout) Run(ctx context.Context) error {
-	l.surveys.run(ctx, l.Listed, l.Probe)
+func (d *FailureDetector) Run(ctx context.Context) error {
+	d.surveys.run(ctx, d.Listed, d.Probe)
 	return nil
 }
 
 // Survey probes all servers, and all other replicas that gossip hears. It blocks for surveyWait at most. What is known
 // without a probe stands for the replicas that have not answered by then, or by the end of the context.
-func (l *Lookout) Survey(ctx context.Context) map[string]Seen {
-	ctx, cancel := context.WithTimeout(ctx, l.Book.Wait(surveyWait))
+func (d *FailureDetector) Survey(ctx context.Context) map[string]Seen {
+	ctx, cancel := context.WithTimeout(ctx, d.Table.ScaleTimeout(surveyWait))
 	defer cancel()
-	all := l.surveys.do(ctx)
-	listed := l.Listed()
-	l.heard.retain(listed)
+	all := d.surveys.do(ctx)
+	listed := d.Listed()
+	d.heard.retain(listed)
 	for _, id := range listed {
 		seen, probed := all[id]
 		if !probed {
-			seen = Seen{Liveness: l.LivenessOf(id)}
+			seen = Seen{Liveness: d.LivenessOf(id)}
 		}
 		if seen.Stats.ID == "" {
-			seen.Last = l.heard.last(id)
-			if !l.Book.results(id).isAbsent() {
-				seen.Stats = l.heard.lately(id)
+			seen.Last = d.heard.last(id)
+			if !d.Table.results(id).isAbsent() {
+				seen.Stats = d.heard.lately(id)
 			}
 		}
 		all[id] = seen

@@ -10,7 +10,7 @@ import (
 
 // acceptHandshake reads and answers the greeting of a dialer, and returns it.
 func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
-	if err := c.SetDeadline(time.Now().Add(p.peers.Wait(HandshakeTimeout))); err != nil {
+	if err := c.SetDeadline(time.Now().Add(p.peers.ScaleTimeout(HandshakeTimeout))); err != nil {
 		return request{}, err
 	}
 	g, err := readRequest(c)
@@ -33,7 +33,7 @@ func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 
 // awaitServing blocks until Begun is closed. It returns false after HandshakeTimeout, or when the port closes.
 func (p *Port) awaitServing() bool {
-	t := time.NewTimer(p.peers.Wait(HandshakeTimeout))
+	t := time.NewTimer(p.peers.ScaleTimeout(HandshakeTimeout))
 	defer t.Stop()
 	select {
 	case <-p.serving:

@@ -34,7 +34,7 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 	if len(addresses) == 0 {
 		return nil, fmt.Errorf("no address is known of replica %.8s…", id)
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.peers.Wait(HandshakeTimeout))
+	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(HandshakeTimeout))
 	defer cancel()
 	defer context.AfterFunc(p.running, cancel)()
 	var absent atomic.Int32 // addresses where the replica does not listen

@@ -23,7 +23,7 @@ import (
 // another id or is of another cluster, because addresses move between machines. A Raft server obeys
 // any message of a higher term: see hashicorp/raft issue 643, and TestPlainRaftObeysAnotherCluster
 // in package librarybugs. It also ends if one side refuses the data path of the other, see
-// peers.Book.Meet.
+// peers.Table.Meet.
 //
 // A replica of release 0.1.0 greets with version 1, which has no Hello. It is refused with a text, as it expects.
 const (

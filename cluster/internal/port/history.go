@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// judge accepts or refuses the replica at the other end of a connection by its Hello, see peers.Book.Meet. It may
+// judge accepts or refuses the replica at the other end of a connection by its Hello, see peers.Table.Meet. It may
 // block for probeTimeout, and for the disk.
 func (p *Port) checkHistory(c *trackedConn, id string, said peers.Hello, is trust) error {
 	m := p.peers.Meet(id, said, p.stillRunning)
@@ -37,7 +37,7 @@ func (p *Port) stillRunning(known peers.Record, said peers.Hello) bool {
 	if said.Address != "" && !slices.Contains(addresses, said.Address) {
 		addresses = append(slices.Clip(addresses), said.Address)
 	}
-	ctx, cancel := context.WithTimeout(p.running, p.peers.Wait(probeTimeout))
+	ctx, cancel := context.WithTimeout(p.running, p.peers.ScaleTimeout(probeTimeout))
 	defer cancel()
 	answers := make(chan bool, len(addresses))
 	for _, address := range addresses {

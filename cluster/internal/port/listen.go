@@ -24,7 +24,7 @@ func newListener(cfg Config) net.Listener {
 		Name:      "cluster port",
 		TLS:       cfg.TLS.Server(),
 		TLSOnly:   cfg.TLS.Required,
-		Timeout:   cfg.Peers.Wait(HandshakeTimeout),
+		Timeout:   cfg.Peers.ScaleTimeout(HandshakeTimeout),
 		Logger:    cfg.Log,
 		FlagNames: certs.ForReplicas,
 		Counters:  cfg.TLS.Counters,

@@ -28,7 +28,7 @@ const (
 	// is judged, because two replicas that judge each other would otherwise wait for each other.
 	kindProbe byte = 'P'
 
-	// HandshakeTimeout bounds the greeting on both sides, and the time to connect. See Book.Wait for
+	// HandshakeTimeout bounds the greeting on both sides, and the time to connect. See Book.ScaleTimeout for
 	// this and other waits.
 	HandshakeTimeout = 2 * time.Second
 	// maxPending bounds the connections that are greeting. The oldest is closed for a new one.
@@ -67,7 +67,7 @@ type Config struct {
 	Listener net.Listener
 	Local    Local
 	// Peers supplies the addresses of other replicas, and records what each handshake reveals.
-	Peers *peers.Book
+	Peers *peers.Table
 	// Keys holds the shared keys with which replicas authenticate each other.
 	Keys *keys.Store
 	// TLS holds the certificates and the TLS mode. If it is nil, all connections are plaintext.
@@ -105,7 +105,7 @@ type Port struct {
 	host        host.Host
 	listener    net.Listener
 	local       Local
-	peers       *peers.Book
+	peers       *peers.Table
 	keys        *keys.Store
 	tls         *certs.Peers
 	log         *slog.Logger

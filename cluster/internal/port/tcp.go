@@ -28,11 +28,11 @@ func (p *Port) dialHost(ctx context.Context, address string) (net.Conn, error) {
 		return p.dialTCP(ctx, address)
 	}
 	naming, cancel := ctx, context.CancelFunc(func() {})
-	if len(p.peers.Names.Good(host)) > 0 {
+	if len(p.peers.Resolver.Good(host)) > 0 {
 		naming, cancel = context.WithTimeout(ctx, dialStagger)
 	}
 	defer cancel()
-	ips, err := p.peers.Names.LookUp(naming, host)
+	ips, err := p.peers.Resolver.LookUp(naming, host)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func (p *Port) DialAddress(ctx context.Context, kind byte, id, address string) (
 	if p.partitioned(id) {
 		return nil, ErrPartitioned
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.peers.Wait(HandshakeTimeout))
+	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(HandshakeTimeout))
 	defer cancel()
 	tried := false
 	dial := func(secure bool) (net.Conn, error) {
@@ -192,7 +192,7 @@ func (p *Port) retryTLS(id, address string) {
 	p.wg.Go(func() {
 		defer p.tlsRetries.Delete(id)
 		for await.Sleep(p.running, tlsRetryInterval) {
-			ctx, cancel := context.WithTimeout(p.running, p.peers.Wait(HandshakeTimeout))
+			ctx, cancel := context.WithTimeout(p.running, p.peers.ScaleTimeout(HandshakeTimeout))
 			_, err := p.probeOnce(ctx, id, address, true)
 			cancel()
 			if err == nil {

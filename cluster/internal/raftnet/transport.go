@@ -52,7 +52,7 @@ type Config struct {
 	ID     string
 	Dialer Dialer
 	// Peers records the result of each request.
-	Peers *peers.Book
+	Peers *peers.Table
 	// Raft returns the Raft instance that uses the Transport, or nil while that is being created. Until
 	// then the Transport neither retries nor validates requests.
 	Raft func() *raft.Raft
@@ -87,7 +87,7 @@ type Transport struct {
 	stream  *stream
 	timeout time.Duration
 
-	peers     *peers.Book
+	peers     *peers.Table
 	raft      func() *raft.Raft
 	logStore  raft.LogStore
 	votes     *storage.VoteStore
@@ -126,7 +126,7 @@ func New(cfg Config) *Transport {
 		cfg.RaftLog = hclog.NewNullLogger()
 	}
 	outbound := &stream{id: cfg.ID, dialer: cfg.Dialer, closed: make(chan struct{})}
-	timeout := cfg.Peers.Wait(Timeout)
+	timeout := cfg.Peers.ScaleTimeout(Timeout)
 	t := &Transport{
 		library: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream:          outbound,

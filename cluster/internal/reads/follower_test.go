@@ -63,7 +63,7 @@ func (l *fakeLeader) RoundTrip(req *http.Request) (*http.Response, error) {
 
 // newFollower returns the Reads of a follower whose registry and journal are empty. The overlay is off.
 func newFollower(cfg Config) (*Reads, *fakeLeader) {
-	leader, port := new(fakeLeader), &wire.Port{Book: peers.NewBook()}
+	leader, port := new(fakeLeader), &wire.Port{Book: peers.NewTable()}
 	log, j := slog.New(slog.DiscardHandler), journal.New("me", 1)
 	v := &view.View{
 		Log:        log,

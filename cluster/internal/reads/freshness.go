@@ -148,7 +148,7 @@ func (r *Reads) askLeader(ctx context.Context) (index uint64, age time.Duration,
 	case !term.HasLeader():
 		return 0, 0, false, api.ErrNoLeader
 	case term.Own:
-		ctx, cancel := context.WithTimeout(ctx, r.View.Port.Book.Wait(roundWait))
+		ctx, cancel := context.WithTimeout(ctx, r.View.Port.Book.ScaleTimeout(roundWait))
 		defer cancel()
 		age = time.Since(r.lastMajority(time.Now()))
 		index, err = r.readIndex(ctx, consistency.Leader)

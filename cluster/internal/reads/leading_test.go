@@ -54,7 +54,7 @@ func (o *otherVoter) RoundTrip(req *http.Request) (*http.Response, error) {
 // only voter, so it needs the answer of that one, which is in its term.
 func newLeader(t *testing.T) (*Reads, *otherVoter) {
 	t.Helper()
-	other, port := new(otherVoter), &wire.Port{Book: peers.NewBook()}
+	other, port := new(otherVoter), &wire.Port{Book: peers.NewTable()}
 	v := &view.View{
 		Raft:      raftleader.Start(t, "other"),
 		Registry:  fsm.New(),

@@ -124,7 +124,7 @@ func (r *Reads) ReadFresh(ctx context.Context, level consistency.Level, topic st
 // second.
 func (r *Reads) askIndex(level consistency.Level) func(context.Context) (uint64, error) {
 	return func(ctx context.Context) (uint64, error) {
-		ctx, cancel := context.WithTimeout(ctx, r.View.Port.Book.Wait(roundWait))
+		ctx, cancel := context.WithTimeout(ctx, r.View.Port.Book.ScaleTimeout(roundWait))
 		defer cancel()
 		switch term := r.View.Term(); {
 		case !term.HasLeader():
@@ -266,7 +266,7 @@ func (r *Reads) RegisterHandlers(mux *http.ServeMux) {
 			return
 		}
 		majority := r.lastMajority(time.Now()) // before the index, so that the index covers what was committed by then
-		ctx, cancel := context.WithTimeout(req.Context(), r.View.Port.Book.Wait(slowAnswer))
+		ctx, cancel := context.WithTimeout(req.Context(), r.View.Port.Book.ScaleTimeout(slowAnswer))
 		defer cancel()
 		index, err := rounds.Do(ctx)
 		if err != nil {

@@ -134,7 +134,7 @@ func (p *Reporter) namesAreSilent(ctx context.Context) bool {
 		}
 		ctx, cancel := context.WithTimeout(ctx, nameWait)
 		defer cancel()
-		_, err = p.View.Port.Book.Names.LookUp(ctx, host)
+		_, err = p.View.Port.Book.Resolver.LookUp(ctx, host)
 		var answered *net.DNSError
 		return err != nil && (!errors.As(err, &answered) || !answered.IsNotFound)
 	}

@@ -51,7 +51,7 @@ func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 		}
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, v.Port.Book.Wait(strayProbeWait))
+	ctx, cancel := context.WithTimeout(ctx, v.Port.Book.ScaleTimeout(strayProbeWait))
 	defer cancel()
 	results := make([]whereabouts, len(candidates))
 	var probes sync.WaitGroup

@@ -23,7 +23,7 @@ import (
 const (
 	// StatsPath is where a replica answers with its Stats.
 	StatsPath = "/standing"
-	// CallTimeout bounds each call but Client.Post. See Book.Wait.
+	// CallTimeout bounds each call but Client.Post. See Book.ScaleTimeout.
 	CallTimeout = 500 * time.Millisecond
 	// requestTimeout bounds the request of a call whose caller has stopped to wait.
 	requestTimeout = 3 * time.Second
@@ -37,7 +37,7 @@ const (
 // they respond. It is safe for concurrent use.
 type Client struct {
 	port  *port.Port
-	peers *peers.Book
+	peers *peers.Table
 	// bounded times out after requestTimeout, and unbounded never does. They share their connections.
 	bounded   *http.Client
 	unbounded *http.Client
@@ -48,7 +48,7 @@ type Client struct {
 }
 
 // NewClient returns a Client that dials through p. The caller must call Close.
-func NewClient(p *port.Port, table *peers.Book) *Client {
+func NewClient(p *port.Port, table *peers.Table) *Client {
 	return newClient(p, table, &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			id, _, err := net.SplitHostPort(address)
@@ -64,15 +64,15 @@ func NewClient(p *port.Port, table *peers.Book) *Client {
 
 // NewClientWithTransport returns a Client that sends its HTTP requests through rt, with the replica's
 // ID as the host. It has no cluster port, so DialLeader, GiveKeys and AskKeys must not be called.
-func NewClientWithTransport(rt http.RoundTripper, table *peers.Book) *Client {
+func NewClientWithTransport(rt http.RoundTripper, table *peers.Table) *Client {
 	return newClient(nil, table, rt)
 }
 
-func newClient(p *port.Port, table *peers.Book, rt http.RoundTripper) *Client {
+func newClient(p *port.Port, table *peers.Table, rt http.RoundTripper) *Client {
 	return &Client{
 		port:      p,
 		peers:     table,
-		bounded:   &http.Client{Timeout: table.Wait(requestTimeout), Transport: rt},
+		bounded:   &http.Client{Timeout: table.ScaleTimeout(requestTimeout), Transport: rt},
 		unbounded: &http.Client{Transport: rt},
 	}
 }
@@ -179,7 +179,7 @@ func (c *Client) call(ctx context.Context, id, path string) (a response, err err
 			c.peers.Heard(id)
 		}
 	})
-	ctx, cancel := context.WithTimeout(ctx, c.peers.Wait(CallTimeout))
+	ctx, cancel := context.WithTimeout(ctx, c.peers.ScaleTimeout(CallTimeout))
 	defer cancel()
 	select {
 	case <-done:
@@ -211,7 +211,7 @@ func (c *Client) request(id, path string) (response, error) {
 
 // timed returns a context that makes an HTTP call to a replica record its round trip. The time to
 // connect does not count.
-func withRoundTripTimer(ctx context.Context, b *peers.Book, id string) context.Context {
+func withRoundTripTimer(ctx context.Context, b *peers.Table, id string) context.Context {
 	begun := time.Now()
 	var connected atomic.Int64 // since begun; the hooks run in several goroutines
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{

@@ -30,7 +30,7 @@ const keysTimeout = 5 * time.Second
 
 // GiveKeys implements keys.Replicas. It opens a connection of its own, because whether that is encrypted matters.
 func (c *Client) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys.Keys, err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.peers.Wait(keysTimeout))
+	ctx, cancel := context.WithTimeout(ctx, c.peers.ScaleTimeout(keysTimeout))
 	defer cancel()
 	conn, err := c.port.Dial(ctx, port.KindCall, id)
 	if err != nil {

@@ -24,13 +24,13 @@ type Server struct {
 
 // NewServer returns a Server that runs h for the connections passed to ServeConn. The caller must call
 // Close.
-func NewServer(h http.Handler, table *peers.Book, log *slog.Logger) *Server {
+func NewServer(h http.Handler, table *peers.Table, log *slog.Logger) *Server {
 	s := &Server{
 		queue: &connQueue{conns: make(chan net.Conn), closed: make(chan struct{})},
 		http: &http.Server{
 			Handler:           h,
 			ConnContext:       withCaller,
-			ReadHeaderTimeout: table.Wait(port.HandshakeTimeout),
+			ReadHeaderTimeout: table.ScaleTimeout(port.HandshakeTimeout),
 			IdleTimeout:       time.Minute,
 			MaxHeaderBytes:    16 << 10,
 			ReadTimeout:       serverTimeout,

@@ -19,7 +19,7 @@ import (
 
 // View has the running parts of this replica. Package cluster sets all fields before any other package gets it.
 type View struct {
-	*peers.Lookout         // says which replicas are alive
+	*peers.FailureDetector // says which replicas are alive
 	*servers.Configuration // says which replicas are servers, and which vote
 	*servers.Leadership    // says which replica leads
 

@@ -9,7 +9,7 @@ import (
 
 // acceptGreeting reads and answers the greeting of a dialer, and returns it.
 func (p *Port) acceptGreeting(c *trackedConn) (greeting, error) {
-	if err := c.SetDeadline(time.Now().Add(p.Book.Wait(greetingTimeout))); err != nil {
+	if err := c.SetDeadline(time.Now().Add(p.Book.ScaleTimeout(greetingTimeout))); err != nil {
 		return greeting{}, err
 	}
 	g, err := readGreeting(c)
@@ -32,7 +32,7 @@ func (p *Port) acceptGreeting(c *trackedConn) (greeting, error) {
 
 // waitBegun blocks until Begun is closed. It returns false after greetingTimeout, or when the port closes.
 func (p *Port) waitBegun() bool {
-	t := time.NewTimer(p.Book.Wait(greetingTimeout))
+	t := time.NewTimer(p.Book.ScaleTimeout(greetingTimeout))
 	defer t.Stop()
 	select {
 	case <-p.Begun:

@@ -25,7 +25,7 @@ import (
 const (
 	// StatsPath is where a replica answers with its Stats.
 	StatsPath = "/standing"
-	// CallTimeout bounds each call but Client.Post. See Book.Wait.
+	// CallTimeout bounds each call but Client.Post. See Book.ScaleTimeout.
 	CallTimeout = 500 * time.Millisecond
 	// requestLimit bounds the request of a call whose caller has stopped to wait.
 	requestLimit = 3 * time.Second
@@ -49,7 +49,7 @@ func NewServer(p *Port, h http.Handler, log *slog.Logger) *Server {
 		HTTP: &http.Server{
 			Handler:           h,
 			ConnContext:       p.withCaller,
-			ReadHeaderTimeout: p.Book.Wait(greetingTimeout),
+			ReadHeaderTimeout: p.Book.ScaleTimeout(greetingTimeout),
 			IdleTimeout:       time.Minute,
 			MaxHeaderBytes:    16 << 10,
 			ReadTimeout:       serverTimeout,
@@ -59,7 +59,7 @@ func NewServer(p *Port, h http.Handler, log *slog.Logger) *Server {
 	}
 }
 
-// Client calls other replicas by HTTP over the cluster port. It records in the peers.Book which of
+// Client calls other replicas by HTTP over the cluster port. It records in the peers.Table which of
 // them answer. Its methods take the id of a replica, and block for CallTimeout at most, apart from
 // Post.
 type Client struct {
@@ -83,7 +83,7 @@ func NewClient(p *Port) Client {
 	}
 	return Client{
 		port:      p,
-		HTTP:      &http.Client{Timeout: p.Book.Wait(requestLimit), Transport: transport},
+		HTTP:      &http.Client{Timeout: p.Book.ScaleTimeout(requestLimit), Transport: transport},
 		unbounded: &http.Client{Transport: transport},
 	}
 }
@@ -183,7 +183,7 @@ func (c Client) call(ctx context.Context, id, path string) (a answer, err error)
 			c.port.Book.Heard(id)
 		}
 	})
-	ctx, cancel := context.WithTimeout(ctx, c.port.Book.Wait(CallTimeout))
+	ctx, cancel := context.WithTimeout(ctx, c.port.Book.ScaleTimeout(CallTimeout))
 	defer cancel()
 	select {
 	case <-done:
@@ -215,7 +215,7 @@ func (c Client) request(id, path string) (answer, error) {
 
 // timed returns a context that makes an HTTP call to a replica record its round trip. The time to
 // connect does not count.
-func timed(ctx context.Context, b *peers.Book, id string) context.Context {
+func timed(ctx context.Context, b *peers.Table, id string) context.Context {
 	begun := time.Now()
 	var connected atomic.Int64 // since begun; the hooks run in several goroutines
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{

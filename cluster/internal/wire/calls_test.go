@@ -40,7 +40,7 @@ func TestCallsCloseTheAnswer(t *testing.T) {
 		for _, status := range []int{http.StatusOK, http.StatusServiceUnavailable} {
 			from := &answers{status: status}
 			client := &http.Client{Transport: from}
-			err := call(t.Context(), Client{port: &Port{Book: peers.NewBook()}, HTTP: client, unbounded: client})
+			err := call(t.Context(), Client{port: &Port{Book: peers.NewTable()}, HTTP: client, unbounded: client})
 			if open := from.open.Load(); open != 0 || (err == nil) != (status == http.StatusOK) {
 				t.Errorf("%s, status %d: error %v, %d bodies are left open", name, status, err, open)
 			}
@@ -63,7 +63,7 @@ func (l late) RoundTrip(req *http.Request) (*http.Response, error) {
 // A request goes on when its caller has stopped to wait, so that its answer still shows that the replica is alive.
 func TestLateAnswerCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &Port{Book: peers.NewBook()}
+		p := &Port{Book: peers.NewTable()}
 		p.Book.AddAddress("a", "h:1")
 		c := Client{port: p, HTTP: &http.Client{Transport: late{2 * time.Second}}}
 		began := time.Now()
@@ -72,7 +72,7 @@ func TestLateAnswerCounts(t *testing.T) {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}
 		fails := func() bool {
-			return peers.NewLookout(peers.Sources{Book: p.Book, Members: gossip.NewMembers()}).LivenessOf(
+			return peers.NewFailureDetector(peers.DetectorConfig{Table: p.Book, Members: gossip.NewMembers()}).LivenessOf(
 				"a").State != peers.Alive
 		}
 		if !fails() {

@@ -234,7 +234,7 @@ func TestAnswerDoesNotEndThePauseAfterARejection(t *testing.T) {
 }
 
 // signs records answers of the replica until stop is closed.
-func signs(b *peers.Book, stop <-chan struct{}) {
+func signs(b *peers.Table, stop <-chan struct{}) {
 	t := time.NewTicker(time.Millisecond)
 	defer t.Stop()
 	for {

@@ -20,7 +20,7 @@ func FuzzHello(f *testing.F) {
 		framed := append([]byte{byte(len(data) >> 8), byte(len(data))}, data...)
 		var h peers.Hello
 		if err := readMessage(strings.NewReader(string(framed)), &h); err == nil {
-			b := peers.NewBook()
+			b := peers.NewTable()
 			b.Update("id", func(r *peers.Record) { r.Start, r.Acked = storage.Start{Number: 2, Nonce: 2}, 5 })
 			said, unsound := h.Checked()
 			if known, v := b.Judge("id", said); unsound == nil && v.Refuses() && v.Explain(known, said) == "" {

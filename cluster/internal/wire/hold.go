@@ -58,7 +58,7 @@ type Holder struct {
 	Server atomic.Pointer[raft.Raft] // set by Transport.HoldFor; nothing is held before
 	Log    *slog.Logger
 	Open   func(index, term uint64) (io.ReadCloser, error) // opens a snapshot again; nil to send none twice
-	Book   *peers.Book                                     // records the results of calls
+	Book   *peers.Table                                    // records the results of calls
 
 	ended chan struct{} // closed when the transport closes
 	end   sync.Once
@@ -129,7 +129,7 @@ func (h *Holder) Holds(id string) bool {
 func (t *Transport) HoldFor(r *raft.Raft) { t.Holder.Server.Store(r) }
 
 // newHolder returns a Holder with an empty book.
-func newHolder() Holder { return Holder{Book: peers.NewBook(), ended: make(chan struct{})} }
+func newHolder() Holder { return Holder{Book: peers.NewTable(), ended: make(chan struct{})} }
 
 // stillValid reports whether a request of a term to a replica may still be sent.
 func (h *Holder) stillValid(id raft.ServerID, term uint64) bool {

@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// judge accepts or refuses the replica at the other end of a connection by its Hello, see peers.Book.Meet. It may
+// judge accepts or refuses the replica at the other end of a connection by its Hello, see peers.Table.Meet. It may
 // block for probeTimeout, and for the disk.
 func (p *Port) judge(c *trackedConn, id string, said peers.Hello, is trust) error {
 	m := p.Book.Meet(id, said, p.stillAnswers)
@@ -37,7 +37,7 @@ func (p *Port) stillAnswers(known peers.Record, said peers.Hello) bool {
 	if said.Address != "" && !slices.Contains(addresses, said.Address) {
 		addresses = append(slices.Clip(addresses), said.Address)
 	}
-	ctx, cancel := context.WithTimeout(p.running, p.Book.Wait(probeTimeout))
+	ctx, cancel := context.WithTimeout(p.running, p.Book.ScaleTimeout(probeTimeout))
 	defer cancel()
 	answers := make(chan bool, len(addresses))
 	for _, address := range addresses {

@@ -85,7 +85,7 @@ func TestNewStartClosesConnectionsThatAreSaved(t *testing.T) {
 	}
 	defer d.Close()
 	p := NewPort(noListener{}, identity0{"me", "cluster"}, slog.New(slog.DiscardHandler))
-	if p.Book, err = peers.LoadBook(d, "cluster"); err != nil {
+	if p.Book, err = peers.LoadTable(d, "cluster", peers.TableConfig{}); err != nil {
 		t.Fatal(err)
 	}
 	defer p.Drop()

@@ -29,7 +29,7 @@ const keysWait = 5 * time.Second
 
 // GiveKeys implements keys.Replicas. It opens a connection of its own, because whether that is encrypted matters.
 func (p *Port) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys.Keys, err error) {
-	ctx, cancel := context.WithTimeout(ctx, p.Book.Wait(keysWait))
+	ctx, cancel := context.WithTimeout(ctx, p.Book.ScaleTimeout(keysWait))
 	defer cancel()
 	c, err := p.Reach(ctx, KindCall, id)
 	if err != nil {

@@ -28,7 +28,7 @@ const (
 	// is judged, because two replicas that judge each other would otherwise wait for each other.
 	kindProbe byte = 'P'
 
-	// greetingTimeout bounds the greeting on both sides, and the time to connect. See Book.Wait for
+	// greetingTimeout bounds the greeting on both sides, and the time to connect. See Book.ScaleTimeout for
 	// this and other waits.
 	greetingTimeout = 2 * time.Second
 	// maxArrivals bounds the connections that are greeting. The oldest is closed for a new one.
@@ -68,7 +68,7 @@ type Local interface {
 type Port struct {
 	Listener net.Listener
 	Handle   map[byte]func(net.Conn, Peer) // by kind; a handler owns its connection, and runs in its own goroutine
-	Book     *peers.Book                   // what is known of the other replicas
+	Book     *peers.Table                  // what is known of the other replicas
 	TLS      *certs.Peers                  // nil for plain connections only
 	Keys     *keys.Store                   // the secrets that this replica shares with the others
 
@@ -101,7 +101,7 @@ func NewPort(l net.Listener, s Local, log *slog.Logger) *Port {
 		Listener:  l,
 		self:      s,
 		log:       log,
-		Book:      peers.NewBook(),
+		Book:      peers.NewTable(),
 		running:   running,
 		end:       end,
 		RetryTLS:  time.Minute,
@@ -124,7 +124,7 @@ func (p *Port) Serve() {
 			Name:      "cluster port",
 			TLS:       p.TLS.Server(),
 			TLSOnly:   p.TLS.Required,
-			Timeout:   p.Book.Wait(greetingTimeout),
+			Timeout:   p.Book.ScaleTimeout(greetingTimeout),
 			Logger:    p.log,
 			FlagNames: certs.ForReplicas,
 			Counters:  p.TLS.Counters,

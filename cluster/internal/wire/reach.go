@@ -33,7 +33,7 @@ func (p *Port) Reach(ctx context.Context, kind byte, id string) (net.Conn, error
 	if len(addresses) == 0 {
 		return nil, fmt.Errorf("no address is known of replica %.8s…", id)
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.Book.Wait(greetingTimeout))
+	ctx, cancel := context.WithTimeout(ctx, p.Book.ScaleTimeout(greetingTimeout))
 	defer cancel()
 	defer context.AfterFunc(p.running, cancel)()
 	var absent atomic.Int32 // addresses where the replica does not listen

@@ -28,11 +28,11 @@ func (p *Port) dialHost(ctx context.Context, address string) (net.Conn, error) {
 		return dialTCP(ctx, &p.wg, address)
 	}
 	naming, cancel := ctx, context.CancelFunc(func() {})
-	if len(p.Book.Names.Good(host)) > 0 {
+	if len(p.Book.Resolver.Good(host)) > 0 {
 		naming, cancel = context.WithTimeout(ctx, dialStagger)
 	}
 	defer cancel()
-	ips, err := p.Book.Names.LookUp(naming, host)
+	ips, err := p.Book.Resolver.LookUp(naming, host)
 	if err != nil {
 		return nil, err
 	}

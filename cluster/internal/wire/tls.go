@@ -42,7 +42,7 @@ func (p *Port) Dial(ctx context.Context, kind byte, id, address string) (net.Con
 	if p.Cut != nil && p.Cut(id) {
 		return nil, ErrCut
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.Book.Wait(greetingTimeout))
+	ctx, cancel := context.WithTimeout(ctx, p.Book.ScaleTimeout(greetingTimeout))
 	defer cancel()
 	tried := false
 	dial := func(secure bool) (net.Conn, error) {
@@ -189,7 +189,7 @@ func (p *Port) retryTLS(id, address string) {
 	p.Go(func() {
 		defer p.retries.Delete(id)
 		for await.Sleep(p.running, p.RetryTLS) {
-			ctx, cancel := context.WithTimeout(p.running, p.Book.Wait(greetingTimeout))
+			ctx, cancel := context.WithTimeout(p.running, p.Book.ScaleTimeout(greetingTimeout))
 			_, err := p.probeAs(ctx, id, address, true)
 			cancel()
 			if err == nil {

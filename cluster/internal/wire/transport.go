@@ -61,7 +61,7 @@ type Transport struct {
 func NewTransport(s raft.StreamLayer, logger hclog.Logger) *Transport {
 	timeout := TransportTimeout
 	if own, ok := s.(*Stream); ok {
-		timeout = own.port.Book.Wait(timeout)
+		timeout = own.port.Book.ScaleTimeout(timeout)
 	}
 	return newTransport(s, logger, timeout)
 }

@@ -7,62 +7,62 @@ import (
 	"time"
 )
 
-// heardLately is for how long Stats count as those of now. It is longer than two replicas take in
+// statsMaxAge is for how long Stats count as those of now. It is longer than two replicas take in
 // turn to look at the cluster, which is why they may be that old when one tells the other.
-const heardLately = 3500 * time.Millisecond
+const statsMaxAge = 3500 * time.Millisecond
 
 // heard remembers what other replicas have said of themselves, and of those that do not answer this
 // one. So a cut link hides nothing. The zero value is ready. Its methods may be called from any
 // goroutine.
-type heard struct {
+type statsCache struct {
 	mu       sync.Mutex
-	directly map[string]hearsay // by id
-	through  map[string]hearsay // by id; from other replicas
+	directly map[string]cachedStats // by id
+	through  map[string]cachedStats // by id; from other replicas
 }
 
-type hearsay struct {
+type cachedStats struct {
 	Stats
 	at time.Time // when that replica said it
 }
 
 // note records the answer of a replica that was asked about others, and returns it with what is known besides.
-func (h *heard) note(id string, s Stats, asked []string) Stats {
+func (h *statsCache) note(id string, s Stats, asked []string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.directly == nil {
-		h.directly, h.through = make(map[string]hearsay), make(map[string]hearsay)
+		h.directly, h.through = make(map[string]cachedStats), make(map[string]cachedStats)
 	}
 	now := time.Now()
 	for _, other := range asked {
 		said, told := s.About[other]
 		if at := now.Add(-time.Duration(said.AgeMS) * time.Millisecond); told && at.After(h.through[other].at) {
-			h.through[other] = hearsay{said, at}
+			h.through[other] = cachedStats{said, at}
 		}
 	}
 	s.About = nil
 	if s.Report.DataPath == "" { // it does not trust this replica any more
 		s.Report.DataPath = h.directly[id].Report.DataPath
 	}
-	h.directly[id] = hearsay{s, now}
+	h.directly[id] = cachedStats{s, now}
 	return s
 }
 
 // retain forgets all replicas except those with the given ids.
-func (h *heard) retain(ids []string) {
+func (h *statsCache) retain(ids []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	unlisted := func(id string, _ hearsay) bool { return !slices.Contains(ids, id) }
+	unlisted := func(id string, _ cachedStats) bool { return !slices.Contains(ids, id) }
 	maps.DeleteFunc(h.directly, unlisted)
 	maps.DeleteFunc(h.through, unlisted)
 }
 
 // about returns what the replicas with these ids have told this one lately.
-func (h *heard) about(ids []string) map[string]Stats {
+func (h *statsCache) about(ids []string) map[string]Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := make(map[string]Stats)
 	for _, id := range ids {
-		if s, known := h.directly[id]; known && time.Since(s.at) < heardLately {
+		if s, known := h.directly[id]; known && time.Since(s.at) < statsMaxAge {
 			s.AgeMS = time.Since(s.at).Milliseconds()
 			all[id] = s.Stats
 		}
@@ -71,14 +71,14 @@ func (h *heard) about(ids []string) map[string]Stats {
 }
 
 // last returns the last Stats that a replica has told this one, zero for none.
-func (h *heard) last(id string) Stats {
+func (h *statsCache) last(id string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.directly[id].Stats
 }
 
 // lately returns what a replica has told this one or others lately, with its clock as it is now; zero for nothing.
-func (h *heard) lately(id string) Stats {
+func (h *statsCache) lately(id string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.directly[id]
@@ -86,7 +86,7 @@ func (h *heard) lately(id string) Stats {
 		s = other
 	}
 	age := time.Since(s.at)
-	if age >= heardLately {
+	if age >= statsMaxAge {
 		return Stats{}
 	}
 	if s.Report.ClockMS > 0 {
@@ -96,9 +96,9 @@ func (h *heard) lately(id string) Stats {
 }
 
 // livesSince reports whether others have heard a replica after a time, and not long ago.
-func (h *heard) livesSince(id string, since time.Time) bool {
+func (h *statsCache) livesSince(id string, since time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	at := h.through[id].at
-	return at.After(since) && time.Since(at) < 2*heardLately
+	return at.After(since) && time.Since(at) < 2*statsMaxAge
 }

@@ -12,10 +12,10 @@ func said(clock int64) Stats {
 	return Stats{ID: "c", Report: findings.Report{ClockMS: clock}}
 }
 
-// A replica that stops to answer counts as alive for heardLately, whoever has heard it last.
+// A replica that stops to answer counts as alive for statsMaxAge, whoever has heard it last.
 func TestHeard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var a, b heard
+		var a, b statsCache
 		lately := func(want int64) {
 			t.Helper()
 			if got := a.lately("c").Report.ClockMS; got != want {
@@ -33,8 +33,8 @@ func TestHeard(t *testing.T) {
 		if a.livesSince("c", cut) || !a.livesSince("c", cut.Add(-1)) {
 			t.Error("b has heard c when the link was cut, and not later")
 		}
-		time.Sleep(heardLately - time.Second - time.Millisecond)
-		lately(2000 + heardLately.Milliseconds() - 1)
+		time.Sleep(statsMaxAge - time.Second - time.Millisecond)
+		lately(2000 + statsMaxAge.Milliseconds() - 1)
 		a.note("b", Stats{ID: "b", About: b.about([]string{"c"})}, []string{"c"}) // nothing new
 		time.Sleep(time.Millisecond)
 		lately(0)
@@ -46,7 +46,7 @@ func TestHeard(t *testing.T) {
 
 // Nobody makes this replica remember what it has not asked for.
 func TestHeardOnlyWhatWasAsked(t *testing.T) {
-	var h heard
+	var h statsCache
 	h.note("b", Stats{ID: "b", About: map[string]Stats{"c": {ID: "c"}, "x": {ID: "x"}}}, []string{"c"})
 	if h.lately("c").ID != "c" || h.lately("x").ID != "" {
 		t.Errorf("%+v", h.through)
@@ -55,7 +55,7 @@ func TestHeardOnlyWhatWasAsked(t *testing.T) {
 
 // A replica that does not trust this one any more hides its report, but where its data is stays known.
 func TestHeardDataPath(t *testing.T) {
-	var h heard
+	var h statsCache
 	h.note("c", Stats{ID: "c", Report: findings.Report{DataPath: "/data"}}, nil)
 	if got := h.note("c", Stats{ID: "c"}, nil); got.Report.DataPath != "/data" {
 		t.Errorf("%+v", got)
@@ -63,7 +63,7 @@ func TestHeardDataPath(t *testing.T) {
 }
 
 func TestHeardForgetsReplicasThatAreNoLongerListed(t *testing.T) {
-	var h heard
+	var h statsCache
 	h.note("b", Stats{ID: "b", About: map[string]Stats{"c": {ID: "c"}}}, []string{"c"})
 	h.note("c", Stats{ID: "c"}, nil)
 	h.retain([]string{"b"})

@@ -8,7 +8,7 @@ import (
 )
 
 func TestBookOrdersAddresses(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	b.LearnGossip(gossipedAs("a", 5, 1))
 	if got := b.Addresses("a"); !slices.Equal(got, []string{"10.0.0.1:1"}) {
 		t.Errorf("by gossip alone: %v", got)
@@ -34,7 +34,7 @@ func TestBookOrdersAddresses(t *testing.T) {
 }
 
 func TestBookIsBounded(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	b.SetAcked("kept", 7)
 	for n := range 3 * MaxRecords {
 		b.LearnGossip(gossipedAs(fmt.Sprint(n), 1, 1))
@@ -47,7 +47,7 @@ func TestBookIsBounded(t *testing.T) {
 
 // Gossip about any number of replicas does not remove a replica that has greeted.
 func TestGossipPushesNoGreetedReplicaOut(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	b.AddAddress("server", "h:1")
 	for n := range 3 * MaxRecords {
 		b.LearnGossip(gossipedAs(fmt.Sprint(n), 1, 1))
@@ -58,7 +58,7 @@ func TestGossipPushesNoGreetedReplicaOut(t *testing.T) {
 }
 
 func TestNextAnswer(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	waits := b.NextAnswer("a")
 	b.Heard("b")
 	select {
@@ -78,7 +78,7 @@ func TestNextAnswer(t *testing.T) {
 // The address at which a replica has answered under its name is dialled first from then on. One
 // without a name needs none.
 func TestAddressesOfNames(t *testing.T) {
-	b := NewBook()
+	b := NewTable()
 	at := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 7), Port: 9}
 	b.NoteIP("r2.example.com:4162", at)
 	b.NoteIP("198.51.100.1:4162", at)

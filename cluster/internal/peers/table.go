@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
@@ -24,20 +26,17 @@ const (
 	maxAddresses = 3
 )
 
-// Book holds what this replica knows of each other one, by id. It is kept on disk, because gossip
+// Table holds what this replica knows of each other one, by id. It is kept on disk, because gossip
 // forgets, and is seconds late. Its methods may be called from any goroutine; only Save blocks.
-type Book struct {
+type Table struct {
 	NewStart chan struct{} // receives a value when gossip tells of a start that no greeting has told of
 
-	RaftTimeout time.Duration              // of this replica, see Wait
-	Paused      func(since time.Time) bool // reports whether this process was suspended at some time since then
-	Names       *hostaddr.Resolver
-	Space       *storage.Space // of the disk to which Save writes
-	Log         *slog.Logger
+	TableConfig
+	Resolver *hostaddr.Resolver
 
 	changed chan struct{}     // receives a value when Save has more to write than acknowledged indexes
 	data    *storage.DataPath // nil for a book that is never saved
-	writing sync.Mutex        // held by Save
+	writing await.Mutex       // held by Save
 	mu      sync.Mutex
 	cluster string // id of the cluster of the records, "" for none
 	records map[string]*Record
@@ -76,20 +75,43 @@ func (r *Record) HasNewStart() bool {
 	return r.Hint != "" && (r.Start.Number == 0 || r.gossiped.start.Number > 0 && r.gossiped.start != r.Start)
 }
 
-// NewBook returns an empty book that is never saved.
-func NewBook() *Book {
-	b := &Book{
-		records:  make(map[string]*Record),
-		waiting:  make(map[string]chan struct{}),
-		changed:  make(chan struct{}, 1),
-		judging:  make(map[string]bool),
-		NewStart: make(chan struct{}, 1),
-		Paused:   func(time.Time) bool { return false },
-		Log:      slog.New(slog.DiscardHandler),
+// TableConfig holds the settings of a Table. All fields are optional.
+type TableConfig struct {
+	// RaftTimeout is this replica's -raft-timeout, by which ScaleTimeout scales.
+	RaftTimeout time.Duration
+	// Paused reports whether this process was suspended at any point since the given time.
+	Paused func(since time.Time) bool
+	// Space tracks whether the disk that Save writes to is full.
+	Space *storage.Space
+	Log   *slog.Logger
+}
+
+// NewTable returns an empty table that lives only in memory.
+func NewTable() *Table { return newTable(TableConfig{}, host.Host{}, nil) }
+
+// newTable returns an empty table whose resolver starts with the given cached addresses.
+func newTable(cfg TableConfig, h host.Host, cached map[string][]netip.Addr) *Table {
+	if cfg.Paused == nil {
+		cfg.Paused = func(time.Time) bool { return false }
 	}
-	b.judged = sync.NewCond(&b.mu)
-	b.remember(host.Host{}, nil)
-	return b
+	if cfg.Log == nil {
+		cfg.Log = slog.New(slog.DiscardHandler)
+	}
+	t := &Table{
+		TableConfig: cfg,
+		NewStart:    make(chan struct{}, 1),
+		records:     make(map[string]*Record),
+		waiting:     make(map[string]chan struct{}),
+		changed:     make(chan struct{}, 1),
+		judging:     make(map[string]bool),
+	}
+	t.judged = sync.NewCond(&t.mu)
+	t.Resolver = hostaddr.NewResolver(h, cached, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.markDirty()
+	})
+	return t
 }
 
 // quickTimeout is the greatest -raft-timeout of a cluster with fast machines and links.
@@ -98,48 +120,48 @@ const quickTimeout = 500 * time.Millisecond
 // Wait returns how long to wait for another replica if d is enough with fast machines and links.
 // With others a cluster needs a longer -raft-timeout, and then all waits are longer by as much. So
 // each still outlasts those within it.
-func (b *Book) Wait(d time.Duration) time.Duration {
-	return time.Duration(float64(d) * max(1, float64(b.RaftTimeout)/float64(quickTimeout)))
+func (t *Table) ScaleTimeout(d time.Duration) time.Duration {
+	return time.Duration(float64(d) * max(1, float64(t.RaftTimeout)/float64(quickTimeout)))
 }
 
 // Update changes the record of an id, which it creates if there is none. It is for tests.
-func (b *Book) Update(id string, change func(*Record)) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	change(b.record(id))
+func (t *Table) Update(id string, change func(*Record)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	change(t.record(id))
 }
 
 // record returns the record of an id, which it creates if there is none, and makes it the newest. The caller holds the
 // lock.
-func (b *Book) record(id string) *Record {
-	known, ok := b.records[id]
+func (t *Table) record(id string) *Record {
+	known, ok := t.records[id]
 	if !ok {
 		known = &Record{Replica: Replica{ID: id}}
-		b.records[id] = known
+		t.records[id] = known
 	}
-	b.clock++
-	known.heard = b.clock
-	for len(b.records) > MaxRecords {
-		b.forgetOldest(known)
+	t.clock++
+	known.heard = t.clock
+	for len(t.records) > MaxRecords {
+		t.forgetOldest(known)
 	}
 	return known
 }
 
 // forgetOldest removes the record that matters least, but not the newest. The caller holds the lock.
-func (b *Book) forgetOldest(newest *Record) {
-	others := slices.DeleteFunc(slices.Collect(maps.Values(b.records)), func(r *Record) bool { return r == newest })
+func (t *Table) forgetOldest(newest *Record) {
+	others := slices.DeleteFunc(slices.Collect(maps.Values(t.records)), func(r *Record) bool { return r == newest })
 	oldest := slices.MinFunc(others, func(x, y *Record) int {
 		return cmp.Or(cmp.Compare(min(1, len(x.Addresses)), min(1, len(y.Addresses))), cmp.Compare(x.heard, y.heard))
 	})
-	delete(b.records, oldest.ID)
-	delete(b.waiting, oldest.ID)
+	delete(t.records, oldest.ID)
+	delete(t.waiting, oldest.ID)
 }
 
 // Get returns a copy of the record of an id, an empty Record if there is none.
-func (b *Book) Get(id string) Record {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known, ok := b.records[id]
+func (t *Table) Get(id string) Record {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known, ok := t.records[id]
 	if !ok {
 		return Record{}
 	}
@@ -149,11 +171,11 @@ func (b *Book) Get(id string) Record {
 }
 
 // All returns copies of all records, sorted by id.
-func (b *Book) All() []Record {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	all := make([]Record, 0, len(b.records))
-	for _, known := range b.records {
+func (t *Table) All() []Record {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	all := make([]Record, 0, len(t.records))
+	for _, known := range t.records {
 		r := *known
 		r.Addresses = slices.Clone(known.Addresses)
 		all = append(all, r)
@@ -163,8 +185,8 @@ func (b *Book) All() []Record {
 }
 
 // Addresses returns the cluster addresses (host:port) of a replica, best first.
-func (b *Book) Addresses(id string) []string {
-	known := b.Get(id)
+func (t *Table) Addresses(id string) []string {
+	known := t.Get(id)
 	return known.Where()
 }
 
@@ -194,59 +216,59 @@ func (r Record) LastKnown() api.Addresses {
 func (r Record) IsLost() bool { return !r.calls.lost.IsZero() }
 
 // Name returns the name of a replica, "" if it is not known.
-func (b *Book) Name(id string) string {
-	known := b.Get(id)
+func (t *Table) Name(id string) string {
+	known := t.Get(id)
 	return known.Name
 }
 
 // SetAcked records that a replica has acknowledged all entries up to a committed index.
-func (b *Book) SetAcked(id string, index uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known, ok := b.records[id]
+func (t *Table) SetAcked(id string, index uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known, ok := t.records[id]
 	if !ok {
-		known = b.record(id)
+		known = t.record(id)
 	}
 	if index > known.Acked {
-		known.Acked, b.dirty = index, true
+		known.Acked, t.dirty = index, true
 	}
 }
 
 // Heard records that a replica has answered on the cluster port, and closes the channels of nextAnswer.
-func (b *Book) Heard(id string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if _, ok := b.records[id]; ok {
-		known := b.record(id)
+func (t *Table) Heard(id string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if _, ok := t.records[id]; ok {
+		known := t.record(id)
 		known.calls = known.calls.answered(time.Now())
 	}
-	if c, ok := b.waiting[id]; ok {
+	if c, ok := t.waiting[id]; ok {
 		close(c)
-		delete(b.waiting, id)
+		delete(t.waiting, id)
 	}
 }
 
 // NextAnswer returns a channel that is closed when the replica answers next.
-func (b *Book) NextAnswer(id string) <-chan struct{} {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	c, ok := b.waiting[id]
+func (t *Table) NextAnswer(id string) <-chan struct{} {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c, ok := t.waiting[id]
 	if !ok {
 		c = make(chan struct{})
-		b.waiting[id] = c
+		t.waiting[id] = c
 	}
 	return c
 }
 
 // LearnGossip updates a record from gossip. It does not change Start, which only a greeting can
 // prove. It must not wait for the disk, because memberlist calls it under its lock.
-func (b *Book) LearnGossip(m gossip.Member) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if known, ok := b.records[m.ID]; ok && m.Incarnation < known.Incarnation {
+func (t *Table) LearnGossip(m gossip.Member) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if known, ok := t.records[m.ID]; ok && m.Incarnation < known.Incarnation {
 		return // gossip of an older incarnation
 	}
-	known := b.record(m.ID)
+	known := t.record(m.ID)
 	before := *known
 	if m.Incarnation > known.Incarnation {
 		known.gossiped.newer = true
@@ -257,24 +279,24 @@ func (b *Book) LearnGossip(m gossip.Member) {
 	known.gossiped = gossipedHello{newer: known.gossiped.newer, start: startOf(m.Meta)}
 	if known.HasNewStart() {
 		select {
-		case b.NewStart <- struct{}{}:
+		case t.NewStart <- struct{}{}:
 		default:
 		}
 	}
 	if before.Replica != known.Replica || before.Hint != known.Hint {
-		b.markDirty()
+		t.markDirty()
 	}
 }
 
 // AddAddress records that a replica has answered at a cluster address, and reports whether that changes the record.
-func (b *Book) AddAddress(id, address string) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known := b.record(id)
+func (t *Table) AddAddress(id, address string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known := t.record(id)
 	if !known.putAddress(address) {
 		return false
 	}
-	b.markDirty()
+	t.markDirty()
 	return true
 }
 
@@ -291,10 +313,10 @@ func (r *Record) putAddress(address string) bool {
 }
 
 // markDirty makes the owner save the book soon. The caller holds the lock.
-func (b *Book) markDirty() {
-	b.dirty = true
+func (t *Table) markDirty() {
+	t.dirty = true
 	select {
-	case b.changed <- struct{}{}:
+	case t.changed <- struct{}{}:
 	default:
 	}
 }
