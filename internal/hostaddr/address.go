@@ -197,11 +197,17 @@ func LookUp(ctx context.Context, h host.Host, name string) []netip.Addr {
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveWait)
 	defer cancel()
-	ips, _ := h.LookupNetIP(ctx, "ip", strings.Trim(name, "[]"))
+	ips, _ := Resolve(ctx, h, name)
+	return ips
+}
+
+// Resolve is like LookUp, but waits for as long as ctx allows and returns the resolver's error.
+func Resolve(ctx context.Context, h host.Host, name string) ([]netip.Addr, error) {
+	ips, err := h.LookupNetIP(ctx, "ip", strings.Trim(name, "[]"))
 	for i := range ips {
 		ips[i] = ips[i].Unmap()
 	}
-	return ips
+	return ips, err
 }
 
 // IsLiteral reports whether the host is an IP address, not a name.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // mute is a guard that sends nothing, because invented messages may name any address.
@@ -74,7 +76,7 @@ func FuzzMessages(f *testing.F) {
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.BindAddr, mc.BindPort, mc.AdvertiseAddr, mc.LogOutput = g.name, "127.0.0.1", 0, "127.0.0.1", io.Discard
 	mc.Delegate, mc.Events, mc.Alive, mc.TCPTimeout = g, g, g, time.Second
-	transport, err := listen(mc, func(string) bool { return false }, g.log)
+	transport, err := listen(host.Host{}, mc, func(string) bool { return false }, g.log)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -94,7 +96,7 @@ func FuzzMessages(f *testing.F) {
 			})
 			c := recorded{in: bytes.NewReader(b), closed: make(chan struct{}, 1)}
 			c.Conn, _ = net.Pipe()
-			if err := transport.IngestStream(c); err != nil {
+			if err := transport.transport.(*memberlist.NetTransport).IngestStream(c); err != nil {
 				t.Fatal(err)
 			}
 			<-c.closed

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
@@ -58,7 +59,9 @@ type Gossip struct {
 	wrong atomic.Pointer[string] // see WrongPort; never nil
 
 	// updating is held during UpdateNode of memberlist. That call races with itself, and could send an older Meta last.
-	updating sync.Mutex
+	updating await.Mutex
+	// background owns the goroutines of UpdateSoon.
+	background await.Group
 
 	mu         sync.Mutex
 	seeds      []string // from -join
@@ -108,7 +111,15 @@ func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, err
 	if _, err := me.encode(); err != nil {
 		return nil, err
 	}
-	g := &Gossip{host: cfg.Host, members: ms, log: log, ask: p, name: nodeName(me), deaf: cfg.Deaf, wake: make(chan struct{}, 1)}
+	g := &Gossip{
+		host:    cfg.Host,
+		members: ms,
+		log:     log,
+		ask:     p,
+		name:    nodeName(me),
+		deaf:    cfg.Deaf,
+		wake:    make(chan struct{}, 1),
+	}
 	g.wrong.Store(new(string))
 	mc := memberlist.DefaultLANConfig()
 	mc.Name = g.name
@@ -136,7 +147,7 @@ func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, err
 		ms.setServers(p.Servers)
 	}
 	g.bound, _ = netip.ParseAddr(mc.BindAddr)
-	transport, err := listen(mc, g.shuns, log)
+	transport, err := listen(cfg.Host, mc, g.shuns, log)
 	if err != nil {
 		return nil, fmt.Errorf("listen for gossip on -gossip-address %s: %w", cfg.Bind, err)
 	}
@@ -147,7 +158,16 @@ func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, err
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start gossip: %w", err), transport.Shutdown())
 	}
-	g.guard, g.List, g.Address, g.Port = transport, list, list.LocalNode().Address(), mc.BindPort
+	g.guard = transport
+	g.List = list
+	g.Address = list.LocalNode().Address()
+	g.Port = mc.BindPort
+	if p.Keys != nil {
+		p.Keys.Subscribe(func() {
+			g.Rekey()
+			g.UpdateSoon() // The metadata is signed with the keys.
+		})
+	}
 	return g, nil
 }
 
@@ -210,11 +230,15 @@ func (g *Gossip) Update() {
 	}
 }
 
+// UpdateSoon calls Update in the background.
+func (g *Gossip) UpdateSoon() { g.background.Go(g.Update) }
+
 // Close tells the others that this replica leaves, and stops listening. It may block for a second.
 func (g *Gossip) Close() error {
 	if err := g.List.Leave(leaveWait); err != nil {
 		g.log.Debug("gossip: no replica was told that this one leaves", "error", err)
 	}
+	defer g.background.Wait()
 	return g.List.Shutdown()
 }
 

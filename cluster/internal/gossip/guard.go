@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
@@ -26,7 +27,7 @@ const (
 // guard is the transport of memberlist. It hands on only what a replica may have sent. Without it, 30 bytes could make
 // memberlist reserve 100 MB.
 type guard struct {
-	*memberlist.NetTransport
+	transport
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 
@@ -43,14 +44,13 @@ type guard struct {
 
 // listen starts to listen at the address of mc, and makes the guard its transport. With port 0 it sets the port that it
 // has found. The caller must call Shutdown, or that of memberlist.
-func listen(mc *memberlist.Config, shuns func(node string) bool, log *slog.Logger) (*guard, error) {
-	cfg := &memberlist.NetTransportConfig{BindAddrs: []string{mc.BindAddr}, BindPort: mc.BindPort, Logger: mc.Logger}
-	inner, err := memberlist.NewNetTransport(cfg)
+func listen(h host.Host, mc *memberlist.Config, shuns func(node string) bool, log *slog.Logger) (*guard, error) {
+	inner, err := newTransport(h, mc)
 	for range 9 { // the port that was free for TCP may be taken for UDP
 		if err == nil || mc.BindPort != 0 {
 			break
 		}
-		inner, err = memberlist.NewNetTransport(cfg)
+		inner, err = newTransport(h, mc)
 	}
 	if err != nil {
 		return nil, err
@@ -60,11 +60,11 @@ func listen(mc *memberlist.Config, shuns func(node string) bool, log *slog.Logge
 		mc.AdvertisePort = mc.BindPort
 	}
 	g := &guard{
-		NetTransport: inner,
-		packets:      make(chan *memberlist.Packet),
-		streams:      make(chan net.Conn),
-		log:          log,
-		shuns:        shuns,
+		transport: inner,
+		packets:   make(chan *memberlist.Packet),
+		streams:   make(chan net.Conn),
+		log:       log,
+		shuns:     shuns,
 		gate: gate.New(gate.Config{
 			Name:          "gossip",
 			Max:           maxStreams,
@@ -86,9 +86,9 @@ func (g *guard) run() {
 		select {
 		case <-g.ended:
 			return
-		case p := <-g.NetTransport.PacketCh():
+		case p := <-g.transport.PacketCh():
 			g.pass(p)
-		case c := <-g.NetTransport.StreamCh():
+		case c := <-g.transport.StreamCh():
 			admitted, ok := g.gate.Admit(c)
 			if !ok {
 				continue
@@ -150,7 +150,7 @@ func (g *guard) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error
 	if g.shuns(a.Name) {
 		return time.Now(), nil
 	}
-	return g.NetTransport.WriteToAddress(b, a)
+	return g.transport.WriteToAddress(b, a)
 }
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport. What the other end answers is checked too.
@@ -158,7 +158,7 @@ func (g *guard) DialAddressTimeout(a memberlist.Address, timeout time.Duration) 
 	if g.shuns(a.Name) {
 		return nil, errors.New("the node belongs to another cluster")
 	}
-	c, err := g.NetTransport.DialAddressTimeout(a, timeout)
+	c, err := g.transport.DialAddressTimeout(a, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +169,7 @@ func (g *guard) DialAddressTimeout(a memberlist.Address, timeout time.Duration) 
 func (g *guard) Shutdown() (err error) {
 	g.shutdown.Do(func() {
 		close(g.ending)
-		err = g.NetTransport.Shutdown() // waits until run has taken what has come in
+		err = g.transport.Shutdown() // waits until run has taken what has come in
 		close(g.ended)
 	})
 	g.running.Wait()

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
@@ -380,7 +381,7 @@ func TestMessagesOfReplicasPass(t *testing.T) {
 					"127.0.0.1", 0, "127.0.0.1", io.Discard
 				mc.Delegate = &Gossip{ask: Callbacks{Describe: func() Meta { return m }}}
 				alter(mc)
-				if _, err := listen(mc, func(string) bool {
+				if _, err := listen(host.Host{}, mc, func(string) bool {
 					return false
 				}, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 					t.Fatal(err)

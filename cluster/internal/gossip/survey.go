@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -158,7 +157,7 @@ func (g *Gossip) Peek(ctx context.Context, address string, ring keys.Ring) []Con
 
 // peekEach is Peek. It also calls found concurrently for each IP address, as soon as its result is known.
 func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, found func(Contact)) []Contact {
-	ips, failure := resolve(ctx, address)
+	ips, failure := g.resolve(ctx, address)
 	if len(ips) == 0 {
 		return []Contact{failure}
 	}
@@ -183,7 +182,7 @@ func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, f
 }
 
 // resolve returns the IP addresses of host:port. If there are none, failure says why.
-func resolve(ctx context.Context, address string) (all []netip.AddrPort, failure Contact) {
+func (g *Gossip) resolve(ctx context.Context, address string) (all []netip.AddrPort, failure Contact) {
 	failure = Contact{Address: address, State: Absent, Since: time.Now()}
 	host, port, err := SplitHostPort(address)
 	if err != nil {
@@ -192,9 +191,9 @@ func resolve(ctx context.Context, address string) (all []netip.AddrPort, failure
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", strings.Trim(host, "[]"))
+	ips, err := hostaddr.Resolve(ctx, g.host, host)
 	for _, ip := range ips {
-		all = append(all, netip.AddrPortFrom(ip.Unmap(), uint16(port)))
+		all = append(all, netip.AddrPortFrom(ip, uint16(port)))
 	}
 	if dns, ok := errors.AsType[*net.DNSError](err); ok && !dns.IsNotFound {
 		failure.State = Silent
@@ -229,8 +228,9 @@ func (g *Gossip) peekOnce(ctx context.Context, address string, ip netip.AddrPort
 		c.State = Self
 		return c
 	}
-	dialer := net.Dialer{Timeout: seedTimeout}
-	conn, err := dialer.DialContext(ctx, "tcp", ip.String())
+	dialing, cancel := context.WithTimeout(ctx, seedTimeout)
+	defer cancel()
+	conn, err := g.host.DialContext(dialing, "tcp", ip.String())
 	switch {
 	case platform.IsRefused(err) && g.isLoopbackAlias(ip):
 		c.State = Self
