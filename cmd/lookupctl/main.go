@@ -1,8 +1,9 @@
-// Command lookupctl shows and changes a cluster of raftlookupd. `lookupctl help` explains its commands.
+// Command lookupctl inspects and manages a raftlookupd cluster. Run `lookupctl help` for its
+// commands.
 //
-// main only passes the command line, the environment and the streams to cmd/lookupctl/ctl, so tests
-// run the same program without a process. The first SIGINT or SIGTERM cancels, and the second one
-// ends the process, because what hangs after a cancel must end too.
+// All of the logic is in package ctl, so that tests can run it without starting a process. The
+// first SIGINT or SIGTERM cancels the command. A second one kills the process, in case the command
+// hangs.
 package main
 
 import (
@@ -16,6 +17,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	// Restore the default signal handling after the first signal.
+	context.AfterFunc(ctx, stop)
 	os.Exit(ctl.Run(ctx, os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 }

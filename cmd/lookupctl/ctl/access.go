@@ -20,7 +20,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 )
 
-// accessFlags are the files that a command needs for replicas with TLS or an auth file.
+// accessFlags holds the paths of the credentials for replicas that use TLS or an auth file.
 type accessFlags struct{ caCert, cert, key, tokenFile string }
 
 func (a *accessFlags) add(f *pflag.FlagSet) {
@@ -31,14 +31,14 @@ func (a *accessFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&a.tokenFile, "token-file", "", "`file` with the token of this client")
 }
 
-// access is what a client shows to replicas, and what it accepts of them.
+// access holds the credentials that a client presents and the CAs that it trusts.
 type access struct {
-	tls   *tls.Config // nil without --cacert and --cert
-	token string      // "" for none
-	files certs.Files // of tls
+	tls   *tls.Config // nil unless --cacert or --cert is set
+	token string      // empty if there is no token
+	files certs.Files // the files that tls was loaded from
 }
 
-// scheme returns the scheme of addresses that have none.
+// scheme returns the default scheme for addresses that do not specify one.
 func (a access) scheme() string {
 	if a.tls != nil {
 		return "https"
@@ -46,7 +46,8 @@ func (a access) scheme() string {
 	return "http"
 }
 
-// access reads the files of --cacert, --cert, --key and --token-file, or of their variables in the environment.
+// access loads the files named by --cacert, --cert, --key and --token-file, or by the corresponding
+// environment variables.
 func (p *program) access() (a access, err error) {
 	f := p.flags.access
 	f.caCert, f.cert = cmp.Or(f.caCert, p.getenv("LOOKUPCTL_CACERT")), cmp.Or(f.cert, p.getenv("LOOKUPCTL_CERT"))
@@ -90,9 +91,9 @@ func (p *program) warn(warnings ...string) {
 	}
 }
 
-// authorizer adds a token to each request.
+// authorizer adds a bearer token to each request, unless the token is empty.
 type authorizer struct {
-	token string // "" for none
+	token string
 	*http.Transport
 }
 
@@ -105,7 +106,8 @@ func (a *authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return a.Transport.RoundTrip(r)
 }
 
-// adviceOnTLS returns what to do when a replica and this client do not agree on TLS, "" for other errors.
+// adviceOnTLS returns a suffix for an error message that explains how to fix a TLS mismatch. It
+// returns "" for other errors.
 func adviceOnTLS(err error) string {
 	var authority x509.UnknownAuthorityError
 	var host x509.HostnameError
@@ -125,8 +127,8 @@ func adviceOnTLS(err error) string {
 // defaultPort is the HTTP port of nsqlookupd and raftlookupd.
 const defaultPort = "4161"
 
-// parseAddrs returns the base URLs, without a slash at the end, for comma-separated lists of
-// addresses. scheme is that of addresses without one.
+// parseAddrs converts comma-separated lists of addresses to distinct base URLs without a trailing
+// slash. scheme is the default scheme.
 func parseAddrs(lists []string, scheme string) ([]string, error) {
 	var bases []string
 	for _, list := range lists {
@@ -149,7 +151,7 @@ func parseAddrs(lists []string, scheme string) ([]string, error) {
 	return bases, nil
 }
 
-// zoneMark stands before the zone of an IPv6 address in a URL.
+// zoneMark is the escaped percent sign that precedes an IPv6 zone in a URL.
 const zoneMark = "%25"
 
 func parseAddr(addr, preset string) (string, error) {
@@ -164,7 +166,7 @@ func parseAddr(addr, preset string) (string, error) {
 			rest = "[" + addr + "]"
 		}
 	}
-	// replicas announce link-local addresses as fe80::1%eth0
+	// Replicas advertise link-local addresses with an unescaped zone, as in fe80::1%eth0.
 	if host, _, _ := strings.Cut(rest, "/"); !strings.Contains(host, zoneMark) {
 		rest = strings.Replace(host, "%", zoneMark, 1) + rest[len(host):]
 	}

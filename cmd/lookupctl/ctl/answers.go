@@ -13,16 +13,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// This file reads the answers of replicas. It sorts their lists, because nsqlookupd does not.
+// The methods in this file sort every list that they return, because nsqlookupd's responses are
+// unordered.
 
 const (
 	statusPath = "/cluster/status"
 	debugPath  = "/debug"
-	// linearizable is the consistency of a read that includes every committed change.
+	// linearizable is the consistency level of a read that sees every committed change.
 	linearizable = "linearizable"
 )
 
-// adminAnswer is the answer of the routes that change the cluster.
+// adminAnswer is the response of the routes that change the cluster's membership or leader.
 type adminAnswer struct {
 	Message string `json:"message"`
 	ID      string `json:"id"`
@@ -31,19 +32,23 @@ type adminAnswer struct {
 	Removed []api.RemovedReplica `json:"removed"`
 }
 
-// status returns the status of the first replica that answers, with its members by name and id.
+// status returns the status of the first replica that responds, with the members sorted by name and
+// ID.
 func (c *client) status(ctx context.Context) (*api.Status, error) {
 	s := &api.Status{}
 	if err := c.get(ctx, statusPath, nil, s); err != nil {
 		return nil, err
 	}
-	s.Members = append([]api.Member{}, s.Members...) // which is printed as [] if there are none
+	// An empty list must be encoded as [], not as null.
+	s.Members = append([]api.Member{}, s.Members...)
 	slices.SortFunc(s.Members, func(a, b api.Member) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 	})
-	if s.Summary.Title == "" { // release 0.2.0 judges nothing
+	// Release 0.2.0 does not report findings, so derive them here.
+	if s.Summary.Title == "" {
 		if s.Leader == "" {
-			s.LeaderlessMS = time.Minute.Milliseconds() // not known
+			// The real duration is unknown, so assume that this is more than an election.
+			s.LeaderlessMS = time.Minute.Milliseconds()
 		}
 		f := findings.Facts{Status: *s, Now: c.clock()}
 		s.Voting, s.Findings = findings.VotingOf(f), findings.Of(f)
@@ -83,7 +88,7 @@ func (c *client) nodes(ctx context.Context, consistency string) ([]Node, error) 
 		Producers []struct {
 			Producer
 			Topics     []string `json:"topics"`
-			Tombstones []bool   `json:"tombstones"` // of each topic, whether the producer is tombstoned for it
+			Tombstones []bool   `json:"tombstones"` // parallel to Topics
 		} `json:"producers"`
 	}
 	err := c.get(ctx, "/nodes", params("consistency", consistency), &answer)
@@ -101,10 +106,11 @@ func (c *client) nodes(ctx context.Context, consistency string) ([]Node, error) 
 	return nodes, err
 }
 
-// node returns the name of a producer in a tombstone.
+// node returns the value that identifies the producer in the node parameter of the HTTP API.
 func (p Producer) node() string { return p.BroadcastAddress + ":" + strconv.Itoa(p.HTTPPort) }
 
-// httpAddress returns the address for requests to a producer. It differs from node for an IPv6 address.
+// httpAddress returns the address of the producer's HTTP API. Unlike node, it puts an IPv6 address
+// in brackets.
 func (p Producer) httpAddress() string {
 	return net.JoinHostPort(strings.Trim(p.BroadcastAddress, "[]"), strconv.Itoa(p.HTTPPort))
 }

@@ -23,9 +23,9 @@ const (
 	applyBatchBytes = 1_000_000
 )
 
-// makeChanges makes the changes that create and delete. A server without applyPath, such as
-// nsqlookupd, gets a request for each. makeChanges continues when a channel cannot be created at an
-// nsqd, and returns the last such failure as missed.
+// makeChanges performs the creations and deletions in changes. If the server does not support
+// applyPath, as with nsqlookupd, it sends one request per change. Failing to create a channel on an
+// nsqd does not stop it; the last such failure is returned as missed.
 func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 		return c.Action != topology.Create && c.Action != topology.Delete
@@ -53,7 +53,7 @@ func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (m
 	return missed, err
 }
 
-// lacksApply reports whether err means that the server does not have applyPath.
+// lacksApply reports whether err means that the server does not support applyPath.
 func lacksApply(err error) bool {
 	var r *refusal
 	return errors.As(err, &r) && (r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed)
@@ -65,7 +65,7 @@ func rejectsName(err error) bool {
 	return errors.As(err, &r) && (r.code == "INVALID_ARG_TOPIC" || r.code == "INVALID_ARG_CHANNEL")
 }
 
-// createAt creates a channel at the nsqds that lack it. It returns the last failure.
+// createAt creates a channel on each nsqd that lacks it, and returns the last failure.
 func (p *program) createAt(ctx context.Context, nsqds nsqdapi.Client, c topology.Change) (missed error) {
 	for _, nsqd := range c.Nsqds {
 		if failure := nsqds.CreateChannel(ctx, nsqd, c.Topic, c.Channel); failure != nil {
@@ -76,8 +76,8 @@ func (p *program) createAt(ctx context.Context, nsqds nsqdapi.Client, c topology
 	return missed
 }
 
-// makeTogether sends changes to applyPath in batches, and returns how many are certainly made.
-// Deletions go first, because they may make room under the registry's limits.
+// makeTogether sends changes to applyPath in batches, and returns how many are known to be
+// committed. Deletions go first, because they may free up room under the registry's limits.
 func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (made int, err error) {
 	var deletions, creations []topology.Change
 	for _, change := range changes {
@@ -101,7 +101,8 @@ func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (
 				return made, err
 			}
 		}
-		// The time for retries starts after the first attempt, because a stall may have used it up.
+		// The retry period starts after the first attempt, because a stalled attempt could use all
+		// of it.
 		send := func() error { return c.postBody(ctx, applyPath, body.Bytes()) }
 		if err = send(); canRetry(err) {
 			err = p.untilLed(ctx, send)
@@ -115,7 +116,7 @@ func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (
 	return made, nil
 }
 
-// postBody posts a body to one replica after another, as tryEach says.
+// postBody POSTs a JSON body, failing over as described at tryEach.
 func (c *client) postBody(ctx context.Context, path string, body []byte) error {
 	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("no answer within %s", c.timeout))
@@ -127,7 +128,7 @@ func (c *client) postBody(ctx context.Context, path string, body []byte) error {
 	})
 }
 
-// makeEach makes each change with a request of its own.
+// makeEach sends one request per change.
 func (p *program) makeEach(ctx context.Context, changes []topology.Change) error {
 	for _, step := range []struct {
 		action, doing, path string
@@ -145,7 +146,7 @@ func (p *program) makeEach(ctx context.Context, changes []topology.Change) error
 			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
 			var r *refusal
 			if step.action == topology.Delete && errors.As(err, &r) && r.status == http.StatusNotFound {
-				return nil // it was deleted meanwhile
+				return nil // Someone else has already deleted it.
 			}
 			return err
 		})

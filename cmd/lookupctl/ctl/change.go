@@ -32,7 +32,7 @@ func (p *program) topicCommand() *cobra.Command {
 		Short:             "Create a topic",
 		Long:              "create creates a topic. It succeeds if the topic exists already.",
 		Example:           "  lookupctl topic create greetings",
-		ValidArgsFunction: cobra.NoFileCompletions, // because the topic is new
+		ValidArgsFunction: cobra.NoFileCompletions, // The topic does not exist yet.
 	}), p.changeCommand("/topic/delete", &cobra.Command{
 		Use:   "delete TOPIC",
 		Short: "Delete a topic and its channels",
@@ -80,10 +80,10 @@ both. The command warns if an nsqd has the channel; the exit code is still 0.`,
 	return cmd
 }
 
-// changeCommand returns cmd as a command that posts its arguments to path.
+// changeCommand sets up cmd to POST its arguments to path, and returns cmd.
 func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command {
 	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
-		c := Changed{Done: cmd.Name() + "d", Topic: args[0]} // created, deleted
+		c := Changed{Done: cmd.Name() + "d", Topic: args[0]} // "created", "deleted" or "tombstoned"
 		var err error
 		switch path {
 		case "/topic/delete":
@@ -134,13 +134,13 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 	return cmd
 }
 
-// nsqlookupd answers 200 when the topic to delete does not exist, and when the nsqd to tombstone
-// does not have the topic. Therefore lookupctl looks for them before it sends such a change. If the
-// lookup fails, lookupctl sends the change anyway, because the answer to the change then says what
-// is wrong.
+// nsqlookupd responds with 200 when the topic to delete does not exist, and when the nsqd to
+// tombstone does not have the topic. To catch typos, lookupctl checks the target before it sends
+// such a write. If the check itself fails, lookupctl sends the write anyway, because the write's
+// error is more informative.
 
-// absentError says that what should be changed does not exist. It is only a warning where
-// nsqlookupd answers 200, because clean-up scripts run twice.
+// absentError reports that the target of a write does not exist. Where nsqlookupd would respond
+// with 200, it is only a warning, so that cleanup scripts stay idempotent.
 type absentError struct{ text string }
 
 func (e absentError) Error() string { return e.text }
@@ -168,8 +168,8 @@ func (p *program) requireChannel(ctx context.Context, topic, channel string) err
 	return fmt.Errorf("topic %s has no channel %s; its channels: %s", topic, channel, abbreviate(channels, 10))
 }
 
-// resolveNode returns the node, as the registry writes it, of the nsqd that the operator calls name. The nsqd
-// must have the topic, unless the topic is "*".
+// resolveNode returns the registry's node value for the nsqd that the user calls name. The nsqd
+// must have the topic, unless topic is "*".
 func (p *program) resolveNode(ctx context.Context, topic, name string) (string, error) {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {
@@ -192,7 +192,8 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 		name, topic, abbreviate(nodeNames(having), 10))
 }
 
-// onlyNode returns the node that the operator calls name, or "" if there is none. Several are an error.
+// onlyNode returns the node that matches name, or "" if none does. It returns an error if name is
+// ambiguous.
 func onlyNode(nodes []Node, name string) (string, error) {
 	switch found := matchNodes(nodes, name); len(found) {
 	case 0:
@@ -204,7 +205,7 @@ func onlyNode(nodes []Node, name string) (string, error) {
 	}
 }
 
-// nodeNames returns the names of nodes, sorted and each once.
+// nodeNames returns the sorted, distinct names of nodes.
 func nodeNames(nodes []Node) []string {
 	var names []string
 	for _, n := range nodes {
@@ -214,9 +215,9 @@ func nodeNames(nodes []Node) []string {
 	return slices.Compact(names)
 }
 
-// matchNodes returns the names of the nodes that name can mean: the node of that name, or else all
-// with that host and port. name is a URL, host:port or host. The host may be any that is known of
-// an nsqd, and the port may be its HTTP port or its TCP port.
+// matchNodes returns the nodes that name can refer to. name is a URL, host:port or host. An exact
+// match wins. Otherwise the host may be an nsqd's broadcast address, hostname or remote IP, and the
+// port may be its HTTP or TCP port.
 func matchNodes(nodes []Node, name string) []string {
 	if _, rest, found := strings.Cut(name, "://"); found {
 		name, _, _ = strings.Cut(rest, "/")
@@ -237,7 +238,7 @@ func matchNodes(nodes []Node, name string) []string {
 	}))
 }
 
-// sameHost compares names without regard to case, and IP addresses by value.
+// sameHost compares host names case-insensitively and IP addresses by value.
 func sameHost(a, b string) bool {
 	x, errA := netip.ParseAddr(a)
 	y, errB := netip.ParseAddr(strings.Trim(b, "[]"))
@@ -247,7 +248,7 @@ func sameHost(a, b string) bool {
 	return a != "" && strings.EqualFold(a, b)
 }
 
-// abbreviate lists the first names, up to most, and counts the others.
+// abbreviate joins up to most names and counts the rest.
 func abbreviate(names []string, most int) string {
 	text := strings.Join(names[:min(len(names), most)], ", ")
 	if more := len(names) - most; more > 0 {
@@ -308,7 +309,8 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	if err := p.client.do(ctx, http.MethodPost, drainPath, query, nil); err != nil {
 		return err
 	}
-	p.client.posted.Store(false) // an interruption of the wait does not concern it
+	// The drain is committed, so interrupting the wait leaves no write in doubt.
+	p.client.posted.Store(false)
 	if wait {
 		if err := p.awaitEmpty(ctx, node); err != nil {
 			return err
@@ -326,11 +328,12 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	})
 }
 
-// resolveDrained returns the node of the nsqd that the operator calls name. It may be gone if it is drained.
+// resolveDrained returns the node value for the nsqd that the user calls name. It also matches
+// drained nsqds that have disconnected.
 func (p *program) resolveDrained(ctx context.Context, name string) (string, error) {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {
-		return name, nil // the answer to the change says what is wrong
+		return name, nil // The drain request will report the problem.
 	}
 	for _, d := range p.client.drained(ctx) {
 		host := d.Node[:max(0, strings.LastIndexByte(d.Node, ':'))]
@@ -346,8 +349,8 @@ func (p *program) resolveDrained(ctx context.Context, name string) (string, erro
 	return "", absentf("there is no nsqd %s; nsqds: %s", name, abbreviate(nodeNames(nodes), 10))
 }
 
-// awaitEmpty returns when the nsqd may be stopped. It says what is left whenever that changes. It
-// gives up after the timeout if the nsqd does not answer.
+// awaitEmpty polls the nsqd until it is safe to stop, and prints the remaining messages whenever
+// they change. It gives up if the nsqd does not respond for the duration of --timeout.
 func (p *program) awaitEmpty(ctx context.Context, node string) error {
 	client := p.nsqdAPI().HTTP
 	defer client.CloseIdleConnections()
@@ -385,7 +388,8 @@ func (p *program) awaitEmpty(ctx context.Context, node string) error {
 	}
 }
 
-// drained returns the drained nsqds. It returns none if no replica tells, as those of older versions.
+// drained returns the drained nsqds. It returns nil if the request fails, as it does with older
+// releases.
 func (c *client) drained(ctx context.Context) []api.Drained {
 	var answer api.Nsqds
 	_ = c.get(ctx, nsqdsPath, nil, &answer)

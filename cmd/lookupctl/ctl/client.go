@@ -21,18 +21,19 @@ import (
 const (
 	maxErrorAnswer = 64 << 10
 	maxDial        = 5 * time.Second
-	atOnce         = 16 // concurrent requests of one command
+	// atOnce is the maximum number of concurrent requests that a command sends.
+	atOnce = 16
 )
 
-// client sends requests to replicas. It starts with the replica that answered last. Several goroutines may use
-// it.
+// client sends requests to a list of replicas and fails over between them, starting with the one
+// that last responded. It is safe for concurrent use.
 type client struct {
 	http    *http.Client
 	addrs   []string
-	timeout time.Duration // of one request
-	limit   int64         // bytes of an answer
-	current atomic.Int64  // index in addrs of the replica that answered last
-	posted  *atomic.Bool  // a change was sent
+	timeout time.Duration // per request
+	limit   int64         // maximum response size in bytes
+	current atomic.Int64  // index in addrs of the replica that last responded
+	posted  *atomic.Bool  // set once a write has been sent
 	clock   func() time.Time
 }
 
@@ -58,27 +59,27 @@ func newClient(addrs []string, timeout time.Duration, limit int64, access access
 	}
 }
 
-// dialTimeout returns the time to connect in. It is shorter than that of the request, so that after a failed
-// dial it is certain that nothing was sent.
+// dialTimeout returns the connection timeout for a request timeout. The dial must time out first,
+// because only a dial error proves that nothing was sent.
 func dialTimeout(request time.Duration) time.Duration { return min(request/2, maxDial) }
 
 func (c *client) close() { c.http.CloseIdleConnections() }
 
-// serving returns the base URL of the replica that answered last.
+// serving returns the base URL of the replica that last responded.
 func (c *client) serving() string { return c.addrs[c.current.Load()] }
 
-// forReplicas returns a client that asks only the replicas with these base URLs.
+// forReplicas returns a client that shares c's connections but only contacts the given base URLs.
 func (c *client) forReplicas(timeout time.Duration, bases ...string) *client {
 	return &client{http: c.http, addrs: bases, timeout: timeout, limit: c.limit, posted: c.posted, clock: c.clock}
 }
 
-// get asks for a JSON value. See do.
+// get sends a GET request with do.
 func (c *client) get(ctx context.Context, path string, query url.Values, into any) error {
 	return c.do(ctx, http.MethodGet, path, query, into)
 }
 
-// do sends a request to one replica after another, as tryEach says, and decodes the answer into into, which may be
-// nil.
+// do sends a request, failing over as described at tryEach, and decodes the JSON response into into
+// unless that is nil.
 func (c *client) do(ctx context.Context, method, path string, query url.Values, into any) error {
 	return c.tryEach(ctx, method, path, func(base string) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("no answer within %s", c.timeout))
@@ -87,9 +88,9 @@ func (c *client) do(ctx context.Context, method, path string, query url.Values, 
 	})
 }
 
-// tryEach calls ask for one replica after another, until one succeeds. It goes on after a replica that does not answer
-// or cannot serve now. A change of the cluster must not be made twice. So there it goes on only after a replica that
-// has certainly not started with it.
+// tryEach calls ask with each replica's base URL until one call succeeds. It moves on if a replica
+// does not respond or is unavailable. A POST under /cluster/ is not idempotent, so tryEach moves on
+// from it only if the replica has certainly not started the operation.
 func (c *client) tryEach(ctx context.Context, method, path string, ask func(base string) error) error {
 	mayContinue := canRetry
 	if method == http.MethodPost {
@@ -132,8 +133,8 @@ func (c *client) tryEach(ctx context.Context, method, path string, ask func(base
 	return refused
 }
 
-// exchange sends one request to one replica, reads the whole answer and decodes it into into. prepare and into may be
-// nil.
+// exchange sends one request to one replica, reads the whole response and decodes it into into.
+// Both prepare and into may be nil.
 func (c *client) exchange(
 	ctx context.Context,
 	method, base, path string,
@@ -158,8 +159,8 @@ func (c *client) exchange(
 	return nil
 }
 
-// open sends one request, which prepare may change before, to one replica. It returns the response,
-// whose body the caller closes. Any status but 200 is an error.
+// open sends one request to one replica. If prepare is not nil, it can modify the request first.
+// Any status other than 200 is returned as an error. The caller must close the response body.
 func (c *client) open(
 	ctx context.Context,
 	method, base, path string,
@@ -175,7 +176,7 @@ func (c *client) open(
 		return nil, fmt.Errorf("make a request: %w", err)
 	}
 	req.Header.Set("User-Agent", "lookupctl/"+version.Binary)
-	// With this header, nsqlookupd before 1.0 leaves out the envelope around its answers.
+	// This header makes nsqlookupd versions before 1.0 omit the envelope around their responses.
 	req.Header.Set("Accept", "application/vnd.nsq; version=1.0")
 	if prepare != nil {
 		prepare(req)
@@ -191,10 +192,11 @@ func (c *client) open(
 	return resp, nil
 }
 
-// anyField is for answers without a field that is always there.
+// anyField marks a path whose response has no mandatory field.
 const anyField = "*"
 
-// fieldOf has a field that every answer to a path has. The answers of the other paths have a message.
+// fieldOf maps a path to a field that its response always contains. For other paths, that field is
+// "message".
 var fieldOf = map[string]string{
 	debugPath:              anyField,
 	keyringPath:            "keys",
@@ -208,13 +210,15 @@ var fieldOf = map[string]string{
 	"/cluster/fingerprint": "fingerprint",
 }
 
-// decode decodes an answer. It returns an error if no replica gives such an answer to that path.
+// decode unmarshals a response. It returns an error if the response lacks the path's mandatory
+// field, which indicates that the server is not a lookupd.
 func decode(path string, body []byte, into any) error {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(body, &fields); err != nil {
 		return err
 	}
-	if data := fields["data"]; data != nil { // the envelope of nsqlookupd before 1.0
+	// Before version 1.0, nsqlookupd wraps its responses in an envelope.
+	if data := fields["data"]; data != nil {
 		return decode(path, data, into)
 	}
 	if field := cmp.Or(fieldOf[path], "message"); field != anyField && fields[field] == nil {
@@ -223,7 +227,8 @@ func decode(path string, body []byte, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// params returns the query for names and values in turn, without those that are empty.
+// params builds a query from alternating names and values. It omits parameters whose value is
+// empty.
 func params(pairs ...string) url.Values {
 	query := url.Values{}
 	for pair := range slices.Chunk(pairs, 2) {
@@ -234,8 +239,8 @@ func params(pairs ...string) url.Values {
 	return query
 }
 
-// canRetry reports whether the same request may be sent again, to any replica: the first did not answer, or
-// cannot serve now, or the request stalled on its way there.
+// canRetry reports whether err is transient: the replica did not respond, is unavailable, or timed
+// out reading the request. An idempotent request can then be sent again to any replica.
 func canRetry(err error) bool {
 	var r *refusal
 	if errors.As(err, &r) {
@@ -247,8 +252,8 @@ func canRetry(err error) bool {
 	return errors.As(err, &none)
 }
 
-// notStarted reports whether a replica has certainly not started what it was asked. Only then may a request be
-// sent again that must not be done twice.
+// notStarted reports whether err proves that the replica did not start the operation. Only then is
+// it safe to resend a request that is not idempotent.
 func notStarted(err error) bool {
 	var r *refusal
 	if errors.As(err, &r) {

@@ -1,8 +1,8 @@
-// Package ctl implements lookupctl, the command line for operators. It sends requests to replicas
-// over HTTP and prints their answers as tables or as JSON. An error becomes one line that says what
-// went wrong and what to do.
+// Package ctl implements lookupctl, the command-line tool for operators. It sends HTTP requests to
+// replicas and prints the responses as tables or JSON. Every error is reported as one line that
+// names the problem and the next step.
 //
-// The package makes no decisions about the cluster: replicas decide what may leave, be removed or
-// be restored. It keeps no state between runs. Each run ends its goroutines before it returns. The
-// JSON output is stable, and documents.go and package api define it.
+// The package makes no decisions about the cluster: the replicas decide whether a leave, a removal
+// or a restore is safe. It keeps no state between runs, and no goroutine outlives Run. The JSON
+// output is a stable interface, defined by the exported types of this package and of package api.
 package ctl

@@ -20,7 +20,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// doctorLimit is how long doctor takes at most.
+// doctorLimit is the overall time limit of the doctor command.
 const doctorLimit = 15 * time.Second
 
 func (p *program) doctorCommand() *cobra.Command {
@@ -84,8 +84,9 @@ func (p *program) examineCluster(ctx context.Context, _ []string) error {
 // the loss at one PING and reconnects at the next, and PINGs are 15 s apart.
 const nsqdReconnectTime = time.Minute
 
-// connectionsLostSince reports whether nsqds have lost connections to a replica after a time. The
-// history records an nsqd as cut off only if that was its last connection, so restarts count too.
+// connectionsLostSince reports whether nsqds may have lost a connection to a replica after since.
+// The history records a lost connection only if it was the nsqd's last one, so replica restarts
+// count too.
 func (c *client) connectionsLostSince(ctx context.Context, since time.Time) bool {
 	kinds := []history.Kind{history.NsqdCut, history.ReplicaStarted, history.ReplicaBack}
 	return slices.ContainsFunc(kinds, func(kind history.Kind) bool {
@@ -95,7 +96,7 @@ func (c *client) connectionsLostSince(ctx context.Context, since time.Time) bool
 	})
 }
 
-// nsqds returns to which replicas each nsqd is connected.
+// nsqds returns each nsqd with the replicas that it is connected to.
 func (c *client) nsqds(ctx context.Context) ([]api.Nsqd, error) {
 	var answer api.Nsqds
 	err := c.get(ctx, nsqdsPath, nil, &answer)
@@ -137,8 +138,8 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 	pg.fact("do", plain, "%s", p.asTyped(f.Do))
 }
 
-// asTyped gives the commands of lookupctl in a text the flags with which this one reaches the
-// replicas, so that they work as copied. Variables of the environment need no flags.
+// asTyped adds this invocation's connection flags to each lookupctl command quoted in text, so that
+// the command works when pasted. Settings from the environment carry over without flags.
 func (p *program) asTyped(text string) string {
 	var flags []string
 	for _, f := range []struct{ name, value string }{
@@ -153,7 +154,8 @@ func (p *program) asTyped(text string) string {
 		return text
 	}
 	typed := strings.ReplaceAll(text, "`lookupctl ", "`lookupctl "+strings.Join(flags, " ")+" ")
-	return strings.ReplaceAll(typed, strings.Join(flags, " ")+" tls renew", "tls renew") // which asks no replica
+	// The tls renew command does not contact a replica.
+	return strings.ReplaceAll(typed, strings.Join(flags, " ")+" tls renew", "tls renew")
 }
 
 func (p *program) conformanceCommand() *cobra.Command {
@@ -234,7 +236,7 @@ func (p *program) listChecks(o conformance.Options) error {
 	})
 }
 
-// defaultTCPPort is the port on which nsqlookupd and raftlookupd wait for nsqds.
+// defaultTCPPort is the port on which nsqlookupd and raftlookupd accept nsqd connections.
 const defaultTCPPort = "4160"
 
 func (p *program) conform(ctx context.Context, tcp string, o conformance.Options) error {

@@ -10,23 +10,23 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
-// This file has the types that `-o json` prints. Fields are added, but neither renamed nor removed. Lists are
-// sorted and never null. `status` prints the replica's answer to /cluster/status unchanged, and `snapshot restore`
-// prints an api.Restored.
+// The types in this file define the output of `-o json`. Fields may be added, but never renamed or
+// removed. Lists are sorted and never null. `status` prints the /cluster/status response unchanged,
+// and `snapshot restore` prints an api.RestoreReport.
 
 // Members is what `members` prints.
 type Members struct {
-	Asked       string       `json:"asked"`  // name of the replica that answered
+	Asked       string       `json:"asked"`  // name of the replica that responded
 	Leader      string       `json:"leader"` // "" when none is known
 	Term        uint64       `json:"term"`
 	CommitIndex uint64       `json:"commit_index"`
 	Voters      int          `json:"voters"`
 	VotersAlive int          `json:"voters_alive"`
-	Quorum      int          `json:"quorum"`   // voters that must be alive for changes
-	MayFail     int          `json:"may_fail"` // further voters, while changes go on
-	Members     []api.Member `json:"members"`  // by name and id
+	Quorum      int          `json:"quorum"`   // voters needed to commit a write
+	MayFail     int          `json:"may_fail"` // further voter failures that the cluster tolerates
+	Members     []api.Member `json:"members"`  // sorted by name and ID
 
-	Findings []api.Finding `json:"findings"` // what is wrong, problems first
+	Findings []api.Finding `json:"findings"` // most severe first
 }
 
 // Joined is what `join` prints.
@@ -36,15 +36,15 @@ type Joined struct {
 	Role      string `json:"role"` // leader, voter or reader
 	ClusterID string `json:"cluster_id"`
 	Leader    string `json:"leader"`
-	Already   bool   `json:"already"` // it was a member before
+	Already   bool   `json:"already"` // true if it was already a member
 }
 
 // Left is what `leave` prints.
 type Left struct {
 	Name    string       `json:"name"`
-	ID      string       `json:"id"`       // id that it had in the cluster
-	Remain  []api.Member `json:"remain"`   // by name and id
-	SeenOut bool         `json:"seen_out"` // a remaining replica confirms that it has left
+	ID      string       `json:"id"`       // its former ID in the cluster
+	Remain  []api.Member `json:"remain"`   // sorted by name and ID
+	SeenOut bool         `json:"seen_out"` // true if a remaining replica confirmed the leave
 
 	Removed []api.RemovedReplica `json:"removed,omitempty"` // dead voters that --force removed first
 }
@@ -62,19 +62,19 @@ type Transferred struct {
 
 // Verified is what `verify` prints.
 type Verified struct {
-	Index    uint64        `json:"index"` // log index at which all were compared
-	Agree    bool          `json:"agree"` // all gave the same answer
+	Index    uint64        `json:"index"` // log index of the comparison
+	Agree    bool          `json:"agree"` // true if every replica returned the same fingerprint
 	Replicas []Fingerprint `json:"replicas"`
 }
 
-// Fingerprint is one replica's registry at an index.
+// Fingerprint is the result of verify for one replica.
 type Fingerprint struct {
 	Name        string `json:"name"`
 	ID          string `json:"id"`
 	HTTP        string `json:"http"`
-	Index       uint64 `json:"index"`       // 0 when it did not answer
-	Fingerprint string `json:"fingerprint"` // "" when it did not answer
-	Verdict     string `json:"verdict"`     // same, differs, gone, or why it did not answer
+	Index       uint64 `json:"index"`       // 0 if it did not respond
+	Fingerprint string `json:"fingerprint"` // empty if it did not respond
+	Verdict     string `json:"verdict"`     // same, differs, gone, or why it did not respond
 }
 
 // Topics is what `topics` prints.
@@ -92,7 +92,7 @@ type Channels struct {
 type Lookup struct {
 	Topic     string     `json:"topic"`
 	Channels  []string   `json:"channels"`
-	Producers []Producer `json:"producers"` // by node
+	Producers []Producer `json:"producers"` // sorted by node
 }
 
 // Producer is an nsqd.
@@ -110,15 +110,15 @@ type Producer struct {
 
 // Nodes is what `nodes` prints.
 type Nodes struct {
-	Producers []Node         `json:"producers"` // by node
-	Conflicts []api.Conflict `json:"conflicts"` // producers that nsqds on several machines claim to be
-	Drained   []api.Drained  `json:"drained"`   // also those that are not connected
+	Producers []Node         `json:"producers"` // sorted by node
+	Conflicts []api.Conflict `json:"conflicts"` // addresses that several nsqds advertise
+	Drained   []api.Drained  `json:"drained"`   // includes disconnected nsqds
 }
 
 // Node is an nsqd with its topics.
 type Node struct {
 	Producer
-	Topics []NodeTopic `json:"topics"` // by name
+	Topics []NodeTopic `json:"topics"` // sorted by name
 }
 
 // NodeTopic is a topic of an nsqd.
@@ -131,7 +131,7 @@ type NodeTopic struct {
 type Changed struct {
 	Done    string `json:"done"` // created, deleted or tombstoned
 	Topic   string `json:"topic"`
-	Channel string `json:"channel"` // "" for a change of a topic
+	Channel string `json:"channel"` // empty for a change to a topic
 	Node    string `json:"node"`    // the tombstoned producer
 }
 
@@ -139,18 +139,19 @@ type Changed struct {
 type Draining struct {
 	Node    string `json:"node"`
 	Drained bool   `json:"drained"` // false after --undo
-	Empty   bool   `json:"empty"`   // --wait has seen that no messages are left
+	Empty   bool   `json:"empty"`   // true if --wait saw that no messages remain
 }
 
 // Event is a line of `watch`.
 type Event struct {
 	Time time.Time `json:"time"` // when lookupctl noticed it
-	// Event is topic_created, topic_deleted, channel_created, channel_deleted, producer_added and
-	// producer_removed (of a topic, or of all for topic ""), tombstoned or tombstone_cleared.
+	// Event is one of topic_created, topic_deleted, channel_created, channel_deleted,
+	// producer_added, producer_removed, tombstoned and tombstone_cleared. A producer event with an
+	// empty Topic refers to the nsqd as a whole.
 	Event    string `json:"event"`
 	Topic    string `json:"topic"`
 	Channel  string `json:"channel"`
-	Producer string `json:"producer"` // its node
+	Producer string `json:"producer"` // broadcast_address:http_port
 }
 
 // Imported is what `import` prints.
@@ -162,13 +163,13 @@ type Imported struct {
 	Tombstones ImportCounts `json:"tombstones"`
 }
 
-// ImportCounts count the topics, channels or tombstones of an import.
+// ImportCounts counts the topics, channels or tombstones of an import.
 type ImportCounts struct {
 	Found   int `json:"found"`
-	Created int `json:"created"` // in a dry run, how many would be
-	Already int `json:"already"` // existed before
-	// Skipped counts the others by reason: ephemeral, not_registered (the tombstone's producer does not have the topic
-	// here) or refused (the name is invalid).
+	Created int `json:"created"` // in a dry run, the number that would be created
+	Already int `json:"already"` // the number that already existed
+	// Skipped counts the remaining items by reason: ephemeral, not_registered (the tombstone's
+	// producer has not registered the topic in this cluster) or refused (the name is invalid).
 	Skipped map[string]int `json:"skipped"`
 }
 
@@ -180,23 +181,23 @@ type Topology struct {
 // Applied is what `apply` prints.
 type Applied struct {
 	DryRun  bool              `json:"dry_run"`
-	Changes []topology.Change `json:"changes"` // by topic and channel
+	Changes []topology.Change `json:"changes"` // sorted by topic and channel
 }
 
 // Enrolled is what `enroll` prints.
 type Enrolled struct {
 	Nsqds []enroll.Nsqd `json:"nsqds"`
-	Flags []string      `json:"flags"` // of nsqd
+	Flags []string      `json:"flags"` // nsqd flags that make the change permanent
 }
 
 // Shadowed is what `shadow` prints.
 type Shadowed struct {
 	From        []string            `json:"from"`
 	Seconds     int64               `json:"seconds"`
-	Polls       int                 `json:"polls"`      // that were answered by both sides
-	Unanswered  int                 `json:"unanswered"` // the others
+	Polls       int                 `json:"polls"`      // polls to which both sides responded
+	Unanswered  int                 `json:"unanswered"` // polls that failed
 	Safe        bool                `json:"safe"`
-	Differences []shadow.Difference `json:"differences"` // by topic
+	Differences []shadow.Difference `json:"differences"` // sorted by topic
 }
 
 // Saved is what `snapshot save` and `snapshot inspect` print.
@@ -216,16 +217,16 @@ type Certificates struct {
 	Certificates []Certificate `json:"certificates"` // in the order of the files
 }
 
-// Certificate is one of Certificates.
+// Certificate describes one certificate in a file.
 type Certificate struct {
 	File   string    `json:"file"`
 	Name   string    `json:"name"`  // common name
-	Hosts  []string  `json:"hosts"` // that it is valid for; none for a client
+	Hosts  []string  `json:"hosts"` // empty for a client certificate
 	CA     bool      `json:"ca"`
 	Issuer string    `json:"issuer"` // common name
 	From   time.Time `json:"not_before"`
 	Until  time.Time `json:"not_after"`
-	Valid  bool      `json:"valid"` // now
+	Valid  bool      `json:"valid"` // true if the current time is in the validity period
 }
 
 // TLSStatus is what `tls status` prints.
@@ -235,24 +236,24 @@ type TLSStatus struct {
 	Safe bool `json:"safe"`
 	// ClusterSafe reports that -cluster-tls=require cuts off no replica.
 	ClusterSafe bool         `json:"cluster_safe"`
-	Replicas    []ReplicaTLS `json:"replicas"` // by name and id
+	Replicas    []ReplicaTLS `json:"replicas"` // sorted by name and ID
 	// PlainClients lists the clients that used plain HTTP within --since, most recent first.
 	PlainClients []api.PlainClient `json:"plain_clients"`
 }
 
-// ReplicaTLS is one of the replicas of TLSStatus.
+// ReplicaTLS describes the TLS settings of one replica.
 type ReplicaTLS struct {
 	Name string `json:"name"`
 	ID   string `json:"id"`
 	api.ClusterTLS
 	// HTTPS is off, optional or required. It is off without -tls-cert, and for releases before 0.4.0.
 	HTTPS string `json:"https"`
-	Lacks string `json:"lacks"` // what to do before TLS may be required; "" for nothing
+	Lacks string `json:"lacks"` // what to do before requiring TLS, if anything
 }
 
 // Token is what `token create` prints.
 type Token struct {
-	Token string `json:"token"` // shown only here
+	Token string `json:"token"` // cannot be recovered later
 	Entry string `json:"entry"` // TOML for the auth file
 }
 
@@ -261,7 +262,7 @@ type Entries struct {
 	Entries []AuthEntry `json:"entries"` // in the order of the file
 }
 
-// AuthEntry is one of Entries.
+// AuthEntry describes one entry of an auth file.
 type AuthEntry struct {
 	Name    string    `json:"name"`
 	Kind    string    `json:"kind"`   // token, certificate, network or anonymous

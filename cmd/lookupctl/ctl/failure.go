@@ -14,25 +14,25 @@ import (
 	"time"
 )
 
-// refusal is an answer whose status is not 200.
+// refusal is the error for a response whose status is not 200.
 type refusal struct {
 	base, path string
 	status     int
-	code       string // message of the answer, such as NO_LEADER
-	reason     string // reason of the answer, a sentence for operators; often ""
-	dropped    bool   // the replica holds no change that it could still make
+	code       string // the response's message, such as NO_LEADER
+	reason     string // the response's explanation for operators, if any
+	dropped    bool   // the replica has no pending change that it could still commit
 }
 
 func (r *refusal) Error() string {
 	return fmt.Sprintf("%s answers %s: %s", r.base, r.summary(), cmp.Or(r.reason, r.advice())+r.pending())
 }
 
-// summary returns the message of the answer, or its status if it has none.
+// summary returns the error code, or the HTTP status if the response had no code.
 func (r *refusal) summary() string {
 	return cmp.Or(r.code, strings.TrimSpace(fmt.Sprintf("%d %s", r.status, http.StatusText(r.status))))
 }
 
-// adviceFor has what to do about a refusal that has no reason, by its message.
+// adviceFor maps an error code to the advice that is shown if the response has no reason.
 var adviceFor = map[string]string{
 	"NO_LEADER":           "no leader is known; see which replicas answer with 'lookupctl members'",
 	"NOT_COMMITTED":       "it was not committed in time",
@@ -49,7 +49,7 @@ var adviceFor = map[string]string{
 	"CHANNEL_NOT_FOUND":   "see its channels with 'lookupctl channels TOPIC'",
 }
 
-// advice returns what to do about a refusal that has no reason.
+// advice returns the next step for a response that has no reason.
 func (r *refusal) advice() string {
 	switch {
 	case adviceFor[r.code] != "":
@@ -62,7 +62,8 @@ func (r *refusal) advice() string {
 	return "is it the HTTP address of a raftlookupd? Its log may say more"
 }
 
-// commandToCheck has the command that shows whether a change of the registry was made, by the path of the change.
+// commandToCheck maps the path of a registry write to the command that shows whether it was
+// applied.
 var commandToCheck = map[string]string{
 	"/topic/create":    "topics",
 	"/topic/delete":    "topics",
@@ -73,15 +74,15 @@ var commandToCheck = map[string]string{
 	applyPath:          "topics",
 }
 
-// mayStillBeMade returns what to do about a change that may still be made.
+// mayStillBeMade returns the advice for a write whose outcome is unknown.
 func mayStillBeMade(path string) string {
 	return "the change may still be made: check with 'lookupctl " + cmp.Or(commandToCheck[path], "status") +
 		"' before you try again"
 }
 
-// pending returns the part of an error that says that a refused change may still be made. It returns "" for a
-// change that was certainly not made. A replica keeps a change of the registry and sends it to the next leader;
-// it does not keep a change of the cluster.
+// pending returns a suffix for the error message if the write may still be applied, and "" if it
+// certainly failed. Without a leader, a replica queues a registry write for the next leader, but it
+// drops a membership change.
 func (r *refusal) pending() string {
 	if !r.dropped && (r.code == "NOT_COMMITTED" || r.code == "NO_LEADER" && commandToCheck[r.path] != "") {
 		return "; " + mayStillBeMade(r.path)
@@ -89,14 +90,14 @@ func (r *refusal) pending() string {
 	return ""
 }
 
-// refusalOf reads the body of an answer whose status is not 200.
+// refusalOf builds the error for a response whose status is not 200.
 func refusalOf(base, path string, resp *http.Response) error {
 	var fields struct {
 		Message string `json:"message"`
 		Reason  string `json:"reason"`
-		Text    string `json:"status_txt"` // of nsqlookupd before 1.0
+		Text    string `json:"status_txt"` // used by nsqlookupd before 1.0
 	}
-	// Without a body that can be read, the status says enough.
+	// If the body cannot be decoded, the error falls back to the HTTP status.
 	_ = json.NewDecoder(io.LimitReader(resp.Body, maxErrorAnswer)).Decode(&fields)
 	return &refusal{
 		base:   base,
@@ -107,11 +108,11 @@ func refusalOf(base, path string, resp *http.Response) error {
 	}
 }
 
-// noAnswer means that replicas gave no complete answer.
+// noAnswer is the error for a request to which no replica sent a complete response.
 type noAnswer struct {
-	why  []string // of each replica, after its URL
-	sent bool     // one of them may have received the request
-	next string   // what the operator should do, if it is not to look at the address
+	why  []string // one "URL: cause" per replica
+	sent bool     // a replica may have received the request
+	next string   // replaces the default advice, if set
 }
 
 func (n *noAnswer) Error() string {
@@ -121,7 +122,7 @@ func (n *noAnswer) Error() string {
 
 func (n *noAnswer) list() string { return strings.Join(n.why, "; ") }
 
-// noAnswerOf returns the noAnswer for an error of a request. ctx is the context of that request.
+// noAnswerOf wraps a transport error. ctx must be the context of the failed request.
 func noAnswerOf(ctx context.Context, base string, err error) error {
 	var dial *net.OpError
 	sent := !errors.As(err, &dial) || dial.Op != "dial"
@@ -138,12 +139,12 @@ func noAnswerOf(ctx context.Context, base string, err error) error {
 	return &noAnswer{why: []string{base + ": " + err.Error() + adviceOnTLS(err)}, sent: sent}
 }
 
-// unexpected returns the error for an answer with status 200 that no replica gives.
+// unexpected returns the error for a 200 response whose body cannot have come from a replica.
 func unexpected(base, path, got string) error {
 	return fmt.Errorf("%s answers %s to %s; is it the HTTP address of a raftlookupd?", base, got, path)
 }
 
-// excerpt quotes the first bytes of an answer.
+// excerpt quotes the start of a response body.
 func excerpt(body []byte) string {
 	const most = 40
 	if len(body) == 0 {
@@ -155,7 +156,7 @@ func excerpt(body []byte) string {
 	return fmt.Sprintf("%q", body)
 }
 
-// brief returns an error of the replica at base without its URL and without advice.
+// brief formats an error from the replica at base without the URL and the advice.
 func brief(base string, err error) string {
 	var none *noAnswer
 	var r *refusal
@@ -168,11 +169,11 @@ func brief(base string, err error) string {
 	return err.Error()
 }
 
-// explainWait limits the time to ask a replica for the reason of a refusal.
+// explainWait limits how long explain waits for the replica's status.
 const explainWait = 2 * time.Second
 
-// explain adds the reason to a refusal that says NO_LEADER or NOT_READY without one. It takes the reason from
-// the status of that replica. It leaves other errors alone.
+// explain fills in the reason of a bare NO_LEADER or NOT_READY error from that replica's status. It
+// leaves other errors unchanged.
 func (c *client) explain(ctx context.Context, err error) {
 	var r *refusal
 	if !errors.As(err, &r) || r.reason != "" || r.path == statusPath || r.code != "NO_LEADER" && r.code != "NOT_READY" {

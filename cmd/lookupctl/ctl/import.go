@@ -54,7 +54,7 @@ only if its nsqd has registered the topic in this cluster.`,
 
 func (p *program) importFrom(ctx context.Context, sources []string, dry bool) error {
 	found := contents{}
-	// the token is for replicas
+	// The token is meant for replicas only.
 	others := newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls})
 	defer others.close()
 	for _, base := range sources {
@@ -63,7 +63,8 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 				base, brief(base, err))
 		}
 	}
-	// A replica that is behind may list deleted topics, which would then not be created.
+	// Use a linearizable read, because a stale replica could list a deleted topic and the import
+	// would skip it.
 	here := contents{}
 	if err := p.read(ctx, p.client, linearizable, "here", found, here); err != nil {
 		return fmt.Errorf("read what there is here: %w; nothing was changed", err)
@@ -104,8 +105,8 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 	})
 }
 
-// read adds the contents of one server to those in to. It reads only the channels of topics that
-// are in only, unless that is nil. where says in the progress which server it is.
+// read adds the contents of one server to to. If only is not nil, it skips the channels of topics
+// that are not in only. where names the server in progress messages.
 func (p *program) read(ctx context.Context, c *client, consistency, where string, only, to contents) error {
 	topics, err := p.channelsOf(ctx, c, consistency, where, func(topic string) bool {
 		_, wanted := only[entry{topic: topic}]
@@ -119,7 +120,7 @@ func (p *program) read(ctx context.Context, c *client, consistency, where string
 	return err
 }
 
-// forEach calls do for all items, several at once, and shows the progress as that of stage.
+// forEach is like concurrently, but also prints progress under the label stage.
 func forEach[T any](ctx context.Context, p *program, stage string, items []T, do func(context.Context, T) error) error {
 	var done atomic.Int64
 	defer p.progress(func() string { return fmt.Sprintf("%s: %d of %d", stage, done.Load(), len(items)) })()
@@ -129,7 +130,8 @@ func forEach[T any](ctx context.Context, p *program, stage string, items []T, do
 	})
 }
 
-// concurrently calls do for all items, several at once.
+// concurrently calls do for each item, with at most atOnce calls running at a time. The first error
+// cancels the rest.
 func concurrently[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
@@ -139,15 +141,15 @@ func concurrently[T any](ctx context.Context, items []T, do func(context.Context
 	return g.Wait()
 }
 
-// The reasons for which an item is not imported.
+// These are the reasons for skipping an item. They appear in the JSON output.
 const (
 	skipEphemeral = "ephemeral"
 	skipNoNode    = "not_registered" // the tombstone's producer does not have the topic in this cluster
 	skipRefused   = "refused"        // the name is invalid
 )
 
-// compareKind counts the entries of a kind that are found at the nsqlookupds, and returns those to create here. Of the
-// producers only the tombstones count.
+// compareKind counts the entries of one kind in found, and returns those that are missing from
+// here. For producers, only tombstoned registrations count.
 func compareKind(kind string, found, here contents) (counts ImportCounts, missing []entry) {
 	counts.Skipped = make(map[string]int)
 	for _, e := range found.sorted() {
@@ -170,8 +172,8 @@ func compareKind(kind string, found, here contents) (counts ImportCounts, missin
 	return counts, missing
 }
 
-// create creates entries by posts to path, and counts them. It skips those whose names are refused.
-// Topics and channels go in batches, if all names are good.
+// create creates the missing entries and updates counts. It skips entries with invalid names.
+// Topics and channels are sent in batches if possible, and otherwise with one POST to path each.
 func (p *program) create(ctx context.Context, name, path string, missing []entry, counts *ImportCounts) error {
 	if path != "/topic/tombstone" {
 		var changes []topology.Change
@@ -204,7 +206,7 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 	})
 }
 
-// post sends a change of an entry.
+// post sends one registry write for an entry, with retries.
 func (p *program) post(ctx context.Context, path string, e entry) error {
 	return p.untilLed(ctx, func() error {
 		return p.client.do(ctx, http.MethodPost, path, params("topic", e.topic, "channel", e.channel, "node", e.node),
@@ -212,8 +214,8 @@ func (p *program) post(ctx context.Context, path string, e entry) error {
 	})
 }
 
-// untilLed sends a change of the registry. While the cluster has no leader, it sends it again, for
-// up to the timeout of one request.
+// untilLed calls send, and retries transient failures such as a missing leader for up to one
+// request timeout.
 func (p *program) untilLed(ctx context.Context, send func() error) error {
 	limit := time.Now().Add(p.client.timeout)
 	for {
@@ -234,8 +236,9 @@ func shownSkipped(skipped map[string]int) string {
 	return cmp.Or(strings.Join(shown, ", "), "0")
 }
 
-// channelsOf returns the channels of each topic for which wanted is true. It sends one request if
-// the server can answer that. where says in the progress whose topics they are.
+// channelsOf returns the channels of each topic for which wanted returns true. It needs a single
+// request with raftlookupd, and one per topic with nsqlookupd. where names the server in progress
+// messages.
 func (p *program) channelsOf(
 	ctx context.Context,
 	c *client,
@@ -244,7 +247,7 @@ func (p *program) channelsOf(
 ) (map[string][]string, error) {
 	var all struct {
 		Topics   []string            `json:"topics"`
-		Channels map[string][]string `json:"channels"` // nil from a server that does not know the parameter
+		Channels map[string][]string `json:"channels"` // nil if the server ignores channels=true
 	}
 	if err := c.get(ctx, "/topics", params("channels", "true", "consistency", consistency), &all); err != nil {
 		return nil, err

@@ -16,8 +16,10 @@ import (
 )
 
 const (
-	pollWait     = 5 * time.Second // timeout of one request while join or leave waits
-	catchUpEvery = time.Second     // time between two lines about catching up
+	// pollWait is the timeout of each status request while join or leave is waiting.
+	pollWait = 5 * time.Second
+	// catchUpEvery is the minimum interval between two "catching up" lines.
+	catchUpEvery = time.Second
 )
 
 func (p *program) joinCommand() *cobra.Command {
@@ -39,12 +41,12 @@ well, but the replica keeps trying.`,
 	}
 }
 
-// move tells the replica at --addr to join or leave a cluster, as verb says. It returns the
-// replica's status before that, and its response.
+// move tells the replica at --addr to join or leave a cluster, depending on verb. It returns the
+// replica's status from before the request, and its response.
 func (p *program) move(
 	ctx context.Context, verb string, query url.Values,
 ) (before *api.Status, answer adminAnswer, err error) {
-	// With several addresses it would be whichever replica answers first.
+	// With several addresses, the command would act on whichever replica responds first.
 	if n := len(p.client.addrs); n > 1 {
 		return nil, answer, usagef("%s is about one replica, but %d are given: name it with --addr", verb, n)
 	}
@@ -56,8 +58,8 @@ func (p *program) move(
 	return before, answer, err
 }
 
-// pollUntil asks the replica for its status until lacks returns "" for it, or an error. lacks
-// returns what the replica still has to do. done names what it then has done.
+// pollUntil polls the replica's status until lacks returns "" or an error. lacks describes what is
+// still outstanding. done is the past participle for the timeout error, such as "joined".
 func (p *program) pollUntil(
 	ctx context.Context,
 	done string,
@@ -73,7 +75,8 @@ func (p *program) pollUntil(
 			if late == "" || err != nil {
 				return s, err
 			}
-		} else if ctx.Err() == nil { // the replica may be restarting
+			// The replica may be restarting, so keep polling.
+		} else if ctx.Err() == nil {
 			late = err.Error()
 		}
 		if !await.Sleep(ctx, p.pollEvery) {
@@ -121,23 +124,23 @@ func (p *program) join(ctx context.Context, args []string) error {
 	})
 }
 
-// joinRun is one run of join.
+// joinRun holds the state of the join command.
 type joinRun struct {
 	*program
-	before  *api.Status // status before it was told to join
-	already bool        // it was in that cluster before, perhaps without a vote
+	before  *api.Status // status before the join request
+	already bool        // it was already a member, possibly a non-voter
 
-	said       map[string]bool // lines that were printed on stderr
-	progressAt time.Time       // time of the last line about catching up
-	accepted   time.Time       // time when the cluster did not refuse it
+	said       map[string]bool // lines already printed on stderr
+	progressAt time.Time       // when the last "catching up" line was printed
+	accepted   time.Time       // when the replica was last seen not being rejected
 }
 
-// reasonRefused is the reason, in /cluster/status, for which a replica is not ready while its cluster refuses
-// it.
+// reasonRefused is the value of reason in /cluster/status while the cluster rejects the replica's
+// join.
 const reasonRefused = "is refused by the cluster that it is to join"
 
-// done reports whether the replica has joined. A replica that led a cluster of its own leads it until it leaves
-// it, so its role alone does not say so.
+// done reports whether the replica has joined. The role alone is not enough, because a replica that
+// formed its own cluster remains that cluster's leader until it restarts.
 func (j *joinRun) done(s *api.Status) bool {
 	if !j.already && j.before.Role != api.RoleNone && s.ID == j.before.ID && s.ClusterID == j.before.ClusterID {
 		return false
@@ -145,8 +148,8 @@ func (j *joinRun) done(s *api.Status) bool {
 	return s.Role == api.RoleVoter || s.Role == api.RoleLeader || s.Role == api.RoleReader && s.Reader && s.Ready
 }
 
-// lacks returns what the replica still has to do until it has joined, and prints the progress. It returns an error when
-// the cluster has refused the replica for so long that waiting does not help.
+// lacks describes what is still outstanding before the replica has joined, and prints progress. It
+// returns an error once the cluster has rejected the replica for refusedFor.
 func (j *joinRun) lacks(s *api.Status) (string, error) {
 	if s.Reason != reasonRefused {
 		j.accepted = time.Now()

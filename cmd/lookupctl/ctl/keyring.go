@@ -65,7 +65,7 @@ end of it.`,
 	return cmd
 }
 
-// keyringChange returns the command for one step.
+// keyringChange returns the command for one manual step of a gossip key rotation.
 func (p *program) keyringChange(use, short, long string) *cobra.Command {
 	action, _, _ := strings.Cut(use, " ")
 	example := "  lookupctl keyring " + strings.Replace(use, "FINGERPRINT", "5f0c9a1e", 1)
@@ -84,7 +84,7 @@ func (p *program) keyringChange(use, short, long string) *cobra.Command {
 	}
 }
 
-// keyring asks for the keyring, or changes it.
+// keyring reads or changes the keyring. pairs holds the query parameters, as for params.
 func (c *client) keyring(ctx context.Context, method string, pairs ...string) (api.Keyring, error) {
 	var k api.Keyring
 	err := c.do(ctx, method, keyringPath, params(pairs...), &k)
@@ -101,7 +101,8 @@ func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 	before, said := "", ""
 	for k.Replacing || len(k.Waiting) > 0 {
 		waits := waitingFor(k)
-		if waits == before && waits != said && waits != "" { // each step waits for a moment
+		// Every step waits briefly, so report only a wait that lasts for two polls.
+		if waits == before && waits != said && waits != "" {
 			p.note("waiting for %s", waits)
 			said = waits
 		}
@@ -111,14 +112,15 @@ func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 				"the keys are not replaced after %s: the replicas go on with it; see 'lookupctl keyring status'",
 				p.flags.longTimeout)
 		}
-		if next, err := p.client.keyring(ctx, http.MethodGet); err == nil { // else the leader may be changing
+		// Ignore errors, because the leader may be changing.
+		if next, err := p.client.keyring(ctx, http.MethodGet); err == nil {
 			k = next
 		}
 	}
 	return p.showKeyring(k)
 }
 
-// waitingFor names the replicas that lack the newest keys.
+// waitingFor lists the replicas that do not have the newest keys yet.
 func waitingFor(k api.Keyring) string {
 	var all []string
 	for _, m := range k.Waiting {

@@ -44,7 +44,7 @@ func (p *program) leave(ctx context.Context, force bool) error {
 		p.note("removed the dead replica %s", removed)
 	}
 	p.note("%s is leaving", before.Name)
-	// The replica restarts without its cluster.
+	// The replica restarts without a cluster, so wait for that.
 	_, err = p.pollUntil(ctx, "left", before, func(s *api.Status) (string, error) {
 		if s.Role == api.RoleNone || s.ID != before.ID {
 			return "", nil
@@ -74,11 +74,12 @@ func (p *program) leave(ctx context.Context, force bool) error {
 
 const (
 	remainTries = 10
-	remainWait  = 2 * time.Second // timeout of a request to a remaining replica
+	// remainWait is the timeout of a request to one of the remaining replicas.
+	remainWait = 2 * time.Second
 )
 
-// remainingMembers asks the other members until one confirms that the replica is out. If none does,
-// it returns the other members as they were before, and false.
+// remainingMembers polls the other members until one confirms that the replica has left. If none
+// does, it returns the other members as they were before the leave, and false.
 func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]api.Member, bool) {
 	isOut := func(m api.Member) bool { return m.ID == before.ID || m.Role == api.RoleNone }
 	remain := slices.DeleteFunc(before.Members, isOut)
@@ -104,7 +105,7 @@ func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]a
 	return remain, false
 }
 
-// forced returns the value of the parameter force.
+// forced returns the value for the force query parameter.
 func forced(force bool) string {
 	if force {
 		return "true"

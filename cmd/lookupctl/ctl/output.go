@@ -21,7 +21,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// show prints the result of a command: document as a line of JSON, or the text that table writes.
+// show prints the result of a command. With -o json it prints document as one line of JSON.
+// Otherwise it prints the text that table writes.
 func (p *program) show(document any, table func(*page)) error {
 	pg := &page{color: p.color}
 	if p.flags.output != "json" {
@@ -36,7 +37,7 @@ func (p *program) show(document any, table func(*page)) error {
 	return p.print(pg.Bytes())
 }
 
-// errOutput means that stdout cannot be written to.
+// errOutput wraps a failure to write to stdout.
 var errOutput = errors.New("write the output")
 
 func (p *program) print(b []byte) error {
@@ -46,8 +47,8 @@ func (p *program) print(b []byte) error {
 	return nil
 }
 
-// progress prints line() on stderr every progressEvery. It calls line on a goroutine of its own. stop ends that
-// goroutine and waits for it.
+// progress starts a goroutine that prints the result of line on stderr every progressEvery. Calling
+// stop ends the goroutine and waits for it.
 func (p *program) progress(line func() string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var routine sync.WaitGroup
@@ -67,7 +68,7 @@ func isTerminal(w io.Writer) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// page is the text that a command prints for people.
+// page accumulates the human-readable output of a command.
 type page struct {
 	bytes.Buffer
 	color bool
@@ -84,7 +85,7 @@ func (pg *page) lines(texts []string) {
 	}
 }
 
-// fact adds a line with a title of up to 11 characters.
+// fact adds a labeled line. Titles of up to 11 characters line up.
 func (pg *page) fact(title string, look style, format string, args ...any) {
 	pg.WriteString(pg.render(cell{fmt.Sprintf("%-11s", title), bold}) + gap +
 		pg.render(cell{fmt.Sprintf(format, args...), look}) + "\n")
@@ -93,7 +94,8 @@ func (pg *page) fact(title string, look style, format string, args ...any) {
 // gap separates two columns.
 const gap = "  "
 
-// maxColumn is the greatest width of a column, in characters. A longer text moves only the rest of its own row.
+// maxColumn is the maximum width of a column, in characters. A longer cell shifts the rest of its
+// own row instead of widening the column.
 const maxColumn = 80
 
 // table adds rows with aligned columns.
@@ -144,7 +146,7 @@ func (pg *page) render(c cell) string {
 	return string(c.style) + sanitize(c.text) + reset
 }
 
-// head returns the first row of a table.
+// head returns the header row of a table.
 func head(names ...string) []cell { return styled(bold, names) }
 
 func cells(texts ...string) []cell { return styled(plain, texts) }
@@ -157,10 +159,11 @@ func styled(look style, texts []string) []cell {
 	return row
 }
 
-// maxLine is the longest text that is printed, in bytes.
+// maxLine is the length in bytes at which sanitize truncates a string.
 const maxLine = 2000
 
-// sanitize makes a text from outside safe for a terminal, and puts it on one line.
+// sanitize makes an untrusted string safe to print on a terminal. It replaces line breaks and
+// control characters, and truncates the string to maxLine.
 func sanitize(text string) string {
 	cut := len(text) > maxLine
 	if cut {
@@ -181,8 +184,8 @@ func sanitize(text string) string {
 	return text
 }
 
-// typeable returns the names that a shell may show and a person can type. It leaves out those with
-// control characters, and endless ones.
+// typeable filters completion candidates, which shells print verbatim. It drops names that are too
+// long or contain control characters.
 func typeable(names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return sanitize(name) != name })
 }
@@ -190,7 +193,7 @@ func typeable(names []string) []string {
 // orDash returns the text, or "-" if it is empty.
 func orDash[S ~string](text S) string { return cmp.Or(string(text), "-") }
 
-// humanDuration formats a duration such as 3m12s, and from one day on such as 41d16h.
+// humanDuration formats a duration as 3m12s, or as 41d16h if it is at least a day.
 func humanDuration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {

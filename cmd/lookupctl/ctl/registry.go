@@ -110,7 +110,8 @@ func (p *program) nodes(ctx context.Context, _ []string) error {
 		return err
 	}
 	conflicts := []api.Conflict{}
-	if s, err := p.client.status(ctx); err == nil && s.Registry.Conflicts != nil { // nsqlookupd has no status
+	// nsqlookupd has no status route, so an error here is not a failure.
+	if s, err := p.client.status(ctx); err == nil && s.Registry.Conflicts != nil {
 		conflicts = s.Registry.Conflicts
 	}
 	drained := append([]api.Drained{}, p.client.drained(ctx)...)
@@ -156,7 +157,7 @@ func producerRow(p Producer) []string {
 		orDash(p.TopologyZone), orDash(p.TopologyRegion), orDash(p.RemoteAddress)}
 }
 
-// shownTopics lists the first topics and counts the others.
+// shownTopics lists the first five topics and counts the rest.
 func shownTopics(topics []NodeTopic) string {
 	var names []string
 	for _, t := range topics {
@@ -199,7 +200,7 @@ object per line. --kind takes one of these:
 			if err := p.history(ctx, query, follow); ctx.Err() == nil {
 				return err
 			}
-			return nil // an interruption ends it without an error
+			return nil // Interrupting the command is the normal way to stop it.
 		}),
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with new changes until Ctrl-C")
@@ -210,7 +211,8 @@ object per line. --kind takes one of these:
 	return cmd
 }
 
-// history prints the records that the query chooses, and with follow all later ones.
+// history prints the records that match the query. If follow is true, it then prints new records
+// until ctx is canceled.
 func (p *program) history(ctx context.Context, query url.Values, follow bool) error {
 	var answer api.History
 	if err := p.client.get(ctx, historyPath, query, &answer); err != nil {
@@ -228,7 +230,8 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 		if !follow {
 			return nil
 		}
-		query.Set("limit", strconv.Itoa(history.Kept*len(history.Kinds()))) // all that there can be
+		// Raise the limit to the size of the whole history, so that no record is skipped.
+		query.Set("limit", strconv.Itoa(history.Kept*len(history.Kinds())))
 		query.Set("index", strconv.FormatUint(answer.Index, 10))
 		query.Set("wait", (p.client.timeout / 2).String())
 		next := api.History{}
@@ -246,12 +249,13 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 			_ = await.Sleep(ctx, p.pollEvery)
 			continue
 		}
-		next.Index = max(next.Index, answer.Index) // another replica may be behind
+		// After a failover, the new replica may be behind the previous one.
+		next.Index = max(next.Index, answer.Index)
 		answer = next
 	}
 }
 
-// sentence says for people what a record means.
+// sentence describes a history record in words.
 func sentence(r history.Record) string {
 	what := "topic " + r.Topic
 	if r.Channel != "" {
@@ -290,7 +294,7 @@ func sentence(r history.Record) string {
 	return text
 }
 
-// requester says who has asked for a change, and through which replica.
+// requester describes who requested a change and which replica received the request.
 func requester(r history.Record) string {
 	by := r.Address
 	if r.Producer.Address != "" && r.Topic != "" && r.Kind != history.Tombstoned {

@@ -97,7 +97,8 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 			shown = reason
 			p.note("waiting: %s", reason)
 		}
-		// Reading a large nsqlookupd is expensive for it, so it gets as long to rest.
+		// Reading a large nsqlookupd puts it under load, so pause for at least as long as the check
+		// took.
 		pause := max(p.pollEvery, time.Since(began))
 		if !await.Sleep(ctx, min(pause, time.Until(deadline))) {
 			return r, ctx.Err()
@@ -105,7 +106,8 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 	}
 }
 
-// isDenied reports whether a request lacked the credentials, which waiting does not change.
+// isDenied reports whether err is an authentication or authorization failure, which waiting cannot
+// fix.
 func isDenied(err error) bool {
 	r, ok := errors.AsType[*refusal](err)
 	return ok && (r.status == http.StatusUnauthorized || r.status == http.StatusForbidden)

@@ -16,8 +16,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// nsqlookupdNamed returns the HTTP address of the nsqlookupd on the machine name, if the cluster is
-// about to replace one there. Otherwise it returns "".
+// nsqlookupdNamed returns the HTTP address of the nsqlookupd on the machine called name, if an
+// in-place migration is about to replace it. Otherwise it returns "".
 func nsqlookupdNamed(ctx context.Context, s *api.Status, name string) string {
 	isReplica := slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Alive })
 	if isReplica || len(s.Replaces) == 0 {
@@ -78,7 +78,8 @@ func (c *client) isNsqlookupd(ctx context.Context, base string) bool {
 	return json.NewDecoder(io.LimitReader(resp.Body, c.limit)).Decode(&info) == nil && info.Raftlookupd == ""
 }
 
-// checkNsqdsOf returns a reason if an nsqlookupd lists nsqds that are connected to no replica.
+// checkNsqdsOf returns reasons to wait if the nsqlookupd lists nsqds that are not connected to any
+// replica.
 func (p *program) checkNsqdsOf(ctx context.Context, s *api.Status, old *client) ([]string, error) {
 	nodes, err := old.nodes(ctx, "")
 	if err != nil {
@@ -92,8 +93,8 @@ func (p *program) checkNsqdsOf(ctx context.Context, s *api.Status, old *client) 
 	return doctor.NotConnected(listed, nsqds), err
 }
 
-// countMissing returns how many topics, or else channels, of an nsqlookupd the cluster lacks, such as
-// "3 topics". It returns "" if it has all.
+// countMissing describes what the nsqlookupd has and the cluster lacks, such as "3 topics". It
+// compares channels only if no topic is missing, and returns "" if nothing is.
 func (p *program) countMissing(ctx context.Context, old *client) (string, error) {
 	var list struct{ Topics []string }
 	if err := old.get(ctx, "/topics", nil, &list); err != nil {

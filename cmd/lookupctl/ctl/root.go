@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	defaultAddr        = "127.0.0.1:4161" // https with --cacert
+	defaultAddr        = "127.0.0.1:4161" // The scheme is https if --cacert is set.
 	defaultTimeout     = 10 * time.Second
 	defaultLongTimeout = 2 * time.Minute
 )
 
-// The groups of commands in the help text.
+// These are the IDs of the command groups in the help text.
 const (
 	groupShow    = "show"
 	groupChange  = "change"
@@ -103,7 +103,8 @@ func (p *program) addCommands(root *cobra.Command) {
 	root.SetHelpCommand(helpCommand(root))
 }
 
-// setArgs has cmd and all commands below it take the arguments that their usage lines name, and complete them.
+// setArgs derives argument validation and shell completion from the usage line of cmd and of each
+// of its subcommands.
 func (p *program) setArgs(cmd *cobra.Command) {
 	if !cmd.HasSubCommands() {
 		names := strings.Fields(cmd.Use)[1:]
@@ -121,7 +122,7 @@ func (p *program) setArgs(cmd *cobra.Command) {
 	}
 }
 
-// group runs a command that has only subcommands. It always returns an error.
+// group is the RunE of a command that only groups subcommands. It always returns a usage error.
 func group(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return unknownCommand(cmd, args[0])
@@ -136,7 +137,7 @@ func group(cmd *cobra.Command, args []string) error {
 	return usagef("%s needs a command: %s", commandName(cmd), strings.Join(names, ", "))
 }
 
-// commandName returns the name of a command without the name of the program.
+// commandName returns the path of a command without the leading "lookupctl".
 func commandName(cmd *cobra.Command) string {
 	return strings.TrimPrefix(strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()), " ")
 }
@@ -149,8 +150,8 @@ func unknownCommand(cmd *cobra.Command, arg string) error {
 	return usageError{text}
 }
 
-// flagError returns the error for a bad flag. If the command itself is unknown it says that instead, because
-// the flags of an unknown command are unknown as well.
+// flagError wraps a flag parsing error. If the command is unknown, flagError reports that instead,
+// because an unknown command makes all of its flags unknown too.
 func flagError(cmd *cobra.Command, err error) error {
 	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
 		return unknownCommand(cmd, cmd.Flags().Arg(0))
@@ -158,7 +159,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	return usageError{err.Error()}
 }
 
-// rejectUnknownHelp makes --help fail for an unknown command. cobra would show the help of its parent.
+// rejectUnknownHelp makes --help fail for an unknown command. By default, cobra shows the parent's
+// help and succeeds.
 func (p *program) rejectUnknownHelp(root *cobra.Command) {
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
@@ -190,7 +192,7 @@ func helpCommand(root *cobra.Command) *cobra.Command {
 	}
 }
 
-// action does what a command is for. args are the arguments of the command line, without flags.
+// action is the body of a command. args holds the positional arguments.
 type action func(ctx context.Context, args []string) error
 
 // online returns the RunE of a command that sends requests to replicas.
@@ -210,7 +212,7 @@ func (p *program) online(v action) func(*cobra.Command, []string) error {
 	})
 }
 
-// offline returns the RunE of a command that sends no requests.
+// offline returns the RunE of a command that does not contact any replica.
 func (p *program) offline(v action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := p.checkFlags(cmd); err != nil {
@@ -240,8 +242,8 @@ func (p *program) checkFlags(cmd *cobra.Command) error {
 	return nil
 }
 
-// takes returns a check for the number of arguments with these names. An argument in brackets is
-// optional, and one with "…" may be repeated.
+// takes returns a validator for the number of positional arguments, given their names in the usage
+// line. A name in brackets is optional, and a name with "…" may be repeated.
 func takes(names ...string) cobra.PositionalArgs {
 	least, most := 0, len(names)
 	for _, name := range names {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Exit codes.
+// These are the exit codes of lookupctl.
 const (
 	exitDone    = 0
 	exitFailed  = 1
@@ -20,58 +20,69 @@ const (
 	exitDiffers = 3
 )
 
-// Run runs the command line in args, which has no program name, and returns the exit code: 0 for
-// success, 1 for a failure, 2 for wrong usage, 3 for differences that apply --dry-run has found.
-// env has the form of os.Environ. An error is one line on stderr. Run returns when the command is
-// done, or soon after ctx ends.
+// Run executes the command line in args, which excludes the program name. It returns the exit code:
+// 0 for success, 1 for a failure, 2 for a usage error, and 3 if apply --dry-run found differences.
+// env has the format of os.Environ. An error is printed as one line on stderr. Run returns when the
+// command finishes, or soon after ctx is canceled.
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return newProgram(env, stdin, stdout, stderr).run(ctx, args)
 }
 
-// New returns the root command with all subcommands, from which the reference is written.
+// New returns the command tree. The reference and the man page are generated from it.
 func New() *cobra.Command {
 	return newProgram(nil, strings.NewReader(""), io.Discard, io.Discard).root()
 }
 
-// program is one run of lookupctl.
+// program holds the state of one lookupctl invocation.
 type program struct {
 	env            []string
 	stdin          io.Reader
 	stdout, stderr io.Writer
-	color          bool // stdout is a terminal with colors
+	// color is true if stdout is a terminal that supports colors.
+	color bool
 
-	flags  flags
-	client *client // nil before the action starts, and for offline commands
-	shown  access  // that of client
-	began  bool    // the action has started, so an error is no wrong usage
+	flags flags
+	// client is nil for offline commands, and until the action starts.
+	client *client
+	// shown holds the credentials that client presents.
+	shown access
+	// began is set when the action starts. Any error before that is a usage error.
+	began bool
 
-	unknown error // set when --help was given for an unknown command
+	// unknown is set if --help was given for an unknown command.
+	unknown error
 
 	settings
 }
 
-// settings are the values that tests change.
+// settings holds the values that tests override.
 type settings struct {
-	clock         func() time.Time
-	limit         int64 // longest answer, in bytes
+	clock func() time.Time
+	// limit is the maximum size of a response, in bytes.
+	limit         int64
 	progressEvery time.Duration
 	pollEvery     time.Duration
-	leastInterval time.Duration // of watch
-	// time after which join accepts a refusal; the name of a dead replica is free only after some seconds
+	// leastInterval is the shortest polling interval that watch and shadow accept.
+	leastInterval time.Duration
+	// refusedFor is how long join keeps waiting while the cluster rejects the replica. A rejection
+	// can be temporary, because a dead replica's name takes a few seconds to become free.
 	refusedFor time.Duration
 }
 
-// flags are the flags of every command.
+// flags holds the global flags.
 type flags struct {
-	access      accessFlags
-	addrs       []string
-	typedAddr   string // --addr as it was given, "" if it was not
-	output      string
-	timeout     time.Duration
-	longTimeout time.Duration // timeout of join, leave and snapshot restore
+	access accessFlags
+	addrs  []string
+	// typedAddr is --addr as the user typed it, or "" if the flag was not given.
+	typedAddr string
+	output    string
+	timeout   time.Duration
+	// longTimeout applies to slow operations such as join, leave and snapshot restore.
+	longTimeout time.Duration
 }
 
-// maxAnswer is more than the answer of /nodes for a million registrations, in bytes.
+// maxAnswer limits the size of a response, in bytes. It has room for /nodes with a million
+// registrations.
 const maxAnswer = 256 << 20
 
 func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *program {
@@ -108,7 +119,8 @@ func (p *program) getenv(key string) string {
 
 func (p *program) run(ctx context.Context, args []string) int {
 	root := p.root()
-	root.SetArgs(append([]string{}, args...)) // cobra takes nil for the process's own
+	// Cobra would replace a nil slice with os.Args.
+	root.SetArgs(append([]string{}, args...))
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		err = p.unknown
@@ -134,8 +146,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	return exitFailed
 }
 
-// fail prints the line that says what went wrong. An error of stderr is ignored, because only the exit code is
-// left to report it.
+// fail prints the error line. A write error is ignored, because there is nowhere left to report it.
 func (p *program) fail(text string) {
 	_, _ = fmt.Fprintln(p.stderr, "lookupctl: "+sanitize(text))
 }
@@ -147,19 +158,19 @@ func (p *program) interruption() string {
 	return "interrupted"
 }
 
-// note prints progress on stderr.
+// note prints a progress message on stderr.
 func (p *program) note(format string, args ...any) {
 	_, _ = fmt.Fprintln(p.stderr, sanitize(fmt.Sprintf(format, args...)))
 }
 
-// usageError is wrong usage that only the action of a command can find.
+// usageError is an error in the command line. It results in exit code 2.
 type usageError struct{ text string }
 
 func (e usageError) Error() string { return e.text }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Sprintf(format, args...)} }
 
-// differsError means that apply --dry-run has found something to do.
+// differsError reports that apply --dry-run found differences. It results in exit code 3.
 type differsError struct{ text string }
 
 func (e differsError) Error() string { return e.text }

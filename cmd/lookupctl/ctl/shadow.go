@@ -53,7 +53,7 @@ Each poll sends two requests for each topic to each side. If you have thousands,
 				sources: sources,
 				total:   total,
 				every:   every,
-				// the token is for replicas
+				// The token is meant for replicas only.
 				others: newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls}),
 			}
 			defer s.others.close()
@@ -66,7 +66,7 @@ Each poll sends two requests for each topic to each side. If you have thousands,
 	return cmd
 }
 
-// shadowRun is one run of shadow.
+// shadowRun holds the state of the shadow command.
 type shadowRun struct {
 	*program
 	shadow.Comparison
@@ -74,7 +74,7 @@ type shadowRun struct {
 	others       *client
 	total, every time.Duration
 
-	failing bool // the last poll was not answered
+	failing bool // The last poll failed.
 }
 
 func (s *shadowRun) run(ctx context.Context) error {
@@ -86,7 +86,8 @@ func (s *shadowRun) run(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return errors.Join(s.report(elapsed, false), ctx.Err())
-		case err != nil && s.Polls == 0: // a wrong address, rather than a moment without an answer
+		// If the very first poll fails, the address is probably wrong.
+		case err != nil && s.Polls == 0:
 			return err
 		case elapsed >= s.total && (err != nil || !s.Undecided()):
 			return s.report(s.total, true)
@@ -97,11 +98,11 @@ func (s *shadowRun) run(ctx context.Context) error {
 			s.note("%s of %s: %s, %s", span(elapsed), span(s.total), findings.Count(s.Polls, "poll"),
 				findings.Count(len(s.Differences()), "difference"))
 		}
-		_ = await.Sleep(ctx, s.every) // the next poll fails if ctx has ended
+		_ = await.Sleep(ctx, s.every) // If ctx is canceled, the next poll fails.
 	}
 }
 
-// poll asks both sides at once.
+// poll queries both sides concurrently and compares the results.
 func (s *shadowRun) poll(ctx context.Context) error {
 	answers := make([]shadow.Answers, len(s.sources)+1)
 	g, asking := errgroup.WithContext(ctx)
@@ -135,7 +136,7 @@ func (s *shadowRun) poll(ctx context.Context) error {
 	return nil
 }
 
-// ask asks one side for everything that clients ask for.
+// ask collects one side's responses to every request that clients make.
 func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Answers, error) {
 	topics, err := c.topics(ctx, "")
 	if err != nil {
@@ -164,7 +165,8 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Answers, error) 
 		}
 		l, err := c.lookup(ctx, topic)
 		var r *refusal
-		if err != nil && (!errors.As(err, &r) || r.status != http.StatusNotFound) { // else it was deleted meanwhile
+		// A 404 means that the topic was deleted after it was listed.
+		if err != nil && (!errors.As(err, &r) || r.status != http.StatusNotFound) {
 			return err
 		}
 		mu.Lock()
@@ -183,12 +185,12 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Answers, error) 
 	})
 }
 
-// described has what both sides must say of an nsqd.
+// described returns the details of an nsqd on which both sides must agree.
 func described(p Producer) string {
 	return fmt.Sprintf("TCP port %d, host name %s, version %s", p.TCPPort, p.Hostname, p.Version)
 }
 
-// noteFailure prints once that a side does not answer, and that it does again.
+// noteFailure reports the start and the end of a series of failed polls.
 func (s *shadowRun) noteFailure(err error) {
 	switch {
 	case err != nil && !s.failing:
@@ -199,7 +201,7 @@ func (s *shadowRun) noteFailure(err error) {
 	s.failing = err != nil
 }
 
-// report prints the result. complete says that the whole time has passed.
+// report prints the result. complete is false if the comparison was interrupted.
 func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 	differences := s.Differences()
 	safe := complete && len(differences) == 0 && s.Conclusive()
@@ -240,7 +242,7 @@ func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 		s.Unanswered, s.Polls+s.Unanswered)
 }
 
-// span formats a duration such as 24 h.
+// span formats a duration compactly, as in "24 h".
 func span(d time.Duration) string {
 	switch d = d.Truncate(time.Second); {
 	case d >= time.Hour && d%time.Hour == 0:

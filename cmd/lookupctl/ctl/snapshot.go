@@ -90,7 +90,8 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	if err != nil {
 		return fmt.Errorf("save snapshot: %w", err)
 	}
-	defer func() { _ = os.Remove(temp.Name()) }() // it is gone when all went well
+	// After a successful rename, there is nothing left to remove.
+	defer func() { _ = os.Remove(temp.Name()) }()
 	if err := platform.CopyOwnerAndMode(temp, target); err != nil {
 		p.note("lookupctl: warning: %s does not keep its owner or mode: %v", path, err)
 	}
@@ -98,7 +99,8 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	if err := errors.Join(err, temp.Sync(), temp.Close()); err != nil {
 		return err
 	}
-	if err := checkFileIsNew(path, force); err != nil { // again, because the download may have taken long
+	// Check again, because the file may have appeared during the download.
+	if err := checkFileIsNew(path, force); err != nil {
 		return err
 	}
 	if err := os.Rename(temp.Name(), target); err != nil {
@@ -132,7 +134,7 @@ func syncDir(dir string) error {
 	return errors.Join(platform.Sync(d), d.Close())
 }
 
-// fetch downloads a snapshot to w, and checks it on the way. path is only shown.
+// fetch downloads a snapshot to w and verifies it as it arrives. path is only used in the result.
 func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, error) {
 	saved := Saved{File: path}
 	var n atomic.Int64
@@ -153,7 +155,7 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 	return saved, nil
 }
 
-// check reads a whole snapshot, up to the end of r, and returns its header.
+// check verifies a snapshot by reading r to the end, and returns its header.
 func check(r io.Reader) (snapfile.Header, error) {
 	f, err := snapfile.NewReader(r)
 	if err != nil {
@@ -297,9 +299,9 @@ func showRestore(pg *page, file Saved, done api.RestoreReport) {
 	}
 }
 
-// Snapshots have any size, so only the time without progress is limited.
+// A snapshot can be arbitrarily large, so transfers have an idle timeout instead of a deadline.
 
-// withIdleTimeout returns a context that ends when moved has not been called for that time.
+// withIdleTimeout returns a context that is canceled once moved has not been called for idle.
 func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context, moved func(), stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(idle, func() { cancel(fmt.Errorf("nothing has moved for %s", idle)) })
@@ -309,12 +311,13 @@ func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context
 	}
 }
 
-// progressReader counts the bytes that are read, and calls moved for each read.
+// progressReader adds the number of bytes read to n, and calls moved after each read that makes
+// progress.
 type progressReader struct {
 	io.Reader
 	n     *atomic.Int64
 	moved func()
-	err   error // of the reader, except io.EOF
+	err   error // last read error other than io.EOF
 }
 
 func (r *progressReader) Read(b []byte) (int, error) {
@@ -329,8 +332,8 @@ func (r *progressReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// download asks for a file and passes the body of the answer to take. It does not try the next
-// replica after an answer has begun, because take may have used a part of it.
+// download requests path and passes the response body to take. Once a response has started,
+// download does not fail over, because take may already have consumed part of it.
 func (c *client) download(ctx context.Context, path string, n *atomic.Int64, take func(io.Reader) error) error {
 	var taken error
 	err := c.tryEach(ctx, http.MethodGet, path, func(base string) error {
@@ -351,7 +354,8 @@ func (c *client) download(ctx context.Context, path string, n *atomic.Int64, tak
 	return cmp.Or(err, taken)
 }
 
-// upload posts a file, counts its bytes in sent, and reads the answer. It fails when nothing has moved for c.timeout.
+// upload POSTs the named file, counts the bytes in sent, and decodes the response. It fails if the
+// transfer makes no progress for c.timeout.
 func (c *client) upload(
 	ctx context.Context,
 	path string,
@@ -374,11 +378,12 @@ func (c *client) upload(
 		}
 		sent.Store(0)
 		return c.exchange(ctx, http.MethodPost, base, path, query, func(r *http.Request) {
-			// The transport must not close the file, because it is closed here.
+			// The deferred call above closes the file, so the transport must not.
 			r.Body = io.NopCloser(&progressReader{Reader: file, n: sent, moved: moved})
 			r.ContentLength = info.Size()
 			r.Header.Set("Content-Type", "application/octet-stream")
-			r.Header.Set("Expect", "100-continue") // a replica that refuses does so before the body is sent
+			// Let the replica reject the request before the body is sent.
+			r.Header.Set("Expect", "100-continue")
 		}, into)
 	})
 }

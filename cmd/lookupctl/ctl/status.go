@@ -90,7 +90,7 @@ func (p *program) status(ctx context.Context, _ []string) error {
 	return p.print(pg.Bytes())
 }
 
-// look returns the style of what is good or bad.
+// look returns green for a good value and red for a bad one.
 func look(isGood bool) style {
 	if isGood {
 		return good
@@ -121,7 +121,8 @@ func writeStatus(pg *page, s *api.Status) {
 	}
 	r := s.Registry
 	format := ""
-	if r.LogLevel > 0 { // release 0.1.0 has none
+	// Release 0.1.0 does not report a log format.
+	if r.LogLevel > 0 {
 		format = fmt.Sprintf(", entries of format %d", r.LogLevel)
 	}
 	pg.fact("Log", plain, "committed up to %d, applied up to %d%s", s.CommitIndex, s.AppliedIndex, format)
@@ -137,7 +138,7 @@ func writeStatus(pg *page, s *api.Status) {
 	pg.fact("", plain, "cluster %s, gossip %s", orDash(s.Addresses.Cluster), orDash(s.Addresses.Gossip))
 }
 
-// conflict says which nsqds claim to be the same producer, and what to do.
+// conflict describes several nsqds that advertise the same address, and how to fix that.
 func conflict(c api.Conflict) string {
 	var machines []string
 	for _, claim := range c.Claims {
@@ -235,7 +236,7 @@ func memberNames(members []api.Member) []string {
 	return names
 }
 
-// votersAlive returns how many voters answer.
+// votersAlive counts the voters that are responding.
 func votersAlive(s *api.Status) (alive int) {
 	for _, m := range s.Members {
 		if m.Alive && (m.Role == api.RoleLeader || m.Role == api.RoleVoter) {
@@ -245,8 +246,8 @@ func votersAlive(s *api.Status) (alive int) {
 	return alive
 }
 
-// notInCluster returns what a replica without a cluster is waiting for, with its name. It returns "" for other
-// replicas.
+// notInCluster describes what a replica that is not in a cluster is waiting for. It returns "" for
+// a member.
 func notInCluster(s *api.Status) string {
 	if s.Role != api.RoleNone || s.WaitingFor == "" {
 		return ""
@@ -254,7 +255,8 @@ func notInCluster(s *api.Status) string {
 	return s.Name + " is part of no cluster: " + s.WaitingFor
 }
 
-// whyNot returns why a cluster takes no changes, and what to do. It returns "" if it takes them.
+// whyNot explains why the cluster cannot accept writes and how to fix that. It returns "" if there
+// is a leader or no known cause.
 func whyNot(s *api.Status) string {
 	if s.Leader != "" || len(findings.WithoutNotes(s.Findings)) == 0 {
 		return ""

@@ -18,10 +18,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// soon is the time before the end of a certificate from which on lookupctl warns.
+// soon is how long before its expiry a certificate is flagged as expiring.
 const soon = 30 * 24 * time.Hour
 
-// Names of the CA's files in a directory.
+// These are the names of the CA's files in the certificate directory.
 const (
 	caFile    = "ca.pem"
 	caKeyFile = "ca-key.pem"
@@ -144,7 +144,8 @@ func (p *program) tlsInspect() *cobra.Command {
 			for _, file := range files {
 				found, err := describe(file, p.clock())
 				if err != nil && len(files) > 1 && strings.HasSuffix(file, "-key.pem") {
-					continue // of a pattern that means all files
+					// A glob such as *.pem also matches the private keys.
+					continue
 				}
 				if err != nil {
 					return err
@@ -161,7 +162,7 @@ func withLocalhost(hosts []string) []string {
 	return append(append([]string(nil), hosts...), "localhost", "127.0.0.1", "::1")
 }
 
-// openAuthority returns the CA in a directory, and makes both if they are missing.
+// openAuthority loads the CA in dir. If there is none, it creates the directory and a new CA.
 func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 	ca, err := readAuthority(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -196,8 +197,8 @@ func readAuthority(dir string) (*certs.Authority, error) {
 	return ca, nil
 }
 
-// issueNew makes a certificate unless there is one of that name and for all of the hosts. It keeps
-// the hosts of one that lacks some.
+// issueNew issues a certificate unless one with that name already covers all of the hosts. A
+// reissued certificate keeps its previous hosts.
 func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) error {
 	if err := checkFileName(l.Name); err != nil {
 		return err
@@ -253,7 +254,7 @@ func renew(ca *certs.Authority, dir, name string, now time.Time) error {
 	return nil
 }
 
-// readLeaf returns what a certificate in a directory is for.
+// readLeaf returns the name and hosts of a certificate in dir.
 func readLeaf(dir, name string) (certs.Leaf, error) {
 	text, err := os.ReadFile(filepath.Join(dir, name+".pem"))
 	if err != nil {
@@ -274,8 +275,8 @@ func checkFileName(name string) error {
 	return nil
 }
 
-// writePair writes a key first, and then its certificate. Replicas that read in between keep the old pair. Each file is
-// replaced at once.
+// writePair atomically replaces the key and then the certificate. A replica that reloads in between
+// sees a mismatched pair and keeps using the old one.
 func writePair(dir, name string, pair certs.Pair) error {
 	if err := replaceFile(filepath.Join(dir, name+"-key.pem"), pair.Key, 0o600); err != nil {
 		return err
@@ -294,7 +295,7 @@ func replaceFile(path string, content []byte, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	// A user who may not give the file away becomes its owner.
+	// An unprivileged user cannot preserve another user's ownership, and becomes the owner instead.
 	if err = platform.CopyOwnerAndMode(f, path); err == nil || errors.Is(err, fs.ErrPermission) {
 		_, err = f.Write(content)
 	}
@@ -304,7 +305,7 @@ func replaceFile(path string, content []byte, mode fs.FileMode) error {
 	return os.Rename(f.Name(), path)
 }
 
-// leavesIn returns the names of the certificates in a directory, without the CA.
+// leavesIn returns the names of the certificates in dir, excluding the CA.
 func leavesIn(dir string) ([]string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.pem"))
 	if err != nil {

@@ -37,7 +37,7 @@ ones are left out. It works with nsqlookupd too.`,
 	}
 }
 
-// present returns the topics and channels of the registry, without ephemeral ones.
+// present returns the registry's topics and channels, excluding ephemeral ones.
 func (p *program) present(ctx context.Context) (topology.Topics, error) {
 	topics, err := p.channelsOf(ctx, p.client, linearizable, "here", func(string) bool { return true })
 	return topology.Topics(topics).Lasting(), err
@@ -116,18 +116,20 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	if err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
-	n := map[string]int{} // changes by action
+	n := map[string]int{} // number of changes per action
 	pg := &page{}
 	for _, c := range changes {
 		n[c.Action]++
 		pg.line("%s", c)
 	}
-	if p.flags.output != "json" { // people see the plan before it is carried out
+	// Print the plan before carrying it out, so that it is visible if a step hangs or fails.
+	if p.flags.output != "json" {
 		if err := p.print(pg.Bytes()); err != nil {
 			return err
 		}
 	}
-	var missed error // channels that nsqds lack still
+	// missed is set if a channel could not be created on an nsqd.
+	var missed error
 	if !dry {
 		if missed, err = p.makeChanges(ctx, changes); err != nil {
 			return err
@@ -155,7 +157,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	return nil
 }
 
-// plan compares the declared topics with the registry.
+// plan returns the changes that make the registry match the declared topics.
 func (p *program) plan(ctx context.Context, declared topology.Topics, o topology.Options) ([]topology.Change, error) {
 	present, err := p.present(ctx)
 	if err != nil {
@@ -170,12 +172,13 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 	return topology.Plan(declared, present, holders, o), nil
 }
 
-// nsqdAPI returns a client for nsqds. It does not have the token, which is for replicas.
+// nsqdAPI returns a client for nsqds. It never sends the token, which is meant for replicas only.
 func (p *program) nsqdAPI() nsqdapi.Client {
 	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(host.Host{}, p.shown.files, p.client.timeout)}
 }
 
-// adviceOnNsqd returns what to do when an nsqd could not be asked.
+// adviceOnNsqd returns a suffix for an error message with the next step after a failed request to
+// an nsqd.
 func adviceOnNsqd(err error) string {
 	if errors.As(err, new(*nsqdapi.Error)) {
 		return "; see its log"
@@ -183,9 +186,9 @@ func adviceOnNsqd(err error) string {
 	return cmp.Or(adviceOnTLS(err), "; make its HTTP port reachable from here")
 }
 
-// holders returns a function that returns the nsqds that have a topic, or one of its channels.
+// holders returns a function that lists the nsqds on which a topic or channel exists.
 func (c *client) holders(ctx context.Context) (func(topic, channel string) []string, error) {
-	var rows map[string][]Producer // by category:topic:channel
+	var rows map[string][]Producer // keyed by category:topic:channel
 	if err := c.get(ctx, debugPath, nil, &rows); err != nil {
 		return nil, err
 	}
@@ -231,7 +234,7 @@ address, host:port.`,
 	return cmd
 }
 
-// enroll changes the nsqds with these names, or all if there are none.
+// enroll reconfigures the named nsqds, or all registered nsqds if names is empty.
 func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	s, err := p.client.status(ctx)
 	if err != nil {
@@ -307,8 +310,8 @@ func writeEnrolled(pg *page, e Enrolled, keep bool) {
 	pg.line("%s", strings.Join(e.Flags, " "))
 }
 
-// nsqdAddresses returns the HTTP addresses of the nsqds with these names, or of all that are
-// registered if there are none.
+// nsqdAddresses returns the HTTP addresses of the named nsqds, or of all registered nsqds if names
+// is empty.
 func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses []string, err error) {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {

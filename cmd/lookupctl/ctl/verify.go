@@ -17,11 +17,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// The verdicts of verify. Any other verdict is the reason for which a replica did not answer.
+// These are the verdicts of verify. Any other verdict explains why a replica could not be compared.
+// Verdicts appear in the JSON output, so their text must not change.
 const (
 	verdictSame    = "same"
 	verdictDiffers = "differs"
-	// unreached is the start of the verdict on a replica that the other replicas can reach, but this machine cannot.
+	// unreached prefixes the verdict for a replica that its peers can reach but this machine
+	// cannot.
 	unreached = "cannot be reached from here: "
 )
 
@@ -41,7 +43,8 @@ behind a load balancer, it connects to the host of each one's cluster address in
 
 func (p *program) verify(ctx context.Context, _ []string) error {
 	v, err := p.compare(ctx)
-	// Another replica may be so far ahead that it no longer knows that index.
+	// A replica that is far ahead may have forgotten the fingerprint at that index, so retry once
+	// with a newer index.
 	if slices.ContainsFunc(v.Replicas, func(f Fingerprint) bool {
 		return strings.HasSuffix(f.Verdict, "INDEX_TOO_OLD")
 	}) {
@@ -56,7 +59,7 @@ func (p *program) verify(ctx context.Context, _ []string) error {
 	return v.err()
 }
 
-// compare asks all replicas once.
+// compare fetches and compares the fingerprints of all replicas at one index.
 func (p *program) compare(ctx context.Context) (v Verified, err error) {
 	s, err := p.client.status(ctx)
 	if err != nil {
@@ -76,7 +79,8 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 		wg.Go(func() { v.Replicas[i] = p.fingerprintOf(ctx, s, m) })
 	}
 	wg.Wait()
-	reference := "" // the fingerprint of the leader or, if that is unknown, the first
+	// The reference is the leader's fingerprint or, failing that, the first one available.
+	reference := ""
 	for i, f := range v.Replicas {
 		if f.Fingerprint != "" && (reference == "" || members[i].Role == api.RoleLeader) {
 			reference = f.Fingerprint
@@ -94,12 +98,13 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 	return v, nil
 }
 
-// fingerprintOf asks one member. It asks the replica that gave the status s at the address that
-// already worked, unless that may be a load balancer's.
+// fingerprintOf fetches the fingerprint of one member. For the replica that returned s, it reuses
+// the address that already worked, unless that address may belong to a load balancer.
 func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) Fingerprint {
 	f := Fingerprint{Name: m.Name, ID: m.ID, HTTP: m.Addresses.HTTP}
 	if m.ID != s.ID && !m.Alive {
-		f.Verdict = string(cmp.Or(m.Health, api.HealthGone)) // as 'members' says
+		// Use the same wording as the members command.
+		f.Verdict = string(cmp.Or(m.Health, api.HealthGone))
 		return f
 	}
 	base := schemeOf(p.client.serving()) + "://" + m.Addresses.HTTP
@@ -119,7 +124,8 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 	err := c.get(ctx, "/cluster/fingerprint", params("index", strconv.FormatUint(s.Registry.Index, 10)), &got)
 	var none *noAnswer
 	switch {
-	case errors.As(err, &none) && !none.sent: // although the other replicas can reach it
+	// The dial failed, although the cluster considers the replica alive.
+	case errors.As(err, &none) && !none.sent:
 		f.Verdict = unreached + brief(base, err)
 	case err != nil:
 		f.Verdict = "no answer: " + brief(base, err)
@@ -131,8 +137,8 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 	return f
 }
 
-// dialingHost returns a copy of a client from newClient that connects to host, whatever host a URL
-// names. Certificates are still verified against the URL.
+// dialingHost returns a copy of an HTTP client from newClient that connects to host regardless of
+// the host in the URL. Certificates are still verified against the URL.
 func dialingHost(original *http.Client, host string) *http.Client {
 	auth := *original.Transport.(*authorizer)
 	dial := auth.DialContext
@@ -164,7 +170,8 @@ func writeVerified(pg *page, v Verified) {
 	pg.table(rows)
 }
 
-// err returns an error that names the replicas that do not agree, or nil.
+// err returns nil if all replicas agree. Otherwise the error names the replicas that differ or
+// could not be compared.
 func (v *Verified) err() error {
 	if v.Agree {
 		return nil

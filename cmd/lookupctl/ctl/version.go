@@ -58,7 +58,8 @@ names of topics and replicas.`,
 	}
 }
 
-// completeArg makes a shell offer topics, replicas or files for an argument, by its name in the usage line.
+// completeArg returns a completion function that offers topics, nsqds, replicas, checks or files,
+// depending on the argument's name in the usage line.
 func (p *program) completeArg(names []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) (found []string, _ cobra.ShellCompDirective) {
 		if len(names) == 0 || len(args) >= len(names) && !strings.Contains(names[len(names)-1], "…") {
@@ -68,7 +69,7 @@ func (p *program) completeArg(names []string) cobra.CompletionFunc {
 		if name == "FILE" {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
-		// An error is ignored, because a shell cannot show it.
+		// Errors are ignored, because a shell cannot show them during completion.
 		_ = p.online(func(ctx context.Context, _ []string) (err error) {
 			switch name {
 			case "CHECK":

@@ -23,8 +23,8 @@ import (
 
 const (
 	watchPath = "/watch"
-	// watchHeartbeat is sent so that the ids of events name the cluster: a replica of another one
-	// then sends everything.
+	// watchHeartbeat is sent because a request with a heartbeat gets event IDs that include the
+	// cluster ID. After a failover to a different cluster, the replica then sends a full resync.
 	watchHeartbeat = "10s"
 )
 
@@ -50,24 +50,24 @@ one object per line. It does not work with nsqlookupd.`,
 			if err := w.run(ctx); ctx.Err() == nil {
 				return err
 			}
-			return nil // an interruption ends it without an error
+			return nil // Interrupting the command is the normal way to stop it.
 		}),
 	}
 	cmd.Flags().DurationVar(&interval, "interval", time.Second, "time between two requests for changes")
 	return cmd
 }
 
-// watchRun is one run of watch.
+// watchRun holds the state of the watch command.
 type watchRun struct {
 	*program
 	only     []string // topics to watch; all if empty
 	interval time.Duration
 
-	id     string              // of the last event of /watch that was read
-	topics map[string][]string // the channels of each topic, after that event
-	last   contents            // what was seen at the last look; nil before the first
-	lost   bool                // no replica answers
-	base   string              // URL of the replica that answered last
+	id     string              // ID of the last /watch event read
+	topics map[string][]string // channels by topic, as of that event
+	last   contents            // result of the previous poll, or nil before the first
+	lost   bool                // no replica is responding
+	base   string              // URL of the replica that last responded
 }
 
 func (w *watchRun) run(ctx context.Context) error {
@@ -86,7 +86,8 @@ func (w *watchRun) run(ctx context.Context) error {
 	return nil
 }
 
-// noteReplica prints once that no replica answers, and which one answers afterwards.
+// noteReplica reports the start of an outage once, and reports which replica took over after an
+// outage or a failover.
 func (w *watchRun) noteReplica(ctx context.Context, err error) {
 	base := w.client.serving()
 	switch {
@@ -100,13 +101,14 @@ func (w *watchRun) noteReplica(ctx context.Context, err error) {
 	}
 }
 
-// look prints what has changed since the last look.
+// look polls once and prints what has changed since the previous poll.
 func (w *watchRun) look(ctx context.Context) error {
 	before := w.last
 	err := w.client.tryEach(ctx, http.MethodGet, watchPath, func(base string) error {
 		err := w.read(ctx, base)
 		var r *refusal
-		if errors.As(err, &r) && r.code == "INVALID_LAST_EVENT_ID" { // release 0.1.0 has other ids
+		// Release 0.1.0 uses a different format for event IDs.
+		if errors.As(err, &r) && r.code == "INVALID_LAST_EVENT_ID" {
 			w.id, w.topics = "", nil
 			err = w.read(ctx, base)
 		}
@@ -118,13 +120,14 @@ func (w *watchRun) look(ctx context.Context) error {
 	return w.printChanges(before, w.last)
 }
 
-// read asks one replica for what has changed. It changes w only if the replica answers everything.
+// read fetches the changes from one replica. It updates w only if all requests succeed, so that w
+// never mixes the views of two replicas.
 func (w *watchRun) read(ctx context.Context, base string) error {
 	id, topics, err := w.readTopics(ctx, base)
 	if err != nil || id == w.id && w.last != nil {
 		return err
 	}
-	// The events of /watch leave out tombstoned producers, and nsqds without topics.
+	// The /watch events omit tombstoned producers and nsqds without topics, so read /nodes too.
 	nodes, err := w.client.forReplicas(w.client.timeout, base).nodes(ctx, "")
 	if err != nil {
 		return err
@@ -138,13 +141,13 @@ func (w *watchRun) read(ctx context.Context, base string) error {
 	return nil
 }
 
-// The events of entries that are added and removed, by kind.
+// added and removed map the kind of an entry to the name of its event.
 var (
 	added   = map[string]string{"topic": "topic_created", "channel": "channel_created", "producer": "producer_added"}
 	removed = map[string]string{"topic": "topic_deleted", "channel": "channel_deleted", "producer": "producer_removed"}
 )
 
-// printChanges prints the events that lead from one registry to the next.
+// printChanges prints the events that turn from into to.
 func (w *watchRun) printChanges(from, to contents) error {
 	var errs []error
 	add := func(event string, e entry, text string) {
@@ -173,9 +176,9 @@ func (w *watchRun) printChanges(from, to contents) error {
 	return errors.Join(errs...)
 }
 
-// readTopics asks a replica's /watch (docs/discovery.md) for what has changed since the event w.id.
-// It returns the id of the last event and the channels of each topic then. It ends the stream at
-// the event "ready", after which only later changes would come.
+// readTopics reads the changes since event w.id from a replica's /watch stream. It returns the ID
+// of the last event and the resulting channels of each topic. It closes the stream at the "ready"
+// event, which marks the end of the backlog.
 func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topics map[string][]string, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.client.timeout, fmt.Errorf("no answer within %s", w.client.timeout))
 	defer cancel()
@@ -205,7 +208,7 @@ func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topi
 			if err := json.Unmarshal([]byte(value), &data); err != nil {
 				return "", nil, unexpected(base, watchPath, excerpt([]byte(value)))
 			}
-		case "": // the event is complete
+		case "": // A blank line ends an event.
 			switch event {
 			case "resync":
 				clear(topics)
@@ -222,7 +225,8 @@ func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topi
 	return "", nil, noAnswerOf(ctx, base, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
 }
 
-// entry is a topic, a channel or a producer. A producer with a topic is its registration for that topic.
+// entry identifies a topic, a channel or a producer. An entry with both a node and a topic is that
+// producer's registration for the topic.
 type entry struct{ topic, channel, node string }
 
 func (e entry) kind() string {
@@ -235,19 +239,20 @@ func (e entry) kind() string {
 	return "topic"
 }
 
-// String returns the entry for people, such as "channel archive of greetings".
+// String describes the entry, as in "channel archive of greetings".
 func (e entry) String() string {
-	name := e.channel + e.node // one of them is empty
+	name := e.channel + e.node // At most one of them is set.
 	if name == "" || e.topic == "" {
 		return e.kind() + " " + name + e.topic
 	}
 	return e.kind() + " " + name + " of " + e.topic
 }
 
-// contents has the entries of a registry. The value is true for registrations that are tombstoned.
+// contents is the set of entries in a registry. The value is true for a tombstoned registration.
 type contents map[entry]bool
 
-// add adds topics with their channels, and nodes. A registration that is there twice is tombstoned if one of them is.
+// add merges topics, channels and nodes into c. A registration that is added twice is tombstoned if
+// either copy is.
 func (c contents) add(topics map[string][]string, nodes []Node) {
 	for topic, channels := range topics {
 		c[entry{topic: topic}] = false

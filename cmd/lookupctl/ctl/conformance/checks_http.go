@@ -2,7 +2,7 @@ package conformance
 
 import "net/http"
 
-// version1 is the kind of answer that clients ask nsqlookupd for since 1.0.
+// version1 is the Accept header that clients have sent since nsqlookupd 1.0.
 const version1 = "application/vnd.nsq; version=1.0"
 
 func readChecks() []check {

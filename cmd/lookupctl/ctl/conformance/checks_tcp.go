@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The files of nsqio/nsq with what is checked.
+// These are the files in nsqio/nsq that implement the checked behavior.
 const (
 	tcpGo      = "nsqlookupd/tcp.go "
 	protocolGo = "nsqlookupd/lookup_protocol_v1.go "
@@ -149,7 +149,7 @@ func registerChecks() []check {
 	}
 }
 
-// badName sends a command with an invalid name as an nsqd.
+// badName connects an nsqd, sends a command with an invalid name, and expects the given error code.
 func badName(line, code string) step {
 	return func(r *run) error { return r.play([]step{nsqd("a"), sendNamed(line + "\n"), refused(line, code)}) }
 }

@@ -12,71 +12,72 @@ import (
 	"time"
 )
 
-// What a check needs permission for. A check with an empty need only reads.
+// These are the values of Result.Needs. It is empty for a read-only check.
 const (
-	NeedsWrite = "write" // it creates topics, or registers an nsqd
-	NeedsSlow  = "slow"  // it also waits for the tombstone lifetime
+	NeedsWrite = "write" // The check creates topics or registers an nsqd.
+	NeedsSlow  = "slow"  // The check also waits for a tombstone to expire.
 )
 
-// The outcomes of a check.
+// These are the values of Result.Outcome.
 const (
 	Pass    = "pass"
-	Fail    = "fail"    // a required check does not hold
-	Differs = "differs" // a known difference; it is no fault
+	Fail    = "fail"    // A required check failed.
+	Differs = "differs" // The server shows a known difference, which is not a failure.
 	NotRun  = "not_run"
 )
 
-// Result is a check, and what came of it.
+// Result describes a check and its outcome.
 type Result struct {
-	ID         string `json:"id"` // never changes
+	ID         string `json:"id"` // stable across releases
 	Expected   string `json:"expected"`
-	Source     string `json:"source"`     // file and function of nsqio/nsq
+	Source     string `json:"source"`     // file and function in nsqio/nsq
 	Needs      string `json:"needs"`      // "", write or slow
-	Difference string `json:"difference"` // programs that are known to differ, and how; "" for a required check
+	Difference string `json:"difference"` // which servers are known to differ, and how; empty if required
 	Outcome    string `json:"outcome"`    // pass, fail, differs or not_run
-	At         string `json:"at"`         // command or request with an unexpected answer; "" if there is none
-	Want       string `json:"want"`       // answer that was expected there
-	Seen       string `json:"seen"`       // answer that came
+	At         string `json:"at"`         // the command or request that got an unexpected response
+	Want       string `json:"want"`       // the expected response
+	Seen       string `json:"seen"`       // the actual response
 }
 
 // Verdict is the result of all checks.
 type Verdict struct {
 	TCP     string   `json:"tcp"`
 	HTTP    string   `json:"http"`
-	Version string   `json:"version"` // that /info reports
+	Version string   `json:"version"` // as reported by /info
 	Passed  int      `json:"passed"`
 	Failed  int      `json:"failed"`
 	Differs int      `json:"differs"`
 	NotRun  int      `json:"not_run"`
 	Checks  []Result `json:"checks"`
-	Left    []string `json:"left"` // topics of the checks that could not be deleted
+	Left    []string `json:"left"` // test topics that could not be deleted
 }
 
-// Target is the program to check.
+// Target is the server to check.
 type Target struct {
 	TCP     string // host:port
-	HTTP    string // base URL, without a slash at the end
+	HTTP    string // base URL without a trailing slash
 	Client  *http.Client
-	Timeout time.Duration // of each answer
+	Timeout time.Duration // per response
 
-	patience time.Duration // time in which a change must be visible
-	lifetime time.Duration // longest wait for the end of a tombstone
+	patience time.Duration // how long a change may take to become visible
+	lifetime time.Duration // maximum wait for a tombstone to expire
 }
 
 const (
 	defaultPatience = 2 * time.Second
 	longestLifetime = 2 * time.Minute
 	cleanupTimeout  = 10 * time.Second
-	maxSeen         = 1000 // bytes of an unexpected answer that a Result keeps
+	// maxSeen is the length in bytes at which Result.Seen is truncated.
+	maxSeen = 1000
 )
 
-// Options select the checks to run.
+// Options selects the checks to run.
 type Options struct {
-	Write, Slow bool     // permit checks that need it; Slow needs Write
-	Only        []string // ids; empty for all
+	Write, Slow bool     // enable the checks that need them; Slow requires Write
+	Only        []string // check IDs, or empty for all checks
 }
 
-// ErrUnknown means that Options.Only has an id that no check has.
+// ErrUnknown is returned if Options.Only contains an unknown ID.
 var ErrUnknown = errors.New("no check has this name")
 
 // List returns the selected checks without running them.
@@ -100,8 +101,8 @@ func selected(o Options) ([]check, error) {
 	return slices.DeleteFunc(all, func(c check) bool { return len(o.Only) > 0 && !slices.Contains(o.Only, c.ID) }), nil
 }
 
-// Run runs the selected checks, one after another. It returns an error if the program does not answer at all, or if the
-// context ends. The verdict then has the results so far.
+// Run runs the selected checks in order. It returns an error if the server is unreachable or ctx is
+// canceled. The verdict then holds the results so far.
 func Run(ctx context.Context, target Target, o Options) (Verdict, error) {
 	target.patience, target.lifetime = cmp.Or(target.patience, defaultPatience),
 		cmp.Or(target.lifetime, longestLifetime)
@@ -143,25 +144,26 @@ func (v *Verdict) add(r Result) {
 	}
 }
 
-// check is a Result before it has run, and how to get there.
+// check holds the description of a check and the steps that perform it.
 type check struct {
 	Result
 	steps []step
 }
 
-// required returns a check that each nsqlookupd has to pass.
+// required returns a check that every server must pass.
 func required(id, needs, source, expected string, steps ...step) check {
 	return check{Result{ID: id, Needs: needs, Source: source, Expected: expected, Outcome: NotRun}, steps}
 }
 
-// known returns a check that some programs are known not to pass. difference says which, and what they do.
+// known returns a check that some servers are known to fail. difference names them and describes
+// their behavior.
 func known(id, needs, source, expected, difference string, steps ...step) check {
 	c := required(id, needs, source, expected, steps...)
 	c.Difference = difference
 	return c
 }
 
-// judge returns the result for the error of its steps.
+// judge converts the error returned by the check's steps to a result.
 func (c check) judge(err error) Result {
 	r := c.Result
 	var wrong *unexpected
@@ -184,14 +186,14 @@ func (c check) judge(err error) Result {
 	return r
 }
 
-// unexpected is an answer other than the expected one.
+// unexpected is the error for a response that does not match the expected one.
 type unexpected struct{ at, want, seen string }
 
 func (u *unexpected) Error() string {
 	return fmt.Sprintf("%s: %s, want %s", u.at, u.seen, u.want)
 }
 
-// compare returns an error unless the answer to at is the expected one.
+// compare returns an error unless the response to the request at matches want.
 func compare(at, want, seen string) error {
 	if want == seen {
 		return nil

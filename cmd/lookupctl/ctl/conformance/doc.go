@@ -1,11 +1,9 @@
-// Package conformance checks from outside whether a program behaves as nsqlookupd does for its
-// clients: nsqd, nsqadmin, and consumers. It knows the program only by its TCP and its HTTP
-// address.
+// Package conformance is a black-box test of whether a server behaves like nsqlookupd toward nsqd,
+// nsqadmin and consumers. It needs only the server's TCP and HTTP addresses.
 //
-// Each check is a row of a table: what is expected, where nsqlookupd does it, and the steps that
-// show it. A check that writes uses only topics whose names begin with a random prefix, and nsqds
-// at addresses that cannot exist. Run deletes these topics after each check, also when its context
-// has ended.
+// Each check states the expected behavior, where nsqlookupd implements it, and the steps that
+// verify it. A check that writes uses only topics with a random prefix and nsqds with unresolvable
+// addresses. Run deletes those topics after each check, even if its context is canceled.
 //
-// Run works on the goroutine of its caller and blocks for the program's answers.
+// Run starts no goroutines, and blocks while it waits for the server.
 package conformance

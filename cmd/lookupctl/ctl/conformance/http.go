@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// maxBody is more than the longest answer, which is that of /debug, in bytes.
+// maxBody limits the size of a response, in bytes. The largest response is that of /debug.
 const maxBody = 256 << 20
 
-// answer is an answer over HTTP.
+// answer is an HTTP response whose body has been read.
 type answer struct {
 	status int
 	header http.Header
@@ -45,7 +45,7 @@ func (r *run) request(method, target string) (answer, error) {
 	return answer{resp.StatusCode, resp.Header, body}, err
 }
 
-// asks sends a request until check accepts the answer. Only reads are repeated.
+// asks sends a request and passes the response to check. A GET is retried until check accepts it.
 func (r *run) asks(method, target string, check func(at string, a answer) error) error {
 	target = r.expand(target)
 	if u, err := url.Parse(target); err == nil {
@@ -64,7 +64,7 @@ func (r *run) asks(method, target string, check func(at string, a answer) error)
 	})
 }
 
-// ask expects an answer with this status and body.
+// ask sends a request and expects the given status and body.
 func ask(method, target string, status int, body string) step {
 	return func(r *run) error {
 		return r.asks(method, target, func(at string, a answer) error {
@@ -81,13 +81,13 @@ func post(target string, status int, body string) step {
 	return ask(http.MethodPost, target, status, body)
 }
 
-// does sends a POST that has to be accepted.
+// does sends a POST and expects it to succeed.
 func does(target string) step { return post(target, http.StatusOK, "") }
 
-// message returns the body of an error.
+// message returns the response body for an error code.
 func message(code string) string { return fmt.Sprintf(`{"message":%q}`, code) }
 
-// header expects a header of an answer.
+// header expects a response header to have the given value.
 func header(method, target, name, want string) step {
 	return func(r *run) error {
 		return r.asks(method, target, func(at string, a answer) error {
@@ -96,7 +96,7 @@ func header(method, target, name, want string) step {
 	}
 }
 
-// accept sets the header Accept of the next requests.
+// accept sets the Accept header of subsequent requests.
 func accept(kind string) step {
 	return func(r *run) error {
 		r.header = http.Header{"Accept": {kind}}
@@ -104,7 +104,7 @@ func accept(kind string) step {
 	}
 }
 
-// object expects an object with these fields.
+// object expects the response to be a JSON object with the given fields.
 func object(target string, fields ...string) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, target, func(at string, a answer) error {
@@ -116,7 +116,8 @@ func object(target string, fields ...string) step {
 	}
 }
 
-// hasFields returns an error unless a text is a JSON object with these fields, of which none is null.
+// hasFields returns an error unless text is a JSON object in which all of the fields are present
+// and not null.
 func hasFields(at, text string, fields ...string) error {
 	var got map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(text), &got); err != nil || got == nil {
@@ -130,7 +131,7 @@ func hasFields(at, text string, fields ...string) error {
 	return nil
 }
 
-// listing has the fields of /topics, /channels, /lookup and /nodes.
+// listing combines the response fields of /topics, /channels, /lookup and /nodes.
 type listing struct {
 	Topics    []string   `json:"topics"`
 	Channels  []string   `json:"channels"`
@@ -146,7 +147,7 @@ type producer struct {
 	Tombstones       []bool   `json:"tombstones"`
 }
 
-// shows expects that what pick takes of a listing is this, in any order.
+// shows expects the values that pick extracts from a listing to equal want, in any order.
 func shows(target string, pick func(*run, listing) []string, want ...string) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, target, func(at string, a answer) error {
@@ -166,7 +167,7 @@ func set(names []string) string {
 	return strings.Join(slices.Sorted(slices.Values(names)), ", ")
 }
 
-// topics expects exactly these topics of the check.
+// topics expects the check's own topics in /topics to be exactly want.
 func topics(want ...string) step {
 	return shows("/topics", func(r *run, l listing) []string {
 		return slices.DeleteFunc(l.Topics, func(topic string) bool {
@@ -176,22 +177,22 @@ func topics(want ...string) step {
 	}, want...)
 }
 
-// channels expects exactly these channels of a topic.
+// channels expects the channels of a topic to be exactly want.
 func channels(topic string, want ...string) step {
 	return shows("/channels?topic="+topic, func(_ *run, l listing) []string { return l.Channels }, want...)
 }
 
-// producers expects exactly these nsqds for a topic.
+// producers expects the nsqds in /lookup for a topic to be exactly want.
 func producers(topic string, want ...string) step {
 	return shows("/lookup?topic="+topic, func(r *run, l listing) []string { return r.names(l.Producers) }, want...)
 }
 
-// nodes expects exactly these nsqds of the check in /nodes.
+// nodes expects the check's own nsqds in /nodes to be exactly want.
 func nodes(want ...string) step {
 	return shows("/nodes", func(r *run, l listing) []string { return r.names(r.own(l.Producers)) }, want...)
 }
 
-// tombstones expects the topics of the check for which /nodes has a tombstone.
+// tombstones expects the tombstoned topics of the check's nsqds to be exactly want.
 func tombstones(want ...string) step {
 	return shows("/nodes", func(r *run, l listing) (marked []string) {
 		for _, p := range r.own(l.Producers) {
@@ -205,7 +206,7 @@ func tombstones(want ...string) step {
 	}, want...)
 }
 
-// debugRows expects the keys of /debug that have nsqds of the check.
+// debugRows expects the /debug keys that list the check's nsqds to be exactly want.
 func debugRows(want ...string) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, "/debug", func(at string, a answer) error {
@@ -224,12 +225,12 @@ func debugRows(want ...string) step {
 	}
 }
 
-// own returns the producers that the check has connected.
+// own filters all down to the check's own fake nsqds.
 func (r *run) own(all []producer) []producer {
 	return slices.DeleteFunc(all, func(p producer) bool { return !strings.HasSuffix(p.BroadcastAddress, r.host("")) })
 }
 
-// names returns the names by which the steps know producers.
+// names returns the short names that the steps use for producers.
 func (r *run) names(producers []producer) (names []string) {
 	for _, p := range producers {
 		names = append(names, strings.TrimSuffix(p.BroadcastAddress, r.host("")))
@@ -237,7 +238,7 @@ func (r *run) names(producers []producer) (names []string) {
 	return names
 }
 
-// statusOf expects a status, whatever the body.
+// statusOf expects the given status and ignores the body.
 func statusOf(target string, want int) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, target, func(at string, a answer) error {

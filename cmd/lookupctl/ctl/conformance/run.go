@@ -14,20 +14,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// step does one thing, and compares the answer.
+// step performs one action of a check and verifies the response.
 type step func(*run) error
 
-// run is one check while it runs. In texts of its steps, $ stands for its name.
+// run holds the state of a running check. In the arguments of steps, $ stands for the run's unique
+// name.
 type run struct {
 	Target
 	ctx    context.Context
 	name   string
-	writes bool // it may change something
+	writes bool // The check may modify the server.
 	conns  []*conn
 	nsqds  map[string]*conn
-	conn   *conn           // the one that commands are sent on
-	header http.Header     // of the next requests
-	topics map[string]bool // that the check may have created
+	conn   *conn           // the connection that commands are sent on
+	header http.Header     // headers for subsequent requests
+	topics map[string]bool // topics that the check may have created
 }
 
 func (r *run) play(steps []step) error {
@@ -39,20 +40,21 @@ func (r *run) play(steps []step) error {
 	return nil
 }
 
-// longestName is how long a name of a topic or channel may be, in bytes.
+// longestName is the maximum length of a topic or channel name, in bytes.
 const longestName = 64
 
 const ephemeral = "#ephemeral"
 
-// expand puts names into a text. $ is the name of the check, and $MAX the same with the greatest length. $OVER is one
-// byte longer, and $EPHMAX has room for the suffix #ephemeral.
+// expand replaces the placeholders in text. $ is the run's name, and $MAX is that name padded to
+// the maximum length. $OVER is one byte longer than $MAX, and $EPHMAX leaves room for the
+// #ephemeral suffix.
 func (r *run) expand(text string) string {
 	long := func(n int) string { return r.name + strings.Repeat("x", n-len(r.name)) }
 	return strings.NewReplacer("$MAX", long(longestName), "$OVER", long(longestName+1), "$EPHMAX",
 		long(longestName-len(ephemeral)), "$", r.name).Replace(text)
 }
 
-// note has cleanup delete a topic, if it is one of the check.
+// note schedules a topic for cleanup if it belongs to this check.
 func (r *run) note(topic string) {
 	if !r.writes || !strings.HasPrefix(topic, r.name) {
 		return
@@ -63,11 +65,11 @@ func (r *run) note(topic string) {
 	r.topics[topic] = true
 }
 
-// host returns the broadcast address of an nsqd. No name server knows a name in .invalid.
+// host returns the broadcast address of a fake nsqd. Names under .invalid never resolve.
 func (r *run) host(nsqd string) string { return nsqd + "." + r.name + ".invalid" }
 
-// cleanup disconnects the nsqds, deletes the topics of the check, and returns those that are left. It works after the
-// end of the context too.
+// cleanup disconnects the fake nsqds and deletes the check's topics, even if the context is
+// canceled. It returns the topics that it could not delete.
 func (r *run) cleanup() []string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), cleanupTimeout)
 	defer cancel()
@@ -85,8 +87,8 @@ func (r *run) cleanup() []string {
 	return left
 }
 
-// until repeats a question until the answer is the expected one, or the time is over. A change may
-// become visible a moment after its OK, and a closed connection is noticed a moment later.
+// until retries ask until it gets the expected response or limit has passed. Retrying is necessary
+// because a server may expose a change, or notice a closed connection, with a short delay.
 func (r *run) until(limit time.Duration, ask func() error) error {
 	pause := 5 * time.Millisecond
 	for start := time.Now(); ; pause = min(2*pause, time.Second) {
@@ -98,14 +100,14 @@ func (r *run) until(limit time.Duration, ask func() error) error {
 	}
 }
 
-// afterLifetime repeats steps until they succeed, for as long as a tombstone may last.
+// afterLifetime retries steps until they succeed, for up to the longest tombstone lifetime.
 func afterLifetime(steps ...step) step {
 	return func(r *run) error {
 		return r.until(r.lifetime, func() error { return r.play(steps) })
 	}
 }
 
-// reachable returns the version that the program reports, or an error that says which of its addresses does not answer.
+// reachable checks both addresses of the server and returns the version that it reports.
 func (t Target) reachable(ctx context.Context) (string, error) {
 	r := run{Target: t, ctx: ctx}
 	var info struct {
@@ -115,7 +117,7 @@ func (t Target) reachable(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("no answer over HTTP: %w", err)
 	}
-	_ = a.decode(&info) // a check of its own reports it
+	_ = a.decode(&info) // The http-info check reports a malformed response.
 	c, err := t.dial(ctx)
 	if err != nil {
 		return info.Version, fmt.Errorf("no connection to the TCP port of nsqds: %w", err)

@@ -23,7 +23,7 @@ const (
 	open      = "an open connection"
 )
 
-// conn is an nsqd's connection.
+// conn is the TCP connection of a fake nsqd.
 type conn struct {
 	net.Conn
 	timeout time.Duration
@@ -46,7 +46,8 @@ func (c *conn) send(text string) error {
 	return err
 }
 
-// answer reads an answer, which is a length of four bytes and a text. It returns closed if the connection has ended.
+// answer reads one response, which is a four-byte length followed by the payload. It returns closed
+// if the server has closed the connection.
 func (c *conn) answer() (string, error) {
 	if err := c.SetReadDeadline(time.Now().Add(c.timeout)); err != nil {
 		return "", err
@@ -65,7 +66,8 @@ func (c *conn) answer() (string, error) {
 	return string(text), nil
 }
 
-// ending returns what the error of a read says about the connection.
+// ending converts a read error to a description of the connection's state, if it is EOF, a reset or
+// a timeout.
 func ending(err error) (string, error) {
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), platform.IsReset(err):
@@ -76,8 +78,8 @@ func ending(err error) (string, error) {
 	return "", err
 }
 
-// hangUp closes the connection as an nsqd does that ends. It reads what is still to come, because a
-// connection with unread answers ends by a reset, which looks like a failure.
+// hangUp closes the connection gracefully. It drains pending responses first, because closing with
+// unread data sends a reset, which the server would treat as a failure.
 func (c *conn) hangUp() {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		_ = tcp.CloseWrite()
@@ -87,7 +89,7 @@ func (c *conn) hangUp() {
 	_ = c.Close()
 }
 
-// dial connects, and sends nothing.
+// dial opens a connection without sending anything.
 func dial(r *run) error {
 	c, err := r.dial(r.ctx)
 	if err != nil {
@@ -97,15 +99,15 @@ func dial(r *run) error {
 	return nil
 }
 
-// connect connects, and sends the magic.
+// connect opens a connection and sends the protocol magic.
 func connect(r *run) error { return r.play([]step{dial, send(magic)}) }
 
-// send sends a text as one packet. $ has no meaning in it.
+// send writes text in a single packet, without expanding $.
 func send(text string) step {
 	return func(r *run) error { return r.conn.send(text) }
 }
 
-// sendNamed is send for commands with $.
+// sendNamed is like send, but expands $ and schedules the named topics for cleanup.
 func sendNamed(text string) step {
 	return func(r *run) error {
 		text := r.expand(text)
@@ -118,16 +120,16 @@ func sendNamed(text string) step {
 	}
 }
 
-// pause separates two packets.
+// pause waits briefly, so that the next write goes out in a separate packet.
 func pause(r *run) error {
 	await.Sleep(r.ctx, 50*time.Millisecond)
 	return r.ctx.Err()
 }
 
-// halfClose ends the sending half of the connection.
+// halfClose shuts down the sending side of the connection.
 func halfClose(r *run) error { return r.conn.Conn.(*net.TCPConn).CloseWrite() }
 
-// answers expects these answers, in order.
+// answers expects the given responses, in order.
 func answers(at string, want ...string) step {
 	return func(r *run) error {
 		for _, w := range want {
@@ -148,7 +150,8 @@ func say(line string) step {
 	return func(r *run) error { return r.play([]step{sendNamed(line + "\n"), answers(line, "OK")}) }
 }
 
-// refused expects an error with this code, and then the end of the connection. The text after the code is free.
+// refused expects an error with the given code, followed by the server closing the connection. It
+// ignores the text after the code.
 func refused(at, code string) step {
 	return func(r *run) error {
 		at := r.expand(at)
@@ -176,18 +179,18 @@ func invalid(line string) step {
 	}
 }
 
-// framed returns IDENTIFY with a body.
+// framed returns an IDENTIFY command with the given body.
 func framed(body string) string {
 	return string(binary.BigEndian.AppendUint32([]byte("IDENTIFY\n"), uint32(len(body)))) + body
 }
 
-// identity returns the body with which an nsqd identifies itself.
+// identity returns the IDENTIFY body of a fake nsqd.
 func (r *run) identity(nsqd string, tcpPort int) string {
 	return fmt.Sprintf(`{"broadcast_address":%q,"hostname":%q,"tcp_port":%d,"http_port":4151,"version":"1.3.0"}`,
 		r.host(nsqd), nsqd, tcpPort)
 }
 
-// identified expects the answer to IDENTIFY, which is an object with these fields.
+// identified expects a successful response to IDENTIFY.
 func identified(r *run) error {
 	seen, err := r.conn.answer()
 	if err != nil {
@@ -208,10 +211,10 @@ func refusesBody(body string) step {
 	}
 }
 
-// nsqd connects an nsqd with this name, and registers topics and channels.
+// nsqd connects a fake nsqd with the given name, and registers its topics and channels.
 func nsqd(name string, registrations ...string) step { return nsqdAt(name, 4150, registrations...) }
 
-// nsqdAt is nsqd with another TCP port.
+// nsqdAt is like nsqd, but advertises the given TCP port.
 func nsqdAt(name string, port int, registrations ...string) step {
 	return func(r *run) error {
 		if err := identifies(r.identity(name, port))(r); err != nil {
@@ -230,7 +233,7 @@ func nsqdAt(name string, port int, registrations ...string) step {
 	}
 }
 
-// as sends the next commands as an nsqd that is connected.
+// as switches subsequent commands to the connection of the named nsqd.
 func as(name string) step {
 	return func(r *run) error {
 		r.conn = r.nsqds[name]
@@ -238,7 +241,7 @@ func as(name string) step {
 	}
 }
 
-// leave disconnects the nsqd that spoke last.
+// leave disconnects the current nsqd.
 func leave(r *run) error {
 	r.conn.hangUp()
 	return nil

@@ -1,5 +1,5 @@
-// Package drain finds out when an nsqd that gets no new messages may be stopped. It asks the nsqd itself, at /stats,
-// how many messages it still has.
+// Package drain determines when a drained nsqd is safe to stop, by polling its /stats endpoint for
+// the number of undelivered messages.
 //
-// The package starts no goroutine. Ask blocks for as long as its context allows.
+// The package starts no goroutines. Ask blocks until it has a response or its context is canceled.
 package drain

@@ -10,17 +10,17 @@ import (
 	"strings"
 )
 
-// Left is what an nsqd still has.
+// Left describes the messages that remain on an nsqd.
 type Left struct {
-	Topics   []Topic // that have messages, by name
-	Received uint64  // messages since its start
+	Topics   []Topic // topics that still hold messages, sorted by name
+	Received uint64  // total messages published since the nsqd started
 }
 
 // Topic is a topic with messages that no consumer has finished.
 type Topic struct {
 	Name     string
-	Messages int64    // queued, in flight and deferred, counted for each channel
-	Stuck    []string // why some of them stay: "channel x has no consumer"
+	Messages int64    // queued, in flight and deferred, summed over the channels
+	Stuck    []string // obstacles to delivery, such as "channel x has no consumer"
 }
 
 // Messages returns how many messages are left.
@@ -31,7 +31,7 @@ func (l Left) Messages() (n int64) {
 	return n
 }
 
-// String returns what is left, for people.
+// String summarizes the remaining messages for an operator.
 func (l Left) String() string {
 	const most = 5
 	texts := make([]string, 0, most)
@@ -48,11 +48,12 @@ func (l Left) String() string {
 	return fmt.Sprintf("%d left: %s", l.Messages(), strings.Join(texts, ", "))
 }
 
-// stats is the part of nsqd's answer that is needed (nsqio/nsq, nsqd/stats.go).
+// stats is the subset of nsqd's /stats response that this package uses. See nsqd/stats.go in
+// nsqio/nsq.
 type stats struct {
 	Topics []struct {
 		Name     string `json:"topic_name"`
-		Depth    int64  `json:"depth"` // not yet in the channels
+		Depth    int64  `json:"depth"` // not yet copied to the channels
 		Received uint64 `json:"message_count"`
 		Paused   bool   `json:"paused"`
 		Channels []struct {
@@ -66,7 +67,7 @@ type stats struct {
 	} `json:"topics"`
 }
 
-// left sums up the answer.
+// left totals the messages of each topic.
 func (s stats) left() (l Left) {
 	for _, t := range s.Topics {
 		l.Received += t.Received
@@ -94,12 +95,14 @@ func (s stats) left() (l Left) {
 	return l
 }
 
-// maxStats is the longest answer that Ask reads, in bytes. A channel needs 400.
+// maxStats limits the size of a /stats response, in bytes. Each channel takes about 400 bytes.
 const maxStats = 256 << 20
 
-// Ask asks the nsqd of that node, broadcast_address:http_port, what it has left.
+// Ask fetches the remaining messages of the nsqd at node, which has the form
+// broadcast_address:http_port.
 func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
-	colon := strings.LastIndexByte(node, ':') // an IPv6 address has no brackets there
+	// An IPv6 address in node has no brackets, so net.SplitHostPort cannot parse it.
+	colon := strings.LastIndexByte(node, ':')
 	if colon < 0 {
 		return Left{}, fmt.Errorf("%q has no HTTP port", node)
 	}
@@ -119,7 +122,7 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 	}
 	var answer struct {
 		stats
-		Data *stats `json:"data"` // the envelope of nsqd before 1.0
+		Data *stats `json:"data"` // the envelope that nsqd uses before version 1.0
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxStats)).Decode(&answer); err != nil {
 		return Left{}, fmt.Errorf("read %s: %w", url, err)
@@ -130,17 +133,18 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 	return answer.left(), nil
 }
 
-// quietLooks is how many times in a row an nsqd must be empty, without new messages since the time
-// before. Clients that poll /publishers may send some until then.
+// quietLooks is the number of consecutive polls that must find the nsqd empty and without new
+// messages. The delay allows for clients that have not polled /publishers again yet.
 const quietLooks = 3
 
-// Watch decides when an nsqd may be stopped. The zero value is ready.
+// Watch decides when an nsqd is safe to stop. The zero value is ready to use.
 type Watch struct {
-	looks    int // in a row, that found it empty
+	looks    int // consecutive polls that found the nsqd empty
 	received uint64
 }
 
-// Add adds what the nsqd has left now, and reports whether it may be stopped. Call it about once a second.
+// Add records the result of a poll, and reports whether the nsqd is safe to stop. Call it about
+// once a second.
 func (w *Watch) Add(l Left) bool {
 	if l.Messages() > 0 || l.Received != w.received {
 		w.looks = 0
@@ -152,7 +156,7 @@ func (w *Watch) Add(l Left) bool {
 	return w.looks > quietLooks
 }
 
-// Busy reports whether the nsqd is empty, but clients have sent it messages since the time before.
+// Busy reports whether the nsqd is empty but has received messages since the previous poll.
 func (w *Watch) Busy(l Left) bool {
 	return l.Messages() == 0 && w.received > 0 && l.Received > w.received
 }

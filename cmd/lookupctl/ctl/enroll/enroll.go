@@ -1,6 +1,6 @@
-// Package enroll tells an nsqd, while it runs, to register at all replicas of a cluster. It keeps
-// the nsqd's old addresses until the nsqd is connected to every replica, so that lookups never miss
-// the nsqd.
+// Package enroll reconfigures a running nsqd to register with every replica of a cluster. It
+// removes the nsqd's old lookupd addresses only after the nsqd has connected to every replica, so
+// the nsqd never drops out of lookups.
 package enroll
 
 import (
@@ -17,14 +17,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-// Replica is where an nsqd registers.
+// Replica is a replica that nsqds can register with.
 type Replica struct {
 	Name  string
 	TCP   string // host:port
 	Alive bool
 }
 
-// Replicas returns the members that take nsqds, and the names of those whose address is not known now.
+// Replicas returns the members that accept nsqds, and the names of the members whose address is
+// currently unknown.
 func Replicas(members []api.Member) (replicas []Replica, unknown []string) {
 	for _, m := range members {
 		switch {
@@ -38,26 +39,27 @@ func Replicas(members []api.Member) (replicas []Replica, unknown []string) {
 	return replicas, unknown
 }
 
-// Cluster is what an nsqd is told of. All fields are required, except Keep.
+// Cluster enrolls nsqds in one cluster. All fields except Keep are required.
 type Cluster struct {
 	Replicas []Replica
 	Nsqds    nsqdapi.Client
-	// Connected returns to which replicas each nsqd is connected.
+	// Connected returns each nsqd with the replicas that it is connected to.
 	Connected func(context.Context) ([]api.Nsqd, error)
-	Keep      bool          // the nsqd also keeps its other addresses
-	Patience  time.Duration // for the nsqd to connect
+	Keep      bool          // keep the nsqd's other addresses too
+	Patience  time.Duration // how long to wait for the nsqd to connect
 	PollEvery time.Duration
 }
 
-// Nsqd is an nsqd with the lookupds at which it registers, host:port.
+// Nsqd holds an nsqd's lookupd addresses before and after enrollment.
 type Nsqd struct {
 	Node   string   `json:"node"`   // its HTTP address
-	Before []string `json:"before"` // in the order in which the nsqd has them
+	Before []string `json:"before"` // in the nsqd's own order
 	After  []string `json:"after"`
 }
 
-// Enroll changes the addresses of the nsqd with that HTTP address. If the nsqd does not connect to every live replica
-// in time, it keeps its old addresses too, and Enroll returns an error.
+// Enroll reconfigures the nsqd whose HTTP address is node. If the nsqd does not connect to every
+// live replica in time, Enroll leaves both the old and the new addresses in place and returns an
+// error.
 func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	n := Nsqd{Node: node, Before: []string{}, After: []string{}}
 	if err := c.checkDistinct(); err != nil {
@@ -104,7 +106,7 @@ func (c Cluster) checkDistinct() error {
 	return nil
 }
 
-// lists returns the addresses for the time until the nsqd is connected, and those for afterwards.
+// lists returns the transitional address list, which includes the old addresses, and the final one.
 func (c Cluster) lists(before []string) (all, last []string) {
 	all = slices.Clone(before)
 	for _, r := range c.Replicas {
@@ -119,7 +121,7 @@ func (c Cluster) lists(before []string) (all, last []string) {
 	return all, last
 }
 
-// wait returns nil when the nsqd is connected to every live replica.
+// wait blocks until the nsqd is connected to every live replica, for at most c.Patience.
 func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error {
 	limit := time.Now().Add(c.Patience)
 	for {
@@ -144,7 +146,8 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 func (c Cluster) lacking(nsqds []api.Nsqd, node string, info nsqdapi.Info) (lacking []string) {
 	connected := map[string]bool{}
 	for _, n := range nsqds {
-		// The ports that it announces may differ from its own, as in a container.
+		// Match by either address, because the advertised ports may differ from the real ones, as
+		// in a container.
 		if node != net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)) && (info != nsqdapi.Info{
 			BroadcastAddress: n.BroadcastAddress,
 			TCPPort:          n.TCPPort,

@@ -1,5 +1,5 @@
-// Package shadow compares what nsqlookupds and a cluster of raftlookupd answer, poll after poll. It
-// is pure: it neither sends requests nor reads the clock.
+// Package shadow compares the responses of nsqlookupds with those of a raftlookupd cluster over a
+// series of polls. It neither sends requests nor reads the clock.
 package shadow
 
 import (
@@ -10,20 +10,21 @@ import (
 	"time"
 )
 
-// patience is in how many polls in a row a difference must be seen to count. Both sides are asked
-// at different moments, so a change may reach one side only after it was asked.
+// patience is the number of consecutive polls in which a difference must appear before it counts.
+// The two sides are not queried at exactly the same time, so a single poll can catch a change
+// halfway.
 const patience = 3
 
-// Fact is a part of an answer, such as a channel in the answer to /lookup.
+// Fact is one element of a response, such as a channel listed by /lookup.
 type Fact struct {
 	Path    string `json:"path"` // /topics, /channels, /lookup or /nodes
 	Topic   string `json:"topic"`
 	Channel string `json:"channel"`
-	Nsqd    string `json:"nsqd"`   // its node
-	Detail  string `json:"detail"` // what is said of the nsqd
+	Nsqd    string `json:"nsqd"`   // broadcast_address:http_port
+	Detail  string `json:"detail"` // the nsqd's reported attributes, or Tombstoned
 }
 
-// String returns the fact for people, such as "channel audit of topic orders in /lookup".
+// String describes the fact, as in "channel audit of topic orders in /lookup".
 func (f Fact) String() string {
 	var parts []string
 	for _, part := range []struct{ kind, name string }{{"channel", f.Channel}, {"nsqd", f.Nsqd}, {"topic", f.Topic}} {
@@ -38,14 +39,14 @@ func (f Fact) String() string {
 	return text
 }
 
-// Tombstoned is the detail of an nsqd that is hidden from a topic. A tombstone lasts only a moment,
-// and each server has its own, so such an nsqd is not compared for that topic.
+// Tombstoned is the Detail of an nsqd that is tombstoned for a topic. Tombstones are short-lived
+// and local to each server, so that nsqd is excluded from the comparison for that topic.
 const Tombstoned = "tombstoned"
 
-// Answers has the facts of all answers of one side. Those of several nsqlookupds are united.
+// Answers is the set of facts in one side's responses. For several nsqlookupds, it is the union.
 type Answers map[Fact]bool
 
-// The sides.
+// These are the two sides of a comparison.
 const (
 	Nsqlookupd  = "nsqlookupd"
 	Raftlookupd = "raftlookupd"
@@ -55,8 +56,8 @@ const (
 type Difference struct {
 	Fact
 	Only  string    `json:"only"`  // the side that has it: nsqlookupd or raftlookupd
-	Since time.Time `json:"since"` // poll that found it first
-	Until time.Time `json:"until"` // poll that did not find it any more; year 1 while it lasts
+	Since time.Time `json:"since"` // time of the first poll that found it
+	Until time.Time `json:"until"` // time of the first poll without it, or zero while it lasts
 }
 
 type key struct {
@@ -69,21 +70,22 @@ type open struct {
 	polls int
 }
 
-// Comparison finds the differences that last. The zero value is ready. It is not safe for concurrent use.
+// Comparison tracks persistent differences. The zero value is ready to use. It is not safe for
+// concurrent use.
 type Comparison struct {
-	Polls      int // that were answered by both sides
-	Unanswered int // the others
+	Polls      int // polls to which both sides responded
+	Unanswered int // polls that failed
 
 	open map[key]open
-	past []Difference // lasted, and are over
+	past []Difference // differences that counted and have since ended
 }
 
-// Add compares the answers of a poll. It returns the differences that count from now on, and those
-// of them that are over.
+// Add compares the responses of one poll. It returns the differences that have just persisted long
+// enough to count, and the counted differences that have just ended.
 func (c *Comparison) Add(nsqlookupds, cluster Answers, at time.Time) (begun, over []Difference) {
 	c.Polls++
 	now := make(map[key]open)
-	hidden := make(map[Fact]bool) // pairs of topic and nsqd
+	hidden := make(map[Fact]bool) // keyed by topic and nsqd only
 	for _, side := range []Answers{nsqlookupds, cluster} {
 		for fact := range side {
 			if fact.Detail == Tombstoned {
@@ -120,7 +122,7 @@ func (c *Comparison) Add(nsqlookupds, cluster Answers, at time.Time) (begun, ove
 	return sorted(begun), sorted(over)
 }
 
-// Undecided reports whether a difference may still pass.
+// Undecided reports whether some difference is too recent to tell whether it will persist.
 func (c *Comparison) Undecided() bool {
 	for _, o := range c.open {
 		if o.polls < patience {
@@ -130,7 +132,7 @@ func (c *Comparison) Undecided() bool {
 	return false
 }
 
-// Differences returns those that have lasted, and those that the last poll has found.
+// Differences returns every difference that counted, and every difference that the last poll found.
 func (c *Comparison) Differences() []Difference {
 	all := append([]Difference{}, c.past...)
 	for k, o := range c.open {
@@ -139,7 +141,7 @@ func (c *Comparison) Differences() []Difference {
 	return sorted(all)
 }
 
-// Conclusive reports whether at least 99 of 100 polls were answered.
+// Conclusive reports whether at least 99% of the polls succeeded.
 func (c *Comparison) Conclusive() bool { return c.Polls > 0 && c.Polls >= 99*c.Unanswered }
 
 func sorted(all []Difference) []Difference {
@@ -150,5 +152,5 @@ func sorted(all []Difference) []Difference {
 	return all
 }
 
-// Unite adds the answers of another nsqlookupd.
+// Unite adds the facts of another nsqlookupd to a.
 func (a Answers) Unite(other Answers) { maps.Copy(a, other) }

@@ -1,5 +1,5 @@
-// Package topology compares the topics and channels that a file declares with those of a registry.
-// It is pure: it neither reads files nor sends requests.
+// Package topology compares the topics and channels declared in a file with those in a registry. It
+// does no I/O.
 package topology
 
 import (
@@ -12,14 +12,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/tomltext"
 )
 
-// Topics has the channels of each topic.
+// Topics maps each topic to its channels.
 type Topics map[string][]string
 
 const ephemeral = "#ephemeral"
 
 var validName = regexp.MustCompile(`^[.a-zA-Z0-9_-]{1,64}$`).MatchString
 
-// Parse reads a file with a table [topics]. It returns one error for all mistakes.
+// Parse parses a TOML document with a [topics] table. The error lists every mistake in the
+// document.
 func Parse(text string) (Topics, error) {
 	var file struct {
 		Topics map[string]any `toml:"topics"`
@@ -30,11 +31,13 @@ func Parse(text string) (Topics, error) {
 	}
 	found := tomltext.Problems{Text: text}
 	for _, key := range meta.Undecoded() {
-		if key[0] != "topics" { // what is below it is checked by its type
+		// The keys under [topics] are checked below.
+		if key[0] != "topics" {
 			found.Add(key, "there is no key %s: topics stand below [topics]", key)
 		}
 	}
-	if file.Topics == nil { // perhaps the file is cut off; with --prune that would delete everything
+	// The file may be truncated, and --prune would then delete everything.
+	if file.Topics == nil {
 		found.Add(nil, "it has no [topics]")
 	}
 	topics := Topics{}
@@ -74,7 +77,7 @@ func checkName(add func(string, ...any), kind, name string) {
 	}
 }
 
-// Lasting returns the topics and channels that are not ephemeral, sorted.
+// Lasting returns a copy of t without ephemeral topics and channels, and with the channels sorted.
 func (t Topics) Lasting() Topics {
 	lasting := Topics{}
 	for name, channels := range t {
@@ -93,7 +96,7 @@ func (t Topics) Lasting() Topics {
 	return lasting
 }
 
-// String returns the file that declares the topics.
+// String formats the topics as a document that Parse accepts.
 func (t Topics) String() string {
 	var b strings.Builder
 	b.WriteString("[topics]\n")
@@ -111,12 +114,12 @@ func (t Topics) String() string {
 	return b.String()
 }
 
-// What happens to a topic or a channel.
+// These are the values of Change.Action.
 const (
 	Create     = "create"
 	Delete     = "delete"
-	Undeclared = "undeclared" // it is not in the file, and stays
-	Held       = "held"       // it is not in the file, and stays because nsqds have it
+	Undeclared = "undeclared" // not in the file, and kept because Prune is off
+	Held       = "held"       // not in the file, but kept because nsqds have it
 )
 
 // Change is a difference between a file and a registry.
@@ -124,10 +127,10 @@ type Change struct {
 	Action  string   `json:"action"`
 	Topic   string   `json:"topic"`
 	Channel string   `json:"channel"` // "" for the topic itself
-	Nsqds   []string `json:"nsqds"`   // to create the channel at, or that have what is held
+	Nsqds   []string `json:"nsqds"`   // nsqds that lack the channel to create, or that have the held item
 }
 
-// String returns the change for people.
+// String formats the change as one line of a plan.
 func (c Change) String() string {
 	name, nsqds := "topic "+c.Topic, strings.Join(c.Nsqds, ", ")
 	if c.Channel != "" {
@@ -146,19 +149,22 @@ func (c Change) String() string {
 	return "  " + name + " is not in the file"
 }
 
-// Holders returns the nsqds that have a topic, or one of its channels. For a topic, channel is "".
+// Holders returns the nsqds on which a channel exists, or on which the topic exists if channel is
+// "".
 type Holders func(topic, channel string) []string
 
-// Options say what belongs to a plan.
+// Options controls what a plan includes.
 type Options struct {
-	Prune bool // deletions
-	// SkipNsqds leaves out channels that only nsqds lack. They are part of a plan because an nsqd
-	// asks for channels only when it creates a topic.
+	// Prune deletes topics and channels that are not declared.
+	Prune bool
+	// SkipNsqds ignores channels that exist in the registry but are missing on an nsqd. They are
+	// included by default because an nsqd fetches a topic's channels only when it creates the
+	// topic.
 	SkipNsqds bool
 }
 
-// Plan returns the changes that lead from the present topics to the declared ones, by topic and
-// channel. Neither may have ephemeral ones.
+// Plan returns the changes that turn present into declared, sorted by topic and channel. Neither
+// argument may contain ephemeral topics or channels.
 func Plan(declared, present Topics, holders Holders, o Options) []Change {
 	changes := []Change{}
 	superfluous := func(topic, channel string) {
@@ -166,7 +172,7 @@ func Plan(declared, present Topics, holders Holders, o Options) []Change {
 		if o.Prune {
 			c.Action = Delete
 			if c.Nsqds = append(c.Nsqds, holders(topic, channel)...); len(c.Nsqds) > 0 {
-				c.Action = Held // an nsqd would register it again
+				c.Action = Held // An nsqd would register it again.
 			}
 		}
 		changes = append(changes, c)
