@@ -15,11 +15,12 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// bareNodes is the number of nodes of a bare cluster.
+// bareNodes is the size of the bare Raft cluster.
 const bareNodes = 3
 
-// bareCluster is hashicorp/raft without raftlookupd's code: three nodes in this process, over loopback TCP, each with a
-// log on disk like a replica's. raftlookupd cannot commit faster.
+// bareCluster runs hashicorp/raft without any of raftlookupd's code: three nodes in this process,
+// connected over loopback TCP, each with the same on-disk log store as a replica. It is the upper
+// bound for raftlookupd's commit rate.
 type bareCluster struct {
 	dir    string
 	nodes  []*bareNode
@@ -28,7 +29,8 @@ type bareCluster struct {
 
 type bareNode struct {
 	*raft.Raft
-	applied atomic.Int64 // entries
+	// applied counts the entries that the node has applied.
+	applied atomic.Int64
 	bolt    *raftboltdb.BoltStore
 	wire    *raft.NetworkTransport
 }
@@ -78,9 +80,12 @@ func newBareNode(path string, id raft.ServerID) (*bareNode, error) {
 		return nil, errors.Join(err, n.bolt.Close())
 	}
 	c := raft.DefaultConfig()
-	c.LocalID, c.Logger, c.NoLegacyTelemetry = id, hclog.NewNullLogger(), true
+	c.LocalID = id
+	c.Logger = hclog.NewNullLogger()
+	c.NoLegacyTelemetry = true
 	c.MaxAppendEntries = 256
-	c.CommitTimeout = 5 * time.Millisecond // so that followers hear of the last commit soon
+	// A short CommitTimeout lets followers learn of the last commit quickly.
+	c.CommitTimeout = 5 * time.Millisecond
 	n.Raft, err = raft.NewRaft(c, (*bareMachine)(n), log, n.bolt, raft.NewDiscardSnapshotStore(), n.wire)
 	if err != nil {
 		return nil, errors.Join(err, n.wire.Close(), n.bolt.Close())
@@ -89,7 +94,7 @@ func newBareNode(path string, id raft.ServerID) (*bareNode, error) {
 }
 
 func (c *bareCluster) elect() error {
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(pollInterval) {
+	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); time.Sleep(pollInterval) {
 		for _, n := range c.nodes {
 			if n.State() == raft.Leader && n.VerifyLeader().Error() == nil {
 				c.leader = n
@@ -97,15 +102,16 @@ func (c *bareCluster) elect() error {
 			}
 		}
 	}
-	return errors.New("no replica leads")
+	return errors.New("no leader")
 }
 
-// commit commits one entry.
-func (c *bareCluster) commit(entry []byte) error { return c.leader.Apply(entry, patience).Error() }
+// commit appends one entry and waits until the leader has applied it.
+func (c *bareCluster) commit(entry []byte) error { return c.leader.Apply(entry, waitTimeout).Error() }
 
-// flood commits entries, several at once, and returns when all nodes have applied them.
+// flood commits count copies of entry, pipelined, and returns when all nodes have applied them.
 func (c *bareCluster) flood(entry []byte, count int) error {
-	const inFlight = 12 // three replicas have four each
+	// Three replicas keep four entries in flight each.
+	const inFlight = 12
 	waiting := make(chan raft.ApplyFuture, inFlight)
 	done := make(chan error, 1)
 	before := c.leader.applied.Load()
@@ -117,16 +123,17 @@ func (c *bareCluster) flood(entry []byte, count int) error {
 		done <- err
 	}()
 	for range count {
-		waiting <- c.leader.Apply(entry, patience)
+		waiting <- c.leader.Apply(entry, waitTimeout)
 	}
 	close(waiting)
 	if err := <-done; err != nil {
 		return err
 	}
 	for _, n := range c.nodes {
-		for deadline := time.Now().Add(patience); n.applied.Load() < before+int64(count); time.Sleep(time.Millisecond) {
+		for deadline := time.Now().Add(waitTimeout); n.applied.Load() < before+
+			int64(count); time.Sleep(time.Millisecond) {
 			if time.Now().After(deadline) {
-				return errors.New("a node of bare Raft does not apply the entries")
+				return errors.New("a bare Raft node did not apply the entries in time")
 			}
 		}
 	}
@@ -142,7 +149,7 @@ func (c *bareCluster) close() {
 	_ = os.RemoveAll(c.dir)
 }
 
-// bareMachine counts entries.
+// bareMachine is a Raft FSM that only counts entries.
 type bareMachine bareNode
 
 func (m *bareMachine) Apply(*raft.Log) any {
@@ -153,13 +160,14 @@ func (m *bareMachine) Apply(*raft.Log) any {
 func (m *bareMachine) Snapshot() (raft.FSMSnapshot, error) { return nil, raft.ErrNothingNewToSnapshot }
 func (m *bareMachine) Restore(r io.ReadCloser) error       { return r.Close() }
 
-// Size of a change of a storm in the log, and the most changes in an entry.
+// bareChange is the size in bytes of one of a storm's changes in raftlookupd's log, and bareBatch
+// is the maximum number of changes in an entry.
 const (
 	bareChange = 40
 	bareBatch  = 256
 )
 
-// bareStorm commits the changes of a storm through bare Raft.
+// bareStorm commits as much data through bare Raft as a storm would.
 func (b *bench) bareStorm(to *figure) error {
 	c, err := startBare(b.dir)
 	if err != nil {
@@ -179,6 +187,7 @@ func (b *bench) bareStorm(to *figure) error {
 		return err
 	}
 	used, err := m.stop()
-	to.values, to.cost = append(to.values, float64(entries*bareBatch)/used.wall.Seconds()), to.cost.plus(used.inside())
+	to.values = append(to.values, float64(entries*bareBatch)/used.wall.Seconds())
+	to.cost = to.cost.plus(used.inProcess())
 	return err
 }

@@ -15,12 +15,13 @@ import (
 
 // Exit codes.
 const (
-	exitDone   = 0
-	exitFailed = 1 // something does not work; a slow result is no failure
+	exitDone = 0
+	// exitFailed means that a measurement could not be made. A slow result is not a failure.
+	exitFailed = 1
 	exitUsage  = 2
 )
 
-// subject measures one thing, and adds rows to the table.
+// subject is a named measurement that adds rows to the table. The -rows flag selects subjects.
 type subject struct {
 	name string
 	run  func(*bench, context.Context) error
@@ -47,7 +48,7 @@ func subjects() []subject {
 	}
 }
 
-// options are those of the command line.
+// options holds the command-line flags.
 type options struct {
 	sizes    sizes
 	quick    bool
@@ -60,20 +61,22 @@ type options struct {
 	profiles string
 }
 
-// bench is one run of the chosen subjects.
+// bench is one run of the selected subjects.
 type bench struct {
 	options
-	dir      string // for programs, data and logs
+	// dir is the temporary directory for programs, data and logs.
+	dir      string
 	programs programs
-	files    int // the highest number of open files
+	// files is the limit on open files.
+	files    int
 	table    table
 	progress io.Writer
 }
 
-// Main carries out the command line. It writes the table to stdout and the progress to stderr, and returns the exit
-// code.
+// Main runs the benchmark with the given arguments and returns the exit code. It writes the table
+// to stdout and progress messages to stderr.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	if len(args) == 3 && args[0] == constantWord {
+	if len(args) == 3 && args[0] == constantCommand {
 		return exitCode(serveConstant(ctx, args[1], args[2]), stderr)
 	}
 	o, err := parse(args, stderr)
@@ -109,16 +112,16 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	flags.BoolVar(&o.quick, "quick", false, "small sizes, to see that everything works; the figures mean nothing")
-	rows := flags.String("rows", "", "only the subjects that this regular expression matches")
-	runs := flags.Int("runs", 0, "how often each is measured (0: 3, with -quick 1)")
-	flags.StringVar(&o.out, "out", "", "write the table to this file too")
-	flags.StringVar(&o.json, "json", "", "write the figures to this file too, as JSON")
-	flags.StringVar(&o.from, "from", "", "measure nothing, and take the figures from this file, which -json wrote")
-	flags.StringVar(&o.plots, "plots", "", "draw the figures into this directory, as SVG")
-	flags.StringVar(&o.dir, "dir", "", "keep programs, data and logs below this directory while it runs")
-	flags.StringVar(&o.profiles, "profiles", "", "put CPU profiles of the servers into this directory")
-	if err := flags.Parse(args); err != nil { // -help too
+	flags.BoolVar(&o.quick, "quick", false, "smoke test with small sizes; the figures are meaningless")
+	rows := flags.String("rows", "", "run only the subjects that match this regular expression")
+	runs := flags.Int("runs", 0, "number of runs per subject (default 3, or 1 with -quick)")
+	flags.StringVar(&o.out, "out", "", "also write the table to this file")
+	flags.StringVar(&o.json, "json", "", "also write the figures to this file, as JSON")
+	flags.StringVar(&o.from, "from", "", "read the figures from this file, written by -json, instead of measuring")
+	flags.StringVar(&o.plots, "plots", "", "write SVG plots to this directory")
+	flags.StringVar(&o.dir, "dir", "", "parent of the temporary directory for programs, data and logs")
+	flags.StringVar(&o.profiles, "profiles", "", "write CPU profiles of the servers to this directory")
+	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
 	o.sizes = full()
@@ -130,7 +133,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	}
 	var err error
 	if o.rows, err = regexp.Compile(*rows); err == nil && flags.NArg() > 0 {
-		err = fmt.Errorf("not a flag: %q", flags.Args())
+		err = fmt.Errorf("unexpected arguments: %q", flags.Args())
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, "bench:", err)
@@ -139,10 +142,10 @@ func parse(args []string, stderr io.Writer) (options, error) {
 }
 
 func (b *bench) run(ctx context.Context, stdout io.Writer) (err error) {
-	if b.files, err = raiseFiles(); err != nil {
+	if b.files, err = raiseFileLimit(); err != nil {
 		return err
 	}
-	b.say("building both programs")
+	b.logf("building both programs")
 	if b.programs, err = build(ctx, b.dir); err != nil {
 		return err
 	}
@@ -157,19 +160,20 @@ func (b *bench) run(ctx context.Context, stdout io.Writer) (err error) {
 		}
 		start := time.Now()
 		err := s.run(b, ctx)
-		if ctx.Err() != nil { // its servers were killed, so its error says nothing
+		// Cancellation has killed the subject's servers, so its error is meaningless.
+		if ctx.Err() != nil {
 			break
 		}
 		if err != nil {
 			failed = append(failed, fmt.Errorf("%s: %w", s.name, err))
-			b.say("%s failed: %v", s.name, err)
+			b.logf("%s failed: %v", s.name, err)
 		}
-		b.say("%s took %v", s.name, time.Since(start).Round(100*time.Millisecond))
+		b.logf("%s took %v", s.name, time.Since(start).Round(100*time.Millisecond))
 	}
 	return errors.Join(append(failed, ctx.Err(), b.publish(stdout))...)
 }
 
-// publish writes the table to stdout, and to the files that the command line names.
+// publish writes the table to stdout and to the files named by -out, -json and -plots.
 func (b *bench) publish(stdout io.Writer) error {
 	failed := []error{b.table.write(stdout)}
 	if b.out != "" {
@@ -196,18 +200,19 @@ func writeFile(path string, write func(io.Writer) error) error {
 	return errors.Join(write(f), f.Close())
 }
 
-func (b *bench) say(format string, args ...any) {
+func (b *bench) logf(format string, args ...any) {
 	fmt.Fprintf(b.progress, "bench: "+format+"\n", args...)
 }
 
-// add puts a row into the table.
+// add appends a row to the table and reports it as progress.
 func (b *bench) add(r row) {
 	b.table.rows = append(b.table.rows, r)
 	cells := r.cells()
-	b.say("%s | %s | %s | %s", cells[0], cells[1], cells[2], cells[3])
+	b.logf("%s | %s | %s | %s", cells[0], cells[1], cells[2], cells[3])
 }
 
-// connections returns how many of the wanted connections this process may open. It leaves some files for other uses.
+// connections caps want at the number of connections that the open-file limit allows, keeping some
+// descriptors in reserve.
 func (b *bench) connections(want int) int {
 	const others = 500
 	return min(want, b.files-others)

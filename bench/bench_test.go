@@ -72,7 +72,7 @@ func TestTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"a machine", "",
-		"| row | nsqlookupd, median (spread) | raftlookupd, median (spread) | ratio | aim | what limits |",
+		"| row | nsqlookupd, median (spread) | raftlookupd, median (spread) | ratio | target | notes |",
 		"| --- | --- | --- | --- | --- | --- |",
 		`| fast | 200/s (100/s to 300/s) | 250/s; warm | 1.25x | at least 1x | a\|b |`,
 		"| floor | bare Raft: 1 s | – | – |  |  |",
@@ -84,7 +84,7 @@ func TestTable(t *testing.T) {
 
 func TestCosts(t *testing.T) {
 	used := cost{wall: 2 * time.Second, load: time.Second, servers: 3 * time.Second}
-	got := costs(figure{who: "a", cost: used.plus(used)}, figure{who: "b"}, figure{who: "c", cost: used.inside()})
+	got := costs(figure{who: "a", cost: used.plus(used)}, figure{who: "b"}, figure{who: "c", cost: used.inProcess()})
 	if _, got, _ = strings.Cut(got, ": "); got != "a 150 + load 50, c 50 + load 150" {
 		t.Errorf("got %q", got)
 	}
@@ -114,7 +114,7 @@ func TestParseResident(t *testing.T) {
 	}
 }
 
-func TestReadAnswer(t *testing.T) {
+func TestReadResponse(t *testing.T) {
 	const header = "HTTP/1.1 200 OK\r\nContent-Type: x\r\n"
 	for _, c := range []struct {
 		name, text string
@@ -134,7 +134,7 @@ func TestReadAnswer(t *testing.T) {
 		if c.err != nil {
 			r = bufio.NewReader(strings.NewReader(c.text))
 		}
-		code, size, err := readAnswer(r)
+		code, size, err := readResponse(r)
 		if code != c.code || size != c.size || !errors.Is(err, c.err) {
 			t.Errorf("%s: %d, %d bytes, %v", c.name, code, size, err)
 		}

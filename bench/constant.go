@@ -13,23 +13,24 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// constantWord as the first argument makes this program the server of a constant answer. It is a process of its own,
-// like those that it is compared with.
-const constantWord = "serve-constant-answer"
+// constantCommand, as the first argument, makes this program serve a constant response. The server
+// runs in its own process, like the programs that it is compared with.
+const constantCommand = "serve-constant-answer"
 
-// Paths of the constant answer: with the headers that nsqlookupd's clients need, and with all headers of raftlookupd.
+// The constant server has two paths. bodyPath sends only the headers that nsqlookupd's clients
+// need, and wholePath sends all of raftlookupd's headers.
 const (
 	bodyPath  = "/body"
 	wholePath = "/whole"
 )
 
-// captured is an answer of raftlookupd in a file.
+// captured is one of raftlookupd's HTTP responses, as it is stored in a file.
 type captured struct {
 	Header http.Header
 	Body   []byte
 }
 
-// startConstant starts a server that answers with the bytes that a path of l answers now.
+// startConstant starts a server that always repeats l's current response to path.
 func (b *bench) startConstant(ctx context.Context, l *lookupd, path string) (*system, error) {
 	s, err := b.newSystem("constant")
 	if err != nil {
@@ -54,12 +55,12 @@ func (b *bench) startConstant(ctx context.Context, l *lookupd, path string) (*sy
 		dir:   s.dir,
 		http:  at[0],
 		ready: bodyPath,
-		args:  []string{constantWord, at[0], file},
+		args:  []string{constantCommand, at[0], file},
 	}}
 	return s, s.start(ctx)
 }
 
-// capture sends one request, and writes the answer to a file.
+// capture requests path and writes the response to file.
 func capture(ctx context.Context, l *lookupd, path, file string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+l.http+path, nil)
 	if err != nil {
@@ -67,7 +68,7 @@ func capture(ctx context.Context, l *lookupd, path, file string) error {
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return fmt.Errorf("capture an answer: %w", err)
+		return fmt.Errorf("capture a response: %w", err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
@@ -88,10 +89,10 @@ func readCaptured(file string) (captured, error) {
 	var a captured
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return a, fmt.Errorf("read the constant answer: %w", err)
+		return a, fmt.Errorf("read the constant response: %w", err)
 	}
 	if err := json.Unmarshal(text, &a); err != nil {
-		return a, fmt.Errorf("decode the constant answer: %w", err)
+		return a, fmt.Errorf("decode the constant response: %w", err)
 	}
 	return a, nil
 }
@@ -107,7 +108,7 @@ func (a captured) headerNames() []string {
 	return names
 }
 
-// serveConstant serves the answer in a file until the context ends.
+// serveConstant serves the response stored in file until ctx is canceled.
 func serveConstant(ctx context.Context, address, file string) error {
 	a, err := readCaptured(file)
 	if err != nil {
@@ -127,13 +128,13 @@ func serveConstant(ctx context.Context, address, file string) error {
 			for name, value := range header {
 				h[name] = value
 			}
-			_, _ = w.Write(a.Body) // an error means that the client has left
+			_, _ = w.Write(a.Body) // fails only if the client has disconnected
 		})
 	}
 	server := &http.Server{Addr: address, Handler: mux}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve a constant answer: %w", err)
+		return fmt.Errorf("serve a constant response: %w", err)
 	}
 	return nil
 }

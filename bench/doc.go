@@ -1,9 +1,9 @@
-// Package bench runs the real nsqlookupd and the real raftlookupd in turn on one machine, and prints one table of both.
-// The load behaves like nsqds and their consumers.
+// Package bench runs nsqlookupd and raftlookupd in turn on one machine, under a load that behaves
+// like nsqds and their consumers, and prints one table that compares them.
 //
-// The package does not judge the results: the aims stand in the table beside them. It does not look inside a program,
-// because the packages have benchmarks of their own.
+// It treats both programs as black boxes and does not pass or fail the results; the table shows
+// each target next to the measurement. Microbenchmarks live in the packages that they measure.
 //
-// Each subject (storm.go, register.go, lookup.go and so on) starts the programs that it needs, measures, and ends them.
-// Main owns all goroutines and processes, and returns when they have ended.
+// Each subject starts the servers that it needs, measures, and stops them. Main returns only after
+// all of its goroutines and processes have exited.
 package bench

@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// way is one of the two ways in which nsqd registers topics with one channel each (nsqio/nsq,
-// nsqd/lookup.go): topic, then channel, when they are made, and only the channel when it connects
-// again.
-type way struct {
+// pattern is one of the two orders in which nsqd registers topics that have one channel each
+// (nsqio/nsq, nsqd/lookup.go). When they are created it registers the topic and then the channel.
+// After a reconnect it registers only the channel.
+type pattern struct {
 	name string
 	send func(peers []*nsqd, topic func(int) string, topics int) error
 }
 
-func ways() []way {
+func patterns() []pattern {
 	const channel = "channel"
-	return []way{
+	return []pattern{
 		{"register", func(peers []*nsqd, topic func(int) string, topics int) error {
 			for t := range topics {
 				for _, name := range []string{"", channel} {
@@ -29,7 +29,7 @@ func ways() []way {
 			}
 			return nil
 		}},
-		{"register again", func(peers []*nsqd, topic func(int) string, topics int) error {
+		{"re-register", func(peers []*nsqd, topic func(int) string, topics int) error {
 			for _, p := range peers {
 				for t := range topics {
 					if err := p.register(topic(t), channel); err != nil {
@@ -42,15 +42,16 @@ func ways() []way {
 	}
 }
 
-// everywhere measures how long it takes until any of three lookupds knows all nsqds and their
-// topics. Stock nsqlookupds know nothing of each other, so each nsqd registers at all three.
+// everywhere measures how long it takes until each of three lookupds knows all nsqds and their
+// topics. nsqlookupd instances share nothing, so an nsqd has to register with all three.
 func (b *bench) everywhere(ctx context.Context) error {
-	for _, w := range ways() {
+	for _, w := range patterns() {
 		theirs, ours, all := figure{who: nsqlookupd}, figure{who: raftlookupd}, figure{who: raftlookupd}
 		for range b.sizes.runs {
 			for _, m := range []struct {
 				start starter
-				peers int // of each nsqd
+				// peers is the number of lookupds that each nsqd connects to.
+				peers int
 				to    *figure
 			}{{b.nsqlookupds(3), 3, &theirs}, {b.replicas(3), 1, &ours}, {b.replicas(3), 3, &all}} {
 				if err := b.knownEverywhere(ctx, w, m.start, m.peers, m.to); err != nil {
@@ -58,7 +59,7 @@ func (b *bench) everywhere(ctx context.Context) error {
 				}
 			}
 		}
-		name := fmt.Sprintf("%s nsqds %s %d topics each until any of 3 lookupds knows all, at ",
+		name := fmt.Sprintf("%s nsqds %s %d topics each, until all 3 lookupds list them; nsqds connect to ",
 			digits(float64(b.sizes.nsqds)), w.name, b.sizes.topics)
 		b.add(row{name: name + "one replica", unit: perSecond, theirs: theirs, ours: ours, aim: "at least 2.5x"})
 		b.add(row{name: name + "all three replicas", unit: perSecond, theirs: theirs, ours: all, aim: "–"})
@@ -66,7 +67,7 @@ func (b *bench) everywhere(ctx context.Context) error {
 	return nil
 }
 
-func (b *bench) knownEverywhere(ctx context.Context, w way, start starter, peers int, to *figure) error {
+func (b *bench) knownEverywhere(ctx context.Context, w pattern, start starter, peers int, to *figure) error {
 	s, err := start(ctx)
 	if err != nil {
 		return err
@@ -84,7 +85,7 @@ func (b *bench) knownEverywhere(ctx context.Context, w way, start starter, peers
 		defer fleets[i].close()
 	}
 	register := func(label string, topics int) error {
-		err := atOnce(b.sizes.nsqds, func(i int) error {
+		err := concurrently(b.sizes.nsqds, func(i int) error {
 			var all []*nsqd
 			for _, f := range fleets {
 				all = append(all, f[i])
@@ -94,7 +95,7 @@ func (b *bench) knownEverywhere(ctx context.Context, w way, start starter, peers
 		if err != nil {
 			return err
 		}
-		return s.await(ctx, topics*b.sizes.nsqds, stormPatience)
+		return s.await(ctx, topics*b.sizes.nsqds, stormTimeout)
 	}
 	if err := register("warm", stormWarm); err != nil {
 		return err
@@ -108,6 +109,7 @@ func (b *bench) knownEverywhere(ctx context.Context, w way, start starter, peers
 		return err
 	}
 	c, err := m.stop()
-	to.values, to.cost = append(to.values, float64(b.sizes.nsqds*b.sizes.topics)/c.wall.Seconds()), to.cost.plus(c)
+	to.values = append(to.values, float64(b.sizes.nsqds*b.sizes.topics)/c.wall.Seconds())
+	to.cost = to.cost.plus(c)
 	return err
 }

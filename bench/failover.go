@@ -12,15 +12,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// failover measures how long clients of three replicas wait when the leader is killed or stopped, and when a
-// registration is visible everywhere.
+// failover measures, on three replicas, how long writes stall when the leader is killed or stopped,
+// and how long a registration takes to become visible everywhere.
 func (b *bench) failover(ctx context.Context) error {
 	s, err := b.raftlookupd(ctx, 3)
 	if err != nil {
 		return err
 	}
 	defer s.close()
-	for _, part := range []func(context.Context, *system) error{b.visibility, b.killedPlain, b.handedOver} {
+	for _, part := range []func(context.Context, *system) error{b.visibility, b.killedPlain, b.leadershipTransfer} {
 		if err := part(ctx, s); err != nil {
 			return err
 		}
@@ -28,7 +28,7 @@ func (b *bench) failover(ctx context.Context) error {
 	return nil
 }
 
-// addTrials adds a row with the median of the trials, their 99th percentile and the worst.
+// addTrials adds a row with the median, 99th percentile and maximum of the trials.
 func (b *bench) addTrials(name, aim string, took []time.Duration) {
 	ours := figure{who: raftlookupd, values: []float64{median(seconds(took))}}
 	ours.note = fmt.Sprintf("p99 %s, worst %s of %d", inSeconds.format(percentile(took, 99).Seconds()),
@@ -36,18 +36,19 @@ func (b *bench) addTrials(name, aim string, took []time.Duration) {
 	b.add(row{name: name, unit: inSeconds, theirs: figure{who: nsqlookupd}, ours: ours, aim: aim})
 }
 
-// changeUntil makes changes at a replica, one after another, until stop returns true after a committed one.
+// changeUntil creates topics at l, one after another, until stop returns true. stop is called with
+// the start and end time of each committed change.
 func changeUntil(ctx context.Context, l *lookupd, name string, stop func(begun, done time.Time) bool) error {
 	const every = 2 * time.Millisecond
 	n := 0
-	return until(ctx, every, patience, func(ctx context.Context) error {
+	return until(ctx, every, waitTimeout, func(ctx context.Context) error {
 		n++
 		begun := time.Now()
 		if err := l.post(ctx, fmt.Sprintf("/topic/create?topic=%s-%d", name, n)); err != nil {
 			return err
 		}
 		if !stop(begun, time.Now()) {
-			return fmt.Errorf("changes at %s go on", l.name)
+			return fmt.Errorf("still making changes at %s", l.name)
 		}
 		return nil
 	})
@@ -55,8 +56,8 @@ func changeUntil(ctx context.Context, l *lookupd, name string, stop func(begun, 
 
 func (b *bench) killedPlain(ctx context.Context, s *system) error { return b.killed(ctx, s, "") }
 
-// killed measures the time from kill -9 of the leader until the next committed change at another replica. how ends the
-// name of the row.
+// killed measures the time from kill -9 of the leader to the next committed change at another
+// replica. how is appended to the row's title.
 func (b *bench) killed(ctx context.Context, s *system, how string) error {
 	var took []time.Duration
 	for n := range b.sizes.trials {
@@ -78,7 +79,7 @@ func (b *bench) killed(ctx context.Context, s *system, how string) error {
 		}
 		took = append(took, end.Sub(start))
 		<-leader.Exited
-		if err := again(ctx, s, leader); err != nil {
+		if err := restartReplica(ctx, s, leader); err != nil {
 			return err
 		}
 	}
@@ -87,22 +88,22 @@ func (b *bench) killed(ctx context.Context, s *system, how string) error {
 	return nil
 }
 
-func again(ctx context.Context, s *system, l *lookupd) error {
+func restartReplica(ctx context.Context, s *system, l *lookupd) error {
 	if err := l.start(ctx); err != nil {
 		return err
 	}
-	return s.level(ctx)
+	return s.waitConverged(ctx)
 }
 
-// handedOver stops the leader by SIGTERM while changes are made at another replica.
-func (b *bench) handedOver(ctx context.Context, s *system) error {
+// leadershipTransfer stops the leader with SIGTERM while a client makes changes at another replica.
+func (b *bench) leadershipTransfer(ctx context.Context, s *system) error {
 	var took, stalls []time.Duration
 	for n := range b.sizes.trials {
 		leader, others, err := s.roles(ctx)
 		if err != nil {
 			return err
 		}
-		h := &handOver{old: leader}
+		h := &transferTrial{old: leader}
 		if err := h.run(ctx, others[n%len(others)], fmt.Sprintf("handed-%d", n)); err != nil {
 			return err
 		}
@@ -111,24 +112,25 @@ func (b *bench) handedOver(ctx context.Context, s *system) error {
 		if code := leader.Cmd.ProcessState.ExitCode(); code != 0 {
 			return fmt.Errorf("%s: exit code %d: %s", leader.name, code, leader.Tail(tailLines))
 		}
-		if err := again(ctx, s, leader); err != nil {
+		if err := restartReplica(ctx, s, leader); err != nil {
 			return err
 		}
 	}
-	b.addTrials("planned hand-over: SIGTERM to the leader until the new leader's first change", "150 ms", took)
-	b.addTrials("planned hand-over: longest time without a committed change", "150 ms", stalls)
+	b.addTrials("leadership transfer: SIGTERM to the leader until the new leader's first change", "150 ms", took)
+	b.addTrials("leadership transfer: longest time without a committed change", "150 ms", stalls)
 	return nil
 }
 
-// handOver is one trial of handedOver.
-type handOver struct {
+// transferTrial is one trial of leadershipTransfer.
+type transferTrial struct {
 	old                  *lookupd
 	signalled, committed time.Time
 	stall                time.Duration
-	lost                 atomic.Pointer[time.Time] // when another replica was first reported as the leader
+	// lost is the time at which a new leader was first reported.
+	lost atomic.Pointer[time.Time]
 }
 
-func (h *handOver) run(ctx context.Context, at *lookupd, name string) error {
+func (h *transferTrial) run(ctx context.Context, at *lookupd, name string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	watched := make(chan struct{})
 	go func() {
@@ -141,20 +143,22 @@ func (h *handOver) run(ctx context.Context, at *lookupd, name string) error {
 	}()
 	last := time.Now()
 	return changeUntil(ctx, at, name, func(begun, done time.Time) bool {
-		if h.signalled.IsZero() { // the first one; from here on changes follow each other
+		// Signal the leader after the first change, and measure the gaps from there on.
+		if h.signalled.IsZero() {
 			h.signalled = time.Now()
 			last = h.signalled
 			return h.old.Cmd.Process.Signal(syscall.SIGTERM) != nil
 		}
 		h.stall = max(h.stall, done.Sub(last))
-		last, h.committed = done, done
+		last = done
+		h.committed = done
 		lost := h.lost.Load()
 		return lost != nil && begun.After(*lost)
 	})
 }
 
-// watch records when a replica reports another leader.
-func (h *handOver) watch(ctx context.Context, at *lookupd) {
+// watch polls at until it reports a new leader, and records the time.
+func (h *transferTrial) watch(ctx context.Context, at *lookupd) {
 	for await.Sleep(ctx, time.Millisecond) {
 		is, err := at.status(ctx)
 		if err == nil && is.Leader != "" && is.Leader != h.old.name {
@@ -165,8 +169,8 @@ func (h *handOver) watch(ctx context.Context, at *lookupd) {
 	}
 }
 
-// visibility measures the time from a REGISTER at any replica until /lookup of all three shows it, while the cluster is
-// idle.
+// visibility measures, on an idle cluster, the time from a REGISTER at a random replica until
+// /lookup lists the nsqd on all three.
 func (b *bench) visibility(ctx context.Context, s *system) error {
 	const look = 200 * time.Microsecond
 	f, err := connect(ctx, s, len(s.servers))
@@ -187,19 +191,19 @@ func (b *bench) visibility(ctx context.Context, s *system) error {
 			return err
 		}
 		for _, l := range s.servers {
-			if err := until(ctx, look, patience, func(ctx context.Context) error {
-				return shows(ctx, l, topic, i)
+			if err := until(ctx, look, waitTimeout, func(ctx context.Context) error {
+				return listsNsqd(ctx, l, topic, i)
 			}); err != nil {
 				return err
 			}
 		}
 		took = append(took, time.Since(start))
 	}
-	b.addTrials("a REGISTER at any of 3 replicas until /lookup of all shows it, idle", "5 ms, p99 30 ms", took)
+	b.addTrials("from a REGISTER at one of 3 idle replicas until /lookup lists it on all", "5 ms, p99 30 ms", took)
 	return nil
 }
 
-func shows(ctx context.Context, l *lookupd, topic string, nsqd int) error {
+func listsNsqd(ctx context.Context, l *lookupd, topic string, nsqd int) error {
 	body, err := l.request(ctx, "GET", lookupOf(topic))
 	if err == nil && !strings.Contains(string(body), fmt.Sprintf("nsqd-%06d", nsqd)) {
 		err = fmt.Errorf("%s does not list nsqd %d", l.name, nsqd)

@@ -8,7 +8,8 @@ import (
 	"slices"
 )
 
-// figuresFile is the file that -json writes. Values are in seconds, bytes, percent, or per second.
+// figuresFile is the format that -json writes. Values are in seconds, bytes, percent or events per
+// second.
 type figuresFile struct {
 	Preface []string  `json:"preface,omitempty"`
 	Rows    []fileRow `json:"rows"`
@@ -25,11 +26,11 @@ type fileRow struct {
 
 type fileFigure struct {
 	Of     string    `json:"of"`
-	Values []float64 `json:"values,omitempty"` // of each run, sorted
+	Values []float64 `json:"values,omitempty"` // one per run, sorted
 	Note   string    `json:"note,omitempty"`
 }
 
-// unitNames are the units in the file, in the order of their constants.
+// unitNames maps each unit constant to its name in the file.
 var unitNames = []string{"/s", "s", "B", "B/s", "%", "1"}
 
 func (u unit) MarshalText() ([]byte, error) { return []byte(unitNames[u]), nil }
@@ -37,7 +38,7 @@ func (u unit) MarshalText() ([]byte, error) { return []byte(unitNames[u]), nil }
 func (u *unit) UnmarshalText(text []byte) error {
 	i := slices.Index(unitNames, string(text))
 	if i < 0 {
-		return fmt.Errorf("unit %q: it must be one of %q", text, unitNames)
+		return fmt.Errorf("unit %q is not one of %q", text, unitNames)
 	}
 	*u = unit(i)
 	return nil
@@ -62,7 +63,7 @@ func (f fileFigure) figure() figure {
 	return figure{who: f.Of, values: f.Values, note: f.Note}
 }
 
-// readFigures reads a file that writeJSON has written.
+// readFigures reads a file written by writeJSON.
 func readFigures(path string) (table, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -70,7 +71,7 @@ func readFigures(path string) (table, error) {
 	}
 	var f figuresFile
 	if err := json.Unmarshal(text, &f); err != nil {
-		return table{}, fmt.Errorf("%s holds no figures of -json: %w", path, err)
+		return table{}, fmt.Errorf("%s was not written by -json: %w", path, err)
 	}
 	t := table{preface: f.Preface}
 	for _, r := range f.Rows {

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	published = "../docs/benchmarks.json"
-	page      = "../docs/benchmarks.md"
+	published = "results.json"
+	page      = "RESULTS.md"
 )
 
-var update = flag.Bool("update", false, "write the plots and the table of docs/benchmarks.md instead of comparing them")
+var update = flag.Bool("update", false, "rewrite the plots and the table in RESULTS.md instead of comparing them")
 
 func TestPlotsAreUpToDate(t *testing.T) {
 	figures, err := readFigures(published)
@@ -23,7 +23,7 @@ func TestPlotsAreUpToDate(t *testing.T) {
 	}
 	want := map[string]string{page: withTable(t, figures)}
 	for name, draw := range plots() {
-		want[filepath.Join("../docs/images", name)] = draw(figures.rows)
+		want[name] = draw(figures.rows)
 	}
 	for path, text := range want {
 		if *update {
@@ -34,12 +34,12 @@ func TestPlotsAreUpToDate(t *testing.T) {
 		if got, err := os.ReadFile(path); err != nil {
 			t.Errorf("%v: run make docs", err)
 		} else if string(got) != text {
-			t.Errorf("%s does not have the figures of %s: run make docs", path, published)
+			t.Errorf("%s is out of date with %s: run make docs", path, published)
 		}
 	}
 }
 
-// withTable returns the page with the table of the figures.
+// withTable returns the results page with its table regenerated from figures.
 func withTable(t *testing.T, figures table) string {
 	t.Helper()
 	text, err := os.ReadFile(page)
@@ -61,7 +61,7 @@ func withTable(t *testing.T, figures table) string {
 		"\n")
 }
 
-func TestFiguresAreReadAsWritten(t *testing.T) {
+func TestFiguresRoundTrip(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "figures.json")
 	before := table{
 		preface: []string{"a machine"},
@@ -105,7 +105,7 @@ func TestNothingIsDrawnWithoutFigures(t *testing.T) {
 	}
 }
 
-// -from takes the published figures to all the places that a run writes to.
+// TestFrom checks that -from writes the published figures to every output that a real run supports.
 func TestFrom(t *testing.T) {
 	dir := t.TempDir()
 	var stdout, stderr strings.Builder
@@ -116,16 +116,16 @@ func TestFrom(t *testing.T) {
 	}
 	for written, same := range map[string]string{
 		"again.json":           published,
-		"benchmark-ratios.svg": "../docs/images/benchmark-ratios.svg",
+		"benchmark-ratios.svg": "benchmark-ratios.svg",
 	} {
 		got, err := os.ReadFile(filepath.Join(dir, written))
-		want, _ := os.ReadFile(same) // if it cannot be read, it differs
+		want, _ := os.ReadFile(same) // a missing file shows up as a difference
 		if err != nil || string(got) != string(want) {
 			t.Errorf("%s is not %s: %v", written, same, err)
 		}
 	}
 	if code := Main(t.Context(), []string{"-from", filepath.Join(dir, "table.md")}, &stdout,
-		&stderr); code != exitFailed || !strings.Contains(stderr.String(), "holds no figures") {
+		&stderr); code != exitFailed || !strings.Contains(stderr.String(), "was not written by -json") {
 		t.Errorf("a table as figures: exit code %d, %s", code, stderr.String())
 	}
 }

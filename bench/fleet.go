@@ -7,14 +7,15 @@ import (
 	"time"
 )
 
-// fleet is many nsqds, each with a connection of its own.
+// fleet is a set of simulated nsqds, each with its own connection.
 type fleet []*nsqd
 
-// connect connects n nsqds, spread over the servers.
+// connect connects n nsqds, spread evenly over the servers of s.
 func connect(ctx context.Context, s *system, n int) (fleet, error) {
-	const dialling = 64 // at once, because listen queues are short
+	// Limit concurrent dials, because listen backlogs are short.
+	const dialling = 64
 	f := make(fleet, n)
-	err := atOnce(dialling, func(worker int) error {
+	err := concurrently(dialling, func(worker int) error {
 		for i := worker; i < n; i += dialling {
 			var err error
 			if f[i], err = dialNsqd(ctx, s.at(i).tcp, i); err != nil {
@@ -30,8 +31,8 @@ func connect(ctx context.Context, s *system, n int) (fleet, error) {
 	return f, nil
 }
 
-// atOnce calls do in n goroutines, and returns one of their errors.
-func atOnce(n int, do func(i int) error) error {
+// concurrently calls do in n goroutines, waits for them, and returns one of their errors, if any.
+func concurrently(n int, do func(i int) error) error {
 	errs := make(chan error, n)
 	var wg sync.WaitGroup
 	for i := range n {
@@ -43,14 +44,14 @@ func atOnce(n int, do func(i int) error) error {
 	}
 	wg.Wait()
 	close(errs)
-	return <-errs // nil if there is none
+	return <-errs
 }
 
 func (f fleet) each(do func(i int, n *nsqd) error) error {
-	return atOnce(len(f), func(i int) error { return do(i, f[i]) })
+	return concurrently(len(f), func(i int) error { return do(i, f[i]) })
 }
 
-// close closes all connections. It is fastest when the servers have ended before.
+// close closes all connections. It is fastest if the servers have already been killed.
 func (f fleet) close() {
 	for _, n := range f {
 		if n != nil {
@@ -64,7 +65,7 @@ func topicOf(label string, nsqd, topic int) string {
 	return fmt.Sprintf("%s-%06d-%04d", label, nsqd, topic)
 }
 
-// register makes each nsqd register a number of topics with one channel each, all at once.
+// register makes all nsqds concurrently register the given number of topics, with one channel each.
 func (f fleet) register(label string, topics int) error {
 	return f.each(func(i int, n *nsqd) error {
 		for t := range topics {
@@ -76,12 +77,13 @@ func (f fleet) register(label string, topics int) error {
 	})
 }
 
-// ping sends a PING for each nsqd, which says that it has registered everything.
+// ping sends a PING from each nsqd, which tells raftlookupd that the nsqd has registered
+// everything.
 func (f fleet) ping() error {
 	return f.each(func(_ int, n *nsqd) error { return n.ping() })
 }
 
-// slowest returns the time of the slowest answer, and the number of E_PENDING answers.
+// slowest returns the longest response time and the number of E_PENDING responses.
 func (f fleet) slowest() (slowest time.Duration, pending int) {
 	for _, n := range f {
 		slowest = max(slowest, n.slowest)
@@ -90,7 +92,7 @@ func (f fleet) slowest() (slowest time.Duration, pending int) {
 	return slowest, pending
 }
 
-// registered returns the number of answered commands. No command may be in progress.
+// registered returns the number of completed commands. It must not run concurrently with one.
 func (f fleet) registered() int {
 	var all int
 	for _, n := range f {
@@ -99,17 +101,19 @@ func (f fleet) registered() int {
 	return all
 }
 
-// forget resets the counters.
-func (f fleet) forget() {
+// resetCounters clears the response statistics of all nsqds.
+func (f fleet) resetCounters() {
 	for _, n := range f {
-		n.slowest, n.done, n.pending = 0, 0, 0
+		n.slowest = 0
+		n.done = 0
+		n.pending = 0
 	}
 }
 
-// answers describes the slow and the pending answers for the table.
-func (f fleet) answers() string {
+// describeResponses summarizes the slowest and the pending responses for the table.
+func (f fleet) describeResponses() string {
 	slowest, pending := f.slowest()
-	text := "slowest answer " + inSeconds.format(slowest.Seconds())
+	text := "slowest response " + inSeconds.format(slowest.Seconds())
 	if pending > 0 {
 		text += fmt.Sprintf(", %d E_PENDING", pending)
 	}

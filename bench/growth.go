@@ -7,19 +7,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// grown has the results at one size.
-type grown struct {
+// growthResult holds the measurements at one size.
+type growthResult struct {
 	storm, lookup, memory float64
 	pause                 pauses
 	cost                  cost
 }
 
-// growth measures the same at two sizes, to show what grows. It uses three replicas and one run each.
+// growth repeats a set of measurements at two sizes to show how they scale. It uses three replicas
+// and a single run per size.
 func (b *bench) growth(ctx context.Context) error {
 	factor := b.sizes.grown
 	small := b.sizes.nsqds
 	large := b.connections(small * factor)
-	var all [2][2]grown // nsqlookupd and raftlookupd, small and large
+	// The first index selects nsqlookupd or raftlookupd, the second the small or the large size.
+	var all [2][2]growthResult
 	for i, start := range []starter{b.nsqlookupd, b.replicas(3)} {
 		for j, nsqds := range []int{small, large} {
 			var err error
@@ -32,32 +34,37 @@ func (b *bench) growth(ctx context.Context) error {
 	return nil
 }
 
-func (b *bench) growthRows(all [2][2]grown, small, large int) {
+func (b *bench) growthRows(all [2][2]growthResult, small, large int) {
 	name := fmt.Sprintf("growth from %s to %s nsqds with %d topics each, 3 replicas: ",
 		digits(float64(small)), digits(float64(large)), b.sizes.topics)
 	for _, r := range []struct {
 		what, aim string
 		unit      unit
-		of        func(grown) float64
+		of        func(growthResult) float64
 		cost      bool
 	}{
-		{"storm until all have applied it", "linear", inSeconds, func(g grown) float64 { return g.storm }, true},
-		{"/lookup, one client, p50", "flat", inSeconds, func(g grown) float64 { return g.lookup }, false},
-		{"memory (RSS) of the largest", "linear", inBytes, func(g grown) float64 { return g.memory }, false},
+		{"storm, until applied on all", "linear", inSeconds, func(g growthResult) float64 { return g.storm }, true},
+		{"/lookup, one client, p50", "flat", inSeconds, func(g growthResult) float64 { return g.lookup }, false},
+		{"memory (RSS) of the largest server", "linear", inBytes, func(g growthResult) float64 {
+			return g.memory
+		}, false},
 	} {
 		line := row{
 			name:   name + r.what,
 			unit:   r.unit,
 			aim:    r.aim,
-			theirs: grownFigure(nsqlookupd, all[0], r.unit, r.of),
-			ours:   grownFigure(raftlookupd, all[1], r.unit, r.of),
+			theirs: growthFigure(nsqlookupd, all[0], r.unit, r.of),
+			ours:   growthFigure(raftlookupd, all[1], r.unit, r.of),
 		}
 		if r.cost {
-			line.theirs.cost, line.ours.cost = all[0][1].cost, all[1][1].cost
+			line.theirs.cost = all[0][1].cost
+			line.ours.cost = all[1][1].cost
 		}
 		b.add(line)
 	}
-	ours := grownFigure(raftlookupd, all[1], inSeconds, func(g grown) float64 { return g.pause.during.Seconds() })
+	ours := growthFigure(raftlookupd, all[1], inSeconds, func(g growthResult) float64 {
+		return g.pause.during.Seconds()
+	})
 	b.add(row{
 		name:   name + "longest time without a commit while the leader takes a snapshot",
 		unit:   inSeconds,
@@ -68,8 +75,8 @@ func (b *bench) growthRows(all [2][2]grown, small, large int) {
 	})
 }
 
-// grownFigure returns the figure of the large size, with its ratio to the small one.
-func grownFigure(who string, sizes [2]grown, u unit, of func(grown) float64) figure {
+// growthFigure returns the value at the large size, annotated with its ratio to the small size.
+func growthFigure(who string, sizes [2]growthResult, u unit, of func(growthResult) float64) figure {
 	small, large := of(sizes[0]), of(sizes[1])
 	f := figure{who: who, values: []float64{large}}
 	if small > 0 {
@@ -78,7 +85,7 @@ func grownFigure(who string, sizes [2]grown, u unit, of func(grown) float64) fig
 	return f
 }
 
-func (b *bench) oneGrowth(ctx context.Context, start starter, nsqds int, pause bool) (g grown, err error) {
+func (b *bench) oneGrowth(ctx context.Context, start starter, nsqds int, pause bool) (g growthResult, err error) {
 	st, err := b.stage(ctx, start, nsqds, 1)
 	if err != nil {
 		return g, err
@@ -93,7 +100,7 @@ func (b *bench) oneGrowth(ctx context.Context, start starter, nsqds int, pause b
 	if err := st.fleet.ping(); err != nil {
 		return g, err
 	}
-	if err := st.level(ctx); err != nil {
+	if err := st.waitConverged(ctx); err != nil {
 		return g, err
 	}
 	l := httpLoad{

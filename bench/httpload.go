@@ -17,48 +17,51 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-var errHTTP = errors.New("cannot read the HTTP answer")
+var errHTTP = errors.New("malformed HTTP response")
 
-// httpLoad is a number of clients that each keep a connection and send one request after another. It does not use
-// net/http's client, which costs more than the servers.
+// httpLoad describes HTTP clients that each keep one connection open and send requests back to
+// back. It avoids net/http's client, which uses more CPU than the servers under test.
 type httpLoad struct {
-	addresses []string // spread over the clients
+	// addresses are assigned to the clients round-robin.
+	addresses []string
 	clients   int
-	method    string                     // GET if empty
-	request   func(client, n int) string // a path
-	every     time.Duration              // pause between two requests, 0: none
-	tls       *tls.Config                // nil for plain connections
+	method    string // GET if empty
+	// request returns the path of a client's nth request.
+	request func(client, n int) string
+	// every is the pause between two requests, or zero for none.
+	every time.Duration
+	tls   *tls.Config // nil for plain connections
 }
 
-// answered has the results of an httpLoad.
-type answered struct {
-	count   int
-	bytes   int64 // of bodies
-	took    []time.Duration
-	ended   []time.Time
-	refused int // answers other than 200
-	wall    time.Duration
+// loadResult holds the results of an httpLoad.
+type loadResult struct {
+	count  int
+	bytes  int64 // total size of the bodies
+	took   []time.Duration
+	ended  []time.Time
+	failed int // responses other than 200
+	wall   time.Duration
 }
 
-func (a *answered) rate() float64 { return float64(a.count) / a.wall.Seconds() }
+func (a *loadResult) rate() float64 { return float64(a.count) / a.wall.Seconds() }
 
-// always returns a function that returns the same request each time.
+// always returns a request function that yields the same path each time.
 func always(request string) func(int, int) string {
 	return func(int, int) string { return request }
 }
 
-// run sends requests until the context ends, at least one for each client. The end of the context is no error.
-func (l httpLoad) run(ctx context.Context) (*answered, error) {
+// run sends requests until ctx is done, and at least one per client. Cancellation is not an error.
+func (l httpLoad) run(ctx context.Context) (*loadResult, error) {
 	var mu sync.Mutex
-	all := &answered{}
+	all := &loadResult{}
 	start := time.Now()
-	err := atOnce(l.clients, func(client int) error {
-		mine, err := l.ask(ctx, client)
+	err := concurrently(l.clients, func(client int) error {
+		mine, err := l.runClient(ctx, client)
 		mu.Lock()
 		defer mu.Unlock()
 		all.count += mine.count
 		all.bytes += mine.bytes
-		all.refused += mine.refused
+		all.failed += mine.failed
 		all.took = append(all.took, mine.took...)
 		all.ended = append(all.ended, mine.ended...)
 		return err
@@ -68,15 +71,15 @@ func (l httpLoad) run(ctx context.Context) (*answered, error) {
 }
 
 // runFor sends requests for d.
-func (l httpLoad) runFor(ctx context.Context, d time.Duration) (*answered, error) {
+func (l httpLoad) runFor(ctx context.Context, d time.Duration) (*loadResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	return l.run(ctx)
 }
 
-func (l httpLoad) ask(ctx context.Context, client int) (answered, error) {
+func (l httpLoad) runClient(ctx context.Context, client int) (loadResult, error) {
 	const buffer = 64 << 10
-	var a answered
+	var a loadResult
 	address := l.addresses[client%len(l.addresses)]
 	conn, err := (&net.Dialer{}).DialContext(context.WithoutCancel(ctx), "tcp", address)
 	if err != nil {
@@ -100,16 +103,17 @@ func (l httpLoad) ask(ctx context.Context, client int) (answered, error) {
 		if _, err := conn.Write(text); err != nil {
 			return a, fmt.Errorf("%s: %w", request, err)
 		}
-		code, size, err := readAnswer(reader)
+		code, size, err := readResponse(reader)
 		if err != nil {
 			return a, fmt.Errorf("%s: %w", request, err)
 		}
 		end := time.Now()
 		a.count++
 		a.bytes += size
-		a.took, a.ended = append(a.took, end.Sub(start)), append(a.ended, end)
+		a.took = append(a.took, end.Sub(start))
+		a.ended = append(a.ended, end)
 		if code != 200 {
-			a.refused++
+			a.failed++
 		}
 		if l.every > 0 {
 			await.Sleep(ctx, l.every)
@@ -118,8 +122,8 @@ func (l httpLoad) ask(ctx context.Context, client int) (answered, error) {
 	return a, nil
 }
 
-// readAnswer reads one answer, and discards its body.
-func readAnswer(r *bufio.Reader) (code int, size int64, err error) {
+// readResponse reads one HTTP response and discards its body.
+func readResponse(r *bufio.Reader) (code int, size int64, err error) {
 	line, err := r.ReadSlice('\n')
 	if err != nil {
 		return 0, 0, err
@@ -151,7 +155,7 @@ func readAnswer(r *bufio.Reader) (code int, size int64, err error) {
 	case length >= 0:
 		size, err = discard(r, length)
 	default:
-		err = fmt.Errorf("%w: it says no length", errHTTP)
+		err = fmt.Errorf("%w: no Content-Length", errHTTP)
 	}
 	return code, size, err
 }
@@ -171,7 +175,7 @@ func discardChunks(r *bufio.Reader) (total int64, err error) {
 		if err != nil {
 			return total, fmt.Errorf("%w: %w", errHTTP, err)
 		}
-		if _, err := discard(r, size+2); err != nil { // and the end of the line
+		if _, err := discard(r, size+2); err != nil { // the chunk and its CRLF
 			return total, err
 		}
 		if size == 0 {

@@ -8,14 +8,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// idleFigures has the costs of idle connections.
+// idleFigures holds the cost of idle connections.
 type idleFigures struct {
-	memory  figure // of each connection
+	memory  figure // per connection
 	cpu     figure // in percent of one core
-	entries figure // by which the log has grown
+	entries figure // growth of the Raft log
 }
 
-// idle measures the cost of many nsqds that only PING.
+// idle measures the cost of many nsqds that send nothing but PINGs.
 func (b *bench) idle(ctx context.Context) error {
 	n := b.connections(b.sizes.idle)
 	stock, err := b.oneIdle(ctx, b.nsqlookupd, nsqlookupd, n)
@@ -29,14 +29,14 @@ func (b *bench) idle(ctx context.Context) error {
 	name := fmt.Sprintf("%s idle connections with a PING every %v, one replica: ", digits(float64(n)), b.sizes.idlePing)
 	during := fmt.Sprintf("over %v", b.sizes.idleFor)
 	b.add(row{
-		name:   name + "memory (RSS) of each",
+		name:   name + "memory (RSS) per connection",
 		unit:   inBytes,
 		theirs: stock.memory,
 		ours:   ours.memory,
 		aim:    "at most 1x",
 	})
 	b.add(row{
-		name:   name + "CPU, of one core",
+		name:   name + "CPU, in percent of one core",
 		unit:   inPercent,
 		theirs: stock.cpu,
 		ours:   ours.cpu,
@@ -49,7 +49,7 @@ func (b *bench) idle(ctx context.Context) error {
 		theirs: stock.entries,
 		ours:   ours.entries,
 		aim:    "1 in 30s",
-		limits: during + "; an idle leader commits a checkpoint each 30s",
+		limits: during + "; an idle leader commits a checkpoint every 30s",
 	})
 	return nil
 }
@@ -71,14 +71,15 @@ func (b *bench) oneIdle(ctx context.Context, start starter, who string, n int) (
 		return f, err
 	}
 	defer connected.close()
-	defer s.close() // before the nsqds
+	// Deferred calls run in reverse, so this kills the servers before the nsqds disconnect.
+	defer s.close()
 	if err := connected.ping(); err != nil {
 		return f, err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	pinging := make(chan error, 1)
 	go func() {
-		pinging <- connected.each(func(_ int, n *nsqd) error { return n.pingOn(ctx, b.sizes.idlePing) })
+		pinging <- connected.each(func(_ int, n *nsqd) error { return n.pingLoop(ctx, b.sizes.idlePing) })
 	}()
 	err = b.watchIdle(ctx, s, &f)
 	stop()
@@ -91,9 +92,9 @@ func (b *bench) oneIdle(ctx context.Context, start starter, who string, n int) (
 	return f, err
 }
 
-// watchIdle measures while only PINGs arrive.
+// watchIdle measures CPU use and log growth during a period in which only PINGs arrive.
 func (b *bench) watchIdle(ctx context.Context, s *system, f *idleFigures) error {
-	if err := s.level(ctx); err != nil {
+	if err := s.waitConverged(ctx); err != nil {
 		return err
 	}
 	await.Sleep(ctx, b.sizes.settle)
@@ -120,7 +121,7 @@ func (b *bench) watchIdle(ctx context.Context, s *system, f *idleFigures) error 
 	return err
 }
 
-// applied returns the applied index of a replica; nsqlookupd has none.
+// applied returns the first replica's applied index, or 0 for nsqlookupd.
 func applied(ctx context.Context, s *system) (uint64, error) {
 	if s.who != raftlookupd {
 		return 0, nil

@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// coldTrials is the number of changes that are each followed by one /nodes.
+// coldTrials is the number of times that /nodes is requested directly after a change.
 const coldTrials = 10
 
-// listings measures what nsqadmin and other tools ask of a large registry.
+// listings measures the routes that nsqadmin and similar tools call, on a large registry.
 func (b *bench) listings(ctx context.Context) error {
 	size := b.sizes
 	paths := []string{"/topics", "/channels?topic=" + topicOf("storm", size.nsqds/2, size.topics/2), "/nodes"}
@@ -25,7 +25,8 @@ func (b *bench) listings(ctx context.Context) error {
 	name := " at " + registrations(size.nsqds*size.topics)
 	for i, what := range []string{"/topics", "/channels", "/nodes"} {
 		slow, clients := what == "/nodes", b.sizes.clients
-		if slow { // tens of seconds there, so it is asked once
+		// nsqlookupd needs tens of seconds for /nodes, so it gets a single request.
+		if slow {
 			clients = 1
 		}
 		theirs, err := b.list(ctx, stock, paths[i], clients, slow)
@@ -46,7 +47,7 @@ func (b *bench) listings(ctx context.Context) error {
 			aim:    "at least 100x",
 		})
 		if slow {
-			if err := b.cold(ctx, ours, what+name+", cold: the first after a change", theirs); err != nil {
+			if err := b.cold(ctx, ours, what+name+", first request after a change", theirs); err != nil {
 				return err
 			}
 		}
@@ -54,7 +55,7 @@ func (b *bench) listings(ctx context.Context) error {
 	return nil
 }
 
-// count formats a number of things.
+// count formats n with the singular or plural of what.
 func count(n int, what string) string {
 	if n == 1 {
 		return "one " + what
@@ -62,7 +63,7 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// filled returns a system with the registrations of a storm.
+// filled starts a system and loads it with the registrations of one storm.
 func (b *bench) filled(ctx context.Context, start starter) (*stage, error) {
 	st, err := b.stage(ctx, start, b.sizes.nsqds, 0)
 	if err != nil {
@@ -72,7 +73,7 @@ func (b *bench) filled(ctx context.Context, start starter) (*stage, error) {
 		err = st.fleet.ping()
 	}
 	if err == nil {
-		err = st.level(ctx)
+		err = st.waitConverged(ctx)
 	}
 	if err != nil {
 		st.close()
@@ -81,7 +82,7 @@ func (b *bench) filled(ctx context.Context, start starter) (*stage, error) {
 	return st, nil
 }
 
-// list measures requests for one path by a number of clients, for a while or once each.
+// list measures the request rate for path. If once is set, each client sends a single request.
 func (b *bench) list(ctx context.Context, st *stage, path string, clients int, once bool) (figure, error) {
 	f := figure{who: st.who}
 	l := httpLoad{addresses: []string{st.servers[0].http}, clients: clients, request: always(path)}
@@ -98,20 +99,21 @@ func (b *bench) list(ctx context.Context, st *stage, path string, clients int, o
 		if err != nil {
 			return f, err
 		}
-		if a.refused > 0 {
-			return f, fmt.Errorf("%s: %s: %d answers were not 200", st.who, path, a.refused)
+		if a.failed > 0 {
+			return f, fmt.Errorf("%s: %s: %d responses were not 200", st.who, path, a.failed)
 		}
 		c, err := m.stop()
 		if err != nil {
 			return f, err
 		}
-		f.values, f.cost = append(f.values, a.rate()), f.cost.plus(c)
+		f.values = append(f.values, a.rate())
+		f.cost = f.cost.plus(c)
 		f.note = inBytes.format(float64(a.bytes)/float64(a.count)) + " each"
 	}
 	return f, nil
 }
 
-// cold times /nodes right after a change, when no answer is cached.
+// cold times /nodes directly after a change, when no response is cached.
 func (b *bench) cold(ctx context.Context, st *stage, name string, stock figure) error {
 	theirs, ours := figure{who: stock.who}, figure{who: st.who}
 	for _, rate := range stock.values {
@@ -123,7 +125,7 @@ func (b *bench) cold(ctx context.Context, st *stage, name string, stock figure) 
 			return err
 		}
 		st.topics++
-		if err := st.await(ctx, st.topics, patience); err != nil {
+		if err := st.await(ctx, st.topics, waitTimeout); err != nil {
 			return err
 		}
 		a, err := l.runFor(ctx, 0)
@@ -138,7 +140,7 @@ func (b *bench) cold(ctx context.Context, st *stage, name string, stock figure) 
 		theirs: theirs,
 		ours:   ours,
 		aim:    "under 20 ms",
-		limits: fmt.Sprintf("%d changes; nsqlookupd keeps no answer, so there it is the row above", coldTrials),
+		limits: fmt.Sprintf("%d changes; nsqlookupd has no cache, so its value is that of the row above", coldTrials),
 	})
 	return nil
 }

@@ -6,18 +6,23 @@ import (
 	"math/rand/v2"
 )
 
-// lookupCase is a registry, and the lookups that are measured with it.
+// lookupCase describes a registry and the lookups to measure against it.
 type lookupCase struct {
-	name     string
-	nsqds    int
-	topics   int                        // topics in the end, without those of the warm-up
-	register func(f fleet) error        // creates them
-	request  func(client, n int) string // returns one of many requests
-	example  string                     // one request, for the constant answer
-	unit     unit                       // perSecond: requests; bytesPerSecond: of bodies
-	// beside nsqlookupd, and beside the constant answer; no floor: only the first
+	name  string
+	nsqds int
+	// topics is the number of topics that register creates.
+	topics   int
+	register func(f fleet) error
+	// request returns the path of a client's nth request.
+	request func(client, n int) string
+	// example is the request whose response the constant server repeats.
+	example string
+	// unit is perSecond to count requests, or bytesPerSecond to count body bytes.
+	unit unit
+	// aims holds the targets relative to nsqlookupd and to the constant response. An empty floor
+	// omits the row for the constant response.
 	aims  struct{ stock, floor string }
-	flags []string // of both programs
+	flags []string // passed to both programs
 }
 
 const sharedTopics = 3
@@ -47,7 +52,8 @@ func (b *bench) lookupCases() []lookupCase {
 		example:  one,
 		unit:     perSecond,
 	}
-	few.aims.stock, few.aims.floor = "at least 1.2x", "at least 0.9x"
+	few.aims.stock = "at least 1.2x"
+	few.aims.floor = "at least 0.9x"
 	many := lookupCase{
 		name:     fmt.Sprintf("/lookup, %s topics", digits(float64(size.nsqds*size.topics))),
 		nsqds:    size.nsqds,
@@ -57,7 +63,8 @@ func (b *bench) lookupCases() []lookupCase {
 		example:  lookupOf(topicOf("storm", 0, 0)),
 		unit:     perSecond,
 	}
-	many.aims.stock, many.aims.floor = "at least 100x", "at least 0.9x"
+	many.aims.stock = "at least 100x"
+	many.aims.floor = "at least 0.9x"
 	wide := lookupCase{
 		name:     fmt.Sprintf("/lookup, 1 topic with %s producers", digits(float64(producers))),
 		nsqds:    producers,
@@ -67,16 +74,19 @@ func (b *bench) lookupCases() []lookupCase {
 		example:  one,
 		unit:     bytesPerSecond,
 	}
-	wide.aims.stock, wide.aims.floor = "at least 100x", "at least 0.9x"
+	wide.aims.stock = "at least 100x"
+	wide.aims.floor = "at least 0.9x"
 	logged := few
-	logged.name, logged.flags = few.name+", each request logged as by default", []string{"-log-level=info"}
-	logged.aims.stock, logged.aims.floor = "at least 1x", ""
+	logged.name = few.name+", with the default request logging"
+	logged.flags = []string{"-log-level=info"}
+	logged.aims.stock = "at least 1x"
+	logged.aims.floor = ""
 	return []lookupCase{few, logged, many, wide}
 }
 
 func lookupOf(topic string) string { return "/lookup?topic=" + topic }
 
-// lookup measures the requests of consumers.
+// lookup measures /lookup, the request that consumers poll.
 func (b *bench) lookup(ctx context.Context) error {
 	for _, c := range b.lookupCases() {
 		theirs, err := b.lookupStock(ctx, c)
@@ -90,7 +100,7 @@ func (b *bench) lookup(ctx context.Context) error {
 	return nil
 }
 
-// lookupStage starts a system with the case's registry.
+// lookupStage starts a system and loads it with the registry of c.
 func (b *bench) lookupStage(ctx context.Context, c lookupCase, start starter) (*stage, error) {
 	st, err := b.stage(ctx, start, c.nsqds, 0)
 	if err != nil {
@@ -101,7 +111,7 @@ func (b *bench) lookupStage(ctx context.Context, c lookupCase, start starter) (*
 		err = st.fleet.ping()
 	}
 	if err == nil {
-		err = st.await(ctx, st.topics, stormPatience)
+		err = st.await(ctx, st.topics, stormTimeout)
 	}
 	if err != nil {
 		st.close()
@@ -118,7 +128,7 @@ func (b *bench) lookupStock(ctx context.Context, c lookupCase) (figure, error) {
 	}
 	defer st.close()
 	for range b.sizes.runs {
-		if err := b.ask(ctx, st.system, c.request, c.unit, &f); err != nil {
+		if err := b.measureRequests(ctx, st.system, c.request, c.unit, &f); err != nil {
 			return f, err
 		}
 	}
@@ -139,13 +149,13 @@ func (b *bench) lookupOurs(ctx context.Context, c lookupCase, theirs figure) err
 	ours, whole, body := figure{who: raftlookupd}, figure{who: constant}, figure{who: constant}
 	defer b.profile("lookup", st.system)()
 	for range b.sizes.runs {
-		if err := b.ask(ctx, st.system, c.request, c.unit, &ours); err != nil {
+		if err := b.measureRequests(ctx, st.system, c.request, c.unit, &ours); err != nil {
 			return err
 		}
-		if err := b.ask(ctx, floor, always(wholePath), c.unit, &whole); err != nil {
+		if err := b.measureRequests(ctx, floor, always(wholePath), c.unit, &whole); err != nil {
 			return err
 		}
-		if err := b.ask(ctx, floor, always(bodyPath), c.unit, &body); err != nil {
+		if err := b.measureRequests(ctx, floor, always(bodyPath), c.unit, &body); err != nil {
 			return err
 		}
 	}
@@ -154,7 +164,7 @@ func (b *bench) lookupOurs(ctx context.Context, c lookupCase, theirs figure) err
 		return nil
 	}
 	b.add(row{
-		name:   c.name + ", beside a constant answer of the same bytes",
+		name:   c.name + ", vs. a constant response of the same bytes",
 		unit:   c.unit,
 		theirs: whole,
 		ours:   ours,
@@ -164,8 +174,14 @@ func (b *bench) lookupOurs(ctx context.Context, c lookupCase, theirs figure) err
 	return nil
 }
 
-// ask measures requests for a while, after a warm-up.
-func (b *bench) ask(ctx context.Context, s *system, request func(client, n int) string, u unit, to *figure) error {
+// measureRequests warms s up, measures its request rate, and adds the result to the figure.
+func (b *bench) measureRequests(
+	ctx context.Context,
+	s *system,
+	request func(client, n int) string,
+	u unit,
+	to *figure,
+) error {
 	l := httpLoad{clients: b.sizes.clients, request: request, tls: s.tls}
 	for _, server := range s.servers {
 		l.addresses = append(l.addresses, server.http)
@@ -189,8 +205,8 @@ func (b *bench) ask(ctx context.Context, s *system, request func(client, n int) 
 	default:
 		to.values = append(to.values, a.rate())
 	}
-	if a.refused > 0 {
-		return fmt.Errorf("%s: %d of %d were not answered 200", s.who, a.refused, a.count)
+	if a.failed > 0 {
+		return fmt.Errorf("%s: %d of %d responses were not 200", s.who, a.failed, a.count)
 	}
 	return err
 }

@@ -9,26 +9,28 @@ import (
 	"time"
 )
 
-// lookupd is an nsqlookupd or a raftlookupd, which can be restarted with the same arguments.
+// lookupd is an nsqlookupd or raftlookupd server. It can be restarted with the same arguments.
 type lookupd struct {
 	*process
 	name, bin string
 	args      []string
-	dir       string // for its log, and for the data of a replica
-	tcp, http string // addresses
-	ready     string // path that answers 200 when it is ready
+	// dir holds the server's log and a replica's data path.
+	dir       string
+	tcp, http string // listen addresses
+	// ready is a path that returns 200 once the server is ready.
+	ready string
 }
 
-// start starts the program, and does not wait until it is ready.
+// start starts the server without waiting for it to be ready.
 func (l *lookupd) start(ctx context.Context) (err error) {
 	l.process, err = startProcess(ctx, l.dir, l.name, l.bin, l.args...)
 	return err
 }
 
-// answerLimit is the longest time of a request outside of measurements.
-const answerLimit = 10 * time.Second
+// requestTimeout bounds requests that are not part of a measurement.
+const requestTimeout = 10 * time.Second
 
-// get decodes the JSON answer of a path; out may be nil.
+// get requests path and decodes the JSON response into out, unless out is nil.
 func (l *lookupd) get(ctx context.Context, path string, out any) error {
 	body, err := l.request(ctx, http.MethodGet, path)
 	if err != nil || out == nil {
@@ -46,7 +48,7 @@ func (l *lookupd) post(ctx context.Context, path string) error {
 }
 
 func (l *lookupd) request(ctx context.Context, method, path string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+l.http+path, nil)
 	if err != nil {
@@ -59,7 +61,7 @@ func (l *lookupd) request(ctx context.Context, method, path string) ([]byte, err
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return nil, fmt.Errorf("%s: read answer to %s: %w", l.name, path, err)
+		return nil, fmt.Errorf("%s: read response to %s: %w", l.name, path, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s: %s %s: %d %.200s", l.name, method, path, resp.StatusCode, body)
@@ -67,14 +69,14 @@ func (l *lookupd) request(ctx context.Context, method, path string) ([]byte, err
 	return body, nil
 }
 
-func (l *lookupd) serves(ctx context.Context) error {
+func (l *lookupd) checkReady(ctx context.Context) error {
 	if err := l.alive(); err != nil {
 		return err
 	}
 	return l.get(ctx, l.ready, nil)
 }
 
-// status is the part of /cluster/status that the bench needs.
+// status is the subset of /cluster/status that the benchmark reads.
 type status struct {
 	Leader       string `json:"leader"`
 	CommitIndex  uint64 `json:"commit_index"`

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// machine describes the machine on which the table was measured.
+// machine returns the lines above the table, which describe the hardware and the run.
 func (b *bench) machine() []string {
 	sizes := "full sizes"
 	if b.quick {
-		sizes = "quick sizes, only to see that everything works: the figures mean nothing"
+		sizes = "quick sizes: this is a smoke test, and the figures are meaningless"
 	}
 	return []string{
 		fmt.Sprintf("%s, %d cores (%s), %s, %s/%s, %s", time.Now().Format(time.DateOnly), runtime.NumCPU(),
@@ -55,7 +55,7 @@ func loadAverage() string {
 
 const syncs = 100
 
-// syncTime returns how long a write and fsync on the disk of the data take.
+// syncTime returns the median time of a write and fsync on the disk that holds the data.
 func (b *bench) syncTime() string {
 	path := filepath.Join(b.dir, "sync")
 	f, err := os.Create(path)

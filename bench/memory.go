@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// memory measures the memory of a filled registry and its connections, when nothing changes any more.
+// memory measures the resident memory of a full registry and its connections at rest.
 func (b *bench) memory(ctx context.Context) error {
 	one, three, stock := figure{who: raftlookupd}, figure{who: raftlookupd}, figure{who: nsqlookupd}
 	for range b.sizes.runs {
@@ -24,7 +24,7 @@ func (b *bench) memory(ctx context.Context) error {
 		registrations(b.sizes.nsqds*b.sizes.topics), digits(float64(b.sizes.nsqds)))
 	b.add(row{name: name + "one replica", unit: inBytes, theirs: stock, ours: one, aim: "at most 1x"})
 	b.add(row{
-		name:   name + "the largest of 3 with a third of them each",
+		name:   name + "largest of 3 replicas that share the connections",
 		unit:   inBytes,
 		theirs: stock,
 		ours:   three,
@@ -49,7 +49,7 @@ func (b *bench) oneMemory(ctx context.Context, start starter, to *figure) error 
 	return nil
 }
 
-// largest returns the memory of the process that uses most.
+// largest returns the resident memory of the largest server.
 func (s *system) largest() (resident, error) {
 	var most resident
 	for _, p := range s.processes() {

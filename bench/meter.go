@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// cost is the time that something took, by the clock and in CPU time of the load and of the servers.
+// cost is the wall time of a measurement and the CPU time that the load generator and the servers
+// used during it.
 type cost struct {
 	wall, load, servers time.Duration
 }
@@ -17,15 +18,15 @@ func (c cost) plus(o cost) cost {
 	return cost{c.wall + o.wall, c.load + o.load, c.servers + o.servers}
 }
 
-// inside returns the cost for servers that run in this process.
-func (c cost) inside() cost { return cost{c.wall, c.servers, c.load} }
+// inProcess swaps the two CPU times, for servers that run inside the benchmark's own process.
+func (c cost) inProcess() cost { return cost{c.wall, c.servers, c.load} }
 
-// share formats d in percent of one core.
+// share formats the CPU time d as a percentage of one core.
 func (c cost) share(d time.Duration) string {
 	return digits(math.Round(100 * float64(d) / float64(c.wall)))
 }
 
-// costs describes the CPU use during the measurements of the figures.
+// costs summarizes the CPU use behind the given figures.
 func costs(figures ...figure) string {
 	var parts []string
 	for _, f := range figures {
@@ -40,7 +41,7 @@ func costs(figures ...figure) string {
 	return fmt.Sprintf("CPU of %d %%: %s", 100*runtime.NumCPU(), strings.Join(parts, ", "))
 }
 
-// meter measures the cost of a period.
+// meter measures the cost between startMeter and stop.
 type meter struct {
 	start       time.Time
 	processes   []*process

@@ -15,35 +15,39 @@ import (
 )
 
 const (
-	pingEvery = 15 * time.Second // nsqio/nsq, nsqd/lookup.go
-	maxAnswer = 512
-	// hangLimit bounds what would never end. An nsqd disconnects after a second, but here a slow answer is awaited, so
-	// that the table can show it.
+	// pingEvery is nsqd's PING interval (nsqio/nsq, nsqd/lookup.go).
+	pingEvery   = 15 * time.Second
+	maxResponse = 512
+	// hangLimit only guards against hangs. A real nsqd disconnects after one second, but the
+	// benchmark waits for slow responses so that the table can show them.
 	hangLimit = 5 * time.Minute
 )
 
-var errAnswer = errors.New("unexpected answer")
+var errResponse = errors.New("unexpected response")
 
-// nsqd is a client that sends its commands one at a time, and PINGs in between. Only one goroutine may use it.
+// nsqd simulates an nsqd's connection: it sends one command at a time, with periodic PINGs. It is
+// not safe for concurrent use.
 type nsqd struct {
-	conn    net.Conn
-	reader  *bufio.Reader
-	line    []byte
-	answer  [maxAnswer]byte
-	pinged  time.Time
-	slowest time.Duration
-	done    int // answered commands
-	pending int // commands that were answered E_PENDING: the change is queued, and an nsqd ignores the text
+	conn     net.Conn
+	reader   *bufio.Reader
+	line     []byte
+	response [maxResponse]byte
+	pinged   time.Time
+	slowest  time.Duration
+	done     int // completed commands
+	// pending counts E_PENDING responses. They mean that the change is queued, and nsqd ignores
+	// them.
+	pending int
 }
 
-// dialNsqd connects and identifies the nsqd with that number.
+// dialNsqd connects to address and sends IDENTIFY for the nsqd with the given number.
 func dialNsqd(ctx context.Context, address string, number int) (*nsqd, error) {
-	const answerBuffer = 256
+	const responseBuffer = 256
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("connect nsqd %d: %w", number, err)
 	}
-	n := &nsqd{conn: conn, reader: bufio.NewReaderSize(conn, answerBuffer), pinged: time.Now()}
+	n := &nsqd{conn: conn, reader: bufio.NewReaderSize(conn, responseBuffer), pinged: time.Now()}
 	if err := n.identify(number); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("identify nsqd %d: %w", number, err)
@@ -58,14 +62,14 @@ func (n *nsqd) identify(number int) error {
 	n.line = append(n.line[:0], "  V1IDENTIFY\n"...)
 	n.line = binary.BigEndian.AppendUint32(n.line, uint32(len(body)))
 	n.line = append(n.line, body...)
-	answer, err := n.exchange()
-	if err == nil && (len(answer) == 0 || answer[0] != '{') {
-		err = fmt.Errorf("%w %q", errAnswer, answer)
+	response, err := n.exchange()
+	if err == nil && (len(response) == 0 || response[0] != '{') {
+		err = fmt.Errorf("%w %q", errResponse, response)
 	}
 	return err
 }
 
-// exchange sends the line and returns the answer, which is valid until the next call.
+// exchange sends n.line and returns the response, which is valid until the next call.
 func (n *nsqd) exchange() ([]byte, error) {
 	start := time.Now()
 	if err := n.conn.SetDeadline(start.Add(hangLimit)); err != nil {
@@ -74,37 +78,37 @@ func (n *nsqd) exchange() ([]byte, error) {
 	if _, err := n.conn.Write(n.line); err != nil {
 		return nil, err
 	}
-	size := n.answer[:4]
+	size := n.response[:4]
 	if _, err := io.ReadFull(n.reader, size); err != nil {
 		return nil, err
 	}
 	length := binary.BigEndian.Uint32(size)
-	if length > maxAnswer {
-		return nil, fmt.Errorf("%w of %d bytes", errAnswer, length)
+	if length > maxResponse {
+		return nil, fmt.Errorf("%w of %d bytes", errResponse, length)
 	}
-	answer := n.answer[:length]
-	_, err := io.ReadFull(n.reader, answer)
+	response := n.response[:length]
+	_, err := io.ReadFull(n.reader, response)
 	n.slowest = max(n.slowest, time.Since(start))
-	return answer, err
+	return response, err
 }
 
 func (n *nsqd) command() error {
-	answer, err := n.exchange()
+	response, err := n.exchange()
 	if err != nil {
 		return fmt.Errorf("%.20q: %w", n.line, err)
 	}
 	n.done++
 	switch {
-	case string(answer) == "OK":
+	case string(response) == "OK":
 		return nil
-	case len(answer) > 9 && string(answer[:9]) == "E_PENDING":
+	case len(response) > 9 && string(response[:9]) == "E_PENDING":
 		n.pending++
 		return nil
 	}
-	return fmt.Errorf("%.20q: %w %q", n.line, errAnswer, answer)
+	return fmt.Errorf("%.20q: %w %q", n.line, errResponse, response)
 }
 
-// register sends one REGISTER, and a PING before it when one is due. channel may be "".
+// register sends one REGISTER, preceded by a PING if one is due. channel may be empty.
 func (n *nsqd) register(topic, channel string) error {
 	if time.Since(n.pinged) > pingEvery {
 		if err := n.ping(); err != nil {
@@ -126,9 +130,9 @@ func (n *nsqd) ping() error {
 	return n.command()
 }
 
-// pingOn sends PINGs until the context ends. The first one comes at a random moment, because real nsqds do not start
-// together.
-func (n *nsqd) pingOn(ctx context.Context, every time.Duration) error {
+// pingLoop sends PINGs until ctx is canceled. The first one is delayed at random, because real
+// nsqds do not start at the same moment.
+func (n *nsqd) pingLoop(ctx context.Context, every time.Duration) error {
 	for ok := await.Sleep(ctx, rand.N(every)); ok; ok = await.Sleep(ctx, every) {
 		if err := n.ping(); err != nil {
 			return err

@@ -14,25 +14,24 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// pauses are the longest times without a commit.
+// pauses holds the longest gaps between commits before and during a snapshot.
 type pauses struct {
-	before, during time.Duration // the snapshot
-	writing        time.Duration // how long the snapshot took
+	before, during time.Duration
+	writing        time.Duration // duration of the snapshot
 }
 
 func (p pauses) String() string {
-	return fmt.Sprintf("%s without a snapshot, which is written for %s",
+	return fmt.Sprintf("%s without a snapshot; the snapshot takes %s",
 		inSeconds.format(p.before.Seconds()), inSeconds.format(p.writing.Seconds()))
 }
 
 const (
-	// writers make enough entries for a snapshot within seconds, because one is taken after 8,192 entries.
-	writers          = 16
-	snapshotPatience = 3 * time.Minute
-	snapshotLook     = 2 * time.Millisecond
+	// A snapshot is taken after 8,192 entries. This many writers get there within seconds.
+	writers         = 16
+	snapshotTimeout = 3 * time.Minute
+	snapshotPoll    = 2 * time.Millisecond
 )
 
-// span is a period of time.
 type span struct{ from, to time.Time }
 
 // snapshotPause makes changes at the leader until it has written a snapshot.
@@ -51,7 +50,7 @@ func (b *bench) snapshotPause(ctx context.Context, st *stage) (pauses, error) {
 	}
 	writing, stop := context.WithCancel(ctx)
 	defer stop()
-	var a *answered
+	var a *loadResult
 	done := make(chan error, 1)
 	go func() {
 		var err error
@@ -69,12 +68,13 @@ func (b *bench) snapshotPause(ctx context.Context, st *stage) (pauses, error) {
 
 // awaitSnapshot waits until a snapshot is being written, and then until it is complete.
 func awaitSnapshot(ctx context.Context, dir string) (span, error) {
-	const warm = 500 * time.Millisecond // for a comparison
+	// Collect some commits before the snapshot as a baseline.
+	const warm = 500 * time.Millisecond
 	await.Sleep(ctx, warm)
 	var s span
-	err := until(ctx, snapshotLook, snapshotPatience, func(context.Context) error {
+	err := until(ctx, snapshotPoll, snapshotTimeout, func(context.Context) error {
 		if !unfinished(dir) {
-			return errors.New("no snapshot is written")
+			return errors.New("no snapshot has started")
 		}
 		s.from = time.Now()
 		return nil
@@ -82,9 +82,9 @@ func awaitSnapshot(ctx context.Context, dir string) (span, error) {
 	if err != nil {
 		return s, err
 	}
-	err = until(ctx, snapshotLook, snapshotPatience, func(context.Context) error {
+	err = until(ctx, snapshotPoll, snapshotTimeout, func(context.Context) error {
 		if unfinished(dir) {
-			return errors.New("a snapshot is written for ever")
+			return errors.New("the snapshot has not finished")
 		}
 		s.to = time.Now()
 		return nil
@@ -99,8 +99,8 @@ func unfinished(dir string) bool {
 	})
 }
 
-// gaps returns the longest times between two commits, which are sorted. A snapshot is noticed late, so commits just
-// before it count as during it.
+// gaps finds the longest intervals between consecutive commits, which must be sorted. The snapshot
+// is detected by polling, so commits just outside it count as during it.
 func gaps(commits []time.Time, snapshot span) pauses {
 	const margin = 10 * time.Millisecond
 	p := pauses{writing: snapshot.to.Sub(snapshot.from)}

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/svg"
 )
 
-// plots returns the functions that draw the pictures of -plots, by file name. They return "" if nothing of it was
-// measured.
+// plots returns the functions that draw the files of -plots, by file name. A function returns "" if
+// none of its rows were measured.
 func plots() map[string]func([]row) string {
 	return map[string]func([]row) string{
 		"benchmark-ratios.svg": plotRatios,
@@ -18,7 +18,7 @@ func plots() map[string]func([]row) string {
 const (
 	plotWidth  = 900.0
 	plotMargin = 24.0
-	plotTop    = 92.0 // below title and note
+	plotTop    = 92.0 // leaves room for the title and the note
 )
 
 func newPlot(height float64, title, note string) *svg.Canvas {
@@ -28,7 +28,8 @@ func newPlot(height float64, title, note string) *svg.Canvas {
 	return c
 }
 
-// better returns how many times better than nsqlookupd a row is, or 0 if that was not measured.
+// better returns the factor by which raftlookupd beats nsqlookupd in this row, or 0 if the row does
+// not compare the two.
 func (r row) better() float64 {
 	theirs, ours := median(r.theirs.values), median(r.ours.values)
 	switch {

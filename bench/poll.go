@@ -11,11 +11,12 @@ import (
 
 const (
 	pollInterval = 5 * time.Millisecond
-	patience     = time.Minute // for what should take seconds, on a busy machine
+	// waitTimeout is generous enough, on a busy machine, for events that normally take seconds.
+	waitTimeout = time.Minute
 )
 
-// until calls check until it returns nil. It returns the last error of check after the time within, or once a program
-// has exited.
+// until polls check until it returns nil. It gives up with check's last error after the timeout
+// within, or as soon as a server has exited.
 func until(ctx context.Context, every, within time.Duration, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

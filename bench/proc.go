@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// clockTick is the unit of /proc/PID/stat: USER_HZ is 100 on every Linux.
+// clockTick is the unit of times in /proc/PID/stat. USER_HZ is 100 on every Linux.
 const clockTick = 10 * time.Millisecond
 
-// parseCPU reads utime and stime, fields 14 and 15, from the text of /proc/PID/stat. The name in field 2 may contain
-// spaces and brackets, so fields are counted from its end.
+// parseCPU sums utime and stime, fields 14 and 15 of /proc/PID/stat. The process name in field 2
+// may contain spaces and parentheses, so fields are counted from the end of the name.
 func parseCPU(stat string) (time.Duration, error) {
-	const first = 3 // the field after the name
+	const first = 3 // number of the first field after the name
 	end := strings.LastIndex(stat, ") ")
 	if end < 0 {
 		return 0, fmt.Errorf("no name in %q", stat)
@@ -36,13 +36,14 @@ func parseCPU(stat string) (time.Duration, error) {
 	return time.Duration(ticks) * clockTick, nil
 }
 
-// resident is the memory of a process, in bytes.
+// resident is the resident memory of a process, in bytes.
 type resident struct {
-	all  float64 // VmRSS
-	file float64 // pages of mapped files, which are included: the program, and a replica's log
+	all float64 // VmRSS
+	// file is the part of all that consists of mapped files: the binary and a replica's Raft log.
+	file float64
 }
 
-// parseResident reads the text of /proc/PID/status.
+// parseResident parses the contents of /proc/PID/status.
 func parseResident(status string) (resident, error) {
 	var r resident
 	for line := range strings.Lines(status) {
@@ -63,7 +64,7 @@ func parseResident(status string) (resident, error) {
 		*to = float64(n) * kibibyte
 	}
 	if r.all == 0 {
-		return r, errors.New("no VmRSS: has the process ended?")
+		return r, errors.New("no VmRSS: the process may have exited")
 	}
 	return r, nil
 }
@@ -71,7 +72,7 @@ func parseResident(status string) (resident, error) {
 func readProc(pid int, file string) (string, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	if err != nil {
-		return "", fmt.Errorf("read what a process uses: %w", err)
+		return "", fmt.Errorf("read process statistics: %w", err)
 	}
 	return string(text), nil
 }
@@ -92,7 +93,7 @@ func (p *process) resident() (resident, error) {
 	return parseResident(text)
 }
 
-// ownCPU returns the CPU time of this process, which makes the load.
+// ownCPU returns the CPU time of this process, which generates the load.
 func ownCPU() (time.Duration, error) {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -101,8 +102,8 @@ func ownCPU() (time.Duration, error) {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), nil
 }
 
-// raiseFiles raises the limit of open files as far as this process may, and returns it.
-func raiseFiles() (int, error) {
+// raiseFileLimit raises the soft limit on open files to the hard limit, and returns it.
+func raiseFileLimit() (int, error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return 0, fmt.Errorf("read the limit of open files: %w", err)

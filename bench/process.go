@@ -12,18 +12,18 @@ import (
 )
 
 const (
-	// exitPatience is how long a program may take to end after SIGTERM.
-	exitPatience = 30 * time.Second
-	tailLines    = 20 // of a log, in errors
+	// exitTimeout is how long a server may take to exit after SIGTERM.
+	exitTimeout = 30 * time.Second
+	tailLines   = 20 // log lines quoted in errors
 )
 
 var errExited = errors.New("the program has exited")
 
-// process is a program that the bench has started.
+// process is a program that the benchmark has started.
 type process struct{ *subprocess.Process }
 
-// startProcess starts a program in a directory, which also gets its log. The end of the context kills it, and so ends
-// whatever waits for its answers.
+// startProcess starts a program in dir and writes its log there. Canceling ctx kills the program,
+// which unblocks anything that waits for a response from it.
 func startProcess(ctx context.Context, dir, name, bin string, args ...string) (*process, error) {
 	cmd := exec.CommandContext(ctx, bin, args...)
 	cmd.Dir = dir
@@ -34,12 +34,12 @@ func startProcess(ctx context.Context, dir, name, bin string, args ...string) (*
 	return &process{p}, nil
 }
 
-// stop ends the program by SIGTERM, and returns an error unless its exit code is 0.
+// stop sends SIGTERM and returns an error unless the program exits with code 0.
 func (p *process) stop() error {
 	if err := p.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("stop %s: %w", p.Name, err)
 	}
-	code, err := p.ExitCode(exitPatience)
+	code, err := p.ExitCode(exitTimeout)
 	if err != nil {
 		p.Kill()
 	} else if code != 0 {
@@ -51,7 +51,7 @@ func (p *process) stop() error {
 	return nil
 }
 
-// alive returns nil while the program runs.
+// alive returns an error that wraps errExited if the program has exited.
 func (p *process) alive() error {
 	if p.HasExited() {
 		return fmt.Errorf("%s: %w: %s", p.Name, errExited, p.Tail(tailLines))

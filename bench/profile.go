@@ -9,22 +9,24 @@ import (
 	"sync"
 )
 
-// profileSeconds is longer than the measurements. The process is idle afterwards, which does not show in a profile.
+// profileSeconds exceeds the length of a measurement. The idle time afterwards does not appear in a
+// CPU profile.
 const profileSeconds = 5
 
-// profile starts a CPU profile of each server, if profiles are wanted. done waits for their end.
+// profile starts a CPU profile of each server if -profiles is set. done waits until they are
+// written.
 func (b *bench) profile(what string, s *system) (done func()) {
 	var wg sync.WaitGroup
 	if b.profiles != "" {
 		if err := os.MkdirAll(b.profiles, 0o700); err != nil {
-			b.say("no profiles: %v", err)
+			b.logf("no profiles: %v", err)
 		}
 		for _, l := range s.servers {
 			path := filepath.Join(b.profiles, fmt.Sprintf("%s-%s-%d.prof", what, l.name, l.Pid()))
 			wg.Go(func() {
 				if err := fetch(fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", l.http, profileSeconds),
 					path); err != nil {
-					b.say("no profile of %s: %v", l.name, err)
+					b.logf("no profile of %s: %v", l.name, err)
 				}
 			})
 		}

@@ -9,16 +9,16 @@ import (
 	"strings"
 )
 
-// self is the path of the root module.
+// self is the import path of the root module.
 const self = "github.com/raftlookupd/raftlookupd"
 
-// programs has the paths of the built programs.
+// programs holds the paths of the built binaries.
 type programs struct {
 	nsqlookupd, raftlookupd string
 	goVersion               string
 }
 
-// build builds both programs with the same Go and the same flags, those of `make build`.
+// build builds both programs with the same Go version and the flags of `make build`.
 func build(ctx context.Context, dir string) (programs, error) {
 	p := programs{nsqlookupd: filepath.Join(dir, nsqlookupd), raftlookupd: filepath.Join(dir, raftlookupd)}
 	root, err := goCommand(ctx, ".", "list", "-m", "-f", "{{.Dir}}", self)
@@ -43,7 +43,7 @@ func build(ctx context.Context, dir string) (programs, error) {
 func goCommand(ctx context.Context, dir string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

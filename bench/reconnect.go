@@ -9,20 +9,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// lookEvery is how often a consumer looks for the nsqds of a topic.
-const lookEvery = 20 * time.Millisecond
+// consumerInterval is how often the simulated consumer polls /lookup.
+const consumerInterval = 20 * time.Millisecond
 
-// returned has the results of reconnect.
-type returned struct {
+// reconnectResult holds the measurements of reconnect for one program.
+type reconnectResult struct {
 	took    figure
-	looks   int // lookups during that time
-	missing int // lookups that lacked an nsqd, or were not answered
+	lookups int // lookups during the reconnect
+	missing int // lookups that failed or lacked an nsqd
 }
 
-// reconnect measures nsqds whose lookupd was killed: all of them register the topics that they share again. nsqlookupd
-// is restarted at once. Of three replicas, the other two take the nsqds.
+// reconnect kills the lookupd that all nsqds are connected to, and measures how long they take to
+// register their shared topics again. nsqlookupd is restarted immediately. With three replicas, the
+// nsqds move to the other two.
 func (b *bench) reconnect(ctx context.Context) error {
-	theirs, ours := &returned{took: figure{who: nsqlookupd}}, &returned{took: figure{who: raftlookupd}}
+	theirs, ours := &reconnectResult{took: figure{who: nsqlookupd}}, &reconnectResult{took: figure{who: raftlookupd}}
 	for range b.sizes.runs {
 		if err := b.oneReconnect(ctx, b.nsqlookupd, theirs); err != nil {
 			return err
@@ -33,22 +34,23 @@ func (b *bench) reconnect(ctx context.Context) error {
 	}
 	b.add(row{
 		name: fmt.Sprintf(
-			"%s nsqds register %d shared topics of %d channels again after their lookupd was killed, until all have applied it",
+			"%s nsqds register %d shared topics of %d channels again after their lookupd is killed, until applied "+
+				"everywhere",
 			digits(float64(b.sizes.nsqds)), b.sizes.shared, sharedChannels),
 		unit:   inSeconds,
 		theirs: theirs.took,
 		ours:   ours.took,
 		aim:    "at most 0.77x, no lookup lacks an nsqd",
-		limits: fmt.Sprintf("lookups meanwhile that lacked an nsqd: nsqlookupd %d of %d, raftlookupd %d of %d",
-			theirs.missing, theirs.looks, ours.missing, ours.looks),
+		limits: fmt.Sprintf("concurrent lookups that lacked an nsqd: nsqlookupd %d of %d, raftlookupd %d of %d",
+			theirs.missing, theirs.lookups, ours.missing, ours.lookups),
 	})
 	return nil
 }
 
-// sharedChannels is the number of channels of a shared topic.
+// sharedChannels is the number of channels in each shared topic.
 const sharedChannels = 3
 
-func (b *bench) oneReconnect(ctx context.Context, start starter, to *returned) error {
+func (b *bench) oneReconnect(ctx context.Context, start starter, to *reconnectResult) error {
 	s, err := start(ctx)
 	if err != nil {
 		return err
@@ -65,14 +67,14 @@ func (b *bench) oneReconnect(ctx context.Context, start starter, to *returned) e
 		return err
 	}
 	s.servers = all
-	if err := s.level(ctx); err != nil {
+	if err := s.waitConverged(ctx); err != nil {
 		return err
 	}
 	look, stop := context.WithCancel(ctx)
 	defer stop()
 	var consumer sync.WaitGroup
 	at := all[len(all)-1]
-	consumer.Go(func() { to.look(look, at, b.sizes.nsqds) })
+	consumer.Go(func() { to.pollLookup(look, at, b.sizes.nsqds) })
 	killed.Kill()
 	if len(all) == 1 {
 		err = killed.start(ctx)
@@ -80,7 +82,8 @@ func (b *bench) oneReconnect(ctx context.Context, start starter, to *returned) e
 		s.servers = all[1:]
 	}
 	if err == nil {
-		err = s.level(ctx) // an nsqd tries again until a replica takes it
+		// A real nsqd would retry until a server accepts it, so wait for that.
+		err = s.waitConverged(ctx)
 	}
 	if err != nil {
 		return err
@@ -98,13 +101,14 @@ func (b *bench) oneReconnect(ctx context.Context, start starter, to *returned) e
 	if err := again.registerShared(b.sizes.shared); err != nil {
 		return err
 	}
-	if err := s.level(ctx); err != nil {
+	if err := s.waitConverged(ctx); err != nil {
 		return err
 	}
 	used, err := m.stop()
 	stop()
 	consumer.Wait()
-	to.took.values, to.took.cost = append(to.took.values, used.wall.Seconds()), to.took.cost.plus(used)
+	to.took.values = append(to.took.values, used.wall.Seconds())
+	to.took.cost = to.took.cost.plus(used)
 	return err
 }
 
@@ -122,15 +126,15 @@ func (f fleet) registerShared(topics int) error {
 	})
 }
 
-// look looks up a topic until the context ends.
-func (r *returned) look(ctx context.Context, at *lookupd, nsqds int) {
-	for await.Sleep(ctx, lookEvery) {
+// pollLookup looks up a shared topic until ctx is canceled, and counts incomplete responses.
+func (r *reconnectResult) pollLookup(ctx context.Context, at *lookupd, nsqds int) {
+	for await.Sleep(ctx, consumerInterval) {
 		var found struct{ Producers []struct{} }
 		err := at.get(ctx, lookupOf(topicOf("shared", 0, 0)), &found)
 		if ctx.Err() != nil {
 			return
 		}
-		r.looks++
+		r.lookups++
 		if err != nil || len(found.Producers) < nsqds {
 			r.missing++
 		}

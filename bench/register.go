@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// register measures one nsqd that registers channels of one topic, one by one.
+// register measures a single nsqd that registers the channels of one topic sequentially.
 func (b *bench) register(ctx context.Context) error {
 	if err := b.registerAnswered(ctx); err != nil {
 		return err
@@ -40,10 +40,10 @@ func (b *bench) registerAnswered(ctx context.Context) error {
 		}
 		done()
 		start := time.Now()
-		if err := three.await(ctx, 0, patience); err != nil {
+		if err := three.await(ctx, 0, waitTimeout); err != nil {
 			return err
 		}
-		ours.note = "applied there " + inSeconds.format(time.Since(start).Seconds()) + " after the last OK"
+		ours.note = "applied on the follower " + inSeconds.format(time.Since(start).Seconds()) + " after the last OK"
 	}
 	b.add(row{
 		name: fmt.Sprintf("one nsqd registering %s channels one by one, to a follower of 3",
@@ -59,7 +59,8 @@ func (b *bench) registerAnswered(ctx context.Context) error {
 
 func each(f figure, count int) string { return inSeconds.format(median(f.values) / float64(count)) }
 
-// registerCommitted measures the same if every REGISTER waits for its commit, as every entry of bare Raft does.
+// registerCommitted measures sequential REGISTERs that each wait for their commit, and compares
+// them with sequential commits in bare Raft.
 func (b *bench) registerCommitted(ctx context.Context) error {
 	bare, err := startBare(b.dir)
 	if err != nil {
@@ -89,18 +90,20 @@ func (b *bench) registerCommitted(ctx context.Context) error {
 			return err
 		}
 	}
-	name := fmt.Sprintf("%s channels one by one with -register-window 0, beside a commit each of bare Raft, ",
+	name := fmt.Sprintf("%s channels one by one with -register-window 0, vs. single commits in bare Raft, ",
 		digits(float64(b.sizes.commits)))
 	for _, r := range []row{{name: name + "to a follower of 3", ours: follower},
 		{name: name + "to the leader", ours: lead}} {
-		r.unit, r.theirs, r.aim = inSeconds, floor, "at most 1.3x"
+		r.unit = inSeconds
+		r.theirs = floor
+		r.aim = "at most 1.3x"
 		r.limits = fmt.Sprintf("each %s and %s", each(floor, b.sizes.commits), each(r.ours, b.sizes.commits))
 		b.add(r)
 	}
 	return nil
 }
 
-// registerTo registers channels of a new topic at one server.
+// registerTo times the registration of a new topic's channels at one server.
 func (b *bench) registerTo(s *system, at *lookupd, run, channels int, to *figure) error {
 	n, err := dialNsqd(context.Background(), at.tcp, run)
 	if err != nil {
@@ -123,7 +126,8 @@ func (b *bench) registerTo(s *system, at *lookupd, run, channels int, to *figure
 		}
 	}
 	c, err := m.stop()
-	to.values, to.cost = append(to.values, c.wall.Seconds()), to.cost.plus(c)
+	to.values = append(to.values, c.wall.Seconds())
+	to.cost = to.cost.plus(c)
 	return err
 }
 
@@ -144,6 +148,7 @@ func (b *bench) commits(bare *bareCluster, to *figure) error {
 		}
 	}
 	c, err := m.stop()
-	to.values, to.cost = append(to.values, c.wall.Seconds()), to.cost.plus(c.inside())
+	to.values = append(to.values, c.wall.Seconds())
+	to.cost = to.cost.plus(c.inProcess())
 	return err
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// restart measures how long a replica with much data on disk takes from its start until it is ready. nsqlookupd starts
-// empty.
+// restart measures the time from process start to readiness for a replica with a large data path.
+// There is nothing to compare it with, because nsqlookupd starts empty.
 func (b *bench) restart(ctx context.Context) error {
 	for i, registers := range b.sizes.restarts {
 		ours := figure{who: raftlookupd}
@@ -23,7 +23,7 @@ func (b *bench) restart(ctx context.Context) error {
 			theirs: figure{who: nsqlookupd, note: "starts empty"},
 			ours:   ours,
 			aim:    []string{"1 s", "8 s"}[i],
-			limits: fmt.Sprintf("an election (up to 0.6 s) is part of it; snapshots on disk: %d", snapshots),
+			limits: fmt.Sprintf("includes an election (up to 0.6 s); snapshots on disk: %d", snapshots),
 		})
 	}
 	return nil
@@ -50,11 +50,12 @@ func (b *bench) restartWith(ctx context.Context, registers int, to *figure) (sna
 		if err := replica.start(ctx); err != nil {
 			return 0, err
 		}
-		if err := until(ctx, pollInterval, patience, replica.serves); err != nil {
+		if err := until(ctx, pollInterval, waitTimeout, replica.checkReady); err != nil {
 			return 0, err
 		}
 		to.values = append(to.values, time.Since(start).Seconds())
-		if err := st.has(ctx, st.topics); err != nil { // ready means that all of it is there
+		// A ready replica must already have all of its data.
+		if err := st.hasApplied(ctx, st.topics); err != nil {
 			return 0, err
 		}
 	}

@@ -15,8 +15,8 @@ type usage struct {
 	cpu    time.Duration
 }
 
-// scaling measures what one nsqd, one topic and one REGISTER cost each kind of replica, and how long a new replica
-// takes to join. docs/scaling.md is based on it.
+// scaling measures what one nsqd, one topic and one REGISTER cost on each kind of replica, and how
+// long a new replica takes to join. docs/scaling.md is based on these figures.
 func (b *bench) scaling(ctx context.Context) error {
 	theirs, err := b.oneScaling(ctx, b.nsqlookupd)
 	if err != nil {
@@ -32,7 +32,7 @@ func (b *bench) scaling(ctx context.Context) error {
 	}{{"memory of an nsqd without topics", inBytes}, {"memory of a topic with one channel", inBytes},
 		{"CPU time of a REGISTER", inSeconds}} {
 		b.add(row{
-			name:   "scaling: " + what.name + ", at the replica that it is connected to",
+			name:   "scaling: " + what.name + ", on the nsqd's replica",
 			unit:   what.unit,
 			aim:    "–",
 			theirs: figure{who: nsqlookupd, values: []float64{theirs.costs[0][i]}},
@@ -51,15 +51,16 @@ func (b *bench) scaling(ctx context.Context) error {
 	return nil
 }
 
-// scaled has the costs of each server: for an nsqd, for a topic, and for a REGISTER.
-type scaled struct {
-	kinds []string // the kind of each server; the first one has the connections
+// scalingResult holds each server's marginal cost of an nsqd, a topic and a REGISTER.
+type scalingResult struct {
+	// kinds names the role of each server. The nsqds are connected to the first one.
+	kinds []string
 	costs [][3]float64
 	join  time.Duration
 }
 
-// others describes the costs of the servers without connections.
-func (s scaled) others(cost int, u unit) string {
+// others formats one cost for the servers that have no nsqds connected.
+func (s scalingResult) others(cost int, u unit) string {
 	var all []string
 	for i, kind := range s.kinds[1:] {
 		all = append(all, kind+" "+u.format(s.costs[i+1][cost]))
@@ -67,7 +68,7 @@ func (s scaled) others(cost int, u unit) string {
 	return strings.Join(all, ", ")
 }
 
-func (b *bench) oneScaling(ctx context.Context, start starter) (r scaled, err error) {
+func (b *bench) oneScaling(ctx context.Context, start starter) (r scalingResult, err error) {
 	s, err := start(ctx)
 	if err != nil {
 		return r, err
@@ -97,7 +98,7 @@ func (b *bench) oneScaling(ctx context.Context, start starter) (r scaled, err er
 		return r, err
 	}
 	registers := b.sizes.nsqds * b.sizes.topics
-	if err := s.await(ctx, registers, stormPatience); err != nil {
+	if err := s.await(ctx, registers, stormTimeout); err != nil {
 		return r, err
 	}
 	filled, err := b.settled(ctx, all)
@@ -110,12 +111,12 @@ func (b *bench) oneScaling(ctx context.Context, start starter) (r scaled, err er
 			(filled[i].cpu - connected[i].cpu).Seconds() / float64(registers)})
 	}
 	if s.who == raftlookupd {
-		r.join, err = b.joins(ctx, s, registers)
+		r.join, err = b.timeJoin(ctx, s, registers)
 	}
 	return r, err
 }
 
-// settled returns the usage of each server when nothing changes any more.
+// settled waits for the servers to become idle and returns their resource usage.
 func (b *bench) settled(ctx context.Context, servers []*lookupd) ([]usage, error) {
 	await.Sleep(ctx, b.sizes.settle)
 	all := make([]usage, len(servers))
@@ -138,15 +139,15 @@ func (b *bench) withReader(ctx context.Context) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := b.another(ctx, s); err != nil {
+	if _, err := b.addReader(ctx, s); err != nil {
 		s.close()
 		return nil, err
 	}
 	return s, nil
 }
 
-// another starts one more reader, and waits until it is ready.
-func (b *bench) another(ctx context.Context, s *system) (*lookupd, error) {
+// addReader starts one more reader and waits until it is ready.
+func (b *bench) addReader(ctx context.Context, s *system) (*lookupd, error) {
 	l, _, err := b.newReplica(s, len(s.servers)+1)
 	if err != nil {
 		return nil, err
@@ -156,22 +157,22 @@ func (b *bench) another(ctx context.Context, s *system) (*lookupd, error) {
 	if err := l.start(ctx); err != nil {
 		return nil, err
 	}
-	return l, until(ctx, pollInterval, patience, l.serves)
+	return l, until(ctx, pollInterval, waitTimeout, l.checkReady)
 }
 
-// joins returns how long a new replica takes until it is ready in a cluster with that many topics.
-func (b *bench) joins(ctx context.Context, s *system, topics int) (time.Duration, error) {
+// timeJoin adds a reader and returns how long it takes to catch up with the given number of topics.
+func (b *bench) timeJoin(ctx context.Context, s *system, topics int) (time.Duration, error) {
 	start := time.Now()
-	if _, err := b.another(ctx, s); err != nil {
+	if _, err := b.addReader(ctx, s); err != nil {
 		return 0, err
 	}
-	if err := s.await(ctx, topics, patience); err != nil {
+	if err := s.await(ctx, topics, waitTimeout); err != nil {
 		return 0, err
 	}
 	return time.Since(start), nil
 }
 
-// byKind returns a follower, the leader, the other follower and the reader.
+// byKind returns a follower, the leader, the other follower and the reader, in that order.
 func (s *system) byKind(ctx context.Context) ([]*lookupd, error) {
 	leader, others, err := s.roles(ctx)
 	if err != nil {

@@ -10,12 +10,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// unwatched labels figures of raftlookupd without a monitoring system.
-const unwatched = "not scraped"
+// notScraped labels the baseline figures, measured while nothing reads /metrics.
+const notScraped = "not scraped"
 
-// scraped measures what it costs to read /metrics of each replica every second.
+// scraped measures how much scraping every replica's /metrics once a second slows a storm down.
 func (b *bench) scraped(ctx context.Context) error {
-	with, without := figure{who: raftlookupd}, figure{who: unwatched}
+	with, without := figure{who: raftlookupd}, figure{who: notScraped}
 	scrapes := 0
 	for range b.sizes.runs {
 		if _, err := b.oneStorm(ctx, b.replicas(3), &without); err != nil {
@@ -29,17 +29,17 @@ func (b *bench) scraped(ctx context.Context) error {
 	}
 	b.add(row{
 		name: "storm, " + stormName(b.sizes.nsqds, b.sizes.topics) +
-			", spread over 3 replicas, /metrics of each read every second",
+			", spread over 3 replicas, each scraped once a second",
 		unit:   perSecond,
 		theirs: without,
 		ours:   with,
 		aim:    "at least 0.98x",
-		limits: fmt.Sprintf("%d answers of /metrics", scrapes),
+		limits: fmt.Sprintf("%d scrapes", scrapes),
 	})
 	return nil
 }
 
-// scrapedStorm measures a storm meanwhile, and returns how many times /metrics was read.
+// scrapedStorm runs a storm while scraping, and returns the number of scrapes.
 func (b *bench) scrapedStorm(ctx context.Context, to *figure) (scrapes int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var scraper sync.WaitGroup
@@ -56,8 +56,8 @@ func (b *bench) scrapedStorm(ctx context.Context, to *figure) (scrapes int, err 
 	return scrapes, err
 }
 
-// scrape reads /metrics of all servers every second until the context ends or a server is gone. It returns the number
-// of answers.
+// scrape reads /metrics from all servers once a second until ctx is canceled or a request fails. It
+// returns the number of successful requests.
 func (s *system) scrape(ctx context.Context) (answers int) {
 	for await.Sleep(ctx, time.Second) {
 		for _, l := range s.servers {

@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// single measures one nsqd that has as many topics as all nsqds of a storm together.
+// single measures one nsqd that registers as many topics as all the nsqds of a storm combined.
 func (b *bench) single(ctx context.Context) error {
 	topics := b.sizes.nsqds * b.sizes.topics
 	took := map[string]*figure{nsqlookupd: {who: nsqlookupd}, raftlookupd: {who: raftlookupd}}
@@ -19,7 +19,7 @@ func (b *bench) single(ctx context.Context) error {
 			}
 		}
 	}
-	name := fmt.Sprintf("one nsqd with %s topics on its connection, one replica: ", digits(float64(topics)))
+	name := fmt.Sprintf("one nsqd with %s topics, one replica: ", digits(float64(topics)))
 	b.add(row{
 		name:   name + "until all are applied",
 		unit:   inSeconds,
@@ -49,7 +49,8 @@ func (b *bench) oneSingle(ctx context.Context, start starter, topics int, took, 
 		return err
 	}
 	f := took[st.who]
-	f.values, f.cost = append(f.values, c.wall.Seconds()), f.cost.plus(c)
+	f.values = append(f.values, c.wall.Seconds())
+	f.cost = f.cost.plus(c)
 	await.Sleep(ctx, b.sizes.settle)
 	r, err := st.largest()
 	memory[st.who].values = append(memory[st.who].values, r.all)

@@ -2,29 +2,29 @@ package bench
 
 import "time"
 
-// sizes has the sizes of the measurements. Each REGISTER makes two registrations, a topic and its channel.
+// sizes scales the measurements. Each REGISTER creates two registrations: a topic and its channel.
 type sizes struct {
 	runs      int
-	nsqds     int           // of a storm
-	topics    int           // of each, with one channel
-	shared    int           // topics that all nsqds have
-	channels  int           // registered one by one
-	commits   int           // channels registered one by one that each wait for a commit
-	producers int           // of one topic
+	nsqds     int           // nsqds in a storm
+	topics    int           // topics per nsqd, with one channel each
+	shared    int           // topics that all nsqds share
+	channels  int           // channels registered sequentially
+	commits   int           // sequential REGISTERs that each wait for their commit
+	producers int           // producers of the widest topic
 	clients   int           // concurrent HTTP clients
-	load      time.Duration // how long they send requests, in each run
-	underLoad time.Duration // how long a storm with readers may take
-	settle    time.Duration // time until memory is read
-	idle      int           // connections that only PING
+	load      time.Duration // duration of each HTTP measurement
+	underLoad time.Duration // time limit for a storm with concurrent readers
+	settle    time.Duration // idle time before memory is read
+	idle      int           // connections that only send PINGs
 	idleFor   time.Duration
 	idlePing  time.Duration
-	grown     int   // factor of growth to the size of a storm
-	restarts  []int // REGISTERs of the replicas that are restarted
-	trials    int   // of failover and hand-over
-	visible   int   // trials of visibility
+	grown     int   // factor by which the growth subject scales a storm
+	restarts  []int // REGISTERs loaded before each restart measurement
+	trials    int   // trials of failover and leadership transfer
+	visible   int   // trials of registration visibility
 }
 
-// full returns the sizes of a run that takes less than a quarter of an hour on two cores.
+// full returns the sizes of a real run, which takes under 15 minutes on two cores.
 func full() sizes {
 	return sizes{
 		runs:      3,
@@ -48,7 +48,7 @@ func full() sizes {
 	}
 }
 
-// quick returns sizes that only show that everything works.
+// quick returns sizes for a smoke test.
 func quick() sizes {
 	return sizes{
 		runs:      1,

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// stormPatience is for a storm of any size.
-const stormPatience = 10 * time.Minute
+// stormTimeout is long enough for a storm of any size.
+const stormTimeout = 10 * time.Minute
 
 // starter starts the system to measure.
 type starter func(context.Context) (*system, error)
@@ -16,14 +16,15 @@ func (b *bench) replicas(n int, flags ...string) starter {
 	return func(ctx context.Context) (*system, error) { return b.raftlookupd(ctx, n, flags...) }
 }
 
-// stage is a system with the nsqds that are connected to it.
+// stage is a system together with the nsqds connected to it.
 type stage struct {
 	*system
 	fleet  fleet
-	topics int // registered topics
+	topics int // topics registered so far
 }
 
-// stage starts a system and connects nsqds. As a warm-up, each of them registers some topics, which stay.
+// stage starts a system and connects nsqds to it. Each registers warm topics as a warm-up, and
+// these stay registered.
 func (b *bench) stage(ctx context.Context, start starter, nsqds, warm int) (*stage, error) {
 	s, err := start(ctx)
 	if err != nil {
@@ -42,24 +43,26 @@ func (b *bench) stage(ctx context.Context, start starter, nsqds, warm int) (*sta
 	return st, nil
 }
 
-// close kills the servers first, so that none has to tell the others that the nsqds have left.
+// close kills the servers before it disconnects the nsqds, so that no server spends time
+// unregistering them.
 func (s *stage) close() {
 	s.system.close()
 	s.fleet.close()
 }
 
-// fill makes each nsqd register a number of topics, and waits until all replicas have applied them.
+// fill makes each nsqd register the given number of topics, and waits until all replicas have
+// applied them.
 func (s *stage) fill(ctx context.Context, label string, topics int) error {
 	if err := s.fleet.register(label, topics); err != nil {
 		return err
 	}
 	s.topics += topics * len(s.fleet)
-	return s.await(ctx, s.topics, stormPatience)
+	return s.await(ctx, s.topics, stormTimeout)
 }
 
-// storm does the same as fill, and measures it. answered is the time until the last nsqd had its OK.
+// storm is a measured fill. answered is the time until the last nsqd received its last OK.
 func (s *stage) storm(ctx context.Context, label string, topics int) (c cost, answered time.Duration, err error) {
-	s.fleet.forget()
+	s.fleet.resetCounters()
 	m, err := startMeter(s.processes()...)
 	if err != nil {
 		return cost{}, 0, err
@@ -69,17 +72,17 @@ func (s *stage) storm(ctx context.Context, label string, topics int) (c cost, an
 	}
 	answered = time.Since(m.start)
 	s.topics += topics * len(s.fleet)
-	if err := s.await(ctx, s.topics, stormPatience); err != nil {
+	if err := s.await(ctx, s.topics, stormTimeout); err != nil {
 		return cost{}, 0, err
 	}
 	c, err = m.stop()
 	return c, answered, err
 }
 
-// registrations formats the number of registrations that a number of REGISTERs makes.
+// registrations formats the number of registrations that the given number of REGISTERs creates.
 func registrations(registers int) string { return digits(float64(2*registers)) + " registrations" }
 
-// stormName describes a storm.
+// stormName describes the size of a storm for a row title.
 func stormName(nsqds, topics int) string {
 	return fmt.Sprintf("%s nsqds x %d topics x 1 channel", digits(float64(nsqds)), topics)
 }

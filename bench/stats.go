@@ -18,7 +18,7 @@ func median(values []float64) float64 {
 	return sorted[middle]
 }
 
-// percentile returns the value that p percent of the values do not exceed. It sorts the values.
+// percentile returns the pth percentile of values, which it sorts in place.
 func percentile(values []time.Duration, p int) time.Duration {
 	if len(values) == 0 {
 		return 0

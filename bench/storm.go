@@ -9,7 +9,8 @@ import (
 // stormWarm is the number of topics that each nsqd registers first, as a warm-up.
 const stormWarm = 5
 
-// storm measures all nsqds registering everything at once, as they do when a lookupd has come back.
+// storm measures all nsqds registering all their topics at the same time, as they do after a
+// lookupd has restarted.
 func (b *bench) storm(ctx context.Context) error {
 	theirs, ours, alone := &figure{who: nsqlookupd}, &figure{who: raftlookupd}, &figure{who: raftlookupd}
 	floor := &figure{who: bareRaft}
@@ -32,25 +33,25 @@ func (b *bench) storm(ctx context.Context) error {
 		}
 	}
 	name := "storm, " + stormName(b.sizes.nsqds, b.sizes.topics) +
-		", spread over 3 replicas, until all three have applied it"
+		", spread over 3 replicas, until applied on all three"
 	b.add(row{
 		name:   name,
 		unit:   perSecond,
 		theirs: *theirs,
 		ours:   *ours,
 		aim:    "at least 1.0x, stretch 1.5x",
-		limits: "until all were answered: " + strings.Join(notes, ", "),
+		limits: "until the last OK: " + strings.Join(notes, ", "),
 	})
 	b.add(row{
-		name:   "the same to one replica alone",
+		name:   "the same storm on a single replica",
 		unit:   perSecond,
 		theirs: *theirs,
 		ours:   *alone,
 		aim:    "–",
-		limits: "what is missing to it above is the work of two more replicas on the same processors",
+		limits: "the row above is slower because two more replicas share the same cores",
 	})
 	b.add(row{
-		name:   "the same changes through 3 nodes of bare Raft in entries of 256, until all have applied them",
+		name:   "the same changes through 3 bare Raft nodes, 256 per entry, until applied on all three",
 		unit:   perSecond,
 		theirs: *floor,
 		ours:   *ours,
@@ -74,5 +75,5 @@ func (b *bench) oneStorm(ctx context.Context, start starter, to *figure) (note s
 	registers := float64(b.sizes.nsqds * b.sizes.topics)
 	to.values = append(to.values, registers/c.wall.Seconds())
 	to.cost = to.cost.plus(c)
-	return fmt.Sprintf("%s (%s)", inSeconds.format(answered.Seconds()), st.fleet.answers()), nil
+	return fmt.Sprintf("%s (%s)", inSeconds.format(answered.Seconds()), st.fleet.describeResponses()), nil
 }

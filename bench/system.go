@@ -14,23 +14,23 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// system is the thing to measure: one nsqlookupd, or one or several replicas of raftlookupd.
+// system is the set of servers under test: one or more nsqlookupds, or a raftlookupd cluster.
 type system struct {
 	who     string
 	servers []*lookupd
 	dir     string
-	gossip  string      // addresses for -join
-	tls     *tls.Config // of clients; nil for plain connections
+	gossip  string      // the value of -join
+	tls     *tls.Config // client configuration, or nil for plaintext
 }
 
-// quiet is the log setting of both programs.
+// quiet makes both programs log errors only.
 const quiet = "-log-level=error"
 
 // nsqlookupd starts one nsqlookupd.
 func (b *bench) nsqlookupd(ctx context.Context) (*system, error) { return b.nsqlookupds(1)(ctx) }
 
-// nsqlookupds starts several, which know nothing of each other. They have default flags except for
-// their addresses, their logs and the given flags.
+// nsqlookupds returns a starter for n independent nsqlookupds. Apart from addresses, log level and
+// the given flags, they run with their defaults.
 func (b *bench) nsqlookupds(n int, flags ...string) starter {
 	return func(ctx context.Context) (*system, error) {
 		s, err := b.newSystem(nsqlookupd)
@@ -58,8 +58,8 @@ func (b *bench) nsqlookupds(n int, flags ...string) starter {
 	}
 }
 
-// raftlookupd starts replicas that form a cluster. They have default flags except for their addresses, their log and
-// the given flags.
+// raftlookupd starts a cluster. Apart from addresses, log level and the given flags, the replicas
+// run with their defaults.
 func (b *bench) raftlookupd(ctx context.Context, replicas int, flags ...string) (*system, error) {
 	s, err := b.newSystem(raftlookupd)
 	if err != nil {
@@ -84,7 +84,7 @@ func (b *bench) raftlookupd(ctx context.Context, replicas int, flags ...string) 
 	return s, s.start(ctx)
 }
 
-// newReplica returns a replica that is not started, and its gossip address.
+// newReplica prepares a replica without starting it, and returns its gossip address too.
 func (b *bench) newReplica(s *system, number int) (l *lookupd, gossip string, err error) {
 	at, err := subprocess.FreeAddresses(4)
 	if err != nil {
@@ -107,12 +107,12 @@ func (b *bench) newReplica(s *system, number int) (l *lookupd, gossip string, er
 func (b *bench) newSystem(who string) (*system, error) {
 	dir, err := os.MkdirTemp(b.dir, who+"-")
 	if err != nil {
-		return nil, fmt.Errorf("make a directory: %w", err)
+		return nil, fmt.Errorf("create a directory: %w", err)
 	}
 	return &system{who: who, dir: dir}, nil
 }
 
-// start starts all servers and waits until they are ready. If that fails, it ends all of them.
+// start starts all servers and waits until they are ready. On failure it kills them all.
 func (s *system) start(ctx context.Context) error {
 	for _, l := range s.servers {
 		if err := l.start(ctx); err != nil {
@@ -120,7 +120,7 @@ func (s *system) start(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.level(ctx); err != nil {
+	if err := s.waitConverged(ctx); err != nil {
 		s.close()
 		return fmt.Errorf("start %s: %w", s.who, err)
 	}
@@ -145,33 +145,35 @@ func (s *system) processes() []*process {
 	return all
 }
 
-// at returns the server for the nsqd with that number. The nsqds are spread over all servers.
+// at returns the server that nsqd number i connects to, round-robin.
 func (s *system) at(i int) *lookupd { return s.servers[i%len(s.servers)] }
 
-// level waits until all servers are ready, and the replicas agree on a leader and have applied the same entries.
-func (s *system) level(ctx context.Context) error {
-	return until(ctx, pollInterval, patience, func(ctx context.Context) error {
+// waitConverged waits until all servers are ready, and the replicas agree on a leader and have
+// applied the same entries.
+func (s *system) waitConverged(ctx context.Context) error {
+	return until(ctx, pollInterval, waitTimeout, func(ctx context.Context) error {
 		for _, l := range s.servers {
-			if err := l.serves(ctx); err != nil {
+			if err := l.checkReady(ctx); err != nil {
 				return err
 			}
 		}
 		if s.who != raftlookupd {
 			return nil
 		}
-		_, err := s.levelled(ctx)
+		_, err := s.converged(ctx)
 		return err
 	})
 }
 
-// levelled returns the leader if all replicas agree on one and have applied the same entries.
-func (s *system) levelled(ctx context.Context) (string, error) {
+// converged returns the leader's name if all replicas agree on it and have applied the same
+// entries.
+func (s *system) converged(ctx context.Context) (string, error) {
 	first, err := s.servers[0].status(ctx)
 	if err != nil {
 		return "", err
 	}
 	if first.Leader == "" {
-		return "", errors.New("no replica leads")
+		return "", errors.New("no leader")
 	}
 	for _, l := range s.servers {
 		is, err := l.status(ctx)
@@ -189,12 +191,12 @@ func (s *system) levelled(ctx context.Context) (string, error) {
 	return first.Leader, nil
 }
 
-// roles returns the leader and the other servers, once all have applied the same entries.
+// roles waits for the replicas to converge, and returns the leader and the remaining servers.
 func (s *system) roles(ctx context.Context) (leader *lookupd, others []*lookupd, err error) {
-	if err := s.level(ctx); err != nil {
+	if err := s.waitConverged(ctx); err != nil {
 		return nil, nil, err
 	}
-	name, err := s.levelled(ctx)
+	name, err := s.converged(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -211,14 +213,14 @@ func (s *system) roles(ctx context.Context) (leader *lookupd, others []*lookupd,
 	return leader, others, nil
 }
 
-// await waits until has returns nil.
+// await waits until every replica has applied the given number of topics.
 func (s *system) await(ctx context.Context, topics int, within time.Duration) error {
-	return until(ctx, pollInterval, within, func(ctx context.Context) error { return s.has(ctx, topics) })
+	return until(ctx, pollInterval, within, func(ctx context.Context) error { return s.hasApplied(ctx, topics) })
 }
 
-// has returns nil when every replica has applied all changes, and has that many topics. It does not ask nsqlookupd,
-// which applies a change before it answers.
-func (s *system) has(ctx context.Context, topics int) error {
+// hasApplied returns nil if every replica has no pending changes and at least the given number of
+// topics. nsqlookupd needs no check, because it applies a change before it responds.
+func (s *system) hasApplied(ctx context.Context, topics int) error {
 	if s.who == nsqlookupd {
 		return nil
 	}

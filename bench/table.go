@@ -9,15 +9,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/quantity"
 )
 
-// Who a figure is of.
+// These labels name the system that a figure was measured on.
 const (
 	nsqlookupd  = "nsqlookupd"
 	raftlookupd = "raftlookupd"
-	constant    = "constant answer"
+	constant    = "constant response"
 	bareRaft    = "bare Raft"
 )
 
-// unit says how the values of a row are written.
+// unit determines how a row's values are formatted.
 type unit quantity.Unit
 
 const (
@@ -36,14 +36,14 @@ const (
 
 func (u unit) format(v float64) string { return quantity.Unit(u).Format(v) }
 
-// digits writes three significant digits, and thousands with commas.
+// digits formats v with three significant digits and thousands separators.
 func digits(v float64) string { return inNumbers.format(v) }
 
-// figure is the result for one program.
+// figure is one program's result in a row.
 type figure struct {
 	who    string
-	values []float64 // of each run; none if it was not measured
-	note   string    // after the value
+	values []float64 // one per run; empty if not measured
+	note   string    // printed after the value
 	cost   cost
 }
 
@@ -73,10 +73,11 @@ type row struct {
 	unit         unit
 	theirs, ours figure
 	aim          string
-	limits       string // shown beside the CPU use
+	// limits describes the bottleneck. It is printed before the CPU use.
+	limits string
 }
 
-// ratio returns raftlookupd's value divided by nsqlookupd's.
+// ratio formats raftlookupd's median divided by the baseline's.
 func (r row) ratio() string {
 	theirs := median(r.theirs.values)
 	if theirs == 0 || len(r.ours.values) == 0 {
@@ -89,7 +90,7 @@ func (r row) cells() []string {
 	return []string{r.name, r.theirs.format(r.unit), r.ours.format(r.unit), r.ratio(), r.aim, r.allLimits()}
 }
 
-// allLimits returns what limits the row, and the CPU use.
+// allLimits returns the notes column: the bottleneck and the CPU use.
 func (r row) allLimits() string {
 	var limits []string
 	if r.limits != "" {
@@ -101,7 +102,7 @@ func (r row) allLimits() string {
 	return strings.Join(limits, "; ")
 }
 
-// table is the table that the bench prints.
+// table is the output of a run.
 type table struct {
 	preface []string
 	rows    []row
@@ -120,7 +121,7 @@ func (t *table) write(w io.Writer) error {
 		text.WriteString("| " + strings.Join(cells, " | ") + " |\n")
 	}
 	line([]string{"row", nsqlookupd + ", median (spread)", raftlookupd + ", median (spread)",
-		"ratio", "aim", "what limits"})
+		"ratio", "target", "notes"})
 	line(strings.Split(strings.Repeat("---,", 5)+"---", ","))
 	for _, r := range t.rows {
 		line(r.cells())

@@ -12,12 +12,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// plain labels figures of raftlookupd without TLS.
+// plain labels the baseline figures, measured without TLS.
 const plain = "without TLS"
 
-// certificates has a CA, and a certificate that all replicas use.
+// certificates holds a CA and one certificate that all replicas share.
 type certificates struct {
-	ca, cert, key string // files
+	ca, cert, key string // file paths
 	roots         *x509.CertPool
 }
 
@@ -44,7 +44,7 @@ func makeCertificates(dir string) (certificates, error) {
 	return c, nil
 }
 
-// clientPorts returns the flags for TLS beside plain connections on the HTTP port.
+// clientPorts returns the flags that make the HTTP port accept TLS as well as plaintext.
 func (c certificates) clientPorts() []string {
 	return []string{"-tls-cert=" + c.cert, "-tls-key=" + c.key}
 }
@@ -55,12 +55,12 @@ func (c certificates) clusterPort() []string {
 		"-cluster-tls-key=" + c.key}
 }
 
-// encrypted measures the cost of TLS: to clients of one replica that keep their connections, and between three
+// encrypted measures the cost of TLS, both for keep-alive clients of one replica and between three
 // replicas.
 func (b *bench) encrypted(ctx context.Context) error {
 	c, err := makeCertificates(b.dir)
 	if err != nil {
-		return fmt.Errorf("make certificates: %w", err)
+		return fmt.Errorf("create certificates: %w", err)
 	}
 	for _, part := range []func(context.Context, certificates) error{b.encryptedLookup,
 		b.encryptedStorm, b.encryptedFailover} {
@@ -83,16 +83,16 @@ func (b *bench) encryptedLookup(ctx context.Context, c certificates) error {
 	with, without := figure{who: raftlookupd}, figure{who: plain}
 	for range b.sizes.runs {
 		st.tls = nil
-		if err := b.ask(ctx, st.system, few.request, few.unit, &without); err != nil {
+		if err := b.measureRequests(ctx, st.system, few.request, few.unit, &without); err != nil {
 			return err
 		}
 		st.tls = &tls.Config{RootCAs: c.roots, ServerName: "127.0.0.1"}
-		if err := b.ask(ctx, st.system, few.request, few.unit, &with); err != nil {
+		if err := b.measureRequests(ctx, st.system, few.request, few.unit, &with); err != nil {
 			return err
 		}
 	}
 	b.add(row{
-		name:   few.name + ", over TLS, on connections that are kept",
+		name:   few.name + ", over TLS, with keep-alive",
 		unit:   few.unit,
 		theirs: without,
 		ours:   with,

@@ -7,27 +7,27 @@ import (
 	"time"
 )
 
-// Readers send one request after another like consumers. They pause in between, so that they leave CPU time to the
+// The readers poll /lookup like consumers. They pause between requests to leave CPU time for the
 // storm.
 const (
 	readers     = 16
 	readerPause = 10 * time.Millisecond
 )
 
-// loaded has the waits of the readers of one program, one value for each run.
-type loaded struct {
+// latencies holds the read latencies of one program, with one value per run.
+type latencies struct {
 	p99       figure
 	p50       []float64
 	worst     []float64
-	refused   int       // answers other than 200
-	rates     []float64 // of the storm beside it
-	abandoned bool      // the storm did not end in time
+	failed    int       // responses other than 200
+	rates     []float64 // REGISTER rates of the concurrent storm
+	abandoned bool      // the storm hit its time limit
 }
 
-// underLoad measures the waits of consumers while all nsqds register at once. nsqlookupd's readers hold up its writers
-// so much that a whole storm would take hours. So neither program gets more time than underLoadFor.
+// underLoad measures /lookup latency during a storm. nsqlookupd's readers block its writers so
+// badly that a full storm would take hours, so both programs are stopped after sizes.underLoad.
 func (b *bench) underLoad(ctx context.Context) error {
-	theirs, ours := &loaded{p99: figure{who: nsqlookupd}}, &loaded{p99: figure{who: raftlookupd}}
+	theirs, ours := &latencies{p99: figure{who: nsqlookupd}}, &latencies{p99: figure{who: raftlookupd}}
 	for range b.sizes.runs {
 		if err := b.oneUnderLoad(ctx, b.nsqlookupd, theirs); err != nil {
 			return err
@@ -36,7 +36,7 @@ func (b *bench) underLoad(ctx context.Context) error {
 			return err
 		}
 	}
-	name := fmt.Sprintf("/lookup by %d clients while the storm runs (3 replicas), ", readers)
+	name := fmt.Sprintf("/lookup by %d clients during a storm (3 replicas), ", readers)
 	b.add(row{
 		name:   name + "p99",
 		unit:   inSeconds,
@@ -46,7 +46,7 @@ func (b *bench) underLoad(ctx context.Context) error {
 		limits: fmt.Sprintf("nsqlookupd %v; raftlookupd %v", theirs, ours),
 	})
 	b.add(row{
-		name:   name + "REGISTERs beside it",
+		name:   name + "concurrent REGISTERs",
 		unit:   perSecond,
 		theirs: figure{who: nsqlookupd, values: theirs.rates, note: theirs.end()},
 		ours:   figure{who: raftlookupd, values: ours.rates, note: ours.end()},
@@ -55,23 +55,23 @@ func (b *bench) underLoad(ctx context.Context) error {
 	return nil
 }
 
-// String describes what the p99 leaves out.
-func (l *loaded) String() string {
+// String summarizes the median, the maximum and any failed requests.
+func (l *latencies) String() string {
 	text := fmt.Sprintf("p50 %s, worst %s", inSeconds.format(median(l.p50)), inSeconds.format(median(l.worst)))
-	if l.refused > 0 {
-		text += fmt.Sprintf(", %d not answered 200", l.refused)
+	if l.failed > 0 {
+		text += fmt.Sprintf(", %d responses other than 200", l.failed)
 	}
 	return text
 }
 
-func (l *loaded) end() string {
+func (l *latencies) end() string {
 	if l.abandoned {
-		return "not all, it was given up"
+		return "stopped at the time limit"
 	}
 	return ""
 }
 
-func (b *bench) oneUnderLoad(ctx context.Context, start starter, to *loaded) error {
+func (b *bench) oneUnderLoad(ctx context.Context, start starter, to *latencies) error {
 	st, err := b.stage(ctx, start, b.sizes.nsqds, stormWarm)
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (b *bench) oneUnderLoad(ctx context.Context, start starter, to *loaded) err
 	done()
 	if to.abandoned {
 		st.close()
-		<-stormed // an error, because the servers are gone
+		<-stormed // fails, because the servers were killed
 	}
 	if err := errors.Join(err, readErr); err != nil {
 		return err
@@ -109,13 +109,13 @@ func (b *bench) oneUnderLoad(ctx context.Context, start starter, to *loaded) err
 	to.p50 = append(to.p50, percentile(a.took, 50).Seconds())
 	to.worst = append(to.worst, percentile(a.took, 100).Seconds())
 	to.rates = append(to.rates, float64(st.fleet.registered())/took.Seconds())
-	to.refused += a.refused
+	to.failed += a.failed
 	return nil
 }
 
-// startReaders starts clients that look up topics of the warm-up at all servers. stop ends them and returns their
-// results.
-func (b *bench) startReaders(ctx context.Context, st *stage) (stop func() (*answered, error)) {
+// startReaders starts clients that look up the warm-up topics on all servers. stop ends the load
+// and returns its results.
+func (b *bench) startReaders(ctx context.Context, st *stage) (stop func() (*loadResult, error)) {
 	l := httpLoad{
 		clients: readers,
 		every:   readerPause,
@@ -127,14 +127,14 @@ func (b *bench) startReaders(ctx context.Context, st *stage) (stop func() (*answ
 		l.addresses = append(l.addresses, server.http)
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	var a *answered
+	var a *loadResult
 	done := make(chan error, 1)
 	go func() {
 		var err error
 		a, err = l.run(ctx)
 		done <- err
 	}()
-	return func() (*answered, error) {
+	return func() (*loadResult, error) {
 		cancel()
 		err := <-done
 		return a, err

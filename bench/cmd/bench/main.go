@@ -1,4 +1,5 @@
-// Command bench runs nsqlookupd and raftlookupd in turn on this machine and prints one table of both.
+// Command bench runs nsqlookupd and raftlookupd in turn on this machine and prints a table that
+// compares them.
 package main
 
 import (
