@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/dashboard"
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
@@ -99,32 +98,25 @@ func (p *prometheus) shows(t *testing.T, query, label string, want ...string) {
 	})
 }
 
-// during returns the results of a query over a period.
-func (p *prometheus) during(query string, over dashboard.Period) ([]dashboard.Series, error) {
-	var answer struct {
-		Data struct{ Result []dashboard.Series }
-	}
-	values := url.Values{
-		"query": {query},
-		"start": {over.From.Format(time.RFC3339)},
-		"end":   {over.To.Format(time.RFC3339)},
-		"step":  {over.Step.String()},
-	}
-	err := harness.Call(p.client, http.MethodGet, "http://"+p.http+"/api/v1/query_range?"+values.Encode(), "", &answer)
-	return answer.Data.Result, err
-}
-
-// fillsDashboard waits until each panel of the dashboard has its data since a time.
-func (p *prometheus) fillsDashboard(t *testing.T, since time.Time) *dashboard.Dashboard {
+// waitForDashboard waits until every panel of the Grafana dashboard has data from now on.
+func (p *prometheus) waitForDashboard(t *testing.T) {
 	t.Helper()
-	d, err := dashboard.Read("../../deploy/monitoring/dashboard.json")
-	if err != nil {
-		t.Fatal(err)
+	d, start := readDashboard(t), time.Now()
+	countSeries := func(query string) (int, error) {
+		var response struct {
+			Data struct{ Result []struct{} }
+		}
+		values := url.Values{
+			"query": {query},
+			"start": {start.Format(time.RFC3339)},
+			"end":   {time.Now().Format(time.RFC3339)},
+			"step":  {"2s"},
+		}
+		err := harness.Call(p.client, http.MethodGet, "http://"+p.http+"/api/v1/query_range?"+values.Encode(), "",
+			&response)
+		return len(response.Data.Result), err
 	}
-	harness.Eventually(t, harness.Timeout, func() error {
-		return d.Fill(dashboard.Period{From: since, To: time.Now(), Step: 2 * time.Second}, p.during)
-	})
-	return d
+	harness.Eventually(t, harness.Timeout, func() error { return d.hasData(countSeries) })
 }
 
 // certificate returns flags for a certificate that expires in so many days.
@@ -179,7 +171,7 @@ func TestPrometheus(t *testing.T) {
 	// Only the leader exports this value. A 0 from a follower would fire alerts.
 	p.shows(t, `count(raftlookupd_failure_tolerance == 1)`, "", "=1")
 	p.shows(t, `count(raftlookupd_replica_lag_entries == 0)`, "", "=2")
-	p.fillsDashboard(t, time.Now())
+	p.waitForDashboard(t)
 	const firing = `count by (alertname) (ALERTS{alertstate="firing"})`
 	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=3")
 	wrong := c.Follower(t)

@@ -8,34 +8,32 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/quantity"
 )
 
-// graphStyle is only in pictures with graphs. Its colours are those of the curves, in their order.
+// graphStyle is added only to pictures that contain a graph. Classes c0 to c7 color the curves in
+// order.
 const graphStyle = `
 .c0{color:#0969da}.c1{color:#bc4c00}.c2{color:#1a7f37}.c3{color:#8250df}.c4{color:#bf8700}.c5{color:#bf3989}.c6{color:#1b7c83}.c7{color:#6e7781}
-.curve{fill:none;stroke:currentColor;stroke-width:1.5;stroke-linejoin:round}.key{fill:currentColor}.mark{stroke:#fb8f44;stroke-dasharray:3 3}
-.red{fill:#ffebe9;stroke:#ff8182}.huge{font-size:22px;font-weight:600}
+.curve{fill:none;stroke:currentColor;stroke-width:1.5;stroke-linejoin:round}.key{fill:currentColor}
 @media(prefers-color-scheme:dark){
 .c0{color:#4493f8}.c1{color:#db6d28}.c2{color:#3fb950}.c3{color:#ab7df8}.c4{color:#d29922}.c5{color:#db61a2}.c6{color:#39c5cf}.c7{color:#9198a1}
-.mark{stroke:#bd561d}.red{fill:#25171c;stroke:#da3633}
 }
 `
 
-const colours = 8
+const colors = 8
 
-// Curve is a named line. Its points are pairs of a minute and a value. A value that is not a number makes a gap.
+// Curve is a named line. Each point is a time in minutes and a value. A NaN value leaves a gap.
 type Curve struct {
 	Name   string
 	Points [][2]float64
 }
 
-// Graph shows how values change over time. Its vertical axis begins at 0.
+// Graph is a time series plot whose vertical axis starts at 0.
 type Graph struct {
 	Curves  []Curve
-	Minutes float64   // the length of the horizontal axis
-	Marks   []float64 // minutes at which something happened
+	Minutes float64 // the length of the horizontal axis
 	Unit    quantity.Unit
 }
 
-// Graph draws one with its axes into a rectangle.
+// Graph draws g and its axes into the given rectangle.
 func (c *Canvas) Graph(x, y, width, height float64, g Graph) {
 	const left, above, below, line, label = 52.0, 6.0, 18.0, 24.0, 64.0
 	c.style = graphStyle
@@ -53,9 +51,6 @@ func (c *Canvas) Graph(x, y, width, height float64, g Graph) {
 	for minute := 0.0; atX(minute) < x+width-label/3; minute += between {
 		c.Text(atX(minute), y+height-4, "middle small soft", quantity.Number.Format(minute)+" min")
 	}
-	for _, minute := range g.Marks {
-		c.Path("mark", "M", atX(minute), y+above, "V", y+above+area)
-	}
 	for i, curve := range g.Curves {
 		var steps []any
 		command, points := "M", curve.Points
@@ -63,14 +58,14 @@ func (c *Canvas) Graph(x, y, width, height float64, g Graph) {
 			switch {
 			case math.IsNaN(p[1]):
 				command = "M"
-				// the line is the same without it
+				// Skip a point in the middle of a horizontal segment.
 			case i > 0 && i < len(points)-1 && points[i-1][1] == p[1] && points[i+1][1] == p[1]:
 			default:
 				steps = append(steps, command, atX(p[0]), atY(p[1]))
 				command = "L"
 			}
 		}
-		c.Path("curve "+colour(i), steps...)
+		c.Path("curve "+color(i), steps...)
 	}
 }
 
@@ -78,7 +73,7 @@ func (g Graph) most() float64 {
 	most := 0.0
 	for _, curve := range g.Curves {
 		for _, p := range curve.Points {
-			if p[1] > most { // false in a gap
+			if p[1] > most { // false for NaN
 				most = p[1]
 			}
 		}
@@ -86,7 +81,8 @@ func (g Graph) most() float64 {
 	return most
 }
 
-// niceStep returns 1, 2 or 5 times a power of ten, or a power of two, that divides an axis into at most so many parts.
+// niceStep returns a tick interval that divides length into at most the given number of parts. It
+// is 1, 2 or 5 times a power of ten, or a power of two if binary is set.
 func niceStep(length, parts float64, binary bool) float64 {
 	least := length / parts
 	if length == 0 {
@@ -104,10 +100,10 @@ func niceStep(length, parts float64, binary bool) float64 {
 	return 10 * power
 }
 
-func colour(i int) string { return "c" + strconv.Itoa(i%colours) }
+func color(i int) string { return "c" + strconv.Itoa(i%colors) }
 
-// Legend writes the names of curves in lines of at most that width, the last one just above bottom.
-// It returns their height.
+// Legend lists the curves' names, wrapped to width, with the last line just above bottom. It
+// returns the legend's height.
 func (c *Canvas) Legend(x, bottom, width float64, curves []Curve) float64 {
 	const line, letter, key, between = 16.0, 5.9, 14.0, 10.0
 	type place struct{ x, line float64 }
@@ -123,7 +119,7 @@ func (c *Canvas) Legend(x, bottom, width float64, curves []Curve) float64 {
 	}
 	for i, p := range places {
 		y := bottom - line*(lines-p.line) - 4
-		c.Bar(p.x, y-5, key-4, 3, "key "+colour(i))
+		c.Bar(p.x, y-5, key-4, 3, "key "+color(i))
 		c.Text(p.x+key, y, "small", curves[i].Name)
 	}
 	return line * lines

@@ -1,5 +1,5 @@
-// Package svg draws the diagrams and plots of the documents. Each picture has a background of its own and follows the
-// reader's colour scheme, so it is readable on light and dark pages.
+// Package svg draws the diagrams and plots in the documentation. Each picture has its own
+// background and follows the reader's color scheme, so it is legible on light and dark pages.
 package svg
 
 import (
@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// style has the classes that elements can have. The dark colours follow, for readers who prefer them.
+// style defines the CSS classes for elements, followed by their overrides for dark mode.
 const style = `
 text{font:13px system-ui,-apple-system,"Segoe UI",Roboto,"Helvetica Neue",Arial,sans-serif;fill:#1f2328}
 .small{font-size:11px}.large{font-size:16px}.strong{font-weight:600}.middle{text-anchor:middle}.end{text-anchor:end}
@@ -29,12 +29,12 @@ text{fill:#f0f6fc}.card{fill:#0d1117;stroke:#3d444d}.soft{fill:#9198a1}
 }
 `
 
-// Canvas is a picture in the making. Positions are in pixels from its upper left corner, and class
-// holds names from style.
+// Canvas accumulates the elements of one picture. Coordinates are pixels from the top left corner,
+// and class arguments are space-separated names from style.
 type Canvas struct {
 	width, height float64
-	title         string // for readers who cannot see the picture
-	style         string // in addition to that of all pictures
+	title         string // for screen readers
+	style         string // CSS appended to the common style
 	elements      strings.Builder
 }
 
@@ -55,12 +55,12 @@ func (c *Canvas) Bar(x, y, width, height float64, class string) {
 		number(x), number(y), number(width), number(height), class)
 }
 
-// Text writes a line. y is its base line.
+// Text draws one line of text with its baseline at y.
 func (c *Canvas) Text(x, y float64, class, text string) {
 	c.add(`<text x="%s" y="%s" class="%s">%s</text>`, number(x), number(y), class, html.EscapeString(text))
 }
 
-// Path draws a path whose steps are letters of SVG and numbers: Path("line", "M", 0, 0, "H", 10).
+// Path draws a path from SVG commands and their arguments, as in Path("line", "M", 0, 0, "H", 10).
 func (c *Canvas) Path(class string, steps ...any) {
 	var d []string
 	for _, step := range steps {
@@ -91,7 +91,8 @@ func (c *Canvas) String() string {
 `, w, h, html.EscapeString(c.title), style+c.style, number(c.width-1), number(c.height-1), c.elements.String())
 }
 
-// number writes at most one decimal, so that pictures do not change with the processor's rounding.
+// number formats v with at most one decimal, so that the output does not depend on the CPU's
+// floating-point rounding.
 func number(v float64) string {
 	return strings.TrimSuffix(strings.Replace(fmt.Sprintf("%.1f", v), "-0.0", "0.0", 1), ".0")
 }

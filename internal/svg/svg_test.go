@@ -33,15 +33,15 @@ func TestPictureIsXML(t *testing.T) {
 	}
 }
 
-// A colour without a dark one is hard to read on a dark page. A terminal is dark on every page.
-func TestEachColourHasADarkOne(t *testing.T) {
+// Every color needs a dark-mode variant, except those of the terminal, which is always dark.
+func TestEveryColorHasADarkVariant(t *testing.T) {
 	light, dark, _ := strings.Cut(style, "@media(prefers-color-scheme:dark)")
 	lightGraph, darkGraph, _ := strings.Cut(graphStyle, "@media(prefers-color-scheme:dark)")
 	dark += darkGraph
 	rule := regexp.MustCompile(`([.\w-]+)\{[^}]*#[^}]*\}`)
 	rules := rule.FindAllStringSubmatch(light+lightGraph, -1)
 	if len(rules) < 10 {
-		t.Fatalf("only %d colours found", len(rules))
+		t.Fatalf("only %d colors found", len(rules))
 	}
 	for _, r := range rules {
 		if strings.Contains(r[0], "url(#") ||
@@ -49,7 +49,7 @@ func TestEachColourHasADarkOne(t *testing.T) {
 			continue
 		}
 		if !strings.Contains(dark, r[1]+"{") {
-			t.Errorf("%s has no dark colour", r[1])
+			t.Errorf("%s has no dark color", r[1])
 		}
 	}
 }
@@ -59,14 +59,12 @@ func TestGraph(t *testing.T) {
 	gap := math.NaN()
 	c.Graph(0, 0, 152, 124, Graph{
 		Minutes: 10,
-		Marks:   []float64{1},
 		Unit:    quantity.Number,
 		Curves:  []Curve{{"a", [][2]float64{{0, 0}, {2, 3}, {3, gap}, {4, 4}, {5, 4}, {6, 4}, {7, gap}}}},
 	})
 	got := c.String()
-	// A minute has 10 pixels, and a value of 1 has 25.
-	for _, want := range []string{`"curve c0" d="M 52 106 L 72 31 M 92 6 L 112 6"`,
-		`"mark" d="M 62 6 V 106"`, ">4</text>", ">0 min</text>"} {
+	// The scale is 10 pixels per minute and 25 pixels per unit.
+	for _, want := range []string{`"curve c0" d="M 52 106 L 72 31 M 92 6 L 112 6"`, ">4</text>", ">0 min</text>"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %s in\n%s", want, got)
 		}
