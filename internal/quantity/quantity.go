@@ -1,4 +1,4 @@
-// Package quantity writes measured values for readers: in tables and in plots.
+// Package quantity formats measurements for tables and plots.
 package quantity
 
 import (
@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Unit says how a value is written.
+// Unit determines how a value is formatted.
 type Unit int
 
-// The values are in these units themselves: seconds, not milliseconds.
+// Values are always passed in the base unit, for example seconds rather than milliseconds.
 const (
 	PerSecond Unit = iota
 	Seconds
@@ -25,7 +25,7 @@ const (
 	day      = 24 * 60 * 60
 )
 
-// Format writes a value with its unit.
+// Format returns v with its unit, scaled to a readable magnitude.
 func (u Unit) Format(v float64) string {
 	switch {
 	case v == 0 && u == Seconds:
@@ -54,7 +54,7 @@ func (u Unit) Format(v float64) string {
 	return digits(v)
 }
 
-// digits writes three significant digits, and thousands with commas.
+// digits formats v with three significant digits and thousands separators.
 func digits(v float64) string {
 	switch {
 	case v == 0:

@@ -1,4 +1,4 @@
-// Package certstest makes certificates for tests.
+// Package certstest creates certificates for tests.
 package certstest
 
 import (
@@ -10,13 +10,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// Cluster is the -cluster-tls-name of the certificates.
+// Cluster is the -cluster-tls-name that replica certificates are issued for.
 const Cluster = "test"
 
-// Authority is a CA.
+// Authority is a certificate authority.
 type Authority struct {
 	*certs.Authority
-	Cert []byte // in PEM form
+	Cert []byte // PEM-encoded
 }
 
 // New returns a new CA.
@@ -29,7 +29,7 @@ func New(t testing.TB, name string) Authority {
 	return Authority{a, pair.Cert}
 }
 
-// Issue returns a certificate that was made at a time.
+// Issue returns a certificate for hosts, issued as if the current time were at.
 func (a Authority) Issue(t testing.TB, at time.Time, hosts ...string) certs.Pair {
 	t.Helper()
 	pair, err := a.Authority.Issue(certs.Leaf{Name: "leaf", Hosts: hosts}, at)
@@ -39,7 +39,7 @@ func (a Authority) Issue(t testing.TB, at time.Time, hosts ...string) certs.Pair
 	return pair
 }
 
-// Replica returns the files of a new certificate of a replica, and of the CA.
+// Replica issues a replica certificate and writes it, its key and the CA to temporary files.
 func (a Authority) Replica(t testing.TB) certs.Files {
 	t.Helper()
 	dir := t.TempDir()
@@ -52,7 +52,7 @@ func (a Authority) Replica(t testing.TB) certs.Files {
 	return f
 }
 
-// Peers returns the TLS settings of a new replica.
+// Peers returns the TLS configuration for a replica with a newly issued certificate.
 func (a Authority) Peers(t testing.TB, required bool) *certs.Peers {
 	t.Helper()
 	p, err := certs.NewPeers(a.Replica(t), Cluster)
@@ -63,7 +63,7 @@ func (a Authority) Peers(t testing.TB, required bool) *certs.Peers {
 	return p
 }
 
-// Write replaces files. A nil CA keeps its file.
+// Write overwrites the files in f. If ca is nil, the CA file is left alone.
 func Write(t testing.TB, f certs.Files, pair certs.Pair, ca []byte) {
 	t.Helper()
 	for path, text := range map[string][]byte{f.Cert: pair.Cert, f.Key: pair.Key, f.CA: ca} {

@@ -1,4 +1,4 @@
-// Package eventually waits in tests. A test that sleeps is slow on a fast machine, and fails on a
-// slow one. So True polls, and reports at the timeout what was still wrong. A test that something
-// does not happen waits for an event that happens instead.
+// Package eventually lets tests wait for a condition instead of sleeping, which is slow on a fast
+// machine and flaky on a slow one. True polls the condition and reports its last error on a
+// timeout. To test that something does not happen, wait for the event that happens instead.
 package eventually

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Pause returns the time until the next look at something that is awaited for so long. It is a
-// tenth of that, so that neither the processor nor the test loses much.
+// Pause returns the polling interval for a wait that has lasted elapsed so far: a tenth of it,
+// between 1 and 100 ms. Short waits thus end promptly and long ones use little CPU.
 func Pause(elapsed time.Duration) time.Duration {
 	return min(max(elapsed/10, time.Millisecond), 100*time.Millisecond)
 }
 
-// True calls ok again and again until it returns nil. If that takes longer than within, the test fails at once
-// with what and the last error. ok is called at least once, always on the caller's goroutine, so it may use t.
+// True polls ok until it returns nil. After the timeout within, it fails the test with what and the
+// last error. ok is called at least once and always on the caller's goroutine, so it may use t.
 func True(t testing.TB, within time.Duration, what string, ok func() error) {
 	t.Helper()
 	start := time.Now()

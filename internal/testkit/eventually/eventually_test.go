@@ -43,7 +43,7 @@ func TestTrueFailsWithTheLastError(t *testing.T) {
 	}
 }
 
-func TestTrueAsksOnceEvenWithoutTime(t *testing.T) {
+func TestTrueChecksOnceWithZeroTimeout(t *testing.T) {
 	calls, r := 0, &recorder{}
 	True(r, 0, "now", func() error { calls++; return errors.New("no") })
 	if calls != 1 || r.failure == "" {

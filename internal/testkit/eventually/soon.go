@@ -2,5 +2,6 @@ package eventually
 
 import "time"
 
-// Soon is the timeout for events that normally take milliseconds. On a machine with a load of 20 they may take so long.
+// Soon is the timeout for events that normally take milliseconds. It is this long so that tests
+// still pass at a load average of 20.
 const Soon = 2 * time.Minute

@@ -1,4 +1,4 @@
-// Package output collects what other goroutines write while a test reads it.
+// Package output captures logs and other output that a test reads while they are being written.
 package output
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// Text collects what is written to it, such as a log. The zero value is empty.
+// Text is a buffer that is safe for concurrent use. The zero value is empty and ready to use.
 type Text struct {
 	mu  sync.Mutex
 	all strings.Builder
@@ -25,17 +25,17 @@ func (t *Text) Write(p []byte) (int, error) {
 	return t.all.Write(p)
 }
 
-// String returns all that was written.
+// String returns everything written so far.
 func (t *Text) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.all.String()
 }
 
-// Logger returns a logger that writes to the text.
+// Logger returns a logger that writes to t.
 func (t *Text) Logger() *slog.Logger { return slog.New(slog.NewTextHandler(t, nil)) }
 
-// AwaitLine waits for a line that has all the parts.
+// AwaitLine waits for a line that contains all of parts.
 func (t *Text) AwaitLine(test testing.TB, parts ...string) {
 	test.Helper()
 	eventually.True(test, eventually.Soon, fmt.Sprintf("a line with %q", parts), func() error {
@@ -48,6 +48,6 @@ func (t *Text) AwaitLine(test testing.TB, parts ...string) {
 				return nil
 			}
 		}
-		return errors.New("there is none")
+		return errors.New("no such line")
 	})
 }

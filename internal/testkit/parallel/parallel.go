@@ -1,4 +1,4 @@
-// Package parallel runs tests side by side that wait most of the time.
+// Package parallel controls the parallelism of tests that spend most of their time waiting.
 package parallel
 
 import (
@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// Limit parses the flags of a test program, and lets n tests run at the same time unless -parallel
-// says another number. TestMain calls it first.
+// Limit parses the test flags and sets the default of -parallel to n. Call it first in TestMain.
 func Limit(n int) {
 	flag.Parse()
 	given := false
@@ -19,10 +18,10 @@ func Limit(n int) {
 	}
 }
 
-// known has the tests that have called t.Parallel.
+// known is the set of tests for which Test must not call t.Parallel.
 var known sync.Map
 
-// Test calls t.Parallel unless the test has done so.
+// Test calls t.Parallel, unless Test or Alone has already been called for t.
 func Test(t testing.TB) {
 	if test, ok := t.(*testing.T); ok {
 		if _, is := known.LoadOrStore(t, true); !is {

@@ -1,5 +1,5 @@
-// Package ports gives tests ports that no other test has used. The system would reuse ports at
-// once, and then replicas of different tests could find each other.
+// Package ports hands out loopback ports without reusing them. The kernel reuses ports immediately,
+// which would let replicas of different tests find each other.
 package ports
 
 import (
@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 )
 
-// given counts the ports that were tried.
+// given counts the ports tried so far.
 var given atomic.Uint32
 
-// take returns the first of n ports in a row. They lie below those that Linux gives to connections,
-// and elsewhere for each process.
+// take returns the first of n consecutive ports. They lie below Linux's ephemeral range, at an
+// offset that depends on the process ID.
 func take(n uint32) uint32 {
 	return 10000 + (uint32(os.Getpid())*1009+given.Add(n)-n)%20000
 }
@@ -22,7 +22,7 @@ func listen(port uint32) (net.Listener, error) {
 	return net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 }
 
-// Listen listens on a TCP port of this machine that no test of this process has used.
+// Listen listens on a loopback TCP port that no test in this process has used.
 func Listen() net.Listener {
 	for {
 		if l, err := listen(take(1)); err == nil {
@@ -31,8 +31,8 @@ func Listen() net.Listener {
 	}
 }
 
-// Pair listens for a replica on its cluster port, and returns the address (host:port) for its
-// gossip. That is the next port, as with default settings: replicas guess one from the other.
+// Pair returns a listener for a replica's cluster port and a free address for gossip. The gossip
+// port is the next higher one, as it is by default, because replicas derive one from the other.
 func Pair() (cluster net.Listener, gossip string) {
 	for {
 		port := take(2)

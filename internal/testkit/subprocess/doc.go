@@ -1,4 +1,4 @@
-// Package subprocess runs programs for tests and for the modules e2e, bench and deploy/check, and
-// finds free ports for them. raftlookupd and lookupctl do not use it. Each Process has one
-// goroutine, which ends with the program.
+// Package subprocess runs child processes for tests and benchmarks, and finds free ports for them.
+// raftlookupd and lookupctl do not import it. Each Process owns one goroutine, which exits with the
+// child.
 package subprocess

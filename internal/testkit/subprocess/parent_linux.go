@@ -2,7 +2,8 @@ package subprocess
 
 import "syscall"
 
-// DieWithParent makes the kernel kill a child when this process dies, however it dies.
+// DieWithParent returns attributes that make the kernel kill a child when this process exits for
+// any reason.
 func DieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

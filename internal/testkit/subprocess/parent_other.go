@@ -4,5 +4,5 @@ package subprocess
 
 import "syscall"
 
-// DieWithParent does nothing here, because only Linux has a signal for it.
+// DieWithParent returns nil, because only Linux has a parent-death signal.
 func DieWithParent() *syscall.SysProcAttr { return nil }

@@ -7,13 +7,14 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// DieWithParent puts a child into a process group of its own, because interrupt reaches a whole
-// group. Windows has no signal for the death of a parent.
+// DieWithParent only puts the child into its own process group, which interrupt needs because it
+// signals a whole group. Windows has no parent-death signal.
 func DieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
 }
 
-// interrupt sends Ctrl-Break, because a group of its own does not get Ctrl-C. Go's programs take both for SIGINT.
+// interrupt sends Ctrl-Break, because a new process group ignores Ctrl-C. Go programs see both as
+// SIGINT.
 func interrupt(p *os.Process) error {
 	return windows.GenerateConsoleCtrlEvent(windows.CTRL_BREAK_EVENT, uint32(p.Pid))
 }

@@ -10,23 +10,27 @@ import (
 	"time"
 )
 
-// outputPatience bounds how long Exited waits for the output of a program that has ended, because
-// its own children may hold it open.
-const outputPatience = 10 * time.Second
+// outputTimeout bounds the wait for an exited program's output, whose pipes may be held open by its
+// own children.
+const outputTimeout = 10 * time.Second
 
-// Process is a program that runs or has ended.
+// Process is a running or exited child process.
 type Process struct {
-	Name    string
-	LogPath string // file that StartLogged appends the output to
+	Name string
+	// LogPath is the file that StartLogged appends the output to.
+	LogPath string
 	Cmd     *exec.Cmd
-	// closed when the program has ended and its output is complete; Cmd.ProcessState is valid from then on
+	// Exited is closed once the program has exited and its output is complete. Cmd.ProcessState is
+	// valid from then on.
 	Exited chan struct{}
 }
 
-// Start starts a command. Without Env it gets Environ. On Linux the kernel kills the program when this process dies.
+// Start starts cmd, with Environ as its environment unless cmd.Env is set. On Linux the kernel
+// kills the program when this process exits.
 func Start(name string, cmd *exec.Cmd) (*Process, error) {
 	p := &Process{Name: name, Cmd: cmd, Exited: make(chan struct{})}
-	cmd.SysProcAttr, cmd.WaitDelay = DieWithParent(), outputPatience
+	cmd.SysProcAttr = DieWithParent()
+	cmd.WaitDelay = outputTimeout
 	if cmd.Env == nil {
 		cmd.Env = Environ()
 	}
@@ -35,13 +39,13 @@ func Start(name string, cmd *exec.Cmd) (*Process, error) {
 	}
 	go func() {
 		defer close(p.Exited)
-		_ = cmd.Wait() // ProcessState tells how it ended
+		_ = cmd.Wait() // the result is in cmd.ProcessState
 	}()
 	return p, nil
 }
 
-// StartLogged starts a command as Start does. Output that has no other place is appended to
-// <name>.log in the command's directory.
+// StartLogged is like Start. Unless cmd.Stdout is set, it appends the output to <name>.log in
+// cmd.Dir.
 func StartLogged(name string, cmd *exec.Cmd) (*Process, error) {
 	path := filepath.Join(cmd.Dir, name+".log")
 	log, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -50,7 +54,8 @@ func StartLogged(name string, cmd *exec.Cmd) (*Process, error) {
 	}
 	defer func() { _ = log.Close() }() // the program has its own descriptor
 	if cmd.Stdout == nil {
-		cmd.Stdout, cmd.Stderr = log, log
+		cmd.Stdout = log
+		cmd.Stderr = log
 	}
 	p, err := Start(name, cmd)
 	if err == nil {
@@ -59,24 +64,24 @@ func StartLogged(name string, cmd *exec.Cmd) (*Process, error) {
 	return p, err
 }
 
-// Environ returns the environment of this process without the settings of raftlookupd.
+// Environ returns this process's environment without the RAFTLOOKUPD_ variables.
 func Environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "RAFTLOOKUPD_") })
 }
 
-// Pid returns the number of the process.
+// Pid returns the process ID.
 func (p *Process) Pid() int { return p.Cmd.Process.Pid }
 
-// Interrupt tells the program to stop, as Ctrl-C does.
+// Interrupt asks the program to stop, as Ctrl-C does.
 func (p *Process) Interrupt() error { return interrupt(p.Cmd.Process) }
 
-// Kill ends the program as kill -9 does, and returns when it has ended.
+// Kill kills the program, as kill -9 does, and waits for it to exit.
 func (p *Process) Kill() {
-	_ = p.Cmd.Process.Kill() // fails only when it has ended already
+	_ = p.Cmd.Process.Kill() // fails only if it has already exited
 	<-p.Exited
 }
 
-// HasExited reports whether the program has ended.
+// HasExited reports whether the program has exited.
 func (p *Process) HasExited() bool {
 	select {
 	case <-p.Exited:
@@ -86,7 +91,7 @@ func (p *Process) HasExited() bool {
 	}
 }
 
-// ExitCode waits until the program has ended by itself. The code is -1 when a signal has ended it.
+// ExitCode waits for the program to exit and returns its exit code, or -1 if a signal killed it.
 func (p *Process) ExitCode(within time.Duration) (int, error) {
 	select {
 	case <-p.Exited:
@@ -96,7 +101,7 @@ func (p *Process) ExitCode(within time.Duration) (int, error) {
 	}
 }
 
-// Tail returns the last lines of the log.
+// Tail returns the last lines of the log at LogPath.
 func (p *Process) Tail(lines int) string {
 	text, err := os.ReadFile(p.LogPath)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package trees reads, compares and copies folders. It serves tests.
+// Package trees reads, compares and copies directory trees in tests.
 package trees
 
 import (
@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Read returns the contents of all files in a folder by path, without the files of the given names.
-// A folder has the content "folder".
+// Read returns the contents of all files below dir, keyed by path, except for the named files
+// directly in dir. A directory maps to "folder".
 func Read(t testing.TB, dir string, without ...string) map[string]string {
 	t.Helper()
 	found := make(map[string]string)
@@ -32,7 +32,7 @@ func Read(t testing.TB, dir string, without ...string) map[string]string {
 	return found
 }
 
-// Difference returns the first path at which two results of Read differ, or "" if they are equal.
+// Difference returns a path at which two results of Read differ, or "" if they are equal.
 func Difference(before, after map[string]string) string {
 	for path, content := range before {
 		if got, ok := after[path]; !ok || got != content {
@@ -47,7 +47,8 @@ func Difference(before, after map[string]string) string {
 	return ""
 }
 
-// Copy copies a folder as a backup program would, and returns the copy. Programs may replace files of it meanwhile.
+// Copy copies a directory as a backup program would and returns the copy's path. It retries if a
+// running program replaces a file during the copy.
 func Copy(t testing.TB, from string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), "data")

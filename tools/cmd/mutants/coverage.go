@@ -15,16 +15,16 @@ import (
 	"golang.org/x/tools/cover"
 )
 
-// test is one test of a package, with the code that it runs.
+// test is one test function together with its coverage.
 type test struct {
 	name   string
 	took   time.Duration
-	blocks map[string][]cover.ProfileBlock // by the file with its import path
+	blocks map[string][]cover.ProfileBlock // keyed by import path and file name
 }
 
-// runs reports whether the test runs the changed code. The conditions of a switch are in no block. So a test that runs
-// any part of their function counts.
-func (t test) runs(b bug) bool {
+// covers reports whether the test executes the mutated code. The conditions of a switch belong to
+// no coverage block, so for those it is enough that the test executes any part of the function.
+func (t test) covers(b bug) bool {
 	for file, blocks := range t.blocks {
 		if !strings.HasSuffix(file, "/"+filepath.ToSlash(b.at.Filename)) {
 			continue
@@ -44,32 +44,35 @@ func (t test) runs(b bug) bool {
 	return false
 }
 
-// hangs returns after which time the test hangs. That is much longer than it takes without a bug,
-// and the limit at most.
-func (t test) hangs(limit time.Duration) time.Duration { return min(limit, 10*time.Second+10*t.took) }
+// timeout returns how long the test may run before it counts as hung: much longer than it takes
+// without a bug, but at most limit.
+func (t test) timeout(limit time.Duration) time.Duration { return min(limit, 10*time.Second+10*t.took) }
 
 func before(at token.Position, line, column int) bool {
 	return at.Line < line || at.Line == line && at.Column < column
 }
 
-// program is the compiled tests of a package. They run in its directory, because most read files there.
+// program is the test binary of one package. It runs in the package's directory, because tests read
+// files there.
 type program struct {
 	path, pkg string
-	limit     time.Duration // for one test
-	tests     []test        // the fastest first
+	limit     time.Duration // timeout for one test
+	tests     []test        // fastest first
 }
 
-// command returns a command that runs the tests that match a pattern, for the limit at most.
+// command returns a command that runs the tests matching pattern, with limit as their timeout.
 func (p program) command(ctx context.Context, limit time.Duration, pattern string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, p.path,
 		append([]string{"-test.timeout", limit.String(), "-test.run", pattern}, args...)...)
 	c.Dir = p.pkg
-	c.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(p.path)) // because a killed test leaves its files behind
+	// A killed test leaves its temporary files behind, so keep them where they are removed with the
+	// binary.
+	c.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(p.path))
 	return c
 }
 
-// measure runs each test that matches the pattern by itself, and records the code that it runs.
-func (p *program) measure(ctx context.Context, pattern string, atOnce int) error {
+// measure runs each test that matches pattern on its own and records its coverage.
+func (p *program) measure(ctx context.Context, pattern string, parallelism int) error {
 	list, err := p.command(ctx, p.limit, ".", "-test.list", pattern).Output()
 	if err != nil {
 		return fmt.Errorf("list the tests: %w", err)
@@ -81,7 +84,7 @@ func (p *program) measure(ctx context.Context, pattern string, atOnce int) error
 		}
 	}
 	errs := make([]error, len(tests))
-	each(len(tests), atOnce, func(i int) { errs[i] = p.profile(ctx, &tests[i]) })
+	each(len(tests), parallelism, func(i int) { errs[i] = p.profile(ctx, &tests[i]) })
 	for _, err := range errs {
 		if err != nil {
 			return err
@@ -92,7 +95,7 @@ func (p *program) measure(ctx context.Context, pattern string, atOnce int) error
 	return nil
 }
 
-// profile runs a test, which has to pass, and records the code that it runs.
+// profile runs one test, which must pass, and records its duration and coverage.
 func (p program) profile(ctx context.Context, t *test) error {
 	file := p.path + "-" + t.name
 	defer os.Remove(file)
@@ -113,16 +116,16 @@ func (p program) profile(ctx context.Context, t *test) error {
 	return nil
 }
 
-// notices returns the first of the tests that fails twice, so that a busy machine does not look like a bug. It returns
-// "" if there is none.
-func (p program) notices(ctx context.Context, tests []test, atOnce int) string {
+// firstFailure returns the name of the first test that fails twice in a row, or "". The second run
+// keeps a flaky failure on a busy machine from counting as a caught bug.
+func (p program) firstFailure(ctx context.Context, tests []test, parallelism int) string {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var mu sync.Mutex
 	first := ""
-	each(len(tests), atOnce, func(i int) {
+	each(len(tests), parallelism, func(i int) {
 		for range 2 {
-			if ctx.Err() != nil || p.command(ctx, tests[i].hangs(p.limit), "^"+tests[i].name+"$").Run() == nil {
+			if ctx.Err() != nil || p.command(ctx, tests[i].timeout(p.limit), "^"+tests[i].name+"$").Run() == nil {
 				return
 			}
 		}
@@ -136,11 +139,11 @@ func (p program) notices(ctx context.Context, tests []test, atOnce int) string {
 	return first
 }
 
-// each calls do with each number below n, in atOnce goroutines.
-func each(n, atOnce int, do func(i int)) {
+// each calls do for every index below n, using the given number of goroutines.
+func each(n, parallelism int, do func(i int)) {
 	var all sync.WaitGroup
 	next := make(chan int)
-	for range atOnce {
+	for range parallelism {
 		all.Go(func() {
 			for i := range next {
 				do(i)

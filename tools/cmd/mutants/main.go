@@ -1,8 +1,9 @@
-// Command mutants plants bugs into packages, one at a time, and lists those that the packages' tests miss.
+// Command mutants does mutation testing: it plants bugs in packages, one at a time, and lists those
+// that the tests miss.
 //
-// Each bug is a small mistake: an inverted condition, a bound that is off by one, a missing call, or an ignored error.
-// The source is not changed, because `go test -overlay` gives the compiler the changed file. Only tests that run the
-// changed code are run, the fastest first.
+// Each bug is a small mistake, such as an inverted condition, an off-by-one bound, a missing call
+// or an ignored error. The source files are never modified, because the mutated file is passed to
+// the compiler with -overlay. Only the tests that cover the mutated code are run, fastest first.
 package main
 
 import (
@@ -29,23 +30,23 @@ import (
 
 // options are the command's flags.
 type options struct {
-	pkg    string
-	number int
-	seed   uint64
-	limit  time.Duration
-	tests  string
-	atOnce int
+	pkg         string
+	number      int
+	seed        uint64
+	limit       time.Duration
+	tests       string
+	parallelism int
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.pkg, "pkg", "./fsm",
-		"packages, separated by commas, as `go list` takes them; the tests of each count for all")
-	flag.IntVar(&o.number, "n", 20, "how many bugs")
-	flag.Uint64Var(&o.seed, "seed", 1, "where chance begins")
-	flag.DurationVar(&o.limit, "timeout", 2*time.Minute, "for one test; one that hangs has noticed the bug")
-	flag.StringVar(&o.tests, "run", ".", "only these tests, as with go test -run")
-	flag.IntVar(&o.atOnce, "at-once", runtime.NumCPU(), "how many tests run at the same time")
+		"comma-separated package `patterns`; a bug in one may be caught by the tests of any")
+	flag.IntVar(&o.number, "n", 20, "number of bugs to plant")
+	flag.Uint64Var(&o.seed, "seed", 1, "seed for choosing the bugs")
+	flag.DurationVar(&o.limit, "timeout", 2*time.Minute, "timeout per test; a test that hangs has caught the bug")
+	flag.StringVar(&o.tests, "run", ".", "run only the tests that match, as with go test -run")
+	flag.IntVar(&o.parallelism, "at-once", runtime.NumCPU(), "number of tests to run in parallel")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -56,13 +57,13 @@ func main() {
 	}
 }
 
-// bug is a change in one place.
+// bug is one mutation of a syntax tree.
 type bug struct {
 	file string
 	at   token.Position
-	in   [2]token.Position // where the function around it begins and ends
+	in   [2]token.Position // start and end of the enclosing function
 	what string
-	do   func() // changes the syntax tree
+	do   func() // applies the mutation to tree
 	undo func()
 	tree *ast.File
 	set  *token.FileSet
@@ -98,9 +99,9 @@ func (o *options) run(ctx context.Context) error {
 			break
 		}
 		if err := b.write(ctx, dir); err != nil {
-			continue // mostly a variable that is not used any more
+			continue // the mutant does not compile, usually because of an unused variable
 		}
-		if by, running := o.notices(ctx, b, dir, programs); by != "" {
+		if by, running := o.tryBug(ctx, b, dir, programs); by != "" {
 			caught++
 			fmt.Printf("caught   %s: %s (%s)\n", b.at, b.what, by)
 		} else if ctx.Err() == nil {
@@ -112,7 +113,7 @@ func (o *options) run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// list returns the directories of packages, relative to the current one.
+// list resolves package patterns to directories relative to the working directory.
 func list(ctx context.Context, patterns []string) ([]string, error) {
 	out, err := exec.CommandContext(ctx, "go", append([]string{"list", "-f", "{{.Dir}}"}, patterns...)...).Output()
 	if err != nil {
@@ -131,7 +132,8 @@ func list(ctx context.Context, patterns []string) ([]string, error) {
 	return dirs, nil
 }
 
-// programs compiles the tests of the packages that have any, and measures which code of all packages each test runs.
+// programs builds each package's test binary and records, for every test, its coverage of all of
+// pkgs.
 func (o *options) programs(ctx context.Context, dir string, pkgs []string) ([]*program, error) {
 	var programs []*program
 	for i, pkg := range pkgs {
@@ -142,9 +144,9 @@ func (o *options) programs(ctx context.Context, dir string, pkgs []string) ([]*p
 			return nil, fmt.Errorf("build the tests of %s: %w\n%s", pkg, err, out)
 		}
 		if _, err := os.Stat(p.path); err != nil {
-			continue // it has none
+			continue // the package has no tests
 		}
-		if err := p.measure(ctx, o.tests, o.atOnce); err != nil {
+		if err := p.measure(ctx, o.tests, o.parallelism); err != nil {
 			return nil, err
 		}
 		fmt.Printf("%s: %d tests pass without a bug\n", pkg, len(p.tests))
@@ -153,9 +155,9 @@ func (o *options) programs(ctx context.Context, dir string, pkgs []string) ([]*p
 	return programs, nil
 }
 
-// notices returns the first test that fails with the bug, "" for none, and the number of tests that run the changed
-// code. The tests of the bug's own package run first.
-func (o *options) notices(ctx context.Context, b bug, dir string, programs []*program) (by string, running int) {
+// tryBug returns the first test that fails with the bug, or "", and the number of covering tests
+// that it considered. The tests of the bug's own package run first.
+func (o *options) tryBug(ctx context.Context, b bug, dir string, programs []*program) (by string, running int) {
 	own := func(p *program) int {
 		if p.pkg == filepath.Dir(b.at.Filename) {
 			return 0
@@ -164,7 +166,7 @@ func (o *options) notices(ctx context.Context, b bug, dir string, programs []*pr
 	}
 	programs = slices.SortedStableFunc(slices.Values(programs), func(a, b *program) int { return own(a) - own(b) })
 	for _, p := range programs {
-		tests := slices.DeleteFunc(slices.Clone(p.tests), func(t test) bool { return !t.runs(b) })
+		tests := slices.DeleteFunc(slices.Clone(p.tests), func(t test) bool { return !t.covers(b) })
 		running += len(tests)
 		if len(tests) == 0 {
 			continue
@@ -174,17 +176,18 @@ func (o *options) notices(ctx context.Context, b bug, dir string, programs []*pr
 		if err != nil {
 			return "the compiler: " + string(out), running
 		}
-		if by = p.notices(ctx, tests, o.atOnce); by != "" {
+		if by = p.firstFailure(ctx, tests, o.parallelism); by != "" {
 			return by, running
 		}
 	}
 	return "", running
 }
 
-// overlay is the file that names the changed source to the compiler.
+// overlay is the name of the file that is passed to the compiler's -overlay flag.
 const overlay = "overlay.json"
 
-// write writes the source with the bug in it, and returns an error if it does not compile.
+// write saves the mutated source and its overlay in dir. It returns an error if the mutant does not
+// compile.
 func (b bug) write(ctx context.Context, dir string) error {
 	b.do()
 	var source bytes.Buffer
@@ -206,7 +209,7 @@ func (b bug) write(ctx context.Context, dir string) error {
 		"./"+filepath.Dir(b.at.Filename)).Run()
 }
 
-// find returns every place in a package where a bug can be planted.
+// find returns all possible mutations of a package.
 func find(pkg string) ([]bug, error) {
 	files, err := filepath.Glob(filepath.Join(pkg, "*.go"))
 	if err != nil {
@@ -232,7 +235,11 @@ func find(pkg string) ([]bug, error) {
 				in = [2]token.Position{set.Position(f.Pos()), set.Position(f.End())}
 			}
 			for _, b := range plant(n) {
-				b.file, b.tree, b.set, b.at, b.in = whole, tree, set, set.Position(n.Pos()), in
+				b.file = whole
+				b.tree = tree
+				b.set = set
+				b.at = set.Position(n.Pos())
+				b.in = in
 				bugs = append(bugs, b)
 			}
 			return true

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// mistaken maps an operator to those that are written instead of it by mistake.
+// mistaken maps each operator to the operators that a programmer might write in its place.
 var mistaken = map[token.Token][]token.Token{
 	token.LSS:  {token.LEQ, token.GTR},
 	token.LEQ:  {token.LSS},
@@ -21,7 +21,7 @@ var mistaken = map[token.Token][]token.Token{
 	token.SUB:  {token.ADD},
 }
 
-// plant returns the bugs that can be planted at a node.
+// plant returns the possible mutations of one node.
 func plant(n ast.Node) []bug {
 	switch n := n.(type) {
 	case *ast.BinaryExpr:
@@ -29,7 +29,7 @@ func plant(n ast.Node) []bug {
 		for _, other := range mistaken[n.Op] {
 			is := n.Op
 			bugs = append(bugs, bug{
-				what: fmt.Sprintf("%s in the place of %s", other, is),
+				what: fmt.Sprintf("%s instead of %s", other, is),
 				do:   func() { n.Op = other },
 				undo: func() { n.Op = is },
 			})
@@ -45,15 +45,16 @@ func plant(n ast.Node) []bug {
 			}}
 		}
 	case *ast.BlockStmt:
-		return leftOut(n)
+		return omissions(n)
 	case *ast.IfStmt:
-		return ignored(n)
+		return neverTrue(n)
 	}
 	return nil
 }
 
-// leftOut returns bugs that each leave out a call, an assignment to a field, or a continue or break of a block.
-func leftOut(block *ast.BlockStmt) []bug {
+// omissions returns one mutation for each call, increment, field assignment or branch statement in
+// block, which removes that statement.
+func omissions(block *ast.BlockStmt) []bug {
 	var bugs []bug
 	for i, s := range block.List {
 		what := ""
@@ -63,7 +64,7 @@ func leftOut(block *ast.BlockStmt) []bug {
 		case *ast.DeferStmt:
 			what = "a deferred call left out"
 		case *ast.IncDecStmt:
-			what = "a count left out"
+			what = "an increment left out"
 		case *ast.BranchStmt:
 			what = s.Tok.String() + " left out"
 		case *ast.AssignStmt:
@@ -85,8 +86,8 @@ func leftOut(block *ast.BlockStmt) []bug {
 	return bugs
 }
 
-// ignored returns the bug that a condition is never true.
-func ignored(n *ast.IfStmt) []bug {
+// neverTrue returns the mutation that makes the condition of n always false.
+func neverTrue(n *ast.IfStmt) []bug {
 	is := n.Cond
 	return []bug{{what: "a condition that is never true",
 		do:   func() { n.Cond = &ast.BinaryExpr{X: &ast.ParenExpr{X: is}, Op: token.LAND, Y: ast.NewIdent("false")} },

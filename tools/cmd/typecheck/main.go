@@ -1,6 +1,5 @@
-// Command typecheck reports what does not compile for GOOS, tests included. It reads the
-// dependencies from their source. So it takes seconds, where go vet takes minutes to compile them
-// once.
+// Command typecheck reports compile errors for the current GOOS, tests included. It type-checks
+// dependencies from source, which takes seconds where a cold go vet needs minutes to compile them.
 package main
 
 import (
