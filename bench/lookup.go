@@ -77,7 +77,7 @@ func (b *bench) lookupCases() []lookupCase {
 	wide.aims.stock = "at least 100x"
 	wide.aims.floor = "at least 0.9x"
 	logged := few
-	logged.name = few.name+", with the default request logging"
+	logged.name = few.name + ", with the default request logging"
 	logged.flags = []string{"-log-level=info"}
 	logged.aims.stock = "at least 1x"
 	logged.aims.floor = ""

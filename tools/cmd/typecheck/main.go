@@ -10,7 +10,8 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	all := packages.NeedName | packages.NeedImports | packages.NeedDeps | packages.NeedTypes | packages.NeedSyntax | packages.NeedTypesInfo
+	all := packages.NeedName | packages.NeedImports | packages.NeedDeps |
+		packages.NeedTypes | packages.NeedSyntax | packages.NeedTypesInfo
 	found, err := packages.Load(&packages.Config{Mode: all, Tests: true}, "./...")
 	if err != nil {
 		log.Fatal(err)
