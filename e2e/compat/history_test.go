@@ -39,10 +39,10 @@ func TestHistory(t *testing.T) {
 	first := c.Replicas[0].Lookupctl(t, "history")
 	for _, r := range c.Replicas {
 		for args, want := range map[string]string{
-			"orders": `^` + at + `topic orders created by nsqd ` + n.TCP + ` through r2\n` +
-				at + `topic orders deleted by 127\.0\.0\.1 through r\d\n$`,
+			"orders": `^` + at + `topic orders created by nsqd ` + n.TCP + ` via r2\n` +
+				at + `topic orders deleted by 127\.0\.0\.1 via r\d\n$`,
 			"--producer " + n.TCP: `^` + at + `nsqd ` + n.TCP + ` connected to r2 from 127\.0\.0\.1:\d+\n(.*\n)*` +
-				at + `nsqd ` + n.TCP + ` disconnected from r2; it is not listed any more\n$`,
+				at + `nsqd ` + n.TCP + ` disconnected from r2; no longer listed\n$`,
 			"": "^" + regexp.QuoteMeta(first) + "$",
 		} {
 			if got := r.Lookupctl(t,

@@ -36,8 +36,8 @@ func TestDoctor(t *testing.T) {
 
 	n := harness.StartNsqdFor(t, others[0].TCP)
 	says("1 nsqd is not connected to another replica: "+n.TCP, "can-restart", others[0].Name)
-	says("may be stopped", "can-restart", others[0].Name, "--single")
-	says("may be stopped", "can-restart", others[1].Name)
+	says("is safe to stop", "can-restart", others[0].Name, "--single")
+	says("is safe to stop", "can-restart", others[1].Name)
 
 	for i, host := range []string{"web1", "web2"} {
 		conn, err := harness.Open(c.Replicas[i].TCP)

@@ -118,7 +118,7 @@ func drain(t *testing.T, r *harness.Replica, n *harness.Nsqd) <-chan error {
 	drained := make(chan error, 1)
 	go func() {
 		out, err := r.TryLookupctl(t, "drain", n.NodeName(), "--reason", "old disk", "--wait")
-		if err == nil && !strings.Contains(out, "you may stop it") {
+		if err == nil && !strings.Contains(out, "is safe to stop") {
 			err = fmt.Errorf("it says %s", out)
 		}
 		drained <- err

@@ -243,8 +243,8 @@ func TestExportToNsqlookupd(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := control(t, strings.NewReader(file), stock.HTTP, "apply", "--prune", "-f", "-")
-	want := "+ channel archive of topic ahead, also at " + n.NodeName() +
-		"\n- topic old\n+ topic orders.eu\n! topic used is not in the file, but at " + n.NodeName() +
+	want := "+ channel archive of topic ahead, also on " + n.NodeName() +
+		"\n- topic old\n+ topic orders.eu\n! topic used is not in the file, but exists on " + n.NodeName() +
 		"\n2 created, 1 deleted\n"
 	var exit *exec.ExitError
 	if out != want || !errors.As(err, &exit) || exit.ExitCode() != 1 {

@@ -149,7 +149,7 @@ func (m *migration) importsNames(t *testing.T) {
 	// The topics are events, retired, ahead and stage-1. events has archive, workers and spare, ahead has later,
 	// stage-1 has workers.
 	want := map[string]string{"topics": "4 4 0 0", "channels": "5 5 0 0",
-		"tombstones": "1 0 0 1 of producers that are not registered here"}
+		"tombstones": "1 0 0 1 for nsqds not registered in this cluster"}
 	for _, args := range [][]string{{"--dry-run"}, nil} {
 		if topics, err := m.cluster.Replicas[1].Topics(); err != nil || len(topics) != 0 {
 			t.Fatalf("topics %v before the import, %v", topics, err)

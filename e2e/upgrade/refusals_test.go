@@ -17,7 +17,7 @@ func TestOldLookupctlReadsRefusals(t *testing.T) {
 		lookupctl := filepath.Join(filepath.Dir(harness.Release(t, tag)), "lookupctl")
 		for _, command := range []string{"lookup t", "nodes", "topics", "channels t"} {
 			if got := runOld(t, lookupctl, unready, strings.Fields(command)); got.code != 1 ||
-				!strings.Contains(got.stderr, "answers NOT_READY: ") {
+				!strings.Contains(got.stderr, " NOT_READY: ") {
 				t.Errorf("lookupctl %s of %s: %s", command, tag, got)
 			}
 		}

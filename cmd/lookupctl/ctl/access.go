@@ -25,10 +25,10 @@ type accessFlags struct{ caCert, cert, key, tokenFile string }
 
 func (a *accessFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&a.caCert, "cacert", "",
-		"PEM `file` with the CA of the certificates of replicas and nsqds; addresses without a scheme are then https")
-	f.StringVar(&a.cert, "cert", "", "PEM `file` with the certificate of this client")
-	f.StringVar(&a.key, "key", "", "PEM `file` with the private key of --cert")
-	f.StringVar(&a.tokenFile, "token-file", "", "`file` with the token of this client")
+		"PEM `file` with the CA that signed the replicas' and nsqds' certificates; makes https the default scheme")
+	f.StringVar(&a.cert, "cert", "", "PEM `file` with the client certificate")
+	f.StringVar(&a.key, "key", "", "PEM `file` with the private key for --cert")
+	f.StringVar(&a.tokenFile, "token-file", "", "`file` with the authentication token")
 }
 
 // access holds the credentials that a client presents and the CAs that it trusts.
@@ -53,7 +53,7 @@ func (p *program) access() (a access, err error) {
 	f.caCert, f.cert = cmp.Or(f.caCert, p.getenv("LOOKUPCTL_CACERT")), cmp.Or(f.cert, p.getenv("LOOKUPCTL_CERT"))
 	f.key, f.tokenFile = cmp.Or(f.key, p.getenv("LOOKUPCTL_KEY")), cmp.Or(f.tokenFile, p.getenv("LOOKUPCTL_TOKEN_FILE"))
 	if (f.cert == "") != (f.key == "") {
-		return a, usagef("--cert and --key go together: give both, or neither")
+		return a, usagef("--cert and --key must be used together")
 	}
 	a.files = certs.Files{CA: f.caCert, Cert: f.cert, Key: f.key}
 	if f.caCert != "" || f.cert != "" {
@@ -78,7 +78,7 @@ func (p *program) access() (a access, err error) {
 			return a, usagef("--token-file: %v", err)
 		}
 		if a.token = strings.TrimSpace(text); a.token == "" || strings.ContainsAny(a.token, " \r\n\t") {
-			return a, usagef("--token-file: %s has no token on a line of its own", f.tokenFile)
+			return a, usagef("--token-file: %s must contain a token and nothing else", f.tokenFile)
 		}
 	}
 	return a, nil
@@ -113,13 +113,13 @@ func adviceOnTLS(err error) string {
 	var host x509.HostnameError
 	switch text := err.Error(); {
 	case errors.As(err, &authority):
-		return "; give the CA that signed its certificate with --cacert"
+		return "; pass the CA that signed its certificate with --cacert"
 	case errors.As(err, &host):
-		return "; give the address as the certificate has it, or renew the certificate"
+		return "; use an address that the certificate covers, or reissue the certificate"
 	case strings.Contains(text, "server gave HTTP response to HTTPS client"):
-		return "; it speaks no TLS: give its address as http://…"
+		return "; the server does not use TLS, so use an http:// address"
 	case strings.Contains(text, "tls: certificate required"), strings.Contains(text, "tls: bad certificate"):
-		return "; it demands a client certificate: give one with --cert and --key"
+		return "; the server requires a client certificate, so pass --cert and --key"
 	}
 	return ""
 }
@@ -146,7 +146,7 @@ func parseAddrs(lists []string, scheme string) ([]string, error) {
 		}
 	}
 	if len(bases) == 0 {
-		return nil, usagef("an address is missing, such as %s", defaultAddr)
+		return nil, usagef("missing address; expected one such as %s", defaultAddr)
 	}
 	return bases, nil
 }
@@ -155,7 +155,7 @@ func parseAddrs(lists []string, scheme string) ([]string, error) {
 const zoneMark = "%25"
 
 func parseAddr(addr, preset string) (string, error) {
-	bad := usagef("%q is no address: give one such as lookup1, lookup1:4161 or http://lookup1:4161", addr)
+	bad := usagef("%q is not a valid address; expected one such as lookup1, lookup1:4161 or http://lookup1:4161", addr)
 	scheme, rest, found := strings.Cut(addr, "://")
 	if !found {
 		scheme, rest = preset, addr
@@ -175,7 +175,7 @@ func parseAddr(addr, preset string) (string, error) {
 		return "", bad
 	}
 	if u.Scheme != "http" && u.Scheme != "https" {
-		return "", usagef("%q: only http and https are known", addr)
+		return "", usagef("%q: the scheme must be http or https", addr)
 	}
 	port := u.Port()
 	if port == "" {

@@ -34,7 +34,7 @@ func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (m
 		err = p.makeEach(ctx, changes)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; running it again goes on from there", err)
+		return nil, fmt.Errorf("%w; run the command again to resume", err)
 	}
 	changes = slices.DeleteFunc(changes, func(c topology.Change) bool {
 		return c.Action != topology.Create || len(c.Nsqds) == 0
@@ -42,7 +42,7 @@ func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (m
 	nsqds := p.nsqdAPI()
 	defer nsqds.HTTP.CloseIdleConnections()
 	var mu sync.Mutex // guards missed
-	err = forEach(ctx, p, "creating channels at nsqds", changes, func(ctx context.Context, c topology.Change) error {
+	err = forEach(ctx, p, "creating channels on nsqds", changes, func(ctx context.Context, c topology.Change) error {
 		if failure := p.createAt(ctx, nsqds, c); failure != nil {
 			mu.Lock()
 			defer mu.Unlock()
@@ -119,7 +119,7 @@ func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (
 // postBody POSTs a JSON body, failing over as described at tryEach.
 func (c *client) postBody(ctx context.Context, path string, body []byte) error {
 	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
-		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("no answer within %s", c.timeout))
+		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %s", c.timeout))
 		defer cancel()
 		return c.exchange(ctx, http.MethodPost, base, path, nil, func(r *http.Request) {
 			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))

@@ -23,33 +23,37 @@ func (p *program) topicCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "topic",
 		Short: "Create, delete or tombstone a topic",
-		Long:  "topic changes a topic. Each command returns when a majority of the voters has stored the change.",
+		Long: `topic creates, deletes or tombstones a topic. Each command returns once a quorum
+has committed the change. To list topics, run 'lookupctl topics'.`,
 		Example: `  lookupctl topic create greetings
   lookupctl topic tombstone greetings nsqd1:4151`,
 	}
 	cmd.AddCommand(p.changeCommand("/topic/create", &cobra.Command{
 		Use:               "create TOPIC",
 		Short:             "Create a topic",
-		Long:              "create creates a topic. It succeeds if the topic exists already.",
+		Long:              "create creates a topic. It succeeds if the topic already exists.",
 		Example:           "  lookupctl topic create greetings",
 		ValidArgsFunction: cobra.NoFileCompletions, // The topic does not exist yet.
 	}), p.changeCommand("/topic/delete", &cobra.Command{
 		Use:   "delete TOPIC",
 		Short: "Delete a topic and its channels",
-		Long: `delete deletes a topic, its channels, and the registrations of nsqds for them. An nsqd that has the
-topic keeps it, and registers it again when it reconnects. So delete the topic at the nsqd too;
-nsqadmin does both. The command warns if an nsqd has the topic, or if there is no such topic; the
-exit code is 0 in both cases.`,
+		Long: `delete removes a topic, its channels and their nsqd registrations from the
+registry. It does not delete the topic from the nsqds, which register it again
+when they reconnect. Use nsqadmin to delete it from both.
+
+If an nsqd still has the topic, or if the topic does not exist, delete prints a
+warning and exits with 0.`,
 		Example: "  lookupctl topic delete greetings",
 	}), p.changeCommand("/topic/tombstone", &cobra.Command{
 		Use:   "tombstone TOPIC NODE",
-		Short: "Hide an nsqd from the consumers of a topic for a while",
-		Long: `tombstone hides an nsqd from lookups of a topic for 45 seconds, or the time set with
--tombstone-lifetime. Use it before you delete the topic at that nsqd, so that consumers do not
-connect there and create the topic again. If the nsqd does not have the topic, it only warns.
+		Short: "Temporarily hide an nsqd from a topic's consumers",
+		Long: `tombstone hides an nsqd from lookups of a topic for -tombstone-lifetime (45
+seconds by default). Run it before you delete the topic on that nsqd, so that
+consumers do not reconnect and recreate the topic. If the nsqd does not have the
+topic, tombstone only prints a warning.
 
-NODE names the nsqd as 'lookupctl nodes' shows it. You may also give its host, host:port with its
-HTTP or TCP port, or its URL.`,
+NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
+host with the TCP or HTTP port, or its URL.`,
 		Example: "  lookupctl topic tombstone greetings nsqd1:4151",
 	}))
 	return cmd
@@ -59,22 +63,25 @@ func (p *program) channelCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "channel",
 		Short: "Create or delete a channel",
-		Long:  "channel changes a channel. Each command returns when a majority of the voters has stored the change.",
+		Long: `channel creates or deletes a channel. Each command returns once a quorum has
+committed the change. To list channels, run 'lookupctl channels TOPIC'.`,
 		Example: `  lookupctl channel create greetings archive
   lookupctl channel delete greetings archive`,
 	}
 	cmd.AddCommand(p.changeCommand("/channel/create", &cobra.Command{
 		Use:   "create TOPIC CHANNEL",
 		Short: "Create a channel, and its topic if needed",
-		Long: `create creates a channel, and its topic if that does not exist. It succeeds if the channel exists
-already.`,
+		Long: `create creates a channel, and also its topic if necessary. It succeeds if the
+channel already exists.`,
 		Example: "  lookupctl channel create greetings archive",
 	}), p.changeCommand("/channel/delete", &cobra.Command{
 		Use:   "delete TOPIC CHANNEL",
 		Short: "Delete a channel",
-		Long: `delete deletes a channel, and the registrations of nsqds for it. An nsqd that has the channel keeps
-it, and registers it again when it reconnects. So delete the channel at the nsqd too; nsqadmin does
-both. The command warns if an nsqd has the channel; the exit code is still 0.`,
+		Long: `delete removes a channel and its nsqd registrations from the registry. It does
+not delete the channel from the nsqds, which register it again when they
+reconnect. Use nsqadmin to delete it from both.
+
+If an nsqd still has the channel, delete prints a warning and exits with 0.`,
 		Example: "  lookupctl channel delete greetings archive",
 	}))
 	return cmd
@@ -88,7 +95,7 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 		switch path {
 		case "/topic/delete":
 			if c.Topic == "*" {
-				return usagef("topic delete takes one topic, and * would mean all of them")
+				return usagef("topic delete does not accept *, which would delete every topic")
 			}
 			err = p.requireTopic(ctx, c.Topic)
 		case "/topic/tombstone":
@@ -153,7 +160,7 @@ func (p *program) requireTopic(ctx context.Context, topic string) error {
 	if err != nil || slices.Contains(topics, topic) {
 		return nil
 	}
-	return absentf("there is no topic %s; topics: %s", topic, cmp.Or(abbreviate(topics, 10), "none"))
+	return absentf("topic %s does not exist; topics: %s", topic, cmp.Or(abbreviate(topics, 10), "none"))
 }
 
 // requireChannel returns an error when the topic has no such channel.
@@ -184,11 +191,11 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 	case node != "" || err != nil:
 		return node, err
 	case len(nodes) == 0:
-		return "", absentf("there are no nsqds")
+		return "", absentf("no nsqds are registered")
 	case len(having) == 0:
 		return "", cmp.Or(p.requireTopic(ctx, topic), absentf("no nsqd has topic %s", topic))
 	}
-	return "", absentf("no nsqd %s has topic %s; nsqds that have it: %s",
+	return "", absentf("nsqd %s does not have topic %s; nsqds that have it: %s",
 		name, topic, abbreviate(nodeNames(having), 10))
 }
 
@@ -201,7 +208,7 @@ func onlyNode(nodes []Node, name string) (string, error) {
 	case 1:
 		return found[0], nil
 	default:
-		return "", fmt.Errorf("%s means several nsqds; give one of them: %s", name, abbreviate(found, 10))
+		return "", fmt.Errorf("%s matches several nsqds; choose one of: %s", name, abbreviate(found, 10))
 	}
 }
 
@@ -264,30 +271,33 @@ func (p *program) drainCommand() *cobra.Command {
 	var wait, undo bool
 	cmd := &cobra.Command{
 		Use:   "drain NODE",
-		Short: "Empty an nsqd before you stop it",
-		Long: `drain takes an nsqd out of service without losing or delaying messages: programs that ask /publishers
-send it no new ones, and consumers still find it and finish those that it has. That holds for all
-topics, also later ones, and across restarts. It lasts until --undo, or until the nsqd has been
+		Short: "Drain an nsqd before stopping it",
+		Long: `drain takes an nsqd out of service without losing or delaying messages.
+Publishers that use /publishers stop sending to it, while consumers still find
+it and finish its messages. A drain covers all current and future topics and
+survives restarts. It lasts until you run --undo, or until the nsqd has been
 disconnected for 24 hours.
 
-With --wait it asks the nsqd itself how many messages are left, shows them, and returns when the nsqd
-may be stopped. Programs that send to a fixed address do not ask /publishers: change them first.
+With --wait, drain polls the nsqd, shows how many messages remain, and returns
+when the nsqd is safe to stop. Publishers that use a fixed address are not
+affected by a drain, so reconfigure them first.
 
-An nsqd that has already stopped is retired instead: the cluster stops reporting it as offline. If an
-nsqd starts at that address again, it is not drained.
+Draining an nsqd that has already stopped retires it: the cluster stops
+reporting it as offline. An nsqd that later starts at the same address is not
+drained.
 
-NODE names the nsqd as 'lookupctl nodes' shows it. You may also give its host, host:port with its HTTP
-or TCP port, or its URL.`,
-		Example: `  lookupctl drain nsqd1:4151 --reason reboot --wait   # returns when you may stop it
-  lookupctl drain nsqd1:4151 --undo                   # it is back, and takes messages again`,
+NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
+host with the TCP or HTTP port, or its URL.`,
+		Example: `  lookupctl drain nsqd1:4151 --reason reboot --wait   # returns when it is safe to stop
+  lookupctl drain nsqd1:4151 --undo                   # put it back into service`,
 	}
 	cmd.Flags().StringVar(&reason, "reason", "",
-		"`text` that 'lookupctl nodes' and the status page show beside the nsqd")
-	cmd.Flags().BoolVar(&wait, "wait", false, "return when the nsqd has no messages left")
-	cmd.Flags().BoolVar(&undo, "undo", false, "let the nsqd take new messages again")
+		"`text` to show next to the nsqd in 'lookupctl nodes' and on the status page")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the nsqd has no messages left")
+	cmd.Flags().BoolVar(&undo, "undo", false, "end the drain, so that the nsqd receives new messages again")
 	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
 		if undo && (wait || reason != "") {
-			return usagef("--undo goes without --wait and --reason")
+			return usagef("--undo cannot be combined with --wait or --reason")
 		}
 		return p.drain(ctx, args[0], reason, wait, undo)
 	})
@@ -319,11 +329,11 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	return p.show(Draining{Node: node, Drained: !undo, Empty: wait}, func(pg *page) {
 		switch {
 		case undo:
-			pg.line("%s takes new messages again", node)
+			pg.line("%s is no longer drained", node)
 		case wait:
-			pg.line("%s has no messages left: you may stop it", node)
+			pg.line("%s has no messages left and is safe to stop", node)
 		default:
-			pg.line("drained %s; 'lookupctl drain %s --wait' returns when you may stop it", node, node)
+			pg.line("drained %s; 'lookupctl drain %s --wait' returns when it is safe to stop", node, node)
 		}
 	})
 }
@@ -344,9 +354,9 @@ func (p *program) resolveDrained(ctx context.Context, name string) (string, erro
 	case node != "" || err != nil:
 		return node, err
 	case len(nodes) == 0:
-		return "", absentf("there are no nsqds")
+		return "", absentf("no nsqds are registered")
 	}
-	return "", absentf("there is no nsqd %s; nsqds: %s", name, abbreviate(nodeNames(nodes), 10))
+	return "", absentf("unknown nsqd %s; nsqds: %s", name, abbreviate(nodeNames(nodes), 10))
 }
 
 // awaitEmpty polls the nsqd until it is safe to stop, and prints the remaining messages whenever
@@ -363,12 +373,12 @@ func (p *program) awaitEmpty(ctx context.Context, node string) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil && time.Since(answered) >= p.flags.timeout:
-			return fmt.Errorf("%s is drained, but does not say how many messages are left: %w%s", node, err,
-				cmp.Or(adviceOnTLS(err), "; run this where its HTTP port can be reached"))
+			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", node, err,
+				cmp.Or(adviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
 		case err != nil:
-			now = fmt.Sprintf("%v; still trying", err)
+			now = fmt.Sprintf("%v; retrying", err)
 		case watch.Busy(left):
-			now = "it is empty, but programs still send it messages: do they ask /publishers?"
+			now = "empty, but still receiving messages; check that publishers use /publishers"
 		case left.Messages() > 0:
 			now = left.String()
 		}

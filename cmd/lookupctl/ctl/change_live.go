@@ -41,7 +41,7 @@ func (p *program) liveWarning(ctx context.Context, topic, channel string) []stri
 		fmt.Sprintf("lookupctl: warning: %s %s %s on %s, but %s",
 			kind, name, exists, abbreviate(nsqds, mostNsqdsNamed), effect),
 		"  to undo: lookupctl snapshot restore BACKUP, or restart the nsqds",
-		"  to delete it with its messages, for each nsqd: curl -X POST " + findings.Quote(url),
+		"  to delete it and its messages, run for each nsqd: curl -X POST " + findings.Quote(url),
 	}
 }
 

@@ -12,17 +12,17 @@ func forChange(text, path string) string {
 	if !strings.HasSuffix(text, "'lookupctl members'") || look == "" {
 		return text
 	}
-	return text + "; the change may still be made: check with 'lookupctl " + look + "' before you try again"
+	return text + "; the change may still be applied; check with 'lookupctl " + look + "' before retrying"
 }
 
 func TestNotCommitted(t *testing.T) {
 	for args, look := range map[string]string{
-		"topic create t":     "the change may still be made: check with 'lookupctl topics'",
-		"channel create t c": "the change may still be made: check with 'lookupctl channels TOPIC'",
-		"remove r3":          "the change may still be made: check with 'lookupctl status'"} {
+		"topic create t":     "the change may still be applied; check with 'lookupctl topics'",
+		"channel create t c": "the change may still be applied; check with 'lookupctl channels TOPIC'",
+		"remove r3":          "the change may still be applied; check with 'lookupctl status'"} {
 		a := serve(t, routes{asks()[args]: reply(503, `{"message":"NOT_COMMITTED"}`)})
 		lookupctl(t, a, strings.Fields(args)...).want(t, 1, "",
-			"lookupctl: http://a answers NOT_COMMITTED: it was not committed in time; "+look+" before you try again\n")
+			"lookupctl: http://a returned NOT_COMMITTED: the change was not committed in time; "+look+" before retrying\n")
 	}
 }
 
@@ -37,13 +37,13 @@ func TestWhatIsNotThere(t *testing.T) {
 		"POST /channel/delete":  ok(""),
 	})
 	for args, want := range map[string]string{
-		"topic delete nope":          "there is no topic nope; topics: t, u",
+		"topic delete nope":          "topic nope does not exist; topics: t, u",
 		"channel delete t nope":      "topic t has no channel nope; its channels: x",
 		"channel delete u x":         "topic u has no channels",
-		"channel delete nope x":      "there is no topic nope; topics: t, u",
-		"topic tombstone t1 n1:4151": "no nsqd n1:4151 has topic t1; nsqds that have it: n2:4151",
-		"topic tombstone t1 n2:9":    "no nsqd n2:9 has topic t1; nsqds that have it: n2:4151",
-		"topic tombstone nope n2":    "there is no topic nope; topics: t, u",
+		"channel delete nope x":      "topic nope does not exist; topics: t, u",
+		"topic tombstone t1 n1:4151": "nsqd n1:4151 does not have topic t1; nsqds that have it: n2:4151",
+		"topic tombstone t1 n2:9":    "nsqd n2:9 does not have topic t1; nsqds that have it: n2:4151",
+		"topic tombstone nope n2":    "topic nope does not exist; topics: t, u",
 		"topic tombstone u n2":       "no nsqd has topic u",
 	} {
 		code := 1
@@ -103,7 +103,7 @@ func TestDeletingWhatNsqdsHaveWarns(t *testing.T) {
 	})
 	const effect = "but other nsqds no longer create it with the topic"
 	const advice = "\n  to undo: lookupctl snapshot restore BACKUP, or restart the nsqds\n" +
-		"  to delete it with its messages, for each nsqd: curl -X POST "
+		"  to delete it and its messages, run for each nsqd: curl -X POST "
 	lookupctl(t, a, "topic", "delete", "t1").want(t, 0, "deleted topic t1\n",
 		"lookupctl: warning: topic t1 still exists on n2:4151, but consumers no longer find its messages"+
 			advice+"'http://n2:4151/topic/delete?topic=t1'\n")

@@ -82,7 +82,7 @@ func (c *client) get(ctx context.Context, path string, query url.Values, into an
 // unless that is nil.
 func (c *client) do(ctx context.Context, method, path string, query url.Values, into any) error {
 	return c.tryEach(ctx, method, path, func(base string) error {
-		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("no answer within %s", c.timeout))
+		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %s", c.timeout))
 		defer cancel()
 		return c.exchange(ctx, method, base, path, query, nil, into)
 	})
@@ -128,7 +128,7 @@ func (c *client) tryEach(ctx context.Context, method, path string, ask func(base
 	}
 	c.explain(ctx, refused)
 	if len(silent.why) > 0 {
-		return fmt.Errorf("%w (no answer: %s)", refused, silent.list())
+		return fmt.Errorf("%w (no response: %s)", refused, silent.list())
 	}
 	return refused
 }
@@ -173,7 +173,7 @@ func (c *client) open(
 	}
 	req, err := http.NewRequestWithContext(ctx, method, target, nil)
 	if err != nil {
-		return nil, fmt.Errorf("make a request: %w", err)
+		return nil, fmt.Errorf("create request: %w", err)
 	}
 	req.Header.Set("User-Agent", "lookupctl/"+version.Binary)
 	// This header makes nsqlookupd versions before 1.0 omit the envelope around their responses.

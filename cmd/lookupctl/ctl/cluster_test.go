@@ -26,7 +26,7 @@ func TestJoin(t *testing.T) {
 			"POST /cluster/join?address=h%3A4163": ok(`{"message":"JOINING"}`),
 		}
 	}
-	const nonVoter, votes = "added as non-voter\n", "r4 votes, in cluster c1 of 2 voters\n"
+	const nonVoter, votes = "added as non-voter\n", "r4 is a voter in cluster c1, which has 2 voters\n"
 	for _, c := range []struct {
 		name           string
 		routes         routes
@@ -44,7 +44,7 @@ func TestJoin(t *testing.T) {
 				"catching up: 50 of 120\ncaught up: 120 of 120\n"},
 		{"at once", status(blank, statusOfR4("4", "c1", "voter", votersJSON)), votes, "contacted h:4163\n"},
 		{"leads already", status(blank, statusOfR4("4", "c1", "leader", votersJSON)),
-			strings.Replace(votes, "votes", "leads", 1), "contacted h:4163\n"},
+			strings.Replace(votes, "a voter", "the leader", 1), "contacted h:4163\n"},
 		// A replica that led its own cluster has joined when it is in another one.
 		{"restarts", status(statusOfR4("0", "c0", "leader", ""), statusOfR4("0", "c0", "leader", ""),
 			statusOfR4("0", "c0", "leader", ""),
@@ -56,16 +56,16 @@ func TestJoin(t *testing.T) {
 			votes, "contacted h:4163\nwaiting: the cluster has not added it yet\n"},
 		{"reader", status(blank, statusOfR4("4", "c1", "reader", `,"reader":true,"applied_index":1`),
 			statusOfR4("4", "c1", "reader", `,"reader":true,"ready":true`)),
-			"r4 is a reader, in cluster c1 of 0 voters\n", "contacted h:4163\n" + nonVoter + "catching up: 1 of 0\n"},
+			"r4 is a reader in cluster c1, which has 0 voters\n", "contacted h:4163\n" + nonVoter + "catching up: 1 of 0\n"},
 		{"already", routes{
 			"GET /cluster/status": statusOfR4("4", "c1", "voter", votersJSON),
 			"POST /cluster/join":  ok(`{"message":"MEMBER"}`),
 		},
-			votes, "r4 is a member already\n"},
+			votes, "r4 is already a member\n"},
 		{"already, without a vote",
 			routes{"GET /cluster/status": inOrder(statusOfR4("4", "c1", "reader", ""),
 				statusOfR4("4", "c1", "voter", votersJSON)),
-				"POST /cluster/join": ok(`{"message":"MEMBER"}`)}, votes, "r4 is a member already\n"},
+				"POST /cluster/join": ok(`{"message":"MEMBER"}`)}, votes, "r4 is already a member\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			lookupctl(t, serve(t, c.routes), "join", "h:4163").want(t, 0, c.stdout, c.stderr)
@@ -84,7 +84,7 @@ func TestJoinThatFails(t *testing.T) {
 		`,"reason":"is refused by the cluster that it is to join","waiting_for":"r1 refuses this replica: its name is taken"`)
 	reader := statusOfR4("4", "c1", "reader", `,"applied_index":50,"commit_index":120`)
 	behind := statusOfR4("4", "c1", "reader", `,"applied_index":120,"commit_index":120,"ready":true`)
-	const late = "; it keeps trying; see 'lookupctl --addr http://a status'\n"
+	const late = "; the replica keeps trying; see 'lookupctl --addr http://a status'\n"
 	for _, c := range []struct {
 		name   string
 		status []http.HandlerFunc
@@ -93,10 +93,10 @@ func TestJoinThatFails(t *testing.T) {
 	}{
 		{"refused", []http.HandlerFunc{blank},
 			reply(409, `{"message":"JOIN_REFUSED","reason":"replica r4 has data: move it away"}`),
-			"lookupctl: http://a answers JOIN_REFUSED: replica r4 has data: move it away\n"},
+			"lookupctl: http://a returned JOIN_REFUSED: replica r4 has data: move it away\n"},
 		{"nobody there", []http.HandlerFunc{blank},
 			reply(502, `{"message":"NO_ANSWER","reason":"no replica answers at h:4163"}`),
-			"lookupctl: http://a answers NO_ANSWER: no replica answers at h:4163\n"},
+			"lookupctl: http://a returned NO_ANSWER: no replica answers at h:4163\n"},
 		{"never taken in", []http.HandlerFunc{blank}, ok(`{"message":"JOINING"}`),
 			"contacted h:4163\nwaiting: a leader to take it in\nlookupctl: r4 has not joined after 500ms: a leader to take it in" + late},
 		{"refused by the cluster", []http.HandlerFunc{blank, refusedByCluster}, ok(`{"message":"JOINING"}`),
@@ -104,12 +104,12 @@ func TestJoinThatFails(t *testing.T) {
 		{"never caught up", []http.HandlerFunc{blank, reader}, ok(`{"message":"JOINING"}`),
 			"contacted h:4163\nadded as non-voter\ncatching up: 50 of 120\nlookupctl: r4 has not joined after 500ms: it is catching up: 50 of 120" + late},
 		{"never votes", []http.HandlerFunc{blank, behind}, ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nadded as non-voter\ncaught up: 120 of 120\nlookupctl: r4 has not joined after 500ms: it has caught up, but has no vote yet" + late},
+			"contacted h:4163\nadded as non-voter\ncaught up: 120 of 120\nlookupctl: r4 has not joined after 500ms: it has caught up, but has not been promoted to voter yet" + late},
 		{"its own cluster for ever", []http.HandlerFunc{statusOfR4("4", "c0", "leader", "")},
 			ok(`{"message":"JOINING"}`),
 			"contacted h:4163\nwaiting: the cluster has not added it yet\nlookupctl: r4 has not joined after 500ms: the cluster has not added it yet" + late},
 		{"silent", []http.HandlerFunc{blank, hangUp}, ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nlookupctl: r4 has not joined after 500ms: no answer: http://a: hangs up before its answer is complete; is raftlookupd running there? Give another address with --addr" + late},
+			"contacted h:4163\nlookupctl: r4 has not joined after 500ms: no response: http://a: connection closed before the response was complete; check that raftlookupd is running there, or choose another address with --addr" + late},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -141,7 +141,7 @@ func TestInterruptedJoin(t *testing.T) {
 		statusOfR4("4", "", "none", "")(w, r)
 	})
 	(&run{ctx: ctx}).do(t, "--addr", a.URL, "join", "h").want(t, 1, "",
-		"contacted h\nwaiting: the cluster has not added it yet\nlookupctl: interrupted; the change may still be made: check with 'lookupctl status' before you try again\n")
+		"contacted h\nwaiting: the cluster has not added it yet\nlookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n")
 }
 
 func TestLeave(t *testing.T) {
@@ -172,7 +172,7 @@ func TestLeave(t *testing.T) {
 			statusOfR4("9", "", "none", ""),
 			inOrder(with(fmt.Sprintf(r1, "voter")+`,{"name":"r0","id":"0","role":"voter"}`), with(""))},
 		{"the others are silent",
-			"r1 has left cluster c1\nThe remaining replicas cannot be reached from here. Before the change they were:\n" + table + "b\nr3       voter   gone     b\n", "leave",
+			"r1 has left cluster c1\nThe remaining replicas are unreachable from this machine. Their last known state was:\n" + table + "b\nr3       voter   gone     b\n", "leave",
 			statusOfR4("9", "", "none", ""), hangUp},
 		{"in JSON", `{"name":"r1","id":"1","remain":[` +
 			`{"name":"r2","id":"2","role":"leader","alive":true,"health":"healthy","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `},` +
@@ -205,10 +205,10 @@ func TestLeaveThatFails(t *testing.T) {
 		"POST /cluster/leave": reply(409, `{"message":"LEAVE_REFUSED","reason":"r1 is the only voter: stop it"}`),
 	})
 	lookupctl(t, a, "leave").want(t, 1, "",
-		"lookupctl: http://a answers LEAVE_REFUSED: r1 is the only voter: stop it\n")
+		"lookupctl: http://a returned LEAVE_REFUSED: r1 is the only voter: stop it\n")
 	a.set("POST /cluster/leave", ok(`{"message":"LEFT"}`))
 	lookupctl(t, a, "--timeout", "500ms", "leave").want(t, 1, "", "r1 is leaving\n"+
-		"lookupctl: r1 has not left after 500ms: it says that it is still a leader; it keeps trying; see 'lookupctl --addr http://a status'\n")
+		"lookupctl: r1 has not left after 500ms: its role is still leader; the replica keeps trying; see 'lookupctl --addr http://a status'\n")
 }
 
 func TestRemoveAndTransfer(t *testing.T) {
@@ -227,16 +227,16 @@ func TestRemoveAndTransfer(t *testing.T) {
 			"/cluster/remove?force=true&id=3&name=r3", "removed r3 (id 3)\n", ""},
 		{"remove r2", reply(409, `{"message":"REMOVE_REFUSED","reason":"r2 is alive: ask it to leave"}`),
 			1, "/cluster/remove?name=r2", "",
-			"lookupctl: http://a answers REMOVE_REFUSED: r2 is alive: ask it to leave\n"},
+			"lookupctl: http://a returned REMOVE_REFUSED: r2 is alive: ask it to leave\n"},
 		{"remove r9", reply(404, `{"message":"NO_SUCH_REPLICA","reason":"there is no r9: see lookupctl members"}`),
 			1, "/cluster/remove?name=r9", "",
-			"lookupctl: http://a answers NO_SUCH_REPLICA: there is no r9: see lookupctl members\n"},
-		{"transfer", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0, "/cluster/transfer", "r2 leads\n", ""},
+			"lookupctl: http://a returned NO_SUCH_REPLICA: there is no r9: see lookupctl members\n"},
+		{"transfer", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0, "/cluster/transfer", "r2 is now the leader\n", ""},
 		{"transfer r2 -o json", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0,
 			"/cluster/transfer?name=r2", `{"leader":"r2"}` + "\n", ""},
 		{"transfer r3", reply(409, `{"message":"TRANSFER_REFUSED","reason":"r3 is gone"}`), 1,
 			"/cluster/transfer?name=r3", "",
-			"lookupctl: http://a answers TRANSFER_REFUSED: r3 is gone\n"},
+			"lookupctl: http://a returned TRANSFER_REFUSED: r3 is gone\n"},
 	} {
 		a := serve(t, routes{"POST /cluster/remove": c.answer, "POST /cluster/transfer": c.answer})
 		lookupctl(t, a, strings.Fields(c.args)...).want(t, c.code, c.stdout, c.stderr)
@@ -271,8 +271,8 @@ func printed(fp string) http.HandlerFunc {
 
 func TestVerify(t *testing.T) {
 	const head = "NAME  INDEX  FINGERPRINT  VERDICT\n"
-	const startAnew = "; stop the one that differs, keep its log for a report, and start it with an empty data path\n"
-	const bringBack = "; bring it back or see 'lookupctl remove --help', then verify again\n"
+	const startAnew = "; stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n"
+	const bringBack = "; restart the replica or remove it (see 'lookupctl remove --help'), then verify again\n"
 	tooOld := reply(410, `{"message":"INDEX_TOO_OLD"}`)
 	for _, c := range []struct {
 		name           string
@@ -294,8 +294,8 @@ func TestVerify(t *testing.T) {
 			head + "r1    7      f            differs\nr2    7      x            same\nr3    -      -            gone\n",
 			"lookupctl: not all agree at index 7: r1 (differs), r3 (gone)" + startAnew},
 		{"the leader hangs up", printed("f"), hangUp, printed("f"), false, 1,
-			head + "r1    7      f            same\nr2    -      -            no answer: hangs up before its answer is complete\nr3    7      f            same\n",
-			"lookupctl: not all agree at index 7: r2 (no answer: hangs up before its answer is complete)" + bringBack},
+			head + "r1    7      f            same\nr2    -      -            no answer: connection closed before the response was complete\nr3    7      f            same\n",
+			"lookupctl: not all agree at index 7: r2 (no answer: connection closed before the response was complete)" + bringBack},
 		{"one is behind", printed("f"), printed("f"), reply(503, `{"message":"INDEX_NOT_REACHED"}`), false, 1,
 			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            no answer: INDEX_NOT_REACHED\n",
 			"lookupctl: not all agree at index 7: r3 (no answer: INDEX_NOT_REACHED)" + bringBack},
@@ -345,17 +345,17 @@ func TestVerifyWhileOneIsPaused(t *testing.T) {
 	})
 	lookupctl(t, a, "verify").want(t, 1,
 		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    -      -            does not answer\n",
-		"lookupctl: not all agree at index 7: r2 (does not answer); bring it back or see 'lookupctl remove --help', then verify again\n")
+		"lookupctl: not all agree at index 7: r2 (does not answer); restart the replica or remove it (see 'lookupctl remove --help'), then verify again\n")
 }
 
 func TestVerifyOfNothing(t *testing.T) {
 	a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1"}`)})
 	lookupctl(t, a, "verify").want(t, 1, "",
-		"lookupctl: r1 has applied nothing since its start, so there is nothing to compare; "+
-			"wait until it is ready, or give another replica with --addr\n")
+		"lookupctl: r1 has not applied any entries since it started, so there is nothing to compare; "+
+			"wait until it is ready, or choose another replica with --addr\n")
 	a.set("GET /cluster/status", ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[]}`))
 	lookupctl(t, a, "verify").want(t, 1, "NAME  INDEX  FINGERPRINT  VERDICT\n",
-		"lookupctl: there is no member to compare; is the replica part of a cluster? See 'lookupctl status'\n")
+		"lookupctl: there are no members to compare; check that the replica is in a cluster with 'lookupctl status'\n")
 }
 
 // A removed replica stays in the lists of nsqds, and a new one is not in them.
@@ -365,5 +365,5 @@ func TestRemoveNamesEnroll(t *testing.T) {
 		"GET /cluster/nsqds":           ok(`{"nsqds":[{"broadcast_address":"n1"}]}`),
 	})
 	lookupctl(t, a, "remove", "r3").want(t, 0, "removed r3 (id 3)\n",
-		"nsqds still have it in their lists of lookupds; to give all nsqds the present list: lookupctl --addr http://a enroll --all\n")
+		"nsqds may still list the removed replica as a lookupd; to update them, run: lookupctl --addr http://a enroll --all\n")
 }

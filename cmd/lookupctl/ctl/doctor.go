@@ -26,20 +26,22 @@ const doctorLimit = 15 * time.Second
 func (p *program) doctorCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "doctor [FILE] [FLAG…]",
-		Short: "Find problems in the cluster, or on this machine before a start",
-		Long: `doctor looks for faults and says what to do about each.
+		Short: "Diagnose a running cluster, or a machine before startup",
+		Long: `doctor looks for problems and explains how to fix each one.
 
-Without arguments it shows what the replicas find wrong in the running cluster, as 'lookupctl members'
-does. It also looks from this machine: whether it reaches each replica, at which address, with which
-certificate, and how the clocks differ. It notes nsqds whose lists of lookupds do not fit the replicas'
--without-quorum.
+Without arguments, it checks the running cluster. It reports the findings that
+'lookupctl members' shows, and then checks each replica's reachability, address,
+certificate and clock from this machine. It also reports nsqds whose lookupd
+addresses do not suit the replicas' -without-quorum setting.
 
-With the configuration FILE of a replica, or with its flags after --, it looks at this machine: the
-configuration, the disk and its speed, the limit of open files, ports, certificates, addresses, and
-whether the replicas of -join answer by TCP and UDP, and accept its certificate or key. Run it as the
-replica's user.
+Given a replica's configuration FILE, or its flags after --, doctor checks this
+machine instead: the configuration, the disk and its speed, the open file limit,
+ports, certificates and addresses. It also checks that the replicas in -join
+respond over TCP and UDP and accept this machine's certificate or key. Run it as
+the user that runs the replica.
 
-The exit code is 1 if there is a problem, and 0 if there are only warnings, notes or nothing.`,
+The exit code is 1 if doctor finds a problem. Warnings and notes do not affect
+it.`,
 		Example: `  lookupctl doctor
   lookupctl doctor /etc/raftlookupd.toml
   lookupctl doctor -- -data-path /var/lib/raftlookupd -join lookup1,lookup2,lookup3
@@ -74,7 +76,7 @@ func (p *program) examineCluster(ctx context.Context, _ []string) error {
 		},
 	}
 	if c.Nsqds, err = p.client.nsqds(ctx); err != nil {
-		p.note("the nsqds are not checked: %v", err)
+		p.note("skipped the nsqd checks: %v", err)
 	}
 	c.Reconnecting = p.client.connectionsLostSince(ctx, c.Now.Add(-nsqdReconnectTime))
 	return p.showReport(c.Examine(ctx, doctorLimit))
@@ -107,7 +109,7 @@ func (p *program) showReport(r doctor.Report) error {
 	if err := p.show(r, func(pg *page) { p.writeReport(pg, r) }); err != nil || r.Problems == 0 {
 		return err
 	}
-	return fmt.Errorf("%s found: what to do is above", findings.Count(r.Problems, "problem"))
+	return fmt.Errorf("%s found; see above for details", findings.Count(r.Problems, "problem"))
 }
 
 func (p *program) writeReport(pg *page, r doctor.Report) {
@@ -134,8 +136,8 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 		look = plain
 	}
 	pg.fact(strings.ToUpper(string(f.Severity)), look, "%s", f.What)
-	pg.fact("why", plain, "%s", f.Why)
-	pg.fact("do", plain, "%s", p.asTyped(f.Do))
+	pg.fact("  Impact", plain, "%s", f.Why)
+	pg.fact("  Fix", plain, "%s", p.asTyped(f.Do))
 }
 
 // asTyped adds this invocation's connection flags to each lookupctl command quoted in text, so that
@@ -164,33 +166,36 @@ func (p *program) conformanceCommand() *cobra.Command {
 	var o conformance.Options
 	cmd := &cobra.Command{
 		Use:   "conformance [CHECK…]",
-		Short: "Check whether a lookupd behaves as nsqlookupd does",
-		Long: `conformance checks any nsqlookupd, raftlookupd or fork from outside: what it answers to nsqds over TCP, and
-to nsqadmin and consumers over HTTP. Without arguments it makes all checks that it may.
+		Short: "Test a lookupd for compatibility with nsqlookupd",
+		Long: `conformance runs black-box checks against nsqlookupd, raftlookupd or any fork.
+It covers the TCP protocol that nsqd uses and the HTTP API that nsqadmin and
+consumers use. Without arguments, it runs every check that the flags allow.
 
-Without --write it only reads, and sends PINGs and requests that must be refused. It reads /nodes and
-/debug, which takes nsqlookupd long if it has thousands of nsqds. It sends nothing that is known to end an
-nsqlookupd.
+By default it is read-only: it sends reads, PINGs, and requests that must be
+rejected. It sends nothing that is known to crash nsqlookupd. It does read
+/nodes and /debug, which is slow on an nsqlookupd with thousands of nsqds.
 
-With --write it also creates topics and registers nsqds, and removes both at the end. All topics begin with
-conformance- and random characters, so consumers of other topics see nothing. For some seconds, /nodes and
-nsqadmin list nsqds at addresses ending in .invalid. Other topics and nsqds are never changed. Point --tcp
-and --http to the same process, not to a load balancer. After Ctrl-C it cleans up too, and names topics
-that it could not delete.
+With --write, it also creates topics and registers fake nsqds, and removes them
+afterwards. The topic names start with conformance- and a random string, and
+existing topics and nsqds are never changed. For a few seconds, /nodes and
+nsqadmin list nsqds whose addresses end in .invalid. Point --tcp and --http at
+the same process, not at a load balancer. conformance also cleans up after
+Ctrl-C, and lists any topics that it could not delete.
 
-With --write --slow it also waits for the end of a tombstone, 45 seconds by default.
+With --write --slow, it also waits for a tombstone to expire, which takes 45
+seconds by default.
 
-A check is required, or a known difference between programs. The exit code is 0 if all required checks hold,
-and 1 otherwise.`,
-		Example: `  lookupctl conformance --http lookup1:4161                      # reads only; the TCP port is 4160
+Each check is either required or a known difference between implementations. The
+exit code is 0 if all required checks pass, and 1 otherwise.`,
+		Example: `  lookupctl conformance --http lookup1:4161                      # read-only, with TCP port 4160
   lookupctl conformance --tcp lookup1:4160 --http http://lookup1:4161 --write
-  lookupctl conformance --write tombstone ephemeral-topic        # only these two, on this machine
+  lookupctl conformance --write tombstone ephemeral-topic        # two checks, on this machine
   lookupctl conformance --list
   lookupctl -o json conformance --write | jq '.checks[] | select(.outcome == "fail")'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Only = args
 			if o.Slow && !o.Write {
-				return usagef("--slow needs --write")
+				return usagef("--slow requires --write")
 			}
 			if list {
 				return p.offline(func(context.Context, []string) error { return p.listChecks(o) })(cmd, args)
@@ -205,19 +210,19 @@ and 1 otherwise.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&http, "http", "", "HTTP `address` of the lookupd; --addr if not given")
+	f.StringVar(&http, "http", "", "HTTP `address` of the lookupd (default --addr)")
 	f.StringVar(&tcp, "tcp", "",
-		"TCP `address` of the lookupd, for nsqds; port 4160 of the host in --http if not given")
-	f.BoolVar(&o.Write, "write", false, "also make checks that create topics and register nsqds, and remove them again")
-	f.BoolVar(&o.Slow, "slow", false, "also wait for the end of a tombstone")
-	f.BoolVar(&list, "list", false, "list the checks, and run none")
+		"TCP `address` of the lookupd (default port 4160 on the --http host)")
+	f.BoolVar(&o.Write, "write", false, "also run checks that create temporary topics and nsqds")
+	f.BoolVar(&o.Slow, "slow", false, "also wait for a tombstone to expire")
+	f.BoolVar(&list, "list", false, "list the checks without running them")
 	return cmd
 }
 
 func (p *program) listChecks(o conformance.Options) error {
 	checks, err := conformance.List(o)
 	if err != nil {
-		return usagef("%v; see them with --list", err)
+		return usagef("%v; list the checks with --list", err)
 	}
 	return p.show(conformance.Verdict{NotRun: len(checks), Checks: checks, Left: []string{}}, func(pg *page) {
 		rows := [][]cell{head("CHECK", "NEEDS", "KIND", "EXPECTED", "SOURCE")}
@@ -241,7 +246,7 @@ const defaultTCPPort = "4160"
 
 func (p *program) conform(ctx context.Context, tcp string, o conformance.Options) error {
 	if len(p.client.addrs) != 1 {
-		return usagef("conformance is about one lookupd, but %d are given: name it with --http", len(p.client.addrs))
+		return usagef("conformance tests one lookupd, but %d addresses were given; choose one with --http", len(p.client.addrs))
 	}
 	base, err := url.Parse(p.client.addrs[0])
 	if err != nil {
@@ -251,7 +256,7 @@ func (p *program) conform(ctx context.Context, tcp string, o conformance.Options
 		tcp = net.JoinHostPort(tcp, defaultTCPPort)
 	}
 	if o.Slow {
-		p.note("waiting for the end of a tombstone, which takes 45 seconds by default")
+		p.note("waiting for a tombstone to expire, which takes 45 seconds by default")
 	}
 	v, err := conformance.Run(ctx, conformance.Target{
 		TCP:     tcp,
@@ -260,18 +265,18 @@ func (p *program) conform(ctx context.Context, tcp string, o conformance.Options
 		Timeout: p.flags.timeout,
 	}, o)
 	if len(v.Left) > 0 {
-		p.note("these topics could not be deleted, so delete them: %s", strings.Join(v.Left, ", "))
+		p.note("could not delete these test topics; delete them manually: %s", strings.Join(v.Left, ", "))
 	}
 	if errors.Is(err, conformance.ErrUnknown) {
-		return usagef("%v; see them with --list", err)
+		return usagef("%v; list the checks with --list", err)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; give the addresses of the lookupd with --http and --tcp", err)
+		return fmt.Errorf("%w; specify the lookupd's addresses with --http and --tcp", err)
 	}
 	if err := p.show(v, func(pg *page) { writeVerdict(pg, v) }); err != nil || v.Failed == 0 {
 		return err
 	}
-	return fmt.Errorf("%s failed: what was seen is above", findings.Count(v.Failed, "required check"))
+	return fmt.Errorf("%s failed; see above for details", findings.Count(v.Failed, "required check"))
 }
 
 func writeVerdict(pg *page, v conformance.Verdict) {
@@ -298,9 +303,9 @@ func writeVerdict(pg *page, v conformance.Verdict) {
 		}
 	}
 	pg.line("")
-	pg.line("%s, which reports version %s: %d passed, %d failed, %d known to differ, %d not run.",
+	pg.line("%s (version %s): %d passed, %d failed, %d known to differ, %d not run.",
 		v.HTTP, orDash(v.Version), v.Passed, v.Failed, v.Differs, v.NotRun)
 	if v.NotRun > 0 {
-		pg.line("To run all, add --write --slow; first see in --help what that does.")
+		pg.line("To run all checks, add --write --slow. See --help for their side effects.")
 	}
 }

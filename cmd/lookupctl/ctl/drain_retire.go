@@ -21,9 +21,9 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 	case len(candidates) == 0:
 		return notFound
 	case len(candidates) > 1:
-		return fmt.Errorf("%s means several stopped nsqds; give one of them: %s", name, abbreviate(candidates, 10))
+		return fmt.Errorf("%s matches several stopped nsqds; choose one of: %s", name, abbreviate(candidates, 10))
 	case wait:
-		return fmt.Errorf("%s is not connected, so --wait cannot tell whether it has messages left: "+
+		return fmt.Errorf("%s is not connected, so --wait cannot tell whether it has messages left; "+
 			"start it again, or retire it without --wait", name)
 	}
 	node := candidates[0]

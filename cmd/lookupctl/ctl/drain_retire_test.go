@@ -19,10 +19,10 @@ func TestDrainRetiresAStoppedNsqd(t *testing.T) {
 		"old:4151":        {"old%3A4151", "retired old:4151"},
 		"http://old:4151": {"old%3A4151", "retired old:4151"},
 		"::1:4150":        {"%3A%3A1%3A4150", "retired ::1:4150"},
-		"two":             {"", "give one of them: two:4150, two:5150"},
+		"two":             {"", "choose one of: two:4150, two:5150"},
 		"old --wait":      {"", "retire it without --wait"},
-		"old --undo":      {"", "there is no nsqd old"},
-		"unknown":         {"", "there is no nsqd unknown"},
+		"old --undo":      {"", "unknown nsqd old"},
+		"unknown":         {"", "unknown nsqd unknown"},
 	} {
 		before := len(a.asked(http.MethodPost))
 		r := lookupctl(t, a, append([]string{"drain"}, strings.Fields(args)...)...)

@@ -27,16 +27,16 @@ func TestDrain(t *testing.T) {
 		stdout, stderr string
 	}{
 		{[]string{"drain", "n1", "--reason", "new disk"}, "/producer/drain?node=n1%3A4151&reason=new+disk", 0,
-			"drained n1:4151; 'lookupctl drain n1:4151 --wait' returns when you may stop it\n", ""},
+			"drained n1:4151; 'lookupctl drain n1:4151 --wait' returns when it is safe to stop\n", ""},
 		{[]string{"-o", "json", "drain", "n1:4150"}, "/producer/drain?node=n1%3A4151", 0,
 			`{"node":"n1:4151","drained":true,"empty":false}` + "\n", ""},
 		{[]string{"drain", "--undo", "gone"}, "/producer/drain?node=gone%3A4151&undo=true", 0,
-			"gone:4151 takes new messages again\n", ""},
+			"gone:4151 is no longer drained\n", ""},
 		{[]string{"drain", "n2"}, "/producer/drain?node=n2%3A4151", 1, "",
-			"lookupctl: http://a answers DRAIN_REFUSED: upgrade every replica first\n"},
-		{[]string{"drain", "n3"}, "", 1, "", "lookupctl: there is no nsqd n3; nsqds: gone:4151, n1:4151, n2:4151\n"},
+			"lookupctl: http://a returned DRAIN_REFUSED: upgrade every replica first\n"},
+		{[]string{"drain", "n3"}, "", 1, "", "lookupctl: unknown nsqd n3; nsqds: gone:4151, n1:4151, n2:4151\n"},
 		{[]string{"drain", "n1", "--undo", "--wait"}, "", 2, "",
-			"lookupctl: --undo goes without --wait and --reason; see 'lookupctl drain --help'\n"},
+			"lookupctl: --undo cannot be combined with --wait or --reason; see 'lookupctl drain --help'\n"},
 	} {
 		before := len(a.asked(http.MethodPost))
 		lookupctl(t, a, c.args...).want(t, c.code, c.stdout, c.stderr)
@@ -54,7 +54,7 @@ n1:4151            4150      n1        1.3.0    -     -       10.0.0.1:5      -
 n2:4151 (drained)  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
 
 Drained: n2:4151 (old disk).
-Drained: gone:4151, which is not connected (no reason given).
+Drained: gone:4151, not connected (no reason given).
 `, "")
 }
 
@@ -84,11 +84,11 @@ func drainAndWait(ctx context.Context, t *testing.T, nsqd *fake, more ...string)
 func TestDrainWaits(t *testing.T) {
 	nsqd := serve(t, routes{"GET /stats": inOrder(stats("9", "5"), stats("9", "5"), stats("9", "2"),
 		reply(http.StatusInternalServerError, ""), stats("9", "0"), stats("11", "0"), stats("11", "0"))})
-	drainAndWait(t.Context(), t, nsqd).want(t, 0, "n:4151 has no messages left: you may stop it\n",
+	drainAndWait(t.Context(), t, nsqd).want(t, 0, "n:4151 has no messages left and is safe to stop\n",
 		`n:4151: 5 left: orders 5
 n:4151: 2 left: orders 2
-n:4151: http://n:4151/stats?format=json&include_clients=false&include_mem=false answers 500 Internal Server Error; still trying
-n:4151: it is empty, but programs still send it messages: do they ask /publishers?
+n:4151: http://n:4151/stats?format=json&include_clients=false&include_mem=false returned 500 Internal Server Error; retrying
+n:4151: empty, but still receiving messages; check that publishers use /publishers
 `)
 	for _, call := range nsqd.asked(http.MethodGet) {
 		if !strings.Contains(call, "format=json") {
@@ -101,7 +101,7 @@ func TestDrainGivesUp(t *testing.T) {
 	nsqd := serve(t, routes{"GET /stats": reply(http.StatusForbidden, "")})
 	r := drainAndWait(t.Context(), t, nsqd, "--timeout", "300ms")
 	if last := r.stderr.String(); r.code != 1 ||
-		!strings.Contains(last, "is drained, but does not say how many messages are left") {
+		!strings.Contains(last, "is drained, but its remaining messages cannot be counted") {
 		t.Errorf("exit code %d: %s", r.code, last)
 	}
 }

@@ -17,14 +17,14 @@ func TestRefusalsAreExplained(t *testing.T) {
 				"if too many disks are lost or came back empty, restarting does not help, " +
 				"and you must recover one surviving replica: `raftlookupd recover -help`\n"},
 		"left": {"NOT_READY", `"role":"none","waiting_for":"it has left its cluster"`,
-			"r1 is part of no cluster: it has left its cluster\n"},
+			"r1 is not in a cluster: it has left its cluster\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1",` + c.status + `}`),
 				"GET /topics": reply(503, `{"message":"`+c.message+`"}`)})
-			lookupctl(t, a, "topics").want(t, 1, "", "lookupctl: http://a answers "+c.message+": "+c.want)
+			lookupctl(t, a, "topics").want(t, 1, "", "lookupctl: http://a returned "+c.message+": "+c.want)
 			r := lookupctl(t, a, "--addr", a.URL, "--addr", dead(t), "topics") // which wraps the refusal
-			if !strings.Contains(r.stderr.String(), strings.TrimSpace(c.want)+" (no answer: http://") {
+			if !strings.Contains(r.stderr.String(), strings.TrimSpace(c.want)+" (no response: http://") {
 				t.Errorf("with another replica that is silent: %s", r.stderr.String())
 			}
 		})
@@ -35,12 +35,12 @@ func TestRefusalsAreExplained(t *testing.T) {
 func TestKeptOrDropped(t *testing.T) {
 	for pending, want := range map[string]string{
 		"0": "",
-		"1": "; the change may still be made: check with 'lookupctl topics' before you try again",
+		"1": "; the change may still be applied; check with 'lookupctl topics' before retrying",
 	} {
 		a := serve(t, routes{"POST /topic/create": reply(503, `{"message":"NO_LEADER"}`),
 			"GET /cluster/status": ok(
 				`{"name":"r1","id":"1","role":"none","waiting_for":"others","registry":{"pending":` + pending + `}}`)})
 		lookupctl(t, a, "topic", "create", "t").want(t, 1, "",
-			"lookupctl: http://a answers NO_LEADER: r1 is part of no cluster: others"+want+"\n")
+			"lookupctl: http://a returned NO_LEADER: r1 is not in a cluster: others"+want+"\n")
 	}
 }

@@ -24,7 +24,7 @@ type refusal struct {
 }
 
 func (r *refusal) Error() string {
-	return fmt.Sprintf("%s answers %s: %s", r.base, r.summary(), cmp.Or(r.reason, r.advice())+r.pending())
+	return fmt.Sprintf("%s returned %s: %s", r.base, r.summary(), cmp.Or(r.reason, r.advice())+r.pending())
 }
 
 // summary returns the error code, or the HTTP status if the response had no code.
@@ -34,19 +34,19 @@ func (r *refusal) summary() string {
 
 // adviceFor maps an error code to the advice that is shown if the response has no reason.
 var adviceFor = map[string]string{
-	"NO_LEADER":           "no leader is known; see which replicas answer with 'lookupctl members'",
-	"NOT_COMMITTED":       "it was not committed in time",
-	"NOT_READY":           "it is not ready, see why with 'lookupctl status'; try again, or give another replica with --addr",
-	"CLOSED":              "it is stopping; give another replica with --addr",
-	"OVERLOADED":          "too many changes wait to be committed; try again in a moment",
-	"DISK_FULL":           "make room there, and it recovers by itself; or give another replica with --addr",
-	"INVALID_ARG_TOPIC":   "a name has 1 to 64 of the characters . _ - a-z A-Z 0-9, and may end in #ephemeral",
-	"INVALID_ARG_CHANNEL": "a name has 1 to 64 of the characters . _ - a-z A-Z 0-9, and may end in #ephemeral",
-	"UNAUTHORIZED":        "give a token with --token-file, or a client certificate with --cert and --key",
-	"TLS_REQUIRED":        "it requires TLS; give its address as https://… and its CA with --cacert",
-	"TOPIC_NOT_FOUND":     "see the topics with 'lookupctl topics'",
-	"NODE_NOT_FOUND":      "see the nsqds with 'lookupctl nodes'",
-	"CHANNEL_NOT_FOUND":   "see its channels with 'lookupctl channels TOPIC'",
+	"NO_LEADER":           "the cluster has no leader; check the replicas with 'lookupctl members'",
+	"NOT_COMMITTED":       "the change was not committed in time",
+	"NOT_READY":           "the replica is not ready; see 'lookupctl status', retry, or choose another replica with --addr",
+	"CLOSED":              "the replica is shutting down; choose another replica with --addr",
+	"OVERLOADED":          "too many changes are waiting to be committed; retry in a moment",
+	"DISK_FULL":           "free disk space on the replica and it will recover, or choose another with --addr",
+	"INVALID_ARG_TOPIC":   "names must be 1 to 64 characters from . _ - a-z A-Z 0-9, and may end in #ephemeral",
+	"INVALID_ARG_CHANNEL": "names must be 1 to 64 characters from . _ - a-z A-Z 0-9, and may end in #ephemeral",
+	"UNAUTHORIZED":        "authenticate with --token-file, or with --cert and --key",
+	"TLS_REQUIRED":        "the replica requires TLS; use an https:// address and pass its CA with --cacert",
+	"TOPIC_NOT_FOUND":     "list the topics with 'lookupctl topics'",
+	"NODE_NOT_FOUND":      "list the nsqds with 'lookupctl nodes'",
+	"CHANNEL_NOT_FOUND":   "list the topic's channels with 'lookupctl channels TOPIC'",
 }
 
 // advice returns the next step for a response that has no reason.
@@ -55,11 +55,11 @@ func (r *refusal) advice() string {
 	case adviceFor[r.code] != "":
 		return adviceFor[r.code]
 	case r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed:
-		return fmt.Sprintf("it has no %s; is it a raftlookupd, and not older than this lookupctl?", r.path)
+		return fmt.Sprintf("the server does not support %s; it may be nsqlookupd or an older raftlookupd", r.path)
 	case r.status < http.StatusBadRequest:
-		return "it redirects; give the replica's own address with --addr"
+		return "redirects are not followed; pass the replica's own address with --addr"
 	}
-	return "is it the HTTP address of a raftlookupd? Its log may say more"
+	return "check that this is a raftlookupd HTTP address, and see the server's log"
 }
 
 // commandToCheck maps the path of a registry write to the command that shows whether it was
@@ -76,8 +76,8 @@ var commandToCheck = map[string]string{
 
 // mayStillBeMade returns the advice for a write whose outcome is unknown.
 func mayStillBeMade(path string) string {
-	return "the change may still be made: check with 'lookupctl " + cmp.Or(commandToCheck[path], "status") +
-		"' before you try again"
+	return "the change may still be applied; check with 'lookupctl " + cmp.Or(commandToCheck[path], "status") +
+		"' before retrying"
 }
 
 // pending returns a suffix for the error message if the write may still be applied, and "" if it
@@ -116,8 +116,8 @@ type noAnswer struct {
 }
 
 func (n *noAnswer) Error() string {
-	return "no answer: " + n.list() + "; " +
-		cmp.Or(n.next, "is raftlookupd running there? Give another address with --addr")
+	return "no response: " + n.list() + "; " +
+		cmp.Or(n.next, "check that raftlookupd is running there, or choose another address with --addr")
 }
 
 func (n *noAnswer) list() string { return strings.Join(n.why, "; ") }
@@ -134,21 +134,21 @@ func noAnswerOf(ctx context.Context, base string, err error) error {
 	case ctx.Err() != nil:
 		err = context.Cause(ctx)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		err = errors.New("hangs up before its answer is complete")
+		err = errors.New("connection closed before the response was complete")
 	}
 	return &noAnswer{why: []string{base + ": " + err.Error() + adviceOnTLS(err)}, sent: sent}
 }
 
 // unexpected returns the error for a 200 response whose body cannot have come from a replica.
 func unexpected(base, path, got string) error {
-	return fmt.Errorf("%s answers %s to %s; is it the HTTP address of a raftlookupd?", base, got, path)
+	return fmt.Errorf("%s returned %s for %s; check that this is a raftlookupd HTTP address", base, got, path)
 }
 
 // excerpt quotes the start of a response body.
 func excerpt(body []byte) string {
 	const most = 40
 	if len(body) == 0 {
-		return "nothing"
+		return "an empty body"
 	}
 	if len(body) > most {
 		return fmt.Sprintf("%q…", body[:most])

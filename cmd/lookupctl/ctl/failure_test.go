@@ -72,11 +72,11 @@ func prefix(args string) string {
 
 func TestRefusals(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"message":"NO_LEADER"}`:                                  "http://a answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'",
-		`{"message":"CLOSED"}`:                                     "http://a answers CLOSED: it is stopping; give another replica with --addr",
-		`{"message":"SOME","reason":"because\nof \u001b[31mthat"}`: "http://a answers SOME: because of ?[31mthat",
-		`<html>`: "http://a answers 503 Service Unavailable: is it the HTTP address of a raftlookupd? Its log may say more",
-		`[]`:     "http://a answers 503 Service Unavailable: is it the HTTP address of a raftlookupd? Its log may say more",
+		`{"message":"NO_LEADER"}`:                                  "http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'",
+		`{"message":"CLOSED"}`:                                     "http://a returned CLOSED: the replica is shutting down; choose another replica with --addr",
+		`{"message":"SOME","reason":"because\nof \u001b[31mthat"}`: "http://a returned SOME: because of ?[31mthat",
+		`<html>`: "http://a returned 503 Service Unavailable: check that this is a raftlookupd HTTP address, and see the server's log",
+		`[]`:     "http://a returned 503 Service Unavailable: check that this is a raftlookupd HTTP address, and see the server's log",
 	} {
 		each(t, reply(503, body), "", func(_, path string) string { return forChange(want, path) })
 	}
@@ -84,24 +84,24 @@ func TestRefusals(t *testing.T) {
 		http.Redirect(w, r, "http://b/", http.StatusMovedPermanently)
 	}
 	each(t, moved, "", func(string, string) string {
-		return "http://a answers 301 Moved Permanently: it redirects; give the replica's own address with --addr"
+		return "http://a returned 301 Moved Permanently: redirects are not followed; pass the replica's own address with --addr"
 	})
 	each(t, reply(404, `{"message":"NOT_FOUND"}`), "", func(_, path string) string {
-		return "http://a answers NOT_FOUND: it has no " + path +
-			"; is it a raftlookupd, and not older than this lookupctl?"
+		return "http://a returned NOT_FOUND: the server does not support " + path +
+			"; it may be nsqlookupd or an older raftlookupd"
 	})
 }
 
 func TestGarbage(t *testing.T) {
 	for body, shown := range map[string]string{
-		"":                       "nothing",
+		"":                       "an empty body",
 		"OK":                     `"OK"`,
 		"<html>\n<body>":         `"<html>\n<body>"`,
 		strings.Repeat("x", 100): `"` + strings.Repeat("x", 40) + `"…`,
 		`{"topics":7,"channels":7,"producers":7,"id":7,"fingerprint":7,"message":7}`: `"{\"topics\":7,\"channels\":7,\"producers\":7,\""…`,
 	} {
 		each(t, ok(body), "topic channel snapshot watch", func(_, path string) string {
-			return fmt.Sprintf("http://a answers %s to %s; is it the HTTP address of a raftlookupd?", shown, path)
+			return fmt.Sprintf("http://a returned %s for %s; check that this is a raftlookupd HTTP address", shown, path)
 		})
 	}
 	for _, args := range []string{"topics", "channels t", "lookup t", "nodes", "status", "transfer"} {
@@ -109,8 +109,8 @@ func TestGarbage(t *testing.T) {
 		a := serve(t, routes{call: ok(`{"else":null}`)})
 		_, path, _ := strings.Cut(call, " ")
 		lookupctl(t, a, strings.Fields(args)...).want(t, 1, "",
-			"lookupctl: http://a answers \"{\\\"else\\\":null}\" to "+path+
-				"; is it the HTTP address of a raftlookupd?\n")
+			"lookupctl: http://a returned \"{\\\"else\\\":null}\" for "+path+
+				"; check that this is a raftlookupd HTTP address\n")
 	}
 }
 
@@ -123,20 +123,20 @@ func TestHugeAnswers(t *testing.T) {
 		}
 	}
 	each(t, endless, "snapshot watch", func(_, path string) string {
-		return "http://a answers more than 1000 B to " + path + "; is it the HTTP address of a raftlookupd?"
+		return "http://a returned more than 1000 B for " + path + "; check that this is a raftlookupd HTTP address"
 	})
 	// Only the beginning of an error is read.
 	each(t, func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(500)
 		endless(w, r)
 	}, "", func(string, string) string {
-		return "http://a answers 500 Internal Server Error: is it the HTTP address of a raftlookupd? Its log may say more"
+		return "http://a returned 500 Internal Server Error: check that this is a raftlookupd HTTP address, and see the server's log"
 	})
 }
 
 const (
-	nobody = "; is raftlookupd running there? Give another address with --addr"
-	doubt  = "; the change may still be made: check with 'lookupctl status' before you try again"
+	nobody = "; check that raftlookupd is running there, or choose another address with --addr"
+	doubt  = "; the change may still be applied; check with 'lookupctl status' before retrying"
 )
 
 // onceOnly reports whether lookupctl may send the request only once.
@@ -147,12 +147,12 @@ func onceOnly(method, path string) bool {
 func TestNoAnswer(t *testing.T) {
 	each(t, hangUp, "", func(method, path string) string {
 		if onceOnly(method, path) {
-			return "no answer: http://a: hangs up before its answer is complete" + doubt
+			return "no response: http://a: connection closed before the response was complete" + doubt
 		}
 		if look := commandToCheck[path]; look != "" && method == "POST" {
-			return "no answer: http://a: hangs up before its answer is complete; the change may still be made: check with 'lookupctl " + look + "' before you try again"
+			return "no response: http://a: connection closed before the response was complete; the change may still be applied; check with 'lookupctl " + look + "' before retrying"
 		}
-		return "no answer: http://a: hangs up before its answer is complete" + nobody
+		return "no response: http://a: connection closed before the response was complete" + nobody
 	})
 	cut := func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -161,9 +161,9 @@ func TestNoAnswer(t *testing.T) {
 	}
 	each(t, cut, "topic channel", func(method, path string) string {
 		if onceOnly(method, path) {
-			return "no answer: http://a: hangs up before its answer is complete" + doubt
+			return "no response: http://a: connection closed before the response was complete" + doubt
 		}
-		return "no answer: http://a: hangs up before its answer is complete" + nobody
+		return "no response: http://a: connection closed before the response was complete" + nobody
 	})
 }
 
@@ -181,11 +181,11 @@ func TestTimeout(t *testing.T) {
 		"POST /cluster/transfer": hang,
 	})
 	for args, want := range map[string]string{
-		"topics":           "no answer: http://a: no answer within 300ms" + nobody,
-		"nodes":            "no answer: http://a: no answer within 300ms" + nobody,
-		"transfer":         "no answer: http://a: no answer within 300ms" + doubt,
-		"snapshot save -":  "save snapshot: no answer: http://a: nothing has moved for 300ms" + nobody,
-		"snapshot restore": "restore snapshot: no answer: http://a: nothing has moved for 300ms" + doubt,
+		"topics":           "no response: http://a: timed out after 300ms" + nobody,
+		"nodes":            "no response: http://a: timed out after 300ms" + nobody,
+		"transfer":         "no response: http://a: timed out after 300ms" + doubt,
+		"snapshot save -":  "save snapshot: no response: http://a: no progress for 300ms" + nobody,
+		"snapshot restore": "restore snapshot: no response: http://a: no progress for 300ms" + doubt,
 	} {
 		line := append([]string{"--timeout", "300ms"}, strings.Fields(args)...)
 		if args == "snapshot restore" {
@@ -217,9 +217,9 @@ func TestTheFirstThatAnswersServes(t *testing.T) {
 		r.want(t, 1, "",
 			"lookupctl: "+
 				forChange(
-					"http://b answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'", strings.Fields(call)[1])+" (no answer: "+refused+")\n")
+					"http://b returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'", strings.Fields(call)[1])+" (no response: "+refused+")\n")
 		(&run{}).do(t, append([]string{"--addr", gone}, strings.Fields(args)...)...).want(t, 1,
-			"", "lookupctl: no answer: "+refused+nobody+"\n")
+			"", "lookupctl: no response: "+refused+nobody+"\n")
 	}
 }
 
@@ -258,7 +258,7 @@ func TestNothingIsDoneTwice(t *testing.T) {
 func TestInterruption(t *testing.T) {
 	for args, want := range map[string]string{
 		"topics":   "lookupctl: interrupted\n",
-		"transfer": "lookupctl: interrupted; the change may still be made: check with 'lookupctl status' before you try again\n",
+		"transfer": "lookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n",
 	} {
 		a := serve(t, routes{"GET /topics": hang, "POST /cluster/transfer": hang})
 		ctx, cancel := context.WithCancel(t.Context())
@@ -294,7 +294,7 @@ func TestOutputThatCannotBeWritten(t *testing.T) {
 		{"-o", "json", "status"}, {"version"}, {"completion", "bash"}} {
 		var stderr bytes.Buffer
 		code := Run(t.Context(), append([]string{"--addr", a.URL}, args...), nil, nil, brokenPipe{}, &stderr)
-		if code != 1 || stderr.String() != "lookupctl: write the output: file already closed\n" {
+		if code != 1 || stderr.String() != "lookupctl: write output: file already closed\n" {
 			t.Errorf("%q: exit code %d, %q", args, code, stderr.String())
 		}
 	}
@@ -305,7 +305,7 @@ func TestOldEnvelope(t *testing.T) {
 		"GET /lookup": reply(500, `{"status_code":500,"status_txt":"INVALID_TOPIC","data":null}`)})
 	lookupctl(t, a, "topics").want(t, 0, "t\n", "")
 	lookupctl(t, a, "lookup", "t").want(t, 1, "",
-		"lookupctl: http://a answers INVALID_TOPIC: is it the HTTP address of a raftlookupd? Its log may say more\n")
+		"lookupctl: http://a returned INVALID_TOPIC: check that this is a raftlookupd HTTP address, and see the server's log\n")
 }
 
 // A dial that ends before the request does has sent nothing.

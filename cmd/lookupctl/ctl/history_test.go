@@ -33,8 +33,8 @@ func TestHistory(t *testing.T) {
 	f := serve(t, routes{"GET /cluster/history": ok(`{"index":9,"records":[` + deletedByAdmin + `,` + nsqdGone + `]}`)})
 	r := &run{}
 	r.do(t, "--addr", f.URL, "history", "orders", "--producer", "h1", "--kind", "topic_deleted").want(t, 0,
-		inZone(t, "2026-01-02T03:04:05Z")+"  topic orders deleted by 10.0.0.9 (ci) through r2\n"+
-			inZone(t, "2026-01-02T03:04:06Z")+"  nsqd h1:4150 disconnected from r1; it is not listed any more\n", "")
+		inZone(t, "2026-01-02T03:04:05Z")+"  topic orders deleted by 10.0.0.9 (ci) via r2\n"+
+			inZone(t, "2026-01-02T03:04:06Z")+"  nsqd h1:4150 disconnected from r1; no longer listed\n", "")
 	if got := f.asked(http.MethodGet); len(got) != 1 ||
 		got[0] != "/cluster/history?kind=topic_deleted&limit=50&producer=h1&topic=orders" {
 		t.Errorf("asked %q", got)
@@ -64,7 +64,7 @@ func TestHistoryFollows(t *testing.T) {
 	cancel()
 	<-done
 	if r.code != 0 || r.stdout.String() != deletedByAdmin+"\n"+nsqdGone+"\n" ||
-		!strings.Contains(r.stderr.String(), "still trying") {
+		!strings.Contains(r.stderr.String(), "retrying") {
 		t.Errorf("code %d, printed %q and %q", r.code, r.stdout.String(), r.stderr.String())
 	}
 	if asked := f.asked(http.MethodGet); !strings.Contains(asked[len(asked)-2], "index=7") {
@@ -102,8 +102,8 @@ func TestConflicts(t *testing.T) {
 		"GET /cluster/status": ok(conflicting),
 		"GET /nodes":          ok(`{"producers":[` + nodeWith("", "") + `]}`),
 	})
-	const what = "the nsqds on m1 (10.0.0.1:5, at r1) and m2 (10.0.0.2:6, at r2) have the same address n1:4150, " +
-		"so consumers find only one of them: give each its own -broadcast-address"
+	const what = "the nsqds on m1 (10.0.0.1:5, at r1) and m2 (10.0.0.2:6, at r2) advertise the same address n1:4150, " +
+		"so consumers find only one of them; give each its own -broadcast-address"
 	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(),
 		"\nWARNING      nsqds on several machines announce the same address n1:4150") {
 		t.Errorf("status prints\n%s", r.stdout.String())

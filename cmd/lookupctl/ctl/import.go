@@ -27,18 +27,18 @@ func (p *program) importCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import --from ADDRESS[,ADDRESS…]",
 		Short: "Copy topics and channels from nsqlookupds",
-		Long: `import reads the topics, channels and tombstones of all nsqlookupds in --from, and creates those
-that are missing in this cluster. It changes nothing if one of the nsqlookupds does not answer. You
-may run it again at any time.
+		Long: `import reads the topics, channels and tombstones of the nsqlookupds in --from,
+and creates the ones that this cluster lacks. It changes nothing if any of the
+nsqlookupds is unreachable. It is safe to run more than once.
 
-Ephemeral topics and channels are left out, because their nsqds register them. A tombstone is copied
-only if its nsqd has registered the topic in this cluster.`,
-		Example: `  lookupctl import --from nsqlookupd1:4161,nsqlookupd2:4161 --dry-run   # changes nothing
+Ephemeral topics and channels are skipped, because nsqds register them. A
+tombstone is copied only if its nsqd has registered the topic in this cluster.`,
+		Example: `  lookupctl import --from nsqlookupd1:4161,nsqlookupd2:4161 --dry-run   # preview
   lookupctl --addr lookup1 import --from http://nsqlookupd1:4161,http://nsqlookupd2:4161`,
 		Args: takes(),
 		RunE: p.online(func(ctx context.Context, _ []string) error {
 			if len(from) == 0 {
-				return usagef("import needs --from")
+				return usagef("import requires --from")
 			}
 			sources, err := parseAddrs(from, "http")
 			if err != nil {
@@ -58,16 +58,16 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 	others := newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls})
 	defer others.close()
 	for _, base := range sources {
-		if err := p.read(ctx, others.forReplicas(p.client.timeout, base), "", "of "+base, nil, found); err != nil {
-			return fmt.Errorf("read from %s: %s; nothing was changed: start it, or leave it out of --from",
+		if err := p.read(ctx, others.forReplicas(p.client.timeout, base), "", "from "+base, nil, found); err != nil {
+			return fmt.Errorf("read from %s: %s; nothing was changed; start it, or remove it from --from",
 				base, brief(base, err))
 		}
 	}
 	// Use a linearizable read, because a stale replica could list a deleted topic and the import
 	// would skip it.
 	here := contents{}
-	if err := p.read(ctx, p.client, linearizable, "here", found, here); err != nil {
-		return fmt.Errorf("read what there is here: %w; nothing was changed", err)
+	if err := p.read(ctx, p.client, linearizable, "from this cluster", found, here); err != nil {
+		return fmt.Errorf("read this cluster's registry: %w; nothing was changed", err)
 	}
 	result := Imported{From: sources, DryRun: dry}
 	kinds := []struct {
@@ -85,7 +85,7 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 			k.counts.Created = len(missing)
 		} else if err := p.create(ctx, k.name, k.path, missing, k.counts); err != nil {
 			return fmt.Errorf(
-				"create %s: %w; at least %s and %s were created before that, and running it again goes on from there",
+				"create %s: %w; at least %s and %s were created; run the command again to resume",
 				k.name, err, findings.Count(result.Topics.Created, "topic"),
 				findings.Count(result.Channels.Created, "channel"))
 		}
@@ -95,7 +95,7 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 		if dry {
 			created = "TO CREATE"
 		}
-		rows := [][]cell{head("", "FOUND", created, "ALREADY THERE", "SKIPPED")}
+		rows := [][]cell{head("", "FOUND", created, "EXISTING", "SKIPPED")}
 		for _, k := range kinds {
 			c := k.counts
 			rows = append(rows, cells(k.name, strconv.Itoa(c.Found), strconv.Itoa(c.Created),
@@ -183,7 +183,7 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 		made, err := p.makeTogether(ctx, changes)
 		counts.Created += made
 		if rejectsName(err) {
-			p.note("one of the %s has an invalid name: creating the rest one by one, which is slower", name)
+			p.note("one of the %s has an invalid name; creating the rest one by one, which is slower", name)
 		} else if !lacksApply(err) {
 			return err
 		}
@@ -227,8 +227,8 @@ func (p *program) untilLed(ctx context.Context, send func() error) error {
 }
 
 func shownSkipped(skipped map[string]int) string {
-	words := map[string]string{skipEphemeral: "ephemeral", skipNoNode: "of producers that are not registered here",
-		skipRefused: "with names that are refused"}
+	words := map[string]string{skipEphemeral: "ephemeral", skipNoNode: "for nsqds not registered in this cluster",
+		skipRefused: "with invalid names"}
 	var shown []string
 	for _, why := range slices.Sorted(maps.Keys(skipped)) {
 		shown = append(shown, fmt.Sprintf("%d %s", skipped[why], words[why]))
@@ -261,7 +261,7 @@ func (p *program) channelsOf(
 		return topics, nil
 	}
 	var mu sync.Mutex // guards topics
-	return topics, forEach(ctx, p, "reading the channels "+where, names, func(ctx context.Context, topic string) error {
+	return topics, forEach(ctx, p, "reading channels "+where, names, func(ctx context.Context, topic string) error {
 		channels, err := c.channels(ctx, topic, consistency)
 		mu.Lock()
 		defer mu.Unlock()

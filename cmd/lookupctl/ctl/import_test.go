@@ -54,10 +54,10 @@ func cluster(t *testing.T) *fake {
 	})
 }
 
-const importTable = `            FOUND  CREATED  ALREADY THERE  SKIPPED
-topics      4      2        1              1 ephemeral
-channels    5      2        1              2 ephemeral
-tombstones  5      1        1              1 ephemeral, 2 of producers that are not registered here
+const importTable = `            FOUND  CREATED  EXISTING  SKIPPED
+topics      4      2        1         1 ephemeral
+channels    5      2        1         2 ephemeral
+tombstones  5      1        1         1 ephemeral, 2 for nsqds not registered in this cluster
 `
 
 func TestImport(t *testing.T) {
@@ -111,7 +111,7 @@ func TestImportSkipsWhatIsRefused(t *testing.T) {
 	a.set("POST /topic/create?topic=new", reply(400, `{"message":"INVALID_ARG_TOPIC"}`))
 	r := lookupctl(t, a, "import", "--from", newLookupd(t).URL)
 	if r.code != 0 || !strings.Contains(r.stdout.String(),
-		"topics      3      0        1              1 ephemeral, 1 with names that are refused\n") {
+		"topics      3      0        1         1 ephemeral, 1 with invalid names\n") {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 }
@@ -122,10 +122,10 @@ func TestImportRetries(t *testing.T) {
 	lost := reply(503, `{"message":"NO_LEADER"}`)
 	a.set("POST /topic/create", inOrder(lost, hangUp, lost, ok("")))
 	lookupctl(t, a, "import", "--from", oldLookupd(t).URL).want(t, 0,
-		`            FOUND  CREATED  ALREADY THERE  SKIPPED
-topics      2      1        1              0
-channels    2      1        1              0
-tombstones  2      1        0              1 of producers that are not registered here
+		`            FOUND  CREATED  EXISTING  SKIPPED
+topics      2      1        1         0
+channels    2      1        1         0
+tombstones  2      1        0         1 for nsqds not registered in this cluster
 `, "")
 	if n := len(a.asked("POST")); n != 8 {
 		t.Errorf("%d posts", n)
@@ -137,22 +137,22 @@ func TestImportThatFails(t *testing.T) {
 	a, gone := cluster(t), dead(t)
 	r := &run{names: []string{gone, "GONE", strings.TrimPrefix(gone, "http://"), "GONE"}}
 	r.do(t, "--addr", a.URL, "import", "--from", oldLookupd(t).URL+","+gone).want(t, 1, "",
-		"lookupctl: read from GONE: dial tcp GONE: connect: connection refused; nothing was changed: start it, or leave it out of --from\n")
+		"lookupctl: read from GONE: dial tcp GONE: connect: connection refused; nothing was changed; start it, or remove it from --from\n")
 	bad := oldLookupd(t)
 	bad.set("GET /nodes", ok(`{"nodes":[]}`))
 	r = &run{names: []string{bad.host(), "bad"}}
 	r.do(t, "--addr", a.URL, "import", "--from", bad.URL).want(t, 1, "",
-		`lookupctl: read from http://bad: http://bad answers "{\"nodes\":[]}" to /nodes; is it the HTTP address of a raftlookupd?; nothing was changed: start it, or leave it out of --from`+"\n")
+		`lookupctl: read from http://bad: http://bad returned "{\"nodes\":[]}" for /nodes; check that this is a raftlookupd HTTP address; nothing was changed; start it, or remove it from --from`+"\n")
 	if n := len(a.asked("POST")); n != 0 {
 		t.Errorf("%d posts", n)
 	}
 	a.set("POST /channel/create", reply(503, `{"message":"NO_LEADER"}`))
 	lookupctl(t, a, "--timeout", "300ms", "import", "--from", oldLookupd(t).URL).want(t, 1, "",
-		"lookupctl: create channels: http://a answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'; the change may still be made: check with 'lookupctl channels TOPIC' before you try again; "+
-			"at least 1 topic and 0 channels were created before that, and running it again goes on from there\n")
+		"lookupctl: create channels: http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'; the change may still be applied; check with 'lookupctl channels TOPIC' before retrying; "+
+			"at least 1 topic and 0 channels were created; run the command again to resume\n")
 	a.set("GET /nodes", reply(503, `{"message":"NOT_READY"}`))
 	lookupctl(t, a, "import", "--from", oldLookupd(t).URL).want(t, 1, "",
-		"lookupctl: read what there is here: http://a answers NOT_READY: it is not ready, see why with 'lookupctl status'; try again, or give another replica with --addr; nothing was changed\n")
+		"lookupctl: read this cluster's registry: http://a returned NOT_READY: the replica is not ready; see 'lookupctl status', retry, or choose another replica with --addr; nothing was changed\n")
 }
 
 func TestImportProgress(t *testing.T) {

@@ -25,16 +25,17 @@ const (
 func (p *program) joinCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "join ADDRESS",
-		Short: "Make a replica join a cluster, and wait until it votes",
-		Long: `join makes the replica at --addr join a cluster. ADDRESS is the gossip address of any replica of
-that cluster: host or host:port, with port 4163 by default. join prints its progress on stderr. It
-returns when the replica votes, or when a replica that was started with -reader is ready.
+		Short: "Add a replica to a cluster",
+		Long: `join tells the replica at --addr to join a cluster. ADDRESS is the gossip
+address of any member of that cluster, as host or host:port; the default port is
+4163. join prints its progress on stderr. It returns when the replica has become
+a voter or, if it was started with -reader, when it is ready.
 
-A replica without data gives up the cluster that it may have formed by itself. A replica with data
-of its own refuses to join, and join prints what to do.
+An empty replica abandons any cluster that it formed on its own. A replica that
+already holds data does not join, and join explains what to do.
 
-If the cluster refuses the replica, join fails with the reason. If the time runs out, join fails as
-well, but the replica keeps trying.`,
+join fails if the cluster rejects the replica. It also fails after --timeout,
+but in that case the replica keeps trying.`,
 		Example: `  lookupctl --addr lookup4 join lookup1   # lookup4 joins the cluster of lookup1
   lookupctl --addr lookup4:4161 --timeout 10m join lookup1:4163`,
 		RunE: p.online(p.join),
@@ -48,7 +49,7 @@ func (p *program) move(
 ) (before *api.Status, answer adminAnswer, err error) {
 	// With several addresses, the command would act on whichever replica responds first.
 	if n := len(p.client.addrs); n > 1 {
-		return nil, answer, usagef("%s is about one replica, but %d are given: name it with --addr", verb, n)
+		return nil, answer, usagef("%s acts on one replica, but %d addresses were given; choose one with --addr", verb, n)
 	}
 	if before, err = p.client.status(ctx); err != nil {
 		return nil, answer, err
@@ -80,7 +81,7 @@ func (p *program) pollUntil(
 			late = err.Error()
 		}
 		if !await.Sleep(ctx, p.pollEvery) {
-			return nil, fmt.Errorf("%s has not %s after %s: %s; it keeps trying; see 'lookupctl --addr %s status'",
+			return nil, fmt.Errorf("%s has not %s after %s: %s; the replica keeps trying; see 'lookupctl --addr %s status'",
 				before.Name, done, timeout, late, p.client.serving())
 		}
 	}
@@ -101,7 +102,7 @@ func (p *program) join(ctx context.Context, args []string) error {
 		accepted: time.Now(),
 	}
 	if j.already {
-		p.note("%s is a member already", before.Name)
+		p.note("%s is already a member", before.Name)
 	} else {
 		p.note("contacted %s", args[0])
 	}
@@ -118,8 +119,8 @@ func (p *program) join(ctx context.Context, args []string) error {
 		Already:   j.already,
 	}
 	return p.show(document, func(pg *page) {
-		does := map[api.Role]string{api.RoleLeader: "leads", api.RoleVoter: "votes", api.RoleReader: "is a reader"}[s.Role]
-		pg.line("%s %s, in cluster %s of %s",
+		does := map[api.Role]string{api.RoleLeader: "is the leader", api.RoleVoter: "is a voter", api.RoleReader: "is a reader"}[s.Role]
+		pg.line("%s %s in cluster %s, which has %s",
 			s.Name, does, orDash(s.ClusterID), findings.Count(s.Voting.Voters, "voter"))
 	})
 }
@@ -172,7 +173,7 @@ func (j *joinRun) lacks(s *api.Status) (string, error) {
 	j.noteOnce("added as non-voter")
 	if (s.Ready || s.Reason == api.AwaitsPromotion) && s.AppliedIndex >= newest {
 		j.noteOnce("caught up: " + far)
-		return "it has caught up, but has no vote yet", nil
+		return "it has caught up, but has not been promoted to voter yet", nil
 	}
 	if now := j.clock(); now.Sub(j.progressAt) >= catchUpEvery {
 		j.progressAt = now

@@ -17,22 +17,23 @@ const keyringPath = "/cluster/keyring"
 func (p *program) keyringCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keyring",
-		Short: "See and replace the keys that replicas share",
-		Long: `keyring shows and replaces the keys that all replicas of a cluster share. With one they prove to each
-other that they are part of it. With the other they encrypt gossip, if they have -cluster-tls. The
-replicas make the keys and pass them on by themselves. lookupctl sees only their fingerprints.
+		Short: "Inspect and rotate the cluster's shared keys",
+		Long: `keyring manages the two keys that the replicas of a cluster share. One
+authenticates replicas to each other. The other encrypts gossip when
+-cluster-tls is on. The replicas generate and distribute the keys themselves;
+lookupctl sees only their fingerprints.
 
-'keyring rotate' is all you need to replace them. The other commands do its steps for the keys of
-gossip one by one.`,
+'keyring rotate' replaces both keys. The install, use and remove commands
+perform the same steps one at a time, for the gossip key only.`,
 		Example: `  lookupctl keyring status
   lookupctl keyring rotate`,
 	}
 	cmd.AddCommand(
 		&cobra.Command{
 			Use:   "status",
-			Short: "Show the keys, and which replicas lack them",
-			Long: `status shows the fingerprint of each key, on how many replicas it is installed, and how many use it.
-A key that is not used is still accepted.`,
+			Short: "Show the keys and which replicas lack them",
+			Long: `status shows each key's fingerprint, how many replicas have installed it, and
+how many are using it. A key that is installed but not in use is still accepted.`,
 			Example: `  lookupctl keyring status
   lookupctl -o json keyring status | jq -e '.waiting == []'`,
 			RunE: p.online(func(ctx context.Context, _ []string) error {
@@ -45,22 +46,24 @@ A key that is not used is still accepted.`,
 		},
 		&cobra.Command{
 			Use:   "rotate",
-			Short: "Replace all keys by new ones, and wait until it is done",
-			Long: `rotate replaces every key by a new one: all replicas accept the new ones, then use them, and then
-forget the old ones. Each step waits until every replica has confirmed the last one, so no replica is
-locked out. A replica that is down delays it: start it, or remove it from the cluster.
+			Short: "Rotate all keys and wait for completion",
+			Long: `rotate replaces every key in three steps: all replicas install the new keys,
+switch to them, and remove the old ones. Each step starts only when every
+replica has confirmed the previous one, so no replica is locked out. A replica
+that is down blocks the rotation until you start it or remove it from the
+cluster.
 
-If lookupctl is interrupted, or the leader changes, the replicas go on. Run rotate again to see the
-end of it.`,
+The rotation continues if lookupctl is interrupted or the leader changes. Run
+rotate again to wait for it to finish.`,
 			Example: "  lookupctl keyring rotate   # after a leak, or once a year",
 			RunE:    p.online(p.rotateKeys),
 		},
-		p.keyringChange("install", "Make a new key for gossip, which every replica accepts",
-			"install makes a new key for gossip, and gives it to every replica. If gossip had no key, it is encrypted\nfrom then on. Otherwise the new key is used only after 'keyring use'."),
-		p.keyringChange("use FINGERPRINT", "Encrypt gossip with this key",
-			"use makes every replica encrypt gossip with the key that has this fingerprint. It refuses while a replica\nlacks the key."),
-		p.keyringChange("remove FINGERPRINT", "Forget a key of gossip",
-			"remove makes every replica forget the key with this fingerprint. It refuses to remove the key that is in\nuse, and while a replica may still use it."),
+		p.keyringChange("install", "Generate a gossip key and install it on every replica",
+			"install generates a gossip key and distributes it to every replica. If gossip\n"+"had no key, it is encrypted from then on. Otherwise the new key is not used\n"+"until you run 'keyring use'."),
+		p.keyringChange("use FINGERPRINT", "Switch gossip encryption to a key",
+			"use makes every replica encrypt gossip with the key that has this fingerprint.\n"+"It fails if any replica has not installed the key."),
+		p.keyringChange("remove FINGERPRINT", "Remove a gossip key",
+			"remove deletes the key with this fingerprint from every replica. It fails if the\n"+"key is in use, or if any replica might still be using it."),
 	)
 	return cmd
 }
@@ -109,7 +112,7 @@ func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 		before = waits
 		if !await.Sleep(ctx, p.pollEvery) {
 			return fmt.Errorf(
-				"the keys are not replaced after %s: the replicas go on with it; see 'lookupctl keyring status'",
+				"key rotation did not finish within %s and continues in the background; see 'lookupctl keyring status'",
 				p.flags.longTimeout)
 		}
 		// Ignore errors, because the leader may be changing.
@@ -131,7 +134,7 @@ func waitingFor(k api.Keyring) string {
 
 func (p *program) showKeyring(k api.Keyring) error {
 	return p.show(k, func(pg *page) {
-		rows := [][]cell{head("KEY OF", "FINGERPRINT", "INSTALLED", "USED")}
+		rows := [][]cell{head("PURPOSE", "FINGERPRINT", "INSTALLED", "USED")}
 		encrypted := false
 		for _, key := range k.Keys {
 			encrypted = encrypted || key.Purpose == api.KeyOfGossip
@@ -140,10 +143,10 @@ func (p *program) showKeyring(k api.Keyring) error {
 		}
 		pg.table(rows)
 		if !encrypted {
-			pg.line("Gossip has no key of the cluster: it is plain, or encrypted by -gossip-key-file.")
+			pg.line("The cluster manages no gossip key. Gossip is unencrypted unless -gossip-key-file is set.")
 		}
 		if k.Replacing {
-			pg.line("The keys are being replaced.")
+			pg.line("A key rotation is in progress.")
 		}
 		for _, m := range k.Waiting {
 			pg.line("Waiting for %s: %s", m.Name, m.Reason)

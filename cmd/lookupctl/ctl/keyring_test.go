@@ -16,10 +16,10 @@ func TestKeyring(t *testing.T) {
 	t.Parallel()
 	a := serve(t, routes{"GET /cluster/keyring": ok(keyringOld), "POST /cluster/keyring": ok(keyringNew)})
 	lookupctl(t, a, strings.Fields("keyring status")...).want(t, 0, ""+
-		"KEY OF   FINGERPRINT  INSTALLED  USED\n"+
+		"PURPOSE  FINGERPRINT  INSTALLED  USED\n"+
 		"members  aaaaaaaa     3/3        3/3\n"+
 		"gossip   bbbbbbbb     2/3        2/3\n"+
-		"The keys are being replaced.\n"+
+		"A key rotation is in progress.\n"+
 		"Waiting for r3: connection refused\n", "")
 	lookupctl(t, a, strings.Fields("keyring status -o json")...).want(t, 0, keyringOld+"\n", "")
 	for command, query := range map[string]string{
@@ -29,7 +29,7 @@ func TestKeyring(t *testing.T) {
 	} {
 		r := lookupctl(t, a, strings.Fields("keyring "+command)...)
 		if r.code != 0 || !strings.Contains(r.stdout.String(), "cccccccc") ||
-			!strings.Contains(r.stdout.String(), "Gossip has no key") {
+			!strings.Contains(r.stdout.String(), "manages no gossip key") {
 			t.Errorf("%s: %d %s", command, r.code, r.stdout.String())
 		}
 		if calls := a.asked("POST"); calls[len(calls)-1] != "/cluster/keyring?"+query {
@@ -37,7 +37,7 @@ func TestKeyring(t *testing.T) {
 		}
 	}
 	lookupctl(t, a, strings.Fields("keyring use")...).want(t, 2, "",
-		"lookupctl: keyring use needs FINGERPRINT; see 'lookupctl keyring use --help'\n")
+		"lookupctl: keyring use requires FINGERPRINT; see 'lookupctl keyring use --help'\n")
 }
 
 // rotate names the replicas that it waits for, and returns when all keys are replaced.
@@ -56,7 +56,7 @@ func TestKeyringRotate(t *testing.T) {
 	}
 	a.set("GET /cluster/keyring", ok(keyringOld))
 	r = lookupctl(t, a, strings.Fields("--timeout 300ms keyring rotate")...)
-	if r.code != 1 || !strings.Contains(r.stderr.String(), "the replicas go on with it") {
+	if r.code != 1 || !strings.Contains(r.stderr.String(), "continues in the background") {
 		t.Errorf("%d %s %s", r.code, r.stdout.String(), r.stderr.String())
 	}
 }

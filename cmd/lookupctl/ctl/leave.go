@@ -17,19 +17,21 @@ func (p *program) leaveCommand() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "leave",
-		Short: "Make a running replica leave its cluster",
-		Long: `leave takes the replica at --addr out of its cluster. If the replica leads, it first hands over
-leadership. Its nsqds move to the other replicas. leave waits until the replica is out, and shows
-the remaining ones. The replica is then empty: stop it, or make it join a cluster again.
+		Short: "Remove a running replica from its cluster",
+		Long: `leave removes the replica at --addr from its cluster. If the replica is the
+leader, it transfers leadership first. Its nsqds move to the other replicas.
+leave waits until the replica has left, and lists the remaining members. The
+replica is then empty, and you can stop it or join it to a cluster.
 
-The replica refuses to leave if the remaining replicas would have no majority. With --force it first
-removes dead voters, and prints each one. A leave that is rejected changes nothing.`,
+The request is rejected, and nothing changes, if the remaining replicas would
+have no quorum. With --force, leave first removes dead voters and prints each
+one.`,
 		Example: `  lookupctl --addr lookup2 leave   # lookup2 leaves its cluster`,
 		RunE: p.online(func(ctx context.Context, _ []string) error {
 			return p.leave(ctx, force)
 		}),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "first remove dead replicas, if too few would remain")
+	cmd.Flags().BoolVar(&force, "force", false, "remove dead voters first if that is needed to keep quorum")
 	return cmd
 }
 
@@ -41,7 +43,7 @@ func (p *program) leave(ctx context.Context, force bool) error {
 		return err
 	}
 	for _, removed := range answer.Removed {
-		p.note("removed the dead replica %s", removed)
+		p.note("removed dead replica %s", removed)
 	}
 	p.note("%s is leaving", before.Name)
 	// The replica restarts without a cluster, so wait for that.
@@ -49,7 +51,7 @@ func (p *program) leave(ctx context.Context, force bool) error {
 		if s.Role == api.RoleNone || s.ID != before.ID {
 			return "", nil
 		}
-		return "it says that it is still a " + string(s.Role), nil
+		return "its role is still " + string(s.Role), nil
 	})
 	if err != nil {
 		return err
@@ -62,7 +64,7 @@ func (p *program) leave(ctx context.Context, force bool) error {
 	return p.show(left, func(pg *page) {
 		pg.line("%s has left cluster %s", left.Name, orDash(before.ClusterID))
 		if !left.SeenOut {
-			pg.line("The remaining replicas cannot be reached from here. Before the change they were:")
+			pg.line("The remaining replicas are unreachable from this machine. Their last known state was:")
 		}
 		rows := [][]cell{head("REMAINS", "ROLE", "HEALTH", "HTTP")}
 		for _, m := range left.Remain {
@@ -119,26 +121,28 @@ func (p *program) removeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove [NAME]",
 		Short: "Remove a dead replica from the cluster",
-		Long: `remove takes a dead replica out of the cluster, so that it no longer counts as a voter. For example,
-with two of five voters dead, losing another one stops the cluster. When the dead ones are removed,
-the remaining three can lose one.
+		Long: `remove removes one dead replica from the cluster, so that it no longer counts
+toward quorum. For example, a cluster with two of five voters dead cannot
+tolerate another failure. After you remove both, the remaining three can
+tolerate one.
 
-A replica that is alive is not removed: use 'lookupctl leave'. To replace a dead machine you need no
-remove: the new replica takes the dead one's place. remove never removes a second replica.`,
+remove does not remove a live replica; use 'lookupctl leave' for that. You do
+not need it to replace a dead machine, because the new replica takes the dead
+one's place automatically.`,
 		Example: `  lookupctl remove lookup3
   lookupctl remove --id 3f9c2a7d5e81b604   # if two replicas have the same name`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			return p.remove(ctx, strings.Join(args, ""), id, force)
 		}),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "has no effect: a dead replica can always be removed on its own")
+	cmd.Flags().BoolVar(&force, "force", false, "no effect; accepted for compatibility")
 	cmd.Flags().StringVar(&id, "id", "", "remove the replica with this `id`")
 	return cmd
 }
 
 func (p *program) remove(ctx context.Context, name, id string, force bool) error {
 	if name == "" && id == "" {
-		return usagef("remove needs NAME or --id")
+		return usagef("remove requires NAME or --id")
 	}
 	var t adminAnswer
 	query := params("name", name, "id", id, "force", forced(force))
@@ -146,7 +150,7 @@ func (p *program) remove(ctx context.Context, name, id string, force bool) error
 		return err
 	}
 	if nsqds, err := p.client.nsqds(ctx); err == nil && len(nsqds) > 0 {
-		p.note("nsqds still have it in their lists of lookupds; to give all nsqds the present list: %s",
+		p.note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
 			strings.Trim(p.asTyped("`lookupctl enroll --all`"), "`"))
 	}
 	return p.show(Removed{name, t.ID}, func(pg *page) {
@@ -160,9 +164,10 @@ func (p *program) remove(ctx context.Context, name, id string, force bool) error
 func (p *program) transferCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "transfer [NAME]",
-		Short: "Make another replica the leader",
-		Long: `transfer makes the voter NAME the leader, or the most suitable voter if no name is given. Use it
-before you stop the leader, because it spares the cluster an election. It takes well under a second.`,
+		Short: "Transfer leadership to another replica",
+		Long: `transfer hands leadership to the voter NAME, or to the most suitable voter if
+you omit NAME. Run it before you stop the leader, so that the cluster does not
+have to wait for an election. It takes well under a second.`,
 		Example: `  lookupctl transfer           # to the most suitable voter
   lookupctl transfer lookup2`,
 		RunE: p.online(p.transfer),
@@ -175,5 +180,5 @@ func (p *program) transfer(ctx context.Context, args []string) error {
 		&t); err != nil {
 		return err
 	}
-	return p.show(Transferred{t.Leader}, func(pg *page) { pg.line("%s leads", orDash(t.Leader)) })
+	return p.show(Transferred{t.Leader}, func(pg *page) { pg.line("%s is now the leader", orDash(t.Leader)) })
 }

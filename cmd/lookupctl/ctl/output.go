@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -32,13 +33,13 @@ func (p *program) show(document any, table func(*page)) error {
 	e := json.NewEncoder(pg)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(document); err != nil {
-		return fmt.Errorf("encode the output: %w", err)
+		return fmt.Errorf("encode output: %w", err)
 	}
 	return p.print(pg.Bytes())
 }
 
 // errOutput wraps a failure to write to stdout.
-var errOutput = errors.New("write the output")
+var errOutput = errors.New("write output")
 
 func (p *program) print(b []byte) error {
 	if _, err := p.stdout.Write(b); err != nil {
@@ -219,3 +220,21 @@ func humanBytes(n int64) string {
 	}
 	return fmt.Sprintf("%.1f %ciB", value, units[0])
 }
+
+// wrap breaks text at spaces into lines of at most width characters. It never breaks a word or a
+// command in backquotes, so that commands can be copied, and such a line may be longer.
+func wrap(text string, width int) []string {
+	var lines []string
+	line := ""
+	for _, word := range wordPattern.FindAllString(text, -1) {
+		if line != "" && utf8.RuneCountInString(line+word) > width {
+			lines = append(lines, line)
+			line, word = "", strings.TrimLeft(word, " ")
+		}
+		line += word
+	}
+	return append(lines, line)
+}
+
+// wordPattern matches a word with the spaces before it. A quoted command counts as one word.
+var wordPattern = regexp.MustCompile(" *(?:`[^`]*`|'lookupctl [^']*'|[^ ])+")

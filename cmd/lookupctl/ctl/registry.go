@@ -24,18 +24,19 @@ const (
 func (p *program) topicsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "topics",
-		Short:   "List the topics",
+		Short:   "List topics",
 		Long:    "topics lists all topics, one per line.",
-		Example: "  lookupctl topics | grep -c '#ephemeral$'   # counts the ephemeral topics",
+		Example: "  lookupctl topics | grep -c '#ephemeral$'   # count ephemeral topics",
 		RunE:    p.online(p.topics),
 	}
 }
 
 func (p *program) channelsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "channels TOPIC",
-		Short:   "List the channels of a topic",
-		Long:    "channels lists the channels of a topic, one per line. It prints nothing if the topic does not exist.",
+		Use:   "channels TOPIC",
+		Short: "List the channels of a topic",
+		Long: `channels lists the channels of a topic, one per line. It prints nothing if the
+topic does not exist.`,
 		Example: "  lookupctl channels greetings",
 		RunE:    p.online(p.channels),
 	}
@@ -44,10 +45,10 @@ func (p *program) channelsCommand() *cobra.Command {
 func (p *program) lookupCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "lookup TOPIC",
-		Short: "Show the producers and channels of a topic",
-		Long: `lookup shows what consumers are told about a topic: its channels, and the nsqds that have it. It
-leaves out nsqds that are tombstoned for the topic. The column NODE names an nsqd as 'topic
-tombstone' takes it.`,
+		Short: "Show the nsqds and channels of a topic",
+		Long: `lookup shows what consumers see when they look up a topic: its channels and the
+nsqds that have it. It omits nsqds that are tombstoned for the topic. Other
+commands accept the name in the NODE column.`,
 		Example: `  lookupctl lookup greetings
   lookupctl -o json lookup greetings | jq -r '.producers[].node'`,
 		RunE: p.online(p.lookup),
@@ -57,14 +58,14 @@ tombstone' takes it.`,
 func (p *program) nodesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "nodes",
-		Short: "List the nsqds with their topics",
-		Long: `nodes lists all registered nsqds with their topics. When a replica is lost, its nsqds stay listed
-for a while, so that they can connect to another one. Topics for which an nsqd is tombstoned are
-marked, and so are drained nsqds. The column NODE names an nsqd as 'topic tombstone' and 'drain'
-take it.
+		Short: "List nsqds and their topics",
+		Long: `nodes lists all registered nsqds and their topics, and marks tombstoned topics
+and drained nsqds. When a replica is lost, its nsqds stay listed for a grace
+period, so that they can connect to another replica. Other commands accept the
+name in the NODE column.
 
-A conflict means that nsqds on several machines have the same broadcast address and port. The table
-shows only one of them, and so do all answers to consumers.`,
+A conflict means that nsqds on different machines advertise the same broadcast
+address and port. Only one of them appears in the table and in lookups.`,
 		Example: `  lookupctl nodes
   lookupctl -o json nodes | jq -r '.producers[] | select(.topics == []) | .node'   # nsqds without topics`,
 		RunE: p.online(p.nodes),
@@ -141,7 +142,7 @@ func (p *program) nodes(ctx context.Context, _ []string) error {
 			if !slices.ContainsFunc(nodes, func(n Node) bool {
 				return n.BroadcastAddress+":"+strconv.Itoa(n.TCPPort) == d.Producer
 			}) {
-				gone = ", which is not connected"
+				gone = ", not connected"
 			}
 			pg.line("Drained: %s%s (%s).", d.Node, gone, cmp.Or(d.Reason, "no reason given"))
 		}
@@ -176,24 +177,23 @@ func (p *program) historyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history [TOPIC]",
 		Short: "Show who changed what, and when",
-		Long: `history shows the newest changes: which topics and channels were created and deleted and by whom,
-which nsqds came and went, and through which replica. Every replica has the same history, with the
-newest 1024 changes of each kind. Times are those of the leader's clock. With -o json it prints one
-object per line. --kind takes one of these:
+		Long: `history shows recent changes: who created and deleted topics and channels, which
+nsqds connected and disconnected, and on which replica. Every replica keeps the
+same history, with the latest 1024 changes of each kind. Timestamps come from
+the leader's clock. With -o json, history prints one object per line.
 
-    ` + strings.Join(history.Kinds()[:5], ", ") + `,
-    ` + strings.Join(history.Kinds()[5:10], ", ") + `,
-    ` + strings.Join(history.Kinds()[10:15], ", ") + `,
-    ` + strings.Join(history.Kinds()[15:], ", "),
+--kind accepts these values:
+
+    ` + strings.Join(wrap(strings.Join(history.Kinds(), ", "), 76), "\n    "),
 		Example: `  lookupctl history orders              # who deleted this topic?
-  lookupctl history --producer nsqd-3   # when did this nsqd go, and from which replica?
+  lookupctl history --producer nsqd-3   # when did this nsqd disconnect?
   lookupctl -o json history -f | jq -r 'select(.kind == "topic_deleted") | .topic'`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			if _, known := history.ParseKind(kind); kind != "" && !known {
-				return usagef("--kind takes %s, not %q", strings.Join(history.Kinds(), ", "), kind)
+				return usagef("--kind must be one of %s, not %q", strings.Join(history.Kinds(), ", "), kind)
 			}
 			if limit < 1 {
-				return usagef("--limit takes 1 or more, not %d", limit)
+				return usagef("--limit must be at least 1, not %d", limit)
 			}
 			query := params("topic", strings.Join(args, ""), "producer", producer, "kind", kind,
 				"limit", strconv.Itoa(limit))
@@ -203,11 +203,11 @@ object per line. --kind takes one of these:
 			return nil // Interrupting the command is the normal way to stop it.
 		}),
 	}
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with new changes until Ctrl-C")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new changes until Ctrl-C")
 	cmd.Flags().StringVar(&producer, "producer", "",
-		"only changes of this `nsqd`: its broadcast address, or address:tcp_port")
-	cmd.Flags().StringVar(&kind, "kind", "", "only changes of this `kind`, such as topic_deleted")
-	cmd.Flags().IntVar(&limit, "limit", 50, "`number` of changes to begin with, the newest ones")
+		"show only changes to this `nsqd`, given as host or host:port")
+	cmd.Flags().StringVar(&kind, "kind", "", "show only changes of this `kind`, such as topic_deleted")
+	cmd.Flags().IntVar(&limit, "limit", 50, "`number` of recent changes to show")
 	return cmd
 }
 
@@ -240,9 +240,9 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && !lost:
-			p.note("%v; still trying", err)
+			p.note("%v; retrying", err)
 		case err == nil && lost:
-			p.note("%s answers now", p.client.serving())
+			p.note("connected to %s", p.client.serving())
 		}
 		if lost = err != nil; lost {
 			answer.Records = nil
@@ -271,25 +271,25 @@ func sentence(r history.Record) string {
 		history.ChannelCreated:   what + " created" + requester(r),
 		history.ChannelDeleted:   what + " deleted" + requester(r),
 		history.Tombstoned:       nsqd + " tombstoned for " + what + requester(r),
-		history.Unregistered:     nsqd + " no longer has " + what + ", said to " + r.Replica,
+		history.Unregistered:     nsqd + " unregistered " + what + " via " + r.Replica,
 		history.NsqdConnected:    nsqd + " connected to " + r.Replica + " from " + r.Address,
 		history.NsqdDisconnected: nsqd + " disconnected from " + r.Replica,
-		history.NsqdCut:          nsqd + " was cut off from " + r.Replica + ", and stays listed for a while",
-		history.NsqdExpired:      nsqd + " did not come back after it was cut off from " + r.Replica,
-		history.NsqdSilent:       nsqd + " has fallen silent, says " + r.Replica,
-		history.NsqdHeard:        nsqd + " is heard again by " + r.Replica,
+		history.NsqdCut:          nsqd + " lost its connection to " + r.Replica + " and stays listed for the grace period",
+		history.NsqdExpired:      nsqd + " did not reconnect after losing its connection to " + r.Replica,
+		history.NsqdSilent:       nsqd + " stopped sending heartbeats to " + r.Replica,
+		history.NsqdHeard:        nsqd + " resumed sending heartbeats to " + r.Replica,
 		history.ReplicaStarted:   "replica " + r.Replica + " started",
-		history.ReplicaLost:      "replica " + r.Replica + " lost",
-		history.ReplicaBack:      "replica " + r.Replica + " back",
+		history.ReplicaLost:      "replica " + r.Replica + " went down",
+		history.ReplicaBack:      "replica " + r.Replica + " came back",
 		history.NsqdDrained:      nsqd + " drained" + requester(r),
-		history.NsqdUndrained:    nsqd + " takes new messages again, undone" + requester(r),
-		history.TopicIdle:        what + " has no nsqd any more; the last one was " + r.Producer.String(),
+		history.NsqdUndrained:    nsqd + " undrained" + requester(r),
+		history.TopicIdle:        what + " lost its last nsqd, " + r.Producer.String(),
 	}[r.Kind]
 	if text == "" {
-		text = "a change that a newer lookupctl can show"
+		text = "unknown kind of change; upgrade lookupctl to display it"
 	}
 	if r.Unlisted {
-		text += "; it is not listed any more"
+		text += "; no longer listed"
 	}
 	return text
 }
@@ -308,5 +308,5 @@ func requester(r history.Record) string {
 	if by != "" {
 		by = " by " + by
 	}
-	return by + " through " + r.Replica
+	return by + " via " + r.Replica
 }

@@ -45,7 +45,7 @@ n2:4151  4150      n2        1.3.0    -     -       10.0.0.2:5
 `, ""},
 		{[]string{"-o", "json", "lookup", "t0"}, 0, `{"topic":"t0","channels":[],"producers":[]}` + "\n", ""},
 		{[]string{"lookup", "nope"}, 1, "",
-			"lookupctl: http://a answers TOPIC_NOT_FOUND: see the topics with 'lookupctl topics'\n"},
+			"lookupctl: http://a returned TOPIC_NOT_FOUND: list the topics with 'lookupctl topics'\n"},
 		{[]string{"nodes"}, 0, `NODE     TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
 n1:4151  4150      n1        1.3.0    -     -       10.0.0.1:5      -
 n2:4151  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
@@ -74,14 +74,14 @@ func TestManyTopicsAreCounted(t *testing.T) {
 
 func TestStatus(t *testing.T) {
 	a := serve(t, routes{"GET /cluster/status": ok(statusJSON)})
-	table := `NAME  ROLE    HEALTH   APPLIED  BEHIND  VERSION  TCP      HTTP     GONE SINCE
+	table := `NAME  ROLE    HEALTH   APPLIED  BEHIND  VERSION  TCP      HTTP     DOWN FOR
 r1    leader  healthy  123      0       0.1.0    h1:4160  h1:4161  -
 r2    voter   healthy  100      23      0.1.0    h2:4160  h2:4161  -
 r3    voter   gone     -        -       0.1.0    -        -        3m12s
 
 PROBLEM      r3 is down
-why          the cluster goes on, but changes stop when one more voter fails
-do           on r3, if systemd runs it there: ` + "`" + `sudo systemctl restart raftlookupd` +
+  Impact     the cluster goes on, but changes stop when one more voter fails
+  Fix        on r3, if systemd runs it there: ` + "`" + `sudo systemctl restart raftlookupd` +
 		"`" + `; only if r3 never comes back: ` + "`" + `lookupctl --addr http://a remove r3` + "`" + `
 
 It works, but r3 is down. 2 of 3 voters are healthy, and no other may fail. r1 leads.
@@ -117,10 +117,10 @@ func TestFindings(t *testing.T) {
 		routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","leader":"r1","members":[{"name":"r1","role":"leader","alive":true,"health":"healthy","write_ms":1},` +
 			`{"name":"r2","role":"voter","alive":true,"health":"healthy","write_ms":412}],"findings":[{"severity":"warning","kind":"slow_disk","where":["r2"],"what":"W","why":"Y","do":"` + "`lookupctl x`" + `"}],"summary":{"title":"T","text":"U."}}`)})
 	lookupctl(t, a, "members").want(t, 0,
-		"NAME  ROLE    HEALTH                        APPLIED  BEHIND  VERSION  TCP  HTTP  GONE SINCE\n"+
-			"r1    leader  healthy                       -        -       -        -    -     -\n"+
-			"r2    voter   healthy, a write takes 412ms  -        -       -        -    -     -\n"+
-			"\nWARNING      W\nwhy          Y\ndo           `lookupctl --addr http://a x`\n\nT. U.\n", "")
+		"NAME  ROLE    HEALTH                          APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR\n"+
+			"r1    leader  healthy                         -        -       -        -    -     -\n"+
+			"r2    voter   healthy, disk write took 412ms  -        -       -        -    -     -\n"+
+			"\nWARNING      W\n  Impact     Y\n  Fix        `lookupctl --addr http://a x`\n\nT. U.\n", "")
 }
 
 // An operator sees which replicas have a registry that has differed from the leader's.
@@ -148,7 +148,7 @@ func TestStatusOfAnOverlay(t *testing.T) {
 		"GET /cluster/status": ok(
 			`{"name":"r1","id":"1","role":"voter","ready":true,"registry":{"pending":3,"overlay":true},"members":[]}`),
 	})
-	const want = "\nOverlay      lookups here include 3 changes that no majority has committed\n"
+	const want = "\nOverlay      lookups on this replica include 3 changes not yet committed by a quorum\n"
 	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(), want) {
 		t.Errorf("%q is not in\n%s", want, r.stdout.String())
 	}
@@ -181,7 +181,7 @@ func TestStatusWithoutLeader(t *testing.T) {
 	lookupctl(t, a, "status").want(t, 0, `Name         r9 (id 9, version -)
 Cluster      -
 Role         none
-Leader       none is known
+Leader       none
 Ready        no: has not caught up since its start
 Waiting for  3 replicas, 1 is there
 Log          committed up to 0, applied up to 0
@@ -191,11 +191,11 @@ Fingerprint  - at 0, 0 divergences
 Addresses    nsqd -, HTTP -
              cluster -, gossip -
 
-NAME  ROLE  HEALTH  APPLIED  BEHIND  VERSION  TCP  HTTP  GONE SINCE
+NAME  ROLE  HEALTH  APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR
 
 PROBLEM      r9 is part of no cluster: 3 replicas, 1 is there
-why          it answers no lookups, and takes no nsqds
-do           once it has what it waits for, it goes on by itself; to make it join a cluster that exists, with the address of one of its replicas: `+"`lookupctl --addr http://a join ADDRESS`"+`
+  Impact     it answers no lookups, and takes no nsqds
+  Fix        once it has what it waits for, it goes on by itself; to make it join a cluster that exists, with the address of one of its replicas: `+"`lookupctl --addr http://a join ADDRESS`"+`
 
 r9 is part of no cluster. 3 replicas, 1 is there.
 `, "")
@@ -223,7 +223,7 @@ func TestChanges(t *testing.T) {
 		{[]string{"topic", "create", "t#ephemeral"}, "/topic/create?topic=t%23ephemeral", 0,
 			"created topic t#ephemeral\n", ""},
 		{[]string{"topic", "create", "no!"}, "/topic/create?topic=no%21", 1, "",
-			"lookupctl: http://a answers INVALID_ARG_TOPIC: a name has 1 to 64 of the characters . _ - a-z A-Z 0-9, and may end in #ephemeral\n"},
+			"lookupctl: http://a returned INVALID_ARG_TOPIC: names must be 1 to 64 characters from . _ - a-z A-Z 0-9, and may end in #ephemeral\n"},
 		{[]string{"topic", "delete", "t"}, "/topic/delete?topic=t", 0, "deleted topic t\n", ""},
 		{[]string{"topic", "tombstone", "t", "n:4151"}, "/topic/tombstone?node=n%3A4151&topic=t",
 			0, "tombstoned n:4151 for topic t\n", ""},
@@ -232,7 +232,7 @@ func TestChanges(t *testing.T) {
 		{[]string{"channel", "delete", "t", "c"}, "/channel/delete?channel=c&topic=t", 0,
 			"deleted channel c of topic t\n", ""},
 		{[]string{"channel", "delete", "t", "none"}, "/channel/delete?channel=none&topic=t", 1, "",
-			"lookupctl: http://a answers CHANNEL_NOT_FOUND: see its channels with 'lookupctl channels TOPIC'\n"},
+			"lookupctl: http://a returned CHANNEL_NOT_FOUND: list the topic's channels with 'lookupctl channels TOPIC'\n"},
 	} {
 		lookupctl(t, a, c.args...).want(t, c.code, c.stdout, c.stderr)
 		if calls := a.asked("POST"); calls[len(calls)-1] != c.call {

@@ -27,24 +27,26 @@ func (p *program) restartCheckCommand() *cobra.Command {
 	var check restartCheck
 	cmd := &cobra.Command{
 		Use:   "can-restart NAME",
-		Short: "Say whether a replica may be stopped now",
-		Long: `can-restart exits with 0 if the cluster can do without the replica NAME now: a majority of healthy
-voters remains, and every nsqd is connected to another replica. Otherwise it exits with 1 and says what
-is missing. It changes nothing.
+		Short: "Check whether a replica is safe to stop",
+		Long: `can-restart exits with 0 if the replica NAME is safe to stop: a quorum of
+healthy voters would remain, and every nsqd is connected to another replica.
+Otherwise it prints the reasons and exits with 1. It changes nothing.
 
-A voter is healthy if it could win an election in time. So it is ready and has nearly all of the log, and
-its disk does not hang: a write takes less than a second.
+A voter counts as healthy if it could win an election promptly: it is ready, its
+log is nearly up to date, and its disk completes a write within a second.
 
-During an in-place migration, NAME may be a machine of -join that still runs nsqlookupd. That may be
-stopped when every running replica is healthy and votes, and the cluster has all of its topics, channels and nsqds.
+During an in-place migration, NAME can be a machine in -join that still runs
+nsqlookupd. It is safe to stop when every running replica is a healthy voter and
+the cluster has all of its topics, channels and nsqds.
 
-With --wait it repeats the check until it passes and no replica is still joining, for 10 minutes at most.
-It also waits for a replica that is still starting.
+With --wait, can-restart repeats the check until it passes and no replica is
+still starting or joining. By default it waits for up to 10 minutes.
 
-If your nsqds know only one address, as that of a load balancer, add --single. Then it is enough that
-every nsqd is connected to some replica. Those of NAME stay listed, and come back within 30 seconds.`,
+If your nsqds use a single address, such as a load balancer, add --single. Each
+nsqd then only needs a connection to some replica. The nsqds that are connected
+to NAME stay listed, and reconnect within 30 seconds.`,
 		Example: `  lookupctl can-restart lookup2
-  lookupctl can-restart --wait lookup2   # returns when lookup2 may be restarted
+  lookupctl can-restart --wait lookup2   # wait until lookup2 is safe to stop
   lookupctl can-restart --wait=1m raftlookupd-0 --single`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			if check.wait < 0 {
@@ -60,22 +62,22 @@ every nsqd is connected to some replica. Those of NAME stay listed, and come bac
 					return err
 				}
 			}
-			return fmt.Errorf("%s must not be stopped now: %s", r.Name, strings.Join(r.Reasons, "; "))
+			return fmt.Errorf("%s is not safe to stop: %s", r.Name, strings.Join(r.Reasons, "; "))
 		}),
 	}
 	f := cmd.Flags()
 	f.BoolVar(&check.single, "single", false,
-		"nsqds know only one address, so they need no connection to another replica")
-	f.DurationVar(&check.wait, "wait", 0, "wait until it may be stopped, for this `duration` at most")
+		"nsqds use a single address, so do not require a connection to another replica")
+	f.DurationVar(&check.wait, "wait", 0, "wait up to this `duration` for the replica to become safe to stop")
 	f.Lookup("wait").NoOptDefVal = "10m"
 	return cmd
 }
 
 func describeRestartable(r doctor.Restart) string {
 	if r.Leads {
-		return r.Name + " may be stopped. It leads, so move the leadership first with 'lookupctl transfer'."
+		return r.Name + " is safe to stop. It is the leader, so first transfer leadership with 'lookupctl transfer'."
 	}
-	return r.Name + " may be stopped."
+	return r.Name + " is safe to stop."
 }
 
 // awaitRestartable repeats the check until it passes or check.wait is over, and returns the last
@@ -141,7 +143,7 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 func (p *program) visibleNsqds(ctx context.Context, s *api.Status) ([]api.Nsqd, error) {
 	nsqds, err := p.client.nsqds(ctx)
 	if hidden := s.Registry.Producers - len(nsqds); err == nil && hidden > 0 {
-		err = fmt.Errorf("%s not shown to this client: try again, or give a token that may read all topics",
+		err = fmt.Errorf("%s not visible to this client; retry, or use a token that can read all topics",
 			findings.Count(hidden, "nsqd"))
 	}
 	return nsqds, err

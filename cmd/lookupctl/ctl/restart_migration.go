@@ -46,7 +46,7 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 	defer all.close()
 	for _, other := range s.Replaces {
 		if !all.isNsqlookupd(ctx, "http://"+other) {
-			return []string{"the machine at " + other + " runs no nsqlookupd, and has not joined the cluster yet"}, nil
+			return []string{"the machine at " + other + " is not running nsqlookupd and has not joined the cluster yet"}, nil
 		}
 	}
 	old := all.forReplicas(p.client.timeout, "http://"+address)
@@ -59,7 +59,7 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 	if err != nil || missing == "" {
 		return nil, err
 	}
-	return []string{fmt.Sprintf("the cluster lacks %s of that nsqlookupd; if that number does not fall, run: "+
+	return []string{fmt.Sprintf("the cluster lacks %s from that nsqlookupd; if the number does not go down, run: "+
 		"lookupctl import --from %s", missing, address)}, nil
 }
 
@@ -101,7 +101,7 @@ func (p *program) countMissing(ctx context.Context, old *client) (string, error)
 		return "", err
 	}
 	everyTopic := func(string) bool { return true }
-	ours, err := p.channelsOf(ctx, p.client, linearizable, "here", everyTopic)
+	ours, err := p.channelsOf(ctx, p.client, linearizable, "from this cluster", everyTopic)
 	if err != nil {
 		return "", err
 	}
@@ -114,7 +114,7 @@ func (p *program) countMissing(ctx context.Context, old *client) (string, error)
 	if _, missing := compareKind("topic", found, here); len(missing) > 0 {
 		return findings.Count(len(missing), "topic"), nil
 	}
-	theirs, err := p.channelsOf(ctx, old, "", "of the nsqlookupd", everyTopic)
+	theirs, err := p.channelsOf(ctx, old, "", "from the nsqlookupd", everyTopic)
 	if err != nil {
 		return "", err
 	}

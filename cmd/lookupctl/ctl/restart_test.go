@@ -41,7 +41,7 @@ func TestCanRestartWaits(t *testing.T) {
 
 	a.set("GET /cluster/status", ok(migrationStatus("joining")))
 	lookupctl(t, a, "can-restart", "--wait=1ns", "r2").
-		want(t, exitFailed, "", "lookupctl: r2 must not be stopped now: r2 does not vote yet\n")
+		want(t, exitFailed, "", "lookupctl: r2 is not safe to stop: r2 does not vote yet\n")
 
 	a.set("GET /cluster/status", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
 	if got := lookupctl(t, a, "can-restart", "--wait=10s", "r2"); got.code != exitFailed {
@@ -65,7 +65,7 @@ func TestCanRestartNsqlookupd(t *testing.T) {
 	})
 	for _, step := range []struct{ reason, route, fix string }{
 		{"r2 does not vote yet", "GET /cluster/status", migrationStatus("voter", address, stopped)},
-		{stopped + " runs no nsqlookupd", "GET /cluster/status", migrationStatus("voter", address)},
+		{stopped + " is not running nsqlookupd", "GET /cluster/status", migrationStatus("voter", address)},
 		{"1 nsqd is not connected", "GET /cluster/nsqds",
 			`{"nsqds":[{"broadcast_address":"web1","tcp_port":4150,"sessions":[{"replica":"r1"}]}]}`},
 		{"lacks 1 topic", "GET /topics", `{"topics":["orders"],"channels":{}}`},

@@ -20,9 +20,9 @@ func (p *program) saveAndPrune(ctx context.Context, dir string, keep int, force 
 		return usagef("--keep must be at least 1, not %d", keep)
 	}
 	if info, err := os.Stat(dir); err != nil {
-		return fmt.Errorf("--keep needs an existing directory: %w", err)
+		return fmt.Errorf("--keep requires an existing directory: %w", err)
 	} else if !info.IsDir() {
-		return fmt.Errorf("--keep needs a directory, but %s is a file", dir)
+		return fmt.Errorf("--keep requires a directory, but %s is a file", dir)
 	}
 	name := p.clock().UTC().Format(backupNameLayout)
 	if err := p.save(ctx, filepath.Join(dir, name), force); err != nil {

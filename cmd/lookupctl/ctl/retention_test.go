@@ -54,7 +54,7 @@ func TestRetentionNeedsADirectory(t *testing.T) {
 	replica := saves(t, ok(string(snapshotBytes(t, "body"))))
 	for _, path := range []string{"-", snapshotFile(t), filepath.Join(t.TempDir(), "missing")} {
 		r := lookupctl(t, replica, "snapshot", "save", "--keep=1", path)
-		if r.code != 1 || !strings.Contains(r.stderr.String(), "--keep needs") {
+		if r.code != 1 || !strings.Contains(r.stderr.String(), "--keep requires") {
 			t.Errorf("%s: exit code %d, %s", path, r.code, r.stderr.String())
 		}
 	}

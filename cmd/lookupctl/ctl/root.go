@@ -30,17 +30,17 @@ const (
 func (p *program) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lookupctl",
-		Short: "Look after a cluster of raftlookupd",
-		Long: `lookupctl shows and changes a cluster of raftlookupd over HTTP.
+		Short: "Inspect and manage a raftlookupd cluster",
+		Long: `lookupctl inspects and manages a raftlookupd cluster over HTTP.
 
-It sends its requests to the replicas in --addr, or in LOOKUPCTL_ADDR if --addr is not given. If
-there are several, it uses the first that answers.
+It connects to the replicas given by --addr or LOOKUPCTL_ADDR. With several
+addresses, it uses the first replica that responds.
 
-The exit code is 0 for success, 1 for a failure and 2 for wrong usage. After a failure, the last
-line on stderr says what went wrong and what to do.`,
-		Example: `  lookupctl status                                   # the replica on this machine, and its cluster
-  lookupctl --addr lookup1,lookup2,lookup3 members   # asks the first replica that answers
-  lookupctl -o json nodes | jq '.producers[].node'   # prints JSON for scripts`,
+The exit code is 0 on success, 1 on failure and 2 for a usage error. On failure,
+the last line on stderr describes the problem and the next step.`,
+		Example: `  lookupctl status                                   # the local replica and its cluster
+  lookupctl --addr lookup1,lookup2,lookup3 members   # use the first replica that responds
+  lookupctl -o json nodes | jq '.producers[].node'   # JSON output for scripts`,
 		Version:       version.Binary,
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -67,7 +67,7 @@ func (p *program) addFlags(root *cobra.Command) {
 		"HTTP `address` of a replica: host, host:port or URL; repeatable and comma-separated; the default port is 4161")
 	f.StringVarP(&p.flags.output, "output", "o", "table", "output `format`: table or json")
 	f.DurationVar(&p.flags.timeout, "timeout", defaultTimeout,
-		"longest wait for an answer; for join and leave it limits the whole command, and is 2m by default")
+		"request timeout; for join and leave it limits the whole command and defaults to 2m")
 	p.flags.access.add(f)
 	_ = root.RegisterFlagCompletionFunc("output",
 		cobra.FixedCompletions([]string{"table", "json"}, cobra.ShellCompDirectiveNoFileComp))
@@ -79,14 +79,14 @@ func (p *program) addCommands(root *cobra.Command) {
 		id, title string
 		commands  []*cobra.Command
 	}{
-		{groupShow, "Show:", []*cobra.Command{p.statusCommand(), p.membersCommand(), p.verifyCommand(),
+		{groupShow, "Inspect:", []*cobra.Command{p.statusCommand(), p.membersCommand(), p.verifyCommand(),
 			p.doctorCommand(), p.conformanceCommand(),
 			p.topicsCommand(), p.channelsCommand(), p.lookupCommand(), p.nodesCommand(),
 			p.watchCommand(), p.historyCommand(), p.exportCommand(), p.shadowCommand()}},
-		{groupChange, "Change the registry:",
+		{groupChange, "Manage topics, channels and nsqds:",
 			[]*cobra.Command{p.topicCommand(), p.channelCommand(), p.drainCommand(), p.applyCommand(),
 				p.importCommand()}},
-		{groupCluster, "Change the cluster:",
+		{groupCluster, "Manage the cluster:",
 			[]*cobra.Command{p.joinCommand(), p.leaveCommand(), p.removeCommand(), p.transferCommand(),
 				p.restartCheckCommand(), p.enrollCommand(), p.keyringCommand()}},
 		{groupBackup, "Back up and restore:", []*cobra.Command{p.snapshotCommand()}},
@@ -128,13 +128,13 @@ func group(cmd *cobra.Command, args []string) error {
 		return unknownCommand(cmd, args[0])
 	}
 	if !cmd.HasParent() {
-		return usagef("a command is missing")
+		return usagef("missing command")
 	}
 	var names []string
 	for _, c := range cmd.Commands() {
 		names = append(names, c.Name())
 	}
-	return usagef("%s needs a command: %s", commandName(cmd), strings.Join(names, ", "))
+	return usagef("%s requires a subcommand: %s", commandName(cmd), strings.Join(names, ", "))
 }
 
 // commandName returns the path of a command without the leading "lookupctl".
@@ -145,7 +145,7 @@ func commandName(cmd *cobra.Command) string {
 func unknownCommand(cmd *cobra.Command, arg string) error {
 	text := fmt.Sprintf("unknown command %q", strings.TrimSpace(commandName(cmd)+" "+arg))
 	if similar := cmd.SuggestionsFor(arg); len(similar) > 0 {
-		text += ", do you mean " + strings.Join(similar, " or ") + "?"
+		text += ", did you mean " + strings.Join(similar, " or ") + "?"
 	}
 	return usageError{text}
 }
@@ -175,8 +175,8 @@ func (p *program) rejectUnknownHelp(root *cobra.Command) {
 func helpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
 		Use:     "help [COMMAND]",
-		Short:   "Show the help of a command",
-		Long:    "help shows what a command does, with examples. COMMAND --help shows the same.",
+		Short:   "Show help for a command",
+		Long:    "help describes a command and shows examples. It is the same as COMMAND --help.",
 		Example: "  lookupctl help snapshot save",
 		GroupID: groupOther,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -225,10 +225,10 @@ func (p *program) offline(v action) func(*cobra.Command, []string) error {
 
 func (p *program) checkFlags(cmd *cobra.Command) error {
 	if p.flags.output != "table" && p.flags.output != "json" {
-		return usagef("-o takes table or json, not %q", p.flags.output)
+		return usagef("-o must be table or json, not %q", p.flags.output)
 	}
 	if p.flags.timeout <= 0 {
-		return usagef("--timeout takes a duration above zero, such as 10s, not %s", p.flags.timeout)
+		return usagef("--timeout must be a positive duration, such as 10s, not %s", p.flags.timeout)
 	}
 	p.flags.longTimeout = defaultLongTimeout
 	if cmd.Flags().Changed("timeout") {
@@ -259,10 +259,10 @@ func takes(names ...string) cobra.PositionalArgs {
 		case len(args) >= least && len(args) <= most:
 			return nil
 		case len(names) == 0:
-			return usagef("%s takes no argument, got %q", commandName(cmd), args[0])
+			return usagef("%s takes no arguments, got %q", commandName(cmd), args[0])
 		case len(args) < least:
-			return usagef("%s needs %s", commandName(cmd), strings.Join(names[len(args):], " "))
+			return usagef("%s requires %s", commandName(cmd), strings.Join(names[len(args):], " "))
 		}
-		return usagef("%s takes %s and no more, got %q", commandName(cmd), strings.Join(names, " "), args[most])
+		return usagef("%s takes only %s, got extra argument %q", commandName(cmd), strings.Join(names, " "), args[most])
 	}
 }

@@ -21,28 +21,31 @@ func (p *program) shadowCommand() *cobra.Command {
 	var total, every time.Duration
 	cmd := &cobra.Command{
 		Use:   "shadow --from ADDRESS[,ADDRESS…]",
-		Short: "Compare the answers of nsqlookupds with those of this cluster",
-		Long: `shadow asks the nsqlookupds in --from, and this cluster, for what clients ask: /topics, /channels and
-/lookup of every topic, and /nodes. Do this during a move to raftlookupd, while nsqds register at both.
-What any of the nsqlookupds says must be said here too, and nothing else. The order, tombstones, and the
-remote addresses and the topology of nsqds are not compared.
+		Short: "Compare this cluster's responses with nsqlookupd's",
+		Long: `shadow polls this cluster and the nsqlookupds in --from, and compares their
+responses to /topics, /nodes, and /channels and /lookup for every topic. Use it
+during a migration, while nsqds register with both. The cluster must return
+exactly the union of what the nsqlookupds return. Ordering, tombstones, and the
+nsqds' remote addresses and topology are ignored.
 
-A difference counts when three polls in a row have found it, because both sides are asked at different
-moments. If there is none until the end, the exit code is 0, and you may move the readers. Otherwise
-it is 1, and the differences are listed.
+The two sides are not polled at exactly the same time, so a difference counts
+only if it appears in three consecutive polls. If there are no differences, the
+exit code is 0 and you can switch consumers over. Otherwise shadow lists them
+and exits with 1.
 
-Each poll sends two requests for each topic to each side. If you have thousands, choose a longer --every.`,
+Each poll sends two requests per topic to each side. With thousands of topics,
+use a longer --every.`,
 		Example: `  lookupctl shadow --from nsqlookupd1:4161,nsqlookupd2:4161
   lookupctl shadow --from nsqlookupd1:4161 --for 10m --every 1s`,
 		Args: takes(),
 		RunE: p.online(func(ctx context.Context, _ []string) error {
 			switch {
 			case len(from) == 0:
-				return usagef("shadow needs --from")
+				return usagef("shadow requires --from")
 			case every < p.leastInterval:
-				return usagef("--every takes %s or more, not %s", p.leastInterval, every)
+				return usagef("--every must be at least %s, not %s", p.leastInterval, every)
 			case total <= 0:
-				return usagef("--for takes a duration above zero, such as 24h, not %s", total)
+				return usagef("--for must be a positive duration, such as 24h, not %s", total)
 			}
 			sources, err := parseAddrs(from, "http")
 			if err != nil {
@@ -62,7 +65,7 @@ Each poll sends two requests for each topic to each side. If you have thousands,
 	}
 	cmd.Flags().StringArrayVar(&from, "from", nil, "HTTP `address` of an nsqlookupd; repeatable and comma-separated")
 	cmd.Flags().DurationVar(&total, "for", 24*time.Hour, "how long to compare")
-	cmd.Flags().DurationVar(&every, "every", 5*time.Second, "time between two polls")
+	cmd.Flags().DurationVar(&every, "every", 5*time.Second, "time between polls")
 	return cmd
 }
 
@@ -113,7 +116,7 @@ func (s *shadowRun) poll(ctx context.Context) error {
 	for i, base := range s.sources {
 		g.Go(func() (err error) {
 			if answers[i+1], err = s.ask(asking, s.others.forReplicas(s.client.timeout, base)); err != nil {
-				return fmt.Errorf("read from %s: %s; start it, or leave it out of --from", base, brief(base, err))
+				return fmt.Errorf("read from %s: %s; start it, or remove it from --from", base, brief(base, err))
 			}
 			return nil
 		})
@@ -131,7 +134,7 @@ func (s *shadowRun) poll(ctx context.Context) error {
 		s.note("only %s has %s", d.Only, d.Fact)
 	}
 	for _, d := range over {
-		s.note("over: only %s had %s", d.Only, d.Fact)
+		s.note("resolved: only %s had %s", d.Only, d.Fact)
 	}
 	return nil
 }
@@ -194,9 +197,9 @@ func described(p Producer) string {
 func (s *shadowRun) noteFailure(err error) {
 	switch {
 	case err != nil && !s.failing:
-		s.note("%v; still trying", err)
+		s.note("%v; retrying", err)
 	case err == nil && s.failing:
-		s.note("all answer again")
+		s.note("all servers are responding again")
 	}
 	s.failing = err != nil
 }
@@ -216,7 +219,7 @@ func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 	found := fmt.Sprintf("%s in %s", findings.Count(len(differences), "difference"), span(elapsed))
 	err := s.show(result, func(pg *page) {
 		if len(differences) > 0 {
-			rows := [][]cell{head("ONLY", "HAS", "SINCE", "UNTIL")}
+			rows := [][]cell{head("ONLY IN", "ITEM", "SINCE", "UNTIL")}
 			for _, d := range differences {
 				until := "-"
 				if !d.Until.IsZero() {
@@ -236,9 +239,9 @@ func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 		return err
 	case len(differences) > 0:
 		return errors.New(
-			"the answers differ, so do not move the readers yet: 'lookupctl import' copies what no nsqd has, and nsqds must register at both sides")
+			"the responses differ, so do not switch consumers yet; make every nsqd register with both sides, and copy any remaining topics and channels with 'lookupctl import'")
 	}
-	return fmt.Errorf("%d of %d polls had no answer, so the comparison has gaps: run it again",
+	return fmt.Errorf("%d of %d polls failed, so the comparison is incomplete; run it again",
 		s.Unanswered, s.Polls+s.Unanswered)
 }
 

@@ -50,7 +50,7 @@ func TestShadow(t *testing.T) {
 		}
 	}
 	if r.code != 1 || !strings.Contains(r.stderr.String(), "only raftlookupd has channel y of topic t in /lookup\n") ||
-		!strings.Contains(r.stderr.String(), "do not move the readers yet") {
+		!strings.Contains(r.stderr.String(), "do not switch consumers yet") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
@@ -80,19 +80,19 @@ func TestShadowWaitsUntilItIsDecided(t *testing.T) {
 func TestShadowWithoutAnswers(t *testing.T) {
 	a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
 	if r := compare(t, a, dead(t)); r.code != 1 || r.stdout.String() != "" ||
-		!strings.HasSuffix(r.stderr.String(), "connection refused; start it, or leave it out of --from\n") {
+		!strings.HasSuffix(r.stderr.String(), "connection refused; start it, or remove it from --from\n") {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 	var r *run
 	// On a busy machine the whole comparison may be over before the second failed poll.
 	for total := 50 * time.Millisecond; total < eventually.Soon; total *= 2 {
 		b.set("GET /topics", inOrder(ok(`{"topics":["t"]}`), hangUp))
-		if r = compareFor(t, total.String(), a, b.URL); strings.Contains(r.stderr.String(), "still trying") {
+		if r = compareFor(t, total.String(), a, b.URL); strings.Contains(r.stderr.String(), "retrying") {
 			break
 		}
 	}
 	if r.code != 1 || strings.Contains(r.stdout.String(), "safe") ||
-		strings.Count(r.stderr.String(), "still trying") != 1 || !strings.Contains(r.stderr.String(), "had no answer") {
+		strings.Count(r.stderr.String(), "retrying") != 1 || !strings.Contains(r.stderr.String(), "polls failed") {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 }

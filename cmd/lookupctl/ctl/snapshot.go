@@ -30,10 +30,11 @@ const (
 func (p *program) snapshotCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "snapshot",
-		Short: "Save the registry to a file, restore it, or check a file",
-		Long: `snapshot saves the topics, channels and registrations of the cluster to a file, and restores topics
-and channels from it. Every command checks the whole file. A snapshot may take as long as it needs:
---timeout limits only the time without progress.`,
+		Short: "Back up and restore the registry",
+		Long: `snapshot saves the cluster's topics, channels and registrations to a file, and
+restores topics and channels from such a file. Every command verifies the whole
+file. Transfers can take as long as they need, because --timeout limits only the
+time without progress.`,
 		Example: `  lookupctl snapshot save registry.snap
   lookupctl snapshot inspect registry.snap
   lookupctl snapshot restore registry.snap`,
@@ -48,13 +49,15 @@ func (p *program) snapshotSave() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Save the registry to a file",
-		Long: `save writes the registry to FILE, or to standard output if FILE is -. FILE appears only when it is
-complete, checked and on disk. An existing file is overwritten only with --force.
+		Long: `save writes the registry to FILE, or to standard output if FILE is -. FILE
+appears only once it is complete, verified and synced to disk. An existing file
+is overwritten only with --force.
 
-With --keep N, FILE is a directory. The snapshot is saved there as registry-<UTC time>.snap, and then
-all but the newest N files with such a name are deleted. A failed save deletes nothing.`,
+With --keep N, FILE is a directory. The snapshot is saved there as registry-<UTC
+time>.snap, and then all but the newest N files with such a name are deleted. A
+failed save deletes nothing.`,
 		Example: `  lookupctl snapshot save registry.snap
-  lookupctl snapshot save --keep 168 /var/backups/nsq   # hourly, this keeps a week
+  lookupctl snapshot save --keep 168 /var/backups/nsq   # a week of hourly backups
   lookupctl snapshot save - | ssh backup 'cat > registry.snap'   # without a local file`,
 	}
 	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
@@ -71,7 +74,7 @@ all but the newest N files with such a name are deleted. A failed save deletes n
 func (p *program) save(ctx context.Context, path string, force bool) error {
 	if path == "-" {
 		if isTerminal(p.stdout) {
-			return usagef("a snapshot is no text for a terminal: name a file, or redirect the output")
+			return usagef("a snapshot is binary and cannot be written to a terminal; specify a file or redirect the output")
 		}
 		saved, err := p.fetch(ctx, path, p.stdout)
 		if err == nil {
@@ -93,7 +96,7 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	// After a successful rename, there is nothing left to remove.
 	defer func() { _ = os.Remove(temp.Name()) }()
 	if err := platform.CopyOwnerAndMode(temp, target); err != nil {
-		p.note("lookupctl: warning: %s does not keep its owner or mode: %v", path, err)
+		p.note("lookupctl: warning: cannot preserve the owner or mode of %s: %v", path, err)
 	}
 	saved, err := p.fetch(ctx, path, temp)
 	if err := errors.Join(err, temp.Sync(), temp.Close()); err != nil {
@@ -113,14 +116,14 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 		h := saved.Snapshot
 		pg.line("saved %s: %s, %s, %s",
 			path, humanBytes(saved.Bytes), findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"))
-		pg.line("index %d, fingerprint %s, of cluster %s", h.Index, h.Fingerprint, orDash(h.ClusterID))
+		pg.line("index %d, fingerprint %s, cluster %s", h.Index, h.Fingerprint, orDash(h.ClusterID))
 	})
 }
 
 // checkFileIsNew returns an error if the file exists and may not be overwritten.
 func checkFileIsNew(path string, force bool) error {
 	if _, err := os.Lstat(path); err == nil && !force {
-		return fmt.Errorf("%s exists already: name another file, or overwrite it with --force", path)
+		return fmt.Errorf("%s already exists; choose another file or overwrite it with --force", path)
 	}
 	return nil
 }
@@ -144,7 +147,7 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 		if errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) ||
 			errors.Is(err, snapfile.ErrTooNew) {
 			return fmt.Errorf(
-				"the received file is no valid snapshot: %w; try again, or give another replica with --addr", err)
+				"the downloaded file is not a valid snapshot: %w; try again, or choose another replica with --addr", err)
 		}
 		return err
 	})
@@ -168,9 +171,9 @@ func check(r io.Reader) (snapfile.Header, error) {
 func (p *program) snapshotInspect() *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect FILE",
-		Short: "Check a snapshot file and show what it holds",
-		Long: `inspect checks a whole snapshot file and shows what it holds. It asks no replica. If FILE is -, it
-reads standard input.`,
+		Short: "Verify a snapshot file and summarize its contents",
+		Long: `inspect verifies a snapshot file and summarizes its contents, without contacting
+a replica. If FILE is -, it reads standard input.`,
 		Example: `  lookupctl snapshot inspect registry.snap
   lookupctl -o json snapshot inspect registry.snap | jq -r .snapshot.taken_at`,
 		RunE: p.offline(p.inspect),
@@ -184,7 +187,7 @@ func (p *program) inspect(_ context.Context, args []string) error {
 	}
 	return p.show(found, func(pg *page) {
 		h := found.Snapshot
-		pg.fact("File", plain, "%s, %s, whole", found.File, humanBytes(found.Bytes))
+		pg.fact("File", plain, "%s, %s, verified", found.File, humanBytes(found.Bytes))
 		pg.fact("Format", plain, "%d", h.Format)
 		pg.fact("Cluster", plain, "%s", orDash(h.ClusterID))
 		pg.fact("Index", plain, "%d", h.Index)
@@ -192,7 +195,7 @@ func (p *program) inspect(_ context.Context, args []string) error {
 		pg.fact("Taken", plain, "%s, %s ago, by %s (version %s)",
 			h.TakenAt.Format(time.RFC3339), humanDuration(p.clock().Sub(h.TakenAt)), orDash(h.TakenBy),
 			orDash(h.Version))
-		pg.fact("Holds", plain, "%s, %s, %s from %s",
+		pg.fact("Contents", plain, "%s, %s, %s from %s",
 			findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"),
 			findings.Count(h.Producers, "producer"), findings.Count(h.Sessions, "session"))
 	})
@@ -221,34 +224,35 @@ func (p *program) snapshotRestore() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore topics and channels from a snapshot file",
-		Long: `restore gives the cluster the topics and channels of a snapshot. It creates the missing ones, and
-removes and lists those that are not in the file, unless an nsqd holds them. Connected nsqds that
-still have a restored topic appear in its lookups again, without a restart.
+		Long: `restore makes the cluster's topics and channels match a snapshot. It creates the
+missing ones, and deletes and lists the ones that are not in the file, unless an
+nsqd has them. Connected nsqds that still have a restored topic reappear in its
+lookups without a restart.
 
-A restore is not bound by -max-topics and -max-channels-per-topic; it warns if the result exceeds
-them. The whole file is checked before anything is sent, and again by the replica. A snapshot of
-another cluster is restored only with --force.`,
-		Example: `  lookupctl snapshot restore --dry-run registry.snap                   # shows what would change
+A restore ignores -max-topics and -max-channels-per-topic, but warns if the
+result exceeds them. The file is verified before it is sent, and again by the
+replica. Restoring a snapshot from a different cluster requires --force.`,
+		Example: `  lookupctl snapshot restore --dry-run registry.snap                   # preview the changes
   lookupctl snapshot restore registry.snap
   lookupctl --addr newcluster snapshot restore --force registry.snap   # into another cluster`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			return p.restore(ctx, args[0], force, dryRun)
 		}),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "accept a snapshot of another cluster")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what a restore would do, and change nothing")
+	cmd.Flags().BoolVar(&force, "force", false, "accept a snapshot from a different cluster")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would change without changing anything")
 	return cmd
 }
 
 func (p *program) restore(ctx context.Context, path string, force, dryRun bool) error {
 	if path == "-" {
-		return usagef("snapshot restore reads its file twice, so it cannot be the input")
+		return usagef("snapshot restore reads its file twice, so it cannot read standard input")
 	}
 	found, err := p.inspectFile(path)
 	if err != nil {
 		return err
 	}
-	route, waiting := restorePath, "sent, waiting until it is in the log"
+	route, waiting := restorePath, "sent, waiting for the commit"
 	if dryRun {
 		route, waiting = previewPath, "sent, waiting for the comparison"
 	}
@@ -304,7 +308,7 @@ func showRestore(pg *page, file Saved, done api.RestoreReport) {
 // withIdleTimeout returns a context that is canceled once moved has not been called for idle.
 func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context, moved func(), stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(idle, func() { cancel(fmt.Errorf("nothing has moved for %s", idle)) })
+	timer := time.AfterFunc(idle, func() { cancel(fmt.Errorf("no progress for %s", idle)) })
 	return ctx, func() { timer.Reset(idle) }, func() {
 		timer.Stop()
 		cancel(nil)

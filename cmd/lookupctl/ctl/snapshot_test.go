@@ -86,7 +86,7 @@ func TestSaveAndInspect(t *testing.T) {
 	path := filepath.Join(dir, "x.snap")
 	r := &run{names: []string{path, "FILE"}}
 	r.do(t, "--addr", a.URL, "snapshot", "save", path).
-		want(t, 0, "saved FILE: 200.2 KiB, 1 topic, 2 channels\nindex 42, fingerprint f1, of cluster c1\n", "")
+		want(t, 0, "saved FILE: 200.2 KiB, 1 topic, 2 channels\nindex 42, fingerprint f1, cluster c1\n", "")
 	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, whole) {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
@@ -100,13 +100,13 @@ func TestSaveAndInspect(t *testing.T) {
 	r = &run{names: []string{path, "FILE", size, "SIZE"}}
 	r.do(t, "-o", "json", "snapshot", "inspect", path).want(t, 0,
 		`{"file":"FILE","bytes":SIZE,"snapshot":`+headerJSON+"}\n", "")
-	(&run{stdin: bytes.NewReader(whole)}).do(t, "snapshot", "inspect", "-").want(t, 0, `File         -, 200.2 KiB, whole
+	(&run{stdin: bytes.NewReader(whole)}).do(t, "snapshot", "inspect", "-").want(t, 0, `File         -, 200.2 KiB, verified
 Format       1
 Cluster      c1
 Index        42
 Fingerprint  f1
 Taken        2024-02-28T10:30:00Z, 1d01h ago, by r1 (version 0.1.0)
-Holds        1 topic, 2 channels, 3 producers from 4 sessions
+Contents     1 topic, 2 channels, 3 producers from 4 sessions
 `, "")
 	(&run{}).do(t, "--addr", a.URL, "snapshot", "save", "-").want(t, 0, string(whole), "saved 200.2 KiB at index 42\n")
 }
@@ -114,8 +114,8 @@ Holds        1 topic, 2 channels, 3 producers from 4 sessions
 func TestSaveThatFails(t *testing.T) {
 	t.Parallel()
 	whole := string(snapshotBytes(t, "body"))
-	const bad = "lookupctl: save snapshot: the received file is no valid snapshot: "
-	const again = "; try again, or give another replica with --addr\n"
+	const bad = "lookupctl: save snapshot: the downloaded file is not a valid snapshot: "
+	const again = "; try again, or choose another replica with --addr\n"
 	for name, c := range map[string]struct {
 		h    http.HandlerFunc
 		want string
@@ -129,11 +129,11 @@ func TestSaveThatFails(t *testing.T) {
 		"newer": {ok("raftlookupd-snapshot 2\n"),
 			bad + "the file was written by a newer version of raftlookupd, upgrade this one: it is of format 2, this program reads up to 1" + again},
 		"cut": {cutAfter(whole, 100),
-			"lookupctl: save snapshot: no answer: http://a: hangs up before its answer is complete" + nobody + "\n"},
+			"lookupctl: save snapshot: no response: http://a: connection closed before the response was complete" + nobody + "\n"},
 		"refused": {reply(503, `{"message":"NO_LEADER"}`),
-			"lookupctl: save snapshot: http://a answers NO_LEADER: no leader is known; see which replicas answer with 'lookupctl members'\n"},
+			"lookupctl: save snapshot: http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'\n"},
 		"too slow": {stallAfter(whole, 100),
-			"lookupctl: save snapshot: no answer: http://a: nothing has moved for 500ms" + nobody + "\n"},
+			"lookupctl: save snapshot: no response: http://a: no progress for 500ms" + nobody + "\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -183,7 +183,7 @@ func TestTransferThatStandsStill(t *testing.T) {
 		}
 		time.Sleep(time.Millisecond)
 		synctest.Wait()
-		if err := context.Cause(ctx); err == nil || err.Error() != "nothing has moved for 1s" {
+		if err := context.Cause(ctx); err == nil || err.Error() != "no progress for 1s" {
 			t.Error(err)
 		}
 	})
@@ -214,7 +214,7 @@ func TestSaveOverwritesNothing(t *testing.T) {
 	}
 	r := &run{names: []string{path, "FILE"}}
 	r.do(t, "--addr", a.URL, "snapshot", "save", path).want(t, 1, "",
-		"lookupctl: FILE exists already: name another file, or overwrite it with --force\n")
+		"lookupctl: FILE already exists; choose another file or overwrite it with --force\n")
 	if n := len(a.asked("GET")); n != 0 {
 		t.Errorf("%d calls", n)
 	}
@@ -340,10 +340,10 @@ func TestRestoreThatFails(t *testing.T) {
 			`{"message":"FOREIGN_SNAPSHOT","reason":"it is of cluster c1: force it if you mean it"}`),
 	})
 	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
-		"lookupctl: restore snapshot: http://a answers FOREIGN_SNAPSHOT: it is of cluster c1: force it if you mean it\n")
+		"lookupctl: restore snapshot: http://a returned FOREIGN_SNAPSHOT: it is of cluster c1: force it if you mean it\n")
 	a.set("POST /cluster/restore", ok("{}"))
 	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
-		"lookupctl: restore snapshot: http://a answers \"{}\" to /cluster/restore; is it the HTTP address of a raftlookupd?\n")
+		"lookupctl: restore snapshot: http://a returned \"{}\" for /cluster/restore; check that this is a raftlookupd HTTP address\n")
 	// A damaged file is not even sent.
 	whole, err := os.ReadFile(path)
 	if err == nil {

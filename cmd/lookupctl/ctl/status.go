@@ -17,20 +17,22 @@ import (
 func (p *program) statusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show one replica, and the members of its cluster",
-		Long: `status shows the replica that answers, and then the members of its cluster, as 'lookupctl members'
-does. It works without a leader. Some of its words:
+		Short: "Show the status of a replica and its cluster",
+		Long: `status shows the state of the replica that responds, followed by the output of
+'lookupctl members'. It works without a leader. The output uses these terms:
 
-    session           the connection of an nsqd to a replica
-    orphan            a session that was interrupted because its replica was lost; its nsqd stays
-                      listed for a while, so that it can connect to another replica
-    change pending    a change of this replica that is not in the registry yet
-    overlay           with -without-quorum=overlay and without a majority: lookups include the
-                      changes that are pending
-    fingerprint       a checksum of the registry, the same on all replicas at the same log index
-    divergence        a time when the registry differed from the leader's; any is a fault
+    session          a connection from an nsqd to a replica
+    orphan           a session whose replica was lost; the nsqd stays listed for
+                     a grace period, so that it can connect to another replica
+    pending change   a change that this replica accepted but has not applied yet
+    overlay          the cluster has no quorum, and lookups on this replica
+                     include its pending changes (-without-quorum=overlay)
+    fingerprint      a checksum of the registry; it is the same on all replicas
+                     at the same log index
+    divergence       a time when the registry differed from the leader's, which
+                     should never happen
 
--o json prints the replica's own answer to GET /cluster/status.`,
+With -o json, status prints the response to GET /cluster/status unchanged.`,
 		Example: `  lookupctl status
   lookupctl --addr lookup2 -o json status | jq .registry.fingerprint`,
 		RunE: p.online(p.status),
@@ -40,33 +42,34 @@ does. It works without a leader. Some of its words:
 func (p *program) membersCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "members",
-		Short: "Show the role and health of all replicas",
-		Long: `members shows all replicas of the cluster as the replica that answers sees them now. It works
-without a leader. Below the table it says what is wrong in the cluster, why that matters, and what to
-do. The last line says whether changes go on, and how many more voters may fail.
+		Short: "Show the role and health of each replica",
+		Long: `members lists the replicas of the cluster, as seen by the replica that responds.
+It works without a leader. Below the table, it lists each problem with its
+impact and its fix. The last line shows whether the cluster accepts writes and
+how many more voters can fail.
 
-ROLE is one of these:
+ROLE is one of:
 
-    leader    it leads the cluster
-    voter     it votes
-    joining   it is new, and does not vote yet
-    reader    it was started with -reader, and never votes
-    none      it is not part of the cluster
+    leader    the Raft leader
+    voter     a follower that votes
+    joining   a new replica that does not vote yet
+    reader    a replica started with -reader, which never votes
+    none      not a member of the cluster
 
-HEALTH is healthy, the reason for which the replica is not ready, or one of these:
+HEALTH is "healthy", the reason why the replica is not ready, or one of:
 
-    gone              its process has ended, or it has been silent for ten seconds
-    does not answer   it may only be paused or cut off
-    not in gossip     it answers only at its cluster port
-    not seen          it has never answered
+    gone              it has exited, or has been silent for ten seconds
+    does not answer   it is not responding, but may only be paused or partitioned
+    not in gossip     it responds on its cluster port, but not to gossip
+    not seen          it has never responded
 
-After that, HEALTH shows the divergences of the replica, if there are any. They are a fault: see
-'lookupctl status --help'. On a slow disk it also shows how long a write takes.
+HEALTH also shows any divergences (see 'lookupctl status --help') and, if the
+disk is slow, its write latency.
 
-BEHIND is the number of log entries that the replica still lacks. GONE SINCE is the time since it
-stopped answering.`,
+BEHIND is the number of log entries that the replica has yet to apply. DOWN FOR
+is the time since it stopped responding.`,
 		Example: `  lookupctl members
-  lookupctl -o json members | jq -r '.members[] | select(.alive | not) | .name'   # the dead replicas`,
+  lookupctl -o json members | jq -r '.members[] | select(.alive | not) | .name'   # list dead replicas`,
 		RunE: p.online(p.members),
 	}
 }
@@ -103,7 +106,7 @@ func writeStatus(pg *page, s *api.Status) {
 	pg.fact("Cluster", plain, "%s", orDash(s.ClusterID))
 	pg.fact("Role", plain, "%s", s.Role)
 	if s.Leader == "" {
-		pg.fact("Leader", bad, "none is known")
+		pg.fact("Leader", bad, "none")
 	} else {
 		pg.fact("Leader", plain, "%s, in term %d%s", s.Leader, s.Term, caughtUp(s))
 	}
@@ -113,7 +116,7 @@ func writeStatus(pg *page, s *api.Status) {
 		pg.fact("Ready", bad, "no: %s", orDash(s.Reason))
 	}
 	if s.Registry.Overlay {
-		pg.fact("Overlay", bad, "lookups here include %s that no majority has committed",
+		pg.fact("Overlay", bad, "lookups on this replica include %s not yet committed by a quorum",
 			findings.Count(s.Registry.Pending, "change"))
 	}
 	if s.WaitingFor != "" {
@@ -123,7 +126,7 @@ func writeStatus(pg *page, s *api.Status) {
 	format := ""
 	// Release 0.1.0 does not report a log format.
 	if r.LogLevel > 0 {
-		format = fmt.Sprintf(", entries of format %d", r.LogLevel)
+		format = fmt.Sprintf(", entry format %d", r.LogLevel)
 	}
 	pg.fact("Log", plain, "committed up to %d, applied up to %d%s", s.CommitIndex, s.AppliedIndex, format)
 	pg.fact("Registry", plain, "%s, %s, %s from %s",
@@ -146,7 +149,7 @@ func conflict(c api.Conflict) string {
 			fmt.Sprintf("%s (%s, at %s)", orDash(claim.Hostname), claim.RemoteAddress, claim.Replica))
 	}
 	return fmt.Sprintf(
-		"the nsqds on %s have the same address %s, so consumers find only one of them: give each its own -broadcast-address",
+		"the nsqds on %s advertise the same address %s, so consumers find only one of them; give each its own -broadcast-address",
 		strings.Join(machines, " and "), c.Producer)
 }
 
@@ -181,7 +184,7 @@ func (p *program) members(ctx context.Context, _ []string) error {
 }
 
 func (p *program) writeMembers(pg *page, s *api.Status) {
-	rows := [][]cell{head("NAME", "ROLE", "HEALTH", "APPLIED", "BEHIND", "VERSION", "TCP", "HTTP", "GONE SINCE")}
+	rows := [][]cell{head("NAME", "ROLE", "HEALTH", "APPLIED", "BEHIND", "VERSION", "TCP", "HTTP", "DOWN FOR")}
 	for _, m := range s.Members {
 		rows = append(rows, memberRow(m, findingsAbout(s, m)))
 	}
@@ -217,7 +220,7 @@ func memberRow(m api.Member, about []api.Finding) []cell {
 		health += ", " + findings.Count(int(m.Divergences), "divergence")
 	}
 	if slices.ContainsFunc(about, func(f api.Finding) bool { return f.Kind == findings.SlowDisk }) {
-		health += ", a write takes " + millis(m.WriteMS).String()
+		health += ", disk write took " + millis(m.WriteMS).String()
 	}
 	row := cells(m.Name, string(m.Role), health, applied, behind, orDash(m.Version), orDash(m.Addresses.TCP),
 		orDash(m.Addresses.HTTP), gone)
@@ -252,7 +255,7 @@ func notInCluster(s *api.Status) string {
 	if s.Role != api.RoleNone || s.WaitingFor == "" {
 		return ""
 	}
-	return s.Name + " is part of no cluster: " + s.WaitingFor
+	return s.Name + " is not in a cluster: " + s.WaitingFor
 }
 
 // whyNot explains why the cluster cannot accept writes and how to fix that. It returns "" if there

@@ -30,9 +30,10 @@ const (
 func (p *program) tlsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tls",
-		Short: "Make, renew and inspect certificates, and see who uses them",
-		Long: `tls makes a CA and the certificates that it signs, for clusters without a CA of their own. The keys
-are ECDSA keys on P-256, and only the owner of their files can read them.`,
+		Short: "Manage TLS certificates",
+		Long: `tls creates a certificate authority (CA) and issues certificates, for clusters
+that do not have a CA of their own. It generates ECDSA P-256 keys, in files that
+only their owner can read.`,
 		Example: `  lookupctl tls init lookup1 lookup2 lookup3 --client admin
   lookupctl tls inspect certs/lookup1.pem
   lookupctl tls renew`,
@@ -46,22 +47,27 @@ func (p *program) tlsInit() *cobra.Command {
 	var clients []string
 	cmd := &cobra.Command{
 		Use:   "init [REPLICA[,HOST…]…]",
-		Short: "Make a CA, and a certificate for each replica and client",
-		Long: `init makes a CA in the directory, unless one is there, and a certificate for each replica and client
-that has none. A certificate of a replica is valid for the names and addresses after its comma too, and for
-localhost. It also says that its owner is a replica, for -cluster-tls. It lasts a year, and the CA ten.
+		Short: "Create a CA and certificates for replicas and clients",
+		Long: `init creates a CA in --dir unless one exists, and issues a certificate for each
+replica and client that does not have one. Certificates are valid for one year,
+and the CA for ten.
 
-If a replica's certificate lacks one of these names, init makes it again, with the old names and the new.
+A replica's certificate covers its name, any host names and IP addresses that
+follow it after commas, and localhost. It also identifies its holder as a
+replica, for -cluster-tls. If an existing certificate lacks one of the names,
+init reissues it with both the old and the new names.
 
-For each replica, init also writes the bundle REPLICA.tar. Unpack it as root in /etc on that machine.
-It holds the replica's certificate and key, ca.pem, the settings that accept and then require TLS, and
-an example auth file. Keep ca-key.pem to yourself: with it, anybody can be a replica or a client.`,
+For each replica, init also writes a bundle named REPLICA.tar. Unpack it as root
+in /etc on that machine. It contains the replica's certificate and key, ca.pem,
+settings to first accept and then require TLS, and an example auth file.
+
+Keep ca-key.pem secret. Anyone who has it can impersonate a replica or a client.`,
 		Example: `  lookupctl tls init lookup1 lookup2 lookup3 --client admin
   lookupctl tls init lookup1,10.0.0.1,lookup1.example.com --dir /etc/raftlookupd/certs
   lookupctl tls init --client ci   # with the CA in ./certs`,
 		RunE: p.offline(func(_ context.Context, args []string) error {
 			if len(args)+len(clients) == 0 {
-				return usagef("tls init needs REPLICA or --client")
+				return usagef("tls init requires REPLICA or --client")
 			}
 			ca, err := openAuthority(dir, p.clock())
 			if err != nil {
@@ -89,13 +95,13 @@ an example auth file. Keep ca-key.pem to yourself: with it, anybody can be a rep
 				}
 			}
 			if len(bundles) > 0 {
-				p.note("Bundles to unpack in /etc, one for each machine: %s", strings.Join(bundles, " "))
+				p.note("Unpack one bundle in /etc on each machine: %s", strings.Join(bundles, " "))
 			}
 			return p.showCertificates(dir, append([]string{"ca"}, made...))
 		}),
 	}
-	cmd.Flags().StringVar(&dir, "dir", "certs", "`directory` of the certificates")
-	cmd.Flags().StringVar(&cluster, "cluster-name", "raftlookupd", "`name` that the replicas have in -cluster-tls-name")
+	cmd.Flags().StringVar(&dir, "dir", "certs", "`directory` that holds the certificates")
+	cmd.Flags().StringVar(&cluster, "cluster-name", "raftlookupd", "cluster `name`, as in the replicas' -cluster-tls-name")
 	cmd.Flags().StringArrayVar(&clients, "client", nil,
 		"`name` of a client, such as an operator or nsqadmin; repeatable")
 	return cmd
@@ -105,16 +111,17 @@ func (p *program) tlsRenew() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "renew [CERTIFICATE…]",
-		Short: "Make certificates again that are about to expire",
-		Long: `renew makes new certificates and keys with the names of the old ones, signed by the CA of the directory.
-Without a CERTIFICATE it renews all but the CA. It also rewrites the bundles of the renewed replicas.
-Replicas load changed files by themselves, within five seconds.`,
+		Short: "Renew certificates",
+		Long: `renew issues new certificates and keys for the same names, signed by the CA in
+--dir. Without arguments, it renews every certificate except the CA's. It also
+rewrites the bundles of the renewed replicas. Replicas reload changed files
+automatically within five seconds.`,
 		Example: `  lookupctl tls renew
   lookupctl tls renew lookup1 --dir /etc/raftlookupd/certs`,
 		RunE: p.offline(func(_ context.Context, names []string) error {
 			ca, err := readAuthority(dir)
 			if err != nil {
-				return fmt.Errorf("read the CA in %s: %w; 'lookupctl tls init' makes one", dir, err)
+				return fmt.Errorf("read the CA in %s: %w; create one with 'lookupctl tls init'", dir, err)
 			}
 			if len(names) == 0 {
 				if names, err = leavesIn(dir); err != nil {
@@ -129,15 +136,16 @@ Replicas load changed files by themselves, within five seconds.`,
 			return p.showCertificates(dir, names)
 		}),
 	}
-	cmd.Flags().StringVar(&dir, "dir", "certs", "`directory` of the certificates")
+	cmd.Flags().StringVar(&dir, "dir", "certs", "`directory` that holds the certificates")
 	return cmd
 }
 
 func (p *program) tlsInspect() *cobra.Command {
 	return &cobra.Command{
-		Use:     "inspect FILE…",
-		Short:   "Show for whom certificates are, who signed them, and until when they last",
-		Long:    "inspect shows every certificate in the files: its names, its issuer, and when it expires. It passes over keys.",
+		Use:   "inspect FILE…",
+		Short: "Show the names, issuer and expiry of certificates",
+		Long: `inspect shows the names, issuer and expiry date of every certificate in the
+given files. It skips private keys.`,
 		Example: "  lookupctl tls inspect certs/*.pem",
 		RunE: p.offline(func(_ context.Context, files []string) error {
 			var all []Certificate
@@ -169,7 +177,7 @@ func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 		return ca, err
 	}
 	if _, err := os.Stat(filepath.Join(dir, caFile)); err == nil {
-		return nil, fmt.Errorf("%s has %s, but not its key %s", dir, caFile, caKeyFile)
+		return nil, fmt.Errorf("%s contains %s but not its key %s", dir, caFile, caKeyFile)
 	}
 	ca, pair, err := certs.NewAuthority("raftlookupd CA "+now.UTC().Format(time.DateOnly), now)
 	if err != nil {
@@ -208,7 +216,7 @@ func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) erro
 	case err != nil:
 		return err
 	case len(l.Hosts) == 0 && len(old.Hosts) > 0:
-		return usagef("%s is a replica: give the client another name", l.Name)
+		return usagef("%s is a replica; choose a different name for the client", l.Name)
 	default:
 		had := len(old.Hosts)
 		for _, host := range l.Hosts {
@@ -237,7 +245,7 @@ func renew(ca *certs.Authority, dir, name string, now time.Time) error {
 	}
 	old, err := readLeaf(dir, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w; 'lookupctl tls init' makes a new certificate", err)
+		return fmt.Errorf("%w; create a new certificate with 'lookupctl tls init'", err)
 	} else if err != nil {
 		return err
 	}
@@ -270,7 +278,7 @@ func readLeaf(dir, name string) (certs.Leaf, error) {
 func checkFileName(name string) error {
 	if name == "" || name == "ca" || name != filepath.Base(name) || strings.HasPrefix(name, ".") ||
 		strings.HasSuffix(name, "-key") || strings.ContainsAny(name, " \t\n") {
-		return usagef("%q cannot name a certificate", name)
+		return usagef("%q is not a valid certificate name", name)
 	}
 	return nil
 }
@@ -360,13 +368,13 @@ func describe(file string, now time.Time) ([]Certificate, error) {
 
 func (p *program) showCertificateList(all []Certificate) error {
 	return p.show(Certificates{all}, func(pg *page) {
-		rows := [][]cell{{{"FILE", bold}, {"NAME", bold}, {"FOR", bold}, {"ISSUER", bold},
-			{"UNTIL", bold}, {"STATE", bold}}}
+		rows := [][]cell{{{"FILE", bold}, {"NAME", bold}, {"USE", bold}, {"ISSUER", bold},
+			{"EXPIRES", bold}, {"STATE", bold}}}
 		for _, c := range all {
 			state, look := "valid", good
 			switch {
 			case !c.Valid && p.clock().Before(c.From):
-				state, look = "not valid yet", bad
+				state, look = "not yet valid", bad
 			case !c.Valid:
 				state, look = "expired", bad
 			case c.Until.Sub(p.clock()) < soon:
@@ -376,7 +384,7 @@ func (p *program) showCertificateList(all []Certificate) error {
 			if c.CA {
 				use = "signing"
 			} else if use == "" {
-				use = "a client"
+				use = "client"
 			}
 			rows = append(rows, []cell{{c.File, plain}, {c.Name, plain}, {use, plain},
 				{c.Issuer, plain}, {c.Until.UTC().Format(time.DateOnly), plain}, {state, look}})

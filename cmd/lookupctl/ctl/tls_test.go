@@ -49,7 +49,7 @@ func TestTLS(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "certs")
 	r := today().do(t, "tls", "init", "lookup1,10.0.0.1", "lookup2", "--client", "admin", "--dir", dir)
 	for _, want := range []string{"ca.pem", "signing", "lookup1 localhost replica.raftlookupd 10.0.0.1 127.0.0.1 ::1",
-		"a client", "valid"} {
+		" client ", "valid"} {
 		if r.code != 0 || !strings.Contains(r.stdout.String(), want) {
 			t.Fatalf("exit code %d, %s, lacks %q:\n%s", r.code, r.stderr.String(), want, r.stdout.String())
 		}
@@ -62,7 +62,7 @@ func TestTLS(t *testing.T) {
 		t.Errorf("a further client: exit code %d, %s", r.code, r.stderr.String())
 	}
 	today().do(t, "tls", "init", "--dir", dir).want(t, 2, "",
-		"lookupctl: tls init needs REPLICA or --client; see 'lookupctl tls init --help'\n")
+		"lookupctl: tls init requires REPLICA or --client; see 'lookupctl tls init --help'\n")
 	token := filepath.Join(dir, "token")
 	if err := os.WriteFile(token, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -77,12 +77,12 @@ func TestTLS(t *testing.T) {
 	}
 	for want, args := range map[string][]string{
 		"--cacert": {"--addr", s.URL, "topics"},
-		"it demands a client certificate: give one with --cert": {"--addr", s.URL, "--cacert", path(caFile), "topics"},
-		"it speaks no TLS: give its address as http://": {"--addr",
+		"requires a client certificate, so pass --cert": {"--addr", s.URL, "--cacert", path(caFile), "topics"},
+		"does not use TLS, so use an http:// address": {"--addr",
 			"https://" + strings.TrimPrefix(serve(t, nil).URL, "http://"), "topics"},
-		"--cert and --key go together":   {"--cert", path("admin.pem"), "topics"},
-		"has no token on a line":         {"--token-file", path(caFile), "topics"},
-		"has no certificate in PEM form": {"--cacert", token, "topics"},
+		"--cert and --key must be used together": {"--cert", path("admin.pem"), "topics"},
+		"must contain a token and nothing else":  {"--token-file", path(caFile), "topics"},
+		"has no certificate in PEM form":         {"--cacert", token, "topics"},
 	} {
 		if r := today().do(t, args...); r.code == 0 || !strings.Contains(r.stderr.String(), want) {
 			t.Errorf("%v: exit code %d, %s; want %q", args, r.code, r.stderr.String(), want)
@@ -145,18 +145,18 @@ func TestTLSStatus(t *testing.T) {
 		r2   string
 		want string
 	}{
-		"ready": {with("0"), "\nIt is safe to set require.\n"},
+		"ready": {with("0"), "\nIt is safe to require TLS.\n"},
 		"off": {`"cluster_tls":{"mode":"off","plain":1}`,
-			"\nNot yet safe to set require:\n  r2: start it with -cluster-tls=prefer\n"},
+			"\nNot yet safe to require TLS:\n  r2: start it with -cluster-tls=prefer\n"},
 		"cut off": {`"alive":false,"health":"gone","cluster_tls":{"mode":"off"}`,
 			"\n  r2: start it with -cluster-tls=prefer\n"},
-		"older": {`"version":"0.1.0"`, "\nNot yet safe to set require:\n  r2: upgrade it\n"},
+		"older": {`"version":"0.1.0"`, "\nNot yet safe to require TLS:\n  r2: upgrade it\n"},
 		"late": {`"applied_index":0`,
-			"\nNot yet safe to set require:\n  r2: ask again: it did not answer in time\n"},
-		"dead":       {`"alive":false,"health":"gone"`, "\nNot yet safe to set require:\n  r2: bring it back: gone\n"},
+			"\nNot yet safe to require TLS:\n  r2: retry: it did not respond in time\n"},
+		"dead":       {`"alive":false,"health":"gone"`, "\nNot yet safe to require TLS:\n  r2: bring it back up: gone\n"},
 		"expired":    {strings.Replace(with("0"), "2024-03", "2024-01", 1), "\n  r2: renew its certificate\n"},
-		"distrusted": {with("1"), "\n  r2: see its log: other replicas refuse its certificate, or it refuses theirs\n"},
-		"no member":  {`"role":"none"`, "\nIt is safe to set require.\n"},
+		"distrusted": {with("1"), "\n  r2: check its log: other replicas reject its certificate, or it rejects theirs\n"},
+		"no member":  {`"role":"none"`, "\nIt is safe to require TLS.\n"},
 	} {
 		plain := "0"
 		if name == "off" || name == "older" {

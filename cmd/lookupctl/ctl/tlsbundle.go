@@ -76,13 +76,13 @@ func writeBundle(dir, name, cluster string, now time.Time) error {
 	} {
 		content, err := os.ReadFile(filepath.Join(dir, pem.from))
 		if err != nil {
-			return fmt.Errorf("bundle the files of %s: %w", name, err)
+			return fmt.Errorf("create bundle for %s: %w", name, err)
 		}
 		files = append(files, bundleFile{name: pem.to, content: content})
 	}
 	archive, err := packBundle(files, now)
 	if err != nil {
-		return fmt.Errorf("bundle the files of %s: %w", name, err)
+		return fmt.Errorf("create bundle for %s: %w", name, err)
 	}
 	return replaceFile(bundlePath(dir, name), archive, 0o600)
 }

@@ -33,13 +33,15 @@ func (p *program) tlsStatusCommand() *cobra.Command {
 	var since time.Duration
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show who still connects without TLS, and whether TLS may be required",
-		Long: `status shows the TLS settings and the certificate of each replica, and the clients that recently
-used plain HTTP. Each replica with -tls-cert remembers its last 10 plain clients for a day. The last
-lines say whether it is safe to set -cluster-tls=require and -tls-required, or what to do first.
+		Short: "Check whether it is safe to require TLS",
+		Long: `status shows each replica's TLS settings and certificate, and the clients that
+recently used plain HTTP. Each replica with -tls-cert remembers its last 10
+plain HTTP clients for a day. The last lines tell you whether it is safe to set
+-cluster-tls=require and -tls-required, or what to do first.
 
-nsqds are not listed, because they always start with plain HTTP. They follow the redirect to HTTPS if
-they trust the CA. Health checks are not listed either, because they are never redirected.`,
+nsqds are not listed, because they always start with plain HTTP and follow the
+redirect to HTTPS if they trust the CA. Health checks are not listed either,
+because they are never redirected.`,
 		Example: `  lookupctl tls status
   lookupctl tls status --since 24h   # includes clients that connect rarely, such as nsqadmin
   lookupctl -o json tls status | jq -e .safe`,
@@ -111,15 +113,15 @@ func clusterTLSObstacle(m api.Member, withoutTLS int, now time.Time) string {
 	case m.ClusterTLS.Mode == api.TLSOff:
 		return "start it with -cluster-tls=prefer"
 	case !m.Alive:
-		return "bring it back: " + orDash(m.Health)
+		return "bring it back up: " + orDash(m.Health)
 	case m.AppliedIndex == 0:
-		return "ask again: it did not answer in time"
+		return "retry: it did not respond in time"
 	case m.ClusterTLS.Mode == "":
 		return "upgrade it"
 	case now.After(m.ClusterTLS.Until):
 		return "renew its certificate"
 	case m.ClusterTLS.Plain > withoutTLS:
-		return "see its log: other replicas refuse its certificate, or it refuses theirs"
+		return "check its log: other replicas reject its certificate, or it rejects theirs"
 	}
 	return ""
 }
@@ -131,7 +133,7 @@ func httpsObstacle(c api.ClientTLS, window time.Duration) string {
 	case !c.Enabled:
 		return "it does not report its clients: start it with -tls-cert, or upgrade it"
 	case !c.Required && missing > 0:
-		return fmt.Sprintf("ask again in %s: it has just started, and consumers poll only once a minute",
+		return fmt.Sprintf("retry in %s: it has just started, and consumers poll only once a minute",
 			missing.Truncate(time.Second)+time.Second)
 	}
 	return ""
@@ -167,7 +169,7 @@ func recentPlainClients(members []api.Member, window time.Duration) []api.PlainC
 }
 
 func writeReplicaTLS(pg *page, replicas []ReplicaTLS) {
-	rows := [][]cell{head("NAME", "TLS", "CERTIFICATE", "ISSUER", "UNTIL", "WITHOUT TLS", "HTTPS")}
+	rows := [][]cell{head("NAME", "TLS", "CERTIFICATE", "ISSUER", "EXPIRES", "WITHOUT TLS", "HTTPS")}
 	for _, r := range replicas {
 		until := "-"
 		if !r.Until.IsZero() {
@@ -204,7 +206,7 @@ func writeTLSVerdict(pg *page, status TLSStatus, window time.Duration) {
 	}
 	switch {
 	case status.Safe && (offers(httpsOptional) || offers(httpsRequired)):
-		pg.line("It is safe to set require.")
+		pg.line("It is safe to require TLS.")
 		return
 	case status.Safe:
 		pg.line("Only -cluster-tls=require is safe. To check clients too, run this version with -tls-cert.")
@@ -212,7 +214,7 @@ func writeTLSVerdict(pg *page, status TLSStatus, window time.Duration) {
 	case status.ClusterSafe:
 		pg.line("Not yet safe to set -tls-required, although -cluster-tls=require is:")
 	default:
-		pg.line("Not yet safe to set require:")
+		pg.line("Not yet safe to require TLS:")
 	}
 	for _, r := range status.Replicas {
 		if r.Lacks != "" {

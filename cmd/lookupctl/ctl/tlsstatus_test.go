@@ -26,12 +26,12 @@ func TestTLSStatusChecksClients(t *testing.T) {
 		safe                bool
 		want                string
 	}{
-		{"no plain client", quiet, quiet, "10m", true, "\nIt is safe to set require.\n"},
+		{"no plain client", quiet, quiet, "10m", true, "\nIt is safe to require TLS.\n"},
 		{"a client of another replica", quiet, plain(5000), "10m", false, "10.0.0.9      curl/8      /lookup"},
 		{"a client of both", plain(9000), plain(5000), "10m", false, "10.0.0.9"},
 		{"a client that has moved", quiet, plain(3_600_000), "10m", true, "It is safe"},
 		{"a longer window", quiet, plain(3_600_000), "2h", false, "Not yet safe to set -tls-required"},
-		{"a replica that just started", quiet, started, "10m", false, "r2: ask again in 1m0s"},
+		{"a replica that just started", quiet, started, "10m", false, "r2: retry in 1m0s"},
 		{"a shorter window", quiet, started, "10s", true, "It is safe"},
 		{"TLS is already required", required, required, "10m", true, "It is safe"},
 		{"an older replica", quiet, absent, "10m", false, "r2: it does not report its clients"},

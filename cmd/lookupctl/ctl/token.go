@@ -17,9 +17,10 @@ import (
 func (p *program) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Create tokens for an auth file, and list its entries",
-		Long: `token creates the tokens that clients need for replicas with an -auth-file. The file has only a hash of
-each token, so keep the token itself where the client finds it.`,
+		Short: "Create authentication tokens and check auth files",
+		Long: `token creates the tokens that clients use to authenticate to replicas that have
+an -auth-file. The auth file stores only a hash of each token, so give the token
+itself to the client.`,
 		Example: `  lookupctl token create ci --may read,write
   lookupctl token list auth.toml`,
 	}
@@ -32,9 +33,10 @@ func (p *program) tokenCreate() *cobra.Command {
 	var lasts time.Duration
 	cmd := &cobra.Command{
 		Use:   "create CLIENT",
-		Short: "Create a token, and the entry for it",
-		Long: `create prints a new token, and the entry to add to the auth file of every replica. Replicas load the file
-by themselves within five seconds. The token is shown only once.`,
+		Short: "Create a token and its auth file entry",
+		Long: `create prints a new token, followed by the entry to add to the auth file on
+every replica. Replicas reload the file automatically within five seconds. The
+token is shown only once.`,
 		Example: `  lookupctl token create ci --may read,write
   lookupctl token create reports --may read --topics 'reports-*' --expires 720h`,
 		RunE: p.offline(func(_ context.Context, args []string) error {
@@ -63,8 +65,8 @@ by themselves within five seconds. The token is shown only once.`,
 	cmd.Flags().StringSliceVar(&may, "may", []string{auth.Read},
 		"comma-separated `permissions`: read, write, admin, debug")
 	cmd.Flags().StringSliceVar(&topics, "topics", nil,
-		"comma-separated `patterns` of topics that it may read and write")
-	cmd.Flags().DurationVar(&lasts, "expires", 0, "`duration` after which the token is refused; 0 for never")
+		"comma-separated `patterns` for the topics that the token can access")
+	cmd.Flags().DurationVar(&lasts, "expires", 0, "`duration` after which the token expires; 0 means never")
 	return cmd
 }
 
@@ -78,9 +80,10 @@ func tomlList(values []string) string {
 
 func (p *program) tokenList() *cobra.Command {
 	return &cobra.Command{
-		Use:     "list FILE",
-		Short:   "Check an auth file, and list its entries",
-		Long:    "list shows the entries of an auth file, and what each may do. If the file has mistakes, it lists all of them.",
+		Use:   "list FILE",
+		Short: "Validate an auth file and list its entries",
+		Long: `list shows the entries of an auth file and their permissions. If the file is
+invalid, it reports all of the errors.`,
 		Example: "  lookupctl token list /etc/raftlookupd/auth.toml",
 		RunE: p.offline(func(_ context.Context, args []string) error {
 			file, err := auth.Open(args[0])
@@ -89,7 +92,7 @@ func (p *program) tokenList() *cobra.Command {
 			}
 			p.warn(file.Warnings()...)
 			all := []AuthEntry{}
-			rows := [][]cell{{{"NAME", bold}, {"KIND", bold}, {"MAY", bold}, {"TOPICS", bold}, {"UNTIL", bold}}}
+			rows := [][]cell{{{"NAME", bold}, {"KIND", bold}, {"PERMISSIONS", bold}, {"TOPICS", bold}, {"EXPIRES", bold}}}
 			for _, e := range *file.Current() {
 				expired := !e.NotAfter.IsZero() && p.clock().After(e.NotAfter.Time)
 				all = append(all,

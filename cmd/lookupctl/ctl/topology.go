@@ -22,11 +22,12 @@ import (
 func (p *program) exportCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "export",
-		Short: "Print the topics and channels as a file for apply",
-		Long: `export prints all topics with their channels, in the form that 'lookupctl apply' reads. Ephemeral
-ones are left out. It works with nsqlookupd too.`,
+		Short: "Print topics and channels in the format that apply reads",
+		Long: `export prints all topics and their channels as a TOML file for
+'lookupctl apply'. It omits ephemeral topics and channels. It also works with
+nsqlookupd.`,
 		Example: `  lookupctl export > topics.toml
-  lookupctl export | lookupctl --addr nsqlookupd1:4161 apply -f -   # creates them at an nsqlookupd`,
+  lookupctl export | lookupctl --addr nsqlookupd1:4161 apply -f -   # copy to an nsqlookupd`,
 		RunE: p.online(func(ctx context.Context, _ []string) error {
 			topics, err := p.present(ctx)
 			if err != nil {
@@ -39,7 +40,7 @@ ones are left out. It works with nsqlookupd too.`,
 
 // present returns the registry's topics and channels, excluding ephemeral ones.
 func (p *program) present(ctx context.Context) (topology.Topics, error) {
-	topics, err := p.channelsOf(ctx, p.client, linearizable, "here", func(string) bool { return true })
+	topics, err := p.channelsOf(ctx, p.client, linearizable, "from this cluster", func(string) bool { return true })
 	return topology.Topics(topics).Lasting(), err
 }
 
@@ -49,33 +50,37 @@ func (p *program) applyCommand() *cobra.Command {
 	var dry bool
 	cmd := &cobra.Command{
 		Use:   "apply",
-		Short: "Create the topics and channels that a file declares",
-		Long: `apply compares the topics and channels of a file with those of the registry, shows the differences,
-and creates what is missing. 'lookupctl export' prints such a file. It has the channels of each topic:
+		Short: "Create the topics and channels declared in a file",
+		Long: `apply compares the topics and channels in a file with the registry, prints the
+differences, and creates what is missing. The file lists the channels of each
+topic, in the format that 'lookupctl export' prints:
 
     [topics]
     orders = ["audit", "billing"]
     "orders.eu" = []
 
-If nsqds have the topic already, a missing channel is created at them too, over their HTTP API, as
-nsqadmin does. Otherwise their messages would miss it. --skip-nsqds leaves that out.
+If nsqds already have the topic, apply also creates a missing channel on them
+through their HTTP API, as nsqadmin does. Otherwise the channel would not
+receive their messages. --skip-nsqds turns this off.
 
-What is not in the file is only listed. With --prune it is deleted, unless an nsqd has it, because
-that nsqd would register it again. Then apply names the nsqds and exits with 1. nsqadmin deletes a
-topic or a channel at the nsqds too, together with its messages.
+Topics and channels that are not in the file are listed but kept. --prune
+deletes them, unless they exist on an nsqd, which would register them again. In
+that case apply names the nsqds and exits with 1. Use nsqadmin to delete a topic
+or channel, and its messages, from the nsqds.
 
-With --dry-run nothing is changed. The exit code is then 3 if the same command without --dry-run would
-have something to do, and 0 if not.
+--dry-run changes nothing. It exits with 3 if the same command without --dry-run
+would have work to do, and with 0 otherwise.
 
-Ephemeral topics and channels are left alone. apply works with nsqlookupd too. Run it once for each
-nsqlookupd, because they do not tell each other. If the replicas have an auth file, apply needs the
-permission debug, with which it sees what nsqds have. --skip-nsqds without --prune does not.`,
-		Example: `  lookupctl apply -f topics.toml --dry-run   # shows what would be created
+apply ignores ephemeral topics and channels. It also works with nsqlookupd; run
+it against each one, because they do not replicate. If the replicas have an auth
+file, apply needs the debug permission to see which channels each nsqd has,
+unless you pass --skip-nsqds without --prune.`,
+		Example: `  lookupctl apply -f topics.toml --dry-run   # preview the changes
   lookupctl apply -f topics.toml --prune
   lookupctl --addr nsqlookupd1:4161 apply -f topics.toml`,
 		RunE: p.online(func(ctx context.Context, _ []string) error {
 			if file == "" {
-				return usagef("apply needs -f FILE")
+				return usagef("apply requires -f FILE")
 			}
 			declared, err := p.declared(file)
 			if err != nil {
@@ -84,9 +89,9 @@ permission debug, with which it sees what nsqds have. --skip-nsqds without --pru
 			return p.apply(ctx, declared, o, dry)
 		}),
 	}
-	cmd.Flags().StringVarP(&file, "file", "f", "", "TOML `file` with the topics; - for standard input")
-	cmd.Flags().BoolVar(&o.Prune, "prune", false, "delete what is not in the file and at no nsqd")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the differences; exit with 3 if there is something to do")
+	cmd.Flags().StringVarP(&file, "file", "f", "", "TOML `file` that declares the topics, or - for standard input")
+	cmd.Flags().BoolVar(&o.Prune, "prune", false, "delete topics and channels that are neither in the file nor on an nsqd")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the differences, and exit with 3 if changes are needed")
 	cmd.Flags().BoolVar(&o.SkipNsqds, "skip-nsqds", false, "create channels only in the registry")
 	_ = cmd.MarkFlagFilename("file", "toml")
 	return cmd
@@ -144,15 +149,15 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	}
 	switch held := n[topology.Held]; {
 	case missed != nil:
-		return fmt.Errorf("%w: messages there miss the channel%s, and run this again", missed,
+		return fmt.Errorf("%w; the channel will not receive that nsqd's messages%s, then run apply again", missed,
 			adviceOnNsqd(missed))
 	case dry && n[topology.Create]+n[topology.Delete]+held > 0:
 		return differsError{
-			fmt.Sprintf("the registry differs: %d to create, %d to delete, %d at nsqds; nothing was changed",
+			fmt.Sprintf("the registry differs: %d to create, %d to delete, %d still on nsqds; nothing was changed",
 				n[topology.Create], n[topology.Delete], held)}
 	case held > 0:
 		return fmt.Errorf(
-			"%d not deleted, because nsqds have it and would register it again: delete it with nsqadmin, which also deletes it, with its messages, at the nsqds", held)
+			"%d not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages", held)
 	}
 	return nil
 }
@@ -161,12 +166,12 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 func (p *program) plan(ctx context.Context, declared topology.Topics, o topology.Options) ([]topology.Change, error) {
 	present, err := p.present(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read what there is: %w", err)
+		return nil, fmt.Errorf("read the registry: %w", err)
 	}
 	holders := func(string, string) []string { return nil }
 	if o.Prune || !o.SkipNsqds {
 		if holders, err = p.client.holders(ctx); err != nil {
-			return nil, fmt.Errorf("find out what nsqds have: %w", err)
+			return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)
 		}
 	}
 	return topology.Plan(declared, present, holders, o), nil
@@ -181,9 +186,9 @@ func (p *program) nsqdAPI() nsqdapi.Client {
 // an nsqd.
 func adviceOnNsqd(err error) string {
 	if errors.As(err, new(*nsqdapi.Error)) {
-		return "; see its log"
+		return "; check the nsqd's log"
 	}
-	return cmp.Or(adviceOnTLS(err), "; make its HTTP port reachable from here")
+	return cmp.Or(adviceOnTLS(err), "; make its HTTP port reachable from this machine")
 }
 
 // holders returns a function that lists the nsqds on which a topic or channel exists.
@@ -210,27 +215,30 @@ func (p *program) enrollCommand() *cobra.Command {
 	var all, keep bool
 	cmd := &cobra.Command{
 		Use:   "enroll [NODE…]",
-		Short: "Tell running nsqds the addresses of all replicas",
-		Long: `enroll makes an nsqd register at all replicas, so one address is enough to start it with. It changes the
-list of lookupds of each NODE, or with --all of each registered nsqd, over the nsqd's HTTP API. The old
-addresses are removed when the nsqd is connected to every replica, so lookups never miss it.
+		Short: "Point running nsqds at every replica",
+		Long: `enroll reconfigures running nsqds to register with every replica, so an nsqd can
+be started with a single address. It updates the lookupd addresses of each NODE,
+or of every registered nsqd with --all, through the nsqd's HTTP API. The old
+addresses are removed only after the nsqd has connected to every replica, so it
+never drops out of lookups.
 
-An nsqd forgets the list when it restarts. enroll prints the flags that make it last.
+The change is lost when the nsqd restarts. enroll prints the nsqd flags that
+make it permanent.
 
-NODE names the nsqd as 'lookupctl nodes' shows it. Name an nsqd that is not registered yet by its HTTP
-address, host:port.`,
+NODE is a name from 'lookupctl nodes'. For an nsqd that is not registered yet,
+use its HTTP address (host:port).`,
 		Example: `  lookupctl enroll nsqd1:4151
   lookupctl enroll --all
-  lookupctl enroll --keep nsqd1:4151   # it stays registered at its nsqlookupds too`,
+  lookupctl enroll --keep nsqd1:4151   # stay registered with nsqlookupd too`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			if all == (len(args) > 0) {
-				return usagef("enroll needs either NODE or --all")
+				return usagef("enroll requires either NODE or --all")
 			}
 			return p.enroll(ctx, args, keep)
 		}),
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "all nsqds that are registered")
-	cmd.Flags().BoolVar(&keep, "keep", false, "add the addresses, and remove none")
+	cmd.Flags().BoolVar(&all, "all", false, "enroll every registered nsqd")
+	cmd.Flags().BoolVar(&keep, "keep", false, "add the replicas' addresses without removing any others")
 	return cmd
 }
 
@@ -245,7 +253,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 		return errors.New("no replica accepts nsqds; see 'lookupctl members'")
 	}
 	for _, name := range unknown {
-		p.note("the address of %s is not known: run this again when it is back", name)
+		p.note("the address of %s is unknown; run enroll again when it is back up", name)
 	}
 	nodes, err := p.nsqdAddresses(ctx, names)
 	if err != nil {
@@ -267,7 +275,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	}
 	var mu sync.Mutex // guards result and failures
 	var failures []error
-	err = forEach(ctx, p, "changing nsqds", nodes, func(ctx context.Context, node string) error {
+	err = forEach(ctx, p, "reconfiguring nsqds", nodes, func(ctx context.Context, node string) error {
 		n, err := c.Enroll(ctx, node)
 		mu.Lock()
 		defer mu.Unlock()
@@ -302,11 +310,11 @@ func writeEnrolled(pg *page, e Enrolled, keep bool) {
 	}
 	pg.table(rows)
 	pg.line("")
-	where := "in place of the present ones"
+	where := "instead of its current ones"
 	if keep {
-		where = "beside the present ones"
+		where = "in addition to its current ones"
 	}
-	pg.line("An nsqd forgets this when it restarts. To make it last, give it these flags %s:", where)
+	pg.line("This change is lost when an nsqd restarts. To make it permanent, use these flags %s:", where)
 	pg.line("%s", strings.Join(e.Flags, " "))
 }
 
@@ -323,7 +331,7 @@ func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses 
 	}
 	if len(names) == 0 {
 		if names = nodeNames(nodes); len(names) == 0 {
-			return nil, errors.New("no nsqd is registered; name one by its HTTP address, such as nsqd1:4151")
+			return nil, errors.New("no nsqds are registered; specify one by its HTTP address, such as nsqd1:4151")
 		}
 	}
 	for _, name := range names {
@@ -333,9 +341,9 @@ func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses 
 		case len(found) == 1:
 			addresses = append(addresses, known[found[0]])
 		case len(found) > 1:
-			return nil, fmt.Errorf("%s means several nsqds; give one of them: %s", name, abbreviate(found, 10))
+			return nil, fmt.Errorf("%s matches several nsqds; choose one of: %s", name, abbreviate(found, 10))
 		case invalid != nil:
-			return nil, fmt.Errorf("no nsqd %s is registered; give its HTTP address, such as nsqd1:4151", name)
+			return nil, fmt.Errorf("nsqd %s is not registered; specify its HTTP address, such as nsqd1:4151", name)
 		default:
 			addresses = append(addresses, name)
 		}

@@ -54,15 +54,15 @@ func TestApply(t *testing.T) {
   topic old is not in the file
 `
 	const pruned = `- channel old of topic changed
-! channel used of topic changed is not in the file, but at n1:4151
+! channel used of topic changed is not in the file, but exists on n1:4151
 + topic new
 + channel c of topic new
 - topic old
 `
 	lookupctl(t, a, "apply", "-f", file, "--dry-run").want(t, 3, undeclared,
-		"lookupctl: the registry differs: 2 to create, 0 to delete, 0 at nsqds; nothing was changed\n")
+		"lookupctl: the registry differs: 2 to create, 0 to delete, 0 still on nsqds; nothing was changed\n")
 	lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune").want(t, 3, pruned,
-		"lookupctl: the registry differs: 2 to create, 2 to delete, 1 at nsqds; nothing was changed\n")
+		"lookupctl: the registry differs: 2 to create, 2 to delete, 1 still on nsqds; nothing was changed\n")
 	if r := lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune", "--skip-nsqds"); r.stdout.String() != pruned {
 		t.Errorf("with --skip-nsqds it plans\n%s", r.stdout.String())
 	}
@@ -76,7 +76,7 @@ func TestApply(t *testing.T) {
 		t.Errorf("posted %q", calls)
 	}
 	lookupctl(t, a, "apply", "-f", file, "--prune").want(t, 1, pruned+"2 created, 2 deleted\n",
-		"lookupctl: 1 not deleted, because nsqds have it and would register it again: delete it with nsqadmin, which also deletes it, with its messages, at the nsqds\n")
+		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages\n")
 	if calls := a.asked("POST")[len(created):]; !slices.Equal(calls,
 		append(created, "/channel/delete?channel=old&topic=changed", "/topic/delete?topic=old")) {
 		t.Errorf("posted %q", calls)
@@ -121,14 +121,14 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	file := writeFile(t, "[topics]\nsame = [\"a\"]\nchanged = [\"old\", \"used\"]\nold = []\n")
 	r := &run{names: []string{nsqd.host(), "n1"}}
 	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0,
-		"+ channel a of topic same, also at n1\n1 created, 0 deleted\n", "")
+		"+ channel a of topic same, also on n1\n1 created, 0 deleted\n", "")
 	if calls := nsqd.asked("POST"); !slices.Equal(calls, []string{"/channel/create?channel=a&topic=same"}) {
 		t.Errorf("the nsqd got %q", calls)
 	}
 	lookupctl(t, a, "apply", "--skip-nsqds", "-f", file).want(t, 0, "0 created, 0 deleted\n", "")
 	a.set("GET /debug", ok(`{"topic:same:":[`+row(gone)+`]}`))
 	if r := lookupctl(t, a, "apply", "-f", file); r.code != 1 ||
-		!strings.Contains(r.stderr.String(), "connection refused: messages there miss the channel") {
+		!strings.Contains(r.stderr.String(), "connection refused; the channel will not receive that nsqd's messages") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
@@ -145,15 +145,15 @@ func TestApplyOfWhatIsThere(t *testing.T) {
 	r = &run{stdin: strings.NewReader("[topics]\nold = []\nsame = [\"a\", \"b\"]")}
 	r.do(t, "--addr", a.URL, "-o", "json", "apply", "--prune", "-f", "-").want(t, 1, `{"dry_run":false,"changes":[`+
 		`{"action":"held","topic":"changed","channel":"","nsqds":["n1:4151"]},{"action":"create","topic":"same","channel":"b","nsqds":[]}]}`+"\n",
-		"lookupctl: 1 not deleted, because nsqds have it and would register it again: delete it with nsqadmin, which also deletes it, with its messages, at the nsqds\n")
+		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages\n")
 }
 
 func TestApplyThatFails(t *testing.T) {
 	a, file := declaring(t), writeFile(t, declaredTopics)
 	for text, want := range map[string]string{
-		"":                      "it has no [topics]; nothing was changed",
-		"[topics]\na.b = []":    `put a name with dots in quotes, such as "a.x"; nothing was changed`,
-		"[topics]\nt = [\"!\"]": "a name has 1 to 64",
+		"":                      "missing [topics] table; nothing was changed",
+		"[topics]\na.b = []":    `quote names that contain dots, such as "a.x"; nothing was changed`,
+		"[topics]\nt = [\"!\"]": "names must be 1 to 64",
 	} {
 		if r := lookupctl(t, a, "apply", "--prune", "-f", writeFile(t, text)); r.code != 1 ||
 			!strings.Contains(r.stderr.String(), want) {
@@ -162,13 +162,13 @@ func TestApplyThatFails(t *testing.T) {
 	}
 	a.set("GET /debug", reply(http.StatusForbidden, `{"message":"FORBIDDEN","reason":"it needs the permission debug"}`))
 	lookupctl(t, a, "apply", "-f", file, "--prune").want(t, 1, "",
-		"lookupctl: find out what nsqds have: http://a answers FORBIDDEN: it needs the permission debug; nothing was changed\n")
+		"lookupctl: list the nsqds' topics and channels: http://a returned FORBIDDEN: it needs the permission debug; nothing was changed\n")
 	if calls := a.asked("POST"); len(calls) != 0 {
 		t.Errorf("posted %q", calls)
 	}
 	a.set("POST /channel/create", reply(http.StatusForbidden, `{"message":"FORBIDDEN","reason":"no"}`))
 	if r := lookupctl(t, a, "apply", "--skip-nsqds", "-f", file); r.code != 1 ||
-		!strings.HasSuffix(r.stderr.String(), "FORBIDDEN: no; running it again goes on from there\n") {
+		!strings.HasSuffix(r.stderr.String(), "FORBIDDEN: no; run the command again to resume\n") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
@@ -190,7 +190,7 @@ func TestEnroll(t *testing.T) {
 	const table = `NODE  BEFORE   AFTER
 n1    h1:4160  h1:4160, h2:4160
 
-An nsqd forgets this when it restarts. To make it last, give it these flags in place of the present ones:
+This change is lost when an nsqd restarts. To make it permanent, use these flags instead of its current ones:
 -lookupd-tcp-address=h1:4160 -lookupd-tcp-address=h2:4160
 `
 	for _, arg := range []string{"--all", nsqd.host(), "127.0.0.1"} {
@@ -200,12 +200,12 @@ An nsqd forgets this when it restarts. To make it last, give it these flags in p
 			strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(table), " ") {
 			t.Errorf("%s: exit code %d, %s\n%s", arg, r.code, r.stderr.String(), got)
 		}
-		if want := "the address of r3 is not known: run this again when it is back\n"; r.stderr.String() != want {
+		if want := "the address of r3 is unknown; run enroll again when it is back up\n"; r.stderr.String() != want {
 			t.Errorf("%s: stderr %q", arg, r.stderr.String())
 		}
 	}
 	if r := lookupctl(t, a, "enroll", "n7"); r.code != 1 ||
-		!strings.Contains(r.stderr.String(), "no nsqd n7 is registered; give its HTTP address, such as nsqd1:4151") {
+		!strings.Contains(r.stderr.String(), "nsqd n7 is not registered; specify its HTTP address, such as nsqd1:4151") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 	if r := lookupctl(t, a, "enroll", strings.TrimPrefix(dead(t), "http://")); r.code != 1 ||

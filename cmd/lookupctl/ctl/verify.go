@@ -31,10 +31,13 @@ func (p *program) verifyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify",
 		Short: "Check that all replicas hold the same registry",
-		Long: `verify compares the registries of all replicas at the same index of the log. It fails if one of them
-differs, does not answer, or is not alive. It asks each replica at the HTTP address that 'lookupctl
-members' shows, so run it where these addresses can be reached. If replicas share that address, as
-behind a load balancer, it connects to the host of each one's cluster address instead.`,
+		Long: `verify compares the registry fingerprints of all replicas at the same log index.
+It fails if a replica differs, is down or cannot be reached.
+
+verify connects to each replica at the HTTP address shown by
+'lookupctl members', so run it from a machine that can reach those addresses. If
+replicas share an HTTP address, as they do behind a load balancer, it connects
+to the host in each replica's cluster address instead.`,
 		Example: `  lookupctl verify
   lookupctl -o json verify | jq '.replicas[] | select(.verdict != "same")'`,
 		RunE: p.online(p.verify),
@@ -69,8 +72,8 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 		return v, errors.New(why)
 	}
 	if s.Registry.Index == 0 {
-		return v, fmt.Errorf("%s has applied nothing since its start, so there is nothing to compare; "+
-			"wait until it is ready, or give another replica with --addr", s.Name)
+		return v, fmt.Errorf("%s has not applied any entries since it started, so there is nothing to compare; "+
+			"wait until it is ready, or choose another replica with --addr", s.Name)
 	}
 	members := slices.DeleteFunc(s.Members, func(m api.Member) bool { return m.Role == api.RoleNone })
 	v = Verified{Index: s.Registry.Index, Replicas: make([]Fingerprint, len(members)), Agree: len(members) > 0}
@@ -177,7 +180,7 @@ func (v *Verified) err() error {
 		return nil
 	}
 	if len(v.Replicas) == 0 {
-		return errors.New("there is no member to compare; is the replica part of a cluster? See 'lookupctl status'")
+		return errors.New("there are no members to compare; check that the replica is in a cluster with 'lookupctl status'")
 	}
 	var others []string
 	differs, silent := false, false
@@ -190,9 +193,9 @@ func (v *Verified) err() error {
 	}
 	advice := "the replicas reach each other, so run verify where their HTTP addresses can be reached, as on one of their machines"
 	if differs {
-		advice = "stop the one that differs, keep its log for a report, and start it with an empty data path"
+		advice = "stop the replica that differs, save its log for a bug report, and restart it with an empty data path"
 	} else if silent {
-		advice = "bring it back or see 'lookupctl remove --help', then verify again"
+		advice = "restart the replica or remove it (see 'lookupctl remove --help'), then verify again"
 	}
 	return fmt.Errorf("not all agree at index %d: %s; %s", v.Index, strings.Join(others, ", "), advice)
 }

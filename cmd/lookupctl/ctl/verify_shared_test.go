@@ -23,5 +23,5 @@ func TestVerifyBypassesASharedAddress(t *testing.T) {
 	lookupctl(t, r1, "verify").want(t, 1,
 		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    7      x            differs\n",
 		"lookupctl: not all agree at index 7: r2 (differs); "+
-			"stop the one that differs, keep its log for a report, and start it with an empty data path\n")
+			"stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n")
 }

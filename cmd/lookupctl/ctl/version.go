@@ -16,9 +16,10 @@ import (
 
 func (p *program) versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "version",
-		Short:   "Show the version of lookupctl",
-		Long:    "version shows the version of lookupctl. 'lookupctl members' shows the versions of the replicas.",
+		Use:   "version",
+		Short: "Show the lookupctl version",
+		Long: `version prints the version of lookupctl. To see the versions of the replicas,
+run 'lookupctl members'.`,
 		Example: "  lookupctl version",
 		RunE: p.offline(func(context.Context, []string) error {
 			return p.show(Version{version.Binary}, func(pg *page) { pg.line("%s", version.String("lookupctl")) })
@@ -35,9 +36,9 @@ func (p *program) completionCommand(root *cobra.Command) *cobra.Command {
 	}
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish|powershell",
-		Short: "Print a script for shell completion",
-		Long: `completion prints a script for your shell. With it, the Tab key completes commands, flags, and the
-names of topics and replicas.`,
+		Short: "Print a shell completion script",
+		Long: `completion prints a script that enables tab completion of commands, flags,
+topics, nsqds and replicas in your shell.`,
 		Example: `  lookupctl completion bash > /etc/bash_completion.d/lookupctl
   lookupctl completion zsh > "${fpath[1]}/_lookupctl"
   lookupctl completion fish > ~/.config/fish/completions/lookupctl.fish
@@ -47,11 +48,11 @@ names of topics and replicas.`,
 		RunE: p.offline(func(_ context.Context, args []string) error {
 			write, known := shells[args[0]]
 			if !known {
-				return usagef("completion knows bash, zsh, fish and powershell, not %q", args[0])
+				return usagef("completion supports bash, zsh, fish and powershell, not %q", args[0])
 			}
 			var script bytes.Buffer
 			if err := write(&script); err != nil {
-				return fmt.Errorf("write the script: %w", err)
+				return fmt.Errorf("generate completion script: %w", err)
 			}
 			return p.print(script.Bytes())
 		}),

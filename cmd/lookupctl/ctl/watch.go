@@ -32,19 +32,20 @@ func (p *program) watchCommand() *cobra.Command {
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use:   "watch [TOPIC…]",
-		Short: "Print changes of topics, channels and producers",
-		Long: `watch prints a line when a topic, a channel or a producer is added or removed, and when a producer
-is tombstoned or visible again. It watches the named topics, or all. Press Ctrl-C to end it.
+		Short: "Follow changes to topics, channels and producers",
+		Long: `watch prints a line whenever a topic, channel or producer is added or removed,
+and whenever a tombstone is set or cleared. It watches the given topics, or all
+topics, until you press Ctrl-C. With -o json, it prints one object per line.
 
-watch asks for changes once per --interval, so it misses what is added and removed in between. If
-the replica that answers is lost, watch continues at another one in --addr. With -o json it prints
-one object per line. It does not work with nsqlookupd.`,
+watch polls once per --interval, so it misses a change that is undone between
+two polls. If its replica fails, it switches to another one in --addr. It does
+not work with nsqlookupd.`,
 		Example: `  lookupctl watch
   lookupctl --addr lookup1,lookup2,lookup3 watch greetings orders
   lookupctl -o json watch | jq -r 'select(.event == "producer_removed") | .producer'`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			if interval < p.leastInterval {
-				return usagef("--interval takes %s or more, not %s", p.leastInterval, interval)
+				return usagef("--interval must be at least %s, not %s", p.leastInterval, interval)
 			}
 			w := &watchRun{program: p, only: args, interval: interval}
 			if err := w.run(ctx); ctx.Err() == nil {
@@ -53,7 +54,7 @@ one object per line. It does not work with nsqlookupd.`,
 			return nil // Interrupting the command is the normal way to stop it.
 		}),
 	}
-	cmd.Flags().DurationVar(&interval, "interval", time.Second, "time between two requests for changes")
+	cmd.Flags().DurationVar(&interval, "interval", time.Second, "time between polls")
 	return cmd
 }
 
@@ -94,10 +95,10 @@ func (w *watchRun) noteReplica(ctx context.Context, err error) {
 	case ctx.Err() != nil:
 	case err != nil && !w.lost:
 		w.lost = true
-		w.note("%v; still trying", err)
+		w.note("%v; retrying", err)
 	case err == nil && (w.lost || base != w.base):
 		w.lost, w.base = false, base
-		w.note("%s answers now", base)
+		w.note("connected to %s", base)
 	}
 }
 
@@ -180,7 +181,7 @@ func (w *watchRun) printChanges(from, to contents) error {
 // of the last event and the resulting channels of each topic. It closes the stream at the "ready"
 // event, which marks the end of the backlog.
 func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topics map[string][]string, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, w.client.timeout, fmt.Errorf("no answer within %s", w.client.timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, w.client.timeout, fmt.Errorf("timed out after %s", w.client.timeout))
 	defer cancel()
 	resp, err := w.client.open(ctx, http.MethodGet, base, watchPath,
 		url.Values{"topic": w.only, "heartbeat": {watchHeartbeat}}, func(r *http.Request) {

@@ -177,15 +177,15 @@ func TestWatchGoesOnElsewhere(t *testing.T) {
 	began := "watching 1 topic at " + a.URL + " until Ctrl-C\n"
 	w.printed(&w.stderr, began)
 	a.set("GET /watch", reply(http.StatusServiceUnavailable, `{"message":"NOT_READY"}`))
-	w.printed(&w.stderr, began+b.URL+" answers now\n")
+	w.printed(&w.stderr, began+"connected to "+b.URL+"\n")
 	b.show(world{index: 6})
 	w.shows("- topic t1")
 	b.set("GET /watch", reply(http.StatusServiceUnavailable, `{"message":"CLOSED"}`))
-	nobody := "http://a answers NOT_READY: it is not ready, see why with 'lookupctl status'; try again, or give another replica with --addr; still trying\n"
-	w.printed(&w.stderr, began+b.URL+" answers now\n"+strings.Replace(nobody, "http://a", a.URL, 1))
+	nobody := "http://a returned NOT_READY: the replica is not ready; see 'lookupctl status', retry, or choose another replica with --addr; retrying\n"
+	w.printed(&w.stderr, began+"connected to "+b.URL+"\n"+strings.Replace(nobody, "http://a", a.URL, 1))
 	b.show(world{index: 7})
 	w.printed(&w.stderr,
-		began+b.URL+" answers now\n"+strings.Replace(nobody, "http://a", a.URL, 1)+b.URL+" answers now\n")
+		began+"connected to "+b.URL+"\n"+strings.Replace(nobody, "http://a", a.URL, 1)+"connected to "+b.URL+"\n")
 	w.shows("- topic t1")
 }
 
@@ -253,7 +253,7 @@ func TestWatchEndsWithItsOutput(t *testing.T) {
 	})
 	a.show(world{index: 2, topics: map[string]string{"t": ""}})
 	if code := <-ended; code != 1 ||
-		!strings.HasSuffix(stderr.String(), "lookupctl: write the output: file already closed\n") {
+		!strings.HasSuffix(stderr.String(), "lookupctl: write output: file already closed\n") {
 		t.Errorf("exit code %d, %s", code, stderr.String())
 	}
 }

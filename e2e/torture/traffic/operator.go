@@ -66,7 +66,7 @@ func (t *Traffic) administer(ctx context.Context, replica *fleet.Replica, o hist
 }
 
 // absent matches the errors of lookupctl for a target that does not exist, which are no failures.
-var absent = regexp.MustCompile(`there is no topic|topic \S+ has no channel|_NOT_FOUND`)
+var absent = regexp.MustCompile(`there is no topic|topic \S+ does not exist|topic \S+ has no channel|_NOT_FOUND`)
 
 // command runs lookupctl, records the result, and returns its error.
 func (t *Traffic) command(ctx context.Context, replica *fleet.Replica, majority bool, args ...string) (failure string) {

@@ -78,7 +78,7 @@ type Options struct {
 }
 
 // ErrUnknown is returned if Options.Only contains an unknown ID.
-var ErrUnknown = errors.New("no check has this name")
+var ErrUnknown = errors.New("unknown check")
 
 // List returns the selected checks without running them.
 func List(o Options) ([]Result, error) {

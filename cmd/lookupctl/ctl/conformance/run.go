@@ -115,12 +115,12 @@ func (t Target) reachable(ctx context.Context) (string, error) {
 	}
 	a, err := r.request(http.MethodGet, "/info")
 	if err != nil {
-		return "", fmt.Errorf("no answer over HTTP: %w", err)
+		return "", fmt.Errorf("no response over HTTP: %w", err)
 	}
 	_ = a.decode(&info) // The http-info check reports a malformed response.
 	c, err := t.dial(ctx)
 	if err != nil {
-		return info.Version, fmt.Errorf("no connection to the TCP port of nsqds: %w", err)
+		return info.Version, fmt.Errorf("cannot connect to the TCP port: %w", err)
 	}
 	c.hangUp()
 	return info.Version, nil

@@ -19,7 +19,7 @@ import (
 const (
 	magic     = "  V1"
 	maxAnswer = 1 << 20 // in bytes
-	closed    = "the end of the connection"
+	closed    = "a closed connection"
 	open      = "an open connection"
 )
 
@@ -57,7 +57,7 @@ func (c *conn) answer() (string, error) {
 		return ending(err)
 	}
 	if size > maxAnswer {
-		return fmt.Sprintf("an answer of %d bytes", size), nil
+		return fmt.Sprintf("a response of %d bytes", size), nil
 	}
 	text := make([]byte, size)
 	if _, err := io.ReadFull(c, text); err != nil {
@@ -73,7 +73,7 @@ func ending(err error) (string, error) {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), platform.IsReset(err):
 		return closed, nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return "no answer", nil
+		return "no response", nil
 	}
 	return "", err
 }

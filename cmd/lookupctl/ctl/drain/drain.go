@@ -110,7 +110,7 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 		"/stats?format=json&include_clients=false&include_mem=false"
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return Left{}, fmt.Errorf("make a request: %w", err)
+		return Left{}, fmt.Errorf("create request: %w", err)
 	}
 	response, err := client.Do(request)
 	if err != nil {
@@ -118,7 +118,7 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
-		return Left{}, fmt.Errorf("%s answers %s", url, response.Status)
+		return Left{}, fmt.Errorf("%s returned %s", url, response.Status)
 	}
 	var answer struct {
 		stats

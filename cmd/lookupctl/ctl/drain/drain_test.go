@@ -46,10 +46,10 @@ func TestAskFails(t *testing.T) {
 	}))
 	defer server.Close()
 	for node, want := range map[string]string{
-		strings.TrimPrefix(server.URL, "http://"): "answers 403 Forbidden",
+		strings.TrimPrefix(server.URL, "http://"): "returned 403 Forbidden",
 		"nsqd1": "has no HTTP port",
 		"::1:0": "[::1]:0",
-		"a b:1": "make a request",
+		"a b:1": "create request",
 	} {
 		if _, err := Ask(t.Context(), server.Client(), node); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", node, err, want)

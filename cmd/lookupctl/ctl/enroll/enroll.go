@@ -98,7 +98,7 @@ func (c Cluster) checkDistinct() error {
 		}
 		if other, taken := names[r.TCP]; taken {
 			return fmt.Errorf(
-				"%s and %s both announce %s, as behind a load balancer, so an nsqd cannot list each replica: "+
+				"%s and %s both advertise %s (a load balancer?), so an nsqd cannot connect to each replica; "+
 					"start it with -lookupd-tcp-address=%[3]s", other, r.Name, r.TCP)
 		}
 		names[r.TCP] = r.Name
@@ -131,10 +131,10 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 		case err == nil && len(lacking) == 0:
 			return nil
 		case time.Now().After(limit) && err != nil:
-			return fmt.Errorf("it is not known to which replicas nsqd %s is connected: %w", node, err)
+			return fmt.Errorf("cannot determine which replicas nsqd %s is connected to: %w", node, err)
 		case time.Now().After(limit):
 			return fmt.Errorf(
-				"nsqd %s does not connect to %s within %s, and keeps its old addresses too: can its machine reach that address?",
+				"nsqd %s did not connect to %s within %s, so its old addresses were kept; check that it can reach that address",
 				node, strings.Join(lacking, ", "), c.Patience)
 		case !await.Sleep(ctx, c.PollEvery):
 			return ctx.Err()

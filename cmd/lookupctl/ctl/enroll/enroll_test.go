@@ -62,7 +62,7 @@ func TestEnroll(t *testing.T) {
 			unreachable: "r2",
 			lists:       "lb r1 r2 r3",
 			after:       "lb r1 r2 r3",
-			fails:       "does not connect to r2 at r2 within 20ms, and keeps its old addresses too",
+			fails:       "did not connect to r2 at r2 within 20ms, so its old addresses were kept",
 		},
 	} {
 		f := &fakeNsqd{addresses: strings.Fields(c.before), unreachable: c.unreachable}
@@ -113,7 +113,7 @@ func TestUnknownConnections(t *testing.T) {
 		Connected: func(context.Context) ([]api.Nsqd, error) { return nil, errors.New("no answer") },
 	}
 	if _, err := c.Enroll(t.Context(), strings.TrimPrefix(server.URL, "http://")); err == nil ||
-		!strings.Contains(err.Error(), "not known") {
+		!strings.Contains(err.Error(), "cannot determine") {
 		t.Error(err)
 	}
 }

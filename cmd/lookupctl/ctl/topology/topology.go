@@ -33,12 +33,12 @@ func Parse(text string) (Topics, error) {
 	for _, key := range meta.Undecoded() {
 		// The keys under [topics] are checked below.
 		if key[0] != "topics" {
-			found.Add(key, "there is no key %s: topics stand below [topics]", key)
+			found.Add(key, "unknown key %s; topics belong under [topics]", key)
 		}
 	}
 	// The file may be truncated, and --prune would then delete everything.
 	if file.Topics == nil {
-		found.Add(nil, "it has no [topics]")
+		found.Add(nil, "missing [topics] table")
 	}
 	topics := Topics{}
 	for _, name := range slices.Sorted(maps.Keys(file.Topics)) {
@@ -46,15 +46,15 @@ func Parse(text string) (Topics, error) {
 		checkName(add, "topic", name)
 		list, isList := file.Topics[name].([]any)
 		if _, isTable := file.Topics[name].(map[string]any); isTable {
-			add("topic %s: put a name with dots in quotes, such as \"%s.x\"", name, name)
+			add("topic %s: quote names that contain dots, such as \"%s.x\"", name, name)
 		} else if !isList {
-			add("topic %s: its value must be the list of its channels, such as [\"archive\"] or []", name)
+			add("topic %s: the value must be a list of channels, such as [\"archive\"] or []", name)
 		}
 		channels := []string{}
 		for _, item := range list {
 			channel, isText := item.(string)
 			if !isText {
-				add("topic %s: the channel %v must be a text", name, item)
+				add("topic %s: channel %v must be a string", name, item)
 				continue
 			}
 			checkName(add, "channel", channel)
@@ -71,9 +71,9 @@ func Parse(text string) (Topics, error) {
 
 func checkName(add func(string, ...any), kind, name string) {
 	if strings.HasSuffix(name, ephemeral) {
-		add("%s %s is ephemeral: it comes and goes with its clients, so leave it out", kind, name)
+		add("%s %s is ephemeral and cannot be declared", kind, name)
 	} else if !validName(name) {
-		add("%s %q: a name has 1 to 64 of the characters . _ - a-z A-Z 0-9", kind, name)
+		add("%s %q: names must be 1 to 64 characters from . _ - a-z A-Z 0-9", kind, name)
 	}
 }
 
@@ -138,13 +138,13 @@ func (c Change) String() string {
 	}
 	switch {
 	case c.Action == Create && nsqds != "":
-		return "+ " + name + ", also at " + nsqds
+		return "+ " + name + ", also on " + nsqds
 	case c.Action == Create:
 		return "+ " + name
 	case c.Action == Delete:
 		return "- " + name
 	case c.Action == Held:
-		return "! " + name + " is not in the file, but at " + nsqds
+		return "! " + name + " is not in the file, but exists on " + nsqds
 	}
 	return "  " + name + " is not in the file"
 }

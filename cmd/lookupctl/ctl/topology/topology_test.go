@@ -24,16 +24,16 @@ func TestParse(t *testing.T) {
 
 func TestBadFiles(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                  "it has no [topics]",
+		"":                                  "missing [topics] table",
 		"[topics":                           "line 1",
-		"orders = []":                       "there is no key orders: topics stand below [topics]",
-		"[topics]\norders.eu = []":          `put a name with dots in quotes, such as "orders.x"`,
-		"[topics]\norders = \"billing\"":    "the list of its channels",
-		"[topics]\norders = [1]":            "the channel 1 must be a text",
-		"[topics]\norders = [\"a b\"]":      `channel "a b": a name has 1 to 64`,
+		"orders = []":                       "unknown key orders; topics belong under [topics]",
+		"[topics]\norders.eu = []":          `quote names that contain dots, such as "orders.x"`,
+		"[topics]\norders = \"billing\"":    "a list of channels",
+		"[topics]\norders = [1]":            "channel 1 must be a string",
+		"[topics]\norders = [\"a b\"]":      `channel "a b": names must be 1 to 64`,
 		"[topics]\n\"t#ephemeral\" = []":    "topic t#ephemeral is ephemeral",
 		"[topics]\nt = [\"c#ephemeral\"]":   "channel c#ephemeral is ephemeral",
-		"[topics]\n\"a!\" = []\nb = [\"\"]": "line 2: topic \"a!\": a name has 1 to 64 of the characters . _ - a-z A-Z 0-9\nline 3: channel \"\"",
+		"[topics]\n\"a!\" = []\nb = [\"\"]": "line 2: topic \"a!\": names must be 1 to 64 characters from . _ - a-z A-Z 0-9\nline 3: channel \"\"",
 	} {
 		if got, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, %v; want %q", text, got, err, want)
@@ -59,22 +59,22 @@ func TestPlan(t *testing.T) {
 	}
 	holders := func(topic, channel string) []string { return has[topic+":"+channel] }
 	for options, want := range map[Options]string{
-		{}: `+ channel a of topic changed, also at n1:4151, n2:4151
-+ channel b of topic changed, also at n2:4151
+		{}: `+ channel a of topic changed, also on n1:4151, n2:4151
++ channel b of topic changed, also on n2:4151
   channel old of topic changed is not in the file
   channel used of topic changed is not in the file
 + topic new
 + channel c of topic new
   topic old is not in the file
   topic used is not in the file`,
-		{Prune: true}: `+ channel a of topic changed, also at n1:4151, n2:4151
-+ channel b of topic changed, also at n2:4151
+		{Prune: true}: `+ channel a of topic changed, also on n1:4151, n2:4151
++ channel b of topic changed, also on n2:4151
 - channel old of topic changed
-! channel used of topic changed is not in the file, but at n1:4151, n2:4151
+! channel used of topic changed is not in the file, but exists on n1:4151, n2:4151
 + topic new
 + channel c of topic new
 - topic old
-! topic used is not in the file, but at n1:4151`,
+! topic used is not in the file, but exists on n1:4151`,
 		{SkipNsqds: true}: `+ channel a of topic changed
   channel old of topic changed is not in the file
   channel used of topic changed is not in the file
