@@ -1,4 +1,4 @@
-package layout
+package repocheck
 
 import (
 	"fmt"
@@ -17,8 +17,8 @@ import (
 )
 
 // orderless matches the comment that a loop over a map needs. Go's map order differs from run to run, so it must not
-// reach the registry or an answer.
-var orderless = regexp.MustCompile(`(?m)order does not matter: *\S`)
+// reach the registry or a response.
+var orderless = regexp.MustCompile(`(?i)order\s+does\s+not\s+matter(:|,?\s+because)\s*\S`)
 
 // impure reports whether a package depends on time, randomness or the system outside the process.
 func impure(path string) bool {
@@ -33,7 +33,7 @@ func impure(path string) bool {
 type purity struct {
 	*source
 	info *types.Info
-	fn   *ast.FuncDecl // around the node being checked
+	fn   *ast.FuncDecl // the function that encloses the current node
 }
 
 func (p *purity) check() []string {
@@ -103,7 +103,7 @@ func (p *purity) called(call *ast.CallExpr) string {
 	return ""
 }
 
-// hasReason reports whether a comment matches orderless: on the statement's line, just above it, or of the function.
+// hasReason reports whether a comment explains why the order of iteration does not matter at n.
 func (p *purity) hasReason(n ast.Node) bool { return p.explained(n, p.fn, orderless) }
 
 func isMap(t types.Type) bool {
@@ -140,7 +140,7 @@ func anyTermIsMap(p *types.TypeParam) bool {
 // checker type-checks with the export data in the go command's cache. So it needs neither a network nor the sources of
 // the packages that fsm imports.
 type checker struct {
-	packages []goPackage // of fsm
+	packages []goPackage // fsm and its subpackages
 	exports  map[string]string
 }
 
@@ -149,7 +149,7 @@ func newChecker(t *testing.T) *checker {
 	c := &checker{exports: map[string]string{}}
 	for _, p := range goList(t, "-export", "-deps", "./fsm/...", "maps", "slices", "sync") {
 		c.exports[p.ImportPath] = p.Export
-		if component(p.ImportPath) == "fsm" && strings.HasPrefix(p.ImportPath, module+"/") {
+		if strings.HasPrefix(p.ImportPath+"/", "github.com/raftlookupd/raftlookupd/fsm/") {
 			c.packages = append(c.packages, p)
 		}
 	}
@@ -197,7 +197,7 @@ func TestFSMIsPure(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s, err := parseInto(fset, path, text)
+			s, err := parseSource(fset, path, text)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -232,12 +232,14 @@ func TestImpurityIsFound(t *testing.T) {
 		{"too far above", fmt.Sprintf(loop, "// order does not matter: x\n", ""), "loop over a map"},
 		{"keys", `package fsm; import "maps"; func f(m map[int]int) { for range maps.Keys(m) {} }`, "walk of a map"},
 		{"collected",
-			`package fsm; import ("maps"; "slices"); func f(m map[int]int) []int { return slices.Collect(maps.Values(m)) }`, "walk of a map"},
+			`package fsm; import ("maps"; "slices")
+			func f(m map[int]int) []int { return slices.Collect(maps.Values(m)) }`, "walk of a map"},
 		{"sorted",
-			`package fsm; import ("maps"; "slices"); func f(m map[int]int) []int { return slices.Sorted(maps.Keys(m)) }`, ""},
+			`package fsm; import ("maps"; "slices")
+			func f(m map[int]int) []int { return slices.Sorted(maps.Keys(m)) }`, ""},
 		{"sync.Map", `package fsm; import "sync"; func f(m *sync.Map) { m.Range(nil) }`, "walk of a map"},
 	} {
-		parsed, err := parseSource("fsm/x.go", []byte(s.text))
+		parsed, err := parseSource(token.NewFileSet(), "fsm/x.go", []byte(s.text))
 		if err != nil {
 			t.Fatalf("%s: %v", s.name, err)
 		}
@@ -257,7 +259,7 @@ func TestImpureImportsAreFound(t *testing.T) {
 		"crypto/rand", "hash/maphash", "syscall"}
 	good := []string{"context", "sync", "sync/atomic", "math/bits", "network", "bytes", "github.com/hashicorp/raft"}
 	for _, path := range slices.Concat(bad, good) {
-		s, err := parseSource("fsm/x.go", []byte(fmt.Sprintf("package fsm; import _ %q", path)))
+		s, err := parseSource(token.NewFileSet(), "fsm/x.go", []byte(fmt.Sprintf("package fsm; import _ %q", path)))
 		if err != nil {
 			t.Fatal(err)
 		}

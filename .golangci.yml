@@ -1,0 +1,138 @@
+# `make lint` applies this configuration to every module.
+version: "2"
+
+run:
+  relative-path-mode: cfg
+  allow-parallel-runners: true
+
+formatters:
+  enable: [gofmt]
+
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
+
+linters:
+  default: none
+  enable:
+  - depguard
+  - errcheck
+  - forbidigo
+  - govet
+  - ineffassign
+  - lll
+  - nolintlint
+  - staticcheck
+  - unparam
+  - unused
+
+  settings:
+    lll:
+      line-length: 120
+      tab-width: 4
+
+    nolintlint:
+      require-explanation: true
+      require-specific: true
+
+    staticcheck:
+      # The QF checks only suggest refactorings.
+      checks: [all, -QF*, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022]
+
+    # Imports point downwards: simulation, then cmd, then httpapi, tcpproto and cluster, then fsm,
+    # then internal. In each rule, the longest matching prefix of allow and deny applies.
+    depguard:
+      rules:
+        internal:
+          files: ["${config-path}/internal/**"]
+          list-mode: lax
+          deny:
+          - {pkg: &module github.com/raftlookupd/raftlookupd, desc: internal is the bottom layer}
+          allow:
+          - &internal github.com/raftlookupd/raftlookupd/internal
+        fsm:
+          files: ["${config-path}/fsm/**", "!$test"]
+          list-mode: lax
+          deny:
+          - {pkg: *module, desc: the state machine depends on nothing but its own data types}
+          allow:
+          - &fsm github.com/raftlookupd/raftlookupd/fsm
+          - github.com/raftlookupd/raftlookupd/internal/history
+        tcpproto:
+          files: ["${config-path}/tcpproto/**"]
+          list-mode: lax
+          deny:
+          - {pkg: *module, desc: &siblings "httpapi, tcpproto and cluster only meet in the daemon"}
+          allow: [github.com/raftlookupd/raftlookupd/tcpproto, *fsm, *internal]
+        httpapi:
+          files: ["${config-path}/httpapi/**"]
+          list-mode: lax
+          deny:
+          - {pkg: *module, desc: *siblings}
+          allow: [github.com/raftlookupd/raftlookupd/httpapi, *fsm, *internal]
+        cluster:
+          files: ["${config-path}/cluster/**"]
+          list-mode: lax
+          deny:
+          - {pkg: *module, desc: *siblings}
+          allow: [github.com/raftlookupd/raftlookupd/cluster, *fsm, *internal]
+        cluster-foundation:
+          files: ["${config-path}/cluster/internal/{storage,keys,gossip,peers,servers,port,rpc,raftnet,journal,overlay}/**"]
+          list-mode: lax
+          deny:
+          - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/duties, desc: &upper it is built on this package}
+          - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/elections, desc: *upper}
+          - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/measure, desc: *upper}
+          - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/membership, desc: *upper}
+          - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/reads, desc: *upper}
+          - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/report, desc: *upper}
+        lookupctl:
+          files: ["${config-path}/cmd/lookupctl/**"]
+          list-mode: lax
+          deny:
+          - {pkg: *module, desc: lookupctl only uses the HTTP API}
+          allow: [github.com/raftlookupd/raftlookupd/cmd/lookupctl, *internal]
+        discovery:
+          files: ["${config-path}/discovery/**", "!$test"]
+          list-mode: lax
+          deny:
+          - {pkg: *module, desc: consumers import discovery and it only uses the HTTP API}
+          allow: [github.com/raftlookupd/raftlookupd/internal/files]
+        product:
+          files:
+          - "${config-path}/{cmd,cluster,discovery,fsm,httpapi,internal,tcpproto}/**"
+          - "!${config-path}/internal/testkit/**"
+          - "!**/*test/*.go"
+          - "!$test"
+          list-mode: lax
+          deny:
+          - {pkg: github.com/raftlookupd/raftlookupd/internal/simnet, desc: &testonly it is only for tests}
+          - {pkg: github.com/raftlookupd/raftlookupd/internal/testkit, desc: *testonly}
+          - {pkg: github.com/raftlookupd/raftlookupd/simulation, desc: *testonly}
+
+    forbidigo:
+      analyze-types: true
+      forbid:
+      - pattern: ^(panic|os\.Exit|log\.(Fatal|Panic).*)$
+        msg: only a main package may exit the process
+      - pattern: ^(net\.(Dial|Listen|Lookup|Resolve)(|Timeout|TCP|UDP|IP|Host|Packet|Config|TCPAddr|UDPAddr|IPAddr)|net\.(Dialer|DefaultResolver|InterfaceAddrs)|tls\.Dial.*|http\.(Get|Post|Head|DefaultClient|DefaultTransport))$
+        msg: use internal/host, so that the simulation sees all network traffic
+      - pattern: ^time\.(Time\.)?Unix(Milli|Micro|Nano)?$
+        msg: a Unix time has no monotonic clock; keep a time.Time, or explain why the wall clock is right
+      - pattern: ^time\.Sleep$
+        msg: real-time tests wait for a condition; see internal/testkit/eventually
+
+  exclusions:
+    rules:
+    - path: _test\.go$
+      linters: [errcheck, unparam]
+    - path: ^(e2e|bench|deploy|examples|tools)/
+      linters: [errcheck, unparam]
+    - path: _test\.go$|^(cmd/[^/]+/[^/]+\.go$|examples/)|/cmd/
+      text: only a main package
+    - path: _test\.go$|^(e2e|bench|deploy|examples|tools|discovery|simulation|internal/(host|simnet|testkit))/
+      text: use internal/host
+    - path: _test\.go$|^(e2e|bench|deploy|examples|tools|simulation|cmd/lookupctl|internal/testkit)/
+      text: no monotonic clock
+    - path-except: ^(e2e|deploy)/.*_test\.go$
+      text: real-time tests wait

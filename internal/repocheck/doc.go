@@ -1,0 +1,4 @@
+// Package repocheck tests the properties of the repository that a linter cannot express: that fsm
+// is deterministic, that the root module can be installed and does not depend on NSQ, and that a
+// release is published with the right notes. The import rules are in .golangci.yml.
+package repocheck
