@@ -1,6 +1,17 @@
-# The workflows name actions by commit, so somebody has to look for newer ones.
 version: 2
 updates:
+# The workflows pin actions by commit.
 - package-ecosystem: github-actions
   directory: /
   schedule: {interval: monthly}
+# The modules in e2e/older pin old NSQ releases on purpose, so they are not listed.
+- package-ecosystem: gomod
+  directories: [/, /deploy, /e2e, /examples, /tools]
+  schedule: {interval: weekly}
+  groups:
+    minor-and-patch:
+      update-types: [minor, patch]
+  ignore:
+  # go.mod explains why this version is held back.
+  - dependency-name: github.com/hashicorp/raft-boltdb/v2
+    versions: ["2.3.1"]

@@ -1,4 +1,4 @@
-# What must pass before a change goes in: the steps of .ci/run, side by side.
+# The steps of `.ci/run all` in parallel, plus fuzzing and a vulnerability scan.
 name: ci
 on:
   push: {branches: [main]}
@@ -16,13 +16,27 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [lint, test, build, e2e, torture-quick, deploy-check, bench-quick, fuzz FUZZTIME=10s, library-proofs, install-check, dist-check, dist]
+        target:
+        - build
+        - lint
+        - vulncheck
+        - test
+        - test RACE=1
+        - e2e
+        - torture-quick
+        - deploy-check
+        - bench-quick
+        - fuzz FUZZTIME=10s
+        - library-proofs
+        - install-check
+        - dist-check
+        - dist
     steps:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with: {fetch-depth: 0, persist-credentials: false} # tests build earlier releases from the history
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with: {go-version-file: go.mod, cache-dependency-path: "**/go.sum"}
-    # Tests make network namespaces and file systems, which takes root.
+    # Tests create network namespaces and file systems, which requires root.
     - run: sudo -E env "PATH=$PATH" make test-tools ${{ matrix.target }}
       env: {E2E_STRICT: 1}
 
@@ -39,4 +53,4 @@ jobs:
       with: {persist-credentials: false}
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with: {go-version-file: go.mod, cache-dependency-path: "**/go.sum"}
-    - run: make smoke
+    - run: bash scripts/smoke.sh

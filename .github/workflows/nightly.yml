@@ -1,4 +1,4 @@
-# What takes too long for every change.
+# Checks that take too long to run for every change.
 name: nightly
 on:
   schedule: [{cron: "17 2 * * *"}]
@@ -22,7 +22,7 @@ jobs:
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with: {go-version-file: go.mod, cache-dependency-path: "**/go.sum"}
     - run: sudo -E env "PATH=$PATH" make test-tools ${{ matrix.target }}
-    # e2e/torture/README.md says how to read a result. An input that a fuzz target has found is in testdata/fuzz.
+    # e2e/torture/README.md explains the results. Failing fuzz inputs are in testdata/fuzz.
     - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       if: failure()
       with:

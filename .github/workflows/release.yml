@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 becomes a release. SECURITY.md says how users verify its files.
+# A tag such as v0.2.0 becomes a release. SECURITY.md explains how users verify its files.
 name: release
 on:
   push: {tags: ["v*"]}
@@ -18,7 +18,7 @@ jobs:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-      with: {go-version-file: go.mod, cache: false} # what other jobs have cached must not get into a release
+      with: {go-version-file: go.mod, cache: false} # a release must not use other jobs' caches
     - run: make dist
     - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with: {name: dist, path: dist/, if-no-files-found: error}
@@ -40,7 +40,7 @@ jobs:
         TAG: ${{ github.ref_name }}
         GH_TOKEN: ${{ github.token }}
 
-  # Only this job may sign and publish files, and it runs none of the tools that build.
+  # Only this job may sign and publish files, and it runs none of the build tools.
   publish:
     needs: build
     runs-on: ubuntu-24.04

@@ -1,0 +1,5 @@
+#!/usr/bin/env bash
+# Tests the release binaries on this platform, and those for linux/arm64 if QEMU is installed.
+source "$(dirname "$0")/common.bash"
+
+SMOKE=1 go test -count=1 ./internal/platform ./cluster/internal/storage ./cmd/raftlookupd
