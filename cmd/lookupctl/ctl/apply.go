@@ -1,27 +1,152 @@
 package ctl
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"sync"
-	"sync/atomic"
+
+	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-const (
-	applyPath = "/topics/apply"
-	// applyBatchBytes is the size at which a request body is closed. Small batches are cheap to
-	// repeat, and stay below the 1 MiB that nginx accepts by default.
-	applyBatchBytes = 1_000_000
-)
+func (p *program) applyCommand() *cobra.Command {
+	var file string
+	var o topology.Options
+	var dry bool
+	cmd := &cobra.Command{
+		Use:   "apply",
+		Short: "Create the topics and channels declared in a file",
+		Long: `apply compares the topics and channels in a file with the registry, prints the
+differences, and creates what is missing. The file lists the channels of each
+topic, in the format that 'lookupctl export' prints:
+
+    [topics]
+    orders = ["audit", "billing"]
+    "orders.eu" = []
+
+If nsqds already have the topic, apply also creates a missing channel on them
+through their HTTP API, as nsqadmin does. Otherwise the channel would not
+receive their messages. --skip-nsqds turns this off.
+
+Topics and channels that are not in the file are listed but kept. --prune
+deletes them, unless they exist on an nsqd, which would register them again. In
+that case apply names the nsqds and exits with 1. Use nsqadmin to delete a topic
+or channel, and its messages, from the nsqds.
+
+--dry-run changes nothing. It exits with 3 if the same command without --dry-run
+would have work to do, and with 0 otherwise.
+
+apply ignores ephemeral topics and channels. It also works with nsqlookupd; run
+it against each one, because they do not replicate. If the replicas have an auth
+file, apply needs the debug permission to see which channels each nsqd has,
+unless you pass --skip-nsqds without --prune.`,
+		Example: `  lookupctl apply -f topics.toml --dry-run   # preview the changes
+  lookupctl apply -f topics.toml --prune
+  lookupctl --addr nsqlookupd1:4161 apply -f topics.toml`,
+		RunE: p.online(func(ctx context.Context, _ []string) error {
+			if file == "" {
+				return usagef("apply requires -f FILE")
+			}
+			declared, err := p.declared(file)
+			if err != nil {
+				return fmt.Errorf("%w; nothing was changed", err)
+			}
+			return p.apply(ctx, declared, o, dry)
+		}),
+	}
+	cmd.Flags().StringVarP(&file, "file", "f", "", "TOML `file` that declares the topics, or - for standard input")
+	cmd.Flags().BoolVar(&o.Prune, "prune", false, "delete topics and channels that are neither in the file nor on an nsqd")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the differences, and exit with 3 if changes are needed")
+	cmd.Flags().BoolVar(&o.SkipNsqds, "skip-nsqds", false, "create channels only in the registry")
+	_ = cmd.MarkFlagFilename("file", "toml")
+	return cmd
+}
+
+func (p *program) declared(file string) (topology.Topics, error) {
+	var text string
+	var err error
+	if file == "-" {
+		file = "standard input"
+		text, err = textfile.ReadFrom(p.stdin, file, textfile.Large)
+	} else {
+		text, err = textfile.Read(file, textfile.Large)
+	}
+	if err != nil {
+		return nil, err
+	}
+	topics, err := topology.Parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return topics, nil
+}
+
+func (p *program) apply(ctx context.Context, declared topology.Topics, o topology.Options, dry bool) error {
+	changes, err := p.plan(ctx, declared, o)
+	if err != nil {
+		return fmt.Errorf("%w; nothing was changed", err)
+	}
+	n := map[string]int{} // number of changes per action
+	pg := &page{}
+	for _, c := range changes {
+		n[c.Action]++
+		pg.line("%s", c)
+	}
+	// Print the plan before carrying it out, so that it is visible if a step hangs or fails.
+	if p.flags.output != "json" {
+		if err := p.print(pg.Bytes()); err != nil {
+			return err
+		}
+	}
+	// missed is set if a channel could not be created on an nsqd.
+	var missed error
+	if !dry {
+		if missed, err = p.makeChanges(ctx, changes); err != nil {
+			return err
+		}
+	}
+	if err := p.show(Applied{dry, changes}, func(pg *page) {
+		if !dry {
+			pg.line("%d created, %d deleted", n[topology.Create], n[topology.Delete])
+		}
+	}); err != nil {
+		return err
+	}
+	switch held := n[topology.Held]; {
+	case missed != nil:
+		return fmt.Errorf("%w; the channel will not receive that nsqd's messages%s, then run apply again", missed,
+			adviceOnNsqd(missed))
+	case dry && n[topology.Create]+n[topology.Delete]+held > 0:
+		return differsError{
+			fmt.Sprintf("the registry differs: %d to create, %d to delete, %d still on nsqds; nothing was changed",
+				n[topology.Create], n[topology.Delete], held)}
+	case held > 0:
+		return fmt.Errorf(
+			"%d not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages", held)
+	}
+	return nil
+}
+
+// plan returns the changes that make the registry match the declared topics.
+func (p *program) plan(ctx context.Context, declared topology.Topics, o topology.Options) ([]topology.Change, error) {
+	present, err := p.present(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the registry: %w", err)
+	}
+	holders := func(string, string) []string { return nil }
+	if o.Prune || !o.SkipNsqds {
+		if holders, err = p.client.holders(ctx); err != nil {
+			return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)
+		}
+	}
+	return topology.Plan(declared, present, holders, o), nil
+}
 
 // makeChanges performs the creations and deletions in changes. If the server does not support
 // applyPath, as with nsqlookupd, it sends one request per change. Failing to create a channel on an
@@ -53,18 +178,6 @@ func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (m
 	return missed, err
 }
 
-// lacksApply reports whether err means that the server does not support applyPath.
-func lacksApply(err error) bool {
-	var r *refusal
-	return errors.As(err, &r) && (r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed)
-}
-
-// rejectsName reports whether err means that a topic or channel name is invalid.
-func rejectsName(err error) bool {
-	var r *refusal
-	return errors.As(err, &r) && (r.code == "INVALID_ARG_TOPIC" || r.code == "INVALID_ARG_CHANNEL")
-}
-
 // createAt creates a channel on each nsqd that lacks it, and returns the last failure.
 func (p *program) createAt(ctx context.Context, nsqds nsqdapi.Client, c topology.Change) (missed error) {
 	for _, nsqd := range c.Nsqds {
@@ -74,58 +187,6 @@ func (p *program) createAt(ctx context.Context, nsqds nsqdapi.Client, c topology
 		}
 	}
 	return missed
-}
-
-// makeTogether sends changes to applyPath in batches, and returns how many are known to be
-// committed. Deletions go first, because they may free up room under the registry's limits.
-func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (made int, err error) {
-	var deletions, creations []topology.Change
-	for _, change := range changes {
-		change.Nsqds = nil // The replica does not need them.
-		if change.Action == topology.Delete {
-			deletions = append(deletions, change)
-		} else {
-			creations = append(creations, change)
-		}
-	}
-	changes = append(deletions, creations...)
-
-	var shown atomic.Int64
-	defer p.progress(func() string { return fmt.Sprintf("committing changes: %d of %d", shown.Load(), len(changes)) })()
-	c := p.client.forReplicas(p.flags.longTimeout, p.client.addrs...)
-	for made < len(changes) {
-		var body bytes.Buffer
-		end, lines := made, json.NewEncoder(&body)
-		for ; end < len(changes) && body.Len() < applyBatchBytes; end++ {
-			if err := lines.Encode(changes[end]); err != nil {
-				return made, err
-			}
-		}
-		// The retry period starts after the first attempt, because a stalled attempt could use all
-		// of it.
-		send := func() error { return c.postBody(ctx, applyPath, body.Bytes()) }
-		if err = send(); canRetry(err) {
-			err = p.untilLed(ctx, send)
-		}
-		if err != nil {
-			return made, err
-		}
-		made = end
-		shown.Store(int64(made))
-	}
-	return made, nil
-}
-
-// postBody POSTs a JSON body, failing over as described at tryEach.
-func (c *client) postBody(ctx context.Context, path string, body []byte) error {
-	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
-		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %s", c.timeout))
-		defer cancel()
-		return c.exchange(ctx, http.MethodPost, base, path, nil, func(r *http.Request) {
-			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-			r.Header.Set("Content-Type", "application/json")
-		}, nil)
-	})
 }
 
 // makeEach sends one request per change.

@@ -1,79 +1,167 @@
 package ctl
 
 import (
-	"bytes"
-	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 )
 
-const applied = `{"message":"APPLIED","changes":2}`
+// declaring serves a registry with the topics same, changed and old. An nsqd has changed with its channel used.
+func declaring(t *testing.T) *fake {
+	t.Helper()
+	return serve(t, routes{
+		"GET /topics": ok(`{"topics":["same","changed","old","temp#ephemeral"]}`),
+		"GET /channels?consistency=linearizable&topic=same":    ok(`{"channels":["a"]}`),
+		"GET /channels?consistency=linearizable&topic=changed": ok(`{"channels":["used","old","tail#ephemeral"]}`),
+		"GET /channels": ok(`{"channels":[]}`),
+		"GET /debug": ok(
+			`{"client::":[{"broadcast_address":"n1","http_port":4151}],"topic:changed:":[{"broadcast_address":"n1","http_port":4151}],"channel:changed:used":[{"broadcast_address":"n1","http_port":4151},{"broadcast_address":"n1","http_port":4151}]}`),
+		"POST /topic/create":   ok(""),
+		"POST /topic/delete":   reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), // deleted meanwhile
+		"POST /channel/create": ok(""),
+		"POST /channel/delete": ok(""),
+	})
+}
 
-func TestApplyRepeatsAStalledBatch(t *testing.T) {
-	for name, stall := range map[string]http.HandlerFunc{
-		"slow body":     reply(400, `{"message":"INVALID_REQUEST"}`),
-		"slow header":   reply(408, "REQUEST_TIMEOUT"),
-		"not committed": reply(503, `{"message":"NOT_COMMITTED"}`),
-	} {
-		a := declaring(t)
-		var calls atomic.Int64
-		a.set("POST /topics/apply", func(w http.ResponseWriter, r *http.Request) {
-			if calls.Add(1) == 1 {
-				stall(w, r)
-				return
-			}
-			ok(applied)(w, r)
-		})
-		r := lookupctl(t, a, "apply", "-f", writeFile(t, declaredTopics))
-		if posts := a.asked("POST"); r.code != 0 || !slices.Equal(posts, []string{applyPath, applyPath}) {
-			t.Errorf("%s: exit code %d, posted %q", name, r.code, posts)
-		}
+const declaredTopics = "[topics]\nchanged = []\nnew = [\"c\"]\nsame = [\"a\"]\n"
+
+func writeFile(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "topics.toml")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestApply(t *testing.T) {
+	a, file := declaring(t), writeFile(t, declaredTopics)
+	const undeclared = `  channel old of topic changed is not in the file
+  channel used of topic changed is not in the file
++ topic new
++ channel c of topic new
+  topic old is not in the file
+`
+	const pruned = `- channel old of topic changed
+! channel used of topic changed is not in the file, but exists on n1:4151
++ topic new
++ channel c of topic new
+- topic old
+`
+	lookupctl(t, a, "apply", "-f", file, "--dry-run").want(t, 3, undeclared,
+		"lookupctl: the registry differs: 2 to create, 0 to delete, 0 still on nsqds; nothing was changed\n")
+	lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune").want(t, 3, pruned,
+		"lookupctl: the registry differs: 2 to create, 2 to delete, 1 still on nsqds; nothing was changed\n")
+	if r := lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune", "--skip-nsqds"); r.stdout.String() != pruned {
+		t.Errorf("with --skip-nsqds it plans\n%s", r.stdout.String())
+	}
+	if calls := a.asked("POST"); len(calls) != 0 {
+		t.Errorf("a dry run posted %q", calls)
+	}
+	lookupctl(t, a, "apply", "-f", file).want(t, 0, undeclared+"2 created, 0 deleted\n", "")
+	// it does not know the first
+	created := []string{"/topics/apply", "/topic/create?topic=new", "/channel/create?channel=c&topic=new"}
+	if calls := a.asked("POST"); !slices.Equal(calls, created) {
+		t.Errorf("posted %q", calls)
+	}
+	lookupctl(t, a, "apply", "-f", file, "--prune").want(t, 1, pruned+"2 created, 2 deleted\n",
+		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages\n")
+	if calls := a.asked("POST")[len(created):]; !slices.Equal(calls,
+		append(created, "/channel/delete?channel=old&topic=changed", "/topic/delete?topic=old")) {
+		t.Errorf("posted %q", calls)
 	}
 }
 
-func TestApplyDoesNotFallBackAfterARejection(t *testing.T) {
-	for _, code := range []int{400, 401, 413, 429, 500} {
-		a := declaring(t)
-		a.set("POST /topics/apply", reply(code, `{"message":"OTHER","reason":"the cause"}`))
-		r := lookupctl(t, a, "apply", "-f", writeFile(t, declaredTopics))
-		posts := a.asked("POST")
-		if r.code != 1 || len(posts) != 1 || !strings.Contains(r.stderr.String(), "the cause") {
-			t.Errorf("%d: exit code %d, posted %q, %s", code, r.code, posts, r.stderr.String())
-		}
+// A replica that knows requests for many topics gets one to read, and one to change.
+func TestApplyInOneRequest(t *testing.T) {
+	a, file := declaring(t), writeFile(t, declaredTopics)
+	a.set("GET /topics?channels=true&consistency=linearizable",
+		ok(`{"topics":["same","changed","old"],"channels":{"same":["a"],"changed":["used","old"],"old":[]}}`))
+	var body string
+	a.set("POST /topics/apply", func(w http.ResponseWriter, r *http.Request) {
+		b, _ := io.ReadAll(r.Body)
+		body = string(b)
+		ok(`{"message":"APPLIED","changes":4}`)(w, r)
+	})
+	r := lookupctl(t, a, "apply", "-f", file, "--prune")
+	want := `{"action":"delete","topic":"changed","channel":"old","nsqds":null}
+{"action":"delete","topic":"old","channel":"","nsqds":null}
+{"action":"create","topic":"new","channel":"","nsqds":null}
+{"action":"create","topic":"new","channel":"c","nsqds":null}
+`
+	if !strings.HasSuffix(r.stdout.String(), "2 created, 2 deleted\n") || body != want {
+		t.Errorf("%s%sposted\n%s", r.stdout.String(), r.stderr.String(), body)
+	}
+	lookupctl(t, a, "export").want(t, 0, "[topics]\nchanged = [\"old\", \"used\"]\nold = []\nsame = [\"a\"]\n", "")
+	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 3 || len(posts) != 1 { // one is for what nsqds have
+		t.Errorf("asked %q, posted %q", gets, posts)
 	}
 }
 
-func TestApplySendsBatches(t *testing.T) {
-	const topics = 20_000
-	var file strings.Builder
-	file.WriteString("[topics]\n")
-	for i := range topics {
-		fmt.Fprintf(&file, "t%d = []\n", i)
+// An nsqd that has a topic without a declared channel gets it, because it asks only when it creates a topic.
+func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
+	nsqd, gone := serve(t, routes{"POST /channel/create": ok("")}), strings.TrimPrefix(dead(t), "http://")
+	row := func(address string) string {
+		host, port, _ := strings.Cut(address, ":")
+		return `{"broadcast_address":"` + host + `","http_port":` + port + `}`
 	}
 	a := declaring(t)
-	var changes atomic.Int64
-	a.set("POST /topics/apply", func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		if len(body) > 1<<20 {
-			t.Errorf("a batch has %d bytes", len(body))
-		}
-		changes.Add(int64(bytes.Count(body, []byte("\n"))))
-		ok(applied)(w, r)
-	})
-	if r := lookupctl(t, a, "apply", "-f", writeFile(t, file.String())); r.code != 0 || changes.Load() != topics {
-		t.Errorf("exit code %d, %d changes, %s", r.code, changes.Load(), r.stderr.String())
+	a.set("GET /debug", ok(`{"topic:same:":[`+row(nsqd.host())+`,`+row(gone)+`],"channel:same:a":[`+row(gone)+`]}`))
+	file := writeFile(t, "[topics]\nsame = [\"a\"]\nchanged = [\"old\", \"used\"]\nold = []\n")
+	r := &run{names: []string{nsqd.host(), "n1"}}
+	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0,
+		"+ channel a of topic same, also on n1\n1 created, 0 deleted\n", "")
+	if calls := nsqd.asked("POST"); !slices.Equal(calls, []string{"/channel/create?channel=a&topic=same"}) {
+		t.Errorf("the nsqd got %q", calls)
+	}
+	lookupctl(t, a, "apply", "--skip-nsqds", "-f", file).want(t, 0, "0 created, 0 deleted\n", "")
+	a.set("GET /debug", ok(`{"topic:same:":[`+row(gone)+`]}`))
+	if r := lookupctl(t, a, "apply", "-f", file); r.code != 1 ||
+		!strings.Contains(r.stderr.String(), "connection refused; the channel will not receive that nsqd's messages") {
+		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
 
-func TestImportAnnouncesItsFallback(t *testing.T) {
-	a := cluster(t)
-	a.set("POST /topics/apply", reply(400, `{"message":"INVALID_ARG_TOPIC"}`))
-	r := lookupctl(t, a, "import", "--from", newLookupd(t).URL)
-	if r.code != 0 || !strings.Contains(r.stderr.String(), "one by one") {
+func TestApplyOfWhatIsThere(t *testing.T) {
+	a := declaring(t)
+	a.set("GET /debug", ok(`{}`))
+	exported := lookupctl(t, a, "export").stdout.String()
+	r := &run{stdin: strings.NewReader(exported)}
+	r.do(t, "--addr", a.URL, "apply", "--dry-run", "--prune", "-f", "-").want(t, 0, "", "")
+	r = &run{stdin: strings.NewReader(exported)}
+	r.do(t, "--addr", a.URL, "-o", "json", "apply", "-f", "-").want(t, 0, `{"dry_run":false,"changes":[]}`+"\n", "")
+	a.set("GET /debug", ok(`{"topic:changed:":[{"broadcast_address":"n1","http_port":4151}]}`))
+	r = &run{stdin: strings.NewReader("[topics]\nold = []\nsame = [\"a\", \"b\"]")}
+	r.do(t, "--addr", a.URL, "-o", "json", "apply", "--prune", "-f", "-").want(t, 1, `{"dry_run":false,"changes":[`+
+		`{"action":"held","topic":"changed","channel":"","nsqds":["n1:4151"]},{"action":"create","topic":"same","channel":"b","nsqds":[]}]}`+"\n",
+		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages\n")
+}
+
+func TestApplyThatFails(t *testing.T) {
+	a, file := declaring(t), writeFile(t, declaredTopics)
+	for text, want := range map[string]string{
+		"":                      "missing [topics] table; nothing was changed",
+		"[topics]\na.b = []":    `quote names that contain dots, such as "a.x"; nothing was changed`,
+		"[topics]\nt = [\"!\"]": "names must be 1 to 64",
+	} {
+		if r := lookupctl(t, a, "apply", "--prune", "-f", writeFile(t, text)); r.code != 1 ||
+			!strings.Contains(r.stderr.String(), want) {
+			t.Errorf("%q: exit code %d, %s", text, r.code, r.stderr.String())
+		}
+	}
+	a.set("GET /debug", reply(http.StatusForbidden, `{"message":"FORBIDDEN","reason":"it needs the permission debug"}`))
+	lookupctl(t, a, "apply", "-f", file, "--prune").want(t, 1, "",
+		"lookupctl: list the nsqds' topics and channels: http://a returned FORBIDDEN: it needs the permission debug; nothing was changed\n")
+	if calls := a.asked("POST"); len(calls) != 0 {
+		t.Errorf("posted %q", calls)
+	}
+	a.set("POST /channel/create", reply(http.StatusForbidden, `{"message":"FORBIDDEN","reason":"no"}`))
+	if r := lookupctl(t, a, "apply", "--skip-nsqds", "-f", file); r.code != 1 ||
+		!strings.HasSuffix(r.stderr.String(), "FORBIDDEN: no; run the command again to resume\n") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }

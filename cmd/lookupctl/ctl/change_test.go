@@ -63,35 +63,6 @@ func TestWhatIsNotThere(t *testing.T) {
 	lookupctl(t, a, "topic", "tombstone", "t1", "n2:4150").want(t, 0, "tombstoned n2:4151 for topic t1\n", "")
 }
 
-func TestWaysToWriteANode(t *testing.T) {
-	node := func(address, hostname, remote string, tcp, http int) Node {
-		p := Producer{
-			BroadcastAddress: address,
-			Hostname:         hostname,
-			RemoteAddress:    remote,
-			TCPPort:          tcp,
-			HTTPPort:         http,
-		}
-		p.Node = p.node()
-		return Node{Producer: p}
-	}
-	nodes := []Node{node("a.example", "a", "10.0.0.1:999", 4150, 4151), node("::1", "six", "[fe80::1]:9", 4150, 4151),
-		node("two", "two", "10.0.0.2:1", 4150, 4151), node("two", "two", "10.0.0.2:2", 5150, 4150)}
-	for name, want := range map[string]string{
-		"a.example:4151": "a.example:4151", "a.example:4150": "a.example:4151", "a.example": "a.example:4151",
-		"A.Example": "a.example:4151", "http://a.example:4151/": "a.example:4151", "a": "a.example:4151",
-		"10.0.0.1:4150": "a.example:4151", "10.0.0.1": "a.example:4151",
-		"[::1]:4151": "::1:4151", "[::1]:4150": "::1:4151", "::1:4151": "::1:4151", "::1": "::1:4151",
-		"[0:0:0:0:0:0:0:1]:4151": "::1:4151", "[::1]": "::1:4151",
-		"two:4150": "two:4150", "two:5150": "two:4150", "two": "two:4150 two:4151",
-		"a.example:999": "", "b": "", "": "",
-	} {
-		if got := strings.Join(matchNodes(nodes, name), " "); got != want {
-			t.Errorf("%q means %q, want %q", name, got, want)
-		}
-	}
-}
-
 func TestDeletingWhatNsqdsHaveWarns(t *testing.T) {
 	a := serve(t, routes{
 		"GET /topics":          ok(`{"topics":["t1"]}`),
@@ -116,4 +87,44 @@ func TestDeletingWhatNsqdsHaveWarns(t *testing.T) {
 	lookupctl(t, a, "channel", "delete", "t1", "free").want(t, 0, "deleted channel free of topic t1\n",
 		"lookupctl: warning: channel free may still exist on n2:4151, "+effect+
 			advice+"'http://n2:4151/channel/delete?channel=free&topic=t1'\n")
+}
+
+func TestChanges(t *testing.T) {
+	a := serve(t, routes{
+		"POST /topic/create":                        ok(""),
+		"POST /topic/create?topic=no%21":            reply(400, `{"message":"INVALID_ARG_TOPIC"}`),
+		"POST /topic/delete":                        ok(""),
+		"POST /topic/tombstone":                     ok(""),
+		"POST /channel/create":                      ok(""),
+		"POST /channel/delete?channel=c&topic=t":    ok(""),
+		"POST /channel/delete?channel=none&topic=t": reply(404, `{"message":"CHANNEL_NOT_FOUND"}`),
+	})
+	for _, c := range []struct {
+		args           []string
+		call           string
+		code           int
+		stdout, stderr string
+	}{
+		{[]string{"topic", "create", "t"}, "/topic/create?topic=t", 0, "created topic t\n", ""},
+		{[]string{"-o", "json", "topic", "create", "t"}, "/topic/create?topic=t", 0,
+			`{"done":"created","topic":"t","channel":"","node":""}` + "\n", ""},
+		{[]string{"topic", "create", "t#ephemeral"}, "/topic/create?topic=t%23ephemeral", 0,
+			"created topic t#ephemeral\n", ""},
+		{[]string{"topic", "create", "no!"}, "/topic/create?topic=no%21", 1, "",
+			"lookupctl: http://a returned INVALID_ARG_TOPIC: names must be 1 to 64 characters from . _ - a-z A-Z 0-9, and may end in #ephemeral\n"},
+		{[]string{"topic", "delete", "t"}, "/topic/delete?topic=t", 0, "deleted topic t\n", ""},
+		{[]string{"topic", "tombstone", "t", "n:4151"}, "/topic/tombstone?node=n%3A4151&topic=t",
+			0, "tombstoned n:4151 for topic t\n", ""},
+		{[]string{"channel", "create", "t", "c"}, "/channel/create?channel=c&topic=t", 0,
+			"created channel c of topic t\n", ""},
+		{[]string{"channel", "delete", "t", "c"}, "/channel/delete?channel=c&topic=t", 0,
+			"deleted channel c of topic t\n", ""},
+		{[]string{"channel", "delete", "t", "none"}, "/channel/delete?channel=none&topic=t", 1, "",
+			"lookupctl: http://a returned CHANNEL_NOT_FOUND: list the topic's channels with 'lookupctl channels TOPIC'\n"},
+	} {
+		lookupctl(t, a, c.args...).want(t, c.code, c.stdout, c.stderr)
+		if calls := a.asked("POST"); calls[len(calls)-1] != c.call {
+			t.Errorf("%q posted %s, want %s", c.args, calls[len(calls)-1], c.call)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -261,4 +262,24 @@ func notStarted(err error) bool {
 	}
 	var none *noAnswer
 	return errors.As(err, &none) && !none.sent
+}
+
+// postBody POSTs a JSON body, failing over as described at tryEach.
+func (c *client) postBody(ctx context.Context, path string, body []byte) error {
+	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
+		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %s", c.timeout))
+		defer cancel()
+		return c.exchange(ctx, http.MethodPost, base, path, nil, func(r *http.Request) {
+			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+			r.Header.Set("Content-Type", "application/json")
+		}, nil)
+	})
+}
+
+// forced returns the value for the force query parameter.
+func forced(force bool) string {
+	if force {
+		return "true"
+	}
+	return ""
 }

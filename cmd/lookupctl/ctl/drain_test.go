@@ -46,18 +46,6 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-func TestNodesShowsDrained(t *testing.T) {
-	a := serve(t, routes{"GET /nodes": ok(nodesJSON), "GET /cluster/nsqds": ok(drainedJSON)})
-	lookupctl(t, a, "nodes").want(t, 0,
-		`NODE               TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
-n1:4151            4150      n1        1.3.0    -     -       10.0.0.1:5      -
-n2:4151 (drained)  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
-
-Drained: n2:4151 (old disk).
-Drained: gone:4151, not connected (no reason given).
-`, "")
-}
-
 // stats returns what an nsqd answers that has received and has left so many messages.
 func stats(received, left string) http.HandlerFunc {
 	return ok(`{"topics":[{"topic_name":"orders","depth":0,"message_count":` + received +

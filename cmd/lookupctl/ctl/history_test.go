@@ -92,28 +92,3 @@ func TestSentences(t *testing.T) {
 		seen[text] = true
 	}
 }
-
-// status and nodes mark an nsqd whose address another machine has too.
-func TestConflicts(t *testing.T) {
-	conflicting := strings.Replace(statusJSON, `"pending":0}`,
-		`"pending":0,"conflicts":[{"producer":"n1:4150","claims":[`+
-			`{"hostname":"m1","remote_address":"10.0.0.1:5","replica":"r1"},{"hostname":"m2","remote_address":"10.0.0.2:6","replica":"r2"}]}]}`, 1)
-	a := serve(t, routes{
-		"GET /cluster/status": ok(conflicting),
-		"GET /nodes":          ok(`{"producers":[` + nodeWith("", "") + `]}`),
-	})
-	const what = "the nsqds on m1 (10.0.0.1:5, at r1) and m2 (10.0.0.2:6, at r2) advertise the same address n1:4150, " +
-		"so consumers find only one of them; give each its own -broadcast-address"
-	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(),
-		"\nWARNING      nsqds on several machines announce the same address n1:4150") {
-		t.Errorf("status prints\n%s", r.stdout.String())
-	}
-	lookupctl(t, a, "nodes").want(t, 0,
-		"NODE                TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS\n"+
-			"n1:4151 (conflict)  4150      -         -        -     -       -               -\n\nConflict: "+what+".\n",
-		"")
-	if r := lookupctl(t, a, "-o", "json", "nodes"); !strings.Contains(r.stdout.String(),
-		`"conflicts":[{"producer":"n1:4150","claims":[{"hostname":"m1"`) {
-		t.Errorf("nodes prints %s", r.stdout.String())
-	}
-}

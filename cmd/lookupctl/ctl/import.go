@@ -5,19 +5,14 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -120,57 +115,12 @@ func (p *program) read(ctx context.Context, c *client, consistency, where string
 	return err
 }
 
-// forEach is like concurrently, but also prints progress under the label stage.
-func forEach[T any](ctx context.Context, p *program, stage string, items []T, do func(context.Context, T) error) error {
-	var done atomic.Int64
-	defer p.progress(func() string { return fmt.Sprintf("%s: %d of %d", stage, done.Load(), len(items)) })()
-	return concurrently(ctx, items, func(ctx context.Context, item T) error {
-		defer done.Add(1)
-		return do(ctx, item)
-	})
-}
-
-// concurrently calls do for each item, with at most atOnce calls running at a time. The first error
-// cancels the rest.
-func concurrently[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
-	for _, item := range items {
-		g.Go(func() error { return do(ctx, item) })
-	}
-	return g.Wait()
-}
-
 // These are the reasons for skipping an item. They appear in the JSON output.
 const (
 	skipEphemeral = "ephemeral"
 	skipNoNode    = "not_registered" // the tombstone's producer does not have the topic in this cluster
 	skipRefused   = "refused"        // the name is invalid
 )
-
-// compareKind counts the entries of one kind in found, and returns those that are missing from
-// here. For producers, only tombstoned registrations count.
-func compareKind(kind string, found, here contents) (counts ImportCounts, missing []entry) {
-	counts.Skipped = make(map[string]int)
-	for _, e := range found.sorted() {
-		if e.kind() != kind || e.node != "" && !found[e] {
-			continue
-		}
-		counts.Found++
-		hidden, exists := here[e]
-		switch {
-		case strings.HasSuffix(e.topic, "#ephemeral") || strings.HasSuffix(e.channel, "#ephemeral"):
-			counts.Skipped[skipEphemeral]++
-		case e.node != "" && !exists:
-			counts.Skipped[skipNoNode]++
-		case e.node == "" && exists || hidden:
-			counts.Already++
-		default:
-			missing = append(missing, e)
-		}
-	}
-	return counts, missing
-}
 
 // create creates the missing entries and updates counts. It skips entries with invalid names.
 // Topics and channels are sent in batches if possible, and otherwise with one POST to path each.
@@ -206,26 +156,6 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 	})
 }
 
-// post sends one registry write for an entry, with retries.
-func (p *program) post(ctx context.Context, path string, e entry) error {
-	return p.untilLed(ctx, func() error {
-		return p.client.do(ctx, http.MethodPost, path, params("topic", e.topic, "channel", e.channel, "node", e.node),
-			nil)
-	})
-}
-
-// untilLed calls send, and retries transient failures such as a missing leader for up to one
-// request timeout.
-func (p *program) untilLed(ctx context.Context, send func() error) error {
-	limit := time.Now().Add(p.client.timeout)
-	for {
-		err := send()
-		if err == nil || !canRetry(err) || time.Now().After(limit) || !await.Sleep(ctx, p.pollEvery) {
-			return err
-		}
-	}
-}
-
 func shownSkipped(skipped map[string]int) string {
 	words := map[string]string{skipEphemeral: "ephemeral", skipNoNode: "for nsqds not registered in this cluster",
 		skipRefused: "with invalid names"}
@@ -234,38 +164,4 @@ func shownSkipped(skipped map[string]int) string {
 		shown = append(shown, fmt.Sprintf("%d %s", skipped[why], words[why]))
 	}
 	return cmp.Or(strings.Join(shown, ", "), "0")
-}
-
-// channelsOf returns the channels of each topic for which wanted returns true. It needs a single
-// request with raftlookupd, and one per topic with nsqlookupd. where names the server in progress
-// messages.
-func (p *program) channelsOf(
-	ctx context.Context,
-	c *client,
-	consistency, where string,
-	wanted func(topic string) bool,
-) (map[string][]string, error) {
-	var all struct {
-		Topics   []string            `json:"topics"`
-		Channels map[string][]string `json:"channels"` // nil if the server ignores channels=true
-	}
-	if err := c.get(ctx, "/topics", params("channels", "true", "consistency", consistency), &all); err != nil {
-		return nil, err
-	}
-	names := slices.DeleteFunc(all.Topics, func(topic string) bool { return !wanted(topic) })
-	topics := make(map[string][]string)
-	if all.Channels != nil {
-		for _, topic := range names {
-			topics[topic] = all.Channels[topic]
-		}
-		return topics, nil
-	}
-	var mu sync.Mutex // guards topics
-	return topics, forEach(ctx, p, "reading channels "+where, names, func(ctx context.Context, topic string) error {
-		channels, err := c.channels(ctx, topic, consistency)
-		mu.Lock()
-		defer mu.Unlock()
-		topics[topic] = channels
-		return err
-	})
 }

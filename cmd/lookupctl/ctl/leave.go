@@ -2,9 +2,7 @@ package ctl
 
 import (
 	"context"
-	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -105,80 +103,4 @@ func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]a
 		}
 	}
 	return remain, false
-}
-
-// forced returns the value for the force query parameter.
-func forced(force bool) string {
-	if force {
-		return "true"
-	}
-	return ""
-}
-
-func (p *program) removeCommand() *cobra.Command {
-	var force bool
-	var id string
-	cmd := &cobra.Command{
-		Use:   "remove [NAME]",
-		Short: "Remove a dead replica from the cluster",
-		Long: `remove removes one dead replica from the cluster, so that it no longer counts
-toward quorum. For example, a cluster with two of five voters dead cannot
-tolerate another failure. After you remove both, the remaining three can
-tolerate one.
-
-remove does not remove a live replica; use 'lookupctl leave' for that. You do
-not need it to replace a dead machine, because the new replica takes the dead
-one's place automatically.`,
-		Example: `  lookupctl remove lookup3
-  lookupctl remove --id 3f9c2a7d5e81b604   # if two replicas have the same name`,
-		RunE: p.online(func(ctx context.Context, args []string) error {
-			return p.remove(ctx, strings.Join(args, ""), id, force)
-		}),
-	}
-	cmd.Flags().BoolVar(&force, "force", false, "no effect; accepted for compatibility")
-	cmd.Flags().StringVar(&id, "id", "", "remove the replica with this `id`")
-	return cmd
-}
-
-func (p *program) remove(ctx context.Context, name, id string, force bool) error {
-	if name == "" && id == "" {
-		return usagef("remove requires NAME or --id")
-	}
-	var t adminAnswer
-	query := params("name", name, "id", id, "force", forced(force))
-	if err := p.client.do(ctx, http.MethodPost, "/cluster/remove", query, &t); err != nil {
-		return err
-	}
-	if nsqds, err := p.client.nsqds(ctx); err == nil && len(nsqds) > 0 {
-		p.note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
-			strings.Trim(p.asTyped("`lookupctl enroll --all`"), "`"))
-	}
-	return p.show(Removed{name, t.ID}, func(pg *page) {
-		if name != "" {
-			name += " "
-		}
-		pg.line("removed %s(id %s)", name, orDash(t.ID))
-	})
-}
-
-func (p *program) transferCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "transfer [NAME]",
-		Short: "Transfer leadership to another replica",
-		Long: `transfer hands leadership to the voter NAME, or to the most suitable voter if
-you omit NAME. Run it before you stop the leader, so that the cluster does not
-have to wait for an election. It takes well under a second.`,
-		Example: `  lookupctl transfer           # to the most suitable voter
-  lookupctl transfer lookup2`,
-		RunE: p.online(p.transfer),
-	}
-}
-
-func (p *program) transfer(ctx context.Context, args []string) error {
-	var t adminAnswer
-	if err := p.client.do(ctx, http.MethodPost, "/cluster/transfer", params("name", strings.Join(args, "")),
-		&t); err != nil {
-		return err
-	}
-	return p.show(Transferred{t.Leader}, func(pg *page) { pg.line("%s is now the leader", orDash(t.Leader)) })
 }

@@ -2,20 +2,15 @@ package ctl
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"sync"
-	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/mattn/go-isatty"
 
@@ -92,43 +87,6 @@ func (pg *page) fact(title string, look style, format string, args ...any) {
 		pg.render(cell{fmt.Sprintf(format, args...), look}) + "\n")
 }
 
-// gap separates two columns.
-const gap = "  "
-
-// maxColumn is the maximum width of a column, in characters. A longer cell shifts the rest of its
-// own row instead of widening the column.
-const maxColumn = 80
-
-// table adds rows with aligned columns.
-func (pg *page) table(rows [][]cell) {
-	var widths []int
-	for _, row := range rows {
-		for i, c := range row {
-			if i == len(widths) {
-				widths = append(widths, 0)
-			}
-			if width := utf8.RuneCountInString(sanitize(c.text)); width <= maxColumn {
-				widths[i] = max(widths[i], width)
-			}
-		}
-	}
-	for _, row := range rows {
-		for i, c := range row {
-			pg.WriteString(pg.render(c))
-			if i < len(row)-1 {
-				pg.WriteString(strings.Repeat(" ", max(0, widths[i]-utf8.RuneCountInString(sanitize(c.text)))) + gap)
-			}
-		}
-		pg.WriteString("\n")
-	}
-}
-
-// cell is one field of a table.
-type cell struct {
-	text  string
-	style style
-}
-
 // style is the color or weight of a cell on a terminal.
 type style string
 
@@ -145,19 +103,6 @@ func (pg *page) render(c cell) string {
 		return sanitize(c.text)
 	}
 	return string(c.style) + sanitize(c.text) + reset
-}
-
-// head returns the header row of a table.
-func head(names ...string) []cell { return styled(bold, names) }
-
-func cells(texts ...string) []cell { return styled(plain, texts) }
-
-func styled(look style, texts []string) []cell {
-	row := make([]cell, len(texts))
-	for i, text := range texts {
-		row[i] = cell{text, look}
-	}
-	return row
 }
 
 // maxLine is the length in bytes at which sanitize truncates a string.
@@ -185,56 +130,22 @@ func sanitize(text string) string {
 	return text
 }
 
-// typeable filters completion candidates, which shells print verbatim. It drops names that are too
-// long or contain control characters.
-func typeable(names []string) []string {
-	return slices.DeleteFunc(names, func(name string) bool { return sanitize(name) != name })
+// warn prints warnings about input files on stderr.
+func (p *program) warn(warnings ...string) {
+	for _, warning := range warnings {
+		p.note("lookupctl: warning: %s", warning)
+	}
 }
 
-// orDash returns the text, or "-" if it is empty.
-func orDash[S ~string](text S) string { return cmp.Or(string(text), "-") }
-
-// humanDuration formats a duration as 3m12s, or as 41d16h if it is at least a day.
-func humanDuration(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d >= day:
-		return fmt.Sprintf("%dd%02dh", d/day, d%day/time.Hour)
-	case d >= time.Second:
-		return d.Truncate(time.Second).String()
-	}
-	return max(0, d.Truncate(time.Millisecond)).String()
+// note prints a progress message on stderr.
+func (p *program) note(format string, args ...any) {
+	_, _ = fmt.Fprintln(p.stderr, sanitize(fmt.Sprintf(format, args...)))
 }
 
-func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
-
-// humanBytes formats a size in powers of 1024.
-func humanBytes(n int64) string {
-	const unit = 1024
-	if n < unit {
-		return fmt.Sprintf("%d B", n)
+// look returns green for a good value and red for a bad one.
+func look(isGood bool) style {
+	if isGood {
+		return good
 	}
-	value, units := float64(n)/unit, "KMGTPE"
-	for value >= unit && len(units) > 1 {
-		value, units = value/unit, units[1:]
-	}
-	return fmt.Sprintf("%.1f %ciB", value, units[0])
+	return bad
 }
-
-// wrap breaks text at spaces into lines of at most width characters. It never breaks a word or a
-// command in backquotes, so that commands can be copied, and such a line may be longer.
-func wrap(text string, width int) []string {
-	var lines []string
-	line := ""
-	for _, word := range wordPattern.FindAllString(text, -1) {
-		if line != "" && utf8.RuneCountInString(line+word) > width {
-			lines = append(lines, line)
-			line, word = "", strings.TrimLeft(word, " ")
-		}
-		line += word
-	}
-	return append(lines, line)
-}
-
-// wordPattern matches a word with the spaces before it. A quoted command counts as one word.
-var wordPattern = regexp.MustCompile(" *(?:`[^`]*`|'lookupctl [^']*'|[^ ])+")

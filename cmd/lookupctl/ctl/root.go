@@ -2,8 +2,6 @@ package ctl
 
 import (
 	"context"
-	"fmt"
-	"math"
 	"strings"
 	"time"
 
@@ -103,95 +101,6 @@ func (p *program) addCommands(root *cobra.Command) {
 	root.SetHelpCommand(helpCommand(root))
 }
 
-// setArgs derives argument validation and shell completion from the usage line of cmd and of each
-// of its subcommands.
-func (p *program) setArgs(cmd *cobra.Command) {
-	if !cmd.HasSubCommands() {
-		names := strings.Fields(cmd.Use)[1:]
-		if cmd.Args == nil {
-			cmd.Args = takes(names...)
-		}
-		if cmd.ValidArgs == nil && cmd.ValidArgsFunction == nil {
-			cmd.ValidArgsFunction = p.completeArg(names)
-		}
-		return
-	}
-	cmd.Args, cmd.RunE, cmd.SuggestionsMinimumDistance = cobra.ArbitraryArgs, group, 2
-	for _, below := range cmd.Commands() {
-		p.setArgs(below)
-	}
-}
-
-// group is the RunE of a command that only groups subcommands. It always returns a usage error.
-func group(cmd *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return unknownCommand(cmd, args[0])
-	}
-	if !cmd.HasParent() {
-		return usagef("missing command")
-	}
-	var names []string
-	for _, c := range cmd.Commands() {
-		names = append(names, c.Name())
-	}
-	return usagef("%s requires a subcommand: %s", commandName(cmd), strings.Join(names, ", "))
-}
-
-// commandName returns the path of a command without the leading "lookupctl".
-func commandName(cmd *cobra.Command) string {
-	return strings.TrimPrefix(strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()), " ")
-}
-
-func unknownCommand(cmd *cobra.Command, arg string) error {
-	text := fmt.Sprintf("unknown command %q", strings.TrimSpace(commandName(cmd)+" "+arg))
-	if similar := cmd.SuggestionsFor(arg); len(similar) > 0 {
-		text += ", did you mean " + strings.Join(similar, " or ") + "?"
-	}
-	return usageError{text}
-}
-
-// flagError wraps a flag parsing error. If the command is unknown, flagError reports that instead,
-// because an unknown command makes all of its flags unknown too.
-func flagError(cmd *cobra.Command, err error) error {
-	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
-		return unknownCommand(cmd, cmd.Flags().Arg(0))
-	}
-	return usageError{err.Error()}
-}
-
-// rejectUnknownHelp makes --help fail for an unknown command. By default, cobra shows the parent's
-// help and succeeds.
-func (p *program) rejectUnknownHelp(root *cobra.Command) {
-	help := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
-			p.unknown = unknownCommand(cmd, cmd.Flags().Arg(0))
-			return
-		}
-		help(cmd, args)
-	})
-}
-
-func helpCommand(root *cobra.Command) *cobra.Command {
-	return &cobra.Command{
-		Use:     "help [COMMAND]",
-		Short:   "Show help for a command",
-		Long:    "help describes a command and shows examples. It is the same as COMMAND --help.",
-		Example: "  lookupctl help snapshot save",
-		GroupID: groupOther,
-		RunE: func(_ *cobra.Command, args []string) error {
-			cmd, rest, err := root.Find(args)
-			if err != nil {
-				return usageError{err.Error()}
-			}
-			if len(rest) > 0 {
-				return unknownCommand(cmd, rest[0])
-			}
-			return cmd.Help()
-		},
-	}
-}
-
 // action is the body of a command. args holds the positional arguments.
 type action func(ctx context.Context, args []string) error
 
@@ -240,29 +149,4 @@ func (p *program) checkFlags(cmd *cobra.Command) error {
 		p.flags.addrs = []string{env}
 	}
 	return nil
-}
-
-// takes returns a validator for the number of positional arguments, given their names in the usage
-// line. A name in brackets is optional, and a name with "…" may be repeated.
-func takes(names ...string) cobra.PositionalArgs {
-	least, most := 0, len(names)
-	for _, name := range names {
-		if !strings.HasPrefix(name, "[") {
-			least++
-		}
-		if strings.Contains(name, "…") {
-			most = math.MaxInt
-		}
-	}
-	return func(cmd *cobra.Command, args []string) error {
-		switch {
-		case len(args) >= least && len(args) <= most:
-			return nil
-		case len(names) == 0:
-			return usagef("%s takes no arguments, got %q", commandName(cmd), args[0])
-		case len(args) < least:
-			return usagef("%s requires %s", commandName(cmd), strings.Join(names[len(args):], " "))
-		}
-		return usagef("%s takes only %s, got extra argument %q", commandName(cmd), strings.Join(names, " "), args[most])
-	}
 }

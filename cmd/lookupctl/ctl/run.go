@@ -158,11 +158,6 @@ func (p *program) interruption() string {
 	return "interrupted"
 }
 
-// note prints a progress message on stderr.
-func (p *program) note(format string, args ...any) {
-	_, _ = fmt.Fprintln(p.stderr, sanitize(fmt.Sprintf(format, args...)))
-}
-
 // usageError is an error in the command line. It results in exit code 2.
 type usageError struct{ text string }
 

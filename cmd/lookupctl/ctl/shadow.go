@@ -244,16 +244,3 @@ func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 	return fmt.Errorf("%d of %d polls failed, so the comparison is incomplete; run it again",
 		s.Unanswered, s.Polls+s.Unanswered)
 }
-
-// span formats a duration compactly, as in "24 h".
-func span(d time.Duration) string {
-	switch d = d.Truncate(time.Second); {
-	case d >= time.Hour && d%time.Hour == 0:
-		return fmt.Sprintf("%d h", d/time.Hour)
-	case d >= time.Minute && d%time.Minute == 0:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	case d < time.Minute:
-		return fmt.Sprintf("%d s", d/time.Second)
-	}
-	return d.String()
-}

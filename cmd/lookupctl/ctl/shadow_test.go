@@ -96,16 +96,3 @@ func TestShadowWithoutAnswers(t *testing.T) {
 		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 }
-
-func TestSpan(t *testing.T) {
-	for d, want := range map[time.Duration]string{
-		24 * time.Hour:     "24 h",
-		90 * time.Minute:   "90 min",
-		5 * time.Second:    "5 s",
-		61*time.Second + 1: "1m1s",
-	} {
-		if got := span(d); got != want {
-			t.Errorf("%s: %s, want %s", d, got, want)
-		}
-	}
-}

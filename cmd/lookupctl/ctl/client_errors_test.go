@@ -1,18 +1,11 @@
 package ctl
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
 // asks has a command line for each verb that asks a replica, with its first call.
@@ -167,152 +160,42 @@ func TestNoAnswer(t *testing.T) {
 	})
 }
 
-func TestTimeout(t *testing.T) {
-	t.Parallel()
-	a := serve(t, routes{
-		"GET /topics": hang,
-		"GET /nodes": func(w http.ResponseWriter, r *http.Request) {
-			_, _ = io.WriteString(w, "{")
-			_ = http.NewResponseController(w).Flush()
-			hang(w, r)
-		},
-		"GET /cluster/snapshot":  hang,
-		"POST /cluster/restore":  hang,
-		"POST /cluster/transfer": hang,
-	})
-	for args, want := range map[string]string{
-		"topics":           "no response: http://a: timed out after 300ms" + nobody,
-		"nodes":            "no response: http://a: timed out after 300ms" + nobody,
-		"transfer":         "no response: http://a: timed out after 300ms" + doubt,
-		"snapshot save -":  "save snapshot: no response: http://a: no progress for 300ms" + nobody,
-		"snapshot restore": "restore snapshot: no response: http://a: no progress for 300ms" + doubt,
+// The error of a refusal without a leader or a cluster contains the reason.
+func TestRefusalsAreExplained(t *testing.T) {
+	const members = `,"members":[{"name":"r1","id":"1","role":"voter","alive":true},{"name":"r2","id":"2","role":"voter"},{"name":"r3","id":"3","role":"voter"}]`
+	for name, c := range map[string]struct {
+		message, status, want string
+	}{
+		"majority lost": {"NO_LEADER", `"role":"voter"` + members,
+			"r2 and r3 do not answer: they may be down, paused, or cut off; changes are stopped, because they need 2 voters; lookups go on; " +
+				"on r2 and r3, if systemd runs it there: `sudo systemctl restart raftlookupd`; " +
+				"if too many disks are lost or came back empty, restarting does not help, " +
+				"and you must recover one surviving replica: `raftlookupd recover -help`\n"},
+		"left": {"NOT_READY", `"role":"none","waiting_for":"it has left its cluster"`,
+			"r1 is not in a cluster: it has left its cluster\n"},
 	} {
-		line := append([]string{"--timeout", "300ms"}, strings.Fields(args)...)
-		if args == "snapshot restore" {
-			line = append(line, snapshotFile(t))
-		}
-		lookupctl(t, a, line...).want(t, 1, "", "lookupctl: "+want+"\n")
-	}
-}
-
-func TestTheFirstThatAnswersServes(t *testing.T) {
-	gone := dead(t)
-	refused := gone + ": dial tcp " + strings.TrimPrefix(gone, "http://") + ": connect: connection refused"
-	for args, call := range asks() {
-		if strings.HasPrefix(args, "join") || strings.HasPrefix(args, "leave") ||
-			strings.Contains(args, "snapshot") || args == "watch" || args == "verify" {
-			continue
-		}
-		b := serve(t, routes{call: ok(`{"id":"1","topics":[],"channels":[],"producers":[],"message":"DONE"}`)})
-		for _, first := range []string{gone, serve(t, routes{call: reply(503, `{"message":"NO_LEADER"}`)}).URL} {
-			r := (&run{env: []string{"LOOKUPCTL_ADDR=" + first + "," + b.URL}}).do(t, strings.Fields(args)...)
-			if r.code != 0 || r.stderr.String() != "" {
-				t.Errorf("%s: exit code %d, %s", args, r.code, r.stderr.String())
+		t.Run(name, func(t *testing.T) {
+			a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1",` + c.status + `}`),
+				"GET /topics": reply(503, `{"message":"`+c.message+`"}`)})
+			lookupctl(t, a, "topics").want(t, 1, "", "lookupctl: http://a returned "+c.message+": "+c.want)
+			r := lookupctl(t, a, "--addr", a.URL, "--addr", dead(t), "topics") // which wraps the refusal
+			if !strings.Contains(r.stderr.String(), strings.TrimSpace(c.want)+" (no response: http://") {
+				t.Errorf("with another replica that is silent: %s", r.stderr.String())
 			}
-		}
-		// If no replica serves, the error names those that do not answer.
-		b.set(call, reply(503, `{"message":"NO_LEADER"}`))
-		r := &run{names: []string{b.host(), "b"}}
-		r.do(t, append([]string{"--addr", gone, "--addr", b.URL}, strings.Fields(args)...)...)
-		r.want(t, 1, "",
-			"lookupctl: "+
-				forChange(
-					"http://b returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'", strings.Fields(call)[1])+" (no response: "+refused+")\n")
-		(&run{}).do(t, append([]string{"--addr", gone}, strings.Fields(args)...)...).want(t, 1,
-			"", "lookupctl: no response: "+refused+nobody+"\n")
-	}
-}
-
-// The flag overrides the environment, which overrides the default.
-func TestWhichAddress(t *testing.T) {
-	a := serve(t, routes{"GET /topics": ok(`{"topics":["a"]}`)})
-	b := serve(t, routes{"GET /topics": ok(`{"topics":["b"]}`)})
-	env := []string{"LOOKUPCTL_ADDR=" + a.URL}
-	(&run{env: env}).do(t, "topics").want(t, 0, "a\n", "")
-	(&run{env: env}).do(t, "topics", "--addr", b.URL).want(t, 0, "b\n", "")
-	(&run{env: []string{"LOOKUPCTL_ADDR="}}).do(t, "--addr", dead(t)+", "+b.URL, "topics").want(t, 0, "b\n", "")
-	if p := newProgram(nil, nil, nil, nil); p.root().PersistentFlags().Lookup("addr").DefValue != "[127.0.0.1:4161]" {
-		t.Error("another default")
-	}
-}
-
-// A request that may have taken effect is not sent to another replica.
-func TestNothingIsDoneTwice(t *testing.T) {
-	t.Parallel()
-	for _, h := range []http.HandlerFunc{hangUp, hang, reply(503, `{"message":"NOT_COMMITTED"}`),
-		reply(500, ""), reply(504, "")} {
-		a := serve(t, routes{"POST /cluster/remove": h, "POST /cluster/transfer": h, "POST /cluster/restore": h})
-		b := serve(t, routes{})
-		for _, args := range [][]string{{"remove", "r3"}, {"transfer"}, {"snapshot", "restore", snapshotFile(t)}} {
-			r := (&run{}).do(t, append([]string{"--timeout", "400ms", "--addr", a.URL, "--addr", b.URL}, args...)...)
-			if r.code != 1 || len(b.asked("POST")) != 0 {
-				t.Errorf("%q: exit code %d, %s, second got %q", args, r.code, r.stderr.String(), b.asked("POST"))
-			}
-		}
-		if n := len(a.asked("POST")); n != 3 {
-			t.Errorf("%d calls", n)
-		}
-	}
-}
-
-func TestInterruption(t *testing.T) {
-	for args, want := range map[string]string{
-		"topics":   "lookupctl: interrupted\n",
-		"transfer": "lookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n",
-	} {
-		a := serve(t, routes{"GET /topics": hang, "POST /cluster/transfer": hang})
-		ctx, cancel := context.WithCancel(t.Context())
-		r := &run{ctx: ctx}
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			r.do(t, "--addr", a.URL, "--addr", a.URL+"/x", args)
-		}()
-		eventually.True(t, patience, "the request", func() error {
-			if len(a.asked("GET"))+len(a.asked("POST")) == 0 {
-				return errors.New("not yet")
-			}
-			return nil
 		})
-		cancel()
-		<-done
-		r.want(t, 1, "", want)
-		if n := len(a.asked("GET")) + len(a.asked("POST")); n != 1 {
-			t.Errorf("%d requests", n)
-		}
 	}
 }
 
-// brokenPipe refuses all writes.
-type brokenPipe struct{}
-
-func (brokenPipe) Write([]byte) (int, error) { return 0, os.ErrClosed }
-
-func TestOutputThatCannotBeWritten(t *testing.T) {
-	a := serve(t, routes{"GET /topics": ok(`{"topics":["a"]}`), "GET /cluster/status": ok(statusJSON)})
-	for _, args := range [][]string{{"topics"}, {"-o", "json", "topics"}, {"status"},
-		{"-o", "json", "status"}, {"version"}, {"completion", "bash"}} {
-		var stderr bytes.Buffer
-		code := Run(t.Context(), append([]string{"--addr", a.URL}, args...), nil, nil, brokenPipe{}, &stderr)
-		if code != 1 || stderr.String() != "lookupctl: write output: file already closed\n" {
-			t.Errorf("%q: exit code %d, %q", args, code, stderr.String())
-		}
-	}
-}
-
-func TestOldEnvelope(t *testing.T) {
-	a := serve(t, routes{"GET /topics": ok(`{"status_code":200,"status_txt":"OK","data":{"topics":["t"]}}`),
-		"GET /lookup": reply(500, `{"status_code":500,"status_txt":"INVALID_TOPIC","data":null}`)})
-	lookupctl(t, a, "topics").want(t, 0, "t\n", "")
-	lookupctl(t, a, "lookup", "t").want(t, 1, "",
-		"lookupctl: http://a returned INVALID_TOPIC: check that this is a raftlookupd HTTP address, and see the server's log\n")
-}
-
-// A dial that ends before the request does has sent nothing.
-func TestDialEndsBeforeTheRequest(t *testing.T) {
-	for _, timeout := range []time.Duration{time.Millisecond, time.Second, time.Hour} {
-		if dial := dialTimeout(timeout); dial <= 0 || dial > timeout/2 || dial > maxDial {
-			t.Errorf("%s: %s", timeout, dial)
-		}
+// A replica without a cluster may have kept the change for the cluster that it will join.
+func TestKeptOrDropped(t *testing.T) {
+	for pending, want := range map[string]string{
+		"0": "",
+		"1": "; the change may still be applied; check with 'lookupctl topics' before retrying",
+	} {
+		a := serve(t, routes{"POST /topic/create": reply(503, `{"message":"NO_LEADER"}`),
+			"GET /cluster/status": ok(
+				`{"name":"r1","id":"1","role":"none","waiting_for":"others","registry":{"pending":` + pending + `}}`)})
+		lookupctl(t, a, "topic", "create", "t").want(t, 1, "",
+			"lookupctl: http://a returned NO_LEADER: r1 is not in a cluster: others"+want+"\n")
 	}
 }

@@ -8,6 +8,20 @@ import (
 	"testing"
 )
 
+func TestCanRestart(t *testing.T) {
+	a := serve(t, routes{"GET /cluster/status": ok(statusJSON), "GET /cluster/nsqds": ok(`{"nsqds":[]}`)})
+	const hidden = "lookupctl: 1 nsqd not visible to this client; retry, or use a token that can read all topics\n"
+	lookupctl(t, a, "can-restart", "r3").want(t, exitFailed, "", hidden)
+	a.set("GET /cluster/nsqds",
+		ok(`{"nsqds":[{"broadcast_address":"web1","tcp_port":4150,"sessions":[{"replica":"r2"}]}]}`))
+	lookupctl(t, a, "can-restart", "r3").want(t, exitDone, "r3 is safe to stop.\n", "")
+	const reasons = "without it 1 voter is healthy, and changes need 2 (r3: gone)"
+	lookupctl(t, a, "can-restart", "r1").want(t, exitFailed, "", "lookupctl: r1 is not safe to stop: "+reasons+"\n")
+	lookupctl(t, a, "-o", "json", "can-restart", "r1", "--single").want(t, exitFailed,
+		`{"name":"r1","can":false,"leads":true,"reasons":["`+reasons+`"]}`+"\n",
+		"lookupctl: r1 is not safe to stop: "+reasons+"\n")
+}
+
 // migrationStatus returns the status of r1, whose second member r2 has the given role.
 func migrationStatus(role string, replaces ...string) string {
 	const member = `{"name":%q,"role":%q,"alive":true,"health":"healthy"}`

@@ -6,6 +6,50 @@ import (
 	"testing"
 )
 
+func TestTLSStatus(t *testing.T) {
+	const ready = `"cluster_tls":{"mode":"prefer","certificate":"c","issuer":"ca","not_after":"2024-03-20T12:00:00Z","plain":%s},` +
+		`"client_tls":{"enabled":true,"observed_ms":100000}`
+	member := func(name, rest string) string {
+		return `{"name":"` + name + `","id":"` + name +
+			`","role":"voter","alive":true,"health":"healthy","applied_index":9,` + rest + `}`
+	}
+	with := func(plain string) string { return strings.Replace(ready, "%s", plain, 1) }
+	for name, c := range map[string]struct {
+		r2   string
+		want string
+	}{
+		"ready": {with("0"), "\nIt is safe to require TLS.\n"},
+		"off": {`"cluster_tls":{"mode":"off","plain":1}`,
+			"\nNot yet safe to require TLS:\n  r2: start it with -cluster-tls=prefer\n"},
+		"cut off": {`"alive":false,"health":"gone","cluster_tls":{"mode":"off"}`,
+			"\n  r2: start it with -cluster-tls=prefer\n"},
+		"older": {`"version":"0.1.0"`, "\nNot yet safe to require TLS:\n  r2: upgrade it\n"},
+		"late": {`"applied_index":0`,
+			"\nNot yet safe to require TLS:\n  r2: retry: it did not respond in time\n"},
+		"dead":       {`"alive":false,"health":"gone"`, "\nNot yet safe to require TLS:\n  r2: bring it back up: gone\n"},
+		"expired":    {strings.Replace(with("0"), "2024-03", "2024-01", 1), "\n  r2: renew its certificate\n"},
+		"distrusted": {with("1"), "\n  r2: check its log: other replicas reject its certificate, or it rejects theirs\n"},
+		"no member":  {`"role":"none"`, "\nIt is safe to require TLS.\n"},
+	} {
+		plain := "0"
+		if name == "off" || name == "older" {
+			plain = "1" // with r2
+		}
+		s := serve(t, routes{
+			"GET /cluster/status": ok(`{"name":"r1","id":"r1","role":"voter","members":[` +
+				member("r1", with(plain)) + "," + member("r2", c.r2) + `]}`),
+		})
+		if r := lookupctl(t, s, "tls", "status"); r.code != 0 || !strings.HasSuffix(r.stdout.String(), c.want) {
+			t.Errorf("%s: exit code %d, %s\n%s", name, r.code, r.stderr.String(), r.stdout.String())
+		}
+		r := lookupctl(t, s, "members")
+		if !strings.Contains(r.stdout.String(), "that of r1 for other replicas") ||
+			!strings.Contains(r.stdout.String(), ": `lookupctl tls renew`") {
+			t.Errorf("%s: no warning 20 days before the end:\n%s", name, r.stdout.String())
+		}
+	}
+}
+
 func TestTLSStatusChecksClients(t *testing.T) {
 	const (
 		quiet    = `{"enabled":true,"observed_ms":100000}`

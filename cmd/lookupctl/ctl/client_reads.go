@@ -3,10 +3,9 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -23,14 +22,10 @@ const (
 	linearizable = "linearizable"
 )
 
-// adminAnswer is the response of the routes that change the cluster's membership or leader.
-type adminAnswer struct {
-	Message string `json:"message"`
-	ID      string `json:"id"`
-	Leader  string `json:"leader"`
-
-	Removed []api.RemovedReplica `json:"removed"`
-}
+const (
+	historyPath = "/cluster/history"
+	nsqdsPath   = "/cluster/nsqds"
+)
 
 // status returns the status of the first replica that responds, with the members sorted by name and
 // ID.
@@ -71,6 +66,40 @@ func (c *client) channels(ctx context.Context, topic, consistency string) ([]str
 	return t.Channels, err
 }
 
+// channelsOf returns the channels of each topic for which wanted returns true. It needs a single
+// request with raftlookupd, and one per topic with nsqlookupd. where names the server in progress
+// messages.
+func (p *program) channelsOf(
+	ctx context.Context,
+	c *client,
+	consistency, where string,
+	wanted func(topic string) bool,
+) (map[string][]string, error) {
+	var all struct {
+		Topics   []string            `json:"topics"`
+		Channels map[string][]string `json:"channels"` // nil if the server ignores channels=true
+	}
+	if err := c.get(ctx, "/topics", params("channels", "true", "consistency", consistency), &all); err != nil {
+		return nil, err
+	}
+	names := slices.DeleteFunc(all.Topics, func(topic string) bool { return !wanted(topic) })
+	topics := make(map[string][]string)
+	if all.Channels != nil {
+		for _, topic := range names {
+			topics[topic] = all.Channels[topic]
+		}
+		return topics, nil
+	}
+	var mu sync.Mutex // guards topics
+	return topics, forEach(ctx, p, "reading channels "+where, names, func(ctx context.Context, topic string) error {
+		channels, err := c.channels(ctx, topic, consistency)
+		mu.Lock()
+		defer mu.Unlock()
+		topics[topic] = channels
+		return err
+	})
+}
+
 func (c *client) lookup(ctx context.Context, topic string) (Lookup, error) {
 	var l Lookup
 	err := c.get(ctx, "/lookup", params("topic", topic), &l)
@@ -106,16 +135,37 @@ func (c *client) nodes(ctx context.Context, consistency string) ([]Node, error) 
 	return nodes, err
 }
 
-// node returns the value that identifies the producer in the node parameter of the HTTP API.
-func (p Producer) node() string { return p.BroadcastAddress + ":" + strconv.Itoa(p.HTTPPort) }
-
-// httpAddress returns the address of the producer's HTTP API. Unlike node, it puts an IPv6 address
-// in brackets.
-func (p Producer) httpAddress() string {
-	return net.JoinHostPort(strings.Trim(p.BroadcastAddress, "[]"), strconv.Itoa(p.HTTPPort))
+// nsqds returns each nsqd with the replicas that it is connected to.
+func (c *client) nsqds(ctx context.Context) ([]api.Nsqd, error) {
+	var answer api.Nsqds
+	err := c.get(ctx, nsqdsPath, nil, &answer)
+	return answer.Nsqds, err
 }
 
-func (p Producer) compare(q Producer) int {
-	return cmp.Or(strings.Compare(p.Node, q.Node), cmp.Compare(p.TCPPort, q.TCPPort),
-		strings.Compare(p.RemoteAddress, q.RemoteAddress))
+// drained returns the drained nsqds. It returns nil if the request fails, as it does with older
+// releases.
+func (c *client) drained(ctx context.Context) []api.Drained {
+	var answer api.Nsqds
+	_ = c.get(ctx, nsqdsPath, nil, &answer)
+	return answer.Drained
+}
+
+// holders returns a function that lists the nsqds on which a topic or channel exists.
+func (c *client) holders(ctx context.Context) (func(topic, channel string) []string, error) {
+	var rows map[string][]Producer // keyed by category:topic:channel
+	if err := c.get(ctx, debugPath, nil, &rows); err != nil {
+		return nil, err
+	}
+	return func(topic, channel string) []string {
+		category := "topic"
+		if channel != "" {
+			category = "channel"
+		}
+		var nsqds []string
+		for _, row := range rows[category+":"+topic+":"+channel] {
+			nsqds = append(nsqds, row.httpAddress())
+		}
+		slices.Sort(nsqds)
+		return slices.Compact(nsqds)
+	}, nil
 }

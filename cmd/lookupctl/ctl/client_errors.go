@@ -12,6 +12,9 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // refusal is the error for a response whose status is not 200.
@@ -188,4 +191,23 @@ func (c *client) explain(ctx context.Context, err error) {
 	} else {
 		r.reason = whyNot(s)
 	}
+}
+
+// notInCluster describes what a replica that is not in a cluster is waiting for. It returns "" for
+// a member.
+func notInCluster(s *api.Status) string {
+	if s.Role != api.RoleNone || s.WaitingFor == "" {
+		return ""
+	}
+	return s.Name + " is not in a cluster: " + s.WaitingFor
+}
+
+// whyNot explains why the cluster cannot accept writes and how to fix that. It returns "" if there
+// is a leader or no known cause.
+func whyNot(s *api.Status) string {
+	if s.Leader != "" || len(findings.WithoutNotes(s.Findings)) == 0 {
+		return ""
+	}
+	f := s.Findings[0]
+	return fmt.Sprintf("%s: %s; %s", f.What, f.Why, f.Do)
 }

@@ -1,0 +1,94 @@
+package ctl
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+const (
+	applyPath = "/topics/apply"
+	// applyBatchBytes is the size at which a request body is closed. Small batches are cheap to
+	// repeat, and stay below the 1 MiB that nginx accepts by default.
+	applyBatchBytes = 1_000_000
+)
+
+// makeTogether sends changes to applyPath in batches, and returns how many are known to be
+// committed. Deletions go first, because they may free up room under the registry's limits.
+func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (made int, err error) {
+	var deletions, creations []topology.Change
+	for _, change := range changes {
+		change.Nsqds = nil // The replica does not need them.
+		if change.Action == topology.Delete {
+			deletions = append(deletions, change)
+		} else {
+			creations = append(creations, change)
+		}
+	}
+	changes = append(deletions, creations...)
+
+	var shown atomic.Int64
+	defer p.progress(func() string { return fmt.Sprintf("committing changes: %d of %d", shown.Load(), len(changes)) })()
+	c := p.client.forReplicas(p.flags.longTimeout, p.client.addrs...)
+	for made < len(changes) {
+		var body bytes.Buffer
+		end, lines := made, json.NewEncoder(&body)
+		for ; end < len(changes) && body.Len() < applyBatchBytes; end++ {
+			if err := lines.Encode(changes[end]); err != nil {
+				return made, err
+			}
+		}
+		// The retry period starts after the first attempt, because a stalled attempt could use all
+		// of it.
+		send := func() error { return c.postBody(ctx, applyPath, body.Bytes()) }
+		if err = send(); canRetry(err) {
+			err = p.untilLed(ctx, send)
+		}
+		if err != nil {
+			return made, err
+		}
+		made = end
+		shown.Store(int64(made))
+	}
+	return made, nil
+}
+
+// lacksApply reports whether err means that the server does not support applyPath.
+func lacksApply(err error) bool {
+	var r *refusal
+	return errors.As(err, &r) && (r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed)
+}
+
+// rejectsName reports whether err means that a topic or channel name is invalid.
+func rejectsName(err error) bool {
+	var r *refusal
+	return errors.As(err, &r) && (r.code == "INVALID_ARG_TOPIC" || r.code == "INVALID_ARG_CHANNEL")
+}
+
+// post sends one registry write for an entry, with retries.
+func (p *program) post(ctx context.Context, path string, e entry) error {
+	return p.untilLed(ctx, func() error {
+		return p.client.do(ctx, http.MethodPost, path, params("topic", e.topic, "channel", e.channel, "node", e.node),
+			nil)
+	})
+}
+
+// untilLed calls send, and retries transient failures such as a missing leader for up to one
+// request timeout.
+func (p *program) untilLed(ctx context.Context, send func() error) error {
+	limit := time.Now().Add(p.client.timeout)
+	for {
+		err := send()
+		if err == nil || !canRetry(err) || time.Now().After(limit) || !await.Sleep(ctx, p.pollEvery) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package ctl
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+const applied = `{"message":"APPLIED","changes":2}`
+
+func TestApplyRepeatsAStalledBatch(t *testing.T) {
+	for name, stall := range map[string]http.HandlerFunc{
+		"slow body":     reply(400, `{"message":"INVALID_REQUEST"}`),
+		"slow header":   reply(408, "REQUEST_TIMEOUT"),
+		"not committed": reply(503, `{"message":"NOT_COMMITTED"}`),
+	} {
+		a := declaring(t)
+		var calls atomic.Int64
+		a.set("POST /topics/apply", func(w http.ResponseWriter, r *http.Request) {
+			if calls.Add(1) == 1 {
+				stall(w, r)
+				return
+			}
+			ok(applied)(w, r)
+		})
+		r := lookupctl(t, a, "apply", "-f", writeFile(t, declaredTopics))
+		if posts := a.asked("POST"); r.code != 0 || !slices.Equal(posts, []string{applyPath, applyPath}) {
+			t.Errorf("%s: exit code %d, posted %q", name, r.code, posts)
+		}
+	}
+}
+
+func TestApplyDoesNotFallBackAfterARejection(t *testing.T) {
+	for _, code := range []int{400, 401, 413, 429, 500} {
+		a := declaring(t)
+		a.set("POST /topics/apply", reply(code, `{"message":"OTHER","reason":"the cause"}`))
+		r := lookupctl(t, a, "apply", "-f", writeFile(t, declaredTopics))
+		posts := a.asked("POST")
+		if r.code != 1 || len(posts) != 1 || !strings.Contains(r.stderr.String(), "the cause") {
+			t.Errorf("%d: exit code %d, posted %q, %s", code, r.code, posts, r.stderr.String())
+		}
+	}
+}
+
+func TestApplySendsBatches(t *testing.T) {
+	const topics = 20_000
+	var file strings.Builder
+	file.WriteString("[topics]\n")
+	for i := range topics {
+		fmt.Fprintf(&file, "t%d = []\n", i)
+	}
+	a := declaring(t)
+	var changes atomic.Int64
+	a.set("POST /topics/apply", func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if len(body) > 1<<20 {
+			t.Errorf("a batch has %d bytes", len(body))
+		}
+		changes.Add(int64(bytes.Count(body, []byte("\n"))))
+		ok(applied)(w, r)
+	})
+	if r := lookupctl(t, a, "apply", "-f", writeFile(t, file.String())); r.code != 0 || changes.Load() != topics {
+		t.Errorf("exit code %d, %d changes, %s", r.code, changes.Load(), r.stderr.String())
+	}
+}
+
+func TestImportAnnouncesItsFallback(t *testing.T) {
+	a := cluster(t)
+	a.set("POST /topics/apply", reply(400, `{"message":"INVALID_ARG_TOPIC"}`))
+	r := lookupctl(t, a, "import", "--from", newLookupd(t).URL)
+	if r.code != 0 || !strings.Contains(r.stderr.String(), "one by one") {
+		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+	}
+}

@@ -1,0 +1,101 @@
+package ctl
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTimeout(t *testing.T) {
+	t.Parallel()
+	a := serve(t, routes{
+		"GET /topics": hang,
+		"GET /nodes": func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.WriteString(w, "{")
+			_ = http.NewResponseController(w).Flush()
+			hang(w, r)
+		},
+		"GET /cluster/snapshot":  hang,
+		"POST /cluster/restore":  hang,
+		"POST /cluster/transfer": hang,
+	})
+	for args, want := range map[string]string{
+		"topics":           "no response: http://a: timed out after 300ms" + nobody,
+		"nodes":            "no response: http://a: timed out after 300ms" + nobody,
+		"transfer":         "no response: http://a: timed out after 300ms" + doubt,
+		"snapshot save -":  "save snapshot: no response: http://a: no progress for 300ms" + nobody,
+		"snapshot restore": "restore snapshot: no response: http://a: no progress for 300ms" + doubt,
+	} {
+		line := append([]string{"--timeout", "300ms"}, strings.Fields(args)...)
+		if args == "snapshot restore" {
+			line = append(line, snapshotFile(t))
+		}
+		lookupctl(t, a, line...).want(t, 1, "", "lookupctl: "+want+"\n")
+	}
+}
+
+func TestTheFirstThatAnswersServes(t *testing.T) {
+	gone := dead(t)
+	refused := gone + ": dial tcp " + strings.TrimPrefix(gone, "http://") + ": connect: connection refused"
+	for args, call := range asks() {
+		if strings.HasPrefix(args, "join") || strings.HasPrefix(args, "leave") ||
+			strings.Contains(args, "snapshot") || args == "watch" || args == "verify" {
+			continue
+		}
+		b := serve(t, routes{call: ok(`{"id":"1","topics":[],"channels":[],"producers":[],"message":"DONE"}`)})
+		for _, first := range []string{gone, serve(t, routes{call: reply(503, `{"message":"NO_LEADER"}`)}).URL} {
+			r := (&run{env: []string{"LOOKUPCTL_ADDR=" + first + "," + b.URL}}).do(t, strings.Fields(args)...)
+			if r.code != 0 || r.stderr.String() != "" {
+				t.Errorf("%s: exit code %d, %s", args, r.code, r.stderr.String())
+			}
+		}
+		// If no replica serves, the error names those that do not answer.
+		b.set(call, reply(503, `{"message":"NO_LEADER"}`))
+		r := &run{names: []string{b.host(), "b"}}
+		r.do(t, append([]string{"--addr", gone, "--addr", b.URL}, strings.Fields(args)...)...)
+		r.want(t, 1, "",
+			"lookupctl: "+
+				forChange(
+					"http://b returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'", strings.Fields(call)[1])+" (no response: "+refused+")\n")
+		(&run{}).do(t, append([]string{"--addr", gone}, strings.Fields(args)...)...).want(t, 1,
+			"", "lookupctl: no response: "+refused+nobody+"\n")
+	}
+}
+
+// A request that may have taken effect is not sent to another replica.
+func TestNothingIsDoneTwice(t *testing.T) {
+	t.Parallel()
+	for _, h := range []http.HandlerFunc{hangUp, hang, reply(503, `{"message":"NOT_COMMITTED"}`),
+		reply(500, ""), reply(504, "")} {
+		a := serve(t, routes{"POST /cluster/remove": h, "POST /cluster/transfer": h, "POST /cluster/restore": h})
+		b := serve(t, routes{})
+		for _, args := range [][]string{{"remove", "r3"}, {"transfer"}, {"snapshot", "restore", snapshotFile(t)}} {
+			r := (&run{}).do(t, append([]string{"--timeout", "400ms", "--addr", a.URL, "--addr", b.URL}, args...)...)
+			if r.code != 1 || len(b.asked("POST")) != 0 {
+				t.Errorf("%q: exit code %d, %s, second got %q", args, r.code, r.stderr.String(), b.asked("POST"))
+			}
+		}
+		if n := len(a.asked("POST")); n != 3 {
+			t.Errorf("%d calls", n)
+		}
+	}
+}
+
+func TestOldEnvelope(t *testing.T) {
+	a := serve(t, routes{"GET /topics": ok(`{"status_code":200,"status_txt":"OK","data":{"topics":["t"]}}`),
+		"GET /lookup": reply(500, `{"status_code":500,"status_txt":"INVALID_TOPIC","data":null}`)})
+	lookupctl(t, a, "topics").want(t, 0, "t\n", "")
+	lookupctl(t, a, "lookup", "t").want(t, 1, "",
+		"lookupctl: http://a returned INVALID_TOPIC: check that this is a raftlookupd HTTP address, and see the server's log\n")
+}
+
+// A dial that ends before the request does has sent nothing.
+func TestDialEndsBeforeTheRequest(t *testing.T) {
+	for _, timeout := range []time.Duration{time.Millisecond, time.Second, time.Hour} {
+		if dial := dialTimeout(timeout); dial <= 0 || dial > timeout/2 || dial > maxDial {
+			t.Errorf("%s: %s", timeout, dial)
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"sync/atomic"
+	"time"
+)
+
+// A snapshot can be arbitrarily large, so transfers have an idle timeout instead of a deadline.
+
+// withIdleTimeout returns a context that is canceled once moved has not been called for idle.
+func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context, moved func(), stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(idle, func() { cancel(fmt.Errorf("no progress for %s", idle)) })
+	return ctx, func() { timer.Reset(idle) }, func() {
+		timer.Stop()
+		cancel(nil)
+	}
+}
+
+// progressReader adds the number of bytes read to n, and calls moved after each read that makes
+// progress.
+type progressReader struct {
+	io.Reader
+	n     *atomic.Int64
+	moved func()
+	err   error // last read error other than io.EOF
+}
+
+func (r *progressReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	if n > 0 {
+		r.n.Add(int64(n))
+		r.moved()
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		r.err = err
+	}
+	return n, err
+}
+
+// download requests path and passes the response body to take. Once a response has started,
+// download does not fail over, because take may already have consumed part of it.
+func (c *client) download(ctx context.Context, path string, n *atomic.Int64, take func(io.Reader) error) error {
+	var taken error
+	err := c.tryEach(ctx, http.MethodGet, path, func(base string) error {
+		ctx, moved, stop := withIdleTimeout(ctx, c.timeout)
+		defer stop()
+		resp, err := c.open(ctx, http.MethodGet, base, path, nil, nil)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = resp.Body.Close() }()
+		body := &progressReader{Reader: resp.Body, n: n, moved: moved}
+		taken = take(body)
+		if body.err != nil {
+			taken = noAnswerOf(ctx, base, body.err)
+		}
+		return nil
+	})
+	return cmp.Or(err, taken)
+}
+
+// upload POSTs the named file, counts the bytes in sent, and decodes the response. It fails if the
+// transfer makes no progress for c.timeout.
+func (c *client) upload(
+	ctx context.Context,
+	path string,
+	query url.Values,
+	name string,
+	sent *atomic.Int64,
+	into any,
+) error {
+	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
+		ctx, moved, stop := withIdleTimeout(ctx, c.timeout)
+		defer stop()
+		file, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = file.Close() }()
+		info, err := file.Stat()
+		if err != nil {
+			return err
+		}
+		sent.Store(0)
+		return c.exchange(ctx, http.MethodPost, base, path, query, func(r *http.Request) {
+			// The deferred call above closes the file, so the transport must not.
+			r.Body = io.NopCloser(&progressReader{Reader: file, n: sent, moved: moved})
+			r.ContentLength = info.Size()
+			r.Header.Set("Content-Type", "application/octet-stream")
+			// Let the replica reject the request before the body is sent.
+			r.Header.Set("Expect", "100-continue")
+		}, into)
+	})
+}

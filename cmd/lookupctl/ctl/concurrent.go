@@ -1,0 +1,30 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// forEach is like concurrently, but also prints progress under the label stage.
+func forEach[T any](ctx context.Context, p *program, stage string, items []T, do func(context.Context, T) error) error {
+	var done atomic.Int64
+	defer p.progress(func() string { return fmt.Sprintf("%s: %d of %d", stage, done.Load(), len(items)) })()
+	return concurrently(ctx, items, func(ctx context.Context, item T) error {
+		defer done.Add(1)
+		return do(ctx, item)
+	})
+}
+
+// concurrently calls do for each item, with at most atOnce calls running at a time. The first error
+// cancels the rest.
+func concurrently[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for _, item := range items {
+		g.Go(func() error { return do(ctx, item) })
+	}
+	return g.Wait()
+}

@@ -1,0 +1,83 @@
+package ctl
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// entry identifies a topic, a channel or a producer. An entry with both a node and a topic is that
+// producer's registration for the topic.
+type entry struct{ topic, channel, node string }
+
+func (e entry) kind() string {
+	switch {
+	case e.node != "":
+		return "producer"
+	case e.channel != "":
+		return "channel"
+	}
+	return "topic"
+}
+
+// String describes the entry, as in "channel archive of greetings".
+func (e entry) String() string {
+	name := e.channel + e.node // At most one of them is set.
+	if name == "" || e.topic == "" {
+		return e.kind() + " " + name + e.topic
+	}
+	return e.kind() + " " + name + " of " + e.topic
+}
+
+// contents is the set of entries in a registry. The value is true for a tombstoned registration.
+type contents map[entry]bool
+
+// add merges topics, channels and nodes into c. A registration that is added twice is tombstoned if
+// either copy is.
+func (c contents) add(topics map[string][]string, nodes []Node) {
+	for topic, channels := range topics {
+		c[entry{topic: topic}] = false
+		for _, channel := range channels {
+			c[entry{topic: topic, channel: channel}] = false
+		}
+	}
+	for _, n := range nodes {
+		c[entry{node: n.Node}] = false
+		for _, t := range n.Topics {
+			e := entry{topic: t.Name, node: n.Node}
+			c[e] = c[e] || t.Tombstoned
+		}
+	}
+}
+
+// sorted returns the entries, each topic before its channels, and each producer before its registrations.
+func (c contents) sorted() []entry {
+	return slices.SortedFunc(maps.Keys(c), func(a, b entry) int {
+		return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.topic, b.topic), cmp.Compare(a.channel, b.channel))
+	})
+}
+
+// compareKind counts the entries of one kind in found, and returns those that are missing from
+// here. For producers, only tombstoned registrations count.
+func compareKind(kind string, found, here contents) (counts ImportCounts, missing []entry) {
+	counts.Skipped = make(map[string]int)
+	for _, e := range found.sorted() {
+		if e.kind() != kind || e.node != "" && !found[e] {
+			continue
+		}
+		counts.Found++
+		hidden, exists := here[e]
+		switch {
+		case strings.HasSuffix(e.topic, "#ephemeral") || strings.HasSuffix(e.channel, "#ephemeral"):
+			counts.Skipped[skipEphemeral]++
+		case e.node != "" && !exists:
+			counts.Skipped[skipNoNode]++
+		case e.node == "" && exists || hidden:
+			counts.Already++
+		default:
+			missing = append(missing, e)
+		}
+	}
+	return counts, missing
+}

@@ -1,0 +1,150 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/drain"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+const drainPath = "/producer/drain"
+
+func (p *program) drainCommand() *cobra.Command {
+	var reason string
+	var wait, undo bool
+	cmd := &cobra.Command{
+		Use:   "drain NODE",
+		Short: "Drain an nsqd before stopping it",
+		Long: `drain takes an nsqd out of service without losing or delaying messages.
+Publishers that use /publishers stop sending to it, while consumers still find
+it and finish its messages. A drain covers all current and future topics and
+survives restarts. It lasts until you run --undo, or until the nsqd has been
+disconnected for 24 hours.
+
+With --wait, drain polls the nsqd, shows how many messages remain, and returns
+when the nsqd is safe to stop. Publishers that use a fixed address are not
+affected by a drain, so reconfigure them first.
+
+Draining an nsqd that has already stopped retires it: the cluster stops
+reporting it as offline. An nsqd that later starts at the same address is not
+drained.
+
+NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
+host with the TCP or HTTP port, or its URL.`,
+		Example: `  lookupctl drain nsqd1:4151 --reason reboot --wait   # returns when it is safe to stop
+  lookupctl drain nsqd1:4151 --undo                   # put it back into service`,
+	}
+	cmd.Flags().StringVar(&reason, "reason", "",
+		"`text` to show next to the nsqd in 'lookupctl nodes' and on the status page")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the nsqd has no messages left")
+	cmd.Flags().BoolVar(&undo, "undo", false, "end the drain, so that the nsqd receives new messages again")
+	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
+		if undo && (wait || reason != "") {
+			return usagef("--undo cannot be combined with --wait or --reason")
+		}
+		return p.drain(ctx, args[0], reason, wait, undo)
+	})
+	return cmd
+}
+
+func (p *program) drain(ctx context.Context, name, reason string, wait, undo bool) error {
+	node, err := p.resolveDrained(ctx, name)
+	if errors.As(err, new(absentError)) && !undo {
+		return p.retire(ctx, name, wait, err)
+	}
+	if err != nil {
+		return err
+	}
+	query := params("node", node, "reason", reason)
+	if undo {
+		query.Set("undo", "true")
+	}
+	if err := p.client.do(ctx, http.MethodPost, drainPath, query, nil); err != nil {
+		return err
+	}
+	// The drain is committed, so interrupting the wait leaves no write in doubt.
+	p.client.posted.Store(false)
+	if wait {
+		if err := p.awaitEmpty(ctx, node); err != nil {
+			return err
+		}
+	}
+	return p.show(Draining{Node: node, Drained: !undo, Empty: wait}, func(pg *page) {
+		switch {
+		case undo:
+			pg.line("%s is no longer drained", node)
+		case wait:
+			pg.line("%s has no messages left and is safe to stop", node)
+		default:
+			pg.line("drained %s; 'lookupctl drain %s --wait' returns when it is safe to stop", node, node)
+		}
+	})
+}
+
+// resolveDrained returns the node value for the nsqd that the user calls name. It also matches
+// drained nsqds that have disconnected.
+func (p *program) resolveDrained(ctx context.Context, name string) (string, error) {
+	nodes, err := p.client.nodes(ctx, linearizable)
+	if err != nil {
+		return name, nil // The drain request will report the problem.
+	}
+	for _, d := range p.client.drained(ctx) {
+		host := d.Node[:max(0, strings.LastIndexByte(d.Node, ':'))]
+		nodes = append(nodes, Node{Producer: Producer{Node: d.Node, BroadcastAddress: host}})
+	}
+	node, err := onlyNode(nodes, name)
+	switch {
+	case node != "" || err != nil:
+		return node, err
+	case len(nodes) == 0:
+		return "", absentf("no nsqds are registered")
+	}
+	return "", absentf("unknown nsqd %s; nsqds: %s", name, abbreviate(nodeNames(nodes), 10))
+}
+
+// awaitEmpty polls the nsqd until it is safe to stop, and prints the remaining messages whenever
+// they change. It gives up if the nsqd does not respond for the duration of --timeout.
+func (p *program) awaitEmpty(ctx context.Context, node string) error {
+	client := p.nsqdAPI().HTTP
+	defer client.CloseIdleConnections()
+	var watch drain.Watch
+	said, answered := "", time.Now()
+	for {
+		left, err := drain.Ask(ctx, client, node)
+		now := ""
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil && time.Since(answered) >= p.flags.timeout:
+			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", node, err,
+				cmp.Or(adviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
+		case err != nil:
+			now = fmt.Sprintf("%v; retrying", err)
+		case watch.Busy(left):
+			now = "empty, but still receiving messages; check that publishers use /publishers"
+		case left.Messages() > 0:
+			now = left.String()
+		}
+		if err == nil {
+			answered = time.Now()
+			if watch.Add(left) {
+				return nil
+			}
+		}
+		if now != "" && now != said {
+			said = now
+			p.note("%s: %s", node, now)
+		}
+		if !await.Sleep(ctx, p.progressEvery) {
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+)
+
+func (p *program) enrollCommand() *cobra.Command {
+	var all, keep bool
+	cmd := &cobra.Command{
+		Use:   "enroll [NODE…]",
+		Short: "Point running nsqds at every replica",
+		Long: `enroll reconfigures running nsqds to register with every replica, so an nsqd can
+be started with a single address. It updates the lookupd addresses of each NODE,
+or of every registered nsqd with --all, through the nsqd's HTTP API. The old
+addresses are removed only after the nsqd has connected to every replica, so it
+never drops out of lookups.
+
+The change is lost when the nsqd restarts. enroll prints the nsqd flags that
+make it permanent.
+
+NODE is a name from 'lookupctl nodes'. For an nsqd that is not registered yet,
+use its HTTP address (host:port).`,
+		Example: `  lookupctl enroll nsqd1:4151
+  lookupctl enroll --all
+  lookupctl enroll --keep nsqd1:4151   # stay registered with nsqlookupd too`,
+		RunE: p.online(func(ctx context.Context, args []string) error {
+			if all == (len(args) > 0) {
+				return usagef("enroll requires either NODE or --all")
+			}
+			return p.enroll(ctx, args, keep)
+		}),
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "enroll every registered nsqd")
+	cmd.Flags().BoolVar(&keep, "keep", false, "add the replicas' addresses without removing any others")
+	return cmd
+}
+
+// enroll reconfigures the named nsqds, or all registered nsqds if names is empty.
+func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
+	s, err := p.client.status(ctx)
+	if err != nil {
+		return err
+	}
+	replicas, unknown := enroll.Replicas(s.Members)
+	if len(replicas) == 0 {
+		return errors.New("no replica accepts nsqds; see 'lookupctl members'")
+	}
+	for _, name := range unknown {
+		p.note("the address of %s is unknown; run enroll again when it is back up", name)
+	}
+	nodes, err := p.nsqdAddresses(ctx, names)
+	if err != nil {
+		return err
+	}
+	nsqds := p.nsqdAPI()
+	defer nsqds.HTTP.CloseIdleConnections()
+	c := enroll.Cluster{
+		Replicas:  replicas,
+		Nsqds:     nsqds,
+		Connected: p.client.nsqds,
+		Keep:      keep,
+		Patience:  p.client.timeout,
+		PollEvery: p.pollEvery,
+	}
+	result := Enrolled{Nsqds: []enroll.Nsqd{}, Flags: []string{}}
+	for _, r := range replicas {
+		result.Flags = append(result.Flags, "-lookupd-tcp-address="+r.TCP)
+	}
+	var mu sync.Mutex // guards result and failures
+	var failures []error
+	err = forEach(ctx, p, "reconfiguring nsqds", nodes, func(ctx context.Context, node string) error {
+		n, err := c.Enroll(ctx, node)
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			failures = append(failures, fmt.Errorf("%w%s", err, adviceOnTLS(err)))
+		}
+		if err == nil || !slices.Equal(n.Before, n.After) {
+			result.Nsqds = append(result.Nsqds, n)
+		}
+		return ctx.Err()
+	})
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(result.Nsqds, func(a, b enroll.Nsqd) int { return strings.Compare(a.Node, b.Node) })
+	if len(result.Nsqds) > 0 || len(failures) == 0 {
+		err = p.show(result, func(pg *page) { writeEnrolled(pg, result, keep) })
+	}
+	for _, failure := range failures[min(1, len(failures)):] {
+		p.note("%v", failure)
+	}
+	if err == nil && len(failures) > 0 {
+		err = failures[0]
+	}
+	return err
+}
+
+func writeEnrolled(pg *page, e Enrolled, keep bool) {
+	rows := [][]cell{head("NODE", "BEFORE", "AFTER")}
+	for _, n := range e.Nsqds {
+		rows = append(rows, cells(n.Node, orDash(strings.Join(n.Before, ", ")), orDash(strings.Join(n.After, ", "))))
+	}
+	pg.table(rows)
+	pg.line("")
+	where := "instead of its current ones"
+	if keep {
+		where = "in addition to its current ones"
+	}
+	pg.line("This change is lost when an nsqd restarts. To make it permanent, use these flags %s:", where)
+	pg.line("%s", strings.Join(e.Flags, " "))
+}
+
+// nsqdAddresses returns the HTTP addresses of the named nsqds, or of all registered nsqds if names
+// is empty.
+func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses []string, err error) {
+	nodes, err := p.client.nodes(ctx, linearizable)
+	if err != nil {
+		return nil, err
+	}
+	known := make(map[string]string)
+	for _, n := range nodes {
+		known[n.Node] = n.httpAddress()
+	}
+	if len(names) == 0 {
+		if names = nodeNames(nodes); len(names) == 0 {
+			return nil, errors.New("no nsqds are registered; specify one by its HTTP address, such as nsqd1:4151")
+		}
+	}
+	for _, name := range names {
+		found := matchNodes(nodes, name)
+		_, _, invalid := net.SplitHostPort(name)
+		switch {
+		case len(found) == 1:
+			addresses = append(addresses, known[found[0]])
+		case len(found) > 1:
+			return nil, fmt.Errorf("%s matches several nsqds; choose one of: %s", name, abbreviate(found, 10))
+		case invalid != nil:
+			return nil, fmt.Errorf("nsqd %s is not registered; specify its HTTP address, such as nsqd1:4151", name)
+		default:
+			addresses = append(addresses, name)
+		}
+	}
+	return addresses, nil
+}

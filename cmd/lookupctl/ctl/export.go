@@ -1,0 +1,34 @@
+package ctl
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+)
+
+func (p *program) exportCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "export",
+		Short: "Print topics and channels in the format that apply reads",
+		Long: `export prints all topics and their channels as a TOML file for
+'lookupctl apply'. It omits ephemeral topics and channels. It also works with
+nsqlookupd.`,
+		Example: `  lookupctl export > topics.toml
+  lookupctl export | lookupctl --addr nsqlookupd1:4161 apply -f -   # copy to an nsqlookupd`,
+		RunE: p.online(func(ctx context.Context, _ []string) error {
+			topics, err := p.present(ctx)
+			if err != nil {
+				return err
+			}
+			return p.show(Topology{topics}, func(pg *page) { pg.WriteString(topics.String()) })
+		}),
+	}
+}
+
+// present returns the registry's topics and channels, excluding ephemeral ones.
+func (p *program) present(ctx context.Context) (topology.Topics, error) {
+	topics, err := p.channelsOf(ctx, p.client, linearizable, "from this cluster", func(string) bool { return true })
+	return topology.Topics(topics).Lasting(), err
+}

@@ -1,0 +1,41 @@
+package ctl
+
+import (
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+func (p *program) writeFinding(pg *page, f api.Finding) {
+	look := bold
+	switch f.Severity {
+	case api.Problem:
+		look = bad
+	case api.Note:
+		look = plain
+	}
+	pg.fact(strings.ToUpper(string(f.Severity)), look, "%s", f.What)
+	pg.fact("  Impact", plain, "%s", f.Why)
+	pg.fact("  Fix", plain, "%s", p.asTyped(f.Do))
+}
+
+// asTyped adds this invocation's connection flags to each lookupctl command quoted in text, so that
+// the command works when pasted. Settings from the environment carry over without flags.
+func (p *program) asTyped(text string) string {
+	var flags []string
+	for _, f := range []struct{ name, value string }{
+		{"addr", p.flags.typedAddr}, {"cacert", p.flags.access.caCert}, {"cert", p.flags.access.cert},
+		{"key", p.flags.access.key}, {"token-file", p.flags.access.tokenFile},
+	} {
+		if f.value != "" {
+			flags = append(flags, "--"+f.name+" "+findings.Quote(f.value))
+		}
+	}
+	if len(flags) == 0 {
+		return text
+	}
+	typed := strings.ReplaceAll(text, "`lookupctl ", "`lookupctl "+strings.Join(flags, " ")+" ")
+	// The tls renew command does not contact a replica.
+	return strings.ReplaceAll(typed, strings.Join(flags, " ")+" tls renew", "tls renew")
+}

@@ -1,0 +1,80 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// orDash returns the text, or "-" if it is empty.
+func orDash[S ~string](text S) string { return cmp.Or(string(text), "-") }
+
+// humanDuration formats a duration as 3m12s, or as 41d16h if it is at least a day.
+func humanDuration(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= day:
+		return fmt.Sprintf("%dd%02dh", d/day, d%day/time.Hour)
+	case d >= time.Second:
+		return d.Truncate(time.Second).String()
+	}
+	return max(0, d.Truncate(time.Millisecond)).String()
+}
+
+func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// humanBytes formats a size in powers of 1024.
+func humanBytes(n int64) string {
+	const unit = 1024
+	if n < unit {
+		return fmt.Sprintf("%d B", n)
+	}
+	value, units := float64(n)/unit, "KMGTPE"
+	for value >= unit && len(units) > 1 {
+		value, units = value/unit, units[1:]
+	}
+	return fmt.Sprintf("%.1f %ciB", value, units[0])
+}
+
+// span formats a duration compactly, as in "24 h".
+func span(d time.Duration) string {
+	switch d = d.Truncate(time.Second); {
+	case d >= time.Hour && d%time.Hour == 0:
+		return fmt.Sprintf("%d h", d/time.Hour)
+	case d >= time.Minute && d%time.Minute == 0:
+		return fmt.Sprintf("%d min", d/time.Minute)
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", d/time.Second)
+	}
+	return d.String()
+}
+
+// abbreviate joins up to most names and counts the rest.
+func abbreviate(names []string, most int) string {
+	text := strings.Join(names[:min(len(names), most)], ", ")
+	if more := len(names) - most; more > 0 {
+		text += fmt.Sprintf(", and %d more", more)
+	}
+	return text
+}
+
+// wrap breaks text at spaces into lines of at most width characters. It never breaks a word or a
+// command in backquotes, so that commands can be copied, and such a line may be longer.
+func wrap(text string, width int) []string {
+	var lines []string
+	line := ""
+	for _, word := range wordPattern.FindAllString(text, -1) {
+		if line != "" && utf8.RuneCountInString(line+word) > width {
+			lines = append(lines, line)
+			line, word = "", strings.TrimLeft(word, " ")
+		}
+		line += word
+	}
+	return append(lines, line)
+}
+
+// wordPattern matches a word with the spaces before it. A quoted command counts as one word.
+var wordPattern = regexp.MustCompile(" *(?:`[^`]*`|'lookupctl [^']*'|[^ ])+")

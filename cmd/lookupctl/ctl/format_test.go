@@ -1,0 +1,54 @@
+package ctl
+
+import (
+	"testing"
+	"time"
+)
+
+func TestHumanDuration(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		-time.Second:                          "0s",
+		0:                                     "0s",
+		999 * time.Millisecond:                "999ms",
+		time.Second:                           "1s",
+		59*time.Second + 999*time.Millisecond: "59s",
+		time.Minute:                           "1m0s",
+		192 * time.Second:                     "3m12s",
+		time.Hour:                             "1h0m0s",
+		5*time.Hour + 7*time.Minute + 59*time.Second: "5h7m59s",
+		24 * time.Hour:               "1d00h",
+		1000*time.Hour + time.Minute: "41d16h",
+	} {
+		if got := humanDuration(d); got != want {
+			t.Errorf("%d: %s, want %s", d, got, want)
+		}
+	}
+}
+
+func TestHumanBytes(t *testing.T) {
+	for n, want := range map[int64]string{
+		0:         "0 B",
+		1023:      "1023 B",
+		1024:      "1.0 KiB",
+		1 << 20:   "1.0 MiB",
+		3 << 29:   "1.5 GiB",
+		1<<63 - 1: "8.0 EiB",
+	} {
+		if got := humanBytes(n); got != want {
+			t.Errorf("%d: %s, want %s", n, got, want)
+		}
+	}
+}
+
+func TestSpan(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		24 * time.Hour:     "24 h",
+		90 * time.Minute:   "90 min",
+		5 * time.Second:    "5 s",
+		61*time.Second + 1: "1m1s",
+	} {
+		if got := span(d); got != want {
+			t.Errorf("%s: %s, want %s", d, got, want)
+		}
+	}
+}

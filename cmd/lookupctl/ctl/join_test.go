@@ -1,0 +1,131 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// statusOfR4 returns a status of r4 with what matters to join and leave.
+func statusOfR4(id, cluster, role, more string) http.HandlerFunc {
+	return ok(fmt.Sprintf(`{"name":"r4","id":%q,"cluster_id":%q,"role":%q,"leader":"r1"%s}`, id, cluster, role, more))
+}
+
+const votersJSON = `,"members":[{"name":"r1","id":"1","role":"leader","applied_index":120},{"name":"r4","id":"4","role":"voter"}]`
+
+func TestJoin(t *testing.T) {
+	blank := statusOfR4("4", "", "none", `,"waiting_for":"to be told to join"`)
+	status := func(all ...http.HandlerFunc) routes {
+		return routes{
+			"GET /cluster/status":                 inOrder(all...),
+			"POST /cluster/join?address=h%3A4163": ok(`{"message":"JOINING"}`),
+		}
+	}
+	const nonVoter, votes = "added as non-voter\n", "r4 is a voter in cluster c1, which has 2 voters\n"
+	for _, c := range []struct {
+		name           string
+		routes         routes
+		stdout, stderr string
+	}{
+		{"in steps", status(blank,
+			blank,
+			reply(503, `{"message":"NO_LEADER"}`),
+			hangUp,
+			statusOfR4("4", "c1", "reader", `,"applied_index":50,"commit_index":60`+votersJSON),
+			statusOfR4("4", "c1", "reader", `,"applied_index":70,"commit_index":70`+votersJSON),
+			statusOfR4("4", "c1", "reader", `,"applied_index":120,"commit_index":120,"ready":true`+votersJSON),
+			statusOfR4("4", "c1", "voter", votersJSON)),
+			votes, "contacted h:4163\nwaiting: to be told to join\n" + nonVoter +
+				"catching up: 50 of 120\ncaught up: 120 of 120\n"},
+		{"at once", status(blank, statusOfR4("4", "c1", "voter", votersJSON)), votes, "contacted h:4163\n"},
+		{"leads already", status(blank, statusOfR4("4", "c1", "leader", votersJSON)),
+			strings.Replace(votes, "a voter", "the leader", 1), "contacted h:4163\n"},
+		// A replica that led its own cluster has joined when it is in another one.
+		{"restarts", status(statusOfR4("0", "c0", "leader", ""), statusOfR4("0", "c0", "leader", ""),
+			statusOfR4("0", "c0", "leader", ""),
+			statusOfR4("4", "", "none", ""), statusOfR4("4", "c1", "voter", votersJSON)),
+			votes, "contacted h:4163\nwaiting: the cluster has not added it yet\n"},
+		{"restarts under its id",
+			status(statusOfR4("4", "c0", "leader", ""), statusOfR4("4", "c0", "leader", ""),
+				statusOfR4("4", "c1", "voter", votersJSON)),
+			votes, "contacted h:4163\nwaiting: the cluster has not added it yet\n"},
+		{"reader", status(blank, statusOfR4("4", "c1", "reader", `,"reader":true,"applied_index":1`),
+			statusOfR4("4", "c1", "reader", `,"reader":true,"ready":true`)),
+			"r4 is a reader in cluster c1, which has 0 voters\n", "contacted h:4163\n" + nonVoter + "catching up: 1 of 0\n"},
+		{"already", routes{
+			"GET /cluster/status": statusOfR4("4", "c1", "voter", votersJSON),
+			"POST /cluster/join":  ok(`{"message":"MEMBER"}`),
+		},
+			votes, "r4 is already a member\n"},
+		{"already, without a vote",
+			routes{"GET /cluster/status": inOrder(statusOfR4("4", "c1", "reader", ""),
+				statusOfR4("4", "c1", "voter", votersJSON)),
+				"POST /cluster/join": ok(`{"message":"MEMBER"}`)}, votes, "r4 is already a member\n"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			lookupctl(t, serve(t, c.routes), "join", "h:4163").want(t, 0, c.stdout, c.stderr)
+		})
+	}
+	a := serve(t, status(blank, statusOfR4("4", "c1", "voter", "")))
+	r := lookupctl(t, a, "-o", "json", "join", "h:4163")
+	r.want(t, 0, `{"name":"r4","id":"4","role":"voter","cluster_id":"c1","leader":"r1","already":false}`+"\n",
+		"contacted h:4163\n")
+}
+
+func TestJoinThatFails(t *testing.T) {
+	t.Parallel()
+	blank := statusOfR4("4", "", "none", `,"waiting_for":"a leader to take it in"`)
+	refusedByCluster := statusOfR4("4", "", "none",
+		`,"reason":"is refused by the cluster that it is to join","waiting_for":"r1 refuses this replica: its name is taken"`)
+	reader := statusOfR4("4", "c1", "reader", `,"applied_index":50,"commit_index":120`)
+	behind := statusOfR4("4", "c1", "reader", `,"applied_index":120,"commit_index":120,"ready":true`)
+	const late = "; the replica keeps trying; see 'lookupctl --addr http://a status'\n"
+	for _, c := range []struct {
+		name   string
+		status []http.HandlerFunc
+		join   http.HandlerFunc
+		stderr string
+	}{
+		{"refused", []http.HandlerFunc{blank},
+			reply(409, `{"message":"JOIN_REFUSED","reason":"replica r4 has data: move it away"}`),
+			"lookupctl: http://a returned JOIN_REFUSED: replica r4 has data: move it away\n"},
+		{"nobody there", []http.HandlerFunc{blank},
+			reply(502, `{"message":"NO_ANSWER","reason":"no replica answers at h:4163"}`),
+			"lookupctl: http://a returned NO_ANSWER: no replica answers at h:4163\n"},
+		{"never taken in", []http.HandlerFunc{blank}, ok(`{"message":"JOINING"}`),
+			"contacted h:4163\nwaiting: a leader to take it in\nlookupctl: r4 has not joined after 500ms: a leader to take it in" + late},
+		{"refused by the cluster", []http.HandlerFunc{blank, refusedByCluster}, ok(`{"message":"JOINING"}`),
+			"contacted h:4163\nwaiting: r1 refuses this replica: its name is taken\nlookupctl: r4 cannot join: r1 refuses this replica: its name is taken\n"},
+		{"never caught up", []http.HandlerFunc{blank, reader}, ok(`{"message":"JOINING"}`),
+			"contacted h:4163\nadded as non-voter\ncatching up: 50 of 120\nlookupctl: r4 has not joined after 500ms: it is catching up: 50 of 120" + late},
+		{"never votes", []http.HandlerFunc{blank, behind}, ok(`{"message":"JOINING"}`),
+			"contacted h:4163\nadded as non-voter\ncaught up: 120 of 120\nlookupctl: r4 has not joined after 500ms: it has caught up, but has not been promoted to voter yet" + late},
+		{"its own cluster for ever", []http.HandlerFunc{statusOfR4("4", "c0", "leader", "")},
+			ok(`{"message":"JOINING"}`),
+			"contacted h:4163\nwaiting: the cluster has not added it yet\nlookupctl: r4 has not joined after 500ms: the cluster has not added it yet" + late},
+		{"silent", []http.HandlerFunc{blank, hangUp}, ok(`{"message":"JOINING"}`),
+			"contacted h:4163\nlookupctl: r4 has not joined after 500ms: no response: http://a: connection closed before the response was complete; check that raftlookupd is running there, or choose another address with --addr" + late},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			a := serve(t, routes{"GET /cluster/status": inOrder(c.status...), "POST /cluster/join": c.join})
+			lookupctl(t, a, "--timeout", "500ms", "join", "h:4163").want(t, 1, "", c.stderr)
+		})
+	}
+}
+
+func TestInterruptedJoin(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	a := serve(t, routes{"POST /cluster/join": ok(`{"message":"JOINING"}`)})
+	polls := 0
+	a.set("GET /cluster/status", func(w http.ResponseWriter, r *http.Request) {
+		if polls++; polls == 3 {
+			cancel()
+		}
+		statusOfR4("4", "", "none", "")(w, r)
+	})
+	(&run{ctx: ctx}).do(t, "--addr", a.URL, "join", "h").want(t, 1, "",
+		"contacted h\nwaiting: the cluster has not added it yet\nlookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n")
+}

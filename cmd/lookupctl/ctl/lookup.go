@@ -1,0 +1,38 @@
+package ctl
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+func (p *program) lookupCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "lookup TOPIC",
+		Short: "Show the nsqds and channels of a topic",
+		Long: `lookup shows what consumers see when they look up a topic: its channels and the
+nsqds that have it. It omits nsqds that are tombstoned for the topic. Other
+commands accept the name in the NODE column.`,
+		Example: `  lookupctl lookup greetings
+  lookupctl -o json lookup greetings | jq -r '.producers[].node'`,
+		RunE: p.online(p.lookup),
+	}
+}
+
+func (p *program) lookup(ctx context.Context, args []string) error {
+	l, err := p.client.lookup(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	return p.show(l, func(pg *page) {
+		pg.table([][]cell{{{"Topic", bold}, {l.Topic, plain}},
+			{{"Channels", bold}, {orDash(strings.Join(l.Channels, ", ")), plain}}})
+		pg.line("")
+		rows := [][]cell{head(producerHead()...)}
+		for _, n := range l.Producers {
+			rows = append(rows, cells(producerRow(n)...))
+		}
+		pg.table(rows)
+	})
+}

@@ -1,0 +1,73 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+const (
+	// pollWait is the timeout of each status request while join or leave is waiting.
+	pollWait = 5 * time.Second
+	// catchUpEvery is the minimum interval between two "catching up" lines.
+	catchUpEvery = time.Second
+)
+
+// adminAnswer is the response of the routes that change the cluster's membership or leader.
+type adminAnswer struct {
+	Message string `json:"message"`
+	ID      string `json:"id"`
+	Leader  string `json:"leader"`
+
+	Removed []api.RemovedReplica `json:"removed"`
+}
+
+// move tells the replica at --addr to join or leave a cluster, depending on verb. It returns the
+// replica's status from before the request, and its response.
+func (p *program) move(
+	ctx context.Context, verb string, query url.Values,
+) (before *api.Status, answer adminAnswer, err error) {
+	// With several addresses, the command would act on whichever replica responds first.
+	if n := len(p.client.addrs); n > 1 {
+		return nil, answer, usagef("%s acts on one replica, but %d addresses were given; choose one with --addr", verb, n)
+	}
+	if before, err = p.client.status(ctx); err != nil {
+		return nil, answer, err
+	}
+	c := p.client.forReplicas(p.flags.longTimeout, p.client.serving())
+	err = c.do(ctx, http.MethodPost, "/cluster/"+verb, query, &answer)
+	return before, answer, err
+}
+
+// pollUntil polls the replica's status until lacks returns "" or an error. lacks describes what is
+// still outstanding. done is the past participle for the timeout error, such as "joined".
+func (p *program) pollUntil(
+	ctx context.Context,
+	done string,
+	before *api.Status,
+	lacks func(*api.Status) (string, error),
+) (*api.Status, error) {
+	timeout, late := p.flags.longTimeout, ""
+	c := p.client.forReplicas(min(pollWait, timeout), p.client.serving())
+	for {
+		s, err := c.status(ctx)
+		if err == nil {
+			late, err = lacks(s)
+			if late == "" || err != nil {
+				return s, err
+			}
+			// The replica may be restarting, so keep polling.
+		} else if ctx.Err() == nil {
+			late = err.Error()
+		}
+		if !await.Sleep(ctx, p.pollEvery) {
+			return nil, fmt.Errorf("%s has not %s after %s: %s; the replica keeps trying; see 'lookupctl --addr %s status'",
+				before.Name, done, timeout, late, p.client.serving())
+		}
+	}
+}

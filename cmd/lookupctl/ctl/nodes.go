@@ -1,0 +1,108 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+func (p *program) nodesCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "nodes",
+		Short: "List nsqds and their topics",
+		Long: `nodes lists all registered nsqds and their topics, and marks tombstoned topics
+and drained nsqds. When a replica is lost, its nsqds stay listed for a grace
+period, so that they can connect to another replica. Other commands accept the
+name in the NODE column.
+
+A conflict means that nsqds on different machines advertise the same broadcast
+address and port. Only one of them appears in the table and in lookups.`,
+		Example: `  lookupctl nodes
+  lookupctl -o json nodes | jq -r '.producers[] | select(.topics == []) | .node'   # nsqds without topics`,
+		RunE: p.online(p.nodes),
+	}
+}
+
+func (p *program) nodes(ctx context.Context, _ []string) error {
+	nodes, err := p.client.nodes(ctx, "")
+	if err != nil {
+		return err
+	}
+	conflicts := []api.Conflict{}
+	// nsqlookupd has no status route, so an error here is not a failure.
+	if s, err := p.client.status(ctx); err == nil && s.Registry.Conflicts != nil {
+		conflicts = s.Registry.Conflicts
+	}
+	drained := append([]api.Drained{}, p.client.drained(ctx)...)
+	return p.show(Nodes{nodes, conflicts, drained}, func(pg *page) {
+		rows := [][]cell{head(append(producerHead(), "TOPICS")...)}
+		for _, n := range nodes {
+			row := cells(append(producerRow(n.Producer), shownTopics(n.Topics))...)
+			key := n.BroadcastAddress + ":" + strconv.Itoa(n.TCPPort)
+			if slices.ContainsFunc(drained, func(d api.Drained) bool { return d.Producer == key }) {
+				row[0] = cell{n.Node + " (drained)", bold}
+			}
+			if slices.ContainsFunc(conflicts, func(c api.Conflict) bool { return c.Producer == key }) {
+				row[0] = cell{n.Node + " (conflict)", bad}
+			}
+			rows = append(rows, row)
+		}
+		pg.table(rows)
+		for _, c := range conflicts {
+			pg.line("")
+			pg.line("Conflict: %s.", conflict(c))
+		}
+		for i, d := range drained {
+			if i == 0 {
+				pg.line("")
+			}
+			gone := ""
+			if !slices.ContainsFunc(nodes, func(n Node) bool {
+				return n.BroadcastAddress+":"+strconv.Itoa(n.TCPPort) == d.Producer
+			}) {
+				gone = ", not connected"
+			}
+			pg.line("Drained: %s%s (%s).", d.Node, gone, cmp.Or(d.Reason, "no reason given"))
+		}
+	})
+}
+
+func producerHead() []string {
+	return []string{"NODE", "TCP PORT", "HOSTNAME", "VERSION", "ZONE", "REGION", "REMOTE ADDRESS"}
+}
+
+func producerRow(p Producer) []string {
+	return []string{p.Node, strconv.Itoa(p.TCPPort), orDash(p.Hostname), orDash(p.Version),
+		orDash(p.TopologyZone), orDash(p.TopologyRegion), orDash(p.RemoteAddress)}
+}
+
+// shownTopics lists the first five topics and counts the rest.
+func shownTopics(topics []NodeTopic) string {
+	var names []string
+	for _, t := range topics {
+		if t.Tombstoned {
+			t.Name += " (tombstoned)"
+		}
+		names = append(names, t.Name)
+	}
+	return orDash(abbreviate(names, 5))
+}
+
+// conflict describes several nsqds that advertise the same address, and how to fix that.
+func conflict(c api.Conflict) string {
+	var machines []string
+	for _, claim := range c.Claims {
+		machines = append(machines,
+			fmt.Sprintf("%s (%s, at %s)", orDash(claim.Hostname), claim.RemoteAddress, claim.Replica))
+	}
+	return fmt.Sprintf(
+		"the nsqds on %s advertise the same address %s, so consumers find only one of them; give each its own -broadcast-address",
+		strings.Join(machines, " and "), c.Producer)
+}

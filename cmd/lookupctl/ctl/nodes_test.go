@@ -1,0 +1,57 @@
+package ctl
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestManyTopicsAreCounted(t *testing.T) {
+	var topics []NodeTopic
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		topics = append(topics, NodeTopic{Name: name})
+	}
+	if got := shownTopics(topics); got != "a, b, c, d, e" {
+		t.Error(got)
+	}
+	if got := shownTopics(append(topics, NodeTopic{Name: "f"},
+		NodeTopic{Name: "g"})); got != "a, b, c, d, e, and 2 more" {
+		t.Error(got)
+	}
+}
+
+func TestNodesShowsDrained(t *testing.T) {
+	a := serve(t, routes{"GET /nodes": ok(nodesJSON), "GET /cluster/nsqds": ok(drainedJSON)})
+	lookupctl(t, a, "nodes").want(t, 0,
+		`NODE               TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
+n1:4151            4150      n1        1.3.0    -     -       10.0.0.1:5      -
+n2:4151 (drained)  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
+
+Drained: n2:4151 (old disk).
+Drained: gone:4151, not connected (no reason given).
+`, "")
+}
+
+// status and nodes mark an nsqd whose address another machine has too.
+func TestConflicts(t *testing.T) {
+	conflicting := strings.Replace(statusJSON, `"pending":0}`,
+		`"pending":0,"conflicts":[{"producer":"n1:4150","claims":[`+
+			`{"hostname":"m1","remote_address":"10.0.0.1:5","replica":"r1"},{"hostname":"m2","remote_address":"10.0.0.2:6","replica":"r2"}]}]}`, 1)
+	a := serve(t, routes{
+		"GET /cluster/status": ok(conflicting),
+		"GET /nodes":          ok(`{"producers":[` + nodeWith("", "") + `]}`),
+	})
+	const what = "the nsqds on m1 (10.0.0.1:5, at r1) and m2 (10.0.0.2:6, at r2) advertise the same address n1:4150, " +
+		"so consumers find only one of them; give each its own -broadcast-address"
+	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(),
+		"\nWARNING      nsqds on several machines announce the same address n1:4150") {
+		t.Errorf("status prints\n%s", r.stdout.String())
+	}
+	lookupctl(t, a, "nodes").want(t, 0,
+		"NODE                TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS\n"+
+			"n1:4151 (conflict)  4150      -         -        -     -       -               -\n\nConflict: "+what+".\n",
+		"")
+	if r := lookupctl(t, a, "-o", "json", "nodes"); !strings.Contains(r.stdout.String(),
+		`"conflicts":[{"producer":"n1:4150","claims":[{"hostname":"m1"`) {
+		t.Errorf("nodes prints %s", r.stdout.String())
+	}
+}

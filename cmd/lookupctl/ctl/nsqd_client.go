@@ -1,0 +1,23 @@
+package ctl
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
+)
+
+// nsqdAPI returns a client for nsqds. It never sends the token, which is meant for replicas only.
+func (p *program) nsqdAPI() nsqdapi.Client {
+	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(host.Host{}, p.shown.files, p.client.timeout)}
+}
+
+// adviceOnNsqd returns a suffix for an error message with the next step after a failed request to
+// an nsqd.
+func adviceOnNsqd(err error) string {
+	if errors.As(err, new(*nsqdapi.Error)) {
+		return "; check the nsqd's log"
+	}
+	return cmp.Or(adviceOnTLS(err), "; make its HTTP port reachable from this machine")
+}

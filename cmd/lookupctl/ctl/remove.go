@@ -1,0 +1,55 @@
+package ctl
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+func (p *program) removeCommand() *cobra.Command {
+	var force bool
+	var id string
+	cmd := &cobra.Command{
+		Use:   "remove [NAME]",
+		Short: "Remove a dead replica from the cluster",
+		Long: `remove removes one dead replica from the cluster, so that it no longer counts
+toward quorum. For example, a cluster with two of five voters dead cannot
+tolerate another failure. After you remove both, the remaining three can
+tolerate one.
+
+remove does not remove a live replica; use 'lookupctl leave' for that. You do
+not need it to replace a dead machine, because the new replica takes the dead
+one's place automatically.`,
+		Example: `  lookupctl remove lookup3
+  lookupctl remove --id 3f9c2a7d5e81b604   # if two replicas have the same name`,
+		RunE: p.online(func(ctx context.Context, args []string) error {
+			return p.remove(ctx, strings.Join(args, ""), id, force)
+		}),
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "no effect; accepted for compatibility")
+	cmd.Flags().StringVar(&id, "id", "", "remove the replica with this `id`")
+	return cmd
+}
+
+func (p *program) remove(ctx context.Context, name, id string, force bool) error {
+	if name == "" && id == "" {
+		return usagef("remove requires NAME or --id")
+	}
+	var t adminAnswer
+	query := params("name", name, "id", id, "force", forced(force))
+	if err := p.client.do(ctx, http.MethodPost, "/cluster/remove", query, &t); err != nil {
+		return err
+	}
+	if nsqds, err := p.client.nsqds(ctx); err == nil && len(nsqds) > 0 {
+		p.note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
+			strings.Trim(p.asTyped("`lookupctl enroll --all`"), "`"))
+	}
+	return p.show(Removed{name, t.ID}, func(pg *page) {
+		if name != "" {
+			name += " "
+		}
+		pg.line("removed %s(id %s)", name, orDash(t.ID))
+	})
+}

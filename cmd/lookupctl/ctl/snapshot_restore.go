@@ -1,0 +1,102 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+const (
+	restorePath = "/cluster/restore"
+	previewPath = "/cluster/restore/preview"
+)
+
+func (p *program) snapshotRestore() *cobra.Command {
+	var force, dryRun bool
+	cmd := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Restore topics and channels from a snapshot file",
+		Long: `restore makes the cluster's topics and channels match a snapshot. It creates the
+missing ones, and deletes and lists the ones that are not in the file, unless an
+nsqd has them. Connected nsqds that still have a restored topic reappear in its
+lookups without a restart.
+
+A restore ignores -max-topics and -max-channels-per-topic, but warns if the
+result exceeds them. The file is verified before it is sent, and again by the
+replica. Restoring a snapshot from a different cluster requires --force.`,
+		Example: `  lookupctl snapshot restore --dry-run registry.snap                   # preview the changes
+  lookupctl snapshot restore registry.snap
+  lookupctl --addr newcluster snapshot restore --force registry.snap   # into another cluster`,
+		RunE: p.online(func(ctx context.Context, args []string) error {
+			return p.restore(ctx, args[0], force, dryRun)
+		}),
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "accept a snapshot from a different cluster")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would change without changing anything")
+	return cmd
+}
+
+func (p *program) restore(ctx context.Context, path string, force, dryRun bool) error {
+	if path == "-" {
+		return usagef("snapshot restore reads its file twice, so it cannot read standard input")
+	}
+	found, err := p.inspectFile(path)
+	if err != nil {
+		return err
+	}
+	route, waiting := restorePath, "sent, waiting for the commit"
+	if dryRun {
+		route, waiting = previewPath, "sent, waiting for the comparison"
+	}
+	var sent atomic.Int64
+	stop := p.progress(func() string {
+		if sent.Load() >= found.Bytes {
+			return waiting
+		}
+		return fmt.Sprintf("sent %s of %s", humanBytes(sent.Load()), humanBytes(found.Bytes))
+	})
+	var done api.RestoreReport
+	c := p.client.forReplicas(p.flags.longTimeout, p.client.addrs...)
+	err = c.upload(ctx, route, params("force", forced(force)), path, &sent, &done)
+	stop()
+	if err != nil {
+		return fmt.Errorf("restore snapshot: %w", err)
+	}
+	for _, limit := range done.OverLimits {
+		p.note("lookupctl: warning: %s; new ones are rejected until you raise the limit or delete some", limit)
+	}
+	return p.show(done, func(pg *page) { showRestore(pg, found, done) })
+}
+
+func showRestore(pg *page, file Saved, done api.RestoreReport) {
+	for _, name := range done.Removed {
+		if name.Channel == "" {
+			pg.line("- topic %s", name.Topic)
+		} else {
+			pg.line("- channel %s of topic %s", name.Channel, name.Topic)
+		}
+	}
+	taken := fmt.Sprintf("taken %s by %s", file.Snapshot.TakenAt.Format(time.RFC3339), orDash(file.Snapshot.TakenBy))
+	if done.DryRun {
+		pg.line("dry run of %s, %s; nothing was changed", file.File, taken)
+	} else {
+		pg.line("restored %s, %s; the registry is at index %d", file.File, taken, done.Index)
+	}
+	row := func(what string, created, removed, kept int) []cell {
+		return cells(what, strconv.Itoa(created), strconv.Itoa(removed), strconv.Itoa(kept))
+	}
+	pg.table([][]cell{
+		head("", "CREATED", "REMOVED", "KEPT"),
+		row("topics", done.TopicsCreated, done.TopicsRemoved, done.TopicsKept),
+		row("channels", done.ChannelsCreated, done.ChannelsRemoved, done.ChannelsKept),
+	})
+	if done.TopicsKept+done.ChannelsKept > 0 {
+		pg.line("kept: not in the file, but held by live nsqds")
+	}
+}

@@ -1,0 +1,109 @@
+package ctl
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/snapfile"
+)
+
+func TestRestore(t *testing.T) {
+	path := snapshotFile(t)
+	want, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []byte
+	takes := func(w http.ResponseWriter, r *http.Request) {
+		got, _ = io.ReadAll(r.Body)
+		if r.ContentLength != int64(len(want)) {
+			t.Errorf("length %d", r.ContentLength)
+		}
+		_, _ = io.WriteString(w, restoredJSON)
+	}
+	a := serve(t, routes{"POST /cluster/restore": takes})
+	r := &run{names: []string{path, "FILE"}}
+	r.do(t, "--addr", dead(t), "--addr", a.URL, "snapshot", "restore", path).want(t, 0,
+		`restored FILE, taken 2024-02-28T10:30:00Z by r1; the registry is at index 77
+          CREATED  REMOVED  KEPT
+topics    1        3        5
+channels  2        4        6
+kept: not in the file, but held by live nsqds
+`, "")
+	if !bytes.Equal(got, want) {
+		t.Errorf("sent %d bytes of %d", len(got), len(want))
+	}
+	lookupctl(t, a, "-o", "json", "snapshot", "restore", "--force", path).
+		want(t, 0,
+			`{"topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":77}`+"\n", "")
+	if calls := a.asked("POST"); strings.Join(calls, " ") != "/cluster/restore /cluster/restore?force=true" {
+		t.Errorf("posted %q", calls)
+	}
+	// If a replica refuses the file half-way, the next one gets all of it.
+	got = nil
+	b := serve(t, routes{"POST /cluster/restore": func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.CopyN(io.Discard, r.Body, 10)
+		reply(503, `{"message":"NO_LEADER"}`)(w, r)
+	}})
+	if r := (&run{}).do(t, "--addr", b.URL+","+a.URL, "snapshot", "restore", path); r.code != 0 ||
+		!bytes.Equal(got, want) {
+		t.Errorf("exit code %d, %s; sent %d bytes of %d", r.code, r.stderr.String(), len(got), len(want))
+	}
+}
+
+func TestRestoreDryRun(t *testing.T) {
+	path := snapshotFile(t)
+	a := serve(t, routes{"POST /cluster/restore": ok(restoredJSON)})
+	// A replica of an earlier release has no preview, and must not restore the file instead.
+	if r := lookupctl(t, a, "snapshot", "restore", "--dry-run", path); r.code != 1 {
+		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+	}
+	a.set("POST /cluster/restore/preview", ok(`{"message":"PREVIEWED","topics_removed":1,"channels_removed":1,`+
+		`"dry_run":true,"removed":[{"topic":"t","channel":"c"},{"topic":"t"}],`+
+		`"over_limits":["4 topics exceed -max-topics 3"]}`))
+	r := &run{names: []string{path, "FILE"}}
+	r.do(t, "--addr", a.URL, "snapshot", "restore", "--dry-run", path).want(t, 0, `- channel c of topic t
+- topic t
+dry run of FILE, taken 2024-02-28T10:30:00Z by r1; nothing was changed
+          CREATED  REMOVED  KEPT
+topics    0        1        0
+channels  0        1        0
+`, "lookupctl: warning: 4 topics exceed -max-topics 3; "+
+		"new ones are rejected until you raise the limit or delete some\n")
+	if calls := strings.Join(a.asked("POST"), " "); calls != "/cluster/restore/preview /cluster/restore/preview" {
+		t.Errorf("posted %s", calls)
+	}
+}
+
+func TestRestoreThatFails(t *testing.T) {
+	path := snapshotFile(t)
+	a := serve(t, routes{
+		"POST /cluster/restore": reply(409,
+			`{"message":"FOREIGN_SNAPSHOT","reason":"it is of cluster c1: force it if you mean it"}`),
+	})
+	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
+		"lookupctl: restore snapshot: http://a returned FOREIGN_SNAPSHOT: it is of cluster c1: force it if you mean it\n")
+	a.set("POST /cluster/restore", ok("{}"))
+	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
+		"lookupctl: restore snapshot: http://a returned \"{}\" for /cluster/restore; check that this is a raftlookupd HTTP address\n")
+	// A damaged file is not even sent.
+	whole, err := os.ReadFile(path)
+	if err == nil {
+		whole[len(whole)-1] ^= 1
+		err = os.WriteFile(path, whole, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	calls := len(a.asked("POST"))
+	r := &run{names: []string{path, "FILE"}}
+	r.do(t, "--addr", a.URL, "snapshot", "restore", path).want(t, 1, "",
+		"lookupctl: read snapshot FILE: "+snapfile.ErrDamaged.Error()+": its checksum does not match\n")
+	if n := len(a.asked("POST")); n != calls {
+		t.Error("it was sent")
+	}
+}

@@ -1,0 +1,171 @@
+package ctl
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// saves serves a snapshot.
+func saves(t *testing.T, h http.HandlerFunc) *fake {
+	t.Helper()
+	return serve(t, routes{"GET /cluster/snapshot": h})
+}
+
+// files returns the names in a directory.
+func files(t *testing.T, dir string) string {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return strings.Join(names, " ")
+}
+
+func TestSaveAndInspect(t *testing.T) {
+	whole := snapshotBytes(t, strings.Repeat("0123456789", 20<<10))
+	a := saves(t, ok(string(whole)))
+	dir := t.TempDir()
+	path := filepath.Join(dir, "x.snap")
+	r := &run{names: []string{path, "FILE"}}
+	r.do(t, "--addr", a.URL, "snapshot", "save", path).
+		want(t, 0, "saved FILE: 200.2 KiB, 1 topic, 2 channels\nindex 42, fingerprint f1, cluster c1\n", "")
+	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, whole) {
+		t.Errorf("%d bytes, %v", len(got), err)
+	}
+	if got := files(t, dir); got != "x.snap" {
+		t.Errorf("the directory has %s", got)
+	}
+	size := strconv.Itoa(len(whole))
+	r = &run{names: []string{path, "FILE", size, "SIZE"}}
+	r.do(t, "--addr", a.URL, "-o", "json", "snapshot", "save", "--force", path).
+		want(t, 0, `{"file":"FILE","bytes":SIZE,"snapshot":`+headerJSON+"}\n", "")
+	r = &run{names: []string{path, "FILE", size, "SIZE"}}
+	r.do(t, "-o", "json", "snapshot", "inspect", path).want(t, 0,
+		`{"file":"FILE","bytes":SIZE,"snapshot":`+headerJSON+"}\n", "")
+	(&run{stdin: bytes.NewReader(whole)}).do(t, "snapshot", "inspect", "-").want(t, 0, `File         -, 200.2 KiB, verified
+Format       1
+Cluster      c1
+Index        42
+Fingerprint  f1
+Taken        2024-02-28T10:30:00Z, 1d01h ago, by r1 (version 0.1.0)
+Contents     1 topic, 2 channels, 3 producers from 4 sessions
+`, "")
+	(&run{}).do(t, "--addr", a.URL, "snapshot", "save", "-").want(t, 0, string(whole), "saved 200.2 KiB at index 42\n")
+}
+
+func TestSaveThatFails(t *testing.T) {
+	t.Parallel()
+	whole := string(snapshotBytes(t, "body"))
+	const bad = "lookupctl: save snapshot: the downloaded file is not a valid snapshot: "
+	const again = "; try again, or choose another replica with --addr\n"
+	for name, c := range map[string]struct {
+		h    http.HandlerFunc
+		want string
+	}{
+		"damaged": {ok(whole[:len(whole)-1] + "x"),
+			bad + "the file is damaged, use another copy: its checksum does not match" + again},
+		"short": {ok(whole[:len(whole)-1]), bad + "the file is damaged, use another copy: it is cut short" + again},
+		"long":  {ok(whole + "x"), bad + "the file is damaged, use another copy: it has data after its end" + again},
+		"garbage": {ok("<html>\n"),
+			bad + "the file is not a snapshot of raftlookupd, use one that a replica has written" + again},
+		"newer": {ok("raftlookupd-snapshot 2\n"),
+			bad + "the file was written by a newer version of raftlookupd, upgrade this one: it is of format 2, this program reads up to 1" + again},
+		"cut": {cutAfter(whole, 100),
+			"lookupctl: save snapshot: no response: http://a: connection closed before the response was complete" + nobody + "\n"},
+		"refused": {reply(503, `{"message":"NO_LEADER"}`),
+			"lookupctl: save snapshot: http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'\n"},
+		"too slow": {stallAfter(whole, 100),
+			"lookupctl: save snapshot: no response: http://a: no progress for 500ms" + nobody + "\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			lookupctl(t, saves(t, c.h), "--timeout", "500ms", "snapshot", "save", dir+"/x.snap").want(t, 1, "", c.want)
+			if got := files(t, dir); got != "" {
+				t.Errorf("the directory has %s", got)
+			}
+		})
+	}
+}
+
+// After a lost connection, save must not append the snapshot of another replica.
+func TestSaveMixesNoReplicas(t *testing.T) {
+	whole, dir := string(snapshotBytes(t, "body")), t.TempDir()
+	a, b := saves(t, cutAfter(whole, 100)), saves(t, ok(whole))
+	r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", dir+"/x.snap")
+	if got := files(t, dir); r.code != 1 || got != "" || len(b.asked("GET")) != 0 {
+		t.Errorf("exit code %d, files %q, %d calls of the second", r.code, got, len(b.asked("GET")))
+	}
+	a.set("GET /cluster/snapshot", reply(503, `{"message":"NOT_READY"}`))
+	if r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", dir+"/x.snap"); r.code != 0 {
+		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+	}
+}
+
+func TestSaveOverwritesNothing(t *testing.T) {
+	a := saves(t, ok(string(snapshotBytes(t, "body"))))
+	path := filepath.Join(t.TempDir(), "x.snap")
+	if err := os.WriteFile(path, []byte("precious"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r := &run{names: []string{path, "FILE"}}
+	r.do(t, "--addr", a.URL, "snapshot", "save", path).want(t, 1, "",
+		"lookupctl: FILE already exists; choose another file or overwrite it with --force\n")
+	if n := len(a.asked("GET")); n != 0 {
+		t.Errorf("%d calls", n)
+	}
+	// A file that appears during the transfer is not overwritten either.
+	other := path + "2"
+	a.set("GET /cluster/snapshot", func(w http.ResponseWriter, _ *http.Request) {
+		_ = os.WriteFile(other, []byte("precious"), 0o600)
+		_, _ = w.Write(snapshotBytes(t, "body"))
+	})
+	(&run{}).do(t, "--addr", a.URL, "snapshot", "save", other)
+	for _, f := range []string{path, other} {
+		if got, err := os.ReadFile(f); string(got) != "precious" {
+			t.Errorf("%s: %q, %v", f, got, err)
+		}
+	}
+	if got := files(t, filepath.Dir(path)); got != "x.snap x.snap2" {
+		t.Errorf("the directory has %s", got)
+	}
+	r = &run{names: []string{path, "FILE"}}
+	r.do(t, "--addr", a.URL, "snapshot", "save", "/nowhere/x.snap")
+	if r.code != 1 || !strings.HasSuffix(r.stderr.String(), "no such file or directory\n") {
+		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+	}
+	var stderr bytes.Buffer
+	if code := Run(t.Context(), []string{"--addr", a.URL, "snapshot", "save", "-"}, nil, nil,
+		brokenPipe{}, &stderr); code != 1 ||
+		stderr.String() != "lookupctl: save snapshot: read snapshot: file already closed\n" {
+		t.Errorf("exit code %d, %s", code, stderr.String())
+	}
+}
+
+func TestSaveOverwritesThroughALink(t *testing.T) {
+	a := saves(t, ok(string(snapshotBytes(t, "body"))))
+	target, link := filepath.Join(t.TempDir(), "x.snap"), filepath.Join(t.TempDir(), "latest.snap")
+	err := errors.Join(os.WriteFile(target, nil, 0o600), os.Chmod(target, 0o640), os.Symlink(target, link))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := lookupctl(t, a, "snapshot", "save", "--force", link); r.code != 0 {
+		t.Fatal(r.stderr.String())
+	}
+	if info, err := os.Stat(target); err != nil || info.Size() == 0 || info.Mode().Perm() != 0o640 {
+		t.Errorf("target of the link: %+v, %v", info, err)
+	}
+	if _, err := os.Readlink(link); err != nil {
+		t.Errorf("the link was replaced: %v", err)
+	}
+}

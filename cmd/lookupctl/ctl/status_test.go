@@ -1,0 +1,123 @@
+package ctl
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestStatus(t *testing.T) {
+	a := serve(t, routes{"GET /cluster/status": ok(statusJSON)})
+	table := `NAME  ROLE    HEALTH   APPLIED  BEHIND  VERSION  TCP      HTTP     DOWN FOR
+r1    leader  healthy  123      0       0.1.0    h1:4160  h1:4161  -
+r2    voter   healthy  100      23      0.1.0    h2:4160  h2:4161  -
+r3    voter   gone     -        -       0.1.0    -        -        3m12s
+
+PROBLEM      r3 is down
+  Impact     the cluster goes on, but changes stop when one more voter fails
+  Fix        on r3, if systemd runs it there: ` + "`" + `sudo systemctl restart raftlookupd` +
+		"`" + `; only if r3 never comes back: ` + "`" + `lookupctl --addr http://a remove r3` + "`" + `
+
+It works, but r3 is down. 2 of 3 voters are healthy, and no other may fail. r1 leads.
+`
+	lookupctl(t, a, "members").want(t, 0, table, "")
+	lookupctl(t, a, "status").want(t, 0, `Name         r1 (id 1, version 0.1.0)
+Cluster      c1
+Role         leader
+Leader       r1, in term 3
+Ready        yes
+Log          committed up to 123, applied up to 123
+Registry     1 topic, 2 channels, 1 producer from 3 sessions
+             0 orphans, 0 tombstones, 0 changes pending
+Fingerprint  f1 at 120, 0 divergences
+Addresses    nsqd h1:4160, HTTP h1:4161
+             cluster h1:4162, gossip h1:4163
+
+`+table, "")
+	lookupctl(t, a, "-o", "json", "status").want(t, 0, statusJSON+"\n", "")
+	a.set("GET /cluster/status",
+		ok(strings.TrimSuffix(statusJSON, "}")+
+			`,"summary":{"title":"T"},"findings":[],"voting":{"voters":3,"needed":2,"may_fail":1}}`))
+	lookupctl(t, a, "-o", "json", "members").want(t, 0,
+		`{"asked":"r1","leader":"r1","term":3,"commit_index":123,"voters":3,"voters_alive":2,"quorum":2,"may_fail":1,"members":[`+
+			`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"h1:4160","http":"h1:4161","cluster":"","gossip":""}`+noTLS+`},`+
+			`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"h2:4160","http":"h2:4161","cluster":"","gossip":""}`+noTLS+`},`+
+			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":192000,"leaving":false,"addresses":{"tcp":"","http":"","cluster":"","gossip":""}`+noTLS+`}],"findings":[]}`+"\n", "")
+}
+
+// An operator sees which replicas have a registry that has differed from the leader's.
+func TestDivergences(t *testing.T) {
+	a := serve(t,
+		routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","leader":"r1","divergences":2,"members":[
+		{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","divergences":2,"last_contact_ms":0},
+		{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","divergences":1,"last_contact_ms":70}]}`)})
+	r := lookupctl(t, a, "status")
+	for _, want := range []string{" at 0, 2 divergences\n", "r1    leader  healthy, 2 divergences  ",
+		"r2    voter   healthy, 1 divergence   "} {
+		if !strings.Contains(r.stdout.String(), want) {
+			t.Errorf("%q is not in\n%s", want, r.stdout.String())
+		}
+	}
+	if r := lookupctl(t, a, "-o", "json", "members"); !strings.Contains(r.stdout.String(),
+		`"last_contact_ms":70,"divergences":1,`) {
+		t.Error(r.stdout.String())
+	}
+}
+
+// An operator sees that a replica answers with more than what a majority has committed.
+func TestStatusOfAnOverlay(t *testing.T) {
+	a := serve(t, routes{
+		"GET /cluster/status": ok(
+			`{"name":"r1","id":"1","role":"voter","ready":true,"registry":{"pending":3,"overlay":true},"members":[]}`),
+	})
+	const want = "\nOverlay      lookups on this replica include 3 changes not yet committed by a quorum\n"
+	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(), want) {
+		t.Errorf("%q is not in\n%s", want, r.stdout.String())
+	}
+}
+
+func TestStatusWithoutLeader(t *testing.T) {
+	const lost = `{"name":"r2","id":"2","role":"voter","leader":"","ready":false,"reason":"has heard no leader for 30s","last_contact_ms":45000,"registry":{},"members":[
+		{"name":"r1","id":"1","role":"voter","alive":false,"health":"gone","gone_ms":90000000},
+		{"name":"r2","id":"2","role":"voter","alive":true,"leaving":true,"health":"has heard no leader for 30s"}]}`
+	for status, want := range map[string][]string{
+		lost: {"r1    voter  gone                                  -        -       -        -    -     1d01h\n" +
+			"r2    voter  has heard no leader for 30s, leaving  -        -       -        -    -     -\n\nPROBLEM      r1 is down\n",
+			"`raftlookupd recover -help`",
+			"\nChanges are stopped, lookups go on. 0 of 2 voters are healthy, and changes need 2. There is no leader.\n"},
+		`{"name":"r9","id":"9","role":"none","waiting_for":"3 replicas, 1 is there","members":[]}`: {
+			"PROBLEM      r9 is part of no cluster: 3 replicas, 1 is there\n",
+			"\nr9 is part of no cluster. 3 replicas, 1 is there.\n"},
+	} {
+		r := lookupctl(t, serve(t, routes{"GET /cluster/status": ok(status)}), "members")
+		for _, part := range want {
+			if !strings.Contains(r.stdout.String(), part) {
+				t.Errorf("%q is not in\n%s", part, r.stdout.String())
+			}
+		}
+	}
+	a := serve(t, routes{
+		"GET /cluster/status": ok(
+			`{"name":"r9","id":"9","role":"none","reason":"has not caught up since its start","waiting_for":"3 replicas, 1 is there","last_contact_ms":-1,"registry":{}}`),
+	})
+	lookupctl(t, a, "status").want(t, 0, `Name         r9 (id 9, version -)
+Cluster      -
+Role         none
+Leader       none
+Ready        no: has not caught up since its start
+Waiting for  3 replicas, 1 is there
+Log          committed up to 0, applied up to 0
+Registry     0 topics, 0 channels, 0 producers from 0 sessions
+             0 orphans, 0 tombstones, 0 changes pending
+Fingerprint  - at 0, 0 divergences
+Addresses    nsqd -, HTTP -
+             cluster -, gossip -
+
+NAME  ROLE  HEALTH  APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR
+
+PROBLEM      r9 is part of no cluster: 3 replicas, 1 is there
+  Impact     it answers no lookups, and takes no nsqds
+  Fix        once it has what it waits for, it goes on by itself; to make it join a cluster that exists, with the address of one of its replicas: `+"`lookupctl --addr http://a join ADDRESS`"+`
+
+r9 is part of no cluster. 3 replicas, 1 is there.
+`, "")
+}

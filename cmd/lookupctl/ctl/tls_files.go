@@ -1,0 +1,86 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/platform"
+)
+
+// These are the names of the CA's files in the certificate directory.
+const (
+	caFile    = "ca.pem"
+	caKeyFile = "ca-key.pem"
+)
+
+func readAuthority(dir string) (*certs.Authority, error) {
+	cert, err := os.ReadFile(filepath.Join(dir, caFile))
+	if err != nil {
+		return nil, err
+	}
+	key, err := os.ReadFile(filepath.Join(dir, caKeyFile))
+	if err != nil {
+		return nil, err
+	}
+	ca, err := certs.ReadAuthority(certs.Pair{Cert: cert, Key: key})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, caFile), err)
+	}
+	return ca, nil
+}
+
+// readLeaf returns the name and hosts of a certificate in dir.
+func readLeaf(dir, name string) (certs.Leaf, error) {
+	text, err := os.ReadFile(filepath.Join(dir, name+".pem"))
+	if err != nil {
+		return certs.Leaf{}, err
+	}
+	all, err := certs.Parse(text)
+	if err != nil {
+		return certs.Leaf{}, fmt.Errorf("read %s: %w", name+".pem", err)
+	}
+	return certs.Leaf{Name: all[0].Subject.CommonName, Hosts: certs.Hosts(all[0])}, nil
+}
+
+func checkFileName(name string) error {
+	if name == "" || name == "ca" || name != filepath.Base(name) || strings.HasPrefix(name, ".") ||
+		strings.HasSuffix(name, "-key") || strings.ContainsAny(name, " \t\n") {
+		return usagef("%q is not a valid certificate name", name)
+	}
+	return nil
+}
+
+// writePair atomically replaces the key and then the certificate. A replica that reloads in between
+// sees a mismatched pair and keeps using the old one.
+func writePair(dir, name string, pair certs.Pair) error {
+	if err := replaceFile(filepath.Join(dir, name+"-key.pem"), pair.Key, 0o600); err != nil {
+		return err
+	}
+	return replaceFile(filepath.Join(dir, name+".pem"), pair.Cert, 0o644)
+}
+
+// replaceFile writes a file atomically. A new file gets mode. An existing one keeps its owner, its
+// mode and any symbolic link to it, so that the service can still read a key that root has renewed.
+func replaceFile(path string, content []byte, mode fs.FileMode) error {
+	path, err := platform.FollowLinks(path)
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
+	if err != nil {
+		return err
+	}
+	// An unprivileged user cannot preserve another user's ownership, and becomes the owner instead.
+	if err = platform.CopyOwnerAndMode(f, path); err == nil || errors.Is(err, fs.ErrPermission) {
+		_, err = f.Write(content)
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return os.Rename(f.Name(), path)
+}

@@ -1,0 +1,140 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+)
+
+func (p *program) tlsInit() *cobra.Command {
+	var dir, cluster string
+	var clients []string
+	cmd := &cobra.Command{
+		Use:   "init [REPLICA[,HOST…]…]",
+		Short: "Create a CA and certificates for replicas and clients",
+		Long: `init creates a CA in --dir unless one exists, and issues a certificate for each
+replica and client that does not have one. Certificates are valid for one year,
+and the CA for ten.
+
+A replica's certificate covers its name, any host names and IP addresses that
+follow it after commas, and localhost. It also identifies its holder as a
+replica, for -cluster-tls. If an existing certificate lacks one of the names,
+init reissues it with both the old and the new names.
+
+For each replica, init also writes a bundle named REPLICA.tar. Unpack it as root
+in /etc on that machine. It contains the replica's certificate and key, ca.pem,
+settings to first accept and then require TLS, and an example auth file.
+
+Keep ca-key.pem secret. Anyone who has it can impersonate a replica or a client.`,
+		Example: `  lookupctl tls init lookup1 lookup2 lookup3 --client admin
+  lookupctl tls init lookup1,10.0.0.1,lookup1.example.com --dir /etc/raftlookupd/certs
+  lookupctl tls init --client ci   # with the CA in ./certs`,
+		RunE: p.offline(func(_ context.Context, args []string) error {
+			if len(args)+len(clients) == 0 {
+				return usagef("tls init requires REPLICA or --client")
+			}
+			ca, err := openAuthority(dir, p.clock())
+			if err != nil {
+				return err
+			}
+			var made, bundles []string
+			for _, replica := range args {
+				hosts := strings.Split(replica, ",")
+				made = append(made, hosts[0])
+				if err := issueNew(ca, dir, certs.Leaf{
+					Name:  hosts[0],
+					Hosts: append(withLocalhost(hosts), certs.RoleOf(cluster)),
+				}, p.clock()); err != nil {
+					return err
+				}
+				if err := writeBundle(dir, hosts[0], cluster, p.clock()); err != nil {
+					return err
+				}
+				bundles = append(bundles, bundlePath(dir, hosts[0]))
+			}
+			for _, name := range clients {
+				made = append(made, name)
+				if err := issueNew(ca, dir, certs.Leaf{Name: name}, p.clock()); err != nil {
+					return err
+				}
+			}
+			if len(bundles) > 0 {
+				p.note("Unpack one bundle in /etc on each machine: %s", strings.Join(bundles, " "))
+			}
+			return p.showCertificates(dir, append([]string{"ca"}, made...))
+		}),
+	}
+	cmd.Flags().StringVar(&dir, "dir", "certs", "`directory` that holds the certificates")
+	cmd.Flags().StringVar(&cluster, "cluster-name", "raftlookupd", "cluster `name`, as in the replicas' -cluster-tls-name")
+	cmd.Flags().StringArrayVar(&clients, "client", nil,
+		"`name` of a client, such as an operator or nsqadmin; repeatable")
+	return cmd
+}
+
+func withLocalhost(hosts []string) []string {
+	return append(append([]string(nil), hosts...), "localhost", "127.0.0.1", "::1")
+}
+
+// openAuthority loads the CA in dir. If there is none, it creates the directory and a new CA.
+func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
+	ca, err := readAuthority(dir)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return ca, err
+	}
+	if _, err := os.Stat(filepath.Join(dir, caFile)); err == nil {
+		return nil, fmt.Errorf("%s contains %s but not its key %s", dir, caFile, caKeyFile)
+	}
+	ca, pair, err := certs.NewAuthority("raftlookupd CA "+now.UTC().Format(time.DateOnly), now)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	return ca, writePair(dir, "ca", pair)
+}
+
+// issueNew issues a certificate unless one with that name already covers all of the hosts. A
+// reissued certificate keeps its previous hosts.
+func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) error {
+	if err := checkFileName(l.Name); err != nil {
+		return err
+	}
+	switch old, err := readLeaf(dir, l.Name); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case len(l.Hosts) == 0 && len(old.Hosts) > 0:
+		return usagef("%s is a replica; choose a different name for the client", l.Name)
+	default:
+		had := len(old.Hosts)
+		for _, host := range l.Hosts {
+			if ip := net.ParseIP(host); ip != nil {
+				host = ip.String()
+			}
+			if !slices.Contains(old.Hosts, host) {
+				old.Hosts = append(old.Hosts, host)
+			}
+		}
+		if len(old.Hosts) == had {
+			return nil
+		}
+		l = old
+	}
+	pair, err := ca.Issue(l, now)
+	if err != nil {
+		return err
+	}
+	return writePair(dir, l.Name, pair)
+}

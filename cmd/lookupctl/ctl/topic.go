@@ -1,0 +1,43 @@
+package ctl
+
+import "github.com/spf13/cobra"
+
+func (p *program) topicCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "topic",
+		Short: "Create, delete or tombstone a topic",
+		Long: `topic creates, deletes or tombstones a topic. Each command returns once a quorum
+has committed the change. To list topics, run 'lookupctl topics'.`,
+		Example: `  lookupctl topic create greetings
+  lookupctl topic tombstone greetings nsqd1:4151`,
+	}
+	cmd.AddCommand(p.changeCommand("/topic/create", &cobra.Command{
+		Use:               "create TOPIC",
+		Short:             "Create a topic",
+		Long:              "create creates a topic. It succeeds if the topic already exists.",
+		Example:           "  lookupctl topic create greetings",
+		ValidArgsFunction: cobra.NoFileCompletions, // The topic does not exist yet.
+	}), p.changeCommand("/topic/delete", &cobra.Command{
+		Use:   "delete TOPIC",
+		Short: "Delete a topic and its channels",
+		Long: `delete removes a topic, its channels and their nsqd registrations from the
+registry. It does not delete the topic from the nsqds, which register it again
+when they reconnect. Use nsqadmin to delete it from both.
+
+If an nsqd still has the topic, or if the topic does not exist, delete prints a
+warning and exits with 0.`,
+		Example: "  lookupctl topic delete greetings",
+	}), p.changeCommand("/topic/tombstone", &cobra.Command{
+		Use:   "tombstone TOPIC NODE",
+		Short: "Temporarily hide an nsqd from a topic's consumers",
+		Long: `tombstone hides an nsqd from lookups of a topic for -tombstone-lifetime (45
+seconds by default). Run it before you delete the topic on that nsqd, so that
+consumers do not reconnect and recreate the topic. If the nsqd does not have the
+topic, tombstone only prints a warning.
+
+NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
+host with the TCP or HTTP port, or its URL.`,
+		Example: "  lookupctl topic tombstone greetings nsqd1:4151",
+	}))
+	return cmd
+}

@@ -1,0 +1,31 @@
+package ctl
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+func (p *program) transferCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "transfer [NAME]",
+		Short: "Transfer leadership to another replica",
+		Long: `transfer hands leadership to the voter NAME, or to the most suitable voter if
+you omit NAME. Run it before you stop the leader, so that the cluster does not
+have to wait for an election. It takes well under a second.`,
+		Example: `  lookupctl transfer           # to the most suitable voter
+  lookupctl transfer lookup2`,
+		RunE: p.online(p.transfer),
+	}
+}
+
+func (p *program) transfer(ctx context.Context, args []string) error {
+	var t adminAnswer
+	if err := p.client.do(ctx, http.MethodPost, "/cluster/transfer", params("name", strings.Join(args, "")),
+		&t); err != nil {
+		return err
+	}
+	return p.show(Transferred{t.Leader}, func(pg *page) { pg.line("%s is now the leader", orDash(t.Leader)) })
+}

@@ -1,0 +1,90 @@
+package ctl
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// setArgs derives argument validation and shell completion from the usage line of cmd and of each
+// of its subcommands.
+func (p *program) setArgs(cmd *cobra.Command) {
+	if !cmd.HasSubCommands() {
+		names := strings.Fields(cmd.Use)[1:]
+		if cmd.Args == nil {
+			cmd.Args = takes(names...)
+		}
+		if cmd.ValidArgs == nil && cmd.ValidArgsFunction == nil {
+			cmd.ValidArgsFunction = p.completeArg(names)
+		}
+		return
+	}
+	cmd.Args, cmd.RunE, cmd.SuggestionsMinimumDistance = cobra.ArbitraryArgs, group, 2
+	for _, below := range cmd.Commands() {
+		p.setArgs(below)
+	}
+}
+
+// group is the RunE of a command that only groups subcommands. It always returns a usage error.
+func group(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return unknownCommand(cmd, args[0])
+	}
+	if !cmd.HasParent() {
+		return usagef("missing command")
+	}
+	var names []string
+	for _, c := range cmd.Commands() {
+		names = append(names, c.Name())
+	}
+	return usagef("%s requires a subcommand: %s", commandName(cmd), strings.Join(names, ", "))
+}
+
+// commandName returns the path of a command without the leading "lookupctl".
+func commandName(cmd *cobra.Command) string {
+	return strings.TrimPrefix(strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()), " ")
+}
+
+func unknownCommand(cmd *cobra.Command, arg string) error {
+	text := fmt.Sprintf("unknown command %q", strings.TrimSpace(commandName(cmd)+" "+arg))
+	if similar := cmd.SuggestionsFor(arg); len(similar) > 0 {
+		text += ", did you mean " + strings.Join(similar, " or ") + "?"
+	}
+	return usageError{text}
+}
+
+// flagError wraps a flag parsing error. If the command is unknown, flagError reports that instead,
+// because an unknown command makes all of its flags unknown too.
+func flagError(cmd *cobra.Command, err error) error {
+	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
+		return unknownCommand(cmd, cmd.Flags().Arg(0))
+	}
+	return usageError{err.Error()}
+}
+
+// takes returns a validator for the number of positional arguments, given their names in the usage
+// line. A name in brackets is optional, and a name with "…" may be repeated.
+func takes(names ...string) cobra.PositionalArgs {
+	least, most := 0, len(names)
+	for _, name := range names {
+		if !strings.HasPrefix(name, "[") {
+			least++
+		}
+		if strings.Contains(name, "…") {
+			most = math.MaxInt
+		}
+	}
+	return func(cmd *cobra.Command, args []string) error {
+		switch {
+		case len(args) >= least && len(args) <= most:
+			return nil
+		case len(names) == 0:
+			return usagef("%s takes no arguments, got %q", commandName(cmd), args[0])
+		case len(args) < least:
+			return usagef("%s requires %s", commandName(cmd), strings.Join(names[len(args):], " "))
+		}
+		return usagef("%s takes only %s, got extra argument %q", commandName(cmd), strings.Join(names, " "), args[most])
+	}
+}

@@ -1,0 +1,141 @@
+package ctl
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"testing"
+)
+
+// threeReplicas returns a cluster whose replicas answer requests for the fingerprint with these handlers.
+func threeReplicas(t *testing.T, r1, r2, r3 http.HandlerFunc, r3alive bool) (a, b, c *fake) {
+	t.Helper()
+	b, c = serve(t, routes{"GET /cluster/fingerprint": r2}), serve(t, routes{"GET /cluster/fingerprint": r3})
+	status := func(index int) http.HandlerFunc {
+		return ok(fmt.Sprintf(`{"name":"r1","id":"1","registry":{"index":%d},"members":[`+
+			`{"name":"r1","id":"1","role":"voter","alive":true,"addresses":{"http":"192.0.2.1:1"}},`+
+			`{"name":"r2","id":"2","role":"leader","alive":true,"addresses":{"http":%q}},`+
+			`{"name":"r3","id":"3","role":"reader","alive":%v,"addresses":{"http":%q}},`+
+			`{"name":"r4","id":"4","role":"none","alive":true,"addresses":{"http":"192.0.2.1:1"}}]}`,
+			index, b.host(), r3alive, c.host()))
+	}
+	a = serve(t, routes{"GET /cluster/fingerprint": r1, "GET /cluster/status": inOrder(status(7), status(9))})
+	return a, b, c
+}
+
+// printed answers with the fingerprint at any index.
+func printed(fp string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, `{"index":`+r.URL.Query().Get("index")+`,"fingerprint":"`+fp+`"}`)
+	}
+}
+
+func TestVerify(t *testing.T) {
+	const head = "NAME  INDEX  FINGERPRINT  VERDICT\n"
+	const startAnew = "; stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n"
+	const bringBack = "; restart the replica or remove it (see 'lookupctl remove --help'), then verify again\n"
+	tooOld := reply(410, `{"message":"INDEX_TOO_OLD"}`)
+	for _, c := range []struct {
+		name           string
+		r1, r2, r3     http.HandlerFunc
+		dead           bool
+		code           int
+		stdout, stderr string
+	}{
+		{"same", printed("f"), printed("f"), printed("f"), false, 0,
+			head + "r1    7      f            same\nr2    7      f            same\nr3    7      f            same\n",
+			""},
+		{"one differs from the leader", printed("x"), printed("f"), printed("f"), false, 1,
+			head + "r1    7      x            differs\nr2    7      f            same\nr3    7      f            same\n",
+			"lookupctl: not all agree at index 7: r1 (differs)" + startAnew},
+		{"one is gone", printed("f"), printed("f"), printed("f"), true, 1,
+			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            gone\n",
+			"lookupctl: not all agree at index 7: r3 (gone)" + bringBack},
+		{"one differs and one is gone", printed("f"), printed("x"), printed("f"), true, 1,
+			head + "r1    7      f            differs\nr2    7      x            same\nr3    -      -            gone\n",
+			"lookupctl: not all agree at index 7: r1 (differs), r3 (gone)" + startAnew},
+		{"the leader hangs up", printed("f"), hangUp, printed("f"), false, 1,
+			head + "r1    7      f            same\nr2    -      -            no answer: connection closed before the response was complete\nr3    7      f            same\n",
+			"lookupctl: not all agree at index 7: r2 (no answer: connection closed before the response was complete)" + bringBack},
+		{"one is behind", printed("f"), printed("f"), reply(503, `{"message":"INDEX_NOT_REACHED"}`), false, 1,
+			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            no answer: INDEX_NOT_REACHED\n",
+			"lookupctl: not all agree at index 7: r3 (no answer: INDEX_NOT_REACHED)" + bringBack},
+		{"one answers another index", printed("f"), printed("f"), ok(`{"index":6,"fingerprint":"f"}`), false, 1,
+			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            answers for index 6\n",
+			"lookupctl: not all agree at index 7: r3 (answers for index 6)" + bringBack},
+		{"too old once", printed("f"), inOrder(tooOld, printed("f")), printed("f"), false, 0,
+			head + "r1    9      f            same\nr2    9      f            same\nr3    9      f            same\n",
+			""},
+		{"too old", printed("f"), tooOld, printed("f"), false, 1,
+			head + "r1    9      f            same\nr2    -      -            no answer: INDEX_TOO_OLD\nr3    9      f            same\n",
+			"lookupctl: not all agree at index 9: r2 (no answer: INDEX_TOO_OLD)" + bringBack},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			a, _, _ := threeReplicas(t, c.r1, c.r2, c.r3, !c.dead)
+			lookupctl(t, a, "verify").want(t, c.code, c.stdout, c.stderr)
+		})
+	}
+	a, b, c := threeReplicas(t, printed("f"), printed("f"), printed("f"), true)
+	r := &run{names: []string{b.host(), "b", c.host(), "c"}}
+	r.do(t, "--addr", a.URL, "-o", "json", "verify").want(t, 0, `{"index":7,"agree":true,"replicas":[`+
+		`{"name":"r1","id":"1","http":"192.0.2.1:1","index":7,"fingerprint":"f","verdict":"same"},`+
+		`{"name":"r2","id":"2","http":"b","index":7,"fingerprint":"f","verdict":"same"},`+
+		`{"name":"r3","id":"3","http":"c","index":7,"fingerprint":"f","verdict":"same"}]}`+"\n", "")
+}
+
+// A replica that the others hear, and this machine does not, is healthy. The output does not advise to remove it.
+func TestVerifyFromElsewhere(t *testing.T) {
+	a := serve(t, routes{
+		"GET /cluster/fingerprint": printed("f"),
+		"GET /cluster/status": ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[` +
+			`{"name":"r1","id":"1","role":"leader","alive":true},` +
+			`{"name":"r2","id":"2","role":"voter","alive":true,"addresses":{"http":"127.0.0.1:1"}}]}`),
+	})
+	lookupctl(t, a, "verify").want(t, 1, "NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\n"+
+		"r2    -      -            cannot be reached from here: dial tcp 127.0.0.1:1: connect: connection refused\n",
+		"lookupctl: not all agree at index 7: r2 (cannot be reached from here: dial tcp 127.0.0.1:1: connect: connection refused); "+
+			"the replicas reach each other, so run verify where their HTTP addresses can be reached, as on one of their machines\n")
+}
+
+// verify calls a replica what members calls it.
+func TestVerifyWhileOneIsPaused(t *testing.T) {
+	a := serve(t, routes{
+		"GET /cluster/fingerprint": printed("f"),
+		"GET /cluster/status": ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[` +
+			`{"name":"r1","id":"1","role":"leader","alive":true},{"name":"r2","id":"2","role":"voter","alive":false,"health":"does not answer"}]}`),
+	})
+	lookupctl(t, a, "verify").want(t, 1,
+		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    -      -            does not answer\n",
+		"lookupctl: not all agree at index 7: r2 (does not answer); restart the replica or remove it (see 'lookupctl remove --help'), then verify again\n")
+}
+
+func TestVerifyOfNothing(t *testing.T) {
+	a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1"}`)})
+	lookupctl(t, a, "verify").want(t, 1, "",
+		"lookupctl: r1 has not applied any entries since it started, so there is nothing to compare; "+
+			"wait until it is ready, or choose another replica with --addr\n")
+	a.set("GET /cluster/status", ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[]}`))
+	lookupctl(t, a, "verify").want(t, 1, "NAME  INDEX  FINGERPRINT  VERDICT\n",
+		"lookupctl: there are no members to compare; check that the replica is in a cluster with 'lookupctl status'\n")
+}
+
+// Behind a load balancer all replicas announce one HTTP address. Asking there would compare a
+// replica with whichever one the balancer picks, possibly itself.
+func TestVerifyBypassesASharedAddress(t *testing.T) {
+	r2 := serve(t, routes{"GET /cluster/fingerprint": printed("x")})
+	host, port, _ := net.SplitHostPort(r2.host())
+	shared := net.JoinHostPort("127.0.0.2", port)
+	status := fmt.Sprintf(`{"name":"r1","id":"1","registry":{"index":7},"members":[
+		{"name":"r1","id":"1","role":"leader","alive":true,"addresses":{"http":%[1]q}},
+		{"name":"r2","id":"2","role":"voter","alive":true,"addresses":{"http":%[1]q,"cluster":%[2]q}}]}`,
+		shared, net.JoinHostPort(host, "4162"))
+	r1 := serve(t, routes{
+		"GET /cluster/fingerprint": printed("f"),
+		"GET /cluster/status":      ok(status),
+	})
+	lookupctl(t, r1, "verify").want(t, 1,
+		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    7      x            differs\n",
+		"lookupctl: not all agree at index 7: r2 (differs); "+
+			"stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n")
+}
