@@ -8,30 +8,34 @@ import (
 	"time"
 )
 
-// acceptHandshake reads and answers the greeting of a dialer, and returns it.
+// acceptHandshake runs the accepter's side of the handshake and returns the dialer's request.
 func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 	if err := c.SetDeadline(time.Now().Add(p.peers.ScaleTimeout(HandshakeTimeout))); err != nil {
 		return request{}, err
 	}
-	g, err := readRequest(c)
+	req, err := readRequest(c)
 	if errors.Is(err, errLegacyVersion) {
-		_, _ = c.Write(appendString(nil, err.Error())) // it may have hung up
+		_, _ = c.Write(appendString(nil, err.Error()))
 	}
 	if err != nil {
-		return g, err
+		return req, err
 	}
-	claimsNew := g.from.Cluster == "" && g.kind == KindCall && p.requiresAuth("") // Raft tells whether it is a server
-	if (g.kind == KindRaft || g.kind == KindJournal || claimsNew) && !p.awaitServing() {
-		return g, net.ErrClosed
+	// Only Raft's configuration shows whether a dialer that claims to be a newcomer is really a
+	// server.
+	claimsNewcomer := req.from.Cluster == "" && req.kind == KindCall && p.requiresAuth("")
+	if (req.kind == KindRaft || req.kind == KindJournal || claimsNewcomer) && !p.awaitServing() {
+		return req, net.ErrClosed
 	}
-	// returned as it is, because the dialer may hang up first, and one refusal has one text
-	if err := p.answer(c, g); err != nil {
-		return g, err
+	// Return the error unwrapped, so that a rejection reads the same whether or not the dialer hung
+	// up first.
+	if err := p.answer(c, req); err != nil {
+		return req, err
 	}
-	return g, c.SetDeadline(time.Time{})
+	return req, c.SetDeadline(time.Time{})
 }
 
-// awaitServing blocks until Begun is closed. It returns false after HandshakeTimeout, or when the port closes.
+// awaitServing waits for Serve to be called. It returns false after HandshakeTimeout or once the
+// port is closed.
 func (p *Port) awaitServing() bool {
 	t := time.NewTimer(p.peers.ScaleTimeout(HandshakeTimeout))
 	defer t.Stop()
@@ -44,63 +48,67 @@ func (p *Port) awaitServing() bool {
 	return false
 }
 
-// answer accepts or refuses a dialer, and tells it so.
-func (p *Port) answer(c *trackedConn, g request) error {
-	rejection := p.admit(g)
+// answer completes the handshake that a request began. It returns an error if either side rejects
+// the other.
+func (p *Port) answer(c *trackedConn, req request) error {
+	rejection := p.admit(req)
 	if rejection != nil {
-		p.noteMisdirected(c, g)
-		return p.reject(c, g, rejection)
+		p.noteMisdirected(c, req)
+		return p.reject(c, req, rejection)
 	}
 	mine := p.local.Hello()
 	mine.Challenge = newChallenge()
-	toSign := g.claim(p.local.Self().ID, mine.Challenge)
-	if err := sendReply(c, reply{Hello: &mine, Signature: p.sign(toSign, byAccepter)}); err != nil ||
-		g.kind == kindProbe {
+	toSign := req.claim(p.local.Self().ID, mine.Challenge)
+	err := sendReply(c, reply{Hello: &mine, Signature: p.sign(toSign, byAccepter)})
+	if err != nil || req.kind == kindProbe {
 		return err
 	}
 	var theirs reply
 	if err := readMessage(c, &theirs); err != nil {
 		return fmt.Errorf("read the dialer's answer: %w", err)
 	}
-	is := p.trustOf(g.from, g.kind, IsEncrypted(c), p.isSigned(toSign, byDialer, theirs.Signature))
-	if err := p.checkReply(theirs, g.from.Cluster, is); err != nil {
+	level := p.trustOf(req.from, req.kind, IsEncrypted(c), p.isSigned(toSign, byDialer, theirs.Signature))
+	if err := p.checkReply(theirs, req.from.Cluster, level); err != nil {
 		return err
 	}
-	switch is {
+	switch level {
 	case unauthorized:
 		rejection = ErrUnauthenticated
-	case stranger: // the book has no room for all that is invented
-		c.setPeer(g.from.ID, g.hello.NewestStart(), false)
+	// Anyone can invent identities, so strangers are kept out of the peer table.
+	case stranger:
+		c.setPeer(req.from.ID, req.hello.NewestStart(), false)
 	default:
-		rejection = p.checkHistory(c, g.from.ID, g.hello, is)
+		rejection = p.checkHistory(c, req.from.ID, req.hello, level)
 	}
 	if rejection != nil {
-		return p.reject(c, g, rejection)
+		return p.reject(c, req, rejection)
 	}
 	return sendReply(c, reply{})
 }
 
-// admit returns an error unless the accepter is the replica and of the cluster that the dialer
-// wants to reach. If Raft of a cluster calls this replica, which is of none, admit makes it part of
-// that cluster first, see Local.Invited.
-func (p *Port) admit(g request) error {
-	me, from := p.local.Self(), g.from
+// admit returns an error unless the request is addressed to this replica and its cluster. If a
+// cluster opens a Raft connection to a replica that has no cluster yet, admit joins that cluster
+// first; see Handlers.Invited.
+func (p *Port) admit(req request) error {
+	me, from := p.local.Self(), req.from
 	switch {
 	case p.partitioned(from.ID):
 		return ErrPartitioned
-	case !slices.Contains([]byte{KindRaft, KindJournal, KindCall, kindProbe}, g.kind):
-		return fmt.Errorf("connection of unknown kind %q", g.kind)
-	case g.target == "" && g.kind == kindProbe: // it asks which replica listens here
+	case !slices.Contains([]byte{KindRaft, KindJournal, KindCall, kindProbe}, req.kind):
+		return fmt.Errorf("connection of unknown kind %q", req.kind)
+	// The dialer is asking which replica listens here.
+	case req.target == "" && req.kind == kindProbe:
 		return nil
-	case g.target != me.ID:
-		return wrongTarget("meant for replica %.8s…, this is %.8s…", g.target, me.ID)
+	case req.target != me.ID:
+		return wrongTarget("meant for replica %.8s…, this is %.8s…", req.target, me.ID)
 	case me.Cluster != "" && from.Cluster != "" && me.Cluster != from.Cluster:
 		return wrongTarget("replica %.8s… is of cluster %.8s…, this one of %.8s…", from.ID, from.Cluster, me.Cluster)
-	case from.Cluster == "" && g.kind != KindCall:
-		// This holds even while this replica is of no cluster. Raft keeps its connections, and over one that was opened
-		// before the cluster was formed, this replica would never hear the cluster's id.
+	case from.Cluster == "" && req.kind != KindCall:
+		// This applies even if this replica has no cluster either. Raft reuses its connections, and
+		// this replica would never learn the cluster's ID over one that was opened before the
+		// cluster formed.
 		return fmt.Errorf("replica %.8s… is of no cluster", from.ID)
-	case me.Cluster == "" && from.Cluster != "" && g.kind == KindRaft:
+	case me.Cluster == "" && from.Cluster != "" && req.kind == KindRaft:
 		if invited := p.served().Invited; invited != nil {
 			return invited(from.Cluster)
 		}
@@ -108,19 +116,19 @@ func (p *Port) admit(g request) error {
 	return nil
 }
 
-// noteMisdirected remembers a replica of a cluster that has sought another one here over TLS, if this
-// replica is of none. This one may have lost its data, and then it can ask there for the keys
-// without which gossip does not work.
-func (p *Port) noteMisdirected(c *trackedConn, g request) {
-	if p.local.Self().Cluster != "" || g.from.Cluster == "" || g.hello.Address == "" || !IsEncrypted(c) {
+// noteMisdirected records the address of a cluster member that expected to find a different replica
+// here, provided that it used TLS and this replica has no cluster. This replica may have lost its
+// data, and can then ask that member for the keys that it needs to read gossip.
+func (p *Port) noteMisdirected(c *trackedConn, req request) {
+	if p.local.Self().Cluster != "" || req.from.Cluster == "" || req.hello.Address == "" || !IsEncrypted(c) {
 		return
 	}
-	if p.peers.AddAddress(g.from.ID, g.hello.Address) {
-		p.connected(g.from.ID)
+	if p.peers.AddAddress(req.from.ID, req.hello.Address) {
+		p.connected(req.from.ID)
 	}
 }
 
-// refuse tells a dialer why it is refused, and returns that.
-func (p *Port) reject(c net.Conn, g request, rejection error) error {
-	return errors.Join(rejection, sendReply(c, rejectionReply(rejection, p.local.Self(), g.from)))
+// reject sends the reason for a rejection to the dialer, and returns it.
+func (p *Port) reject(c net.Conn, req request, rejection error) error {
+	return errors.Join(rejection, sendReply(c, rejectionReply(rejection, p.local.Self(), req.from)))
 }

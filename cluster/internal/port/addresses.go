@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// dialStagger is the time between the dials of two addresses.
+	// dialStagger is the head start that each address of a replica gets over the next.
 	dialStagger = 100 * time.Millisecond
-	// probeTimeout bounds the check whether the known start of a replica still answers.
+	// probeTimeout bounds the check whether a replica's previous start is still running.
 	probeTimeout = 500 * time.Millisecond
 )
 
-// Dial connects to a replica. It dials all addresses in the book, and returns the first connection
-// on which that replica answers and is accepted. It blocks for HandshakeTimeout at most. See
-// IsAbsent for its error.
+// Dial connects to the replica with the given ID. It tries every address in the peer table, and
+// returns the first connection on which that replica completes the handshake. It blocks for at most
+// HandshakeTimeout. Use IsAbsent and IsRejected to classify its error.
 //
-// If the book has names of the replica, Dial first dials the IP addresses to which they have led
-// last. Name servers may be silent.
+// For addresses that are host names, Dial first tries the IP addresses that they last resolved to,
+// so that it works during a DNS outage.
 func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error) {
 	addresses := p.peers.Addresses(id)
 	good := p.peers.LastIPs(addresses)
@@ -37,11 +37,12 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(HandshakeTimeout))
 	defer cancel()
 	defer context.AfterFunc(p.running, cancel)()
-	var absent atomic.Int32 // addresses where the replica does not listen
+	// absent counts the addresses at which the replica is certainly not listening.
+	var absent atomic.Int32
 	c, address, err := race(ctx, addresses, func(ctx context.Context, address string) (net.Conn, error) {
 		c, err := p.DialAddress(ctx, kind, id, address)
 		var unresolved hostaddr.ResolveError
-		if isAbsentAt(err) || len(good) > 0 && errors.As(err, &unresolved) {
+		if isAbsentAt(err) || (len(good) > 0 && errors.As(err, &unresolved)) {
 			absent.Add(1)
 		}
 		return c, err
@@ -60,8 +61,8 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 	return c, nil
 }
 
-// race dials the addresses one after the other, dialStagger apart or as soon as one fails. It
-// returns the first connection, and the address. It blocks until all dials have ended.
+// race dials the addresses in order, starting the next after dialStagger or as soon as a dial
+// fails. It returns the first connection and its address, once all other dials have returned.
 func race(
 	ctx context.Context,
 	addresses []string,
@@ -77,7 +78,8 @@ func race(
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
-	won, running := outcome{}, 0
+	var won outcome
+	running := 0
 	var errs []error
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -89,7 +91,8 @@ func race(
 		select {
 		case <-more:
 			address := addresses[next]
-			next, running = next+1, running+1
+			next++
+			running++
 			timer.Reset(dialStagger)
 			wg.Go(func() {
 				c, err := dial(ctx, address)

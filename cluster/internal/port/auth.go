@@ -7,35 +7,50 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// unproved is the beginning of both refusals below. The other side knows them by it.
+// unauthenticatedText starts the text of every authentication failure. Other replicas, including
+// those of older releases, match on it, so it must not change.
 const unauthenticatedText = "it does not prove that it is part of the cluster"
 
-// ErrUnauthenticated refuses a replica that does not have the keys of the cluster.
-var ErrUnauthenticated = errors.New(unauthenticatedText + ", because it lacks the cluster's keys (keys.json in the data path); " +
+// ErrUnauthenticated rejects a replica that does not hold the cluster's keys.
+var ErrUnauthenticated = errors.New(unauthenticatedText +
+	", because it lacks the cluster's keys (keys.json in the data path); " +
 	"if it is a replica of this cluster, move its data path away and let it join again")
 
-// errKeysDiffer is ErrUnauthenticated for the dialer, which may be the one that lacks them.
+// errKeysDiffer is the dialer's version of ErrUnauthenticated. The dialer cannot tell which side
+// has the outdated keys.
 var errKeysDiffer = errors.New(unauthenticatedText + ", because it and this replica have different keys: " +
 	"the one that was away while they were replaced must move its data path away and join again")
 
-// claim is what both sides of a connection sign with the cluster's keys. The challenges are random, so that a recorded
-// signature is worth nothing.
+// claim is the statement that both sides of a connection sign with the cluster's keys. Its random
+// challenges prevent a recorded signature from being replayed.
 type claim struct {
-	kind                               byte
-	cluster                            string // of the dialer
-	dialer, accepter                   string // ids
-	dialerChallenge, accepterChallenge string // the challenges of the dialer and of the accepter
+	kind byte
+	// cluster is the ID of the dialer's cluster.
+	cluster string
+	// dialer and accepter are replica IDs.
+	dialer, accepter                   string
+	dialerChallenge, accepterChallenge string
 }
 
-// claim returns what both sides sign after this greeting. accepter is the id of the other side, and
-// challenge is its own.
-func (g request) claim(accepter, challenge string) claim {
-	return claim{g.kind, g.from.Cluster, g.from.ID, accepter, g.hello.Challenge, challenge}
+// claim returns the claim of the handshake that this request begins, given the accepter's ID and
+// challenge.
+func (req request) claim(accepter, challenge string) claim {
+	return claim{
+		kind:              req.kind,
+		cluster:           req.from.Cluster,
+		dialer:            req.from.ID,
+		accepter:          accepter,
+		dialerChallenge:   req.hello.Challenge,
+		accepterChallenge: challenge,
+	}
 }
 
-// by returns the parts that one side signs.
+// by returns the strings that one side signs. They are part of the wire protocol.
 func (c claim) by(side string) []string {
-	return []string{"greeting", side, string(c.kind), c.cluster, c.dialer, c.accepter, c.dialerChallenge, c.accepterChallenge}
+	return []string{
+		"greeting", side, string(c.kind), c.cluster,
+		c.dialer, c.accepter, c.dialerChallenge, c.accepterChallenge,
+	}
 }
 
 const (
@@ -43,42 +58,48 @@ const (
 	byAccepter = "accepter"
 )
 
-// sign signs a claim for one side, with the newest key of the dialer's cluster. It returns "" without a key.
+// sign signs a claim as one side, with the primary key of the dialer's cluster. It returns "" if
+// this replica has no such key.
 func (p *Port) sign(c claim, side string) string { return p.keys.Get(c.cluster).Sign(c.by(side)...) }
 
-// isSigned reports whether a signature is that of a claim for one side, by a replica that has a key of the cluster.
+// isSigned reports whether signature was made for the claim, as the given side, with a key of the
+// dialer's cluster.
 func (p *Port) isSigned(c claim, side, signature string) bool {
 	return p.keys.Get(c.cluster).Verify(signature, c.by(side)...)
 }
 
-// newChallenge returns a random text.
 func newChallenge() string { return storage.RandomID() }
 
-// trust is what a replica has shown of itself when a connection with it begins. It decides what follows.
+// trust is the result of authenticating the other side of a connection.
 type trust int
 
 const (
-	authenticated trust = iota // it has proved that it is part of the cluster
-	trusted                    // it has not, and need not
-	stranger                   // any program could say what it says, but it may ask and answer questions
-	unauthorized               // it has not, and must: it is refused
+	// authenticated means that the replica has proved that it holds one of the cluster's keys.
+	authenticated trust = iota
+	// trusted means that the replica has not authenticated and does not have to.
+	trusted
+	// stranger means that the replica's identity cannot be verified. It may only make and serve
+	// calls.
+	stranger
+	// unauthorized means that the replica must authenticate but has not, so it is rejected.
+	unauthorized
 )
 
-// trustOf returns the trust in the replica at the other end of a connection. signed says that it
-// has signed the claim as a member.
+// trustOf decides how far to trust the other side of a connection. signed reports whether that
+// side's signature was valid.
 //
-// Once every server has the cluster's keys, a proof is due for all that members do. A newcomer has
-// none, and only asks and answers questions. It may have old keys, and takes the newest in a call
-// without a proof. In an encrypted call the certificate is enough, so that a server that lacks the
-// newest keys can get them.
+// Once every server has the cluster's keys, everything that members do requires authentication.
+// There are two exceptions, both limited to calls. A newcomer has no keys or outdated ones, and
+// receives the current keys in an unauthenticated call. And over TLS a certificate suffices, so
+// that a server that missed a key rotation can catch up.
 func (p *Port) trustOf(other Peer, kind byte, encrypted, signed bool) trust {
-	question := kind == KindCall && (encrypted || p.local.Self().Cluster == "")
+	exempt := kind == KindCall && (encrypted || p.local.Self().Cluster == "")
 	switch {
 	case signed:
 		return authenticated
 	case !p.requiresAuth(other.Cluster):
 		return trusted
-	case !question && (kind == KindRaft || kind == KindJournal || other.Cluster != "" || p.mayBeServer(other.ID)):
+	case !exempt && (kind == KindRaft || kind == KindJournal || other.Cluster != "" || p.mayBeServer(other.ID)):
 		return unauthorized
 	case other.Cluster == "":
 		return stranger
@@ -86,14 +107,15 @@ func (p *Port) trustOf(other Peer, kind byte, encrypted, signed bool) trust {
 	return trusted
 }
 
-// requiresAuth reports whether every server of the cluster that another replica is part of, or of
-// this replica's own one, has the cluster's keys.
+// requiresAuth reports whether every server of a cluster is known to have its keys. An empty ID
+// stands for this replica's own cluster.
 func (p *Port) requiresAuth(cluster string) bool {
 	return p.keys.Get(cmp.Or(cluster, p.local.Self().Cluster)).Required
 }
 
-// DropUnauthenticated closes the connections with replicas that have not proved that they are part of the cluster, although
-// they can. It is called when this replica becomes part of a cluster, and when the keys change.
+// DropUnauthenticated closes all unauthenticated connections if the cluster requires
+// authentication. The Port calls it when the keys change. Call it when this replica joins a
+// cluster.
 func (p *Port) DropUnauthenticated() {
 	if !p.requiresAuth("") {
 		return

@@ -10,18 +10,22 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// trackedConn is a connection of a Port. The lock of the port guards the fields that setPeer sets.
+// trackedConn is a connection that its Port knows about and can close.
 type trackedConn struct {
 	net.Conn
-	// below TLS; the only one that Close closes, because tls.Conn.Close may wait 5 s for a paused replica
-	socket        net.Conn
-	port          *Port
-	id            string        // of the other side, "" until it is known
-	start         storage.Start // of the other side
-	authenticated bool          // the other side has proved that it is part of the cluster
+	// socket is the connection underneath TLS. Close closes only the socket, because tls.Conn.Close
+	// can block for 5 s if the peer is paused.
+	socket net.Conn
+	port   *Port
+	// id, start and authenticated describe the peer, and are zero until the handshake has
+	// identified it. Port.mu guards them.
+	id            string
+	start         storage.Start
+	authenticated bool
 }
 
-// track adds a connection to those that Close closes. It returns false, and closes the connection, after Close.
+// track registers a connection so that Port.Close closes it. If the port is already closed, track
+// closes the connection and returns false.
 func (p *Port) track(raw net.Conn) (*trackedConn, bool) {
 	c := &trackedConn{Conn: raw, socket: flow.Socket(raw), port: p}
 	setKeepAlive(c.socket)
@@ -32,7 +36,8 @@ func (p *Port) track(raw net.Conn) (*trackedConn, bool) {
 	return c, true
 }
 
-// setKeepAlive makes TCP notice a dead peer within 11 s, because a follower that reads a snapshot has no deadline.
+// setKeepAlive makes TCP detect a dead peer within 11 s, which matters for reads that have no
+// deadline.
 func setKeepAlive(c net.Conn) {
 	if tcp, ok := c.(host.TCPConn); ok {
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{
@@ -44,15 +49,17 @@ func setKeepAlive(c net.Conn) {
 	}
 }
 
-// setPeer records the replica and its start at the other end of the connection, and whether it has
-// proved that it is part of the cluster.
-func (c *trackedConn) setPeer(id string, of storage.Start, authenticated bool) {
+// setPeer records who is at the other end of the connection.
+func (c *trackedConn) setPeer(id string, start storage.Start, authenticated bool) {
 	c.port.mu.Lock()
 	defer c.port.mu.Unlock()
-	c.id, c.start, c.authenticated = id, of, authenticated
+	c.id = id
+	c.start = start
+	c.authenticated = authenticated
 }
 
-// dropOtherStarts closes the connections to other starts of a replica, because their messages must not count any more.
+// dropOtherStarts closes the connections to every start of a replica except the given one, so that
+// a superseded process cannot go on voting or acknowledging entries.
 func (p *Port) dropOtherStarts(id string, now storage.Start) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,10 +72,10 @@ func (c *trackedConn) Close() error {
 	return c.socket.Close()
 }
 
-// NetConn returns the connection below, as that of tls.Conn does.
+// NetConn returns the wrapped connection, like tls.Conn.NetConn.
 func (c *trackedConn) NetConn() net.Conn { return c.Conn }
 
-// layerOf returns the connection of type T that c is or wraps. It returns false without one.
+// layerOf finds the connection of type T among c and the connections that it wraps.
 func layerOf[T net.Conn](c net.Conn) (layer T, ok bool) {
 	for {
 		if layer, ok = c.(T); ok {
@@ -82,15 +89,17 @@ func layerOf[T net.Conn](c net.Conn) (layer T, ok bool) {
 	}
 }
 
-// IsEncrypted reports whether a connection, or one that it wraps, speaks TLS.
+// IsEncrypted reports whether c, or a connection that it wraps, uses TLS.
 func IsEncrypted(c net.Conn) bool {
 	_, secure := layerOf[*tls.Conn](c)
 	return secure
 }
 
-// isPlain reports whether a connection with a known replica has no TLS. The caller must hold the lock of the port.
+// isPlain reports whether c is a plaintext connection to an identified replica. The caller must
+// hold Port.mu.
 func (c *trackedConn) isPlain() bool {
-	return c.id != "" && !IsEncrypted(c.Conn) // without an id it may be in its handshake, which changes c.Conn
+	// Check the ID first. Until it is set, encrypt may be replacing c.Conn.
+	return c.id != "" && !IsEncrypted(c.Conn)
 }
 
 // Remote is what a handshake established about the other end of a connection.

@@ -9,22 +9,24 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// dialOnce connects to a replica at one address, with or without TLS.
+// dialOnce connects to a replica at one address and runs the handshake, with or without TLS.
 func (p *Port) dialOnce(ctx context.Context, kind byte, id, address string, secure bool) (net.Conn, error) {
 	c, err := p.connect(ctx, id, address, secure)
 	if err != nil {
 		return nil, err
 	}
-	// The end of the context ends the greeting, because another address may have answered first.
+	// Abort the handshake when ctx is canceled, which happens when another address wins the race.
 	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	other, err := p.beginHandshake(c, kind, id)
 	if err == nil {
 		err = p.finishHandshake(c, id, other)
 	}
-	if err == nil && !stop() { // the context has ended, so the deadline is or will be set
+	// If stop fails, ctx was canceled, and the expired deadline is or soon will be in place.
+	if err == nil && !stop() {
 		err = ctx.Err()
 	}
 	if err == nil {
@@ -36,7 +38,7 @@ func (p *Port) dialOnce(ctx context.Context, kind byte, id, address string, secu
 	return c, nil
 }
 
-// connect opens and tracks a connection without a greeting. The end of the context also ends a TLS handshake.
+// connect opens and tracks a connection, and completes the TLS handshake if secure is set.
 func (p *Port) connect(ctx context.Context, id, address string, secure bool) (*trackedConn, error) {
 	raw, err := p.dialHost(ctx, address)
 	if err != nil {
@@ -54,7 +56,7 @@ func (p *Port) connect(ctx context.Context, id, address string, secure bool) (*t
 	return c, nil
 }
 
-// probeOnce returns the Hello of the replica at an address. id may be "" for any replica.
+// probeOnce returns the Hello of the replica at an address. An empty id accepts any replica.
 func (p *Port) probeOnce(ctx context.Context, id, address string, secure bool) (peers.Hello, error) {
 	if p.partitioned(id) {
 		return peers.Hello{}, ErrPartitioned
@@ -65,55 +67,56 @@ func (p *Port) probeOnce(ctx context.Context, id, address string, secure bool) (
 	}
 	defer func() { _ = c.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
-	is, err := p.beginHandshake(c, kindProbe, id)
-	return is.hello, err
+	other, err := p.beginHandshake(c, kindProbe, id)
+	return other.hello, err
 }
 
-// accepter is what a dialer knows of the other side after the second message.
+// accepter is what the dialer knows about the other side after its first reply.
 type accepter struct {
 	hello peers.Hello
-	claim claim // that the dialer has to sign
-	is    trust
+	claim claim
+	level trust
 }
 
-// greet sends the greeting of a dialer, and returns the answer of the accepter.
+// beginHandshake sends the dialer's request, and reads and authenticates the accepter's reply.
 func (p *Port) beginHandshake(c *trackedConn, kind byte, id string) (accepter, error) {
-	g := request{kind: kind, target: id, from: p.local.Self(), hello: p.local.Hello()}
-	g.hello.Challenge = newChallenge()
-	b, err := g.encode()
+	req := request{kind: kind, target: id, from: p.local.Self(), hello: p.local.Hello()}
+	req.hello.Challenge = newChallenge()
+	b, err := req.encode()
 	if err != nil {
 		return accepter{}, err
 	}
 	if _, err := c.Write(b); err != nil {
 		return accepter{}, hungUp(err)
 	}
-	var a reply
-	if err := readMessage(c, &a); err != nil {
+	var r reply
+	if err := readMessage(c, &r); err != nil {
 		return accepter{}, hungUp(err)
 	}
-	if err := a.err(); err != nil {
+	if err := r.err(); err != nil {
 		return accepter{}, err
 	}
-	if a.Hello == nil {
+	if r.Hello == nil {
 		return accepter{}, errors.New("the answer does not describe the replica")
 	}
-	toSign := g.claim(id, a.Hello.Challenge)
-	is := p.trustOf(Peer{ID: id}, kind, IsEncrypted(c), p.isSigned(toSign, byAccepter, a.Signature))
-	if is == authenticated || is == unauthorized {
-		p.keysDiffer.Store(is == unauthorized)
+	toSign := req.claim(id, r.Hello.Challenge)
+	level := p.trustOf(Peer{ID: id}, kind, IsEncrypted(c), p.isSigned(toSign, byAccepter, r.Signature))
+	if level == authenticated || level == unauthorized {
+		p.keysDiffer.Store(level == unauthorized)
 	}
-	if is == unauthorized {
+	if level == unauthorized {
 		return accepter{}, errKeysDiffer
 	}
-	hello, err := a.Hello.Checked()
-	return accepter{hello, toSign, is}, err
+	hello, err := r.Hello.Checked()
+	return accepter{hello, toSign, level}, err
 }
 
-// finishHandshake judges the accepter of a connection, tells it the result, and reads how it judges this replica.
+// finishHandshake checks the accepter's history, sends the verdict along with the dialer's
+// signature, and reads the accepter's verdict on this replica.
 func (p *Port) finishHandshake(c *trackedConn, id string, other accepter) error {
 	me := p.local.Self()
 	var mine reply
-	rejection := p.checkHistory(c, id, other.hello, other.is)
+	rejection := p.checkHistory(c, id, other.hello, other.level)
 	if rejection != nil {
 		mine = rejectionReply(rejection, me, me)
 	}
@@ -129,16 +132,52 @@ func (p *Port) finishHandshake(c *trackedConn, id string, other accepter) error 
 	if err := readMessage(c, &theirs); err != nil {
 		return hungUp(err)
 	}
-	return p.checkReply(theirs, me.Cluster, other.is)
+	return p.checkReply(theirs, me.Cluster, other.level)
 }
 
-// errHungUp means that the other side closed the connection instead of answering. A replica does so if it requires TLS.
+// errHungUp means that the other side closed the connection during the handshake. A replica that
+// requires TLS does so to plaintext dialers.
 var errHungUp = errors.New("it closed the connection without an answer")
 
-// hungUp wraps the error of a greeting in errHungUp, unless it is a timeout.
+// hungUp wraps an I/O error from the handshake in errHungUp, unless it is a timeout.
 func hungUp(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", errHungUp, err)
+}
+
+// DialAddress connects to a replica at one address (host:port), using TLS if both sides can. It
+// blocks for at most HandshakeTimeout.
+func (p *Port) DialAddress(ctx context.Context, kind byte, id, address string) (net.Conn, error) {
+	if p.partitioned(id) {
+		return nil, ErrPartitioned
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(HandshakeTimeout))
+	defer cancel()
+	tried := false
+	dial := func(secure bool) (net.Conn, error) {
+		tried = tried || secure
+		return p.dialOnce(ctx, kind, id, address, secure)
+	}
+	c, err := negotiateTLS(p, id, dial)
+	if err == nil && tried && !IsEncrypted(c) {
+		p.retryTLS(id, address)
+	}
+	if err != nil || p.tls == nil || tried || p.peers.Get(id).TLS == certs.NoTLS {
+		return c, err
+	}
+	// The handshake has just revealed that the replica speaks TLS, so upgrade.
+	better, err := withTLS(p, id, dial)
+	if err != nil {
+		p.retryTLS(id, address)
+		return c, nil
+	}
+	_ = c.Close()
+	return better, nil
+}
+
+// Probe returns the Hello of the replica at an address. An empty id accepts any replica.
+func (p *Port) Probe(ctx context.Context, id, address string) (peers.Hello, error) {
+	return negotiateTLS(p, id, func(secure bool) (peers.Hello, error) { return p.probeOnce(ctx, id, address, secure) })
 }

@@ -10,13 +10,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// FailureOf returns what the error of a call says of the other replica. Replicas tell each other
-// the reason of a refusal only as text.
+// FailureOf classifies the error of a dial or a call for the peer table.
 func FailureOf(err error) peers.Failure {
 	return peers.Failure{Err: err, Absent: IsAbsent(err), Why: reasonOf(err)}
 }
 
-// reasonOf returns the reason for a failed call, as in findings.Report.
+// reasonOf returns the reason for a failure, as findings.Report.Refused lists it. It has to match
+// on the text, because that is the only form in which replicas send each other the reason for a
+// rejection.
 func reasonOf(err error) string {
 	var secure *tlsError
 	switch {
@@ -28,30 +29,29 @@ func reasonOf(err error) string {
 	return findings.Silent
 }
 
-// absentError means that the replica does not listen at any of its known addresses.
+// absentError means that a replica is not listening at any of its known addresses.
 type absentError struct{ error }
 
-// Unwrap returns the error of the dial.
 func (e absentError) Unwrap() error { return e.error }
 
-// IsAbsent reports whether a call failed because the replica does not listen at any of its known addresses.
+// IsAbsent reports whether a dial or a call failed because the replica is not listening at any of
+// its known addresses. A timeout does not count.
 func IsAbsent(err error) bool {
 	var absent absentError
 	return errors.As(err, &absent)
 }
 
-// wrongTargetError refuses a greeting that is meant for another replica or cluster.
+// wrongTargetError rejects a handshake that is addressed to another replica or cluster.
 type wrongTargetError struct{ reason string }
 
-// Error returns the reason.
 func (e *wrongTargetError) Error() string { return e.reason }
 
-// wrongTarget returns an wrongTargetError with a formatted reason.
 func wrongTarget(format string, args ...any) error {
 	return &wrongTargetError{fmt.Sprintf(format, args...)}
 }
 
-// isAbsentAt reports whether a dial failed because the replica does not listen at that address.
+// isAbsentAt reports whether the error of a dial proves that the replica is not listening at the
+// dialed address.
 func isAbsentAt(err error) bool {
 	var another *wrongTargetError
 	return platform.IsRefused(err) || errors.As(err, &another)

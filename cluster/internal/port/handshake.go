@@ -10,28 +10,29 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// Each connection of the cluster port begins with a greeting:
+// Every connection to the cluster port starts with this handshake:
 //
-//	dialer:   kind byte | version byte | cluster id | id that it wants to reach | its own id | Hello
-//	accepter: reply, with its Hello and its signature
-//	dialer:   reply, with its signature
+//	dialer:   kind byte | version byte | cluster ID | target's ID | dialer's ID | Hello
+//	accepter: reply with its Hello and its signature
+//	dialer:   reply with its signature
 //	accepter: reply
 //
-// Each side signs the other's challenge with the keys of the cluster, see claim. It judges the other only after that.
+// An ID is a string with a one-byte length, and a Hello or a reply is JSON with a two-byte length.
+// Each side signs the other's challenge with the cluster's keys (see claim), and checks the other's
+// history only after authenticating it (see checkHistory).
 //
-// An id is a text: its length in one byte, then its bytes. The connection ends if the accepter has
-// another id or is of another cluster, because addresses move between machines. A Raft server obeys
-// any message of a higher term: see hashicorp/raft issue 643, and TestPlainRaftObeysAnotherCluster
-// in package librarybugs. It also ends if one side refuses the data path of the other, see
-// peers.Table.Meet.
+// The accepter rejects a dialer that expects a different replica or cluster, because addresses move
+// between machines and a Raft server obeys any message with a higher term. See hashicorp/raft issue
+// 643, and TestPlainRaftObeysAnotherCluster in package librarybugs.
 //
-// A replica of release 0.1.0 greets with version 1, which has no Hello. It is refused with a text, as it expects.
+// Release 0.1.0 sends version 1, which has no Hello. It is rejected with a plain string, as it expects.
 const (
 	handshakeVersion byte = 2
 	legacyVersion    byte = 1
 )
 
-// greeting is the first message of a dialer.
+// request is the first message of a handshake. target is the ID of the replica that the dialer
+// wants to reach.
 type request struct {
 	kind   byte
 	target string
@@ -39,99 +40,108 @@ type request struct {
 	hello  peers.Hello
 }
 
-// encode returns the bytes that readRequest reads.
-func (g request) encode() ([]byte, error) {
-	b := appendString(appendString(appendString([]byte{g.kind, handshakeVersion}, g.from.Cluster), g.target), g.from.ID)
-	return appendMessage(b, g.hello)
+// encode is the inverse of readRequest.
+func (req request) encode() ([]byte, error) {
+	b := []byte{req.kind, handshakeVersion}
+	b = appendString(b, req.from.Cluster)
+	b = appendString(b, req.target)
+	b = appendString(b, req.from.ID)
+	return appendMessage(b, req.hello)
 }
 
-// errSilent is the end of a connection that has sent nothing. It comes from a health check, a port
-// scan or certs.Peers.Obstacle.
+// errSilent means that a connection closed without sending anything. Health checks, port scans and
+// the TLS diagnostics of package certs do that.
 var errSilent = errors.New("it has sent nothing")
 
-// errLegacyVersion refuses a replica of release 0.1.0.
+// errLegacyVersion rejects a replica of release 0.1.0.
 var errLegacyVersion = errors.New(
 	"release 0.1.0 cannot be part of a cluster with this version: upgrade it to 0.2.0 first")
 
-// readRequest reads the first message of a dialer, and no further.
-func readRequest(r io.Reader) (g request, err error) {
+// readRequest reads the dialer's request. It does not read past its end.
+func readRequest(r io.Reader) (req request, err error) {
 	var start [2]byte
 	if _, err := io.ReadFull(r, start[:]); errors.Is(err, io.EOF) {
-		return g, errSilent
+		return req, errSilent
 	} else if err != nil {
-		return g, fmt.Errorf("read greeting: %w", err)
+		return req, fmt.Errorf("read greeting: %w", err)
 	}
-	var version byte
-	g.kind, version = start[0], start[1]
-	if what := describeForeign(g.kind, version); what != "" {
-		return g, errors.New(what)
+	req.kind = start[0]
+	version := start[1]
+	if what := describeForeign(req.kind, version); what != "" {
+		return req, errors.New(what)
 	}
 	if version != legacyVersion && version != handshakeVersion {
-		return g, fmt.Errorf("greeting of version %d: upgrade the older of the two replicas", version)
+		return req, fmt.Errorf("greeting of version %d: upgrade the older of the two replicas", version)
 	}
-	for _, field := range []*string{&g.from.Cluster, &g.target, &g.from.ID} {
+	for _, field := range []*string{&req.from.Cluster, &req.target, &req.from.ID} {
 		if *field, err = readString(r); err != nil {
-			return g, fmt.Errorf("read greeting: %w", err)
+			return req, fmt.Errorf("read greeting: %w", err)
 		}
 	}
 	if version == legacyVersion {
-		return g, errLegacyVersion
+		return req, errLegacyVersion
 	}
-	if err := readMessage(r, &g.hello); err != nil {
-		return g, err
+	if err := readMessage(r, &req.hello); err != nil {
+		return req, err
 	}
-	g.hello, err = g.hello.Checked()
-	return g, err
+	req.hello, err = req.hello.Checked()
+	return req, err
 }
 
-// maxMessage bounds each JSON message of the greeting, in bytes.
+// maxMessage bounds the size of each JSON message in a handshake, in bytes.
 const maxMessage = 4096
 
-// reply is each message of a greeting but the first. With it one side accepts or refuses the other.
+// reply is every message of a handshake after the first. It accepts or rejects the other side.
 type reply struct {
-	Reason    string       `json:"reason,omitempty"`    // of a refusal, "" to accept
-	History   bool         `json:"history,omitempty"`   // refuses the data path of the other side, which must end
-	Another   bool         `json:"another,omitempty"`   // another replica listens here than the dialer wants to reach
-	Hello     *peers.Hello `json:"hello,omitempty"`     // of the accepter
-	Signature string       `json:"signature,omitempty"` // of the claim
+	// Reason says why the other side is rejected. It is empty if the other side is accepted.
+	Reason string `json:"reason,omitempty"`
+	// History is set if the rejection concerns the other side's data path. That replica must exit.
+	History bool `json:"history,omitempty"`
+	// Another is set if the accepter is not the replica, or not in the cluster, that the dialer
+	// expected.
+	Another bool `json:"another,omitempty"`
+	// Hello describes the accepter in its first reply.
+	Hello *peers.Hello `json:"hello,omitempty"`
+	// Signature is the sender's signature of the claim.
+	Signature string `json:"signature,omitempty"`
 }
 
-// historyError refuses the data path of a replica.
+// historyError rejects a replica because its data path is an outdated copy.
 type historyError struct{ reason string }
 
-// Error returns the reason.
 func (e *historyError) Error() string { return e.reason }
 
-// err returns the refusal as an error, nil if the answer accepts.
-func (a reply) err() error {
+// err returns the rejection as an error, or nil if the reply accepts.
+func (r reply) err() error {
 	switch {
-	case a.Reason == "":
+	case r.Reason == "":
 		return nil
-	case a.History:
-		return &historyError{a.Reason}
-	case a.Another:
-		return &wrongTargetError{rejectedPrefix + a.Reason}
+	case r.History:
+		return &historyError{r.Reason}
+	case r.Another:
+		return &wrongTargetError{rejectedPrefix + r.Reason}
 	}
-	return fmt.Errorf("%s%s", rejectedPrefix, a.Reason)
+	return fmt.Errorf("%s%s", rejectedPrefix, r.Reason)
 }
 
-// checkReply returns the refusal of the other side, nil for none. If that refuses the data path of this replica, the
-// replica ends. A refusal without a due proof of membership does not count.
+// checkReply returns the error in the other side's reply. If a trusted member of this replica's own
+// cluster has rejected its data path, checkReply also closes the port and calls Local.DataRefused.
 func (p *Port) checkReply(theirs reply, cluster string, from trust) error {
 	err := theirs.err()
-	if me := p.local.Self(); (from == authenticated || from == trusted) && theirs.History && me.Cluster != "" &&
-		me.Cluster == cluster {
+	own := p.local.Self().Cluster
+	fromMember := (from == authenticated || from == trusted) && own != "" && own == cluster
+	if theirs.History && fromMember {
 		p.Close() // A vote from this replica could elect a leader that lacks an acknowledged change.
 		p.local.DataRefused(theirs.Reason)
 	}
 	return err
 }
 
-// rejectedPrefix is the beginning of the error of a greeting that the other side has refused.
+// rejectedPrefix starts the text of an error that the other side sent in a handshake.
 const rejectedPrefix = "refused: "
 
-// rejectionReply returns the reply that refuses a replica for a reason. A refusal of its
-// data path counts only within one cluster.
+// rejectionReply returns the reply that rejects the other side with err. It sets History only
+// within one cluster.
 func rejectionReply(err error, me, other Peer) reply {
 	var h *historyError
 	var another *wrongTargetError
@@ -142,16 +152,15 @@ func rejectionReply(err error, me, other Peer) reply {
 	}
 }
 
-// sendReply sends a message of the greeting.
-func sendReply(to io.Writer, a reply) error {
-	b, err := appendMessage(nil, a)
+func sendReply(to io.Writer, r reply) error {
+	b, err := appendMessage(nil, r)
 	if err == nil {
 		_, err = to.Write(b)
 	}
 	return err
 }
 
-// appendMessage appends m as JSON, and its length in two bytes before it.
+// appendMessage appends m as JSON, prefixed with a two-byte length.
 func appendMessage(b []byte, m any) ([]byte, error) {
 	raw, err := json.Marshal(m)
 	if err != nil {
@@ -163,7 +172,7 @@ func appendMessage(b []byte, m any) ([]byte, error) {
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(raw))), raw...), nil
 }
 
-// readMessage reads what appendMessage has appended, and no further.
+// readMessage reads a message written by appendMessage. It does not read past its end.
 func readMessage(r io.Reader, m any) error {
 	var length [2]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
@@ -183,13 +192,13 @@ func readMessage(r io.Reader, m any) error {
 	return nil
 }
 
-// appendString appends a text of at most 255 bytes, and its length before it. It cuts a longer one.
+// appendString appends s, prefixed with a one-byte length. It truncates s to 255 bytes.
 func appendString(b []byte, s string) []byte {
 	s = s[:min(len(s), 255)]
 	return append(append(b, byte(len(s))), s...)
 }
 
-// readString reads what appendString has appended, and no further.
+// readString reads a string written by appendString. It does not read past its end.
 func readString(r io.Reader) (string, error) {
 	var buf [255]byte
 	if _, err := io.ReadFull(r, buf[:1]); err != nil {

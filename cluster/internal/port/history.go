@@ -7,22 +7,23 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// judge accepts or refuses the replica at the other end of a connection by its Hello, see peers.Table.Meet. It may
-// block for probeTimeout, and for the disk.
-func (p *Port) checkHistory(c *trackedConn, id string, said peers.Hello, is trust) error {
-	m := p.peers.Meet(id, said, p.stillRunning)
+// checkHistory rejects the replica at the other end of c if its Hello shows an outdated copy of its
+// data path; see peers.Table.Meet. It may block for probeTimeout and for a disk write.
+func (p *Port) checkHistory(c *trackedConn, id string, hello peers.Hello, level trust) error {
+	m := p.peers.Meet(id, hello, p.stillRunning)
 	defer m.Done()
 	if m.Refusal == "" {
-		c.setPeer(id, said.NewestStart(), is == authenticated) // before Save, so that a newer start can close c meanwhile
+		// Identify c before the slow Save, so that a newer start that connects meanwhile closes it.
+		c.setPeer(id, hello.NewestStart(), level == authenticated)
 		if m.Changed {
-			p.dropOtherStarts(id, said.NewestStart())
+			p.dropOtherStarts(id, hello.NewestStart())
 		}
 	}
 	if m.Changed {
 		_ = p.peers.Save()
 	}
 	if m.IsNew {
-		p.log.Error("refused a replica", "name", said.Name, "id", id, "address", said.Address, "reason", m.Refusal)
+		p.log.Error("refused a replica", "name", hello.Name, "id", id, "address", hello.Address, "reason", m.Refusal)
 	}
 	if m.Refusal != "" {
 		return &historyError{m.Refusal}
@@ -30,12 +31,13 @@ func (p *Port) checkHistory(c *trackedConn, id string, said peers.Hello, is trus
 	return nil
 }
 
-// stillRunning reports whether the known start of a replica answers at any known address, or at that of the new start.
-func (p *Port) stillRunning(known peers.Record, said peers.Hello) bool {
+// stillRunning reports whether the known start of a replica still responds, either at one of its
+// known addresses or at the address of the new start.
+func (p *Port) stillRunning(known peers.Record, hello peers.Hello) bool {
 	addresses := known.Where()
 	addresses = append(p.peers.LastIPs(addresses), addresses...)
-	if said.Address != "" && !slices.Contains(addresses, said.Address) {
-		addresses = append(slices.Clip(addresses), said.Address)
+	if hello.Address != "" && !slices.Contains(addresses, hello.Address) {
+		addresses = append(slices.Clip(addresses), hello.Address)
 	}
 	ctx, cancel := context.WithTimeout(p.running, p.peers.ScaleTimeout(probeTimeout))
 	defer cancel()

@@ -49,43 +49,44 @@ func (p *Port) acceptLoop() {
 	}
 }
 
-// arrivals is a listener that bounds the connections whose greeting is not complete.
+// pendingListener bounds the number of connections that have not finished their handshake.
 type pendingListener struct {
 	net.Listener
 	limiter *flow.Limiter
 }
 
 // Accept implements net.Listener.
-func (a *pendingListener) Accept() (net.Conn, error) {
-	c, err := a.Listener.Accept()
+func (l *pendingListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return a.limiter.Admit(c, ""), nil
+	return l.limiter.Admit(c, ""), nil
 }
 
-// errTooManyPending is why a connection is closed in its greeting.
+// errTooManyPending means that a connection was closed during its handshake to make room for a
+// newer one.
 var errTooManyPending = errors.New("too many connections begin at once")
 
-// accept greets a connection and runs its handler.
+// accept runs the handshake and then the handler of an inbound connection.
 func (p *Port) accept(raw net.Conn) {
-	arrival, _ := layerOf[*flow.LimitedConn](raw) // see arrivals
+	pending, _ := layerOf[*flow.LimitedConn](raw)
 	c, ok := p.track(raw)
 	if !ok {
-		arrival.Release()
+		pending.Release()
 		return
 	}
-	g, err := p.acceptHandshake(c)
-	if !arrival.Release() {
+	req, err := p.acceptHandshake(c)
+	if !pending.Release() {
 		err = errTooManyPending
 	}
 	if err != nil {
-		p.logRejected(raw.RemoteAddr(), g.from.ID, err)
+		p.logRejected(raw.RemoteAddr(), req.from.ID, err)
 		_ = c.Close()
 		return
 	}
-	p.noteConnection(g.from.ID)
-	p.dispatch(c, g)
+	p.noteConnection(req.from.ID)
+	p.dispatch(c, req)
 }
 
 // dispatch runs the handler for a connection, or closes the connection if there is none.
@@ -112,8 +113,8 @@ func (p *Port) dispatch(c net.Conn, req request) {
 	handle(c, req.from)
 }
 
-// logRejected logs the first refused connection of a source, and then one summary a minute. It does
-// not log silent ones. Refused data paths are logged by judge instead.
+// logRejected logs the first rejected connection from each source, and then one summary per minute.
+// It skips connections that sent nothing, and rejected data paths, which checkHistory logs.
 func (p *Port) logRejected(from net.Addr, id string, err error) {
 	var history *historyError
 	if errors.As(err, &history) || errors.Is(err, errSilent) {

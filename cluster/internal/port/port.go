@@ -19,19 +19,23 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// The kinds of connections. The kind is the first byte of a connection.
+// The kinds of connections. The kind is the first byte that the dialer sends.
 const (
-	KindRaft    byte = 'R' // calls of Raft, see Transport
-	KindJournal byte = 'J' // batches for the leader, see Forwarder
-	KindCall    byte = 'C' // HTTP, see Client
-	// kindProbe asks only which start of a replica listens there. It is answered before the dialer
-	// is judged, because two replicas that judge each other would otherwise wait for each other.
+	// KindRaft carries Raft's requests; see package raftnet.
+	KindRaft byte = 'R'
+	// KindJournal carries batches to the leader; see rpc.Forwarder.
+	KindJournal byte = 'J'
+	// KindCall carries HTTP; see rpc.Client.
+	KindCall byte = 'C'
+	// kindProbe only asks which start of which replica is listening. The accepter does not check
+	// the dialer's history, because two replicas that probe each other during that check would
+	// deadlock.
 	kindProbe byte = 'P'
 
-	// HandshakeTimeout bounds the greeting on both sides, and the time to connect. See Book.ScaleTimeout for
-	// this and other waits.
+	// HandshakeTimeout bounds connecting plus the handshake, on both sides. Like the port's other
+	// timeouts, it is scaled by peers.Table.ScaleTimeout.
 	HandshakeTimeout = 2 * time.Second
-	// maxPending bounds the connections that are greeting. The oldest is closed for a new one.
+	// maxPending bounds the connections that are in their handshake. A new one evicts the oldest.
 	maxPending = 256
 	// maxJournals bounds the journal connections per replica. A healthy replica briefly has two.
 	maxJournals = 8
@@ -39,13 +43,15 @@ const (
 	maxCalls = 64
 )
 
-// ErrPartitioned is the result of a connection that Port.Cut refuses.
+// ErrPartitioned is the error for a connection that Config.Partitioned blocks.
 var ErrPartitioned = errors.New("the network is cut")
 
 // Peer identifies a replica.
 type Peer struct {
-	ID      string // 32 hexadecimal digits
-	Cluster string // id of its cluster, "" for none
+	// ID consists of 32 hexadecimal digits.
+	ID string
+	// Cluster is the ID of the replica's cluster, or "" if it has not joined one.
+	Cluster string
 }
 
 // Local describes this replica to its Port. Its methods must be safe for concurrent use.
@@ -208,16 +214,16 @@ func (p *Port) Addr() net.Addr { return p.listener.Addr() }
 // IsClosed reports whether Close was called.
 func (p *Port) IsClosed() bool { return p.running.Err() != nil }
 
-// Close closes the listener and all connections, also those in a TLS handshake, and refuses new
-// ones. It does not wait for other replicas.
+// Close closes the listener and every connection, including those in a TLS handshake, and makes
+// later dials fail. It does not wait for other replicas, and may be called more than once.
 func (p *Port) Close() {
 	_ = p.listener.Close()
 	p.cancel()
 	p.open.Close()
 }
 
-// Drop closes all connections. New ones are still accepted.
+// CloseConns closes every connection but keeps the port open.
 func (p *Port) CloseConns() { p.open.CloseIf(func(*trackedConn) bool { return true }) }
 
-// Wait blocks until the goroutines of all connections have ended.
+// Wait blocks until all handlers and other goroutines of the Port have returned. Call Close first.
 func (p *Port) Wait() { p.wg.Wait() }

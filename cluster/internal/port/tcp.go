@@ -9,19 +9,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// redialInterval is the time between two attempts to connect. TCP repeats a lost SYN only after a
-// second, which is long when the network has just healed.
+// redialInterval is the time between two connection attempts. TCP retransmits a lost SYN only after
+// a second, which is too slow when a partition has just healed.
 const redialInterval = 300 * time.Millisecond
 
-// dialTCP connects to an address (host:port) as redial does. Its attempts may outlive the call; wg waits for them.
+// dialTCP connects to host:port with redial.
 func (p *Port) dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return redial(ctx, &p.wg, func(ctx context.Context) (net.Conn, error) {
 		return p.host.DialContext(ctx, "tcp", address)
 	})
 }
 
-// dialHost connects to an address (host:port) of a replica. If it is known where the name has led,
-// dialHost waits for name servers for dialStagger at most.
+// dialHost resolves host:port and connects to it. If the name has resolved before, dialHost waits
+// at most dialStagger for DNS, because Dial is already trying the cached addresses.
 func (p *Port) dialHost(ctx context.Context, address string) (net.Conn, error) {
 	host, port := hostaddr.SplitName(address)
 	if host == "" {
@@ -42,8 +42,9 @@ func (p *Port) dialHost(ctx context.Context, address string) (net.Conn, error) {
 	return c, err
 }
 
-// redial starts an attempt to connect every 300 ms, and returns the first connection. It returns an
-// error when all attempts under way have failed, which they must when the context ends.
+// redial calls dial every redialInterval until one attempt succeeds or all attempts in flight have
+// failed. dial must return when its context is canceled. Attempts may outlive the call; wg tracks
+// them.
 func redial(ctx context.Context, wg *await.Group, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	type outcome struct {
 		conn net.Conn

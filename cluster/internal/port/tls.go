@@ -8,7 +8,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
@@ -18,15 +17,17 @@ import (
 // tlsRetryInterval is how often TLS is tried again with a replica whose TLS handshake has failed.
 const tlsRetryInterval = time.Minute
 
-// tlsError is the failure of a TLS connection. It wraps no other error, because a refused certificate must not count as a
-// hang-up.
+// tlsError is a failed TLS handshake. It deliberately wraps no other error, so that a rejected
+// certificate is not mistaken for errHungUp.
 type tlsError struct {
 	reason string
-	begun  bool   // the other side speaks TLS
-	kind   string // as in findings.Report.Refused
+	// begun is set if the other side speaks TLS at all.
+	begun bool
+	// kind classifies the failure for findings.Report.Refused.
+	kind string
 }
 
-// failureReason returns why a handshake has failed, as in findings.Report.Refused.
+// failureReason classifies a TLS handshake error for findings.Report.Refused.
 func failureReason(err error) string {
 	switch theirs, ours := certs.HasExpired(err); {
 	case theirs:
@@ -37,45 +38,11 @@ func failureReason(err error) string {
 	return findings.Certificate
 }
 
-// Error implements error.
 func (e *tlsError) Error() string { return "TLS: " + e.reason }
 
-// DialAddress connects to a replica at one address (host:port), see either. It blocks for HandshakeTimeout at most.
-func (p *Port) DialAddress(ctx context.Context, kind byte, id, address string) (net.Conn, error) {
-	if p.partitioned(id) {
-		return nil, ErrPartitioned
-	}
-	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(HandshakeTimeout))
-	defer cancel()
-	tried := false
-	dial := func(secure bool) (net.Conn, error) {
-		tried = tried || secure
-		return p.dialOnce(ctx, kind, id, address, secure)
-	}
-	c, err := negotiateTLS(p, id, dial)
-	if err == nil && tried && !IsEncrypted(c) {
-		p.retryTLS(id, address)
-	}
-	if err != nil || p.tls == nil || tried || p.peers.Get(id).TLS == certs.NoTLS {
-		return c, err
-	}
-	better, err := withTLS(p, id, dial) // the replica has just said that it speaks TLS
-	if err != nil {
-		p.retryTLS(id, address)
-		return c, nil
-	}
-	_ = c.Close()
-	return better, nil
-}
-
-// Probe returns the Hello of the replica at an address. id may be "" for any replica.
-func (p *Port) Probe(ctx context.Context, id, address string) (peers.Hello, error) {
-	return negotiateTLS(p, id, func(secure bool) (peers.Hello, error) { return p.probeOnce(ctx, id, address, secure) })
-}
-
-// either connects to a replica with or without TLS. If TLS is preferred but not required, it tries
-// both: TLS first if the replica is known to speak it. So a replica with a wrong certificate stays
-// in the cluster until TLS is required.
+// negotiateTLS calls dial with or without TLS, according to the TLS mode. If TLS is preferred but
+// not required, it tries both, starting with TLS if the replica is known to support it. A replica
+// with a bad certificate therefore stays in the cluster until TLS is required.
 func negotiateTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, error) {
 	var failed *tlsError
 	switch {
@@ -98,29 +65,33 @@ func negotiateTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) 
 	if !errors.Is(err, errHungUp) {
 		return result, err
 	}
-	secure, then := withTLS(p, id, dial) // the replica may require TLS
-	if errors.As(then, &failed) && !failed.begun {
+	// The replica may have hung up because it requires TLS.
+	secure, tlsErr := withTLS(p, id, dial)
+	if errors.As(tlsErr, &failed) && !failed.begun {
 		return result, err
 	}
-	return secure, then
+	return secure, tlsErr
 }
 
-// withTLS calls dial for a TLS connection. It logs why TLS fails, because the other side cannot always know.
+// withTLS calls dial for a TLS connection. It logs why TLS failed, because the other side cannot
+// always tell.
 func withTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, error) {
 	result, err := dial(true)
-	if certs.IsAlert(err) { // TLS 1.3 tells a client of a refused certificate after the handshake
+	// In TLS 1.3 a client only learns after the handshake that its certificate was rejected.
+	if certs.IsAlert(err) {
 		reason, _ := certs.ForReplicas.ExplainServer(err)
 		err = fmt.Errorf("dial replica %.8s…: %w", id, &tlsError{reason, true, failureReason(err)})
 	}
 	var failed *tlsError
-	// Replicas that speak TLS also end handshakes when they stop.
-	if errors.As(err, &failed) && id != "" && (failed.begun || p.tls.Required && p.peers.Get(id).TLS == certs.NoTLS) {
+	// An interrupted handshake alone is not worth a warning, because the other replica may just be
+	// shutting down.
+	if errors.As(err, &failed) && id != "" && (failed.begun || (p.tls.Required && p.peers.Get(id).TLS == certs.NoTLS)) {
 		p.warnTLS(id, failed.reason)
 	}
 	return result, err
 }
 
-// warnTLS logs why a replica cannot be reached with TLS, or not without it, once a minute for each replica.
+// warnTLS logs a TLS mismatch with a replica, at most once per minute for each replica.
 func (p *Port) warnTLS(id, reason string) {
 	if _, ok := p.repeats.Pass(time.Now(), "TLS "+id); ok {
 		p.log.Warn("cluster port: cannot agree with a replica on TLS",
@@ -128,8 +99,8 @@ func (p *Port) warnTLS(id, reason string) {
 	}
 }
 
-// encrypt does the handshake of a dialled connection. If the handshake fails, it closes c. Only
-// Close may be called at the same time.
+// encrypt runs the client's TLS handshake, and closes c if that fails. Only Close may be called
+// concurrently.
 func (c *trackedConn) encrypt(ctx context.Context, id, address string) error {
 	secure := tls.Client(c.socket, c.port.tls.Client())
 	err := secure.HandshakeContext(ctx)
@@ -138,7 +109,7 @@ func (c *trackedConn) encrypt(ctx context.Context, id, address string) error {
 		return nil
 	}
 	_ = c.Close()
-	// the port may close it at any time, see Drop
+	// Do not blame TLS if this side aborted the handshake, as Port.CloseConns may at any time.
 	if ctx.Err() == nil && !c.port.IsClosed() && !errors.Is(err, net.ErrClosed) {
 		reason, begun := certs.ForReplicas.ExplainServer(err)
 		err = &tlsError{reason, begun, failureReason(err)}
@@ -146,18 +117,21 @@ func (c *trackedConn) encrypt(ctx context.Context, id, address string) error {
 	return fmt.Errorf("dial replica %.8s… at %s: %w", id, address, err)
 }
 
-// DescribeTLS returns what this replica speaks with others, and the certificate that it shows.
+// DescribeTLS returns the port's TLS mode, its certificate, and the number of replicas that it
+// talks to in plaintext.
 func (p *Port) DescribeTLS() api.ClusterTLS {
 	d := api.ClusterTLS{Mode: api.TLSMode(p.tls.Use().String()), Plain: len(p.withoutTLS())}
 	if p.tls == nil {
 		return d
 	}
 	leaf := p.tls.Leaf()
-	d.Cert, d.Issuer, d.Until = leaf.Subject.CommonName, leaf.Issuer.CommonName, leaf.NotAfter
+	d.Cert = leaf.Subject.CommonName
+	d.Issuer = leaf.Issuer.CommonName
+	d.Until = leaf.NotAfter
 	return d
 }
 
-// withoutTLS returns the ids of the replicas that have a plain connection with this one.
+// withoutTLS returns the IDs of the replicas that have a plaintext connection to or from this one.
 func (p *Port) withoutTLS() map[string]bool {
 	plain := map[string]bool{}
 	p.mu.Lock()
@@ -170,11 +144,11 @@ func (p *Port) withoutTLS() map[string]bool {
 	return plain
 }
 
-// DropPlain closes the plain connections with replicas that speak TLS. It is called for new
-// certificates, which may make TLS possible.
+// DropPlain closes the plaintext connections with replicas that support TLS. Call it after loading
+// new certificates, which may have made TLS possible.
 func (p *Port) DropPlain() { p.dropPlain(func(string) bool { return true }) }
 
-// dropPlain does that for the replicas whose ids match.
+// dropPlain is DropPlain for the replicas whose IDs match.
 func (p *Port) dropPlain(match func(id string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -183,8 +157,9 @@ func (p *Port) dropPlain(match func(id string) bool) {
 	})
 }
 
-// retryTLS closes the plain connections with a replica once TLS works with it. The handshake that
-// failed may only have been late, and connections stay open for long.
+// retryTLS probes a replica with TLS in the background, and closes the plaintext connections with
+// it once that works. Connections are long-lived, so one failed handshake would otherwise disable
+// TLS indefinitely.
 func (p *Port) retryTLS(id, address string) {
 	if _, inFlight := p.tlsRetries.LoadOrStore(id, true); inFlight {
 		return

@@ -16,15 +16,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/listen/wrongport"
 )
 
-// wrongPortTimeout bounds each attempt to find out what listens at an address.
+// wrongPortTimeout bounds each attempt to identify what listens at an address.
 const wrongPortTimeout = time.Second
 
-// defaultGossipHint is the advice when the replica does not tell its gossip address.
+// defaultGossipHint is the advice to give when the replica's gossip address is unknown.
 const defaultGossipHint = "gossip is on port 4163 unless -gossip-address says otherwise"
 
-// WrongPort finds out what listens at an address (host:port) where no gossip answers. It returns
-// that, and which address to join instead, or "" if it finds nothing. It opens up to three
-// connections, and may block for three seconds.
+// WrongPort identifies the service at a join address (host:port) where gossip does not respond. It
+// returns a message that names the service and the address to join instead, or "" if it recognizes
+// nothing. It opens up to three connections and may block for three seconds.
 func (p *Port) WrongPort(ctx context.Context, address string) string {
 	kind, gossip := "", ""
 	if is, ok := p.httpAt(ctx, address); ok {
@@ -43,7 +43,7 @@ func (p *Port) WrongPort(ctx context.Context, address string) string {
 	return fmt.Sprintf("%s is %s, no gossip port: join %s", address, kind, gossip)
 }
 
-// WrongPorts returns the results of WrongPort for several addresses in one text. It checks them at the same time.
+// WrongPorts runs WrongPort on several addresses concurrently, and joins the messages.
 func (p *Port) WrongPorts(ctx context.Context, addresses []string) string {
 	found := make([]string, min(len(addresses), gossip.MaxSeeds))
 	var wg sync.WaitGroup
@@ -60,8 +60,8 @@ func (p *Port) WrongPorts(ctx context.Context, addresses []string) string {
 	return strings.Join(all, "; ")
 }
 
-// httpAt reports whether an HTTP server listens at an address, and returns the gossip address of
-// its replica if it has one.
+// httpAt reports whether an HTTP server listens at an address. If that is a replica, httpAt also
+// returns its gossip address.
 func (p *Port) httpAt(ctx context.Context, address string) (gossip string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, wrongPortTimeout)
 	defer cancel()
@@ -85,16 +85,17 @@ func (p *Port) httpAt(ctx context.Context, address string) (gossip string, ok bo
 	return s.Addresses.Gossip, s.Message != wrongport.Code
 }
 
-// clusterPortAt reports whether an address is a cluster port, and returns the gossip address of its replica.
+// clusterPortAt reports whether an address is a replica's cluster port, and returns that replica's
+// gossip address.
 func (p *Port) clusterPortAt(ctx context.Context, address string) (gossip string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, wrongPortTimeout)
 	defer cancel()
-	said, err := p.Probe(ctx, "", address)
-	return said.Gossip, err == nil || strings.Contains(err.Error(), rejectedPrefix)
+	hello, err := p.Probe(ctx, "", address)
+	return hello.Gossip, err == nil || strings.Contains(err.Error(), rejectedPrefix)
 }
 
-// nsqAt returns which program of NSQ listens at an address, by its answer to a PING of nsqlookupd's
-// TCP protocol. It returns "" if none does.
+// nsqAt identifies the NSQ service at an address by its response to a PING in nsqlookupd's TCP
+// protocol. It returns "" for any other service.
 func (p *Port) nsqAt(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, wrongPortTimeout)
 	defer cancel()
@@ -113,14 +114,15 @@ func (p *Port) nsqAt(ctx context.Context, address string) string {
 	switch got := string(answer[:n]); {
 	case got == "\x00\x00\x00\x02OK":
 		return "the port of a lookupd for nsqds"
-	case strings.HasPrefix(got, "\x00\x00\x00\x12\x00\x00"): // an error in a frame of nsqd (nsqio/nsq, nsqd/tcp.go)
+	// This is the header of nsqd's error frame for a bad protocol (nsqio/nsq, nsqd/tcp.go).
+	case strings.HasPrefix(got, "\x00\x00\x00\x12\x00\x00"):
 		return "the port of an nsqd for clients"
 	}
 	return ""
 }
 
-// describeForeign returns what has opened a connection to the cluster port, by its first two bytes. It returns "" for a
-// greeting of any version.
+// describeForeign guesses from a connection's first two bytes what kind of client has reached the
+// cluster port by mistake. It returns "" for a handshake of any version.
 func describeForeign(kind, version byte) string {
 	const here = "; this is the cluster port, for replicas only"
 	switch {
@@ -130,7 +132,8 @@ func describeForeign(kind, version byte) string {
 		return "an nsqd or another client of nsqlookupd's TCP protocol" + here + ": nsqds use the port of -tcp-address"
 	case kind == 0x16 && version == 3:
 		return "a TLS handshake" + here + ": to accept replicas with TLS, start this one with -cluster-tls=prefer"
-	case kind < ' ' || kind == 244: // memberlist's types of messages
+	// These are memberlist's message types.
+	case kind < ' ' || kind == 244:
 		return "gossip, or no replica" + here + ": -join takes the port of -gossip-address"
 	case version >= ' ':
 		return "no replica" + here

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxResponse bounds the response to a request of Raft in bytes, because the library would read one of
-	// any length. Today's have a few hundred.
+	// maxResponse bounds the size of a Raft response in bytes, because the library would read any
+	// amount. Real responses have a few hundred bytes.
 	maxResponse = 64 << 10
 	// bulkBytes is the size from which a request gets a deadline on progress. Heartbeats and votes are
 	// smaller, and keep their fixed deadline.
@@ -35,17 +35,19 @@ type link struct {
 	delivered atomic.Int64
 }
 
-// raftConn is a connection that Raft keeps for further calls.
+// raftConn is an outbound connection in the library's pool.
 //
 // The library sets one deadline for a whole call, so a request that takes longer to cross the link
-// would fail every time. For bulk requests raftConn restarts that timeout whenever data moves.
+// would fail every time. For bulk requests, raftConn restarts that timeout whenever data moves.
 type raftConn struct {
 	flow.ProgressConn
 	stream *stream
 	id     string
 	link   *link
-	busy   atomic.Bool  // a request was written, and no answer read
-	read   atomic.Int64 // bytes since the last write
+	// busy is set from the first write of a request until its response starts to arrive.
+	busy atomic.Bool
+	// read counts the bytes read since the last write.
+	read atomic.Int64
 
 	// The remaining fields describe the current call, and belong to the goroutine that makes it.
 	timeout time.Duration
@@ -121,7 +123,7 @@ func (c *raftConn) answered() {
 	}
 }
 
-// count records that so many bytes of the current request have arrived.
+// count records how many bytes of the current request have arrived.
 func (c *raftConn) count(arrived int) {
 	if arrived > c.counted {
 		c.link.delivered.Add(int64(arrived - c.counted))

@@ -7,26 +7,26 @@ import (
 	"time"
 )
 
-// Contacts holds, for each replica, when the newest message was sent that it has answered in the same term. A leader
-// knows from it until when it surely led. A voter that answers in a term had voted in no later one when the message was
-// sent.
+// contacts records, for each replica, the send time of the newest request that it responded to in
+// the request's own term. A voter that responds in a term cannot have voted in a later one by the
+// time the request was sent, so these times tell a leader until when it was certainly the leader.
 type contacts struct {
 	mu     sync.Mutex
 	newest map[string]contact
 }
 
-// contact is one answered message.
+// contact is a request that got a response.
 type contact struct {
 	term uint64
 	sent time.Time
 }
 
-// answered records an answer that has the same term as the message.
+// answered records that a replica responded, in the given term, to a request of that term.
 func (c *contacts) answered(id string, term uint64, sent time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	was := c.newest[id]
-	if term < was.term || term == was.term && !sent.After(was.sent) {
+	if term < was.term || (term == was.term && !sent.After(was.sent)) {
 		return
 	}
 	if c.newest == nil {
@@ -38,7 +38,7 @@ func (c *contacts) answered(id string, term uint64, sent time.Time) {
 	c.newest[id] = contact{term, sent}
 }
 
-// In returns the time of the newest contact in a term with each of the replicas, the zero time for none.
+// in implements Transport.LastContacts.
 func (c *contacts) in(term uint64, ids []string) []time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,9 +57,9 @@ func (t *Transport) LastContacts(term uint64, ids []string) []time.Time {
 	return t.contacts.in(term, ids)
 }
 
-// MajorityContact returns the newest time at which a majority of the voters was in contact, the
-// zero time for none. others holds the contacts with the other voters. If voter, this replica votes
-// too, and is in contact now.
+// MajorityContact returns the latest time at which a majority of the voters had been in contact, or
+// the zero time. others holds the last contacts with the other voters. If voter is set, this
+// replica counts as a voter that is in contact now.
 func MajorityContact(now time.Time, voter bool, others []time.Time) time.Time {
 	all := slices.Clone(others)
 	if voter {

@@ -6,15 +6,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// busyPoll is how often a heartbeat that Raft's main loop does not take looks whether that loop writes entries.
+// busyPoll is how often a heartbeat that is waiting for Raft's main loop checks whether that loop
+// is writing entries.
 const busyPoll = 10 * time.Millisecond
 
-// SetHeartbeatHandler implements raft.Transport. It does nothing, so that heartbeats go through Raft's main loop like
-// all other requests.
+// SetHeartbeatHandler implements raft.Transport. It ignores the handler, so that heartbeats go
+// through Raft's main loop like every other request.
 //
-// It works around issue 695 of hashicorp/raft: the handler changes the term while the main loop writes entries of the
-// old term. The follower then acknowledges these to the old leader, though it already follows a new one, and the logs
-// may differ for ever. TestPlainHeartbeatOvertakesAWrite in package librarybugs shows the issue.
+// This works around hashicorp/raft issue 695. The handler can change the term while the main loop
+// is writing entries of the old term. The follower then acknowledges those entries to the old
+// leader although it already follows a new one, and the logs can diverge permanently.
+// TestPlainHeartbeatOvertakesAWrite in package librarybugs demonstrates the bug.
 func (*Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // isHeartbeat reports whether a request is one of the library's heartbeats.
@@ -22,13 +24,13 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return len(req.Entries) == 0 && req.PrevLogEntry == 0 && req.PrevLogTerm == 0 && req.LeaderCommitIndex == 0
 }
 
-// whileWriting answers a heartbeat while Raft's main loop writes entries, as that loop would.
-// Otherwise a leader would lose its lease whenever the disks of its followers take longer for a
-// write than -raft-timeout.
+// whileWriting responds to a heartbeat on behalf of Raft's main loop while that loop is writing
+// entries. Otherwise a leader would lose its lease whenever a write took its followers longer than
+// -raft-timeout.
 //
-// It changes nothing, and answers only in the term that this replica is in. The main loop cannot
-// enter another one before its write ends. ok is false when there is no such write, or when it
-// began or ended meanwhile.
+// This is safe because it changes no state and responds only in the current term, which the main
+// loop cannot leave before its write completes. ok is false unless one and the same write was in
+// progress throughout.
 func (t *Transport) whileWriting(beat *raft.AppendEntriesRequest) (answer raft.RPCResponse, ok bool) {
 	server, write := t.raft(), t.disk.Writing()
 	if server == nil || write == nil || server.State() != raft.Follower || server.CurrentTerm() != beat.Term {

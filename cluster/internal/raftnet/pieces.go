@@ -10,25 +10,28 @@ import (
 )
 
 const (
-	// pieceBytes bounds the entries of one AppendEntries, in bytes. The library counts entries only, up
-	// to 256 of half a MiB, and the receiver holds a whole request in memory.
+	// pieceBytes bounds the total size of the entries in one AppendEntries. The library only limits
+	// their number, which allows 256 entries of 512 KiB each, and the receiver holds a whole
+	// request in memory.
 	pieceBytes = 1 << 20
 	// shortenAfter is how long a failed attempt must have lasted for the next one to carry fewer
 	// entries. A follower of release 0.3.0 drops a request that has not arrived whole after 5 s.
 	shortenAfter = 4 * time.Second
 )
 
-// errCompacted refuses a request whose entries a compaction has removed.
+// errCompacted fails a request whose entries were compacted while the library was reading them.
 var errCompacted = errors.New("the entries were removed from the log while they were read")
 
-// appendInPieces splits a request into pieces of pieceBytes, and sends them until one is refused.
-// resp is the answer to the last one.
+// appendInPieces splits a request into pieces of at most pieceBytes, and sends them in order until
+// the follower rejects one. resp receives the response to the last piece sent.
 func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if storage.HasAnchor(req.Entries) {
-		return errCompacted // the library reads the log again, and sends a snapshot
+		// The library will read the log again and fall back to a snapshot.
+		return errCompacted
 	}
-	if entriesThatFit(req.Entries) < len(req.Entries) { // a transfer of leadership would wait for all of them
+	// A leadership transfer would have to wait for all the pieces.
+	if entriesThatFit(req.Entries) < len(req.Entries) {
 		defer t.retrier.markBusy(string(id))()
 	}
 	defer t.retrier.markBusyAfter(string(id), t.timeout)()
@@ -48,7 +51,8 @@ func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req 
 			return nil
 		}
 		last := piece.Entries[len(piece.Entries)-1]
-		rest.PrevLogEntry, rest.PrevLogTerm = last.Index, last.Term
+		rest.PrevLogEntry = last.Index
+		rest.PrevLogTerm = last.Term
 		rest.Entries = rest.Entries[len(piece.Entries):]
 	}
 }
@@ -66,7 +70,8 @@ func capCommitIndex(req *raft.AppendEntriesRequest) {
 	req.LeaderCommitIndex = ackedBy(req)
 }
 
-// entriesThatFit returns how many of the entries fit into one request, at least one if there is any.
+// entriesThatFit returns how many leading entries fit into one request. The first entry always
+// fits.
 func entriesThatFit(entries []*raft.Log) int {
 	size := 0
 	for i, entry := range entries {

@@ -14,34 +14,41 @@ import (
 )
 
 const (
-	// snapshotStall is how long a snapshot may arrive without a byte. It outlasts several TCP
-	// retransmissions, because the next attempt starts from the beginning.
+	// snapshotStall is how long the receiver waits for the next byte of a snapshot. It outlasts
+	// several TCP retransmissions, because the next attempt has to start from the beginning.
 	snapshotStall = 10 * time.Second
-	// maxIncoming is the number of snapshots that may arrive at once. One leader sends one at a time.
+	// maxIncoming bounds the snapshots that are received concurrently. A leader sends only one at a
+	// time.
 	maxIncoming = 3
 )
 
-// Incoming receives snapshots into files before Raft reads them.
+// incoming spools inbound snapshots to files before Raft sees them.
 //
-// hashicorp/raft reads a snapshot from the connection inside its main loop, without a deadline
-// (raft.go, installSnapshot). Meanwhile the follower answers no heartbeat and does not vote. If the
-// leader is paused, that lasts as long as the pause. Here the main loop reads a file. The library
-// never learns of a snapshot that arrives too slowly, or that cannot be restored.
+// hashicorp/raft reads a snapshot from the connection in its main loop, without a deadline
+// (installSnapshot in raft.go). Meanwhile the follower neither responds to heartbeats nor votes,
+// and if the leader is paused, that lasts as long as the pause. With spooling, the main loop reads
+// a local file, and never sees a snapshot that arrives too slowly or cannot be restored.
 //
-// A leader without an answer sends the snapshot again, and then the entries behind it. So only the
-// newest snapshot is handed on. The library would otherwise install a delayed one last, and take
-// the registry back.
+// A leader that gets no response sends the snapshot again, followed by newer entries. Only the
+// newest snapshot is therefore passed on. The library would otherwise install a delayed one last,
+// and roll the registry back.
 type incoming struct {
-	dir string // folder of the files, "" for the system's temporary one
+	// dir holds the files. If it is empty, the temporary directory does.
+	dir string
 
-	stall time.Duration                            // see snapshotStall
-	check func(from io.Reader, index uint64) error // reads a snapshot to its end; storage.CheckSnapshot
-	slots chan struct{}                            // see maxIncoming
+	stall time.Duration
+	// check reads a snapshot to its end and validates it. Tests replace it.
+	check func(from io.Reader, index uint64) error
+	// slots is a semaphore of size maxIncoming.
+	slots chan struct{}
 
-	mu     sync.Mutex
-	count  uint64 // number of the last snapshot that began to arrive
-	newest uint64 // number of the snapshot that is to be installed
-	term   uint64 // of the leader of that snapshot
+	mu sync.Mutex
+	// count numbers the snapshots in the order in which they began to arrive.
+	count uint64
+	// newest is the number of the only snapshot that may be installed, and term is its sender's
+	// term.
+	newest uint64
+	term   uint64
 }
 
 func newIncoming(dir string) incoming {
@@ -53,19 +60,19 @@ func newIncoming(dir string) incoming {
 	}
 }
 
-// begin returns the number of a snapshot that begins to arrive. It is the newest, unless one of a
-// newer term is arriving.
+// begin assigns a number to a snapshot that is starting to arrive. That snapshot becomes the
+// newest, unless one from a later term has begun.
 func (i *incoming) begin(term uint64) uint64 {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.count++
 	if term >= i.term {
-		i.newest, i.term = i.count, term
+		i.newest = i.count
+		i.term = term
 	}
 	return i.count
 }
 
-// counts reports whether the snapshot with this number is the newest.
 func (i *incoming) isNewest(number uint64) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -73,12 +80,12 @@ func (i *incoming) isNewest(number uint64) bool {
 }
 
 var (
-	// errSuperseded is the outcome of a snapshot that is not the newest.
+	// errSuperseded fails a snapshot that is not the newest.
 	errSuperseded       = errors.New("a newer one has begun")
 	errTooManySnapshots = errors.New("too many snapshots arrive at once")
 )
 
-// receive receives a snapshot from a replica's connection, hands it to Raft, and returns the answer.
+// receive spools a snapshot, passes it to Raft, and returns Raft's response.
 func (t *Transport) receive(request *raft.InstallSnapshotRequest, id string, from io.Reader) raft.RPCResponse {
 	select {
 	case t.incoming.slots <- struct{}{}:
@@ -92,11 +99,12 @@ func (t *Transport) receive(request *raft.InstallSnapshotRequest, id string, fro
 		t.logRejected(id, err)
 		return raft.RPCResponse{Error: fmt.Errorf("receive snapshot: %w", err)}
 	}
-	defer func() { _, _ = file.Close(), os.Remove(file.Name()) }()
+	defer discard(file)
 	if !t.incoming.isNewest(number) {
 		return raft.RPCResponse{Error: fmt.Errorf("receive snapshot: %w", errSuperseded)}
 	}
-	if err := t.check(request, id); err != nil { // minutes may have passed
+	// Validate the request again, because the transfer may have taken minutes.
+	if err := t.check(request, id); err != nil {
 		return raft.RPCResponse{Error: err}
 	}
 	if err := t.disk.SaveTerm(t.votes, request.Term); err != nil {
@@ -105,9 +113,9 @@ func (t *Transport) receive(request *raft.InstallSnapshotRequest, id string, fro
 	return t.deliver(request, file)
 }
 
-// spool copies a snapshot into a file, and returns the file at its beginning. It checks the
-// snapshot as it arrives, because Raft's store keeps only the newest two, and garbage in it would
-// end each later start.
+// spool copies a snapshot to a file, and returns the file positioned at its start. It validates the
+// data on the way, because Raft's store keeps only the newest two snapshots, and a corrupt one
+// would prevent every later start.
 func (i *incoming) spool(from io.Reader, request *raft.InstallSnapshotRequest) (*os.File, error) {
 	file, err := os.CreateTemp(i.dir, storage.IncomingPattern)
 	if err != nil {
@@ -124,8 +132,14 @@ func (i *incoming) spool(from io.Reader, request *raft.InstallSnapshotRequest) (
 		_, err = file.Seek(0, io.SeekStart)
 	}
 	if err != nil {
-		_, _ = file.Close(), os.Remove(file.Name())
+		discard(file)
 		return nil, err
 	}
 	return file, nil
+}
+
+// discard closes and removes a spool file.
+func discard(file *os.File) {
+	_ = file.Close()
+	_ = os.Remove(file.Name())
 }

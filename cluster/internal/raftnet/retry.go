@@ -13,50 +13,55 @@ import (
 )
 
 const (
-	// minRetryDelay and MaxRetryDelay bound the pause between two attempts of a held call. A sign of life ends it.
+	// minRetryDelay and MaxRetryDelay bound the pause before a failed request is retried. Any sign
+	// of life from the replica cuts the pause short.
 	minRetryDelay = 100 * time.Millisecond
 	MaxRetryDelay = 200 * time.Millisecond
-	// retrySpacing is the least time between two attempts, however many signs of life there are.
+	// retrySpacing is the minimum time between two attempts, regardless of signs of life.
 	retrySpacing = 20 * time.Millisecond
-	// rejectedRetryDelay is the pause after a refusal.
+	// rejectedRetryDelay is the pause after a rejected handshake, and the longest pause after
+	// errNotStored.
 	rejectedRetryDelay = time.Second
-	// snapshotRetryDelay and maxSnapshotRetryDelay are the first and the longest pause between two attempts to send a snapshot.
+	// snapshotRetryDelay and maxSnapshotRetryDelay are the first and the longest pause before a
+	// snapshot is sent again.
 	snapshotRetryDelay    = 200 * time.Millisecond
 	maxSnapshotRetryDelay = 10 * time.Second
-	// retryLogInterval is the time between two log lines about one replica.
+	// retryLogInterval is the time between two warnings about the same request.
 	retryLogInterval = time.Minute
 )
 
 // errNotStored means that a follower could not write the entries to its disk.
 var errNotStored = errors.New("it does not take the entries")
 
-// Holder makes a Transport hold calls that fail: it sends them again instead of returning the error to Raft.
+// retrier tracks the requests that a Transport is retrying instead of returning their errors to
+// Raft.
 //
-// This works around the backoff of hashicorp/raft (replication.go, replicateTo). After each
-// AppendEntries that fails the library sleeps, in the end for 10.24 s. Neither a successful
-// heartbeat nor a new entry ends the sleep. So a follower that was isolated for 25 s would be
-// brought up to date only ten seconds after it is back. TestPlainReplicationPausesAfterFailures in
-// package librarybugs shows the issue.
+// Retrying works around the backoff in hashicorp/raft (replicateTo in replication.go). The library
+// sleeps after each failed AppendEntries, eventually for 10.24 s, and neither a successful
+// heartbeat nor a new entry wakes it. A follower that was partitioned for 25 s would not catch up
+// until ten seconds after the partition healed. TestPlainReplicationPausesAfterFailures in package
+// librarybugs demonstrates this.
 //
-// A held AppendEntries is sent again every 100 to 200 ms, and at each sign of life of the replica. It is the same
-// request of the same term, which the leader of that term may send at any time. The error is returned when the term
-// has ended for this replica, when the other replica is not a server, or when the transport closes.
+// A failed AppendEntries is retried every 100 to 200 ms, and at each sign of life from the replica.
+// That is safe because the leader of a term may repeat a request of that term at any time. Raft
+// gets the error only once this replica has stopped leading that term, the other replica has left
+// the configuration, or the transport has closed.
 //
-// The library also backs off when a follower cannot write the entries. Such a request is sent again
-// at growing intervals, up to a second, because it may have a MiB.
+// The library also backs off when a follower cannot write the entries. Such a request may be 1 MiB
+// in size, so it is retried at intervals that grow to a second.
 //
-// InstallSnapshot uses up the reader of the snapshot. So a heartbeat is held first, which leaves a
-// working connection. If the call still fails, the snapshot is opened again, as long as it exists.
-//
-// Heartbeats are not held, because the library's backoff for them is at most half the heartbeat timeout.
+// Heartbeats are not retried, because the library's backoff for them is at most half the heartbeat
+// timeout.
 type retrier struct {
-	mu   sync.Mutex
-	busy map[string]int // by id: number of calls that are held, or that may take long
-	// failures holds the last error of each held AppendEntries, by id.
+	mu sync.Mutex
+	// busy counts the requests to each replica that are being retried or may take long.
+	busy map[string]int
+	// lastErrors holds, for each replica, the last error of the AppendEntries that is being
+	// retried.
 	lastErrors map[string]error
 }
 
-// hold records that a call to a replica may take long, until release is called.
+// markBusy makes Transport.Busy return true for a replica until release is called.
 func (r *retrier) markBusy(id string) (release func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,7 +78,7 @@ func (r *retrier) markBusy(id string) (release func()) {
 	}
 }
 
-// markBusyAfter is like hold for a call that only counts as long once it has lasted for d.
+// markBusyAfter is like markBusy, but takes effect only after d.
 func (r *retrier) markBusyAfter(id string, d time.Duration) (release func()) {
 	busy := make(chan func(), 1)
 	timer := time.AfterFunc(d, func() { busy <- r.markBusy(id) })
@@ -84,7 +89,8 @@ func (r *retrier) markBusyAfter(id string, d time.Duration) (release func()) {
 	}
 }
 
-// Failure returns the last error of the AppendEntries that is being retried for a replica, or nil.
+// LastError returns the last error of the AppendEntries that is being retried for a replica, or
+// nil.
 func (t *Transport) LastError(id string) error {
 	r := &t.retrier
 	r.mu.Lock()
@@ -92,7 +98,6 @@ func (t *Transport) LastError(id string) error {
 	return r.lastErrors[id]
 }
 
-// setLastError sets the result of Failure.
 func (r *retrier) setLastError(id string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -106,7 +111,8 @@ func (r *retrier) setLastError(id string, err error) {
 	r.lastErrors[id] = err
 }
 
-// Holds reports whether a call to a replica is held, or takes long because it sends a snapshot or many entries.
+// Busy reports whether replication to a replica is being retried, or is in the middle of a snapshot
+// or a slow or large request. Transferring leadership to such a replica would block all commits.
 func (t *Transport) Busy(id string) bool {
 	r := &t.retrier
 	r.mu.Lock()
@@ -114,7 +120,8 @@ func (t *Transport) Busy(id string) bool {
 	return r.busy[id] > 0
 }
 
-// stillValid reports whether a request of a term to a replica may still be sent.
+// stillValid reports whether this replica still leads the given term, and the other replica is
+// still in the configuration.
 func (t *Transport) stillValid(id raft.ServerID, term uint64) bool {
 	r := t.raft()
 	if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
@@ -128,8 +135,8 @@ func (t *Transport) stillValid(id raft.ServerID, term uint64) bool {
 	return false
 }
 
-// AppendEntries implements raft.Transport. It holds all but heartbeats, so it may block for as long
-// as this replica leads.
+// AppendEntries implements raft.Transport. It retries everything except heartbeats, so it may block
+// for as long as this replica is the leader.
 func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(req) {
@@ -142,13 +149,14 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *
 	return err
 }
 
-// appendWithRetries sends a request until it is answered, or is not valid any more. It may shorten req:
-// see shorten.
+// appendWithRetries sends a request until it gets a usable response or stillValid fails. After a
+// slow attempt it drops entries from req; see shortenAfter.
 func (t *Transport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
-	w := retryLog{t: t, id: string(id), start: time.Now()}
+	retries := retryLog{t: t, id: string(id), start: time.Now()}
 	for {
-		alive := t.peers.NextAnswer(string(id)) // before the attempt, so that none is missed
+		// Subscribe before the attempt, so that a sign of life during it is not missed.
+		alive := t.peers.NextAnswer(string(id))
 		var answer raft.AppendEntriesResponse
 		sent := time.Now()
 		err := t.AppendOnce(id, to, req, &answer)
@@ -157,24 +165,27 @@ func (t *Transport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, r
 		}
 		if err == nil {
 			*resp = answer
-			w.succeeded()
+			retries.succeeded()
 			return nil
 		}
 		if !t.stillValid(id, req.Term) {
 			return err
 		}
-		if w.attempts == 0 {
+		if retries.attempts == 0 {
 			defer t.retrier.markBusy(string(id))()
 			defer t.retrier.setLastError(string(id), nil)
 		}
 		t.retrier.setLastError(string(id), err)
-		w.failed(err)
+		retries.failed(err)
 		if time.Since(sent) >= shortenAfter {
 			shorten(req)
 		}
 		wait := retryDelay(err)
-		if errors.Is(err, errNotStored) { // its disk may be full for hours, while each heartbeat is a sign of life
-			alive, wait = nil, min(time.Duration(w.attempts)*wait, rejectedRetryDelay)
+		// The follower's disk may stay full for hours, and every heartbeat is a sign of life, so
+		// ignore those.
+		if errors.Is(err, errNotStored) {
+			alive = nil
+			wait = min(time.Duration(retries.attempts)*wait, rejectedRetryDelay)
 		}
 		if !t.pause(alive, wait) {
 			return err
@@ -190,14 +201,14 @@ func retryDelay(err error) time.Duration {
 	return minRetryDelay + rand.N(MaxRetryDelay-minRetryDelay)
 }
 
-// rejected reports whether a follower could not write the entries. The answer is another one if the
-// follower has a newer term or lacks the entry before them.
+// notStored reports whether a response means that the follower could not write the entries, as
+// opposed to having a newer term or lacking the preceding entry.
 func notStored(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
 	return !resp.Success && !resp.NoRetryBackoff && resp.Term <= req.Term
 }
 
-// pause blocks for the time wait, or until alive is closed, but at least for retrySpacing. It
-// returns false when the transport closes.
+// pause blocks for wait or until alive is closed, but for at least retrySpacing. It returns false
+// if the transport closes.
 func (t *Transport) pause(alive <-chan struct{}, wait time.Duration) bool {
 	spaced := time.NewTimer(retrySpacing)
 	defer spaced.Stop()
@@ -217,26 +228,30 @@ func (t *Transport) pause(alive <-chan struct{}, wait time.Duration) bool {
 	return true
 }
 
-// retryLog logs a held call: after its second failure, then once a minute, and at its end.
+// retryLog logs the retries of one request: after the second failure, then once a minute, and on
+// success.
 type retryLog struct {
-	t        *Transport
-	id       string
-	start    time.Time
-	logged   time.Time // of the last log line; zero for none
-	attempts int       // that have failed
+	t     *Transport
+	id    string
+	start time.Time
+	// logged is the time of the last warning, or zero.
+	logged time.Time
+	// attempts counts the failed attempts.
+	attempts int
 }
 
 // failed counts and logs a failed attempt.
 func (c *retryLog) failed(err error) {
 	c.attempts++
-	if c.attempts > 1 && (c.logged.IsZero() || time.Since(c.logged) >= retryLogInterval) { // a restart causes one failure
+	// A single failure is normal when a replica restarts.
+	if c.attempts > 1 && (c.logged.IsZero() || time.Since(c.logged) >= retryLogInterval) {
 		c.logged = time.Now()
 		c.t.log.Warn("a replica cannot be reached: replication to it waits", "name", c.t.peers.Name(c.id), "id", c.id,
 			"for", time.Since(c.start).Round(time.Millisecond), "attempts", c.attempts, "error", err)
 	}
 }
 
-// over logs the end of a call, if its failures were logged.
+// succeeded logs the recovery, if the failures were logged.
 func (c *retryLog) succeeded() {
 	if !c.logged.IsZero() {
 		c.t.log.Info(fmt.Sprintf("a replica can be reached again after %s: replicating to it",

@@ -10,7 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// InstallSnapshot implements raft.Transport. It may block for as long as this replica leads.
+// InstallSnapshot implements raft.Transport. It may block for as long as this replica is the
+// leader.
+//
+// An attempt consumes the snapshot's reader, so InstallSnapshot first retries a heartbeat until it
+// has a working connection. If the transfer still fails, it reopens the snapshot and tries again,
+// for as long as the snapshot exists.
 func (t *Transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	defer t.retrier.markBusy(string(id))()
@@ -41,14 +46,14 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req
 	}
 }
 
-// closeSnapshot closes a snapshot that was opened, nil for none.
+// closeSnapshot closes c unless it is nil.
 func closeSnapshot(c io.ReadCloser) {
 	if c != nil {
 		_ = c.Close()
 	}
 }
 
-// installOnce sends a snapshot without holding the call.
+// installOnce makes a single attempt to send a snapshot.
 func (t *Transport) installOnce(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	sent := time.Now()
@@ -60,7 +65,7 @@ func (t *Transport) installOnce(id raft.ServerID, to raft.ServerAddress, req *ra
 	return err
 }
 
-// openSnapshot opens the snapshot that ends at the entry with this index and term.
+// openSnapshot opens the snapshot whose last entry has the given index and term.
 func openSnapshot(store raft.SnapshotStore, index, term uint64) (io.ReadCloser, error) {
 	list, err := store.List()
 	if err != nil {

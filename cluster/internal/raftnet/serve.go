@@ -29,7 +29,7 @@ func (t *Transport) ServeConn(c net.Conn, from port.Peer) {
 	}
 }
 
-// serve answers the requests of one connection until it closes.
+// serve handles the requests on one connection until it closes.
 func (t *Transport) serve(raw net.Conn, id string) {
 	c := intake.NewConn(t.inbound.Admit(raw, id))
 	defer func() { _ = c.Close() }()
@@ -44,14 +44,15 @@ func (t *Transport) serve(raw net.Conn, id string) {
 		if c.Respond(t.answer(c, request)) != nil {
 			return
 		}
-		// bytes may be left, and the sender closes the connection too
+		// Part of the snapshot may be unread, so the connection is unusable. The sender closes it
+		// too.
 		if _, last := request.(*raft.InstallSnapshotRequest); last {
 			return
 		}
 	}
 }
 
-// answer checks a request, and returns Raft's answer to it.
+// answer validates a request, passes it to Raft, and returns the response.
 func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 	if err := t.check(request, c.ID); err != nil {
 		return raft.RPCResponse{Error: err}
@@ -86,10 +87,12 @@ func commitsOutsideTerm(req *raft.AppendEntriesRequest) bool {
 	return req.LeaderCommitIndex > 0 && lastTerm < req.Term
 }
 
-// check returns an error, and logs it, for a request that no sound replica sends. from is the id of the sender.
+// check logs and returns an error for a request that no correct replica would send. from is the
+// sender's ID.
 func (t *Transport) check(request any, from string) error {
 	server := t.raft()
-	if server == nil { // only in tests without Raft
+	// A replica serves connections only once Raft is running, so this happens only in tests.
+	if server == nil {
 		return nil
 	}
 	err := intake.Check(request, from, state{server, t.logStore})
@@ -115,7 +118,7 @@ func (s state) TermOf(index uint64) (uint64, error) {
 	return entry.Term, err
 }
 
-// checkResponse returns an error if a replica answers with a term that Raft must not take over.
+// checkResponse logs and returns an error if a response carries a term that Raft must not adopt.
 func (t *Transport) checkResponse(id raft.ServerID, term uint64) error {
 	server := t.raft()
 	if server == nil {
@@ -128,34 +131,37 @@ func (t *Transport) checkResponse(id raft.ServerID, term uint64) error {
 	return err
 }
 
-// logRejected logs the first refused message of a replica, and then one a minute.
+// logRejected logs the first rejected message from each replica, and then one per minute.
 func (t *Transport) logRejected(id string, err error) {
 	if left, ok := t.rejections.Pass(time.Now(), id); ok {
-		t.raftLog.Warn("refused a message of Raft: nothing of it was stored", "from", id, "error", err, "left_out", left)
+		t.raftLog.Warn("refused a message of Raft: nothing of it was stored",
+			"from", id, "error", err, "left_out", left)
 	}
 }
 
 // Consumer implements raft.Transport.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.requests }
 
-// deliver gives a request to Raft, and returns the answer. It blocks while the main loop is busy.
+// deliver passes a request to Raft's main loop and returns the response. It blocks while that loop
+// is busy.
 func (t *Transport) deliver(request any, data io.Reader) raft.RPCResponse {
 	if _, toLead := request.(*raft.TimeoutNowRequest); toLead && t.disk.DiskFull() != nil {
-		return raft.RPCResponse{Error: storage.ErrDiskFull} // as leader it could not write entries
+		// With a full disk, this replica could not write entries as the leader.
+		return raft.RPCResponse{Error: storage.ErrDiskFull}
 	}
-	var look <-chan time.Time
+	var poll <-chan time.Time
 	beat, _ := request.(*raft.AppendEntriesRequest)
 	if beat != nil && isHeartbeat(beat) {
-		every := time.NewTicker(busyPoll)
-		defer every.Stop()
-		look = every.C
+		ticker := time.NewTicker(busyPoll)
+		defer ticker.Stop()
+		poll = ticker.C
 	}
 	answer := make(chan raft.RPCResponse, 1)
 	for taken := false; !taken; {
 		select {
 		case t.requests <- raft.RPC{Command: request, Reader: data, RespChan: answer}:
 			taken = true
-		case <-look:
+		case <-poll:
 			if a, ok := t.whileWriting(beat); ok {
 				return a
 			}
@@ -173,16 +179,17 @@ func (t *Transport) deliver(request any, data io.Reader) raft.RPCResponse {
 	}
 }
 
-// Elect makes this replica stand for election now, as if the leader had handed over to it. So the
-// others vote even if they still know a leader. It blocks while Raft's main loop is busy.
+// Elect makes this replica start an election immediately, as if the leader had transferred
+// leadership to it. The other replicas then vote even if they still follow a leader. Elect blocks
+// while Raft's main loop is busy.
 func (t *Transport) Elect() error {
 	return t.deliver(&raft.TimeoutNowRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax},
 	}, nil).Error
 }
 
-// waitsForSpace returns a channel that can be received from while Raft's main loop waits for space
-// on the disk. The loop takes no request then.
+// waitsForSpace returns a channel that is ready while Raft's main loop is waiting for disk space,
+// and so takes no requests.
 func (t *Transport) waitsForSpace() <-chan struct{} {
 	if t.disk == nil || t.disk.Space == nil {
 		return nil

@@ -56,7 +56,8 @@ func (s *stream) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, e
 	return s.track(raw, string(id)), nil
 }
 
-// track adds a connection to a replica to those that dropIdle may close. It is busy, because its first call comes now.
+// track registers an outbound connection for dropIdle. The connection starts out busy, because its
+// first request is about to be sent.
 func (s *stream) track(raw net.Conn, id string) *raftConn {
 	c := &raftConn{
 		ProgressConn: flow.ProgressConn{Conn: raw},
@@ -113,7 +114,7 @@ func (s *stream) dropIdle(id string) {
 	}
 }
 
-// idAddress is the id of a replica as a net.Addr.
+// idAddress is a replica ID in the role of a net.Addr.
 type idAddress string
 
 // Network implements net.Addr.

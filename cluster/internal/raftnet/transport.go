@@ -23,21 +23,22 @@ import (
 )
 
 const (
-	// Timeout is how long a call of Raft may go without progress: see raftConn. It is short,
-	// because a leader that transfers leadership to a hanging replica commits nothing for as long.
+	// Timeout is how long a Raft request may go without progress; see raftConn. It is short because
+	// a leader that transfers leadership to a hung replica commits nothing for that long.
 	Timeout = peers.HeartbeatTimeout
-	// maxIdleConns is the number of idle connections that Raft keeps to one replica.
+	// maxIdleConns is the number of idle connections that Raft keeps per replica.
 	maxIdleConns = 4
-	// maxInboundConns bounds the connections that one replica may hold open here. A sound one has fewer than ten.
+	// maxInboundConns bounds the inbound Raft connections per replica. A healthy replica has fewer
+	// than ten.
 	maxInboundConns = 16
 )
 
-// maxInFlight is the number of AppendEntries that Raft may send to a follower before it has the answer to the first
-// one. 1 turns pipelining off.
+// maxInFlight is the number of AppendEntries that may be outstanding per follower. The value 1
+// disables pipelining.
 //
-// It works around issue 612 of hashicorp/raft. With pipelining, one AppendEntries that the follower refuses may stop
-// the replication to it until the leader restarts. Heartbeats go on meanwhile. TestPlainPipelineStrandsAFollower in
-// package librarybugs shows the issue.
+// This works around hashicorp/raft issue 612. With pipelining, a single rejected AppendEntries can
+// stop replication to a follower until the leader restarts, while heartbeats continue.
+// TestPlainPipelineStrandsAFollower in package librarybugs demonstrates the bug.
 const maxInFlight = 1
 
 // Dialer connects to a replica by its ID. *port.Port implements it.
@@ -163,7 +164,8 @@ func (t *Transport) Close() error {
 	return err
 }
 
-// IsServer reports whether a replica is part of the cluster.
+// IsServer reports whether a replica is in Raft's configuration. It returns false until Raft has
+// started.
 func (t *Transport) IsServer(id string) bool {
 	server := t.raft()
 	if server == nil {
@@ -177,7 +179,7 @@ func (t *Transport) IsServer(id string) bool {
 	return false
 }
 
-// RequestVote implements raft.Transport. It sends nothing before the vote of this replica for itself is on disk.
+// RequestVote implements raft.Transport. It waits until this replica's vote for itself is durable.
 func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse) error {
 	if err := t.votes.AwaitVote(req.Term, t.closed); err != nil {
@@ -195,7 +197,8 @@ func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *ra
 // RequestPreVote implements raft.WithPreVote.
 func (t *Transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
-	if t.disk.DiskFull() != nil { // as leader it could not write entries
+	// With a full disk, this replica could not write entries as the leader.
+	if t.disk.DiskFull() != nil {
 		return storage.ErrDiskFull
 	}
 	if until := t.abstainUntil.Load(); until != nil && time.Now().Before(*until) {
@@ -214,7 +217,7 @@ func (t *Transport) Abstain(d time.Duration) {
 	t.abstainUntil.Store(&until)
 }
 
-// TimeoutNow implements raft.Transport. Like every call, it skips idle connections that Call has closed.
+// TimeoutNow implements raft.Transport.
 func (t *Transport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest,
 	resp *raft.TimeoutNowResponse) error {
 	return t.call(id, func() error { return t.library.TimeoutNow(id, to, req, resp) })
@@ -224,7 +227,7 @@ func (t *Transport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raf
 // of a request that is still in flight. The count may restart at zero while there is no connection.
 func (t *Transport) Delivered(id string) int64 { return t.stream.delivered(id) }
 
-// AppendOnce sends an AppendEntries without holding the call, and records the answer.
+// AppendOnce makes a single attempt at an AppendEntries, and records the result.
 func (t *Transport) AppendOnce(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if err := t.disk.Stalled(); err != nil {
@@ -252,7 +255,7 @@ func (t *Transport) AppendOnce(id raft.ServerID, to raft.ServerAddress, req *raf
 	return err
 }
 
-// ackedBy returns the greatest committed index that a follower acknowledges when it accepts a request.
+// ackedBy returns the highest committed index that a follower acknowledges by accepting req.
 func ackedBy(req *raft.AppendEntriesRequest) uint64 {
 	matched := req.PrevLogEntry
 	if n := len(req.Entries); n > 0 {
@@ -261,9 +264,10 @@ func ackedBy(req *raft.AppendEntriesRequest) uint64 {
 	return min(matched, req.LeaderCommitIndex)
 }
 
-// Call runs f, which calls a replica, and records the result in the book. After a failure it closes
-// the idle connections to the replica, because each of them would hang too, until TCP sends again.
-// The library may still use a closed connection; then Call runs f again at once.
+// call runs f, which sends one request to a replica, and records the result in the peer table.
+// After a failure it closes the idle connections to that replica, because each of them would also
+// hang until TCP retransmits. The library's pool may still hand out such a closed connection, in
+// which case call runs f again immediately.
 func (t *Transport) call(id raft.ServerID, f func() error) error {
 	begun := time.Now()
 	var err error
@@ -281,14 +285,14 @@ func (t *Transport) call(id raft.ServerID, f func() error) error {
 	return err
 }
 
-// closedLocally reports whether a call failed because this side had closed the connection. It also
-// looks at the text of the error, because the encoder of the library may drop the type.
+// closedLocally reports whether a request failed because this side had closed the connection. It
+// also matches on the text, because the library's encoder does not always wrap errors.
 func closedLocally(err error) bool {
 	return errors.Is(err, net.ErrClosed) || strings.Contains(err.Error(), net.ErrClosed.Error())
 }
 
-// IsTimeout reports whether a call of Raft ran into its deadline. It also looks at the text of the error,
-// because the library's decoder may drop the type.
+// IsTimeout reports whether a Raft request timed out. It also matches on the text, because the
+// library's decoder does not always wrap errors.
 func IsTimeout(err error) bool {
 	deadline := os.ErrDeadlineExceeded
 	return err != nil && (errors.Is(err, deadline) || strings.Contains(err.Error(), deadline.Error()))

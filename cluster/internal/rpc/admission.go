@@ -1,12 +1,16 @@
 package rpc
 
-// AdmissionPath is where a replica asks why it is not part of the cluster yet. See AdmissionAnswer.
+// AdmissionPath is where a newcomer asks why it has not been added to the cluster yet.
 const AdmissionPath = "/admission"
 
-// AdmissionAnswer tells a replica why it is not part of the cluster yet.
+// AdmissionAnswer is the response at AdmissionPath.
 type AdmissionAnswer struct {
-	Leader  string `json:"leader"`            // id of the leader, "" for none
-	Name    string `json:"name"`              // name of the leader
-	Refused string `json:"refused,omitempty"` // why the leader refuses the replica, "" unless it does
-	Delayed string `json:"delayed,omitempty"` // what the leader waits for, "" for nothing
+	// Leader and Name are the ID and the name of the current leader. They are empty if there is
+	// none.
+	Leader string `json:"leader"`
+	Name   string `json:"name"`
+	// Refused is the reason why the leader rejects the newcomer, if it does.
+	Refused string `json:"refused,omitempty"`
+	// Delayed is what the leader is waiting for before it adds the newcomer, if anything.
+	Delayed string `json:"delayed,omitempty"`
 }

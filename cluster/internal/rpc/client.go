@@ -21,13 +21,14 @@ import (
 )
 
 const (
-	// StatsPath is where a replica answers with its Stats.
+	// StatsPath serves a replica's peers.Stats.
 	StatsPath = "/standing"
-	// CallTimeout bounds each call but Client.Post. See Book.ScaleTimeout.
+	// CallTimeout bounds how long the caller of Client.Get, and of the methods built on it, waits.
+	// It is scaled by peers.Table.ScaleTimeout.
 	CallTimeout = 500 * time.Millisecond
-	// requestTimeout bounds the request of a call whose caller has stopped to wait.
+	// requestTimeout bounds a request that continues after its caller has stopped waiting.
 	requestTimeout = 3 * time.Second
-	// maxResponse bounds the body of an answer, in bytes.
+	// maxResponse bounds a response body, in bytes.
 	maxResponse = 64 << 10
 	// maxIdleConns is the number of idle connections that a Client keeps per replica.
 	maxIdleConns = 4
@@ -84,8 +85,8 @@ func (c *Client) Close() {
 	c.bounded.CloseIdleConnections()
 }
 
-// Stats returns the peers.Stats of a replica. Its field About has those of the replicas with the
-// ids in about, if the replica has heard them lately.
+// Stats fetches a replica's statistics. The result's About field holds what that replica has
+// recently heard from the replicas whose IDs are listed in about.
 func (c *Client) Stats(ctx context.Context, id string, about ...string) (peers.Stats, error) {
 	var s peers.Stats
 	path := StatsPath
@@ -102,8 +103,8 @@ func (c *Client) Stats(ctx context.Context, id string, about ...string) (peers.S
 	return s, nil
 }
 
-// GetEach asks the replicas with the given ids for the JSON at a path. The result lacks those that
-// fail, such as a replica of a release that does not know the path.
+// GetEach fetches the JSON at path from several replicas concurrently. The result omits the
+// replicas that fail, such as those of a release that does not serve the path.
 func GetEach[T any](ctx context.Context, c *Client, ids []string, path string) map[string]T {
 	return await.AnswersOf(ids, func(id string) (a T, err error) {
 		body, err := c.Get(ctx, id, path)
@@ -114,7 +115,7 @@ func GetEach[T any](ctx context.Context, c *Client, ids []string, path string) m
 	})
 }
 
-// Number returns the decimal number that a replica answers at a path.
+// Number fetches a decimal number from a replica.
 func (c *Client) Number(ctx context.Context, id, path string) (uint64, error) {
 	body, err := c.Get(ctx, id, path)
 	if err != nil {
@@ -123,7 +124,8 @@ func (c *Client) Number(ctx context.Context, id, path string) (uint64, error) {
 	return strconv.ParseUint(string(body), 10, 64)
 }
 
-// Post sends a body, and returns the body of the answer. It blocks until the answer is there or the context ends.
+// Post sends body to a replica and returns the response body. Only ctx bounds the wait, and the
+// result is not recorded in the peer table.
 func (c *Client) Post(ctx context.Context, id, path string, body []byte) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+id+path, bytes.NewReader(body))
 	if err != nil {
@@ -140,7 +142,8 @@ func (c *Client) Post(ctx context.Context, id, path string, body []byte) ([]byte
 	return io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 }
 
-// Get returns the body that a replica answers at a path. Any status but 200 is an error.
+// Get fetches path from a replica and returns the response body. Any status other than 200 is an
+// error.
 func (c *Client) Get(ctx context.Context, id, path string) ([]byte, error) {
 	a, err := c.call(ctx, id, path)
 	if err != nil {
@@ -149,13 +152,13 @@ func (c *Client) Get(ctx context.Context, id, path string) ([]byte, error) {
 	return a.body, a.err(id)
 }
 
-// answer is the answer to a call.
+// response is an HTTP response whose Body has been read into body and closed.
 type response struct {
-	*http.Response // its body is closed
-	body           []byte
+	*http.Response
+	body []byte
 }
 
-// refusal returns an error for any status but 200.
+// err returns an error unless the status is 200.
 func (a response) err(id string) error {
 	if a.StatusCode == http.StatusOK {
 		return nil
@@ -163,9 +166,9 @@ func (a response) err(id string) error {
 	return fmt.Errorf("ask replica %.8s…: %s", id, a.Status)
 }
 
-// call requests a path of a replica, and records in the book whether it answers. It blocks for
-// CallTimeout at most. The request goes on after that, because without it the connection would
-// close, and the next call would need four round trips again.
+// call sends a GET to a replica, and records in the peer table whether it responds. It waits at
+// most CallTimeout, but lets the request continue after that. Canceling the request would close the
+// connection, and the next call would again need four round trips.
 func (c *Client) call(ctx context.Context, id, path string) (a response, err error) {
 	begun := time.Now()
 	done := make(chan struct{})
@@ -190,10 +193,11 @@ func (c *Client) call(ctx context.Context, id, path string) (a response, err err
 	}
 }
 
-// request requests a path of a replica, and reads the whole answer.
+// request sends a GET to a replica and reads the whole response.
 func (c *Client) request(id, path string) (response, error) {
 	ctx := context.Background()
-	if strings.HasPrefix(path, StatsPath) || strings.HasPrefix(path, ReadIndexPath) { // which are answered at once
+	// These handlers respond immediately, so their latency measures the network.
+	if strings.HasPrefix(path, StatsPath) || strings.HasPrefix(path, ReadIndexPath) {
 		ctx = withRoundTripTimer(ctx, c.peers, id)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+id+path, nil)
@@ -209,11 +213,13 @@ func (c *Client) request(id, path string) (response, error) {
 	return response{resp, body}, err
 }
 
-// timed returns a context that makes an HTTP call to a replica record its round trip. The time to
-// connect does not count.
+// withRoundTripTimer returns a context that makes an HTTP request record its round-trip time in the
+// peer table, excluding the time to connect.
 func withRoundTripTimer(ctx context.Context, b *peers.Table, id string) context.Context {
 	begun := time.Now()
-	var connected atomic.Int64 // since begun; the hooks run in several goroutines
+	// connected is a duration since begun. It is atomic because the hooks run on different
+	// goroutines.
+	var connected atomic.Int64
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn:              func(httptrace.GotConnInfo) { connected.Store(int64(time.Since(begun))) },
 		GotFirstResponseByte: func() { b.NoteRoundTrip(id, time.Since(begun)-time.Duration(connected.Load())) },

@@ -17,42 +17,47 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// A replica sends its batches to the leader over one connection, and gets the answers in the same order:
+// A replica sends its batches to the leader over one connection, and gets the results in the same order:
 //
-//	request: length (4 bytes, big-endian) | entry
-//	answer:  code byte | number (8 bytes, big-endian)
+//	batch:  length (4 bytes, big-endian) | entry
+//	result: code byte | number (8 bytes, big-endian)
 //
-// The number belongs to the code: the change that the registry expects, or the incarnation that it knows.
+// The number is the next change that the registry expects for resultGap, and the incarnation that the
+// registry knows for resultIncarnation.
 const (
-	resultOK          byte = 0
-	resultUnknown     byte = 1 // the batch may be in the log or not
+	resultOK byte = 0
+	// resultUnknown means that the batch may or may not be in the log.
+	resultUnknown     byte = 1
 	resultGap         byte = 2
 	resultIncarnation byte = 3
 	resultNotOpen     byte = 4
-	resultRejected    byte = 5 // the batch will never be in the log, because the leader cannot decode it
-	resultLength           = 9
+	// resultRejected stands for ErrRefused. The batch will never be in the log.
+	resultRejected byte = 5
+	resultLength        = 9
 
-	// maxForwarded bounds the unanswered batches on one connection.
+	// maxForwarded bounds the batches on one connection that are waiting for their result.
 	maxForwarded = 8
 	// forwardTimeout is how long a write, or a batch on its way to the leader, may go without progress.
 	forwardTimeout = 2 * time.Second
 	// outcomeTimeout bounds the leader's wait for the outcome of a batch. The sender gives up
 	// earlier unless commits are slow.
 	outcomeTimeout = 10 * time.Second
-	// batchStall bounds the silence within a batch. The sender gives up after forwardTimeout.
+	// batchStall is how long the leader waits for the next byte of a batch. The sender gives up
+	// sooner, after forwardTimeout.
 	batchStall = 5 * time.Second
-	// lostBatchAge is how long a lost batch counts. By then the next attempt has timed out too.
+	// lostBatchAge is how long LosesBatches remembers a lost batch. By then the next attempt has
+	// also timed out.
 	lostBatchAge = outcomeTimeout + 2*forwardTimeout
 )
 
 var (
 	errNotCommitted = errors.New("batch was not committed by the leader")
-	// ErrRefused is the outcome of a batch that the leader cannot decode, that is not of its
-	// sender, or whose incarnation the sender cannot have.
+	// ErrRefused means that the leader rejected a batch because it could not decode it, because the
+	// batch belongs to a replica other than its sender, or because the sender cannot have the
+	// batch's incarnation.
 	ErrRefused = errors.New("batch is refused by the leader: is it of an older version?")
 )
 
-// encodeResult encodes the outcome of a batch.
 func encodeResult(err error) [resultLength]byte {
 	var a [resultLength]byte
 	var gap *fsm.GapError
@@ -75,7 +80,7 @@ func encodeResult(err error) [resultLength]byte {
 	return a
 }
 
-// decodeResult returns the outcome that encodeResult has encoded.
+// decodeResult is the inverse of encodeResult.
 func decodeResult(a [resultLength]byte) error {
 	n := binary.BigEndian.Uint64(a[1:])
 	switch a[0] {
@@ -94,18 +99,21 @@ func decodeResult(a [resultLength]byte) error {
 	}
 }
 
-// Forwarder sends batches to one leader. Any failure closes its connection; the caller then dials again.
+// Forwarder sends batches to one leader over one connection. Any failure closes the connection,
+// after which the caller must dial again. It is safe for concurrent use.
 type Forwarder struct {
-	done  chan struct{}
-	conn  *flow.ProgressConn
-	mu    await.Mutex     // held during a write, so that queue has the order of the batches
-	queue chan chan error // one for each unanswered batch
+	done chan struct{}
+	conn *flow.ProgressConn
+	// mu is held while a batch is queued and written, so that queue matches the order on the wire.
+	mu await.Mutex
+	// queue holds a channel for each batch that is waiting for its result.
+	queue chan chan error
 
-	// lost is where the Forwarder records that a batch did not arrive: see Port.LosesBatches.
+	// lost is where the Forwarder records that a batch did not arrive; see Client.LosesBatches.
 	lost *atomic.Pointer[time.Time]
 }
 
-// DialLeader connects to the leader with this id. It blocks for port.HandshakeTimeout at most.
+// DialLeader connects to the leader with the given ID. It blocks for at most port.HandshakeTimeout.
 func (c *Client) DialLeader(ctx context.Context, id string) (*Forwarder, error) {
 	conn, err := c.port.Dial(ctx, port.KindJournal, id)
 	if err != nil {
@@ -132,16 +140,16 @@ func newForwarder(c net.Conn, lost *atomic.Pointer[time.Time]) *Forwarder {
 	}
 }
 
-// Propose sends an entry. It blocks while too many are unanswered. The returned function blocks
-// until the outcome is known or the context is canceled, which closes the connection. The context's
-// deadline does not apply while batches are still moving towards the leader, because sending them
-// again would take as long.
+// Propose sends an entry, blocking while maxForwarded batches are waiting for their results. The
+// returned function blocks until the result is known or its context is done, which closes the
+// connection. The context's deadline does not apply while batches are still moving towards the
+// leader, because sending them again would take just as long.
 func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
-	answer := make(chan error, 1)
+	result := make(chan error, 1)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	select {
-	case f.queue <- answer:
+	case f.queue <- result:
 	case <-f.done:
 		return Failed(errNotCommitted)
 	}
@@ -150,7 +158,7 @@ func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
 		f.abort()
 		return Failed(fmt.Errorf("send batch: %w", err))
 	}
-	return func(ctx context.Context) error { return f.await(ctx, answer) }
+	return func(ctx context.Context) error { return f.await(ctx, result) }
 }
 
 // write sends a frame. It fails when no data has moved for forwardTimeout.
@@ -166,13 +174,13 @@ func (f *Forwarder) write(frame []byte) error {
 	return err
 }
 
-// await returns the outcome of a batch: see Propose.
-func (f *Forwarder) await(ctx context.Context, answer <-chan error) error {
+// await waits for the result of a batch, as described for Propose.
+func (f *Forwarder) await(ctx context.Context, result <-chan error) error {
 	poll := time.NewTicker(flow.PollInterval)
 	defer poll.Stop()
 	for done := ctx.Done(); ; {
 		select {
-		case err := <-answer:
+		case err := <-result:
 			return err
 		case <-f.done:
 			return errNotCommitted
@@ -198,12 +206,13 @@ func (f *Forwarder) abort() {
 	f.Close()
 }
 
-// Failed returns a function that returns err, for a batch that was not sent.
+// Failed returns a stand-in for the result of Propose that reports err, for a batch that was never
+// sent.
 func Failed(err error) func(context.Context) error {
 	return func(context.Context) error { return err }
 }
 
-// readResults receives the answers until the connection closes.
+// readResults passes each result to the batch that is waiting for it, until the connection closes.
 func (f *Forwarder) readResults() {
 	defer close(f.done)
 	defer func() { _ = f.conn.Close() }()
@@ -218,7 +227,8 @@ func (f *Forwarder) readResults() {
 			f.lost.Store(nil)
 			waiting <- decodeResult(a)
 		default:
-			return // an answer without a batch
+			// The leader sent a result that no batch is waiting for.
+			return
 		}
 	}
 }
@@ -236,5 +246,4 @@ func (f *Forwarder) Alive() bool {
 	}
 }
 
-// Close closes the connection.
 func (f *Forwarder) Close() { _ = f.conn.Close() }

@@ -15,8 +15,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// ServeJournal proposes the batches that another replica sends, and answers them, both in order, until the connection
-// closes. It refuses an entry that it cannot decode, because in the log that would end every replica.
+// ServeJournal is the leader's end of a Forwarder. It proposes each batch that arrives and sends
+// back the results in the same order, until the connection closes. It rejects any batch that it
+// cannot decode, because such an entry would crash every replica that applied it.
 func ServeJournal(c net.Conn, from port.Peer, propose func(fsm.Header, []byte) func(context.Context) error) {
 	waits := make(chan func(context.Context) error, maxForwarded)
 	var wg sync.WaitGroup
@@ -27,7 +28,8 @@ func ServeJournal(c net.Conn, from port.Peer, propose func(fsm.Header, []byte) f
 	paced := flow.NewPacedReader(c)
 	r := bufio.NewReader(paced)
 	for {
-		if _, err := r.Peek(1); err != nil { // may take for ever
+		// There is no deadline between batches.
+		if _, err := r.Peek(1); err != nil {
 			return
 		}
 		paced.Begin(batchStall)
@@ -45,7 +47,7 @@ func ServeJournal(c net.Conn, from port.Peer, propose func(fsm.Header, []byte) f
 	}
 }
 
-// readBatch reads one request. It checks the length before it allocates memory.
+// readBatch reads one batch. It checks the length before allocating memory.
 func readBatch(r io.Reader) ([]byte, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
@@ -60,7 +62,7 @@ func readBatch(r io.Reader) ([]byte, error) {
 	return entry, err
 }
 
-// sendResults waits for the outcome of each batch and sends it.
+// sendResults waits for the outcome of each batch in turn, and sends it.
 func sendResults(c net.Conn, waits <-chan func(context.Context) error) {
 	for wait := range waits {
 		ctx, cancel := context.WithTimeout(context.Background(), outcomeTimeout)
@@ -68,7 +70,8 @@ func sendResults(c net.Conn, waits <-chan func(context.Context) error) {
 		cancel()
 		_ = c.SetWriteDeadline(time.Now().Add(forwardTimeout))
 		if _, err := c.Write(a[:]); err != nil {
-			_ = c.Close() // the reader ends, and closes waits
+			// Closing the connection stops ServeJournal, which then closes waits.
+			_ = c.Close()
 		}
 	}
 }

@@ -18,17 +18,18 @@ import (
 )
 
 const (
-	// KeysPath is where a replica accepts the keys of its cluster from the leader (POST). With GET it gives them to
-	// replicas that have shown a certificate.
+	// KeysPath is where the leader POSTs the cluster's keys to a replica, and where a replica that
+	// has presented a certificate can GET them.
 	KeysPath = "/keys"
-	// MaxKeys bounds the encoded keys, in bytes.
+	// MaxKeys bounds the size of the encoded keys, in bytes.
 	MaxKeys = 4 << 10
 )
 
 // keysTimeout bounds GiveKeys. The other replica writes the keys to its disk, which may be slow.
 const keysTimeout = 5 * time.Second
 
-// GiveKeys implements keys.Replicas. It opens a connection of its own, because whether that is encrypted matters.
+// GiveKeys implements keys.Replicas. It opens a dedicated connection, because it has to know that
+// the connection is encrypted before it sends gossip keys.
 func (c *Client) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys.Keys, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.peers.ScaleTimeout(keysTimeout))
 	defer cancel()
@@ -51,8 +52,8 @@ func (c *Client) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys
 	return has, json.Unmarshal(answer, &has)
 }
 
-// AskKeys returns the keys of the cluster that a replica at an address is part of, and what that
-// replica says of itself. This replica needs no key for that, but a certificate: it fails with
+// AskKeys fetches the cluster's keys from the replica at an address, and also returns that
+// replica's Hello. The caller authenticates with its certificate, so AskKeys fails with
 // keys.ErrPlain without TLS.
 func (c *Client) AskKeys(ctx context.Context, address string) (k keys.Keys, other peers.Hello, err error) {
 	other, err = c.port.Probe(ctx, "", address)
@@ -74,8 +75,8 @@ func (c *Client) AskKeys(ctx context.Context, address string) (k keys.Keys, othe
 	return k, other, json.Unmarshal(body, &k)
 }
 
-// exchange makes one call of KeysPath over a connection, and returns the body of the answer. A
-// status but 200 is an error.
+// exchange sends one request for KeysPath over conn and returns the response body. Any status other
+// than 200 is an error.
 func exchange(ctx context.Context, conn net.Conn, method string, body []byte) ([]byte, error) {
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
 	req, err := http.NewRequestWithContext(ctx, method, "http://replica"+KeysPath, bytes.NewReader(body))

@@ -13,25 +13,24 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 )
 
-// reservationTime is how long a replica of no cluster takes keys only of the cluster that has given it
-// some. Otherwise two clusters that find it at once could both add it.
+// reservationTime is how long a newcomer that has received one cluster's keys rejects those of
+// other clusters. Otherwise two clusters that discover it simultaneously could both add it.
 const reservationTime = 10 * time.Second
 
-// keyServer answers the calls of KeysPath.
+// keyServer serves KeysPath.
 type keyServer struct {
 	keys    *keys.Store
 	self    func() port.Peer
 	leader  func() string
 	mayJoin func(ctx context.Context, cluster string) error
 
-	// These are used only during an update of the keys.
-	reserved string // the cluster that is about to take in this replica of none
+	reserved string
 	until    time.Time
 }
 
-// ServeKeys returns the handler of KeysPath. leader returns the id of the leader that this replica
-// knows, "" for none. joins returns an error if this replica, which is of no cluster, is not to
-// join the given one. It may block for a second.
+// ServeKeys returns the handler for KeysPath. leader returns the ID of the current leader, or "".
+// mayJoin is called while this replica has no cluster, and returns an error if it must not join the
+// given one; it may block for a second.
 func ServeKeys(
 	p *port.Port,
 	store *keys.Store,
@@ -45,8 +44,8 @@ func ServeKeys(
 	return mux
 }
 
-// take stores the keys of the cluster that the leader sends. A replica of no cluster gets those of
-// the one that is about to take it in.
+// receive stores the keys that a leader sends. If this replica already has newer ones, it responds
+// with those instead.
 func (s *keyServer) receive(w http.ResponseWriter, req *http.Request) {
 	var k keys.Keys
 	err := json.NewDecoder(io.LimitReader(req.Body, MaxKeys)).Decode(&k)
@@ -63,7 +62,8 @@ func (s *keyServer) receive(w http.ResponseWriter, req *http.Request) {
 	caller := callerOf(req.Context())
 	newer := false
 	err = s.keys.Update(func(now keys.Keys) (keys.Keys, error) {
-		own := s.self().Cluster // a replica of no cluster may have old keys, from an attempt to join
+		// A newcomer may hold outdated keys from an earlier attempt to join, so go by its cluster.
+		own := s.self().Cluster
 		from := keySender{
 			Remote:       caller,
 			cluster:      k.Cluster,
@@ -88,11 +88,11 @@ func (s *keyServer) receive(w http.ResponseWriter, req *http.Request) {
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusForbidden)
 	case newer:
-		s.answer(w, caller, k.Cluster)
+		s.respond(w, caller, k.Cluster)
 	}
 }
 
-// tell answers with the keys of this replica's cluster, for a replica that has shown a certificate.
+// serve returns the cluster's keys to a replica that has presented a certificate.
 func (s *keyServer) serve(w http.ResponseWriter, req *http.Request) {
 	caller, cluster := callerOf(req.Context()), s.self().Cluster
 	switch {
@@ -101,12 +101,12 @@ func (s *keyServer) serve(w http.ResponseWriter, req *http.Request) {
 	case s.keys.Get(cluster).Cluster == "":
 		http.Error(w, "this replica has no keys", http.StatusNotFound)
 	default:
-		s.answer(w, caller, cluster)
+		s.respond(w, caller, cluster)
 	}
 }
 
-// answer answers with the keys of a cluster. Those of gossip go only over TLS.
-func (s *keyServer) answer(w http.ResponseWriter, to port.Remote, cluster string) {
+// answer writes a cluster's keys to the response. Gossip keys are only ever sent over TLS.
+func (s *keyServer) respond(w http.ResponseWriter, to port.Remote, cluster string) {
 	k := s.keys.Get(cluster)
 	if len(k.Gossip.Keys) > 0 && !to.Encrypted {
 		http.Error(w, keys.ErrPlain.Error(), http.StatusForbidden)
@@ -116,18 +116,23 @@ func (s *keyServer) answer(w http.ResponseWriter, to port.Remote, cluster string
 	_ = json.NewEncoder(w).Encode(k)
 }
 
-// keySender has the values that decide whether a replica may send keys.
+// keySender holds the facts that decide whether to accept keys from a replica.
 type keySender struct {
 	port.Remote
-	cluster      string // of the keys
-	own          string // this replica's cluster, "" for none
-	reserved     string // the cluster that is about to take in a replica of none, "" for none
-	leader       string // the id of its leader, "" for none
-	requiresAuth bool   // this replica has keys of the cluster, and every server has
+	// cluster is the cluster that the keys belong to.
+	cluster string
+	// own is this replica's cluster, or "".
+	own string
+	// reserved is the cluster that is about to add this replica, or "".
+	reserved string
+	// leader is the ID of the leader that this replica follows, or "".
+	leader string
+	// requiresAuth is set if this replica has the cluster's keys and knows that every server does.
+	requiresAuth bool
 }
 
 // check returns an error unless the keys come from the leader of this replica's cluster, or from
-// that which takes it in.
+// the cluster that is about to add it.
 func (s keySender) check() error {
 	switch {
 	case s.own != "" && s.own != s.cluster:
@@ -137,7 +142,8 @@ func (s keySender) check() error {
 			s.reserved)
 	case s.requiresAuth && !s.Authenticated && !s.Encrypted:
 		return errors.New("the sender does not prove that it is part of the cluster")
-	case s.own != "" && s.leader != "" && s.leader != s.ID: // a former leader may have older keys
+	// A deposed leader may have outdated keys.
+	case s.own != "" && s.leader != "" && s.leader != s.ID:
 		return fmt.Errorf("replica %.8s… is not the leader that this replica knows", s.ID)
 	}
 	return nil

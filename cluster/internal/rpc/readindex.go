@@ -10,17 +10,22 @@ import (
 )
 
 const (
-	// ReadIndexPath is where a leader answers with the index that a read must have applied.
+	// ReadIndexPath is where the leader serves the index that a replica must have applied before it
+	// serves a read.
 	ReadIndexPath = "/read-index"
-	// AgeHeader holds the age of the leader's answer in microseconds.
+	// AgeHeader reports how long ago a quorum last confirmed the leader, in microseconds.
 	AgeHeader = "X-Raftlookup-Age-Us"
-	// MaxAge is the greatest age that is accepted.
+	// MaxAge is the largest acceptable value of AgeHeader.
 	MaxAge = time.Hour
 )
 
-// FreshIndex asks a leader for the index that a read of level leader must have applied. age is how
-// long ago the leader was last confirmed. answered reports whether the replica answered at all.
-func (c *Client) FreshIndex(ctx context.Context, id string) (index uint64, age time.Duration, answered bool, err error) {
+// FreshIndex asks the leader for the read index at consistency level "leader". age is how long ago
+// a quorum last confirmed that leader. answered reports whether the replica responded at all, even
+// if with an error.
+func (c *Client) FreshIndex(
+	ctx context.Context,
+	id string,
+) (index uint64, age time.Duration, answered bool, err error) {
 	a, err := c.call(ctx, id, ReadIndexPath+"?level="+consistency.Leader.String())
 	if err != nil {
 		return 0, 0, false, err

@@ -7,38 +7,47 @@ import (
 	"time"
 )
 
-// Limiter bounds the connections of one kind. When a replica opens too many, the one that was silent for longest is
-// closed. So a replica whose old connections are dead still gets in.
+// Limiter bounds the number of connections per replica. When a replica exceeds the limit, its
+// longest-idle connection is closed, so that dead connections cannot lock it out. A Limiter is safe
+// for concurrent use.
 type Limiter struct {
-	// Max bounds the open connections of each replica. It must be more than a sound one keeps.
+	// Max is the limit per replica. It must exceed the number that a healthy replica keeps open.
 	Max int
-	// Known reports whether a replica is part of the cluster. All others share the place of one.
+	// Known reports whether a replica is a member of the cluster. All other replicas share a single
+	// limit. If Known is nil, so does everyone.
 	Known func(id string) bool
 
-	mu     sync.Mutex
-	groups map[string]*group // by id, "" for the replicas that are not known
+	mu sync.Mutex
+	// groups is keyed by replica ID, or by "" for all unknown replicas.
+	groups map[string]*group
 }
 
-// group holds the connections that share a bound.
+// group is a set of connections that share a limit.
 type group struct {
 	conns map[*LimitedConn]struct{}
-	large chan struct{} // has room for one request beyond usualMessage
+	// large is a semaphore that admits one large request at a time.
+	large chan struct{}
 }
 
-// LimitedConn is a connection that a Limiter counts until it is closed.
+// LimitedConn is a connection that counts against a Limiter until it is closed or released.
 type LimitedConn struct {
 	net.Conn
-	ID string // of the replica at the other end, "" if it is not known
+	// ID identifies the replica at the other end. It is empty if that is not known.
+	ID string
 
 	limiter *Limiter
-	key     string // its key in Limiter.groups
-	group   *group
-	begun   time.Time
-	readAt  atomic.Int64 // the time from begun until it was last read from
-	large   bool         // it has the place in group.large
+	// key is the connection's key in Limiter.groups.
+	key   string
+	group *group
+	begun time.Time
+	// readAt is the time of the last read, as a duration since begun.
+	readAt atomic.Int64
+	// large is set while the connection holds group.large.
+	large bool
 }
 
-// Admit counts a connection, and may close another one of the same replica.
+// Admit starts counting a connection. It may close another connection of the same replica to make
+// room.
 func (l *Limiter) Admit(conn net.Conn, id string) *LimitedConn {
 	c := &LimitedConn{Conn: conn, ID: id, limiter: l, begun: time.Now()}
 	if l.Known != nil && l.Known(id) {
@@ -50,7 +59,7 @@ func (l *Limiter) Admit(conn net.Conn, id string) *LimitedConn {
 	return c
 }
 
-// add adds a connection, and returns the one that must be closed for it, or nil.
+// add registers c, and returns the connection to evict for it, or nil.
 func (l *Limiter) add(c *LimitedConn) (idlest *LimitedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -99,7 +108,6 @@ func (l *Limiter) Close() {
 	}
 }
 
-// lastRead returns when the connection was last read from.
 func (c *LimitedConn) lastRead() time.Time { return c.begun.Add(time.Duration(c.readAt.Load())) }
 
 // Read implements net.Conn.
@@ -109,7 +117,7 @@ func (c *LimitedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// NetConn returns the connection that is counted, as that of tls.Conn does.
+// NetConn returns the wrapped connection, like tls.Conn.NetConn.
 func (c *LimitedConn) NetConn() net.Conn { return c.Conn }
 
 // Close implements net.Conn.
@@ -118,8 +126,8 @@ func (c *LimitedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Leave ends the count of a connection, which stays open. It returns false if the connection was
-// closed for another one.
+// Release stops counting the connection without closing it. It returns false if the connection has
+// already been evicted.
 func (c *LimitedConn) Release() bool {
 	l := c.limiter
 	l.mu.Lock()
@@ -131,7 +139,8 @@ func (c *LimitedConn) Release() bool {
 	return counted
 }
 
-// AcquireLarge waits for the place for a large request, for messageTime at most.
+// AcquireLarge waits for permission to read a large request, which only one connection per replica
+// has at a time. It returns false after the timeout.
 func (c *LimitedConn) AcquireLarge(timeout time.Duration) bool {
 	t := time.NewTimer(timeout)
 	defer t.Stop()
@@ -144,7 +153,7 @@ func (c *LimitedConn) AcquireLarge(timeout time.Duration) bool {
 	}
 }
 
-// ReleaseLarge gives the place for a large request back, if this connection has it.
+// ReleaseLarge undoes AcquireLarge. It does nothing if the connection does not hold the permission.
 func (c *LimitedConn) ReleaseLarge() {
 	if c.large {
 		c.large = false

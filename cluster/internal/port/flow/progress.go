@@ -26,12 +26,12 @@ type ProgressConn struct {
 	last Progress
 }
 
-// progress is the state of the data written to a ProgressConn.
+// Progress is the state of the data written to a ProgressConn.
 type Progress struct {
 	Written int
-	// unacked is the part of the written data that is known not to have arrived yet.
+	// Unacked is the part of the written data that is known not to have arrived yet.
 	Unacked int
-	// MovedAt is when a write last completed or unacked last changed.
+	// MovedAt is when a write last completed or Unacked last changed.
 	MovedAt time.Time
 }
 
@@ -52,7 +52,8 @@ func (c *ProgressConn) Write(b []byte) (int, error) {
 	return sent, nil
 }
 
-// restart begins a new request on a connection whose earlier requests have all been answered.
+// Restart resets the progress for a new request. All earlier requests must have had their
+// responses.
 func (c *ProgressConn) Restart() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,7 +67,7 @@ func (c *ProgressConn) MovedAt() time.Time {
 	return c.last.MovedAt
 }
 
-// poll returns the current progress.
+// Poll returns the current progress.
 func (c *ProgressConn) Poll() Progress {
 	Unacked := host.Unacked(Socket(c.Conn))
 	c.mu.Lock()
@@ -78,7 +79,7 @@ func (c *ProgressConn) Poll() Progress {
 	return c.last
 }
 
-// watch calls report with the progress every PollInterval. No call begins or runs after stop has
+// Watch calls report with the progress every PollInterval. No call begins or runs after stop has
 // returned. report must not block.
 func (c *ProgressConn) Watch(report func(Progress)) (stop func()) {
 	var (
@@ -112,7 +113,7 @@ func (c *ProgressConn) DiscardUnsent() {
 	}
 }
 
-// Socket returns the connection of the operating system below others.
+// Socket unwraps c, and returns the operating system's connection underneath it.
 func Socket(c net.Conn) net.Conn {
 	for {
 		upper, ok := c.(interface{ NetConn() net.Conn })

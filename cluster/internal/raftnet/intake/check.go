@@ -12,40 +12,44 @@ import (
 )
 
 const (
-	// maxTermJump bounds how far a term may be ahead of this replica's. Terms grow by one with each election, so a
-	// replica would have to miss an election each second for three years. Without a bound one message could use up all
-	// terms, and no election could succeed any more.
+	// maxTermJump bounds how far a term may be ahead of this replica's. Each election adds one, so
+	// a replica would have to miss an election every second for three years to fall this far
+	// behind. Without the bound, a single message could exhaust the terms and make elections
+	// impossible.
 	maxTermJump = 100_000_000
-	// maxFirstTerm is the greatest term that a replica without a log takes. It leaves room for more
-	// jumps than can happen.
+	// maxFirstTerm is the largest term that a replica with an empty log accepts. It leaves room for
+	// more jumps than can ever happen.
 	maxFirstTerm = 1 << 62
-	// MaxSnapshot bounds a snapshot in bytes. A registry with a million registrations takes a fiftieth of it.
+	// MaxSnapshot bounds the size of a snapshot, in bytes. A registry with a million registrations
+	// needs about 2% of that.
 	MaxSnapshot = 4 << 30
 )
 
-// State is what the checks need to know of this replica. *raft.Raft implements all of it but TermOf.
+// State is the part of this replica's Raft state that the checks need. *raft.Raft implements
+// everything except TermOf.
 type State interface {
 	CurrentTerm() uint64
 	LastIndex() uint64
 	LeaderWithID() (raft.ServerAddress, raft.ServerID)
 	GetConfiguration() raft.ConfigurationFuture
-	// AppliedIndex returns the index of the last entry that is committed, as far as this replica knows.
+	// AppliedIndex returns the index of the last entry that this replica knows to be committed.
 	AppliedIndex() uint64
 	// TermOf returns the term of an entry in the log, or an error if the log does not have it.
 	TermOf(index uint64) (uint64, error)
 }
 
-// Check returns an error for a request that no sound replica sends. from is the id of the sender,
-// "" if it is not known.
+// Check returns an error for a request that no correct replica would send. from is the sender's ID
+// according to the handshake, or "" if that is unknown.
 //
-// An entry of a kind that only newer versions know is refused too, with fsm.ErrTooNew. In the log it would end this
-// replica, now and at each start.
+// An entry of a type that only newer releases understand is also rejected, with fsm.ErrTooNew. Once
+// stored, it would crash this replica now and on every restart.
 func Check(request any, from string, s State) error {
 	header := request.(raft.WithRPCHeader).GetRPCHeader()
 	if from == "" {
 		from = string(header.ID)
 	}
-	if string(header.ID) != from || !bytes.Equal(header.Addr, header.ID) { // a server's address is its id
+	// A server's Raft address is its ID.
+	if string(header.ID) != from || !bytes.Equal(header.Addr, header.ID) {
 		return fmt.Errorf("it claims to be from %q at %q", header.ID, header.Addr)
 	}
 	switch r := request.(type) {
@@ -81,7 +85,7 @@ func CheckTerm(term uint64, s State) error {
 	return nil
 }
 
-// checkLeader returns an error unless a replica may be the leader of a term.
+// checkLeader returns an error unless the replica can be the leader of the given term.
 func checkLeader(term uint64, id string, s State) error {
 	if err := CheckTerm(term, s); err != nil {
 		return err
@@ -89,8 +93,8 @@ func checkLeader(term uint64, id string, s State) error {
 	if term == 0 {
 		return errors.New("term 0 has no leader")
 	}
-	// The library forgets the leader before it changes the term. So a leader that is known while
-	// the term stays the same is the one of that term.
+	// The library clears the leader before it changes the term. If the term is the same before and
+	// after reading the leader, that leader therefore belongs to the term.
 	before := s.CurrentTerm()
 	_, leader := s.LeaderWithID()
 	if leader != "" && string(leader) != id && term == before && term == s.CurrentTerm() {
@@ -99,8 +103,8 @@ func checkLeader(term uint64, id string, s State) error {
 	return nil
 }
 
-// checkCandidate returns an error unless a replica whose last entry is of term last can be a
-// candidate in a term. A later last entry than it can have would win every election.
+// checkCandidate returns an error unless a candidate in the given term can have a last entry of
+// term last. A candidate that claimed an impossibly recent entry would win every election.
 func checkCandidate(term, last uint64, s State) error {
 	if last >= term {
 		return fmt.Errorf("a candidate in term %d has an entry of term %d", term, last)
@@ -108,7 +112,6 @@ func checkCandidate(term, last uint64, s State) error {
 	return CheckTerm(term, s)
 }
 
-// votes reports whether a replica is a voter.
 func isVoter(id string, s State) bool {
 	for _, server := range s.GetConfiguration().Configuration().Servers {
 		if string(server.ID) == id {
@@ -118,7 +121,8 @@ func isVoter(id string, s State) bool {
 	return false
 }
 
-// checkEntries returns an error unless the entries can follow the one before them, and can be applied.
+// checkEntries returns an error unless the entries are consecutive, have plausible terms and can be
+// applied.
 func checkEntries(r *raft.AppendEntriesRequest) error {
 	last := storage.Entry{Index: r.PrevLogEntry, Term: r.PrevLogTerm}
 	for _, entry := range r.Entries {
@@ -139,12 +143,13 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkCommitted returns an error if entries differ from committed ones. Raft would remove these,
-// although they are applied.
+// checkCommitted returns an error if the entries conflict with committed ones, which Raft would
+// truncate even though they have been applied.
 func checkCommitted(entries []*raft.Log, s State) error {
 	committed := s.AppliedIndex()
 	for _, entry := range entries {
-		if entry == nil || entry.Index > committed { // new ones, as nearly always
+		// The remaining entries are new, which is the common case.
+		if entry == nil || entry.Index > committed {
 			return nil
 		}
 		if term, err := s.TermOf(entry.Index); err == nil && term != entry.Term {
@@ -165,7 +170,7 @@ func checkEntry(entry *raft.Log) error {
 	return fmt.Errorf("type %d: %w", entry.Type, fsm.ErrTooNew)
 }
 
-// checkSnapshot returns an error unless a snapshot can be received.
+// checkSnapshot returns an error unless the snapshot's metadata is plausible.
 func checkSnapshot(r *raft.InstallSnapshotRequest) error {
 	switch {
 	case r.SnapshotVersion != raft.SnapshotVersionMax:

@@ -15,14 +15,15 @@ import (
 )
 
 const (
-	// messageTimeout bounds the silence within a request, and the time to write a response.
+	// messageTimeout bounds the wait for the next byte of a request, and the time to write a
+	// response.
 	messageTimeout = 5 * time.Second
 	// maxKeptBuffer is the largest buffer that a connection keeps between two requests.
 	maxKeptBuffer = largeMessage
 )
 
-// The kinds of requests. A request is the byte of its kind and a value in MessagePack. The numbers are hashicorp/raft's
-// (net_transport.go).
+// The request types, numbered as in hashicorp/raft's net_transport.go. On the wire, a request is
+// its type byte followed by one MessagePack value.
 const (
 	appendEntries byte = iota
 	requestVote
@@ -31,7 +32,7 @@ const (
 	requestPreVote
 )
 
-// newRequest returns an empty request of a kind, or nil.
+// newRequest returns an empty request of the given type, or nil for an unknown type.
 func newRequest(kind byte) any {
 	switch kind {
 	case appendEntries:
@@ -48,8 +49,8 @@ func newRequest(kind byte) any {
 	return nil
 }
 
-// Conn is an accepted connection of Raft. It replaces the library's own reader (net_transport.go,
-// handleConn), which has no limits.
+// Conn is an inbound Raft connection. It replaces the library's reader (handleConn in
+// net_transport.go), which enforces no limits.
 type Conn struct {
 	*flow.LimitedConn
 	paced   *flow.PacedReader
@@ -60,7 +61,8 @@ type Conn struct {
 	encoder *codec.Encoder
 }
 
-// NewConn returns a Conn over a connection. Only one goroutine may use it, apart from Close of the flow.LimitedConn.
+// NewConn returns a Conn that reads from g. It is not safe for concurrent use, except that g may be
+// closed at any time.
 func NewConn(g *flow.LimitedConn) *Conn {
 	paced := flow.NewPacedReader(g)
 	in, out := bufio.NewReaderSize(paced, readStep), bufio.NewWriter(g)
@@ -75,17 +77,18 @@ func NewConn(g *flow.LimitedConn) *Conn {
 	}
 }
 
-// msgpack returns the encoding of the library.
+// msgpack returns the encoder settings that the library uses.
 func msgpack() *codec.MsgpackHandle {
 	h := new(codec.MsgpackHandle)
 	h.TimeNotBuiltin = true
 	return h
 }
 
-// Next returns the next request. It blocks until one begins. The error is io.EOF when the other side has closed the
-// connection between two requests. After any error the connection must be closed, with Close of the Conn.
+// Next blocks until the next request has arrived, and returns it. It returns io.EOF if the
+// connection was closed between two requests. After any error the caller must call Conn.Close.
 func (c *Conn) Next() (request any, err error) {
-	c.ReleaseLarge() // of the last request, which Raft has had until now
+	// Raft has finished with the previous request.
+	c.ReleaseLarge()
 	kind, err := c.in.ReadByte()
 	if err != nil {
 		return nil, asEOF(err)
@@ -109,13 +112,13 @@ func (c *Conn) Next() (request any, err error) {
 	return request, nil
 }
 
-// Close closes the connection, and frees what its last request has held.
+// Close closes the connection, and lets the replica's other connections read a large request again.
 func (c *Conn) Close() error {
 	c.ReleaseLarge()
 	return c.LimitedConn.Close()
 }
 
-// asEOF returns io.EOF for any way in which a connection ends.
+// asEOF turns every read error except a timeout into io.EOF.
 func asEOF(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return err
@@ -123,7 +126,7 @@ func asEOF(err error) error {
 	return io.EOF
 }
 
-// Answer sends the answer to the last request.
+// Respond sends the response to the most recent request.
 func (c *Conn) Respond(a raft.RPCResponse) error {
 	if err := c.SetWriteDeadline(time.Now().Add(messageTimeout)); err != nil {
 		return err
@@ -141,8 +144,8 @@ func (c *Conn) Respond(a raft.RPCResponse) error {
 	return c.out.Flush()
 }
 
-// Snapshot returns the bytes of the snapshot that follows an InstallSnapshotRequest. A read fails
-// when the snapshot stands still for stall, or arrives at less than minRate.
+// Snapshot returns a reader for the data that follows an InstallSnapshotRequest. A read fails if no
+// data arrives for stall, or if the data arrives too slowly; see flow.PacedReader.
 func (c *Conn) Snapshot(size int64, stall time.Duration) io.Reader {
 	c.paced.Begin(stall)
 	return io.LimitReader(c.in, size)

@@ -1,9 +1,9 @@
-// Package intake reads what other replicas send to Raft, and checks it before Raft sees it.
+// Package intake reads and validates inbound Raft requests before Raft sees them.
 //
-// hashicorp/raft trusts its peers. It decodes a request of any length, and obeys any term. It stores entries before it
-// checks them, and panics on an entry that does not decode. So one broken message could end every replica, and each of
-// its later starts.
+// hashicorp/raft trusts its peers. It decodes requests of any size and adopts any term. It stores
+// entries before it checks them, and panics on one that it cannot decode. A single corrupt message
+// could therefore crash every replica, and crash it again on every restart.
 //
-// Conn reads the requests of one connection, within limits. Limiter bounds the connections of each
-// replica. Check refuses a request that no sound replica sends.
+// Conn reads the requests of one connection with bounded memory and time. Check rejects requests
+// that no correct replica would send.
 package intake

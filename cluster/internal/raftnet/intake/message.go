@@ -10,29 +10,31 @@ import (
 )
 
 const (
-	// maxMessage bounds a request in bytes, without the snapshot behind it. A sound one has a
-	// mebibyte or one entry, see wire.pieceBytes.
+	// maxMessage bounds the size of a request in bytes, not counting the snapshot that may follow
+	// it. A correct replica sends at most 1 MiB of entries, or a single larger entry.
 	maxMessage = 40 << 20
-	// largeMessage is what a request may have before it needs Limiter's place for a large one.
+	// largeMessage is the size above which a replica may send only one request at a time.
 	largeMessage = 2 << 20
-	// maxValues bounds the values in a request, keys included. An empty entry has one byte here and
-	// a hundred in memory.
+	// maxValues bounds the number of values in a request, including map keys. An empty entry takes
+	// one byte on the wire but a hundred in memory.
 	maxValues = 8192
-	// readStep bounds the memory that is allocated before its bytes have arrived.
+	// readStep bounds how much memory is allocated for bytes that have not arrived yet.
 	readStep = 64 << 10
 )
 
 var errMalformed = errors.New("not a request of Raft")
 
-// msgpackReader copies values in MessagePack from a connection. It looks only at their lengths.
+// msgpackReader buffers one MessagePack value at a time from a connection. It parses only enough to
+// find the value's end, so that limits apply before the real decoder runs.
 type msgpackReader struct {
 	from *bufio.Reader
 	buf  []byte
-	// large is called once, before buf exceeds largeMessage. It may block, and returns false to refuse the request.
+	// large is called once, just before buf outgrows largeMessage. It may block, and returns false
+	// to reject the request.
 	large func() bool
 }
 
-// value replaces buf by the next value, with all values inside it.
+// value reads the next value, including everything nested in it, into buf.
 func (m *msgpackReader) value() error {
 	m.buf = m.buf[:0]
 	for left, seen := uint64(1), uint64(0); left > 0; left-- {
@@ -48,7 +50,7 @@ func (m *msgpackReader) value() error {
 	return nil
 }
 
-// next copies one value, and returns how many values follow that are part of it.
+// next appends one value to buf, and returns the number of nested values that follow it.
 func (m *msgpackReader) next() (inside uint64, err error) {
 	kind, err := m.from.ReadByte()
 	if err != nil {
@@ -56,14 +58,14 @@ func (m *msgpackReader) next() (inside uint64, err error) {
 	}
 	m.buf = append(m.buf, kind)
 	switch {
-	case kind < 0x80 || kind >= 0xe0: // a small number
+	case kind < 0x80 || kind >= 0xe0: // fixint
 		return 0, nil
 	case kind < 0x90:
-		return 2 * uint64(kind&0x0f), nil // a small map
+		return 2 * uint64(kind&0x0f), nil // fixmap
 	case kind < 0xa0:
-		return uint64(kind & 0x0f), nil // a small array
+		return uint64(kind & 0x0f), nil // fixarray
 	case kind < 0xc0:
-		return 0, m.copy(uint64(kind & 0x1f)) // a short text
+		return 0, m.copy(uint64(kind & 0x1f)) // fixstr
 	}
 	f := formats[kind-0xc0]
 	if f.unknown {
@@ -76,31 +78,36 @@ func (m *msgpackReader) next() (inside uint64, err error) {
 	return length * f.inside, m.copy(length*f.bytes + f.more)
 }
 
-// format says what follows the first byte of a value.
+// format describes what follows the type byte of a value.
 type format struct {
-	length  int    // bytes of its length, which comes first
-	inside  uint64 // values inside it, for each unit of its length
-	bytes   uint64 // bytes, for each unit of its length
-	more    uint64 // bytes in any case
+	// length is the size in bytes of the length field, which comes first.
+	length int
+	// inside is the number of nested values per unit of the length.
+	inside uint64
+	// bytes is the number of data bytes per unit of the length.
+	bytes uint64
+	// more is the number of data bytes that are present regardless of the length.
+	more    uint64
 	unknown bool
 }
 
-// formats holds the formats from 0xc0 to 0xdf.
+// formats describes the type bytes from 0xc0 to 0xdf.
 var formats = [32]format{
 	{}, {unknown: true}, {}, {}, // nil, never used, false, true
-	{length: 1, bytes: 1}, {length: 2, bytes: 1}, {length: 4, bytes: 1}, // bytes
-	// extensions, with their type
+	{length: 1, bytes: 1}, {length: 2, bytes: 1}, {length: 4, bytes: 1}, // bin
+	// ext, which has a type byte
 	{length: 1, bytes: 1, more: 1}, {length: 2, bytes: 1, more: 1}, {length: 4, bytes: 1, more: 1},
-	{more: 4}, {more: 8}, // floating point
-	{more: 1}, {more: 2}, {more: 4}, {more: 8}, // unsigned
-	{more: 1}, {more: 2}, {more: 4}, {more: 8}, // signed
-	{more: 2}, {more: 3}, {more: 5}, {more: 9}, {more: 17}, // short extensions
-	{length: 1, bytes: 1}, {length: 2, bytes: 1}, {length: 4, bytes: 1}, // texts
-	{length: 2, inside: 1}, {length: 4, inside: 1}, // arrays
-	{length: 2, inside: 2}, {length: 4, inside: 2}, // maps
+	{more: 4}, {more: 8}, // float
+	{more: 1}, {more: 2}, {more: 4}, {more: 8}, // uint
+	{more: 1}, {more: 2}, {more: 4}, {more: 8}, // int
+	{more: 2}, {more: 3}, {more: 5}, {more: 9}, {more: 17}, // fixext
+	{length: 1, bytes: 1}, {length: 2, bytes: 1}, {length: 4, bytes: 1}, // str
+	{length: 2, inside: 1}, {length: 4, inside: 1}, // array
+	{length: 2, inside: 2}, {length: 4, inside: 2}, // map
 }
 
-// number copies a number of so many bytes, and returns it. It returns 0 for no bytes.
+// number appends a big-endian integer of size bytes to buf, and returns its value. It returns 0 if
+// size is 0.
 func (m *msgpackReader) number(size int) (uint64, error) {
 	if size == 0 {
 		return 0, nil
@@ -113,7 +120,7 @@ func (m *msgpackReader) number(size int) (uint64, error) {
 	return binary.BigEndian.Uint64(wide[:]), nil
 }
 
-// copy copies n bytes. The memory grows with what has arrived.
+// copy appends n bytes to buf, which grows only as fast as the data arrives.
 func (m *msgpackReader) copy(n uint64) error {
 	if n > uint64(maxMessage-min(len(m.buf), maxMessage)) {
 		return fmt.Errorf("%w: more than %d bytes", errMalformed, maxMessage)
@@ -133,7 +140,7 @@ func (m *msgpackReader) copy(n uint64) error {
 	return nil
 }
 
-// unexpectedEOF replaces io.EOF, which stands for the end between two requests.
+// unexpectedEOF converts io.EOF, which Conn.Next reserves for a clean close between two requests.
 func unexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
