@@ -1,2 +1,9 @@
 // Package manual runs the procedures in docs/ and checks that they have the documented results.
+//
+// The tests execute the sh blocks of the pages as written, on a site of simulated machines. A machine
+// has its own host name, network address, processes, /etc and /var. The scripts in testdata/bin stand
+// in for ssh, sudo, apt and systemctl, and the service runs from the real unit files as an
+// unprivileged user. Like every test that uses a network lab, these tests need root.
+//
+// Checks rely on exit codes and JSON output, never on the wording of a message.
 package manual

@@ -1,0 +1,74 @@
+package manual
+
+import "testing"
+
+// findingKinds prints the kinds of the cluster's problems and warnings.
+const findingKinds = `lookupctl -o json status | jq -r '.findings[] | select(.severity != "note") | .kind'`
+
+func TestLosingAReplica(t *testing.T) {
+	s := newCluster(t, "lookup4")
+	blocks := steps(t, "docs/emergencies.md#losing-a-replica", 2)
+
+	const id = "lookupctl --addr lookup3 -o json status | jq .id"
+	oldID := s.admin.run(id)
+	s.admin.run(blocks[0])
+	s.awaitVoters(replicas...)
+	if s.admin.run(id) == oldID {
+		t.Error("lookup3 kept its ID although its data path was emptied")
+	}
+
+	// A replacement under another name takes the dead voter's place.
+	s.on("lookup3").powerOff()
+	s.admin.eventually(findingKinds + " | grep replica_down")
+	s.awaitOrders([]string{"lookup1", "lookup2"}, "nsqd1")
+	s.configure("lookup4")
+	s.start("lookup4")
+	s.awaitVoters("lookup1", "lookup2", "lookup4")
+
+	s.on("lookup4").powerOff()
+	s.admin.eventually(replace(t, blocks[1], "lookup3", "lookup4"))
+	s.awaitVoters("lookup1", "lookup2")
+	s.admin.eventually(findingKinds + " | grep number_of_voters")
+}
+
+func TestRecoveringFromQuorumLoss(t *testing.T) {
+	s := newCluster(t)
+	s.admin.run("lookupctl channel create invoices archive")
+	s.on("lookup2").powerOff()
+	s.on("lookup3").powerOff()
+	s.admin.prints("lookupctl channels invoices", "archive")
+
+	blocks := steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)
+	s.admin.run(blocks[0])
+	s.admin.run(blocks[1])
+	s.awaitVoters("lookup1")
+
+	// A replica that returns with its old data stays out until its data path is emptied.
+	s.on("lookup2").powerOn()
+	s.on("lookup3").powerOn()
+	s.start("lookup2")
+	s.admin.prints("curl -s -o /dev/null -w '%{http_code}' lookup2:4161/readyz", "503")
+	s.awaitVoters("lookup1")
+	empty := steps(t, "docs/emergencies.md#losing-a-replica", 2)[0]
+	s.admin.run(replace(t, empty, "lookup3", "lookup2"))
+	s.admin.run(empty)
+	s.awaitVoters(replicas...)
+	s.admin.run(step(t, "docs/emergencies.md#comparing-replicas"))
+	s.admin.prints("lookupctl --addr lookup3 channels invoices", "archive")
+}
+
+func TestOverlayListsNewNsqdsWithoutQuorum(t *testing.T) {
+	s := newCluster(t, "nsqd2")
+	s.on("lookup2").powerOff()
+	s.on("lookup3").powerOff()
+	s.startNsqd("nsqd2")
+	s.awaitOrders([]string{"lookup1"}, "nsqd1", "nsqd2")
+	const overlay = "curl -fsS -o /dev/null -w '%header{X-Raftlookup-Overlay}' lookup1:4161/lookup?topic=orders"
+	s.admin.prints(overlay, "true")
+
+	s.on("lookup2").powerOn()
+	s.on("lookup3").powerOn()
+	s.start("lookup2", "lookup3")
+	s.awaitOrders(replicas, "nsqd1", "nsqd2")
+	s.admin.prints(overlay, "")
+}

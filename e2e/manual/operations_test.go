@@ -1,0 +1,145 @@
+package manual
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+func TestLocalFailover(t *testing.T) {
+	m := newSite(t).on("lookup1")
+	m.write("/var/home/deploy/cluster.sh", harness.ReadFile(t, repoRoot+"/deploy/cluster.sh"))
+	m.run("ln -s /usr/local/bin bin; ln -s /var/cache/current/raftlookupd bin")
+	m.startService("cluster", "bash /var/home/deploy/cluster.sh -raft-timeout 1s")
+	m.prints("lookupctl -o json status | jq .voting.able", "3")
+
+	blocks := steps(t, "docs/cluster.md#try-a-failover", 2)
+	m.startService("nsqd", strings.ReplaceAll(replace(t, blocks[0], "/tmp", "."), "\\\n", ""))
+	m.prints("lookupctl -o json nodes | jq '.producers | length'", "1")
+	m.run(blocks[1])
+	m.prints(`lookupctl -o json status | jq '.voting.able, (.leader | IN("r1", "r2"))'`, "2 true")
+	m.prints("lookupctl -o json lookup greetings | jq '.producers | length'", "1")
+}
+
+func TestRestarts(t *testing.T) {
+	s := newCluster(t)
+	s.admin.run(step(t, "docs/operations.md#the-status-page"))
+
+	before := map[string]string{}
+	for _, name := range replicas {
+		before[name] = s.pid(name)
+	}
+	tr, stop := s.startTraffic()
+	tr.restart(step(t, "docs/operations.md#rolling-restart-and-upgrade"))
+	stop()
+	for _, name := range replicas {
+		if s.pid(name) == before[name] {
+			t.Errorf("the rolling restart skipped %s", name)
+		}
+	}
+
+	// After a full stop, one replica serves nothing, and a quorum has lost nothing.
+	s.admin.run("lookupctl channel create invoices archive")
+	s.admin.run("for h in lookup1 lookup2 lookup3; do ssh $h systemctl stop raftlookupd; done")
+	s.start("lookup3")
+	s.admin.prints("curl -s -o /dev/null -w '%{http_code}' lookup3:4161/topics", "503")
+	s.start("lookup1", "lookup2")
+	s.awaitVoters(replicas...)
+	s.awaitOrders(replicas, "nsqd1")
+	s.admin.prints("lookupctl channels invoices", "archive")
+}
+
+func TestResizing(t *testing.T) {
+	s := newCluster(t, "lookup4", "lookup5")
+	add := steps(t, "docs/operations.md#adding-a-replica", 2)
+
+	s.configure("lookup4")
+	s.start("lookup4")
+	s.on("lookup4").run(step(t, "docs/replacing.md#autoscaling-groups"))
+	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
+	s.admin.run(add[0])
+	s.awaitLookupds("lookup1", "lookup2", "lookup3", "lookup4")
+
+	s.on("lookup5").run("ln -s /var/cache/current/raftlookupd /usr/local/bin")
+	s.start("lookup5")
+	s.awaitVoters("lookup5")
+	s.admin.run(add[1])
+	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4", "lookup5")
+	s.awaitOrders([]string{"lookup4", "lookup5"}, "nsqd1")
+
+	remove := step(t, "docs/operations.md#removing-a-replica")
+	s.admin.run(remove)
+	s.on("lookup5").fails(1, "systemctl is-active raftlookupd")
+	s.admin.run(replace(t, remove, "lookup5", "lookup4"))
+	s.awaitVoters(replicas...)
+}
+
+func TestDrainingAnNsqd(t *testing.T) {
+	s := newCluster(t)
+	const publishers = "curl -fsS 'lookup1:4161/publishers?topic=orders' | grep -c nsqd1 || true"
+	drain := steps(t, "docs/operations.md#stopping-an-nsqd", 2)
+	s.admin.run(drain[0])
+	s.admin.prints(publishers, "0")
+	s.awaitOrders(replicas, "nsqd1")
+	s.admin.run(drain[1])
+	s.admin.prints(publishers, "1")
+}
+
+func TestBackupAndRestore(t *testing.T) {
+	s := newCluster(t)
+	s.admin.run("lookupctl channel create invoices archive")
+	s.admin.run(step(t, "docs/backups.md#taking-a-backup"))
+	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
+	s.on("lookup1").run("lookupctl snapshot inspect /var/lib/raftlookupd-backup/*.snap")
+
+	// A restore brings back invoices and removes the typo, but keeps the topic that an nsqd holds.
+	s.admin.run("lookupctl topic delete invoices; lookupctl topic create invocies")
+	s.admin.run("curl -fsS -X POST nsqd1:4151/topic/create?topic=refunds")
+	s.admin.prints("lookupctl topics", "invocies orders refunds")
+	preview, restore, _ := strings.Cut(step(t, "docs/backups.md#restoring"), "\n")
+	s.admin.run(preview)
+	s.admin.prints("lookupctl topics", "invocies orders refunds")
+	s.admin.run(restore)
+	s.admin.prints("lookupctl topics; lookupctl channels invoices", "invoices orders refunds archive")
+
+	s.admin.run("lookupctl topic delete orders")
+	history := s.admin.run(step(t, "docs/emergencies.md#who-deleted-it"))
+	if !strings.Contains(history, s.admin.node.IP) || !strings.Contains(history, "nsqd1") {
+		t.Errorf("the history does not name both the workstation and the nsqd:\n%s", history)
+	}
+	s.admin.run(step(t, "docs/backups.md#undoing-a-deletion-without-a-backup"))
+	s.awaitOrders(replicas, "nsqd1")
+
+	s.admin.run(`for h in lookup1 lookup2 lookup3; do
+		ssh $h "systemctl stop raftlookupd && rm -r /var/lib/raftlookupd"
+	done`)
+	s.startCluster()
+	s.admin.fails(1, restore)
+	s.admin.run(step(t, "docs/backups.md#restoring-into-a-new-cluster"))
+	s.admin.prints("lookupctl channels invoices", "archive")
+}
+
+func TestUpgradeAndRollback(t *testing.T) {
+	s := newSite(t)
+	old := strings.TrimPrefix(harness.LastRelease, "v")
+	s.configure(replicas...)
+	for _, name := range replicas {
+		s.on(name).addProgram(harness.Release(t, harness.LastRelease), "/var/cache/"+old+"/raftlookupd")
+		s.on(name).run("apt install ./raftlookupd_" + old + "_amd64.deb")
+	}
+	s.startCluster()
+	s.startNsqd("nsqd1")
+	s.awaitOrders(replicas, "nsqd1")
+
+	const running = `for h in lookup1 lookup2 lookup3; do
+		ssh $h 'basename $(dirname $(readlink /proc/$(cat /var/run/raftlookupd.pid)/exe))'
+	done`
+	tr, _ := s.startTraffic()
+	tr.restart(step(t, "docs/upgrading.md#upgrading"))
+	s.admin.prints(running, "current current current")
+	s.admin.eventually("lookupctl verify")
+	tr.restart(step(t, "docs/upgrading.md#rollback"))
+	s.admin.prints(running, "current current "+old)
+	s.admin.eventually("lookupctl verify")
+}

@@ -1,0 +1,110 @@
+package manual
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+const repoRoot = "../.."
+
+var notInAnchor = regexp.MustCompile(`[^a-z0-9 -]`)
+
+// codeBlocks returns a page's fenced blocks of one language, by the anchor of their section.
+func codeBlocks(page, language string) map[string][]string {
+	blocks := map[string][]string{}
+	var anchor, indent, current string
+	var block strings.Builder
+	inside := false
+	for line := range strings.Lines(page) {
+		before, info, isFence := strings.Cut(strings.TrimSuffix(line, "\n"), "```")
+		switch {
+		case isFence && !inside:
+			inside, indent, current = true, before, info
+			block.Reset()
+		case isFence:
+			inside = false
+			if current == language {
+				blocks[anchor] = append(blocks[anchor], block.String())
+			}
+		case inside:
+			block.WriteString(strings.TrimPrefix(line, indent))
+		case strings.HasPrefix(line, "#"):
+			heading := strings.ToLower(strings.Trim(line, "# \n"))
+			anchor = strings.ReplaceAll(notInAnchor.ReplaceAllString(heading, ""), " ", "-")
+		}
+	}
+	return blocks
+}
+
+// blocksAt returns the blocks of one language in the section that link points to.
+func blocksAt(t *testing.T, link, language string) []string {
+	t.Helper()
+	page, anchor, _ := strings.Cut(link, "#")
+	blocks := codeBlocks(harness.ReadFile(t, filepath.Join(repoRoot, page)), language)[anchor]
+	if len(blocks) == 0 {
+		t.Fatalf("%s has no %s block", link, language)
+	}
+	return blocks
+}
+
+// steps returns the sh blocks of a section. The caller states how many it runs, so that a block
+// cannot be added to the manual without a test.
+func steps(t *testing.T, link string, count int) []string {
+	t.Helper()
+	blocks := blocksAt(t, link, "sh")
+	if len(blocks) != count {
+		t.Fatalf("%s has %d sh blocks, but the test runs %d", link, len(blocks), count)
+	}
+	return blocks
+}
+
+// step returns the only sh block of a section.
+func step(t *testing.T, link string) string {
+	t.Helper()
+	return steps(t, link, 1)[0]
+}
+
+// replace adapts a block to the site, and fails if the block lacks the text to replace.
+func replace(t *testing.T, block string, oldNew ...string) string {
+	t.Helper()
+	for pair := range slices.Chunk(oldNew, 2) {
+		if !strings.Contains(block, pair[0]) {
+			t.Fatalf("%q is missing from:\n%s", pair[0], block)
+		}
+	}
+	return strings.NewReplacer(oldNew...).Replace(block)
+}
+
+func TestEveryProcedureIsRun(t *testing.T) {
+	notRunHere := []string{
+		"docs/deploying.md#one-name-or-a-load-balancer", // TestOneName runs it with a real HAProxy.
+		"docs/kubernetes.md#backups",                    // It needs a Kubernetes cluster.
+	}
+	var sources string
+	for _, file := range glob(t, "*_test.go") {
+		sources += harness.ReadFile(t, file)
+	}
+	for _, page := range glob(t, repoRoot+"/docs/*.md") {
+		for anchor := range codeBlocks(harness.ReadFile(t, page), "sh") {
+			link := "docs/" + filepath.Base(page) + "#" + anchor
+			call := regexp.MustCompile(`\bsteps?\(t, "` + regexp.QuoteMeta(link) + `"`)
+			if !call.MatchString(sources) && !slices.Contains(notRunHere, link) {
+				t.Errorf("no test runs the commands in %s", link)
+			}
+		}
+	}
+}
+
+func glob(t *testing.T, pattern string) []string {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no file matches %s: %v", pattern, err)
+	}
+	return files
+}

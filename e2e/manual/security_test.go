@@ -1,0 +1,201 @@
+package manual
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/logscan"
+)
+
+const (
+	// anonymousWrite prints the status of a write without credentials.
+	anonymousWrite = "curl -s -o /dev/null -w '%{http_code}' --cacert certs/ca.pem -X POST " +
+		"https://lookup1:4161/topic/create?topic=x"
+	// plainRead prints the status of a read over plain HTTP.
+	plainRead = "curl -s -o /dev/null -w '%{http_code}' lookup1:4161/topics"
+	// fingerprints prints the fingerprints of the cluster keys.
+	fingerprints = "lookupctl -o json keyring status | jq -r '.keys[].fingerprint'"
+)
+
+// makeCertificates runs a step that creates private keys, and registers them with the log scanner.
+func (s *site) makeCertificates(script string) {
+	s.t.Helper()
+	s.admin.run(script)
+	for _, path := range glob(s.t, s.admin.path("/var/home/*/*-key.pem")) {
+		logscan.Keep(harness.ReadFile(s.t, path))
+	}
+}
+
+// trustCA restarts an nsqd with a CA file from the workstation, and waits until it has registered.
+func (s *site) trustCA(nsqd, caFile string) {
+	s.t.Helper()
+	s.on(nsqd).write("/etc/ca.pem", s.admin.read("/var/home/"+caFile))
+	s.startNsqd(nsqd, "SSL_CERT_FILE=/etc/ca.pem")
+}
+
+// awaitServed waits until every replica serves a certificate that is in the given directory.
+func (s *site) awaitServed(dir string) {
+	s.t.Helper()
+	for _, name := range replicas {
+		s.admin.eventually(fmt.Sprintf(`served=$(curl -fsk -o /dev/null -w '%%{certs}' https://%[1]s:4161/ping)
+			[[ $served = *"$(cat %[2]s/%[1]s.pem)"* ]]`, name, dir))
+	}
+}
+
+func newSecureCluster(t *testing.T, others ...string) *site {
+	t.Helper()
+	s := newSite(t, others...)
+	s.configure(replicas...)
+	s.makeCertificates(step(t, "docs/tls.md#creating-certificates"))
+	s.admin.run(step(t, "docs/tls.md#securing-a-new-cluster"))
+	s.admin.eventually(installSteps(t).check)
+	s.awaitVoters(replicas...)
+	s.trustCA("nsqd1", "certs/ca.pem")
+	s.awaitOrders(replicas, "nsqd1")
+	return s
+}
+
+// publisher declares topics and publishes to them on nsqd2, which may restart while nsqd1 stays up.
+type publisher struct {
+	traffic *traffic
+	stop    func()
+}
+
+// restart starts or restarts nsqd2 with a CA file, or without one if caFile is empty.
+func (p *publisher) restart(caFile string) {
+	s := p.traffic.site
+	s.t.Helper()
+	if p.stop != nil {
+		p.stop()
+	}
+	if caFile == "" {
+		s.startNsqd("nsqd2")
+	} else {
+		s.trustCA("nsqd2", caFile)
+	}
+	// A new nsqd learns its lookupds' HTTP addresses only when it has connected to them.
+	publish := func() error { return p.traffic.declareAndPublish("nsqd2") }
+	await(s.t, publish)
+	p.stop = s.repeat(250*time.Millisecond, publish)
+}
+
+func TestSecuringARunningCluster(t *testing.T) {
+	s := newCluster(t, "nsqd2")
+	tr, stop := s.startTraffic()
+	publisher := &publisher{traffic: tr}
+	publisher.restart("")
+
+	blocks := steps(t, "docs/tls.md#securing-a-running-cluster", 3)
+	s.makeCertificates(step(t, "docs/tls.md#creating-certificates"))
+	tr.restart(blocks[0])
+
+	s.admin.run(blocks[1])
+	const safety = "lookupctl -o json tls status --since 1s | jq .safe,.cluster_safe"
+	s.admin.prints(safety, "false true")
+	publisher.restart("certs/ca.pem")
+	tr.use(s.newAdminClient("https", "certs/ca.pem"))
+	s.admin.prints(safety, "true true")
+
+	// Clients that kept their plain addresses must survive enforcement by following redirects.
+	tr.use(s.newAdminClient("http", "certs/ca.pem"))
+	tr.restart(blocks[2])
+	s.admin.run("lookupctl doctor")
+	s.admin.prints(plainRead, "308")
+	s.admin.prints(anonymousWrite, "401")
+	s.admin.prints("lookupctl -o json keyring status | jq -r '.keys[].purpose' | sort", "gossip members")
+	publisher.stop()
+	stop()
+
+	// A client that trusts the wrong CA is reported.
+	s.admin.run("lookupctl tls init --client stranger --dir other")
+	for _, name := range replicas {
+		s.admin.fails(60, "curl -sS --cacert other/ca.pem https://"+name+":4161/topics")
+	}
+	s.admin.eventually(findingKinds + " | grep tls_handshakes_failing")
+}
+
+func TestRotatingCredentials(t *testing.T) {
+	s := newSecureCluster(t, "nsqd2")
+	s.admin.prints(plainRead, "308")
+	s.admin.prints(anonymousWrite, "401")
+	tr := &traffic{site: s, client: s.newAdminClient("https", "certs/ca.pem")}
+	s.repeat(50*time.Millisecond, tr.lookUp)
+	publisher := &publisher{traffic: tr}
+	publisher.restart("certs/ca.pem")
+
+	s.makeCertificates(step(t, "docs/rotation.md#renewing-certificates"))
+	s.awaitServed("certs")
+
+	ca := steps(t, "docs/rotation.md#replacing-the-ca", 3)
+	s.makeCertificates(ca[0])
+	tr.use(s.newAdminClient("https", "both.pem"))
+	publisher.restart("both.pem")
+	s.admin.run(ca[1])
+	s.awaitServed("certs")
+	tr.use(s.newAdminClient("https", "both.pem"))
+	s.admin.run(ca[2])
+	for _, name := range replicas {
+		s.admin.eventually("! lookupctl --addr " + name + " --cert old/admin.pem --key old/admin-key.pem topics")
+	}
+
+	before := strings.Fields(s.admin.run(fingerprints))
+	s.admin.run(step(t, "docs/rotation.md#rotating-cluster-keys"))
+	after := s.admin.run(fingerprints)
+	if len(before) != 2 || strings.Contains(after, before[0]) || strings.Contains(after, before[1]) {
+		t.Errorf("the keys changed from %q to %q, want two new ones", before, after)
+	}
+	s.admin.eventually("lookupctl verify")
+}
+
+func TestKeyRotationWaitsForEveryReplica(t *testing.T) {
+	s := newSecureCluster(t)
+	s.on("lookup3").run("systemctl stop raftlookupd")
+	rotate := step(t, "docs/rotation.md#rotating-cluster-keys")
+	s.admin.fails(124, "timeout 3 "+rotate)
+	s.admin.eventually("lookupctl -o json keyring status | jq -e '.waiting != []'")
+	s.start("lookup3")
+	s.admin.run(rotate)
+	s.admin.prints("lookupctl -o json keyring status | jq '(.keys | length), (.waiting | length)'", "2 0")
+}
+
+func TestTokens(t *testing.T) {
+	s := newSecureCluster(t)
+	s.admin.write("/var/home/example.toml", blocksAt(t, "docs/authentication.md#the-auth-file", "toml")[0])
+	s.admin.run("lookupctl token list example.toml")
+
+	withToken := func(file, replica string) string {
+		return fmt.Sprintf("env -u LOOKUPCTL_CERT -u LOOKUPCTL_KEY lookupctl --addr %s --token-file %s", replica, file)
+	}
+	create := step(t, "docs/authentication.md#creating-a-token")
+	s.admin.run(create)
+	s.admin.run(replace(t, create, "create ci", "create next", "ci.token", "next.token"))
+	logscan.Keep(s.admin.run("cat ci.token next.token"))
+	for _, name := range replicas {
+		s.admin.eventually(withToken("next.token", name) + " topic create ci-1")
+		s.admin.run(withToken("ci.token", name) + " topic create ci-2")
+		s.admin.fails(1, withToken("ci.token", name)+" topic create other")
+	}
+
+	for _, name := range replicas {
+		const authFile = "/etc/raftlookupd/auth.toml"
+		s.on(name).run(`sed -i -z 's/\[\[entry\]\]\nname = "ci"\n\([a-z][^\n]*\n\)*//' ` + authFile)
+		s.on(name).run("systemctl reload raftlookupd")
+		s.admin.eventually("! " + withToken("ci.token", name) + " topics")
+		s.admin.run(withToken("next.token", name) + " topic create ci-3")
+	}
+}
+
+func TestAddingASecureReplica(t *testing.T) {
+	s := newSecureCluster(t, "lookup4")
+	s.configure("lookup4")
+	s.makeCertificates(step(t, "docs/tls.md#adding-a-replica"))
+	s.admin.run(`ssh lookup1 tar -C /etc -cf - raftlookupd/auth.toml systemd/system/raftlookupd.service.d |
+		ssh lookup4 tar -C /etc -xf -`)
+	s.start("lookup4")
+	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
+	s.admin.run(replace(t, step(t, "docs/operations.md#removing-a-replica"), "lookup5", "lookup4"))
+	s.awaitVoters(replicas...)
+}

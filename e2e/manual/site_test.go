@@ -1,0 +1,147 @@
+package manual
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/netlab"
+)
+
+const workstation = "workstation"
+
+// replicas are the machines of the cluster that the manual describes.
+var replicas = []string{"lookup1", "lookup2", "lookup3"}
+
+// site is a private network of machines that resolve each other's names.
+type site struct {
+	t        *testing.T
+	lab      *netlab.Lab
+	admin    *machine // admin is the operator's workstation.
+	machines map[string]*machine
+}
+
+// newSite boots a workstation, the three replica machines, nsqd1 and any others, without starting a
+// service. It marks the test as parallel.
+func newSite(t *testing.T, others ...string) *site {
+	t.Helper()
+	s := &site{t: t, lab: harness.NewFleet(t, 0).Lab, machines: map[string]*machine{}}
+	for _, program := range []string{"unshare", "nsenter", "setpriv", "curl", "jq"} {
+		_, err := exec.LookPath(program)
+		harness.Needs(t, err)
+	}
+	names := slices.Concat([]string{workstation, "nsqd1"}, replicas, others)
+	hosts := "127.0.0.1 localhost\n"
+	for _, name := range names {
+		node, err := s.lab.Add(name)
+		must(t, err)
+		s.machines[name] = &machine{t: t, site: s, node: node}
+		hosts += node.IP + " " + name + "\n"
+	}
+	s.admin = s.on(workstation)
+	for _, name := range names {
+		s.on(name).provision(hosts)
+		s.on(name).powerOn()
+		t.Cleanup(s.on(name).checkLogs)
+	}
+	return s
+}
+
+func (s *site) on(name string) *machine { return s.machines[name] }
+
+// installation holds the steps of the installation guide.
+type installation struct {
+	configure, start, check, nsqd string
+}
+
+func installSteps(t *testing.T) installation {
+	t.Helper()
+	blocks := steps(t, "docs/deploying.md#install", 4)
+	return installation{configure: blocks[0], start: blocks[1], check: blocks[2], nsqd: strings.TrimSpace(blocks[3])}
+}
+
+// configure installs and configures raftlookupd on the machines, without starting it.
+func (s *site) configure(names ...string) {
+	s.t.Helper()
+	for _, name := range names {
+		s.on(name).run(installSteps(s.t).configure)
+		// The tests share a few cores, so the replicas need the timeout for machines that pause.
+		s.on(name).run("echo RAFTLOOKUPD_RAFT_TIMEOUT=1s >>/etc/default/raftlookupd")
+	}
+}
+
+func (s *site) start(names ...string) {
+	s.t.Helper()
+	for _, name := range names {
+		s.on(name).run(installSteps(s.t).start)
+	}
+}
+
+// startCluster starts the configured replicas, and waits until they have formed a cluster.
+func (s *site) startCluster() {
+	s.t.Helper()
+	s.start(replicas...)
+	s.admin.eventually(installSteps(s.t).check)
+	s.awaitVoters(replicas...)
+}
+
+// startNsqd starts an nsqd that is connected to all replicas and has the channel billing of the topic
+// orders. env is a list of variable assignments.
+func (s *site) startNsqd(name string, env ...string) {
+	s.t.Helper()
+	s.on(name).startService("nsqd", "env "+strings.Join(env, " ")+" "+installSteps(s.t).nsqd)
+	s.createOrders(name)
+}
+
+func (s *site) createOrders(nsqd string) {
+	s.t.Helper()
+	s.admin.eventually("curl -fsS -X POST " + nsqd + ":4151/topic/create?topic=orders")
+	s.admin.run("curl -fsS -X POST '" + nsqd + ":4151/channel/create?topic=orders&channel=billing'")
+}
+
+// newCluster returns a site that runs the recommended deployment with one nsqd.
+func newCluster(t *testing.T, others ...string) *site {
+	t.Helper()
+	s := newSite(t, others...)
+	s.configure(replicas...)
+	s.startCluster()
+	s.startNsqd("nsqd1")
+	s.awaitOrders(replicas, "nsqd1")
+	return s
+}
+
+// awaitVoters waits until each named replica is ready, and sees exactly these replicas as healthy voters.
+func (s *site) awaitVoters(names ...string) {
+	s.t.Helper()
+	const filter = `.ready, .leader != "", .voting.able, (.members | map(.name) | sort | .[])`
+	for _, name := range names {
+		s.admin.prints(fmt.Sprintf("lookupctl --addr %s -o json status | jq -r '%s'", name, filter),
+			fmt.Sprintf("true true %d %s", len(names), strings.Join(names, " ")))
+	}
+}
+
+// awaitOrders waits until each lookupd lists the channel billing and exactly these nsqds for orders.
+func (s *site) awaitOrders(lookupds []string, nsqds ...string) {
+	s.t.Helper()
+	const filter = `(.channels[] | select(. == "billing")), (.producers | map(.broadcast_address) | sort | .[])`
+	for _, name := range lookupds {
+		s.admin.prints(fmt.Sprintf("lookupctl --addr %s -o json lookup orders | jq -r '%s'", name, filter),
+			"billing "+strings.Join(nsqds, " "))
+	}
+}
+
+// awaitLookupds waits until nsqd1 is configured with exactly these lookupd hosts.
+func (s *site) awaitLookupds(hosts ...string) {
+	s.t.Helper()
+	s.admin.prints("curl -fsS nsqd1:4151/config/nsqlookupd_tcp_addresses | jq -r 'sort | .[]'",
+		strings.Join(hosts, ":4160 ")+":4160")
+}
+
+// pid returns the process ID of a machine's replica, which changes when the replica restarts.
+func (s *site) pid(name string) string {
+	s.t.Helper()
+	return s.on(name).read("/var/run/raftlookupd.pid")
+}
