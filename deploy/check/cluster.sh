@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Does in a real Kubernetes cluster what docs/deploying.md says, while an nsqd has to stay listed. It uses the cluster of
+# Does in a real Kubernetes cluster what docs/kubernetes.md says, while an nsqd has to stay listed. It uses the cluster of
 # $KUBECONFIG. Its nodes must have the images raftlookupd:latest and raftlookupd-nsq:latest, and `make build` must have run.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

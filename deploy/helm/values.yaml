@@ -15,7 +15,7 @@ nsqlookupd:
     pullPolicy: IfNotPresent
 
   # Three replicas serve on when one is lost, five when two are. Before you reduce it, let the last replica leave: see
-  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#removing-replicas
+  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#scaling
   replicaCount: 3
 
   # How many replicas form a new cluster. Default: replicaCount. When you add replicas, set it to the number that you began
@@ -26,7 +26,7 @@ nsqlookupd:
   #   replicas  Recommended. Every nsqd lists all pods, which run with -without-quorum=overlay.
   #   service   Every nsqd has only the name of the Service. The pods announce that name, so that an
   #             nsqd still finds the channels of a new topic while its own replica restarts.
-  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#connecting-clients
+  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#connecting-clients
   nsqdsConnectTo: replicas
 
   # Flags of raftlookupd, such as -tombstone-lifetime=1m: see
@@ -39,7 +39,7 @@ nsqlookupd:
     # three pods at once, the cluster loses quorum permanently: neither waiting nor restarting
     # helps, only `raftlookupd recover` or a reinstall. If it happens to all of them, every topic
     # and channel that no nsqd holds is lost. See
-    # https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#in-kubernetes
+    # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#recovering-from-quorum-loss
     enabled: true
     size: 1Gi
     # "-" is the default of your cluster.
@@ -47,7 +47,7 @@ nsqlookupd:
     accessModes: [ReadWriteOnce]
 
   # A CronJob that saves snapshots of the registry to a volume of its own. See
-  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#scheduled-backups
+  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#backups
   backup:
     enabled: false
     schedule: "17 * * * *"
@@ -85,7 +85,7 @@ nsqlookupd:
     extraDnsNames: []
 
   # What each client may do over HTTP. Everyone may do everything without it. See
-  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/security.md#tokens-and-permissions
+  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/authentication.md
   auth:
     # Text of the file: --set-file nsqlookupd.auth.file=auth.toml
     file: ""

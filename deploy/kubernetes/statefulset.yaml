@@ -64,7 +64,7 @@ spec:
         # Used at the first start only. Leave it as it is when you add replicas.
         - -bootstrap-expect=3
         # Every nsqd must list all pods. If nsqds have only the name of the Service, see
-        # https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#connecting-clients
+        # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#connecting-clients
         - -without-quorum=overlay
         # nsqd asks this address for channels. It is a name, because the pod's IP address may change.
         - -broadcast-address=$(POD_NAME).raftlookupd-peers.$(POD_NAMESPACE).svc

@@ -1,6 +1,6 @@
 # From deploy/helm, by `make manifests`: change it there.
 # Saves a snapshot of the registry on a schedule, and deletes the oldest ones. See
-# https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#scheduled-backups
+# https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#backups
 apiVersion: batch/v1
 kind: CronJob
 metadata:

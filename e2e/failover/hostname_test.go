@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestHostnameIsLoopback runs the command of README.md on three machines that resolve their own name to 127.0.1.1, as
+// TestHostnameIsLoopback runs the recommended setup on three machines that resolve their own name to 127.0.1.1, as
 // Debian does. They must form one cluster, reach each other, and stay members.
 func TestHostnameIsLoopback(t *testing.T) {
 	harness.SkipForNsqlookupd(t)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// table collects one row per measurement, for docs/cluster.md.
+// table collects one row per measurement.
 type table struct {
 	mu   sync.Mutex
 	rows []row

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestIPv6Only forms a cluster with the README's flags on machines whose names have only IPv6
+// TestIPv6Only forms a cluster with the default addresses on machines whose names have only IPv6
 // addresses. Their IPv4 addresses, which the test uses, play the part of a container bridge: the
 // replicas cannot reach each other there.
 func TestIPv6Only(t *testing.T) {

@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	roomNeeded  = 200 << 20 // bytes for a data path, as in 'Disk and memory limits' of docs/operations.md
+	roomNeeded  = 200 << 20 // bytes for a data path, as in docs/scaling.md#disk-and-memory-limits
 	filesNeeded = 4096
 	slowSync    = 20 * time.Millisecond
 	syncs       = 50

@@ -16,7 +16,7 @@
 {{- fail "with an auth file, backups need the permission admin: set nsqlookupd.backup.tokenSecret or nsqlookupd.backup.certificateSecret" -}}
 {{- end -}}
 # Saves a snapshot of the registry on a schedule, and deletes the oldest ones. See
-# https://github.com/raftlookupd/raftlookupd/blob/main/docs/deploying.md#scheduled-backups
+# https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#backups
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -15,7 +15,7 @@ import (
 // requestsEnd is more than the longest request with the previous token.
 const requestsEnd = 7 * time.Second
 
-// replaceSecrets replaces certificates, keys and tokens as docs/security.md describes, while other faults are active.
+// replaceSecrets replaces certificates, keys and tokens as docs/rotation.md describes, while other faults are active.
 // Or it breaks a file of a replica. Neither excuses a violation, because clients must notice nothing. Or it lets a
 // certificate expire.
 func replaceSecrets(s *Scene, r *rand.Rand) Fault {

@@ -95,13 +95,13 @@ type emergency struct{ Wrong, First string }
 
 var linked = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
 
-// emergencies returns the rows that name a command to type first.
+// emergencies returns the rows that name a command to run first.
 func emergencies(path string) ([]emergency, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	_, table, _ := strings.Cut(string(text), "| type first |")
+	_, table, _ := strings.Cut(string(text), "| run first |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	var found []emergency
 	for line := range strings.Lines(table) {
@@ -111,7 +111,7 @@ func emergencies(path string) ([]emergency, error) {
 		}
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("%s has no table of what to type first", path)
+		return nil, fmt.Errorf("%s has no table of what to run first", path)
 	}
 	return found, nil
 }
