@@ -53,7 +53,7 @@ unless you pass --skip-nsqds without --prune.`,
 			if file == "" {
 				return usagef("apply requires -f FILE")
 			}
-			declared, err := p.declared(file)
+			declared, err := p.readTopology(file)
 			if err != nil {
 				return fmt.Errorf("%w; nothing was changed", err)
 			}
@@ -68,7 +68,7 @@ unless you pass --skip-nsqds without --prune.`,
 	return cmd
 }
 
-func (p *program) declared(file string) (topology.Topics, error) {
+func (p *program) readTopology(file string) (topology.Topics, error) {
 	var text string
 	var err error
 	if file == "-" {
@@ -107,7 +107,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	// missed is set if a channel could not be created on an nsqd.
 	var missed error
 	if !dry {
-		if missed, err = p.makeChanges(ctx, changes); err != nil {
+		if missed, err = p.applyChanges(ctx, changes); err != nil {
 			return err
 		}
 	}
@@ -123,7 +123,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 		return fmt.Errorf("%w; the channel will not receive that nsqd's messages%s, then run apply again", missed,
 			adviceOnNsqd(missed))
 	case dry && n[topology.Create]+n[topology.Delete]+held > 0:
-		return differsError{
+		return driftError{
 			fmt.Sprintf("the registry differs: %d to create, %d to delete, %d still on nsqds; nothing was changed",
 				n[topology.Create], n[topology.Delete], held)}
 	case held > 0:
@@ -135,7 +135,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 
 // plan returns the changes that make the registry match the declared topics.
 func (p *program) plan(ctx context.Context, declared topology.Topics, o topology.Options) ([]topology.Change, error) {
-	present, err := p.present(ctx)
+	present, err := p.currentTopology(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the registry: %w", err)
 	}
@@ -148,15 +148,15 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 	return topology.Plan(declared, present, holders, o), nil
 }
 
-// makeChanges performs the creations and deletions in changes. If the server does not support
+// applyChanges performs the creations and deletions in changes. If the server does not support
 // applyPath, as with nsqlookupd, it sends one request per change. Failing to create a channel on an
 // nsqd does not stop it; the last such failure is returned as missed.
-func (p *program) makeChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
+func (p *program) applyChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 		return c.Action != topology.Create && c.Action != topology.Delete
 	})
-	if _, err = p.makeTogether(ctx, changes); lacksApply(err) {
-		err = p.makeEach(ctx, changes)
+	if _, err = p.applyInBatches(ctx, changes); isApplyUnsupported(err) {
+		err = p.applyOneByOne(ctx, changes)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; run the command again to resume", err)
@@ -189,8 +189,8 @@ func (p *program) createAt(ctx context.Context, nsqds nsqdapi.Client, c topology
 	return missed
 }
 
-// makeEach sends one request per change.
-func (p *program) makeEach(ctx context.Context, changes []topology.Change) error {
+// applyOneByOne sends one request per change.
+func (p *program) applyOneByOne(ctx context.Context, changes []topology.Change) error {
 	for _, step := range []struct {
 		action, doing, path string
 		channels            bool
@@ -205,7 +205,7 @@ func (p *program) makeEach(ctx context.Context, changes []topology.Change) error
 		})
 		err := forEach(ctx, p, step.doing, chosen, func(ctx context.Context, c topology.Change) error {
 			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
-			var r *refusal
+			var r *responseError
 			if step.action == topology.Delete && errors.As(err, &r) && r.status == http.StatusNotFound {
 				return nil // Someone else has already deleted it.
 			}

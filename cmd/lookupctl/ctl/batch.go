@@ -21,9 +21,9 @@ const (
 	applyBatchBytes = 1_000_000
 )
 
-// makeTogether sends changes to applyPath in batches, and returns how many are known to be
+// applyInBatches sends changes to applyPath in batches, and returns how many are known to be
 // committed. Deletions go first, because they may free up room under the registry's limits.
-func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (made int, err error) {
+func (p *program) applyInBatches(ctx context.Context, changes []topology.Change) (made int, err error) {
 	var deletions, creations []topology.Change
 	for _, change := range changes {
 		change.Nsqds = nil // The replica does not need them.
@@ -37,7 +37,7 @@ func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (
 
 	var shown atomic.Int64
 	defer p.progress(func() string { return fmt.Sprintf("committing changes: %d of %d", shown.Load(), len(changes)) })()
-	c := p.client.forReplicas(p.flags.longTimeout, p.client.addrs...)
+	c := p.client.withAddrs(p.flags.longTimeout, p.client.addrs...)
 	for made < len(changes) {
 		var body bytes.Buffer
 		end, lines := made, json.NewEncoder(&body)
@@ -50,7 +50,7 @@ func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (
 		// of it.
 		send := func() error { return c.postBody(ctx, applyPath, body.Bytes()) }
 		if err = send(); canRetry(err) {
-			err = p.untilLed(ctx, send)
+			err = p.retryUntilLeader(ctx, send)
 		}
 		if err != nil {
 			return made, err
@@ -61,29 +61,29 @@ func (p *program) makeTogether(ctx context.Context, changes []topology.Change) (
 	return made, nil
 }
 
-// lacksApply reports whether err means that the server does not support applyPath.
-func lacksApply(err error) bool {
-	var r *refusal
+// isApplyUnsupported reports whether err means that the server does not support applyPath.
+func isApplyUnsupported(err error) bool {
+	var r *responseError
 	return errors.As(err, &r) && (r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed)
 }
 
-// rejectsName reports whether err means that a topic or channel name is invalid.
-func rejectsName(err error) bool {
-	var r *refusal
+// isInvalidName reports whether err means that a topic or channel name is invalid.
+func isInvalidName(err error) bool {
+	var r *responseError
 	return errors.As(err, &r) && (r.code == "INVALID_ARG_TOPIC" || r.code == "INVALID_ARG_CHANNEL")
 }
 
 // post sends one registry write for an entry, with retries.
 func (p *program) post(ctx context.Context, path string, e entry) error {
-	return p.untilLed(ctx, func() error {
+	return p.retryUntilLeader(ctx, func() error {
 		return p.client.do(ctx, http.MethodPost, path, params("topic", e.topic, "channel", e.channel, "node", e.node),
 			nil)
 	})
 }
 
-// untilLed calls send, and retries transient failures such as a missing leader for up to one
+// retryUntilLeader calls send, and retries transient failures such as a missing leader for up to one
 // request timeout.
-func (p *program) untilLed(ctx context.Context, send func() error) error {
+func (p *program) retryUntilLeader(ctx context.Context, send func() error) error {
 	limit := time.Now().Add(p.client.timeout)
 	for {
 		err := send()

@@ -111,7 +111,7 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 // isDenied reports whether err is an authentication or authorization failure, which waiting cannot
 // fix.
 func isDenied(err error) bool {
-	r, ok := errors.AsType[*refusal](err)
+	r, ok := errors.AsType[*responseError](err)
 	return ok && (r.status == http.StatusUnauthorized || r.status == http.StatusForbidden)
 }
 
@@ -120,7 +120,7 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 	if err != nil {
 		return doctor.Restart{}, err
 	}
-	if address := nsqlookupdNamed(ctx, s, check.name); address != "" {
+	if address := findNsqlookupd(ctx, s, check.name); address != "" {
 		reasons, err := p.checkReplacement(ctx, s, address, check.single)
 		return doctor.Restart{Name: check.name, Can: len(reasons) == 0, Reasons: append([]string{}, reasons...)}, err
 	}

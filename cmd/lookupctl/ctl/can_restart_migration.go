@@ -16,9 +16,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// nsqlookupdNamed returns the HTTP address of the nsqlookupd on the machine called name, if an
+// findNsqlookupd returns the HTTP address of the nsqlookupd on the machine called name, if an
 // in-place migration is about to replace it. Otherwise it returns "".
-func nsqlookupdNamed(ctx context.Context, s *api.Status, name string) string {
+func findNsqlookupd(ctx context.Context, s *api.Status, name string) string {
 	isReplica := slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Alive })
 	if isReplica || len(s.Replaces) == 0 {
 		return ""
@@ -42,14 +42,14 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 	if reasons := doctor.Unsettled(s); len(reasons) > 0 {
 		return reasons, nil
 	}
-	all := newClient(nil, p.client.timeout, p.client.limit, access{}) // The token is for replicas only.
+	all := newClient(nil, p.client.timeout, p.client.limit, credentials{}) // The token is for replicas only.
 	defer all.close()
 	for _, other := range s.Replaces {
 		if !all.isNsqlookupd(ctx, "http://"+other) {
 			return []string{"the machine at " + other + " is not running nsqlookupd and has not joined the cluster yet"}, nil
 		}
 	}
-	old := all.forReplicas(p.client.timeout, "http://"+address)
+	old := all.withAddrs(p.client.timeout, "http://"+address)
 	if !single {
 		if reasons, err := p.checkNsqdsOf(ctx, s, old); err != nil || len(reasons) > 0 {
 			return reasons, err

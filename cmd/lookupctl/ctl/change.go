@@ -44,7 +44,7 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 		}
 		var warning []string
 		if cmd.Name() == "delete" {
-			warning = p.liveWarning(ctx, c.Topic, c.Channel)
+			warning = p.stillOnNsqdsWarning(ctx, c.Topic, c.Channel)
 		}
 		if err := p.client.do(ctx, http.MethodPost, path,
 			params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
@@ -125,13 +125,13 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 		name, topic, abbreviate(nodeNames(having), 10))
 }
 
-// mostNsqdsNamed is how many nsqds a warning lists.
-const mostNsqdsNamed = 5
+// maxNsqdsListed is how many nsqds a warning lists.
+const maxNsqdsListed = 5
 
-// liveWarning returns the lines of the warning for deleting a topic, or one of its channels, that
+// stillOnNsqdsWarning returns the lines of the warning for deleting a topic, or one of its channels, that
 // nsqds still have. It returns nil if no nsqd has it, or if the replica cannot tell. Call it before
 // the deletion, which also removes the registrations.
-func (p *program) liveWarning(ctx context.Context, topic, channel string) []string {
+func (p *program) stillOnNsqdsWarning(ctx context.Context, topic, channel string) []string {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {
 		return nil
@@ -156,7 +156,7 @@ func (p *program) liveWarning(ctx context.Context, topic, channel string) []stri
 	url := fmt.Sprintf("http://%s/%s/delete?%s", nsqds[0], kind, params("topic", topic, "channel", channel).Encode())
 	return []string{
 		fmt.Sprintf("lookupctl: warning: %s %s %s on %s, but %s",
-			kind, name, exists, abbreviate(nsqds, mostNsqdsNamed), effect),
+			kind, name, exists, abbreviate(nsqds, maxNsqdsListed), effect),
 		"  to undo: lookupctl snapshot restore BACKUP, or restart the nsqds",
 		"  to delete it and its messages, run for each nsqd: curl -X POST " + findings.Quote(url),
 	}

@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	maxErrorAnswer = 64 << 10
-	maxDial        = 5 * time.Second
-	// atOnce is the maximum number of concurrent requests that a command sends.
-	atOnce = 16
+	maxErrorResponse = 64 << 10
+	maxDial          = 5 * time.Second
+	// maxConcurrent is the maximum number of concurrent requests that a command sends.
+	maxConcurrent = 16
 )
 
 // client sends requests to a list of replicas and fails over between them, starting with the one
@@ -38,7 +38,7 @@ type client struct {
 	clock   func() time.Time
 }
 
-func newClient(addrs []string, timeout time.Duration, limit int64, access access) *client {
+func newClient(addrs []string, timeout time.Duration, limit int64, credentials credentials) *client {
 	dialer := net.Dialer{Timeout: dialTimeout(timeout)}
 	return &client{
 		addrs:   addrs,
@@ -47,12 +47,12 @@ func newClient(addrs []string, timeout time.Duration, limit int64, access access
 		posted:  &atomic.Bool{},
 		clock:   time.Now,
 		http: &http.Client{
-			Transport: &authorizer{access.token, &http.Transport{
+			Transport: &authorizer{credentials.token, &http.Transport{
 				DialContext:            dialer.DialContext,
-				TLSClientConfig:        access.tls,
+				TLSClientConfig:        credentials.tls,
 				TLSHandshakeTimeout:    dialer.Timeout,
-				MaxIdleConnsPerHost:    atOnce,
-				MaxResponseHeaderBytes: maxErrorAnswer,
+				MaxIdleConnsPerHost:    maxConcurrent,
+				MaxResponseHeaderBytes: maxErrorResponse,
 				ExpectContinueTimeout:  time.Second,
 			}},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -69,8 +69,8 @@ func (c *client) close() { c.http.CloseIdleConnections() }
 // serving returns the base URL of the replica that last responded.
 func (c *client) serving() string { return c.addrs[c.current.Load()] }
 
-// forReplicas returns a client that shares c's connections but only contacts the given base URLs.
-func (c *client) forReplicas(timeout time.Duration, bases ...string) *client {
+// withAddrs returns a client that shares c's connections but only contacts the given base URLs.
+func (c *client) withAddrs(timeout time.Duration, bases ...string) *client {
 	return &client{http: c.http, addrs: bases, timeout: timeout, limit: c.limit, posted: c.posted, clock: c.clock}
 }
 
@@ -102,7 +102,7 @@ func (c *client) tryEach(ctx context.Context, method, path string, ask func(base
 	}
 	first := c.current.Load()
 	var refused error
-	silent := &noAnswer{}
+	silent := &transportError{}
 	for i := range int64(len(c.addrs)) {
 		at := (first + i) % int64(len(c.addrs))
 		err := ask(c.addrs[at])
@@ -110,7 +110,7 @@ func (c *client) tryEach(ctx context.Context, method, path string, ask func(base
 			c.current.Store(at)
 			return nil
 		}
-		var none *noAnswer
+		var none *transportError
 		if errors.As(err, &none) {
 			silent.why = append(silent.why, none.why...)
 			silent.sent = silent.sent || none.sent
@@ -122,7 +122,7 @@ func (c *client) tryEach(ctx context.Context, method, path string, ask func(base
 		}
 	}
 	if silent.sent && method == http.MethodPost {
-		silent.next = mayStillBeMade(path)
+		silent.next = adviceOnUnknownOutcome(path)
 	}
 	if refused == nil {
 		return silent
@@ -151,7 +151,7 @@ func (c *client) exchange(
 	body, err := io.ReadAll(io.LimitReader(resp.Body, c.limit+1))
 	switch {
 	case err != nil:
-		return noAnswerOf(ctx, base, err)
+		return newTransportError(ctx, base, err)
 	case int64(len(body)) > c.limit:
 		return unexpected(base, path, "more than "+humanBytes(c.limit))
 	case into != nil && decode(path, body, into) != nil:
@@ -184,11 +184,11 @@ func (c *client) open(
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, noAnswerOf(ctx, base, err)
+		return nil, newTransportError(ctx, base, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		defer func() { _ = resp.Body.Close() }()
-		return nil, refusalOf(base, path, resp)
+		return nil, newResponseError(base, path, resp)
 	}
 	return resp, nil
 }
@@ -196,9 +196,9 @@ func (c *client) open(
 // anyField marks a path whose response has no mandatory field.
 const anyField = "*"
 
-// fieldOf maps a path to a field that its response always contains. For other paths, that field is
+// mandatoryField maps a path to a field that its response always contains. For other paths, that field is
 // "message".
-var fieldOf = map[string]string{
+var mandatoryField = map[string]string{
 	debugPath:              anyField,
 	keyringPath:            "keys",
 	"/topics":              "topics",
@@ -222,7 +222,7 @@ func decode(path string, body []byte, into any) error {
 	if data := fields["data"]; data != nil {
 		return decode(path, data, into)
 	}
-	if field := cmp.Or(fieldOf[path], "message"); field != anyField && fields[field] == nil {
+	if field := cmp.Or(mandatoryField[path], "message"); field != anyField && fields[field] == nil {
 		return fmt.Errorf("no %s", field)
 	}
 	return json.Unmarshal(body, into)
@@ -243,24 +243,24 @@ func params(pairs ...string) url.Values {
 // canRetry reports whether err is transient: the replica did not respond, is unavailable, or timed
 // out reading the request. An idempotent request can then be sent again to any replica.
 func canRetry(err error) bool {
-	var r *refusal
+	var r *responseError
 	if errors.As(err, &r) {
 		// The body sent to applyPath is always well-formed, so it is invalid only if it arrived too slowly.
 		stalled := r.status == http.StatusRequestTimeout || (r.path == applyPath && r.code == "INVALID_REQUEST")
 		return stalled || r.status == http.StatusServiceUnavailable
 	}
-	var none *noAnswer
+	var none *transportError
 	return errors.As(err, &none)
 }
 
 // notStarted reports whether err proves that the replica did not start the operation. Only then is
 // it safe to resend a request that is not idempotent.
 func notStarted(err error) bool {
-	var r *refusal
+	var r *responseError
 	if errors.As(err, &r) {
 		return r.code == "NO_LEADER" || r.code == "NOT_READY" || r.code == "CLOSED"
 	}
-	var none *noAnswer
+	var none *transportError
 	return errors.As(err, &none) && !none.sent
 }
 
@@ -276,8 +276,8 @@ func (c *client) postBody(ctx context.Context, path string, body []byte) error {
 	})
 }
 
-// forced returns the value for the force query parameter.
-func forced(force bool) string {
+// forceParam returns the value for the force query parameter.
+func forceParam(force bool) string {
 	if force {
 		return "true"
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// refusal is the error for a response whose status is not 200.
-type refusal struct {
+// responseError is the error for a response whose status is not 200.
+type responseError struct {
 	base, path string
 	status     int
 	code       string // the response's message, such as NO_LEADER
@@ -26,12 +26,12 @@ type refusal struct {
 	dropped    bool   // the replica has no pending change that it could still commit
 }
 
-func (r *refusal) Error() string {
+func (r *responseError) Error() string {
 	return fmt.Sprintf("%s returned %s: %s", r.base, r.summary(), cmp.Or(r.reason, r.advice())+r.pending())
 }
 
 // summary returns the error code, or the HTTP status if the response had no code.
-func (r *refusal) summary() string {
+func (r *responseError) summary() string {
 	return cmp.Or(r.code, strings.TrimSpace(fmt.Sprintf("%d %s", r.status, http.StatusText(r.status))))
 }
 
@@ -53,7 +53,7 @@ var adviceFor = map[string]string{
 }
 
 // advice returns the next step for a response that has no reason.
-func (r *refusal) advice() string {
+func (r *responseError) advice() string {
 	switch {
 	case adviceFor[r.code] != "":
 		return adviceFor[r.code]
@@ -77,8 +77,8 @@ var commandToCheck = map[string]string{
 	applyPath:          "topics",
 }
 
-// mayStillBeMade returns the advice for a write whose outcome is unknown.
-func mayStillBeMade(path string) string {
+// adviceOnUnknownOutcome returns the advice for a write whose outcome is unknown.
+func adviceOnUnknownOutcome(path string) string {
 	return "the change may still be applied; check with 'lookupctl " + cmp.Or(commandToCheck[path], "status") +
 		"' before retrying"
 }
@@ -86,23 +86,23 @@ func mayStillBeMade(path string) string {
 // pending returns a suffix for the error message if the write may still be applied, and "" if it
 // certainly failed. Without a leader, a replica queues a registry write for the next leader, but it
 // drops a membership change.
-func (r *refusal) pending() string {
+func (r *responseError) pending() string {
 	if !r.dropped && (r.code == "NOT_COMMITTED" || r.code == "NO_LEADER" && commandToCheck[r.path] != "") {
-		return "; " + mayStillBeMade(r.path)
+		return "; " + adviceOnUnknownOutcome(r.path)
 	}
 	return ""
 }
 
-// refusalOf builds the error for a response whose status is not 200.
-func refusalOf(base, path string, resp *http.Response) error {
+// newResponseError builds the error for a response whose status is not 200.
+func newResponseError(base, path string, resp *http.Response) error {
 	var fields struct {
 		Message string `json:"message"`
 		Reason  string `json:"reason"`
 		Text    string `json:"status_txt"` // used by nsqlookupd before 1.0
 	}
 	// If the body cannot be decoded, the error falls back to the HTTP status.
-	_ = json.NewDecoder(io.LimitReader(resp.Body, maxErrorAnswer)).Decode(&fields)
-	return &refusal{
+	_ = json.NewDecoder(io.LimitReader(resp.Body, maxErrorResponse)).Decode(&fields)
+	return &responseError{
 		base:   base,
 		path:   path,
 		status: resp.StatusCode,
@@ -111,22 +111,22 @@ func refusalOf(base, path string, resp *http.Response) error {
 	}
 }
 
-// noAnswer is the error for a request to which no replica sent a complete response.
-type noAnswer struct {
+// transportError is the error for a request to which no replica sent a complete response.
+type transportError struct {
 	why  []string // one "URL: cause" per replica
 	sent bool     // a replica may have received the request
 	next string   // replaces the default advice, if set
 }
 
-func (n *noAnswer) Error() string {
+func (n *transportError) Error() string {
 	return "no response: " + n.list() + "; " +
 		cmp.Or(n.next, "check that raftlookupd is running there, or choose another address with --addr")
 }
 
-func (n *noAnswer) list() string { return strings.Join(n.why, "; ") }
+func (n *transportError) list() string { return strings.Join(n.why, "; ") }
 
-// noAnswerOf wraps a transport error. ctx must be the context of the failed request.
-func noAnswerOf(ctx context.Context, base string, err error) error {
+// newTransportError wraps a transport error. ctx must be the context of the failed request.
+func newTransportError(ctx context.Context, base string, err error) error {
 	var dial *net.OpError
 	sent := !errors.As(err, &dial) || dial.Op != "dial"
 	var inner *url.Error
@@ -139,7 +139,7 @@ func noAnswerOf(ctx context.Context, base string, err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		err = errors.New("connection closed before the response was complete")
 	}
-	return &noAnswer{why: []string{base + ": " + err.Error() + adviceOnTLS(err)}, sent: sent}
+	return &transportError{why: []string{base + ": " + err.Error() + adviceOnTLS(err)}, sent: sent}
 }
 
 // unexpected returns the error for a 200 response whose body cannot have come from a replica.
@@ -161,8 +161,8 @@ func excerpt(body []byte) string {
 
 // brief formats an error from the replica at base without the URL and the advice.
 func brief(base string, err error) string {
-	var none *noAnswer
-	var r *refusal
+	var none *transportError
+	var r *responseError
 	switch {
 	case errors.As(err, &none):
 		return strings.TrimPrefix(none.list(), base+": ")
@@ -178,18 +178,18 @@ const explainWait = 2 * time.Second
 // explain fills in the reason of a bare NO_LEADER or NOT_READY error from that replica's status. It
 // leaves other errors unchanged.
 func (c *client) explain(ctx context.Context, err error) {
-	var r *refusal
+	var r *responseError
 	if !errors.As(err, &r) || r.reason != "" || r.path == statusPath || r.code != "NO_LEADER" && r.code != "NOT_READY" {
 		return
 	}
-	s, err := c.forReplicas(min(explainWait, c.timeout), r.base).status(ctx)
+	s, err := c.withAddrs(min(explainWait, c.timeout), r.base).status(ctx)
 	if err != nil {
 		return
 	}
 	if r.reason = notInCluster(s); r.reason != "" {
 		r.dropped = s.Registry.Pending == 0
 	} else {
-		r.reason = whyNot(s)
+		r.reason = whyReadOnly(s)
 	}
 }
 
@@ -202,9 +202,9 @@ func notInCluster(s *api.Status) string {
 	return s.Name + " is not in a cluster: " + s.WaitingFor
 }
 
-// whyNot explains why the cluster cannot accept writes and how to fix that. It returns "" if there
+// whyReadOnly explains why the cluster cannot accept writes and how to fix that. It returns "" if there
 // is a leader or no known cause.
-func whyNot(s *api.Status) string {
+func whyReadOnly(s *api.Status) string {
 	if s.Leader != "" || len(findings.WithoutNotes(s.Findings)) == 0 {
 		return ""
 	}

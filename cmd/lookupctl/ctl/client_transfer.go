@@ -61,7 +61,7 @@ func (c *client) download(ctx context.Context, path string, n *atomic.Int64, tak
 		body := &progressReader{Reader: resp.Body, n: n, moved: moved}
 		taken = take(body)
 		if body.err != nil {
-			taken = noAnswerOf(ctx, base, body.err)
+			taken = newTransportError(ctx, base, body.err)
 		}
 		return nil
 	})

@@ -80,12 +80,12 @@ func (p *program) completeArg(names []string) cobra.CompletionFunc {
 			}
 			return err
 		})(cmd, args)
-		return typeable(found), cobra.ShellCompDirectiveNoFileComp
+		return safeCompletions(found), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-// typeable filters completion candidates, which shells print verbatim. It drops names that are too
+// safeCompletions filters completion candidates, which shells print verbatim. It drops names that are too
 // long or contain control characters.
-func typeable(names []string) []string {
+func safeCompletions(names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return sanitize(name) != name })
 }

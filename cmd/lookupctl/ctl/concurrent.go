@@ -18,11 +18,11 @@ func forEach[T any](ctx context.Context, p *program, stage string, items []T, do
 	})
 }
 
-// concurrently calls do for each item, with at most atOnce calls running at a time. The first error
+// concurrently calls do for each item, with at most maxConcurrent calls running at a time. The first error
 // cancels the rest.
 func concurrently[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
+	g.SetLimit(maxConcurrent)
 	for _, item := range items {
 		g.Go(func() error { return do(ctx, item) })
 	}

@@ -61,7 +61,7 @@ exit code is 0 if all required checks pass, and 1 otherwise.`,
 				}
 				p.flags.addrs = []string{http}
 			}
-			return p.online(func(ctx context.Context, _ []string) error { return p.conform(ctx, tcp, o) })(cmd, args)
+			return p.online(func(ctx context.Context, _ []string) error { return p.runConformance(ctx, tcp, o) })(cmd, args)
 		},
 	}
 	f := cmd.Flags()
@@ -99,7 +99,7 @@ func (p *program) listChecks(o conformance.Options) error {
 // defaultTCPPort is the port on which nsqlookupd and raftlookupd accept nsqd connections.
 const defaultTCPPort = "4160"
 
-func (p *program) conform(ctx context.Context, tcp string, o conformance.Options) error {
+func (p *program) runConformance(ctx context.Context, tcp string, o conformance.Options) error {
 	if len(p.client.addrs) != 1 {
 		return usagef("conformance tests one lookupd, but %d addresses were given; choose one with --http", len(p.client.addrs))
 	}

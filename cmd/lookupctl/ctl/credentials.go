@@ -15,10 +15,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 )
 
-// accessFlags holds the paths of the credentials for replicas that use TLS or an auth file.
-type accessFlags struct{ caCert, cert, key, tokenFile string }
+// credentialFlags holds the paths of the credentials for replicas that use TLS or an auth file.
+type credentialFlags struct{ caCert, cert, key, tokenFile string }
 
-func (a *accessFlags) add(f *pflag.FlagSet) {
+func (a *credentialFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&a.caCert, "cacert", "",
 		"PEM `file` with the CA that signed the replicas' and nsqds' certificates; makes https the default scheme")
 	f.StringVar(&a.cert, "cert", "", "PEM `file` with the client certificate")
@@ -26,25 +26,25 @@ func (a *accessFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&a.tokenFile, "token-file", "", "`file` with the authentication token")
 }
 
-// access holds the credentials that a client presents and the CAs that it trusts.
-type access struct {
+// credentials holds the credentials that a client presents and the CAs that it trusts.
+type credentials struct {
 	tls   *tls.Config // nil unless --cacert or --cert is set
 	token string      // empty if there is no token
 	files certs.Files // the files that tls was loaded from
 }
 
 // scheme returns the default scheme for addresses that do not specify one.
-func (a access) scheme() string {
+func (a credentials) scheme() string {
 	if a.tls != nil {
 		return "https"
 	}
 	return "http"
 }
 
-// access loads the files named by --cacert, --cert, --key and --token-file, or by the corresponding
+// loadCredentials loads the files named by --cacert, --cert, --key and --token-file, or by the corresponding
 // environment variables.
-func (p *program) access() (a access, err error) {
-	f := p.flags.access
+func (p *program) loadCredentials() (a credentials, err error) {
+	f := p.flags.credentials
 	f.caCert, f.cert = cmp.Or(f.caCert, p.getenv("LOOKUPCTL_CACERT")), cmp.Or(f.cert, p.getenv("LOOKUPCTL_CERT"))
 	f.key, f.tokenFile = cmp.Or(f.key, p.getenv("LOOKUPCTL_KEY")), cmp.Or(f.tokenFile, p.getenv("LOOKUPCTL_TOKEN_FILE"))
 	if (f.cert == "") != (f.key == "") {

@@ -44,21 +44,21 @@ it.`,
   lookupctl -o json doctor | jq -r '.findings[].what'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return p.online(p.examineCluster)(cmd, args)
+				return p.online(p.checkCluster)(cmd, args)
 			}
-			return p.offline(p.examineMachine)(cmd, args)
+			return p.offline(p.checkMachine)(cmd, args)
 		},
 	}
 }
 
-func (p *program) examineMachine(ctx context.Context, args []string) error {
+func (p *program) checkMachine(ctx context.Context, args []string) error {
 	if !strings.HasPrefix(args[0], "-") {
 		args = append([]string{"-config"}, args...)
 	}
 	return p.showReport(doctor.Examine(ctx, doctorLimit, doctor.Machine(args, p.env)))
 }
 
-func (p *program) examineCluster(ctx context.Context, _ []string) error {
+func (p *program) checkCluster(ctx context.Context, _ []string) error {
 	s, err := p.client.status(ctx)
 	if err != nil {
 		return err

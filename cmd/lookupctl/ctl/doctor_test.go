@@ -42,7 +42,7 @@ func TestDoctorAllowsForReconnecting(t *testing.T) {
 		"GET /cluster/history":                              ok(`{"records":[]}`),
 		"GET /cluster/history?kind=replica_started&limit=1": ok(started),
 	})
-	c := newClient([]string{a.URL}, time.Minute, 1<<20, access{})
+	c := newClient([]string{a.URL}, time.Minute, 1<<20, credentials{})
 	defer c.http.CloseIdleConnections()
 	for minute, want := range map[int]bool{-1: true, 1: false} {
 		since := time.Date(2026, 1, 1, 12, minute, 0, 0, time.UTC)

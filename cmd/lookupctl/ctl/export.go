@@ -18,7 +18,7 @@ nsqlookupd.`,
 		Example: `  lookupctl export > topics.toml
   lookupctl export | lookupctl --addr nsqlookupd1:4161 apply -f -   # copy to an nsqlookupd`,
 		RunE: p.online(func(ctx context.Context, _ []string) error {
-			topics, err := p.present(ctx)
+			topics, err := p.currentTopology(ctx)
 			if err != nil {
 				return err
 			}
@@ -27,8 +27,8 @@ nsqlookupd.`,
 	}
 }
 
-// present returns the registry's topics and channels, excluding ephemeral ones.
-func (p *program) present(ctx context.Context) (topology.Topics, error) {
+// currentTopology returns the registry's topics and channels, excluding ephemeral ones.
+func (p *program) currentTopology(ctx context.Context) (topology.Topics, error) {
 	topics, err := p.channelsOf(ctx, p.client, linearizable, "from this cluster", func(string) bool { return true })
 	return topology.Topics(topics).Lasting(), err
 }

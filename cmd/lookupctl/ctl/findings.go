@@ -17,16 +17,16 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 	}
 	pg.fact(strings.ToUpper(string(f.Severity)), look, "%s", f.What)
 	pg.fact("  Impact", plain, "%s", f.Why)
-	pg.fact("  Fix", plain, "%s", p.asTyped(f.Do))
+	pg.fact("  Fix", plain, "%s", p.withConnectionFlags(f.Do))
 }
 
-// asTyped adds this invocation's connection flags to each lookupctl command quoted in text, so that
+// withConnectionFlags adds this invocation's connection flags to each lookupctl command quoted in text, so that
 // the command works when pasted. Settings from the environment carry over without flags.
-func (p *program) asTyped(text string) string {
+func (p *program) withConnectionFlags(text string) string {
 	var flags []string
 	for _, f := range []struct{ name, value string }{
-		{"addr", p.flags.typedAddr}, {"cacert", p.flags.access.caCert}, {"cert", p.flags.access.cert},
-		{"key", p.flags.access.key}, {"token-file", p.flags.access.tokenFile},
+		{"addr", p.flags.typedAddr}, {"cacert", p.flags.credentials.caCert}, {"cert", p.flags.credentials.cert},
+		{"key", p.flags.credentials.key}, {"token-file", p.flags.credentials.tokenFile},
 	} {
 		if f.value != "" {
 			flags = append(flags, "--"+f.name+" "+findings.Quote(f.value))

@@ -39,8 +39,8 @@ func humanBytes(n int64) string {
 	return fmt.Sprintf("%.1f %ciB", value, units[0])
 }
 
-// span formats a duration compactly, as in "24 h".
-func span(d time.Duration) string {
+// compactDuration formats a duration compactly, as in "24 h".
+func compactDuration(d time.Duration) string {
 	switch d = d.Truncate(time.Second); {
 	case d >= time.Hour && d%time.Hour == 0:
 		return fmt.Sprintf("%d h", d/time.Hour)

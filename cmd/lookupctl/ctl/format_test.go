@@ -47,7 +47,7 @@ func TestSpan(t *testing.T) {
 		5 * time.Second:    "5 s",
 		61*time.Second + 1: "1m1s",
 	} {
-		if got := span(d); got != want {
+		if got := compactDuration(d); got != want {
 			t.Errorf("%s: %s, want %s", d, got, want)
 		}
 	}

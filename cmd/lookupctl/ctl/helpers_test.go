@@ -145,7 +145,7 @@ func (r *run) do(t *testing.T, args ...string) *run {
 	}
 	p := newProgram(r.env, r.stdin, &r.stdout, &r.stderr)
 	p.pollEvery = time.Millisecond
-	p.refusedFor = 50 * time.Millisecond
+	p.rejectionGrace = 50 * time.Millisecond
 	p.clock = func() time.Time { return time.Date(2024, 2, 29, 12, 0, 0, 0, time.UTC) }
 	if r.settings != nil {
 		r.settings(&p.settings)

@@ -66,7 +66,7 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 	for {
 		for _, r := range answer.Records {
 			if err := p.show(r, func(pg *page) {
-				pg.line("%s  %s", r.Time.Local().Format(time.DateTime), sentence(r))
+				pg.line("%s  %s", r.Time.Local().Format(time.DateTime), describeRecord(r))
 			}); err != nil {
 				return err
 			}
@@ -99,8 +99,8 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 	}
 }
 
-// sentence describes a history record in words.
-func sentence(r history.Record) string {
+// describeRecord describes a history record in words.
+func describeRecord(r history.Record) string {
 	what := "topic " + r.Topic
 	if r.Channel != "" {
 		what = "channel " + r.Channel + " of topic " + r.Topic

@@ -85,7 +85,7 @@ func TestSentences(t *testing.T) {
 		if strings.HasPrefix(name, "channel") {
 			r.Channel = "c"
 		}
-		text := sentence(r)
+		text := describeRecord(r)
 		if seen[text] || strings.Contains(text, "newer lookupctl") {
 			t.Errorf("%s: %s", name, text)
 		}

@@ -50,10 +50,10 @@ tombstone is copied only if its nsqd has registered the topic in this cluster.`,
 func (p *program) importFrom(ctx context.Context, sources []string, dry bool) error {
 	found := contents{}
 	// The token is meant for replicas only.
-	others := newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls})
+	others := newClient(sources, p.client.timeout, p.client.limit, credentials{tls: p.creds.tls})
 	defer others.close()
 	for _, base := range sources {
-		if err := p.read(ctx, others.forReplicas(p.client.timeout, base), "", "from "+base, nil, found); err != nil {
+		if err := p.read(ctx, others.withAddrs(p.client.timeout, base), "", "from "+base, nil, found); err != nil {
 			return fmt.Errorf("read from %s: %s; nothing was changed; start it, or remove it from --from",
 				base, brief(base, err))
 		}
@@ -94,7 +94,7 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 		for _, k := range kinds {
 			c := k.counts
 			rows = append(rows, cells(k.name, strconv.Itoa(c.Found), strconv.Itoa(c.Created),
-				strconv.Itoa(c.Already), shownSkipped(c.Skipped)))
+				strconv.Itoa(c.Already), summarizeSkipped(c.Skipped)))
 		}
 		pg.table(rows)
 	})
@@ -130,11 +130,11 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 		for _, e := range missing {
 			changes = append(changes, topology.Change{Action: topology.Create, Topic: e.topic, Channel: e.channel})
 		}
-		made, err := p.makeTogether(ctx, changes)
+		made, err := p.applyInBatches(ctx, changes)
 		counts.Created += made
-		if rejectsName(err) {
+		if isInvalidName(err) {
 			p.note("one of the %s has an invalid name; creating the rest one by one, which is slower", name)
-		} else if !lacksApply(err) {
+		} else if !isApplyUnsupported(err) {
 			return err
 		}
 		missing = missing[made:]
@@ -147,7 +147,7 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 		switch {
 		case err == nil:
 			counts.Created++
-		case rejectsName(err):
+		case isInvalidName(err):
 			counts.Skipped[skipRefused]++
 		default:
 			return err
@@ -156,7 +156,7 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 	})
 }
 
-func shownSkipped(skipped map[string]int) string {
+func summarizeSkipped(skipped map[string]int) string {
 	words := map[string]string{skipEphemeral: "ephemeral", skipNoNode: "for nsqds not registered in this cluster",
 		skipRefused: "with invalid names"}
 	var shown []string

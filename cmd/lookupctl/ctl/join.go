@@ -35,7 +35,7 @@ but in that case the replica keeps trying.`,
 func (p *program) join(ctx context.Context, args []string) error {
 	ctx, cancel := context.WithTimeout(ctx, p.flags.longTimeout)
 	defer cancel()
-	before, answer, err := p.move(ctx, "join", params("address", args[0]))
+	before, answer, err := p.changeMembership(ctx, "join", params("address", args[0]))
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (j *joinRun) done(s *api.Status) bool {
 }
 
 // lacks describes what is still outstanding before the replica has joined, and prints progress. It
-// returns an error once the cluster has rejected the replica for refusedFor.
+// returns an error once the cluster has rejected the replica for rejectionGrace.
 func (j *joinRun) lacks(s *api.Status) (string, error) {
 	if s.Reason != reasonRefused {
 		j.accepted = time.Now()
@@ -108,7 +108,7 @@ func (j *joinRun) lacks(s *api.Status) (string, error) {
 	switch {
 	case j.done(s):
 		return "", nil
-	case time.Since(j.accepted) >= j.refusedFor:
+	case time.Since(j.accepted) >= j.rejectionGrace:
 		return "", fmt.Errorf("%s cannot join: %s", s.Name, s.WaitingFor)
 	case s.Role != api.RoleJoining && s.Role != api.RoleReader:
 		why := cmp.Or(s.WaitingFor, "the cluster has not added it yet")

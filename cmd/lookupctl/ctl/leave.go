@@ -36,7 +36,7 @@ one.`,
 func (p *program) leave(ctx context.Context, force bool) error {
 	ctx, cancel := context.WithTimeout(ctx, p.flags.longTimeout)
 	defer cancel()
-	before, answer, err := p.move(ctx, "leave", params("force", forced(force)))
+	before, answer, err := p.changeMembership(ctx, "leave", params("force", forceParam(force)))
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]a
 			bases = append(bases, schemeOf(p.client.serving())+"://"+m.Addresses.HTTP)
 		}
 	}
-	others := p.client.forReplicas(min(remainWait, p.flags.timeout), bases...)
+	others := p.client.withAddrs(min(remainWait, p.flags.timeout), bases...)
 	for range remainTries {
 		s, err := others.status(ctx)
 		if err != nil {

@@ -107,7 +107,7 @@ func memberRow(m api.Member, about []api.Finding) []cell {
 	}
 	row := cells(m.Name, string(m.Role), health, applied, behind, orDash(m.Version), orDash(m.Addresses.TCP),
 		orDash(m.Addresses.HTTP), gone)
-	row[2].style = look(m.Alive && m.Health == api.HealthHealthy && len(about) == 0)
+	row[2].style = goodOrBad(m.Alive && m.Health == api.HealthHealthy && len(about) == 0)
 	if m.Role == api.RoleLeader {
 		row[1].style = bold
 	}

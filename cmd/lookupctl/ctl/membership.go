@@ -18,8 +18,8 @@ const (
 	catchUpEvery = time.Second
 )
 
-// adminAnswer is the response of the routes that change the cluster's membership or leader.
-type adminAnswer struct {
+// adminResponse is the response of the routes that change the cluster's membership or leader.
+type adminResponse struct {
 	Message string `json:"message"`
 	ID      string `json:"id"`
 	Leader  string `json:"leader"`
@@ -27,11 +27,11 @@ type adminAnswer struct {
 	Removed []api.RemovedReplica `json:"removed"`
 }
 
-// move tells the replica at --addr to join or leave a cluster, depending on verb. It returns the
+// changeMembership tells the replica at --addr to join or leave a cluster, depending on verb. It returns the
 // replica's status from before the request, and its response.
-func (p *program) move(
+func (p *program) changeMembership(
 	ctx context.Context, verb string, query url.Values,
-) (before *api.Status, answer adminAnswer, err error) {
+) (before *api.Status, answer adminResponse, err error) {
 	// With several addresses, the command would act on whichever replica responds first.
 	if n := len(p.client.addrs); n > 1 {
 		return nil, answer, usagef("%s acts on one replica, but %d addresses were given; choose one with --addr", verb, n)
@@ -39,7 +39,7 @@ func (p *program) move(
 	if before, err = p.client.status(ctx); err != nil {
 		return nil, answer, err
 	}
-	c := p.client.forReplicas(p.flags.longTimeout, p.client.serving())
+	c := p.client.withAddrs(p.flags.longTimeout, p.client.serving())
 	err = c.do(ctx, http.MethodPost, "/cluster/"+verb, query, &answer)
 	return before, answer, err
 }
@@ -53,7 +53,7 @@ func (p *program) pollUntil(
 	lacks func(*api.Status) (string, error),
 ) (*api.Status, error) {
 	timeout, late := p.flags.longTimeout, ""
-	c := p.client.forReplicas(min(pollWait, timeout), p.client.serving())
+	c := p.client.withAddrs(min(pollWait, timeout), p.client.serving())
 	for {
 		s, err := c.status(ctx)
 		if err == nil {

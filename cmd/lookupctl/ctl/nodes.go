@@ -44,7 +44,7 @@ func (p *program) nodes(ctx context.Context, _ []string) error {
 	return p.show(Nodes{nodes, conflicts, drained}, func(pg *page) {
 		rows := [][]cell{head(append(producerHead(), "TOPICS")...)}
 		for _, n := range nodes {
-			row := cells(append(producerRow(n.Producer), shownTopics(n.Topics))...)
+			row := cells(append(producerRow(n.Producer), summarizeTopics(n.Topics))...)
 			key := n.BroadcastAddress + ":" + strconv.Itoa(n.TCPPort)
 			if slices.ContainsFunc(drained, func(d api.Drained) bool { return d.Producer == key }) {
 				row[0] = cell{n.Node + " (drained)", bold}
@@ -83,8 +83,8 @@ func producerRow(p Producer) []string {
 		orDash(p.TopologyZone), orDash(p.TopologyRegion), orDash(p.RemoteAddress)}
 }
 
-// shownTopics lists the first five topics and counts the rest.
-func shownTopics(topics []NodeTopic) string {
+// summarizeTopics lists the first five topics and counts the rest.
+func summarizeTopics(topics []NodeTopic) string {
 	var names []string
 	for _, t := range topics {
 		if t.Tombstoned {

@@ -10,10 +10,10 @@ func TestManyTopicsAreCounted(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		topics = append(topics, NodeTopic{Name: name})
 	}
-	if got := shownTopics(topics); got != "a, b, c, d, e" {
+	if got := summarizeTopics(topics); got != "a, b, c, d, e" {
 		t.Error(got)
 	}
-	if got := shownTopics(append(topics, NodeTopic{Name: "f"},
+	if got := summarizeTopics(append(topics, NodeTopic{Name: "f"},
 		NodeTopic{Name: "g"})); got != "a, b, c, d, e, and 2 more" {
 		t.Error(got)
 	}

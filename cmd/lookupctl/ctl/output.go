@@ -142,8 +142,8 @@ func (p *program) note(format string, args ...any) {
 	_, _ = fmt.Fprintln(p.stderr, sanitize(fmt.Sprintf(format, args...)))
 }
 
-// look returns green for a good value and red for a bad one.
-func look(isGood bool) style {
+// goodOrBad returns green for a good value and red for a bad one.
+func goodOrBad(isGood bool) style {
 	if isGood {
 		return good
 	}

@@ -37,14 +37,14 @@ func (p *program) remove(ctx context.Context, name, id string, force bool) error
 	if name == "" && id == "" {
 		return usagef("remove requires NAME or --id")
 	}
-	var t adminAnswer
-	query := params("name", name, "id", id, "force", forced(force))
+	var t adminResponse
+	query := params("name", name, "id", id, "force", forceParam(force))
 	if err := p.client.do(ctx, http.MethodPost, "/cluster/remove", query, &t); err != nil {
 		return err
 	}
 	if nsqds, err := p.client.nsqds(ctx); err == nil && len(nsqds) > 0 {
 		p.note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
-			strings.Trim(p.asTyped("`lookupctl enroll --all`"), "`"))
+			strings.Trim(p.withConnectionFlags("`lookupctl enroll --all`"), "`"))
 	}
 	return p.show(Removed{name, t.ID}, func(pg *page) {
 		if name != "" {

@@ -66,7 +66,7 @@ func (p *program) addFlags(root *cobra.Command) {
 	f.StringVarP(&p.flags.output, "output", "o", "table", "output `format`: table or json")
 	f.DurationVar(&p.flags.timeout, "timeout", defaultTimeout,
 		"request timeout; for join and leave it limits the whole command and defaults to 2m")
-	p.flags.access.add(f)
+	p.flags.credentials.add(f)
 	_ = root.RegisterFlagCompletionFunc("output",
 		cobra.FixedCompletions([]string{"table", "json"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = root.RegisterFlagCompletionFunc("addr", cobra.NoFileCompletions)
@@ -107,15 +107,15 @@ type action func(ctx context.Context, args []string) error
 // online returns the RunE of a command that sends requests to replicas.
 func (p *program) online(v action) func(*cobra.Command, []string) error {
 	return p.offline(func(ctx context.Context, args []string) error {
-		access, err := p.access()
+		credentials, err := p.loadCredentials()
 		if err != nil {
 			return err
 		}
-		addrs, err := parseAddrs(p.flags.addrs, access.scheme())
+		addrs, err := parseAddrs(p.flags.addrs, credentials.scheme())
 		if err != nil {
 			return err
 		}
-		p.shown, p.client = access, newClient(addrs, p.flags.timeout, p.limit, access)
+		p.creds, p.client = credentials, newClient(addrs, p.flags.timeout, p.limit, credentials)
 		p.client.clock = p.clock
 		return v(ctx, args)
 	})

@@ -44,8 +44,8 @@ type program struct {
 	flags flags
 	// client is nil for offline commands, and until the action starts.
 	client *client
-	// shown holds the credentials that client presents.
-	shown access
+	// creds holds the credentials that client presents.
+	creds credentials
 	// began is set when the action starts. Any error before that is a usage error.
 	began bool
 
@@ -62,17 +62,17 @@ type settings struct {
 	limit         int64
 	progressEvery time.Duration
 	pollEvery     time.Duration
-	// leastInterval is the shortest polling interval that watch and shadow accept.
-	leastInterval time.Duration
-	// refusedFor is how long join keeps waiting while the cluster rejects the replica. A rejection
+	// minInterval is the shortest polling interval that watch and shadow accept.
+	minInterval time.Duration
+	// rejectionGrace is how long join keeps waiting while the cluster rejects the replica. A rejection
 	// can be temporary, because a dead replica's name takes a few seconds to become free.
-	refusedFor time.Duration
+	rejectionGrace time.Duration
 }
 
 // flags holds the global flags.
 type flags struct {
-	access accessFlags
-	addrs  []string
+	credentials credentialFlags
+	addrs       []string
 	// typedAddr is --addr as the user typed it, or "" if the flag was not given.
 	typedAddr string
 	output    string
@@ -81,9 +81,9 @@ type flags struct {
 	longTimeout time.Duration
 }
 
-// maxAnswer limits the size of a response, in bytes. It has room for /nodes with a million
+// maxResponse limits the size of a response, in bytes. It has room for /nodes with a million
 // registrations.
-const maxAnswer = 256 << 20
+const maxResponse = 256 << 20
 
 func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *program {
 	p := &program{
@@ -92,12 +92,12 @@ func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *progra
 		stdout: stdout,
 		stderr: stderr,
 		settings: settings{
-			clock:         time.Now,
-			limit:         maxAnswer,
-			progressEvery: time.Second,
-			pollEvery:     300 * time.Millisecond,
-			leastInterval: 100 * time.Millisecond,
-			refusedFor:    5 * time.Second,
+			clock:          time.Now,
+			limit:          maxResponse,
+			progressEvery:  time.Second,
+			pollEvery:      300 * time.Millisecond,
+			minInterval:    100 * time.Millisecond,
+			rejectionGrace: 5 * time.Second,
 		},
 	}
 	p.color = wantsColor(isTerminal(stdout), p.getenv)
@@ -140,7 +140,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	default:
 		p.fail(err.Error())
 	}
-	if errors.As(err, new(differsError)) {
+	if errors.As(err, new(driftError)) {
 		return exitDiffers
 	}
 	return exitFailed
@@ -153,7 +153,7 @@ func (p *program) fail(text string) {
 
 func (p *program) interruption() string {
 	if p.client != nil && p.client.posted.Load() {
-		return "interrupted; " + mayStillBeMade("")
+		return "interrupted; " + adviceOnUnknownOutcome("")
 	}
 	return "interrupted"
 }
@@ -165,7 +165,7 @@ func (e usageError) Error() string { return e.text }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Sprintf(format, args...)} }
 
-// differsError reports that apply --dry-run found differences. It results in exit code 3.
-type differsError struct{ text string }
+// driftError reports that apply --dry-run found differences. It results in exit code 3.
+type driftError struct{ text string }
 
-func (e differsError) Error() string { return e.text }
+func (e driftError) Error() string { return e.text }

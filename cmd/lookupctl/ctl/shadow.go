@@ -42,8 +42,8 @@ use a longer --every.`,
 			switch {
 			case len(from) == 0:
 				return usagef("shadow requires --from")
-			case every < p.leastInterval:
-				return usagef("--every must be at least %s, not %s", p.leastInterval, every)
+			case every < p.minInterval:
+				return usagef("--every must be at least %s, not %s", p.minInterval, every)
 			case total <= 0:
 				return usagef("--for must be a positive duration, such as 24h, not %s", total)
 			}
@@ -57,7 +57,7 @@ use a longer --every.`,
 				total:   total,
 				every:   every,
 				// The token is meant for replicas only.
-				others: newClient(sources, p.client.timeout, p.client.limit, access{tls: p.shown.tls}),
+				others: newClient(sources, p.client.timeout, p.client.limit, credentials{tls: p.creds.tls}),
 			}
 			defer s.others.close()
 			return s.run(ctx)
@@ -98,7 +98,7 @@ func (s *shadowRun) run(ctx context.Context) error {
 		s.noteFailure(err)
 		if s.Polls == 1 && noted == began || time.Since(noted) >= min(max(s.total/24, time.Minute), time.Hour) {
 			noted = time.Now()
-			s.note("%s of %s: %s, %s", span(elapsed), span(s.total), findings.Count(s.Polls, "poll"),
+			s.note("%s of %s: %s, %s", compactDuration(elapsed), compactDuration(s.total), findings.Count(s.Polls, "poll"),
 				findings.Count(len(s.Differences()), "difference"))
 		}
 		_ = await.Sleep(ctx, s.every) // If ctx is canceled, the next poll fails.
@@ -115,7 +115,7 @@ func (s *shadowRun) poll(ctx context.Context) error {
 	})
 	for i, base := range s.sources {
 		g.Go(func() (err error) {
-			if answers[i+1], err = s.ask(asking, s.others.forReplicas(s.client.timeout, base)); err != nil {
+			if answers[i+1], err = s.ask(asking, s.others.withAddrs(s.client.timeout, base)); err != nil {
 				return fmt.Errorf("read from %s: %s; start it, or remove it from --from", base, brief(base, err))
 			}
 			return nil
@@ -151,7 +151,7 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Answers, error) 
 	}
 	a := shadow.Answers{}
 	for _, n := range nodes {
-		a[shadow.Fact{Path: "/nodes", Nsqd: n.Node, Detail: described(n.Producer)}] = true
+		a[shadow.Fact{Path: "/nodes", Nsqd: n.Node, Detail: describeProducer(n.Producer)}] = true
 		for _, t := range n.Topics {
 			fact := shadow.Fact{Path: "/nodes", Topic: t.Name, Nsqd: n.Node}
 			if t.Tombstoned {
@@ -167,7 +167,7 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Answers, error) 
 			return err
 		}
 		l, err := c.lookup(ctx, topic)
-		var r *refusal
+		var r *responseError
 		// A 404 means that the topic was deleted after it was listed.
 		if err != nil && (!errors.As(err, &r) || r.status != http.StatusNotFound) {
 			return err
@@ -182,14 +182,14 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Answers, error) 
 			a[shadow.Fact{Path: "/lookup", Topic: topic, Channel: channel}] = true
 		}
 		for _, producer := range l.Producers {
-			a[shadow.Fact{Path: "/lookup", Topic: topic, Nsqd: producer.Node, Detail: described(producer)}] = true
+			a[shadow.Fact{Path: "/lookup", Topic: topic, Nsqd: producer.Node, Detail: describeProducer(producer)}] = true
 		}
 		return nil
 	})
 }
 
-// described returns the details of an nsqd on which both sides must agree.
-func described(p Producer) string {
+// describeProducer returns the details of an nsqd on which both sides must agree.
+func describeProducer(p Producer) string {
 	return fmt.Sprintf("TCP port %d, host name %s, version %s", p.TCPPort, p.Hostname, p.Version)
 }
 
@@ -216,7 +216,7 @@ func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 		Safe:        safe,
 		Differences: differences,
 	}
-	found := fmt.Sprintf("%s in %s", findings.Count(len(differences), "difference"), span(elapsed))
+	found := fmt.Sprintf("%s in %s", findings.Count(len(differences), "difference"), compactDuration(elapsed))
 	err := s.show(result, func(pg *page) {
 		if len(differences) > 0 {
 			rows := [][]cell{head("ONLY IN", "ITEM", "SINCE", "UNTIL")}

@@ -31,7 +31,7 @@ func compare(t *testing.T, a *fake, from ...string) *run {
 
 func compareFor(t *testing.T, total string, a *fake, from ...string) *run {
 	t.Helper()
-	r := &run{names: []string{a.host(), "a"}, settings: func(s *settings) { s.leastInterval = time.Millisecond }}
+	r := &run{names: []string{a.host(), "a"}, settings: func(s *settings) { s.minInterval = time.Millisecond }}
 	return r.do(t, "--addr", a.URL, "shadow", "--every", "1ms", "--for", total, "--from", strings.Join(from, ","))
 }
 

@@ -58,15 +58,15 @@ func (p *program) inspectFile(path string) (Saved, error) {
 		source = file
 	}
 	var n atomic.Int64
-	header, err := check(&progressReader{Reader: source, n: &n, moved: func() {}})
+	header, err := verifySnapshot(&progressReader{Reader: source, n: &n, moved: func() {}})
 	if err != nil {
 		return Saved{}, fmt.Errorf("read snapshot %s: %w", path, err)
 	}
 	return Saved{path, n.Load(), header}, nil
 }
 
-// check verifies a snapshot by reading r to the end, and returns its header.
-func check(r io.Reader) (snapfile.Header, error) {
+// verifySnapshot verifies a snapshot by reading r to the end, and returns its header.
+func verifySnapshot(r io.Reader) (snapfile.Header, error) {
 	f, err := snapfile.NewReader(r)
 	if err != nil {
 		return snapfile.Header{}, err

@@ -62,8 +62,8 @@ func (p *program) restore(ctx context.Context, path string, force, dryRun bool) 
 		return fmt.Sprintf("sent %s of %s", humanBytes(sent.Load()), humanBytes(found.Bytes))
 	})
 	var done api.RestoreReport
-	c := p.client.forReplicas(p.flags.longTimeout, p.client.addrs...)
-	err = c.upload(ctx, route, params("force", forced(force)), path, &sent, &done)
+	c := p.client.withAddrs(p.flags.longTimeout, p.client.addrs...)
+	err = c.upload(ctx, route, params("force", forceParam(force)), path, &sent, &done)
 	stop()
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)

@@ -116,7 +116,7 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 	var n atomic.Int64
 	defer p.progress(func() string { return "received " + humanBytes(n.Load()) })()
 	err := p.client.download(ctx, "/cluster/snapshot", &n, func(body io.Reader) (err error) {
-		saved.Snapshot, err = check(io.TeeReader(body, w))
+		saved.Snapshot, err = verifySnapshot(io.TeeReader(body, w))
 		if errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) ||
 			errors.Is(err, snapfile.ErrTooNew) {
 			return fmt.Errorf(

@@ -89,7 +89,7 @@ func writeStatus(pg *page, s *api.Status) {
 	pg.fact("", plain, "%s, %s, %s pending",
 		findings.Count(r.Orphans, "orphan"), findings.Count(r.Tombstones, "tombstone"),
 		findings.Count(r.Pending, "change"))
-	pg.fact("Fingerprint", look(s.Divergences == 0), "%s at %d, %s",
+	pg.fact("Fingerprint", goodOrBad(s.Divergences == 0), "%s at %d, %s",
 		orDash(r.Fingerprint), r.Index, findings.Count(int(s.Divergences), "divergence"))
 	pg.fact("Addresses", plain, "nsqd %s, HTTP %s", orDash(s.Addresses.TCP), orDash(s.Addresses.HTTP))
 	pg.fact("", plain, "cluster %s, gossip %s", orDash(s.Addresses.Cluster), orDash(s.Addresses.Gossip))

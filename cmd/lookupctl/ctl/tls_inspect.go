@@ -13,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// soon is how long before its expiry a certificate is flagged as expiring.
-const soon = 30 * 24 * time.Hour
+// expiryWarning is how long before its expiry a certificate is flagged as expiring.
+const expiryWarning = 30 * 24 * time.Hour
 
 func (p *program) tlsInspect() *cobra.Command {
 	return &cobra.Command{
@@ -26,7 +26,7 @@ given files. It skips private keys.`,
 		RunE: p.offline(func(_ context.Context, files []string) error {
 			var all []Certificate
 			for _, file := range files {
-				found, err := describe(file, p.clock())
+				found, err := readCertificates(file, p.clock())
 				if err != nil && len(files) > 1 && strings.HasSuffix(file, "-key.pem") {
 					// A glob such as *.pem also matches the private keys.
 					continue
@@ -45,7 +45,7 @@ given files. It skips private keys.`,
 func (p *program) showCertificates(dir string, names []string) error {
 	var all []Certificate
 	for _, name := range names {
-		found, err := describe(filepath.Join(dir, name+".pem"), p.clock())
+		found, err := readCertificates(filepath.Join(dir, name+".pem"), p.clock())
 		if err != nil {
 			return err
 		}
@@ -54,7 +54,7 @@ func (p *program) showCertificates(dir string, names []string) error {
 	return p.showCertificateList(all)
 }
 
-func describe(file string, now time.Time) ([]Certificate, error) {
+func readCertificates(file string, now time.Time) ([]Certificate, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (p *program) showCertificateList(all []Certificate) error {
 				state, look = "not yet valid", bad
 			case !c.Valid:
 				state, look = "expired", bad
-			case c.Until.Sub(p.clock()) < soon:
+			case c.Until.Sub(p.clock()) < expiryWarning:
 				state, look = "expires soon", bad
 			}
 			use := strings.Join(c.Hosts, " ")

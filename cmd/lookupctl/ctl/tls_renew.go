@@ -31,7 +31,7 @@ automatically within five seconds.`,
 				return fmt.Errorf("read the CA in %s: %w; create one with 'lookupctl tls init'", dir, err)
 			}
 			if len(names) == 0 {
-				if names, err = leavesIn(dir); err != nil {
+				if names, err = listLeaves(dir); err != nil {
 					return err
 				}
 			}
@@ -70,8 +70,8 @@ func renew(ca *certs.Authority, dir, name string, now time.Time) error {
 	return nil
 }
 
-// leavesIn returns the names of the certificates in dir, excluding the CA.
-func leavesIn(dir string) ([]string, error) {
+// listLeaves returns the names of the certificates in dir, excluding the CA.
+func listLeaves(dir string) ([]string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.pem"))
 	if err != nil {
 		return nil, err

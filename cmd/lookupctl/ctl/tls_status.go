@@ -89,10 +89,10 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 	}
 	status.Safe = len(status.PlainClients) == 0
 	for _, m := range members {
-		lacks := clusterTLSObstacle(m, withoutTLS, now)
+		lacks := clusterTLSProblem(m, withoutTLS, now)
 		status.ClusterSafe = status.ClusterSafe && lacks == ""
 		if lacks == "" && offersHTTPS {
-			lacks = httpsObstacle(m.ClientTLS, window)
+			lacks = httpsProblem(m.ClientTLS, window)
 		}
 		status.Safe = status.Safe && lacks == ""
 		status.Replicas = append(status.Replicas, ReplicaTLS{
@@ -106,9 +106,9 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 	return status
 }
 
-// clusterTLSObstacle returns what a replica needs before -cluster-tls=require, or "". withoutTLS is
+// clusterTLSProblem returns what a replica needs before -cluster-tls=require, or "". withoutTLS is
 // the number of replicas that have no certificate, and so explain a plain connection each.
-func clusterTLSObstacle(m api.Member, withoutTLS int, now time.Time) string {
+func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 	switch {
 	case m.ClusterTLS.Mode == api.TLSOff:
 		return "start it with -cluster-tls=prefer"
@@ -126,8 +126,8 @@ func clusterTLSObstacle(m api.Member, withoutTLS int, now time.Time) string {
 	return ""
 }
 
-// httpsObstacle returns why a replica cannot vouch for its clients, or "".
-func httpsObstacle(c api.ClientTLS, window time.Duration) string {
+// httpsProblem returns why a replica cannot vouch for its clients, or "".
+func httpsProblem(c api.ClientTLS, window time.Duration) string {
 	missing := min(window, consumerPollTime) - millis(c.ObservedMS)
 	switch {
 	case !c.Enabled:
@@ -177,7 +177,7 @@ func writeReplicaTLS(pg *page, replicas []ReplicaTLS) {
 		}
 		plainPeers := findings.Count(r.Plain, "replica")
 		row := cells(r.Name, orDash(r.Mode), orDash(r.Cert), orDash(r.Issuer), until, plainPeers, r.HTTPS)
-		row[1].style = look(r.Lacks == "")
+		row[1].style = goodOrBad(r.Lacks == "")
 		rows = append(rows, row)
 	}
 	pg.table(rows)

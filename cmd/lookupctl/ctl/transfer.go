@@ -22,7 +22,7 @@ have to wait for an election. It takes well under a second.`,
 }
 
 func (p *program) transfer(ctx context.Context, args []string) error {
-	var t adminAnswer
+	var t adminResponse
 	if err := p.client.do(ctx, http.MethodPost, "/cluster/transfer", params("name", strings.Join(args, "")),
 		&t); err != nil {
 		return err

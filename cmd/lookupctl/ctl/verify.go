@@ -116,7 +116,7 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 	if m.ID == s.ID && !shared {
 		base = p.client.serving()
 	}
-	c := p.client.forReplicas(p.client.timeout, base)
+	c := p.client.withAddrs(p.client.timeout, base)
 	if shared {
 		c.http = dialingHost(c.http, ownHost)
 	}
@@ -125,7 +125,7 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 		Fingerprint string `json:"fingerprint"`
 	}
 	err := c.get(ctx, "/cluster/fingerprint", params("index", strconv.FormatUint(s.Registry.Index, 10)), &got)
-	var none *noAnswer
+	var none *transportError
 	switch {
 	// The dial failed, although the cluster considers the replica alive.
 	case errors.As(err, &none) && !none.sent:
@@ -167,7 +167,7 @@ func writeVerified(pg *page, v Verified) {
 			index = strconv.FormatUint(f.Index, 10)
 		}
 		row := cells(f.Name, index, orDash(f.Fingerprint), f.Verdict)
-		row[3].style = look(f.Verdict == verdictSame)
+		row[3].style = goodOrBad(f.Verdict == verdictSame)
 		rows = append(rows, row)
 	}
 	pg.table(rows)

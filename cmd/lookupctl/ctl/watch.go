@@ -44,8 +44,8 @@ not work with nsqlookupd.`,
   lookupctl --addr lookup1,lookup2,lookup3 watch greetings orders
   lookupctl -o json watch | jq -r 'select(.event == "producer_removed") | .producer'`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
-			if interval < p.leastInterval {
-				return usagef("--interval must be at least %s, not %s", p.leastInterval, interval)
+			if interval < p.minInterval {
+				return usagef("--interval must be at least %s, not %s", p.minInterval, interval)
 			}
 			w := &watchRun{program: p, only: args, interval: interval}
 			if err := w.run(ctx); ctx.Err() == nil {
@@ -72,13 +72,13 @@ type watchRun struct {
 }
 
 func (w *watchRun) run(ctx context.Context) error {
-	if err := w.look(ctx); err != nil {
+	if err := w.poll(ctx); err != nil {
 		return err
 	}
 	w.base = w.client.serving()
 	w.note("watching %s at %s until Ctrl-C", findings.Count(len(w.topics), "topic"), w.base)
 	for await.Sleep(ctx, w.interval) {
-		err := w.look(ctx)
+		err := w.poll(ctx)
 		if errors.Is(err, errOutput) {
 			return err
 		}
@@ -102,12 +102,12 @@ func (w *watchRun) noteReplica(ctx context.Context, err error) {
 	}
 }
 
-// look polls once and prints what has changed since the previous poll.
-func (w *watchRun) look(ctx context.Context) error {
+// poll prints what has changed since the previous call.
+func (w *watchRun) poll(ctx context.Context) error {
 	before := w.last
 	err := w.client.tryEach(ctx, http.MethodGet, watchPath, func(base string) error {
 		err := w.read(ctx, base)
-		var r *refusal
+		var r *responseError
 		// Release 0.1.0 uses a different format for event IDs.
 		if errors.As(err, &r) && r.code == "INVALID_LAST_EVENT_ID" {
 			w.id, w.topics = "", nil
@@ -129,7 +129,7 @@ func (w *watchRun) read(ctx context.Context, base string) error {
 		return err
 	}
 	// The /watch events omit tombstoned producers and nsqds without topics, so read /nodes too.
-	nodes, err := w.client.forReplicas(w.client.timeout, base).nodes(ctx, "")
+	nodes, err := w.client.withAddrs(w.client.timeout, base).nodes(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -223,5 +223,5 @@ func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topi
 			event = ""
 		}
 	}
-	return "", nil, noAnswerOf(ctx, base, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
+	return "", nil, newTransportError(ctx, base, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
 }

@@ -68,7 +68,7 @@ func watch(t *testing.T, args ...string) *watcher {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	w := &watcher{
-		run:    &run{ctx: ctx, settings: func(p *settings) { p.leastInterval = time.Millisecond }},
+		run:    &run{ctx: ctx, settings: func(p *settings) { p.minInterval = time.Millisecond }},
 		t:      t,
 		cancel: cancel,
 		done:   make(chan struct{}),
@@ -242,7 +242,7 @@ func TestWatchEndsWithItsOutput(t *testing.T) {
 	a.show(world{index: 1})
 	var stderr output.Text
 	p := newProgram(nil, nil, brokenPipe{}, &stderr)
-	p.leastInterval = time.Millisecond
+	p.minInterval = time.Millisecond
 	ended := make(chan int)
 	go func() { ended <- p.run(t.Context(), []string{"--addr", a.URL, "watch", "--interval", "1ms"}) }()
 	eventually.True(t, patience, "the start", func() error {
