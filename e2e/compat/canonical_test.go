@@ -14,32 +14,33 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// Answers are compared as text in one form. Values that must differ between two programs are masked. Fields that
-// nsqlookupd v1.3.0 does not have are left out. Lists are sorted, because nsqlookupd's order is random. Everything else
-// stays as it came, also the order of fields.
+// Responses are compared as text in a canonical form. Values that necessarily differ between two
+// programs are masked, fields that nsqlookupd v1.3.0 lacks are dropped, and lists are sorted
+// because nsqlookupd's order is random. Everything else is preserved, including the order of
+// fields.
 
-// masked lists the fields whose values differ between two programs; their types must not.
+// masked lists the fields whose values differ between two programs. Only their types are compared.
 var masked = map[string]bool{
 	"remote_address": true, "id": true, "last_update": true, "tombstoned_at": true,
 }
 
-// identifyMasked lists such fields of the answer to IDENTIFY.
+// identifyMasked is the equivalent of masked for the response to IDENTIFY.
 var identifyMasked = map[string]bool{
 	"tcp_port": true, "http_port": true, "hostname": true, "broadcast_address": true,
 }
 
-// leftOut lists fields that only nsqlookupd's master branch has.
-var leftOut = map[string]bool{"topology_zone": true, "topology_region": true}
+// droppedFields lists the fields that only nsqlookupd's master branch has.
+var droppedFields = map[string]bool{"topology_zone": true, "topology_region": true}
 
-// ignoredHeaders differ from one answer to the next, follow from the body's length, or are for caches.
+// ignoredHeaders vary between responses, follow from the body, or only control caching.
 var ignoredHeaders = []string{"Date", "Content-Length", "Etag", "Cache-Control"}
 
-// ownHeaders begin the names of raftlookupd's additional headers.
+// ownHeaders is the prefix of the headers that raftlookupd adds.
 const ownHeaders = "X-Raftlookup-"
 
-// canonicalAnswer returns an answer to a request for path in that form. The body of a profile is not compared, because
-// the Go runtime makes it. Of /info only the version is compared.
-func canonicalAnswer(path string, a harness.Response) string {
+// canonicalResponse returns the canonical form of a response to a request for path. It omits the
+// body of a profile, which comes from the Go runtime, and reduces /info to the version.
+func canonicalResponse(path string, a harness.Response) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d\n", a.Status)
 	for _, name := range slices.Sorted(maps.Keys(a.Header)) {
@@ -60,7 +61,7 @@ func canonicalAnswer(path string, a harness.Response) string {
 	return b.String()
 }
 
-// canonicalInfo keeps only the version.
+// canonicalInfo reduces the body of /info to its version.
 func canonicalInfo(body []byte) string {
 	var info struct {
 		Version string `json:"version"`
@@ -71,7 +72,8 @@ func canonicalInfo(body []byte) string {
 	return "version " + info.Version
 }
 
-// canonicalJSON returns a body that is not JSON unchanged, so that its bytes are compared.
+// canonicalJSON returns the canonical form of body. A body that is not JSON is returned unchanged,
+// so that it is compared byte for byte.
 func canonicalJSON(body []byte, mask map[string]bool) string {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.UseNumber()
@@ -82,7 +84,8 @@ func canonicalJSON(body []byte, mask map[string]bool) string {
 	return v.text
 }
 
-// value is a JSON value in canonical form; items are set for an array only, in their own order.
+// value is a JSON value in canonical form. For an array, items holds the elements in their original
+// order.
 type value struct {
 	text  string
 	items []string
@@ -120,7 +123,7 @@ func sortedList(items []string) string {
 	return "[" + strings.Join(slices.Sorted(slices.Values(items)), ",") + "]"
 }
 
-// field is a name and its value in an object.
+// field is one member of a JSON object.
 type field struct {
 	name string
 	value
@@ -141,7 +144,7 @@ func readObject(dec *json.Decoder, mask map[string]bool) (value, error) {
 		if mask[name] {
 			v = value{text: maskOf(v.text)}
 		}
-		if !leftOut[name] {
+		if !droppedFields[name] {
 			fields = append(fields, field{name, v})
 		}
 	}
@@ -149,7 +152,7 @@ func readObject(dec *json.Decoder, mask map[string]bool) (value, error) {
 	return value{text: renderObject(fields)}, err
 }
 
-// maskOf returns the type of a value, which takes its place.
+// maskOf returns the placeholder for a masked value, which names only its type.
 func maskOf(text string) string {
 	if strings.HasPrefix(text, `"`) {
 		return "(string)"
@@ -169,7 +172,8 @@ func renderObject(fields []field) string {
 	return "{" + strings.Join(parts, ",") + "}"
 }
 
-// pairTombstones joins each topic with its tombstone, because /nodes has them in two lists of the same order.
+// pairTombstones merges the parallel topics and tombstones arrays of /nodes, so that sorting keeps
+// each topic with its tombstone.
 func pairTombstones(fields []field) {
 	topics := slices.IndexFunc(fields, func(f field) bool { return f.name == "topics" && f.items != nil })
 	stones := slices.IndexFunc(fields, func(f field) bool { return f.name == "tombstones" && f.items != nil })
@@ -180,10 +184,12 @@ func pairTombstones(fields []field) {
 	for i, topic := range fields[topics].items {
 		pairs[i] = topic + "=" + fields[stones].items[i]
 	}
-	fields[topics].text, fields[stones].text = sortedList(pairs), "(with the topics)"
+	fields[topics].text = sortedList(pairs)
+	fields[stones].text = "(with the topics)"
 }
 
-// isDebug recognizes the body of /debug, whose keys are category:topic:channel. Their order means nothing.
+// isDebug recognizes the body of /debug by its category:topic:channel keys, whose order is
+// arbitrary.
 func isDebug(fields []field) bool {
 	return len(fields) > 0 && strings.Count(fields[0].name, ":") == 2
 }

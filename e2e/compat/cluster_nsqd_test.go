@@ -9,7 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestClusterNsqds starts real nsqds that know the replicas by one address, by all, or through a proxy.
+// TestClusterNsqds runs real nsqds that connect to one replica, to all of them, or through a proxy.
 func TestClusterNsqds(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
@@ -51,5 +51,5 @@ func TestClusterNsqds(t *testing.T) {
 	c.WaitConverged(t)
 }
 
-// goneWithin is how soon after its exit every replica must have removed an nsqd.
+// goneWithin is how soon after an nsqd exits every replica must have removed it.
 const goneWithin = time.Second

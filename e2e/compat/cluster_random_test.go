@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestClusterRandomHistory plays random histories whose connections and requests go to any of three replicas. Every
-// replica must list what the one nsqlookupd lists.
+// TestClusterRandomHistory plays random histories in which each connection and request goes to a
+// random one of three replicas. Every replica must list the same as a single nsqlookupd.
 func TestClusterRandomHistory(t *testing.T) {
 	t.Parallel()
 	seeds := []uint64{11}
@@ -23,13 +23,14 @@ func TestClusterRandomHistory(t *testing.T) {
 		steps = n
 	}
 	args := []string{"-log-level", "error", "-tombstone-lifetime", "1h", "-inactive-producer-timeout", "1h"}
-	// nsqlookupd keeps the ephemeral names of disconnected nsqds, so they must not expire here.
+	// nsqlookupd keeps the ephemeral names of disconnected nsqds, so the cluster must not expire
+	// them.
 	c := harness.NewCluster(t, 3, append([]string{"-replica-grace", "1h"}, args...)...)
 	oracle := harness.StartNsqlookupd(t, args...)
 	for _, seed := range seeds {
 		ok := t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
-			s := &spread{c, newPlayer(twins{oracle, c.Replicas[0].Lookupd}), rand.New(rand.NewPCG(seed, 1))}
-			if done, err := s.play(newWriter(seed).history(int(steps))); err != nil {
+			s := &clusterPlayer{c, newPlayer(twins{oracle, c.Replicas[0].Lookupd}), rand.New(rand.NewPCG(seed, 1))}
+			if done, err := s.play(newGenerator(seed).history(int(steps))); err != nil {
 				t.Errorf("%v\nafter\n%s", err, strings.Join(done, "\n"))
 			}
 		})
@@ -39,19 +40,20 @@ func TestClusterRandomHistory(t *testing.T) {
 	}
 }
 
-// spread plays a history, and chooses a replica for each step.
-type spread struct {
+// clusterPlayer plays a history against a cluster, choosing a replica for each step.
+type clusterPlayer struct {
 	c *harness.Cluster
 	*player
 	*rand.Rand
 }
 
-// play returns the steps that it has made, each with its replica.
-func (s *spread) play(history []string) (done []string, err error) {
-	const all = 10 // after so many steps it asks every replica; otherwise one
+// play returns the steps that it has executed, each annotated with its replica.
+func (s *clusterPlayer) play(history []string) (done []string, err error) {
+	// Compare every replica after this many steps, and a random one otherwise.
+	const all = 10
 	for i, line := range history {
-		// A replica that has not applied an earlier change yet would order the two differently.
-		if err := harness.Poll(harness.Timeout, s.level); err != nil {
+		// Wait for the previous change, or a lagging replica could reorder it with this one.
+		if err := harness.Poll(harness.Timeout, s.caughtUp); err != nil {
 			return done, err
 		}
 		at := s.choose()
@@ -63,7 +65,7 @@ func (s *spread) play(history []string) (done []string, err error) {
 		if err == nil && i%all == 0 {
 			err = s.compareAll()
 		} else if err == nil {
-			err = errors.Join(harness.Poll(harness.Timeout, s.level), s.compareOne())
+			err = errors.Join(harness.Poll(harness.Timeout, s.caughtUp), s.compareOne())
 		}
 		if err != nil {
 			return done, errors.Join(err, s.finish())
@@ -75,27 +77,28 @@ func (s *spread) play(history []string) (done []string, err error) {
 	return done, s.finish()
 }
 
-// deletedElsewhere reports whether the answers differ only because the channel was just deleted at another replica. One
-// nsqlookupd answers 404 the second time. Each of several nsqlookupds answers 200, and so does each replica.
+// deletedElsewhere reports whether the responses differ only because the channel was just deleted
+// through another replica. A single nsqlookupd returns 404 for the second delete. With several
+// nsqlookupds each returns 200, and replicas behave like those.
 func deletedElsewhere(line string, err error) bool {
 	var d *difference
 	return errors.As(err, &d) && strings.HasPrefix(line, "POST /channel/delete?") &&
 		strings.HasPrefix(d.nsqlookupd, "404") && strings.HasPrefix(d.raftlookupd, "200")
 }
 
-func (s *spread) level() error {
+func (s *clusterPlayer) caughtUp() error {
 	_, err := s.c.CaughtUp()
 	return err
 }
 
-// choose returns the name of the replica for the next step.
-func (s *spread) choose() string {
+// choose picks the replica for the next step and returns its name.
+func (s *clusterPlayer) choose() string {
 	r := s.c.Replicas[s.IntN(len(s.c.Replicas))]
 	s.ours = r.Lookupd
 	return r.Name
 }
 
-func (s *spread) compareOne() error {
+func (s *clusterPlayer) compareOne() error {
 	at := s.choose()
 	if err := s.listings(names...); err != nil {
 		return fmt.Errorf("at %s: %w", at, err)
@@ -103,7 +106,7 @@ func (s *spread) compareOne() error {
 	return nil
 }
 
-func (s *spread) compareAll() error {
+func (s *clusterPlayer) compareAll() error {
 	if err := harness.Poll(harness.ClusterTimeout, s.c.Converged); err != nil {
 		return err
 	}

@@ -25,9 +25,9 @@ func TestCommandLine(t *testing.T) {
 	t.Run("order of sources", testSources)
 	t.Run("signals", testSignals)
 	t.Run("data path in use", testDataPathInUse)
-	t.Run("data path of another name", testDataPathOfAnother)
+	t.Run("data path of another replica", testDataPathOfAnother)
 	t.Run("port in use", testPortInUse)
-	t.Run("recover what is in use", testRecoverInUse)
+	t.Run("recover a data path in use", testRecoverInUse)
 	t.Run("healthcheck", testHealthcheck)
 }
 
@@ -51,8 +51,8 @@ func writeFile(t *testing.T, text string) string {
 	return path
 }
 
-// testRecoverInUse expects recover to refuse the data path of a running replica, and a directory that is not a data
-// path.
+// testRecoverInUse checks that recover rejects a running replica's data path, and a directory that
+// is not a data path.
 func testRecoverInUse(t *testing.T) {
 	r := harness.NewReplica(t, "r1")
 	r.Start(t)
@@ -71,7 +71,7 @@ func testRecoverInUse(t *testing.T) {
 	}
 }
 
-// testHealthcheck gives healthcheck another -http-address in each way that the daemon reads it.
+// testHealthcheck passes -http-address to healthcheck through each source that the daemon supports.
 func testHealthcheck(t *testing.T) {
 	l := harness.StartRaftlookupd(t)
 	inFile := writeFile(t, fmt.Sprintf("http_address = %q\n", l.HTTP))
@@ -96,7 +96,8 @@ func testHealthcheck(t *testing.T) {
 
 func testBadUsage(t *testing.T) {
 	tests := []struct {
-		name, names string // the line must name what is wrong
+		// names is the text by which the error must identify the mistake.
+		name, names string
 		args        []string
 		env         []string
 	}{
@@ -144,19 +145,20 @@ func testBadUsage(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			p := harness.StartProcessEnv(t, tt.env, "raftlookupd", harness.Programs.Raftlookupd, tt.args...)
-			expectFailure(t, p, wrongSettings, tt.names)
+			expectFailure(t, p, exitBadSettings, tt.names)
 		})
 	}
 }
 
-// expectFailure expects an exit code, and one line on stderr with that word.
+// expectFailure checks that p exits with code and writes a single line to stderr, which contains
+// names.
 func expectFailure(t *testing.T, p *harness.Process, code int, names string) {
 	t.Helper()
 	if got := p.WaitExit(t); got != code {
 		t.Errorf("exit code %d, want %d", got, code)
 	}
 	text := strings.TrimSpace(p.Stderr.String())
-	// A flag, its key in the file and its variable are three spellings of one name.
+	// A flag, its config key and its environment variable are three spellings of one name.
 	if !strings.Contains(spelling(text), spelling(names)) || strings.Contains(text, "\n") {
 		t.Errorf("wrote %q, want one line with %q", text, names)
 	}
@@ -171,7 +173,8 @@ func testFlags(t *testing.T) {
 		t.Errorf("log begins %.80q", text)
 	}
 	for _, line := range []string{"TCP: listening on " + l.TCP, "HTTP: listening on " + l.HTTP} {
-		harness.Eventually(t, harness.Timeout, func() error { // The log is written asynchronously.
+		// The log is written asynchronously.
+		harness.Eventually(t, harness.Timeout, func() error {
 			if !strings.Contains(l.Stderr.String(), line) {
 				return fmt.Errorf("nothing logged like %q", line)
 			}
@@ -180,7 +183,8 @@ func testFlags(t *testing.T) {
 	}
 }
 
-// testExampleFile starts a replica with the configuration file of NSQ. Flags override its ports.
+// testExampleFile starts a replica with NSQ's example configuration file, overriding its ports with
+// flags.
 func testExampleFile(t *testing.T) {
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/nsqio/nsq").Output()
 	if err != nil {
@@ -193,7 +197,8 @@ func testExampleFile(t *testing.T) {
 	}
 }
 
-// testSources sets an option in all sources. Flags override environment variables, which override the file.
+// testSources checks the precedence of settings: flags override environment variables, which
+// override the file.
 func testSources(t *testing.T) {
 	flag, env, file := harness.FreeAddress(t), harness.FreeAddress(t), harness.FreeAddress(t)
 	config := writeFile(t, fmt.Sprintf("http_address = %q\nlog_prefix = \"[file] \"\n", file))
@@ -226,7 +231,7 @@ func testSources(t *testing.T) {
 func testSignals(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		l := harness.StartRaftlookupd(t)
-		// Neither an nsqd nor a silent client delays the exit.
+		// Neither a connected nsqd nor a silent client may delay the exit.
 		harness.MustConnect(t, l, "nsqd-s", "t c")
 		silent, err := harness.Dial(l.TCP)
 		if err != nil {
@@ -239,8 +244,9 @@ func testSignals(t *testing.T) {
 	}
 }
 
-// failing starts a replica that must exit with an error. At this log level it logs nothing else.
-func failing(t *testing.T, l *harness.Lookupd, names string, more ...string) {
+// expectStartFailure starts a replica that must exit with an error that contains names. The log
+// level suppresses all other output.
+func expectStartFailure(t *testing.T, l *harness.Lookupd, names string, more ...string) {
 	t.Helper()
 	args := append(append(l.Args, "-log-level", "fatal"), more...)
 	expectFailure(t, harness.StartProcess(t, "raftlookupd", l.Bin, args...), 1, names)
@@ -248,7 +254,7 @@ func failing(t *testing.T, l *harness.Lookupd, names string, more ...string) {
 
 func testDataPathInUse(t *testing.T) {
 	first, second := harness.StartRaftlookupd(t), harness.NewRaftlookupd(t)
-	failing(t, second, dataPath(t, first), "-data-path", dataPath(t, first))
+	expectStartFailure(t, second, dataPath(t, first), "-data-path", dataPath(t, first))
 	if err := first.Serving(); err != nil {
 		t.Errorf("the first: %v", err)
 	}
@@ -269,8 +275,9 @@ func dataPath(t *testing.T, l *harness.Lookupd) string {
 func testDataPathOfAnother(t *testing.T) {
 	l := harness.StartRaftlookupd(t)
 	l.Stop(t, syscall.SIGTERM)
-	failing(t, l, `r1`, "-name", "other")
-	l.Start(t) // its data is unchanged
+	expectStartFailure(t, l, `r1`, "-name", "other")
+	// The rejected start must have left the data path usable.
+	l.Start(t)
 }
 
 func testPortInUse(t *testing.T) {
@@ -281,7 +288,7 @@ func testPortInUse(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer taken.Close()
-			failing(t, harness.NewRaftlookupd(t), taken.Addr().String(), flag, taken.Addr().String())
+			expectStartFailure(t, harness.NewRaftlookupd(t), taken.Addr().String(), flag, taken.Addr().String())
 		})
 	}
 }

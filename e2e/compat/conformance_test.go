@@ -22,8 +22,9 @@ const (
 	matrixHeading   = "## Known differences\n"
 )
 
-// TestConformance checks nsqlookupd in three releases and raftlookupd with lookupctl, and compares the results with the
-// tables in CONFORMANCE.md. E2E_UPDATE=1 writes the tables.
+// TestConformance runs `lookupctl conformance` against three releases of nsqlookupd and against
+// raftlookupd, and compares the results with the tables in CONFORMANCE.md. E2E_UPDATE=1 rewrites
+// the tables.
 func TestConformance(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -45,7 +46,7 @@ func TestConformance(t *testing.T) {
 					l = harness.NewLookupd(t, "nsqlookupd", olderProgram(t, column, "nsqlookupd"), short)
 					l.Start(t)
 				}
-				verdicts[i] = conforms(t, l, "--write", "--slow")
+				verdicts[i] = runConformance(t, l, "--write", "--slow")
 				if v := verdicts[i]; v.NotRun > 0 || column != "raftlookupd" && v.Version != column {
 					t.Errorf("%d checks were not run; it reports version %s", v.NotRun, v.Version)
 				}
@@ -53,7 +54,8 @@ func TestConformance(t *testing.T) {
 		}
 		t.Run("follower", func(t *testing.T) {
 			t.Parallel()
-			follower = conforms(t, harness.NewCluster(t, 3, harness.DefaultTimeouts...).Follower(t).Lookupd, "--write")
+			follower = runConformance(t, harness.NewCluster(t, 3, harness.DefaultTimeouts...).Follower(t).Lookupd,
+				"--write")
 		})
 	})
 	if t.Failed() {
@@ -67,7 +69,7 @@ func TestConformance(t *testing.T) {
 	compareMatrix(t, matrix(columns, verdicts))
 }
 
-// TestConformanceSources holds that the file and the function that each check names exist in nsqio/nsq.
+// TestConformanceSources checks that the file and function cited by each check exist in nsqio/nsq.
 func TestConformanceSources(t *testing.T) {
 	t.Parallel()
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/nsqio/nsq").Output()
@@ -87,7 +89,7 @@ func TestConformanceSources(t *testing.T) {
 	}
 }
 
-// olderProgram builds a program of an earlier release of NSQ.
+// olderProgram builds a program from an earlier release of NSQ and returns its path.
 func olderProgram(t *testing.T, version, name string) string {
 	t.Helper()
 	bin := harness.Program(name + "-" + version)
@@ -98,8 +100,9 @@ func olderProgram(t *testing.T, version, name string) string {
 	return bin
 }
 
-// conforms runs the checks. All required ones must hold, and no test data may be left.
-func conforms(t *testing.T, l *harness.Lookupd, args ...string) (v conformance.Verdict) {
+// runConformance runs the conformance checks against l. All required checks must pass, and they
+// must leave no test data behind.
+func runConformance(t *testing.T, l *harness.Lookupd, args ...string) (v conformance.Verdict) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), harness.Programs.Lookupctl,
 		append([]string{"-o", "json", "conformance", "--tcp", l.TCP, "--http", "http://" + l.HTTP}, args...)...)
@@ -122,7 +125,7 @@ func conforms(t *testing.T, l *harness.Lookupd, args ...string) (v conformance.V
 		rows, err := l.DebugRows()
 		topics, errTopics := l.Topics()
 		if len(rows)+len(topics)+len(v.Left) > 0 {
-			err = fmt.Errorf("it leaves %v, %v, %v", rows, topics, v.Left)
+			err = fmt.Errorf("left behind: %v, %v, %v", rows, topics, v.Left)
 		}
 		return errors.Join(err, errTopics)
 	})

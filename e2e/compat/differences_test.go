@@ -14,8 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestDeliberateDifferences checks each entry of DIFFERENCES.md: raftlookupd behaves as it says, and nsqlookupd behaves
-// differently.
+// TestDeliberateDifferences checks each entry of DIFFERENCES.md: raftlookupd behaves as documented,
+// and nsqlookupd behaves differently.
 func TestDeliberateDifferences(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -145,12 +145,12 @@ func testNegativeSize(t *testing.T) {
 	theirs := harness.StartNsqlookupd(t)
 	sendHostile(t, theirs, negativeSizes[0])
 	if code := theirs.WaitExit(t); code == 0 {
-		t.Error("no difference left: nsqlookupd has exited well")
+		t.Error("no difference left: nsqlookupd exited with code 0")
 	}
 	ours := harness.StartRaftlookupd(t)
 	for _, hostile := range negativeSizes {
 		c := sendHostile(t, ours, hostile)
-		expectRefusal(t, c, "E_BAD_BODY")
+		expectRejection(t, c, "E_BAD_BODY")
 		if err := ours.Serving(); err != nil {
 			t.Errorf("after %q: %v", hostile, err)
 		}
@@ -170,8 +170,9 @@ func sendHostile(t *testing.T, l *harness.Lookupd, text string) *harness.Conn {
 	return c
 }
 
-// expectRefusal expects an error with that code, and then the end of the connection.
-func expectRefusal(t *testing.T, c *harness.Conn, code string) {
+// expectRejection checks that the server responds with the error code and then closes the
+// connection.
+func expectRejection(t *testing.T, c *harness.Conn, code string) {
 	t.Helper()
 	a, err := c.ReadResponse()
 	if err != nil || !strings.HasPrefix(a, code) {
@@ -182,10 +183,10 @@ func expectRefusal(t *testing.T, c *harness.Conn, code string) {
 	}
 }
 
-// maxBody is the largest body of IDENTIFY.
+// maxBody is the largest IDENTIFY body that raftlookupd accepts.
 const maxBody = 64 << 10
 
-// bodyOf returns a valid body of IDENTIFY of that size.
+// bodyOf returns a valid IDENTIFY body of exactly size bytes.
 func bodyOf(size int) string {
 	body := harness.Identity("nsqd-size", 4150, 4151)
 	return body + strings.Repeat(" ", size-len(body))
@@ -200,12 +201,12 @@ func testIdentifySize(t *testing.T, w twins) {
 	if a, err := largest.ReadResponse(); err != nil || !strings.HasPrefix(a, "{") {
 		t.Errorf("%d bytes: answered %q, %v", maxBody, a, err)
 	}
-	// The size alone is enough to refuse it, because the rest may never come.
-	expectRefusal(t, sendHostile(t, w.ours, tooLarge[:len("IDENTIFY\n")+4]), "E_BAD_BODY")
-	expectRefusal(t, sendHostile(t, w.ours, "IDENTIFY\n\x7f\xff\xff\xff"), "E_BAD_BODY")
+	// The declared size alone must trigger the error, because the body may never arrive.
+	expectRejection(t, sendHostile(t, w.ours, tooLarge[:len("IDENTIFY\n")+4]), "E_BAD_BODY")
+	expectRejection(t, sendHostile(t, w.ours, "IDENTIFY\n\x7f\xff\xff\xff"), "E_BAD_BODY")
 }
 
-// maxLine is the longest line, its end included.
+// maxLine is the longest command line that raftlookupd accepts, including the newline.
 const maxLine = 4 << 10
 
 func testLineLength(t *testing.T, w twins) {
@@ -217,12 +218,13 @@ func testLineLength(t *testing.T, w twins) {
 	if a, err := sendHostile(t, w.ours, longest).ReadResponse(); err != nil || a != "OK" {
 		t.Errorf("%d bytes: answered %q, %v", len(longest), a, err)
 	}
-	expectRefusal(t, sendHostile(t, w.ours, tooLong), "E_INVALID")
-	// An endless line is refused too, and not kept in memory.
-	expectRefusal(t, sendHostile(t, w.ours, strings.Repeat("x", 2*maxLine)), "E_INVALID")
+	expectRejection(t, sendHostile(t, w.ours, tooLong), "E_INVALID")
+	// A line without a newline is rejected too, rather than buffered indefinitely.
+	expectRejection(t, sendHostile(t, w.ours, strings.Repeat("x", 2*maxLine)), "E_INVALID")
 }
 
-// nsqlookupd tombstones a producer for one of its topics, which it picks at random.
+// testTombstoneAll checks that topic=* tombstones a producer for all of its topics. nsqlookupd
+// picks one of them at random.
 func testTombstoneAll(t *testing.T, l *harness.Lookupd) {
 	topics := []string{"tombstone-1", "tombstone-2", "tombstone-3"}
 	harness.MustConnect(t, l, "nsqd-stone", topics...)
@@ -236,7 +238,8 @@ func testTombstoneAll(t *testing.T, l *harness.Lookupd) {
 	}
 }
 
-// testSilence expects a silent connection to be closed after a time.
+// testSilence sends said and nothing more, and checks that the server closes the connection after
+// the given time.
 func testSilence(t *testing.T, l *harness.Lookupd, after time.Duration, said string) {
 	t.Parallel()
 	c, err := harness.Dial(l.TCP)

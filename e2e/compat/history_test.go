@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestHistory asks each replica which client deleted a topic, and when an nsqd disconnected. It asks again after a
-// restart of the replica.
+// TestHistory checks that `lookupctl history` on every replica shows who deleted a topic and when
+// an nsqd disconnected, and that the history survives a restart.
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)

@@ -10,14 +10,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// lifetime is short, because tests wait for it. slack is the time that a poll and a busy machine may add to 25 ms.
+// lifetime is short because the tests wait for it. An expiry may be off by precision, and polling
+// on a busy machine may add slack.
 const (
 	lifetime  = time.Second
 	precision = 25 * time.Millisecond
 	slack     = 400 * time.Millisecond
 )
 
-// TestInactiveAndTombstone holds that both programs remove producers and tombstones after the same times.
+// TestInactiveAndTombstone checks that both programs expire inactive producers and tombstones after
+// the same time.
 func TestInactiveAndTombstone(t *testing.T) {
 	t.Parallel()
 	for _, start := range []func(*testing.T, ...string) *harness.Lookupd{harness.StartNsqlookupd,
@@ -65,7 +67,8 @@ func testInactive(t *testing.T, l *harness.Lookupd) {
 	if err := stillKnown(l, topic, key); err != nil {
 		t.Error(err)
 	}
-	// REGISTER does not make a producer active: nsqlookupd updates the time at IDENTIFY and PING only.
+	// REGISTER does not reactivate a producer, because nsqlookupd updates the time only on IDENTIFY
+	// and PING.
 	if err := errors.Join(c.ExpectOK("REGISTER "+topic+" channel2"), gone()); err != nil {
 		t.Error(err)
 	}
@@ -78,7 +81,7 @@ func testInactive(t *testing.T, l *harness.Lookupd) {
 	harness.Eventually(t, harness.Timeout, func() error { return l.HasForgotten(key) })
 }
 
-// stillKnown checks that an inactive producer is in /debug, and its topic where it was.
+// stillKnown checks that an inactive producer remains in /debug and that its topic is still listed.
 func stillKnown(l *harness.Lookupd, topic, key string) error {
 	rows, err := l.DebugRows()
 	if err != nil {
@@ -124,7 +127,7 @@ func testTombstone(t *testing.T, l *harness.Lookupd) {
 	}
 }
 
-// hasTombstone returns nil when /nodes shows one producer, and whether it is tombstoned for the topic.
+// hasTombstone checks that /nodes lists one producer, and that its tombstone for topic equals want.
 func hasTombstone(l *harness.Lookupd, topic string, want bool) error {
 	nodes, err := l.Nodes()
 	if err != nil {

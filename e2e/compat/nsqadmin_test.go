@@ -10,14 +10,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestNsqadminTests repeats NSQ's own tests of nsqadmin (nsqio/nsq v1.3.0, nsqadmin/http_test.go) with the HTTP
-// addresses of three replicas. The subtests keep the names of the originals. Each request must succeed without a
-// warning, and take effect at every replica and nsqd.
+// TestNsqadminTests repeats NSQ's own tests of nsqadmin (nsqio/nsq v1.3.0, nsqadmin/http_test.go)
+// against three replicas. The subtests keep their original names. Each request must succeed without
+// a warning and take effect on every replica and nsqd.
 func TestNsqadminTests(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
 	c := harness.NewCluster(t, 3)
-	s := &adminScene{
+	s := &adminFixture{
 		Cluster: c,
 		nsqds: []*harness.Nsqd{harness.StartNsqdFor(t, c.TCPAddresses()...),
 			harness.StartNsqdFor(t, c.TCPAddresses()[1])},
@@ -44,14 +44,14 @@ func TestNsqadminTests(t *testing.T) {
 	}
 }
 
-type adminScene struct {
+type adminFixture struct {
 	*harness.Cluster
 	nsqds []*harness.Nsqd
 	admin *harness.Nsqadmin
 }
 
-// acts sends a request to nsqadmin, which must succeed without a warning.
-func (s *adminScene) acts(t *testing.T, method, path, body string) harness.AdminResponse {
+// request sends a request to nsqadmin, which must succeed without a warning.
+func (s *adminFixture) request(t *testing.T, method, path, body string) harness.AdminResponse {
 	t.Helper()
 	var a harness.AdminResponse
 	if err := s.admin.Do(method, path, body, &a); err != nil {
@@ -60,8 +60,9 @@ func (s *adminScene) acts(t *testing.T, method, path, body string) harness.Admin
 	return a
 }
 
-// have creates the topic at both nsqds, with a channel unless that is "", and waits until all replicas know them.
-func (s *adminScene) have(t *testing.T, topic, channel string) {
+// createOnNsqds creates topic, and channel unless it is empty, on both nsqds. It waits until all
+// replicas list them.
+func (s *adminFixture) createOnNsqds(t *testing.T, topic, channel string) {
 	t.Helper()
 	query := "?topic=" + url.QueryEscape(topic)
 	for _, n := range s.nsqds {
@@ -82,43 +83,43 @@ func (s *adminScene) have(t *testing.T, topic, channel string) {
 	})
 }
 
-func (s *adminScene) lists(t *testing.T) {
-	s.have(t, "listed", "ch")
-	if a := s.acts(t, http.MethodGet, "/api/topics", ""); string(a.Topics) != `["listed"]` {
+func (s *adminFixture) lists(t *testing.T) {
+	s.createOnNsqds(t, "listed", "ch")
+	if a := s.request(t, http.MethodGet, "/api/topics", ""); string(a.Topics) != `["listed"]` {
 		t.Errorf("topics %s", a.Topics)
 	}
-	if a := s.acts(t, http.MethodGet, "/api/topics/listed", ""); len(a.Nodes) != 2 || len(a.Channels) != 1 {
+	if a := s.request(t, http.MethodGet, "/api/topics/listed", ""); len(a.Nodes) != 2 || len(a.Channels) != 1 {
 		t.Errorf("topic: %+v", a)
 	}
-	if a := s.acts(t, http.MethodGet, "/api/topics/listed/ch", ""); len(a.Nodes) != 2 {
+	if a := s.request(t, http.MethodGet, "/api/topics/listed/ch", ""); len(a.Nodes) != 2 {
 		t.Errorf("channel: %+v", a)
 	}
-	if a := s.acts(t, http.MethodGet, "/api/nodes", ""); len(a.Nodes) != 2 {
+	if a := s.request(t, http.MethodGet, "/api/nodes", ""); len(a.Nodes) != 2 {
 		t.Errorf("nodes: %+v", a)
 	}
-	s.acts(t, http.MethodGet, "/api/topics?inactive=true", "")
-	s.acts(t, http.MethodGet, "/api/counter", "")
+	s.request(t, http.MethodGet, "/api/topics?inactive=true", "")
+	s.request(t, http.MethodGet, "/api/counter", "")
 }
 
-func (s *adminScene) showsNode(t *testing.T) {
+func (s *adminFixture) showsNode(t *testing.T) {
 	for _, n := range s.nsqds {
-		if a := s.acts(t, http.MethodGet, "/api/nodes/"+n.NodeName(), ""); len(a.Topics) == 0 {
+		if a := s.request(t, http.MethodGet, "/api/nodes/"+n.NodeName(), ""); len(a.Topics) == 0 {
 			t.Errorf("node: %+v", a)
 		}
 	}
 }
 
-func (s *adminScene) createsTopic(t *testing.T) {
-	s.acts(t, http.MethodPost, "/api/topics", `{"topic":"made"}`)
+func (s *adminFixture) createsTopic(t *testing.T) {
+	s.request(t, http.MethodPost, "/api/topics", `{"topic":"made"}`)
 	if err := s.CheckAll(func(l *harness.Lookupd) error { return l.HasProducers("made") }); err != nil {
 		t.Error(err)
 	}
 }
 
-func (s *adminScene) createsChannel(t *testing.T) {
-	s.have(t, "with", "")
-	s.acts(t, http.MethodPost, "/api/topics", `{"topic":"with","channel":"ch"}`)
-	s.acts(t, http.MethodPost, "/api/topics", `{"topic":"without","channel":"ch"}`)
+func (s *adminFixture) createsChannel(t *testing.T) {
+	s.createOnNsqds(t, "with", "")
+	s.request(t, http.MethodPost, "/api/topics", `{"topic":"with","channel":"ch"}`)
+	s.request(t, http.MethodPost, "/api/topics", `{"topic":"without","channel":"ch"}`)
 	if err := s.CheckAll(func(l *harness.Lookupd) error {
 		return errors.Join(l.HasChannel("with", "ch"), l.HasChannel("without", "ch"))
 	}); err != nil {
@@ -131,9 +132,9 @@ func (s *adminScene) createsChannel(t *testing.T) {
 	}
 }
 
-func (s *adminScene) tombstones(t *testing.T) {
-	s.have(t, "entombed", "ch")
-	s.acts(t, http.MethodDelete, "/api/nodes/"+s.nsqds[0].NodeName(), `{"topic":"entombed"}`)
+func (s *adminFixture) tombstones(t *testing.T) {
+	s.createOnNsqds(t, "entombed", "ch")
+	s.request(t, http.MethodDelete, "/api/nodes/"+s.nsqds[0].NodeName(), `{"topic":"entombed"}`)
 	if err := s.CheckAll(func(l *harness.Lookupd) error {
 		return l.HasProducers("entombed", s.nsqds[1].TCP)
 	}); err != nil {
@@ -144,10 +145,10 @@ func (s *adminScene) tombstones(t *testing.T) {
 	}
 }
 
-func (s *adminScene) deletesTopic(t *testing.T) {
+func (s *adminFixture) deletesTopic(t *testing.T) {
 	for _, topic := range []string{"doomed", "doomed#ephemeral"} {
-		s.have(t, topic, "ch")
-		s.acts(t, http.MethodDelete, "/api/topics/"+url.PathEscape(topic), "")
+		s.createOnNsqds(t, topic, "ch")
+		s.request(t, http.MethodDelete, "/api/topics/"+url.PathEscape(topic), "")
 		if err := s.CheckAll(func(l *harness.Lookupd) error { return l.HasNoTopic(topic) }); err != nil {
 			t.Error(err)
 		}
@@ -157,13 +158,13 @@ func (s *adminScene) deletesTopic(t *testing.T) {
 	}
 }
 
-// deletesChannels deletes channels that nsqds have, and one that none has. It creates each again, and deletes it a
-// second time.
-func (s *adminScene) deletesChannels(t *testing.T) {
+// deletesChannels deletes channels that exist on the nsqds, and one that exists only in the
+// registry. It does so twice, to check that they can be created again.
+func (s *adminFixture) deletesChannels(t *testing.T) {
 	for range 2 {
 		for _, channel := range []string{"ch", "ch#ephemeral"} {
-			s.have(t, "pruned", channel)
-			s.acts(t, http.MethodDelete, "/api/topics/pruned/"+url.PathEscape(channel), "")
+			s.createOnNsqds(t, "pruned", channel)
+			s.request(t, http.MethodDelete, "/api/topics/pruned/"+url.PathEscape(channel), "")
 			if err := s.CheckAll(func(l *harness.Lookupd) error { return l.HasChannel("pruned", "") }); err != nil {
 				t.Error(err)
 			}
@@ -171,12 +172,12 @@ func (s *adminScene) deletesChannels(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		s.acts(t, http.MethodPost, "/api/topics", `{"topic":"unheld","channel":"ch"}`)
-		s.acts(t, http.MethodDelete, "/api/topics/unheld/ch", "")
+		s.request(t, http.MethodPost, "/api/topics", `{"topic":"unheld","channel":"ch"}`)
+		s.request(t, http.MethodDelete, "/api/topics/unheld/ch", "")
 	}
 }
 
-// nsqdStats has the fields of an nsqd's /stats that nsqadmin's requests change.
+// nsqdStats is the part of an nsqd's /stats that nsqadmin's actions affect.
 type nsqdStats struct {
 	Topics []struct {
 		Paused   bool `json:"paused"`
@@ -188,8 +189,9 @@ type nsqdStats struct {
 	} `json:"topics"`
 }
 
-// is waits until the topic, or its only channel, is paused or not at both nsqds, with that depth.
-func (s *adminScene) is(t *testing.T, topic string, ofChannel, paused bool, depth int) {
+// waitForState waits until the topic, or its only channel, has the given pause state and depth on
+// both nsqds.
+func (s *adminFixture) waitForState(t *testing.T, topic string, ofChannel, paused bool, depth int) {
 	t.Helper()
 	harness.Eventually(t, harness.Timeout, func() error {
 		for _, n := range s.nsqds {
@@ -213,21 +215,21 @@ func (s *adminScene) is(t *testing.T, topic string, ofChannel, paused bool, dept
 	})
 }
 
-func (s *adminScene) pauses(t *testing.T) {
-	s.have(t, "paused", "ch")
+func (s *adminFixture) pauses(t *testing.T) {
+	s.createOnNsqds(t, "paused", "ch")
 	for _, of := range []struct {
 		path      string
 		ofChannel bool
 	}{{"/api/topics/paused", false}, {"/api/topics/paused/ch", true}} {
-		s.acts(t, http.MethodPost, of.path, `{"action":"pause"}`)
-		s.is(t, "paused", of.ofChannel, true, 0)
-		s.acts(t, http.MethodPost, of.path, `{"action":"unpause"}`)
-		s.is(t, "paused", of.ofChannel, false, 0)
+		s.request(t, http.MethodPost, of.path, `{"action":"pause"}`)
+		s.waitForState(t, "paused", of.ofChannel, true, 0)
+		s.request(t, http.MethodPost, of.path, `{"action":"unpause"}`)
+		s.waitForState(t, "paused", of.ofChannel, false, 0)
 	}
 }
 
-func (s *adminScene) empties(t *testing.T) {
-	s.have(t, "full", "")
+func (s *adminFixture) empties(t *testing.T) {
+	s.createOnNsqds(t, "full", "")
 	fill := func() {
 		for _, n := range s.nsqds {
 			if err := n.Publish("full", "1234"); err != nil {
@@ -236,12 +238,12 @@ func (s *adminScene) empties(t *testing.T) {
 		}
 	}
 	fill()
-	s.is(t, "full", false, false, 1)
-	s.acts(t, http.MethodPost, "/api/topics/full", `{"action":"empty"}`)
-	s.is(t, "full", false, false, 0)
-	s.have(t, "full", "ch")
+	s.waitForState(t, "full", false, false, 1)
+	s.request(t, http.MethodPost, "/api/topics/full", `{"action":"empty"}`)
+	s.waitForState(t, "full", false, false, 0)
+	s.createOnNsqds(t, "full", "ch")
 	fill()
-	s.is(t, "full", true, false, 1)
-	s.acts(t, http.MethodPost, "/api/topics/full/ch", `{"action":"empty"}`)
-	s.is(t, "full", true, false, 0)
+	s.waitForState(t, "full", true, false, 1)
+	s.request(t, http.MethodPost, "/api/topics/full/ch", `{"action":"empty"}`)
+	s.waitForState(t, "full", true, false, 0)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// TestNsqdThatRequiresTLS runs everything that sends requests to nsqds with one that takes them
-// over TLS only, and from clients with a certificate.
+// TestNsqdThatRequiresTLS runs every feature that sends requests to an nsqd against one that
+// requires TLS and a client certificate.
 func TestNsqdThatRequiresTLS(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
@@ -67,7 +67,7 @@ func TestNsqdThatRequiresTLS(t *testing.T) {
 		return nil
 	}
 
-	// It does not trust the replica, and so does not get the channel by itself.
+	// This nsqd does not trust the replica's CA, so it cannot fetch the channel itself.
 	harness.Eventually(t, harness.Timeout, func() error {
 		return ask(http.MethodPost, "/topic/create?topic=events", nil)
 	})

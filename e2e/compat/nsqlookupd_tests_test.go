@@ -14,9 +14,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestNsqlookupdTests repeats NSQ's own tests of nsqlookupd on a replica (nsqio/nsq v1.3.0, nsqlookupd/http_test.go and
-// nsqlookupd_test.go). The subtests keep the names of the originals. They read over HTTP what the originals read from
-// memory, and poll where the originals sleep.
+// TestNsqlookupdTests repeats NSQ's own tests of nsqlookupd against a replica (nsqio/nsq v1.3.0,
+// nsqlookupd/http_test.go and nsqlookupd_test.go). The subtests keep their original names. They use
+// HTTP where the originals inspect memory, and poll where the originals sleep.
 func TestNsqlookupdTests(t *testing.T) {
 	t.Parallel()
 	l := harness.StartRaftlookupd(t, "-tombstone-lifetime", lifetime.String(), "-inactive-producer-timeout", "5s")
@@ -42,7 +42,7 @@ func TestNsqlookupdTests(t *testing.T) {
 	}
 }
 
-// expect fails the test unless a request is answered with this status and body.
+// expect fails the test unless the response has exactly this status and body.
 func expect(t *testing.T, l *harness.Lookupd, method, path string, status int, body string) {
 	t.Helper()
 	a, err := harness.Request(l.Client, method, "http://"+l.HTTP+path, "")
@@ -54,8 +54,8 @@ func expect(t *testing.T, l *harness.Lookupd, method, path string, status int, b
 	}
 }
 
-// refuses fails the test unless a POST is answered with this status and message.
-func refuses(t *testing.T, l *harness.Lookupd, path string, status int, message string) {
+// expectError fails the test unless a POST to path returns this status and error message.
+func expectError(t *testing.T, l *harness.Lookupd, path string, status int, message string) {
 	t.Helper()
 	expect(t, l, http.MethodPost, path, status, fmt.Sprintf(`{"message":%q}`, message))
 }
@@ -93,13 +93,13 @@ func nsqInfo(t *testing.T, l *harness.Lookupd) {
 }
 
 func nsqCreateTopic(t *testing.T, l *harness.Lookupd) {
-	refuses(t, l, "/topic/create", 400, "MISSING_ARG_TOPIC")
-	refuses(t, l, "/topic/create?topic=sampletopicA1$", 400, "INVALID_ARG_TOPIC")
+	expectError(t, l, "/topic/create", 400, "MISSING_ARG_TOPIC")
+	expectError(t, l, "/topic/create?topic=sampletopicA1$", 400, "INVALID_ARG_TOPIC")
 	expect(t, l, http.MethodPost, "/topic/create?topic=sampletopicA1", 200, "")
 }
 
 func nsqDeleteTopic(t *testing.T, l *harness.Lookupd) {
-	refuses(t, l, "/topic/delete", 400, "MISSING_ARG_TOPIC")
+	expectError(t, l, "/topic/delete", 400, "MISSING_ARG_TOPIC")
 	for _, create := range []string{"/topic/create?topic=sampletopicA2",
 		"/channel/create?topic=sampletopicA2&channel=foobar"} {
 		expect(t, l, http.MethodPost, create, 200, "")
@@ -116,25 +116,25 @@ func nsqGetChannels(t *testing.T, l *harness.Lookupd) {
 	expect(t, l, http.MethodGet, "/channels?topic=sampletopicB3", 200, `{"channels":["foobar"]}`)
 }
 
-// refusesChannelArguments checks the answers to wrong arguments, with which TestCreateChannel and TestDeleteChannel
-// begin.
-func refusesChannelArguments(t *testing.T, l *harness.Lookupd, path string) {
+// checkChannelArguments checks the responses to invalid arguments, which TestCreateChannel and
+// TestDeleteChannel have in common.
+func checkChannelArguments(t *testing.T, l *harness.Lookupd, path string) {
 	t.Helper()
-	refuses(t, l, path, 400, "MISSING_ARG_TOPIC")
-	refuses(t, l, path+"?topic=sampletopicB4$", 400, "INVALID_ARG_TOPIC")
-	refuses(t, l, path+"?topic=sampletopicB4", 400, "MISSING_ARG_CHANNEL")
-	refuses(t, l, path+"?topic=sampletopicB4&channel=foobar$", 400, "INVALID_ARG_CHANNEL")
+	expectError(t, l, path, 400, "MISSING_ARG_TOPIC")
+	expectError(t, l, path+"?topic=sampletopicB4$", 400, "INVALID_ARG_TOPIC")
+	expectError(t, l, path+"?topic=sampletopicB4", 400, "MISSING_ARG_CHANNEL")
+	expectError(t, l, path+"?topic=sampletopicB4&channel=foobar$", 400, "INVALID_ARG_CHANNEL")
 }
 
 func nsqCreateChannel(t *testing.T, l *harness.Lookupd) {
-	refusesChannelArguments(t, l, "/channel/create")
+	checkChannelArguments(t, l, "/channel/create")
 	expect(t, l, http.MethodPost, "/channel/create?topic=sampletopicB4&channel=foobar", 200, "")
 }
 
 func nsqDeleteChannel(t *testing.T, l *harness.Lookupd) {
 	const path = "/channel/delete?topic=sampletopicB5&channel=foobar"
-	refusesChannelArguments(t, l, "/channel/delete")
-	refuses(t, l, path, 404, "CHANNEL_NOT_FOUND")
+	checkChannelArguments(t, l, "/channel/delete")
+	expectError(t, l, path, 404, "CHANNEL_NOT_FOUND")
 	expect(t, l, http.MethodPost, "/channel/create?topic=sampletopicB5&channel=foobar", 200, "")
 	expect(t, l, http.MethodPost, path, 200, "")
 }
@@ -197,7 +197,8 @@ func nsqTombstoneRecover(t *testing.T, l *harness.Lookupd) {
 	leave(t, c, l, key)
 }
 
-// nsqTombstoneUnregister tombstones a second topic later. When that tombstone has ended, the first one has ended too.
+// nsqTombstoneUnregister tombstones a second topic after the first. Once the second tombstone has
+// expired, the first must have expired too.
 func nsqTombstoneUnregister(t *testing.T, l *harness.Lookupd) {
 	const topic, key = "tombstone_unregister", "nsqd-t:4150"
 	c := harness.MustConnect(t, l, "nsqd-t", topic+" channel1", topic+"2 channel2")

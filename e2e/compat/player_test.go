@@ -14,8 +14,8 @@ import (
 
 var errBadStep = errors.New("bad step")
 
-// player plays a history against both twins, one step per line, and compares every answer. testdata/README.md describes
-// the steps.
+// player plays a history against both twins, one step per line, and compares every response.
+// testdata/README.md describes the steps.
 type player struct {
 	twins
 	conns map[string]*connPair
@@ -24,12 +24,13 @@ type player struct {
 // connPair is one connection to each of the twins.
 type connPair struct {
 	nsqlookupd, raftlookupd *harness.Conn
-	producer                string // its key after IDENTIFY, else ""
+	// producer is the producer's key once IDENTIFY has been sent.
+	producer string
 }
 
 func newPlayer(w twins) *player { return &player{twins: w, conns: map[string]*connPair{}} }
 
-// step plays one line. The error is a *difference when the twins answer differently.
+// step plays one line. It returns a *difference if the twins respond differently.
 func (p *player) step(line string) error {
 	verb, rest, _ := strings.Cut(line, " ")
 	switch verb {
@@ -51,7 +52,7 @@ func (p *player) step(line string) error {
 	return p.act(verb, act, argument)
 }
 
-// act plays a step of the connection with that name.
+// act plays a step on the named connection.
 func (p *player) act(name, act, argument string) error {
 	if act == "dial" || act == "open" {
 		return p.connect(name, act == "open")
@@ -90,7 +91,8 @@ func (p *player) act(name, act, argument string) error {
 	return fmt.Errorf("%w: %s cannot %q", errBadStep, name, act)
 }
 
-// unquote accepts Go's quoted strings, so that a step can contain any byte. Other text is returned unchanged.
+// unquote decodes a Go string literal, which lets a step contain any byte. Other text is returned
+// unchanged.
 func unquote(text string) (string, error) {
 	if !strings.HasPrefix(text, `"`) {
 		return text, nil
@@ -135,7 +137,7 @@ func closeWrite(c *harness.Conn) error {
 	return half.CloseWrite()
 }
 
-// identify takes a producer as address:tcp_port:http_port, or a whole body.
+// identify sends IDENTIFY. The argument is either address:tcp_port:http_port or a complete body.
 func (p *player) identify(name string, c *connPair, argument string) error {
 	body, err := unquote(argument)
 	if err != nil {
@@ -159,8 +161,9 @@ func (p *player) identify(name string, c *connPair, argument string) error {
 	return p.exchange(name, c, harness.IdentifyCommand(body))
 }
 
-// exchange sends text, if there is any, and compares the answers. It also compares whether the connection is closed,
-// because each error of nsqlookupd closes it (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go).
+// exchange sends text, if any, and compares the responses. After an error response it also compares
+// whether the connection is closed, because nsqlookupd closes it on every error (nsqio/nsq,
+// nsqlookupd/lookup_protocol_v1.go).
 func (p *player) exchange(name string, c *connPair, text string) error {
 	var got []string
 	err := c.both(func(c *harness.Conn) error {
@@ -171,7 +174,7 @@ func (p *player) exchange(name string, c *connPair, text string) error {
 		}
 		a, err := c.ReadResponse()
 		if err != nil {
-			a = noAnswer(err)
+			a = noResponse(err)
 		}
 		got = append(got, canonicalJSON([]byte(a), identifyMasked))
 		return nil
@@ -188,15 +191,15 @@ func (p *player) exchange(name string, c *connPair, text string) error {
 	return nil
 }
 
-// noAnswer describes a missing answer in words that are the same for both twins.
-func noAnswer(err error) string {
+// noResponse describes a read error in a form that can be compared between the twins.
+func noResponse(err error) string {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return "(no answer in time)"
+		return "(no response in time)"
 	}
-	return "(closed without an answer)"
+	return "(closed without a response)"
 }
 
-// expectClosed compares whether the connection is closed, and removes it.
+// expectClosed compares whether the twins have closed the connection, and then discards it.
 func (p *player) expectClosed(name string, c *connPair) error {
 	var got []string
 	err := c.both(func(c *harness.Conn) error {

@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestRandomHistory plays random histories, and compares all answers and, after every step, all listings. E2E_SEED
-// selects one seed, E2E_STEPS sets the length.
+// TestRandomHistory plays random histories, comparing every response and, after each step, all
+// listings. E2E_SEED selects one seed and E2E_STEPS sets the length.
 func TestRandomHistory(t *testing.T) {
 	t.Parallel()
 	seeds := []uint64{1, 2, 3}
@@ -23,16 +23,16 @@ func TestRandomHistory(t *testing.T) {
 	if n, ok := harness.EnvNumber(t, "E2E_STEPS"); ok {
 		steps = n
 	}
-	// No tombstone may end, and no producer become inactive, in the middle of a history.
+	// No tombstone may expire and no producer may become inactive during a history.
 	w := startTwins(t, "-log-level", "error", "-tombstone-lifetime", "1h", "-inactive-producer-timeout", "1h")
 	for _, seed := range seeds {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
-			playRandom(t, w, newWriter(seed).history(int(steps)))
+			playRandom(t, w, newGenerator(seed).history(int(steps)))
 		})
 	}
 }
 
-// shrinkFor limits how long the test shortens a failing history.
+// shrinkFor limits the time spent on shrinking a failing history.
 const shrinkFor = 30 * time.Second
 
 func playRandom(t *testing.T, w twins, history []string) {
@@ -49,12 +49,12 @@ func playRandom(t *testing.T, w twins, history []string) {
 		s.last, at+1, strings.Join(s.history, "\n"))
 }
 
-// play returns the index of the failed step, and its error. It leaves the registries empty.
+// play returns the index and error of the first failing step. It leaves both registries empty.
 func play(w twins, history []string) (at int, err error) {
 	return playListing(w, history, func(int) bool { return true })
 }
 
-// playListing compares all listings after each step that after selects.
+// playListing is like play, but compares the listings only after the steps that after selects.
 func playListing(w twins, history []string, after func(at int) bool) (at int, err error) {
 	p := newPlayer(w)
 	for i, line := range history {
@@ -69,15 +69,17 @@ func playListing(w twins, history []string, after func(at int) bool) (at int, er
 	return len(history) - 1, p.finish()
 }
 
-// shrinker shortens a failing history. It compares the listings only at the end, because that is faster.
+// shrinker reduces a failing history to a short one. For speed, it compares the listings only after
+// the last step.
 type shrinker struct {
 	twins
 	history  []string
-	last     error // the difference at the end of the history
+	last     error // the difference that the history ends in
 	deadline time.Time
 }
 
-// shrink removes connections, and then ever smaller groups of steps, as long as the history still shows a difference.
+// shrink removes whole connections, and then ever smaller runs of steps, as long as the history
+// still shows a difference.
 func (s *shrinker) shrink() {
 	for i := range producerNames {
 		s.try(slices.DeleteFunc(slices.Clone(s.history), func(line string) bool {
@@ -93,7 +95,7 @@ func (s *shrinker) shrink() {
 	}
 }
 
-// try keeps the shorter history if that one fails too.
+// try adopts the shorter history if it still shows a difference.
 func (s *shrinker) try(shorter []string) bool {
 	if time.Now().After(s.deadline) {
 		return false
@@ -102,6 +104,7 @@ func (s *shrinker) try(shorter []string) bool {
 	if d := new(difference); !errors.As(err, &d) || errors.Is(err, errBadStep) {
 		return false
 	}
-	s.history, s.last = shorter[:at+1], err
+	s.history = shorter[:at+1]
+	s.last = err
 	return true
 }

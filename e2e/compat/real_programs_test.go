@@ -11,14 +11,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// world is a lookupd with the programs that use it.
+// world is a lookupd with two nsqds and an nsqadmin connected to it.
 type world struct {
 	*harness.Lookupd
 	one, two *harness.Nsqd
 	admin    *harness.Nsqadmin
 }
 
-// TestRealPrograms uses a lookupd with all unmodified programs of NSQ, also of earlier releases.
+// TestRealPrograms runs NSQ's unmodified programs, from the current and earlier releases, against a
+// replica.
 func TestRealPrograms(t *testing.T) {
 	t.Parallel()
 	t.Run("1.3.0", func(t *testing.T) { testPrograms(t, harness.Program("nsqd"), harness.Program("nsqadmin")) })
@@ -61,7 +62,7 @@ func (w *world) testConsumers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// An nsqd copies a message only to the channels that exist at that time.
+	// An nsqd copies a message only to the channels that exist when it is published.
 	harness.Eventually(t, harness.Timeout, func() error {
 		return errors.Join(w.one.HasChannels(topic, "archive", "workers"),
 			w.two.HasChannels(topic, "archive", "workers"))
@@ -182,7 +183,7 @@ func (w *world) testAdminTombstones(t *testing.T) {
 	if err := w.admin.Do(http.MethodDelete, "/api/nodes/"+w.one.NodeName(), `{"topic":"tombstoned"}`, nil); err != nil {
 		t.Fatal(err)
 	}
-	// No lookup may return that nsqd now, because nsqadmin has deleted the topic there.
+	// nsqadmin has deleted the topic on that nsqd, so lookups must already omit it.
 	if err := w.HasProducers("tombstoned", w.two.TCP); err != nil {
 		t.Error(err)
 	}

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestScriptedHistory plays the histories in testdata. It continues after a difference, so that one run shows all.
+// TestScriptedHistory plays the histories in testdata. It continues after a difference, so that one
+// run reports them all.
 func TestScriptedHistory(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/history/*.txt")

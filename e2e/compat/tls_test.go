@@ -18,7 +18,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/logscan"
 )
 
-// secured is a replica that requires TLS, with a directory of certificates from its CA.
+// secured is a replica that requires TLS, and the directory with its CA and certificates.
 type secured struct {
 	*harness.Lookupd
 	dir string
@@ -49,7 +49,7 @@ func startSecured(t *testing.T, args ...string) *secured {
 	s.Lookupd = harness.NewRaftlookupd(t,
 		append(args, "-tls-cert", s.file("lookup1.pem"), "-tls-key", s.file("lookup1-key.pem"),
 			"-tls-root-ca-file", s.file("ca.pem"), "-tls-required")...)
-	s.ReadyPath = "/readyz" // without TLS
+	s.ReadyPath = "/readyz" // this route is served without TLS
 	s.Start(t)
 	return s
 }
@@ -68,8 +68,8 @@ func (s *secured) trusting(t *testing.T) *http.Client {
 	return c
 }
 
-// TestTLSWithNSQ runs unmodified programs of NSQ with a replica that requires TLS. Their configuration still has its
-// plain address.
+// TestTLSWithNSQ runs NSQ's unmodified programs against a replica that requires TLS, while they are
+// still configured with its plaintext address.
 func TestTLSWithNSQ(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
@@ -89,14 +89,15 @@ func TestTLSWithNSQ(t *testing.T) {
 	n.Process = harness.StartProcessEnv(t, s.env, "nsqd", harness.Program("nsqd"), "-tcp-address",
 		n.TCP, "-http-address", n.HTTP,
 		"-broadcast-address", "127.0.0.1", "-data-path", t.TempDir(), "-lookupd-tcp-address", s.TCP)
-	harness.Eventually(t, harness.Timeout, func() error { // before that, nsqd would ask no lookupd for channels
+	// nsqd does not ask a lookupd for channels until it has received the lookupd's peer info.
+	harness.Eventually(t, harness.Timeout, func() error {
 		if !strings.Contains(n.Stderr.String(), "peer info") {
-			return errors.New("nsqd does not know where the replica answers HTTP")
+			return errors.New("nsqd has not received the peer info yet")
 		}
 		return nil
 	})
 	harness.Eventually(t, harness.Timeout, func() error { return n.Publish("events", "first") })
-	// nsqd must ask for the channels of its new topic, and create them before it takes the message.
+	// nsqd must have fetched and created the new topic's channels before it accepted the message.
 	if err := n.HasChannels("events", "archive"); err != nil {
 		t.Error(err)
 	}
@@ -129,8 +130,8 @@ func TestTLSWithNSQ(t *testing.T) {
 	}
 }
 
-// TestNsqdWithoutTheCA runs an nsqd that does not trust the replica. It creates a topic without its channels, and the
-// replica must log a warning.
+// TestNsqdWithoutTheCA runs an nsqd that does not trust the replica's CA. It creates a topic
+// without its channels, and the replica must log a warning.
 func TestNsqdWithoutTheCA(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
@@ -144,7 +145,7 @@ func TestNsqdWithoutTheCA(t *testing.T) {
 	n := harness.StartNsqd(t, s.Lookupd)
 	harness.Eventually(t, harness.Timeout, func() error {
 		if !strings.Contains(n.Stderr.String(), "peer info") {
-			return errors.New("nsqd does not know where the replica answers HTTP")
+			return errors.New("nsqd has not received the peer info yet")
 		}
 		return nil
 	})
@@ -166,17 +167,18 @@ func TestNsqdWithoutTheCA(t *testing.T) {
 		}
 		return nil
 	})
-	harness.Eventually(t, harness.Timeout, func() error { // the log may be later than the status
+	// The log may lag behind the status.
+	harness.Eventually(t, harness.Timeout, func() error {
 		if log := s.Stderr.String(); strings.Count(log, "does not get the channels") != 1 ||
 			!strings.Contains(log, "SSL_CERT_FILE") || !strings.Contains(log, n.HTTP) {
-			return errors.New("the replica does not say once what to do")
+			return errors.New("the replica has not logged exactly one warning with the fix")
 		}
 		return nil
 	})
 }
 
-// TestTokensWithNSQ runs unmodified consumers that send a token, in each possible way. The test searches the debug log
-// of the replica for the token.
+// TestTokensWithNSQ runs unmodified consumers that send a token in each supported way. The token
+// must not appear in the replica's debug log.
 func TestTokensWithNSQ(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
@@ -199,18 +201,19 @@ func TestTokensWithNSQ(t *testing.T) {
 			append(access, "-topic", "events", "-channel", channel,
 				"-output-dir", files, "-sync-interval", "100ms", "-consumer-opt", "lookupd_poll_interval,100ms")...)
 		harness.Eventually(t, harness.Timeout, func() error {
-			if err := n.Publish("events", channel); err != nil { // only the first channel gets the earlier messages
+			// Publish again, because only the first channel receives earlier messages.
+			if err := n.Publish("events", channel); err != nil {
 				return err
 			}
 			if !harness.ReadLines(files).Seen[channel] {
-				return fmt.Errorf("no message has come to %s", channel)
+				return fmt.Errorf("no message has arrived on %s", channel)
 			}
 			return nil
 		})
 	}
 	for _, query := range []string{"access_token=" + made.Token, "access%5Ftoken=" + made.Token,
 		"access_token=" + made.Token + "%zz"} {
-		// the token permits only reads
+		// The token is read-only, so the request fails. Only its log line matters.
 		_ = harness.Call(s.trusting(t), http.MethodPost, "https://"+s.HTTP+"/topic/create?topic=t&"+query, "", nil)
 	}
 	if !strings.Contains(s.Stderr.String(), "access_token=hidden") {
@@ -218,7 +221,8 @@ func TestTokensWithNSQ(t *testing.T) {
 	}
 }
 
-// TestCertificateIsRenewed replaces certificate and CA while clients connect all the time.
+// TestCertificateIsRenewed checks that SIGHUP makes a replica serve a renewed certificate, and that
+// it keeps serving if the new file is invalid.
 func TestCertificateIsRenewed(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)

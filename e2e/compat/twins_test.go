@@ -14,15 +14,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// difference is an answer of raftlookupd that differs from that of nsqlookupd.
+// difference is the error for a request to which raftlookupd and nsqlookupd respond differently.
 type difference struct{ to, nsqlookupd, raftlookupd string }
 
 func (d *difference) Error() string {
-	return fmt.Sprintf("answers to %s differ\n--- nsqlookupd\n%s\n--- raftlookupd\n%s",
+	return fmt.Sprintf("responses to %s differ\n--- nsqlookupd\n%s\n--- raftlookupd\n%s",
 		d.to, d.nsqlookupd, d.raftlookupd)
 }
 
-// compare returns a *difference, or nil.
+// compare returns a *difference if the two responses are not equal.
 func compare(to, nsqlookupd, raftlookupd string) error {
 	if nsqlookupd == raftlookupd {
 		return nil
@@ -30,7 +30,7 @@ func compare(to, nsqlookupd, raftlookupd string) error {
 	return &difference{to, nsqlookupd, raftlookupd}
 }
 
-// twins are an nsqlookupd and a raftlookupd that get the same requests.
+// twins are an nsqlookupd and a raftlookupd that receive the same requests.
 type twins struct {
 	oracle, ours *harness.Lookupd
 }
@@ -40,7 +40,7 @@ func startTwins(t *testing.T, args ...string) twins {
 	return twins{harness.StartNsqlookupd(t, args...), harness.StartRaftlookupd(t, args...)}
 }
 
-// both calls f for each of the two.
+// both calls f for each twin and stops at the first error.
 func (w twins) both(f func(*harness.Lookupd) error) error {
 	for _, l := range []*harness.Lookupd{w.oracle, w.ours} {
 		if err := f(l); err != nil {
@@ -50,11 +50,11 @@ func (w twins) both(f func(*harness.Lookupd) error) error {
 	return nil
 }
 
-// readWait is how long reads of raftlookupd wait for acknowledged changes. On a slower disk a read may be stale, so
-// that request repeats it.
+// readWait is how long a read in raftlookupd waits for acknowledged changes to be applied. A read
+// that took longer, as on a slow disk, may be stale, so request repeats it.
 const readWait = 250 * time.Millisecond
 
-// request sends the same request to both, and compares the answers.
+// request sends the same request to both twins and compares the responses.
 func (w twins) request(method, target, body string) error {
 	theirs, _, err := canonical(w.oracle, method, target, body)
 	if err != nil {
@@ -72,7 +72,7 @@ func (w twins) request(method, target, body string) error {
 	}
 }
 
-// canonical returns an answer in canonical form, and how long it took.
+// canonical sends a request and returns the response in canonical form, and its latency.
 func canonical(l *harness.Lookupd, method, target, body string) (string, time.Duration, error) {
 	start := time.Now()
 	a, err := harness.Request(l.Client, method, "http://"+l.HTTP+target, body)
@@ -80,15 +80,15 @@ func canonical(l *harness.Lookupd, method, target, body string) (string, time.Du
 		return "", 0, fmt.Errorf("%s: %s %s: %w", l.Name, method, target, err)
 	}
 	path, _, _ := strings.Cut(target, "?")
-	return canonicalAnswer(path, a), time.Since(start), nil
+	return canonicalResponse(path, a), time.Since(start), nil
 }
 
-// rawRequest sends bytes that no HTTP client would send.
+// rawRequest sends raw bytes to both HTTP ports, for requests that net/http would not produce.
 func (w twins) rawRequest(text string) error {
 	var got []string
 	err := w.both(func(l *harness.Lookupd) error {
 		a, err := rawRequest(l.HTTP, text)
-		got = append(got, canonicalAnswer("", a))
+		got = append(got, canonicalResponse("", a))
 		return err
 	})
 	if err != nil {
@@ -117,8 +117,8 @@ func rawRequest(address, text string) (harness.Response, error) {
 	return harness.ReadResponse(resp)
 }
 
-// listings compares all listings. It asks about the topics that nsqlookupd lists or still has channels of, and about
-// more.
+// listings compares /topics, /nodes and /debug, and then /lookup and /channels for the topics in
+// more and all topics that nsqlookupd knows.
 func (w twins) listings(more ...string) error {
 	for _, target := range []string{"/topics", "/nodes", "/debug"} {
 		if err := w.request(http.MethodGet, target, ""); err != nil {

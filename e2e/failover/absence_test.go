@@ -13,13 +13,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// trailingLogs is how many entries a leader keeps behind its snapshot. A replica that lacks more entries than these
-// gets the snapshot.
+// trailingLogs is the number of entries that a leader keeps behind its snapshot. A replica that is
+// further behind receives the snapshot instead.
 const trailingLogs = 20480
 
-// TestLongAbsence stops replicas until the leader's log no longer has the entries that they lack, so that they get a
-// snapshot. They must restart after that as often as they are asked to, also when they are needed for the majority. The
-// same holds for a data path that the first release has written.
+// TestLongAbsence stops two replicas until the leader has compacted the entries that they lack, so
+// that they catch up from a snapshot. They must then survive any number of restarts, even when the
+// quorum depends on them. One of them uses a data path written by the first release.
 func TestLongAbsence(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for some 30,000 entries")
@@ -29,7 +29,8 @@ func TestLongAbsence(t *testing.T) {
 	stay, away := c.Replicas[:3], c.Replicas[3:]
 	older, newer := away[0], away[1]
 	for _, r := range c.Replicas {
-		r.Bin = harness.Release(t, harness.SecondRelease) // the first release takes part only with this one
+		// This is the only release that can share a cluster with the first one.
+		r.Bin = harness.Release(t, harness.SecondRelease)
 	}
 	older.Bin = harness.Release(t, harness.FirstRelease)
 	for _, r := range c.Replicas {
@@ -39,7 +40,8 @@ func TestLongAbsence(t *testing.T) {
 	c.CreateTopics(t, "before")
 	c.StopAll(t, away...)
 	c.WaitConverged(t)
-	c.CreateTopics(t, "meanwhile") // so that no stopped replica has the newest log
+	// Make sure that the stopped replicas are behind the others.
+	c.CreateTopics(t, "meanwhile")
 	lengthenLog(t, c, stay...)
 	newer.Bin = harness.Programs.Raftlookupd
 	c.StartAll(t, away...)
@@ -49,21 +51,22 @@ func TestLongAbsence(t *testing.T) {
 	older.Stop(t, syscall.SIGTERM)
 	older.Launch(t)
 	if code := older.WaitExit(t); code != 1 || older.HasLogged("log not found") != nil {
-		t.Errorf("%s exits with %d: the data path is none that it cannot read", harness.FirstRelease, code)
+		t.Errorf("%s exits with %d: expected it to fail on this data path", harness.FirstRelease, code)
 	}
 	older.Bin = harness.Programs.Raftlookupd
-	recoverable(t, older)
+	checkRecoverable(t, older)
 	c.StartAll(t, older)
 	restartsTwice(t, c, newer)
 	restartsTwice(t, c, older)
 	c.StopAll(t, c.Replicas...)
 	for _, r := range away {
-		recoverable(t, r)
+		checkRecoverable(t, r)
 	}
 	for _, r := range stay {
 		r.Bin = harness.Programs.Raftlookupd
 	}
-	c.StartAll(t, away[0], away[1], stay[0]) // the majority needs the stopped ones
+	// This quorum depends on the two replicas that were away.
+	c.StartAll(t, away[0], away[1], stay[0])
 	c.StartAll(t, stay[1:]...)
 	if err := c.CheckAll(func(l *harness.Lookupd) error {
 		return errors.Join(l.HasTopic("before"), l.HasTopic("meanwhile"))
@@ -72,8 +75,8 @@ func TestLongAbsence(t *testing.T) {
 	}
 }
 
-// lengthenLog gives a majority of replicas a log so long that another replica must get a snapshot. It writes the
-// entries while all are down, because a busy machine takes minutes to make so many changes.
+// lengthenLog gives the replicas a log so long that any other replica needs a snapshot. It appends
+// the entries offline, because committing that many changes takes minutes on a busy machine.
 func lengthenLog(t *testing.T, c *harness.Cluster, replicas ...*harness.Replica) {
 	t.Helper()
 	c.StopAll(t, replicas...)
@@ -99,8 +102,9 @@ func restartsTwice(t *testing.T, c *harness.Cluster, r *harness.Replica) {
 	c.StartAll(t, r)
 }
 
-// recoverable checks with a dry run of raftlookupd recover that a stopped replica can begin a new cluster.
-func recoverable(t *testing.T, r *harness.Replica) {
+// checkRecoverable checks with a dry run of `raftlookupd recover` that a stopped replica could seed
+// a new cluster.
+func checkRecoverable(t *testing.T, r *harness.Replica) {
 	t.Helper()
 	cmd := exec.Command(harness.Programs.Raftlookupd, "recover", "-data-path", r.DataPath)
 	cmd.Env = subprocess.Environ()

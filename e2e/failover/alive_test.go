@@ -10,10 +10,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// beforeGossip is a time in which gossip does not notice a death yet.
+// beforeGossip is shorter than the time that gossip needs to declare a member dead.
 const beforeGossip = 4 * time.Second
 
-// aliveAt returns nil when the replica shows that member as alive, or as dead.
+// aliveAt returns an error if r lists member with a liveness other than alive.
 func aliveAt(r *harness.Replica, member string, alive bool) error {
 	s, err := r.Status()
 	if err != nil {
@@ -27,13 +27,15 @@ func aliveAt(r *harness.Replica, member string, alive bool) error {
 	return nil
 }
 
-// TestAliveAgrees holds that all replicas show a dead replica before gossip notices, and that it can be removed at
-// once. A replica that is only paused cannot be removed.
-func TestAliveAgrees(t *testing.T) {
+// TestDeadReplicaIsShownEverywhere checks that all replicas report a killed replica as dead before
+// gossip does, and that it can be removed immediately. A replica that is merely paused cannot be
+// removed.
+func TestDeadReplicaIsShownEverywhere(t *testing.T) {
 	t.Parallel()
-	c := harness.NewCluster(t, 4, "-dead-after", "1h") // or the leader would remove it first
+	// -dead-after keeps the leader from removing the replica automatically.
+	c := harness.NewCluster(t, 4, "-dead-after", "1h")
 	paused := c.Follower(t)
-	paused.Pause(t) // the process stops a moment later
+	paused.Pause(t) // takes effect asynchronously
 	for _, r := range c.Running() {
 		harness.Eventually(t, beforeGossip, func() error { return aliveAt(r, paused.Name, false) })
 	}
@@ -45,7 +47,8 @@ func TestAliveAgrees(t *testing.T) {
 	killed := c.Follower(t)
 	killed.Kill()
 	began := time.Now()
-	for _, r := range c.Running() { // a busy machine may need more than one request
+	// A busy machine may need more than one request.
+	for _, r := range c.Running() {
 		harness.Eventually(t, beforeGossip, func() error { return aliveAt(r, killed.Name, false) })
 	}
 	harness.Eventually(t, beforeGossip, func() error {
@@ -54,12 +57,13 @@ func TestAliveAgrees(t *testing.T) {
 	if took := time.Since(began); took > beforeGossip {
 		t.Logf("this took %s: gossip may have noticed", took)
 	}
-	out := make(map[string]bool) // replicas that have shown it as removed
+	// out records the replicas that have reported the removal.
+	out := make(map[string]bool)
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
 		return c.CheckAll(func(l *harness.Lookupd) error {
-			err := hasNo(l, killed.Name)
-			if out[l.Name] && errors.Is(err, errServer) {
-				t.Errorf("it was taken in again: %v", err)
+			err := hasNoMember(l, killed.Name)
+			if out[l.Name] && errors.Is(err, errStillServer) {
+				t.Errorf("the removed replica was readmitted: %v", err)
 			}
 			out[l.Name] = out[l.Name] || err == nil
 			return err
@@ -67,11 +71,11 @@ func TestAliveAgrees(t *testing.T) {
 	})
 }
 
-// errServer means that a replica is part of the cluster.
-var errServer = errors.New("part of the cluster")
+// errStillServer means that a replica is still in the Raft configuration.
+var errStillServer = errors.New("still in the Raft configuration")
 
-// hasNo returns nil when the replica does not list that member.
-func hasNo(l *harness.Lookupd, member string) error {
+// hasNoMember returns an error if l lists member.
+func hasNoMember(l *harness.Lookupd, member string) error {
 	var s harness.Status
 	if err := l.Get("/cluster/status", &s); err != nil {
 		return err
@@ -79,7 +83,7 @@ func hasNo(l *harness.Lookupd, member string) error {
 	for _, m := range s.Members {
 		switch {
 		case m.Name == member && m.Role != "none":
-			return fmt.Errorf("%s lists %s as %s: %w", l.Name, member, m.Role, errServer)
+			return fmt.Errorf("%s lists %s as %s: %w", l.Name, member, m.Role, errStillServer)
 		case m.Name == member:
 			return fmt.Errorf("%s still lists %s", l.Name, member)
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// newClientCluster starts clients that list the replicas in different orders.
-func newClientCluster(t *testing.T, c *harness.Cluster, n int) *harness.Deployment {
+// newDeployment starts n fake nsqds, each of which tries the replicas in a different order.
+func newDeployment(t *testing.T, c *harness.Cluster, n int) *harness.Deployment {
 	t.Helper()
 	w := &harness.Deployment{Cluster: c}
 	for i := range n {
@@ -26,7 +26,7 @@ func newClientCluster(t *testing.T, c *harness.Cluster, n int) *harness.Deployme
 	return w
 }
 
-// servedBy returns the replica that a client is connected to.
+// servedBy returns the replica that c is connected to.
 func servedBy(t *testing.T, w *harness.Deployment, c *harness.FakeNsqd) *harness.Replica {
 	t.Helper()
 	at, err := c.ConnectedTo()
@@ -37,7 +37,7 @@ func servedBy(t *testing.T, w *harness.Deployment, c *harness.FakeNsqd) *harness
 	return w.Replicas[i]
 }
 
-// kill kills all victims before it waits for any of them.
+// kill signals all victims before it waits for any, so that they die together.
 func kill(t *testing.T, victims ...*harness.Replica) {
 	t.Helper()
 	for _, r := range victims {
@@ -50,12 +50,13 @@ func kill(t *testing.T, victims ...*harness.Replica) {
 	}
 }
 
-// TestClusterKill kills replicas with SIGKILL, under clients that reconnect as nsqd does. All cases use the same
-// cluster, so that each begins with the effects of the earlier ones.
+// TestClusterKill kills replicas with SIGKILL while fake nsqds reconnect as real ones do. All cases
+// share one cluster, so each starts from the state that the earlier ones left.
 func TestClusterKill(t *testing.T) {
 	t.Parallel()
-	w := newClientCluster(t, harness.NewCluster(t, 3), 6)
-	whole := t // the processes live longer than the case that starts them
+	w := newDeployment(t, harness.NewCluster(t, 3), 6)
+	// Restarted processes must outlive the subtest that starts them.
+	whole := t
 	restart := func(t *testing.T, victims ...*harness.Replica) {
 		for _, r := range victims {
 			r.Launch(whole)
@@ -75,8 +76,8 @@ func TestClusterKill(t *testing.T) {
 		run  func(*testing.T)
 	}{
 		{"leader", one(func(t *testing.T) *harness.Replica { return w.WaitForLeader(t) })},
-		{"the one of a client", one(func(t *testing.T) *harness.Replica { return servedBy(t, w, w.Nsqds[0]) })},
-		{"follower in a storm", func(t *testing.T) { storm(t, w, kill, restart) }},
+		{"replica of an nsqd", one(func(t *testing.T) *harness.Replica { return servedBy(t, w, w.Nsqds[0]) })},
+		{"follower in a storm", func(t *testing.T) { killDuringStorm(t, w, kill, restart) }},
 		{"two of three", func(t *testing.T) {
 			two := slices.Clone(w.Replicas[:2])
 			kill(t, two...)
@@ -89,9 +90,9 @@ func TestClusterKill(t *testing.T) {
 			kill(t, w.Replicas...)
 			restart(t, w.Replicas...)
 		}},
-		{"one comes back with less", func(t *testing.T) {
+		{"nsqd reconnects with fewer topics", func(t *testing.T) {
 			victim := w.Follower(t)
-			returnsWithLess(t, w, victim, func() { kill(t, victim) })
+			reconnectWithFewerTopics(t, w, victim, func() { kill(t, victim) })
 			restart(t, victim)
 		}},
 		{"clients leave", func(t *testing.T) {
@@ -108,8 +109,9 @@ func TestClusterKill(t *testing.T) {
 	}
 }
 
-// returnsWithLess lets an nsqd lose its replica, and connect to another one with fewer topics.
-func returnsWithLess(t *testing.T, w *harness.Deployment, victim *harness.Replica, kill func()) {
+// reconnectWithFewerTopics kills an nsqd's replica and reconnects the nsqd to another one with only
+// some of its topics. The other topics must be dropped at its first PING.
+func reconnectWithFewerTopics(t *testing.T, w *harness.Deployment, victim *harness.Replica, kill func()) {
 	t.Helper()
 	const key = "nsqd-less:4150"
 	listed := func(old ...string) func() error {
@@ -127,7 +129,8 @@ func returnsWithLess(t *testing.T, w *harness.Deployment, victim *harness.Replic
 	kill()
 	other := w.WaitForLeader(t)
 	after := harness.MustConnect(t, other.Lookupd, "nsqd-less", "stays c")
-	harness.Throughout(t, time.Second, listed(key)) // the client may send more until its first PING
+	// Until its first PING, the nsqd might still register the missing topic.
+	harness.Throughout(t, time.Second, listed(key))
 	if err := after.ExpectOK("PING"); err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +138,7 @@ func returnsWithLess(t *testing.T, w *harness.Deployment, victim *harness.Replic
 	after.Close()
 }
 
-// stillLists holds that a replica without a leader goes on answering from its own copy.
+// stillLists checks that a replica without a leader keeps serving reads from its local state.
 func stillLists(t *testing.T, w *harness.Deployment, r *harness.Replica) {
 	t.Helper()
 	harness.Throughout(t, time.Second, func() error { return harness.ListsExactly(r.Lookupd, w.Nsqds) })
@@ -146,8 +149,8 @@ const (
 	stormTopics  = 100
 )
 
-// storm kills a follower while many clients register.
-func storm(t *testing.T, w *harness.Deployment, kill, restart func(*testing.T, ...*harness.Replica)) {
+// killDuringStorm kills a follower while many nsqds are registering.
+func killDuringStorm(t *testing.T, w *harness.Deployment, kill, restart func(*testing.T, ...*harness.Replica)) {
 	var topics []string
 	for i := range stormTopics {
 		topics = append(topics, fmt.Sprintf("storm-%d", i), fmt.Sprintf("storm-%d c", i))
@@ -173,11 +176,12 @@ func storm(t *testing.T, w *harness.Deployment, kill, restart func(*testing.T, .
 	w.WaitRecovered(t)
 }
 
-// TestClusterPause pauses replicas until the others take over, and resumes them.
+// TestClusterPause pauses the leader and a follower in turn, until the others have taken over, and
+// then resumes them.
 func TestClusterPause(t *testing.T) {
 	t.Parallel()
 	const pause = 10 * time.Second
-	w := newClientCluster(t, harness.NewCluster(t, 3), 6)
+	w := newDeployment(t, harness.NewCluster(t, 3), 6)
 	for _, tt := range []struct {
 		name   string
 		choose func(*testing.T) *harness.Replica
@@ -202,13 +206,14 @@ func TestClusterPause(t *testing.T) {
 	}
 }
 
-// TestClusterRollingRestart restarts all replicas, one after another, as an upgrade does. No consumer may miss a
-// producer.
+// TestClusterRollingRestart restarts the replicas one at a time, as an upgrade does. No lookup may
+// miss a producer.
 func TestClusterRollingRestart(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
 	var clients []*harness.FakeNsqd
-	for _, address := range c.TCPAddresses() { // like an nsqd that lists all three
+	// These three connections act as one nsqd that lists all replicas.
+	for _, address := range c.TCPAddresses() {
 		clients = append(clients, harness.StartFakeNsqd(t, "nsqd-all", []string{address}, "kept c"))
 	}
 	for i, address := range c.TCPAddresses() {

@@ -15,11 +15,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// saysCopy matches the messages of both sides about a replica that was started from a copy of a data path.
-var saysCopy = regexp.MustCompile(`\b(copy|copied)\b`)
+// copyMessage matches what either side logs about a replica that was started from a copied data
+// path.
+var copyMessage = regexp.MustCompile(`\b(copy|copied)\b`)
 
-// copyData copies the data path of a replica that is stopped or paused, as a backup or a snapshot of a virtual machine
-// does.
+// copyData copies the data path of a stopped or paused replica, as a backup or a VM snapshot would.
 func copyData(t *testing.T, r *harness.Replica) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), "copy")
@@ -37,34 +37,34 @@ func restore(t *testing.T, r *harness.Replica, copied string) {
 	}
 }
 
-// refusesCopy waits until a replica that was started from a copy has exited with one line. One of the others must have
-// logged the reason.
-func refusesCopy(t *testing.T, c *harness.Cluster, r *harness.Replica) {
+// expectCopyRejected waits for a replica that was started from a copy to exit with a one-line
+// error. Another replica must have logged the reason.
+func expectCopyRejected(t *testing.T, c *harness.Cluster, r *harness.Replica) {
 	t.Helper()
 	select {
 	case <-r.Exited:
 	case <-time.After(harness.ClusterTimeout):
-		t.Fatalf("%s goes on from a copy of its data path\n%s", r.Name, r.Stderr.Tail())
+		t.Fatalf("%s keeps running from a copy of its data path\n%s", r.Name, r.Stderr.Tail())
 	}
 	line := r.LastLine()
-	if code := r.WaitExit(t); code != 1 || !strings.HasPrefix(line, "raftlookupd: ") || !saysCopy.MatchString(line) {
+	if code := r.WaitExit(t); code != 1 || !strings.HasPrefix(line, "raftlookupd: ") || !copyMessage.MatchString(line) {
 		t.Errorf("%s: exit code %d, the last line is %q", r.Name, code, line)
 	}
 	t.Logf("%s says: %s", r.Name, line)
 	harness.Eventually(t, harness.Timeout, func() error {
 		for _, other := range c.Running() {
 			for line := range strings.Lines(other.Stderr.String()) {
-				if strings.Contains(line, "name="+r.Name) && saysCopy.MatchString(line) {
+				if strings.Contains(line, "name="+r.Name) && copyMessage.MatchString(line) {
 					return nil
 				}
 			}
 		}
-		return fmt.Errorf("no other replica has said why %s is refused", r.Name)
+		return fmt.Errorf("no other replica has logged why %s was rejected", r.Name)
 	})
 }
 
-// created creates topics at one replica, and returns when the others have them too.
-func created(t *testing.T, c *harness.Cluster, at *harness.Replica, prefix string) []string {
+// createTopics creates ten topics through one replica, and waits until all replicas list them.
+func createTopics(t *testing.T, c *harness.Cluster, at *harness.Replica, prefix string) []string {
 	t.Helper()
 	var topics []string
 	for i := range 10 {
@@ -77,17 +77,17 @@ func created(t *testing.T, c *harness.Cluster, at *harness.Replica, prefix strin
 	return topics
 }
 
-// TestOlderCopy starts a replica from a copy of its data path that lacks acknowledged changes. The copy is refused, the
-// others continue, and the replica can join again with an empty data path.
+// TestOlderCopy starts a replica from a copy of its data path that lacks acknowledged changes. The
+// copy is rejected, the cluster continues, and the replica can rejoin with an empty data path.
 func TestOlderCopy(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
 	r1, r2, r3 := c.Replicas[0], c.Replicas[1], c.Replicas[2]
-	created(t, c, r1, "before")
+	createTopics(t, c, r1, "before")
 	c.StopAll(t, r2)
 	older := copyData(t, r2)
 	c.StartAll(t, r2)
-	topics := created(t, c, r2, "since")
+	topics := createTopics(t, c, r2, "since")
 	for _, leader := range []*harness.Replica{r1, r3} {
 		(&harness.Cluster{Replicas: []*harness.Replica{r1, r3}}).WaitForLeader(t)
 		if !r2.HasExited() {
@@ -96,10 +96,11 @@ func TestOlderCopy(t *testing.T) {
 		}
 		restore(t, r2, older)
 		r2.Launch(t)
-		refusesCopy(t, c, r2)
+		expectCopyRejected(t, c, r2)
 	}
-	recoverable(t, r2) // also when no other data is left
-	topics = append(topics, created(t, c, r1, "without")...)
+	// A rejected copy must remain usable for recovery, in case no other data is left.
+	checkRecoverable(t, r2)
+	topics = append(topics, createTopics(t, c, r1, "without")...)
 	c.WaitConverged(t)
 	if err := os.RemoveAll(r2.DataPath); err != nil {
 		t.Fatal(err)
@@ -111,16 +112,16 @@ func TestOlderCopy(t *testing.T) {
 	}
 }
 
-// TestCopyOfLiveReplica starts a copy of a running replica's data path at other addresses, under traffic. The running
-// replica continues, and no consumer misses a producer.
+// TestCopyOfLiveReplica starts a copy of a running replica's data path at other addresses, under
+// traffic. The original keeps running, and no lookup misses a producer.
 func TestCopyOfLiveReplica(t *testing.T) {
 	t.Parallel()
-	w := newClientCluster(t, harness.NewCluster(t, 3), 3)
+	w := newDeployment(t, harness.NewCluster(t, 3), 3)
 	var all []string
 	for _, client := range w.Nsqds {
 		all = append(all, client.Key())
 	}
-	edits := newStorm(t, w.Replicas[0])
+	edits := startTopicCreator(t, w.Replicas[0])
 	for _, choose := range []func(testing.TB) *harness.Replica{w.Follower, w.WaitForLeader} {
 		live := choose(t)
 		live.Pause(t)
@@ -134,7 +135,7 @@ func TestCopyOfLiveReplica(t *testing.T) {
 		}
 		clone.AssignAddresses(t, live.Name)
 		clone.Launch(t)
-		refusesCopy(t, w.Cluster, clone)
+		expectCopyRejected(t, w.Cluster, clone)
 		harness.Throughout(t, time.Second, func() error { return isVoter(w.Cluster, live.Name) })
 		w.RequireAllRunning(t)
 		stop()
@@ -146,13 +147,14 @@ func TestCopyOfLiveReplica(t *testing.T) {
 	}
 }
 
-// TestRefusedCopyStaysRefused restarts a copy many times, as a service manager does, while the original replica is
-// paused for a while. A refused copy must not take its place.
-func TestRefusedCopyStaysRefused(t *testing.T) {
+// TestRejectedCopyStaysRejected restarts a rejected copy repeatedly, as a service manager would,
+// while the original is paused. The copy must not take the original's place.
+func TestRejectedCopyStaysRejected(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return c.HasFormat(harness.NewestFormat) })
-	c.WaitConverged(t) // nothing is written from here on, so that the copy has everything
+	// Nothing is written from here on, so the copy is fully up to date.
+	c.WaitConverged(t)
 	live := c.Follower(t)
 	live.Pause(t)
 	copied := copyData(t, live)
@@ -163,19 +165,19 @@ func TestRefusedCopyStaysRefused(t *testing.T) {
 	}
 	clone.AssignAddresses(t, live.Name)
 	clone.Launch(t)
-	refusesCopy(t, c, clone)
+	expectCopyRejected(t, c, clone)
 	live.Pause(t)
 	for range 3 {
 		clone.Launch(t)
-		refusesCopy(t, c, clone)
+		expectCopyRejected(t, c, clone)
 	}
 	live.Resume(t)
 	c.WaitConverged(t)
 	c.RequireAllRunning(t)
 }
 
-// TestDataPathMoves copies a data path and starts the copy while the original is stopped: this moves the replica. A
-// later start of the original is refused as a copy.
+// TestDataPathMoves moves a replica by starting a copy of its data path while the original is
+// stopped. A later start of the original is rejected as a copy.
 func TestDataPathMoves(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
@@ -189,28 +191,28 @@ func TestDataPathMoves(t *testing.T) {
 	moved.AssignAddresses(t, first.Name)
 	c.Replicas[i] = moved
 	c.StartAll(t, moved)
-	topics := created(t, c, moved, "since")
+	topics := createTopics(t, c, moved, "since")
 	first.Launch(t)
-	refusesCopy(t, c, first)
+	expectCopyRejected(t, c, first)
 	c.RequireAllRunning(t)
 	if err := c.HasTopics(topics...); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestAllFromCopies starts all replicas from copies of the same moment. They form a cluster, because no replica has
-// newer data.
+// TestAllFromCopies starts all replicas from copies taken at the same time. They form a cluster,
+// because none has newer data than the others.
 func TestAllFromCopies(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
-	topics := created(t, c, c.Replicas[0], "before")
+	topics := createTopics(t, c, c.Replicas[0], "before")
 	c.StopAll(t, c.Replicas...)
 	var copies []string
 	for _, r := range c.Replicas {
 		copies = append(copies, copyData(t, r))
 	}
 	c.StartAll(t, c.Replicas...)
-	created(t, c, c.Replicas[0], "since")
+	createTopics(t, c, c.Replicas[0], "since")
 	c.StopAll(t, c.Replicas...)
 	for i, r := range c.Replicas {
 		restore(t, r, copies[i])
@@ -222,18 +224,20 @@ func TestAllFromCopies(t *testing.T) {
 	}
 }
 
-// TestHonestRestarts restarts replicas in every way that keeps their data path. None is refused.
-func TestHonestRestarts(t *testing.T) {
+// TestRestartsAreNotMistakenForCopies restarts replicas in every way that keeps their data paths.
+// None may be rejected.
+func TestRestartsAreNotMistakenForCopies(t *testing.T) {
 	t.Parallel()
-	w := newClientCluster(t, harness.NewCluster(t, 3), 3)
-	edits := newStorm(t, w.Replicas[0])
+	w := newDeployment(t, harness.NewCluster(t, 3), 3)
+	edits := startTopicCreator(t, w.Replicas[0])
 	for range 3 {
 		for _, r := range w.Replicas {
 			r.Kill()
 			startAgain(t, w, r)
 		}
 	}
-	r := w.Follower(t) // several starts without being ready in between
+	// Restart one replica several times without letting it become ready.
+	r := w.Follower(t)
 	for range 5 {
 		r.Kill()
 		r.Launch(t)
@@ -250,13 +254,13 @@ func TestHonestRestarts(t *testing.T) {
 		t.Error(err)
 	}
 	for _, r := range w.Replicas {
-		if saysCopy.MatchString(r.Stderr.String()) {
-			t.Errorf("%s has taken another replica for a copy\n%s", r.Name, r.Stderr.Tail())
+		if copyMessage.MatchString(r.Stderr.String()) {
+			t.Errorf("%s mistook another replica for a copy\n%s", r.Name, r.Stderr.Tail())
 		}
 	}
 }
 
-// startAgain starts replicas that are stopped, or were started just now.
+// startAgain launches those replicas that have exited, and waits until the cluster has a leader.
 func startAgain(t *testing.T, w *harness.Deployment, replicas ...*harness.Replica) {
 	t.Helper()
 	for _, r := range replicas {
@@ -268,14 +272,14 @@ func startAgain(t *testing.T, w *harness.Deployment, replicas ...*harness.Replic
 	w.RequireAllRunning(t)
 }
 
-// TestMovedReplica restarts one replica at other addresses, while the others know the old ones.
+// TestMovedReplica restarts one replica at new addresses while the others still have the old ones.
 func TestMovedReplica(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
 	r := c.Follower(t)
 	join := c.JoinList()
 	for _, stop := range []func(){func() { r.Stop(t, syscall.SIGTERM) }, func() { r.Kill() }} {
-		created(t, c, c.Replicas[0], fmt.Sprintf("before-%d", time.Now().UnixNano()))
+		createTopics(t, c, c.Replicas[0], fmt.Sprintf("before-%d", time.Now().UnixNano()))
 		stop()
 		r.AssignAddresses(t, r.Name)
 		r.Args = append(slices.Clone(r.Args), "-join", join)

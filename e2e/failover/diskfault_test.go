@@ -16,18 +16,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// registrar is an nsqd at one replica that registers one new topic after another. It never repeats a topic that was
-// answered OK, because that would hide a loss.
+// registrar simulates an nsqd that keeps registering new topics at one replica. It never repeats an
+// acknowledged topic, because that would mask a lost write.
 type registrar struct {
 	name string
 	at   *harness.Replica
 
 	mu   sync.Mutex
-	ok   []string // the topics that were answered OK
+	ok   []string // acknowledged topics
 	last error
 }
 
-// registerPause is the time between two REGISTERs. It keeps a case at some hundred topics.
+// registerPause is the delay between two REGISTERs. It limits a test case to a few hundred topics.
 const registerPause = 20 * time.Millisecond
 
 func (w *registrar) key() string { return w.name + ":4150" }
@@ -42,7 +42,8 @@ func (w *registrar) run(ctx context.Context) {
 	}
 }
 
-// serve keeps one connection until an error. n is the number of the next topic.
+// serve registers topics on one connection until an error occurs. n is the number of the next
+// topic.
 func (w *registrar) serve(ctx context.Context, n *int) error {
 	c, err := harness.Connect(w.at.Lookupd, w.name)
 	if err != nil {
@@ -60,7 +61,8 @@ func (w *registrar) serve(ctx context.Context, n *int) error {
 			w.mu.Lock()
 			w.ok = append(w.ok, topic)
 			w.mu.Unlock()
-		case !strings.HasPrefix(answer, "E_PENDING"): // the replica may still commit it
+		// E_PENDING is not an error, because the replica may still commit the change.
+		case !strings.HasPrefix(answer, "E_PENDING"):
 			return fmt.Errorf("REGISTER: answered %q", answer)
 		}
 		harness.Sleep(ctx, registerPause)
@@ -74,10 +76,10 @@ func (w *registrar) answered() []string {
 	return slices.Clone(w.ok)
 }
 
-// registrars are the registrars of a cluster, one at each replica.
+// registrars holds one registrar per replica.
 type registrars []*registrar
 
-// startRegistrars starts them, and returns a function that stops them.
+// startRegistrars starts a registrar at each replica, and returns a function that stops them.
 func startRegistrars(t *testing.T, c *harness.Cluster, name string) (registrars, func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -93,8 +95,9 @@ func startRegistrars(t *testing.T, c *harness.Cluster, name string) (registrars,
 	return ws, stop
 }
 
-// goOn waits until each registrar, except those at the given replicas, got OK some more times.
-func (ws registrars) goOn(t *testing.T, but ...*harness.Replica) {
+// waitForProgress waits until each registrar, except those at the given replicas, has had ten more
+// topics acknowledged.
+func (ws registrars) waitForProgress(t *testing.T, but ...*harness.Replica) {
 	t.Helper()
 	const more = 10
 	before := map[*registrar]int{}
@@ -108,7 +111,7 @@ func (ws registrars) goOn(t *testing.T, but ...*harness.Replica) {
 			if got := len(w.answered()); got < n+more {
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				return fmt.Errorf("%s was told OK for %d more topics, want %d; its last connection: %v",
+				return fmt.Errorf("%s had %d more topics acknowledged, want %d; its last connection: %v",
 					w.name, got-n, more, w.last)
 			}
 		}
@@ -116,9 +119,9 @@ func (ws registrars) goOn(t *testing.T, but ...*harness.Replica) {
 	})
 }
 
-// kept waits until all running replicas have every topic that was answered OK so far. They must also still list the
-// nsqds of the victims.
-func (b *brokenDisk) kept(t *testing.T, ws registrars, victims ...*harness.Replica) {
+// checkNothingLost waits until all running replicas have every topic acknowledged so far. They must
+// also still list the nsqds that were connected to the victims.
+func (b *brokenDisk) checkNothingLost(t *testing.T, ws registrars, victims ...*harness.Replica) {
 	t.Helper()
 	var told []string
 	for _, w := range ws {
@@ -131,7 +134,8 @@ func (b *brokenDisk) kept(t *testing.T, ws registrars, victims ...*harness.Repli
 	})
 }
 
-// listed returns nil when the replica lists the nsqds of the given replicas, each with its first and its last topic.
+// listed checks that l lists the registrars of the given replicas as producers of their first and
+// last topics.
 func (ws registrars) listed(l *harness.Lookupd, at []*harness.Replica) error {
 	for _, w := range ws {
 		if !slices.Contains(at, w.at) {
@@ -145,10 +149,11 @@ func (ws registrars) listed(l *harness.Lookupd, at []*harness.Replica) error {
 	return nil
 }
 
-// brokenDisk is a cluster in which the disk of one replica breaks.
+// brokenDisk is a cluster in which the disks of some replicas fail.
 type brokenDisk struct {
 	*harness.Deployment
-	says string // the error with which the replica exits; with noSpace it keeps running
+	// says is the error that the replica exits with. For noSpace it keeps running instead.
+	says string
 }
 
 const (
@@ -156,7 +161,8 @@ const (
 	noSpace     = "no space left on device"
 )
 
-// diskCluster adds an nsqd that reconnects when its replica exits. The tests look up its topic all the time.
+// diskCluster adds a fake nsqd that reconnects when its replica exits. The tests look up its topic
+// continuously.
 func diskCluster(t *testing.T, c *harness.Cluster, says string) *brokenDisk {
 	t.Helper()
 	b := &brokenDisk{Deployment: &harness.Deployment{Cluster: c}, says: says}
@@ -165,19 +171,20 @@ func diskCluster(t *testing.T, c *harness.Cluster, says string) *brokenDisk {
 	return b
 }
 
-// diskArgs make OK mean "committed", and keep sessions longer than the replica waits for a disk that hangs.
+// diskArgs make OK mean committed, and keep sessions for longer than a replica waits for a hung
+// disk.
 var diskArgs = []string{"-register-window", "0", "-replica-grace", "60s"}
 
-// outlives waits until a replica reports that its disk is full, and repairs the disk.
-func (b *brokenDisk) outlives(t *testing.T, v *harness.Replica, repair func()) {
+// repairWhenFull waits until v reports a full disk, and then repairs the disk.
+func (b *brokenDisk) repairWhenFull(t *testing.T, v *harness.Replica, repair func()) {
 	t.Helper()
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return v.Unavailable("/readyz", "disk is full") })
 	repair()
 }
 
-// breaks breaks the disks of the victims, one after another, while nsqds register at all replicas. It repairs each disk
-// after the replica has exited, or has reported that the disk is full.
-func (b *brokenDisk) breaks(
+// breakDisks breaks the victims' disks one after another while nsqds register at all replicas. It
+// repairs each disk once the replica has exited or has reported that the disk is full.
+func (b *brokenDisk) breakDisks(
 	t, whole *testing.T,
 	strike func(*harness.Replica) (repair func()),
 	victims ...*harness.Replica,
@@ -185,37 +192,37 @@ func (b *brokenDisk) breaks(
 	t.Helper()
 	stopWatch := b.WatchLookups(t, steadyTopic, "steady:4150")
 	ws, stop := startRegistrars(t, b.Cluster, strings.ReplaceAll(filepath.Base(t.Name()), " ", "-"))
-	ws.goOn(t)
+	ws.waitForProgress(t)
 	var repair []func()
 	for i, v := range victims {
 		repair = append(repair, strike(v))
-		ws.goOn(t, victims[:i+1]...)
+		ws.waitForProgress(t, victims[:i+1]...)
 	}
 	for i, v := range victims {
 		if b.says == noSpace {
-			b.outlives(t, v, repair[i])
+			b.repairWhenFull(t, v, repair[i])
 		} else {
-			endsItself(t, v, v.Process, repair[i], b.says, "start again")
+			expectDiskExit(t, v, v.Process, repair[i], b.says, "start again")
 		}
 	}
-	b.kept(t, ws, victims...)
-	ws.goOn(t, victims...)
+	b.checkNothingLost(t, ws, victims...)
+	ws.waitForProgress(t, victims...)
 	for _, v := range victims {
 		if b.says != noSpace {
 			v.Launch(whole)
 		}
 	}
 	b.WaitForLeader(t)
-	ws.goOn(t)
+	ws.waitForProgress(t)
 	stop()
 	stopWatch()
-	harness.Eventually(t, harness.ClusterTimeout, b.level)
-	b.kept(t, ws)
+	harness.Eventually(t, harness.ClusterTimeout, b.converged)
+	b.checkNothingLost(t, ws)
 }
 
-// level returns nil when all running replicas have the same registry. It is faster than agree, which asks for every
-// topic.
-func (b *brokenDisk) level() error {
+// converged checks that all running replicas have the same registry. It is faster than
+// Cluster.Converged, which requests every topic.
+func (b *brokenDisk) converged() error {
 	index, err := b.CaughtUp()
 	if err != nil {
 		return err
@@ -223,8 +230,8 @@ func (b *brokenDisk) level() error {
 	return errors.Join(b.SameResponse(fmt.Sprintf("/cluster/fingerprint?index=%d", index)), b.SameResponse("/topics"))
 }
 
-// TestClusterDisk breaks the disks of running replicas. A replica gives up a disk that hangs after ten seconds, so that
-// one cluster is enough for a follower and the leader.
+// TestClusterDisk breaks the disks of running replicas. A replica takes ten seconds to give up on a
+// hung disk, so that case hangs a follower and the leader in the same cluster.
 func TestClusterDisk(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -252,13 +259,13 @@ func TestClusterDisk(t *testing.T) {
 			for _, role := range tt.roles {
 				chosen = append(chosen, victims[role])
 			}
-			b.breaks(t, t, func(r *harness.Replica) func() { return tt.fault.strike(t, r) }, chosen...)
+			b.breakDisks(t, t, func(r *harness.Replica) func() { return tt.fault.apply(t, r) }, chosen...)
 		})
 	}
 }
 
-// TestStartOnBrokenDisk starts a new replica, and an old one, on a broken disk. The replica waits for a disk that
-// hangs.
+// TestStartOnBrokenDisk starts a new replica, and then one with data, on a disk that is full or
+// failing. A hung disk is not tested, because a starting replica waits for it.
 func TestStartOnBrokenDisk(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -266,7 +273,7 @@ func TestStartOnBrokenDisk(t *testing.T) {
 	for _, fault := range diskFaults[:2] {
 		t.Run(fault.name, func(t *testing.T) {
 			r := harness.NewReplica(t, "r1", "-register-window", "0")
-			fails := func() { endsItself(t, r, fault.startOnBroken(t, r), func() {}, fault.says, "check the disk") }
+			fails := func() { expectDiskExit(t, r, fault.startOnBroken(t, r), func() {}, fault.says, "check the disk") }
 			fails()
 			r.Start(t)
 			harness.MustConnect(t, r.Lookupd, "nsqd", "kept")
@@ -282,8 +289,9 @@ func TestStartOnBrokenDisk(t *testing.T) {
 	}
 }
 
-// TestClusterDiskReallyFull fills the file system of one replica. Each role has its own cluster, because a log that was
-// full once has free pages, which hide a full disk for a while.
+// TestClusterDiskReallyFull fills a real file system under one replica. Each role gets its own
+// cluster, because a log that has been full once has free pages, which mask a full disk for a
+// while.
 func TestClusterDiskReallyFull(t *testing.T) {
 	t.Parallel()
 	for _, role := range []string{harness.LeaderRole, harness.VoterRole} {
@@ -299,9 +307,9 @@ func TestClusterDiskReallyFull(t *testing.T) {
 			}
 			c.WaitForLeader(t)
 			b := diskCluster(t, c, noSpace)
-			b.until(t, t, victim, role)
+			b.forceRole(t, t, victim, role)
 			filler := filepath.Join(filepath.Dir(small), "filler")
-			b.breaks(t, t, func(*harness.Replica) func() {
+			b.breakDisks(t, t, func(*harness.Replica) func() {
 				fill(t, filler)
 				return func() {
 					if err := os.Remove(filler); err != nil {
@@ -313,8 +321,8 @@ func TestClusterDiskReallyFull(t *testing.T) {
 	}
 }
 
-// until restarts leaders until the victim has that role.
-func (b *brokenDisk) until(t, whole *testing.T, victim *harness.Replica, role string) {
+// forceRole restarts the leader until victim has the given role.
+func (b *brokenDisk) forceRole(t, whole *testing.T, victim *harness.Replica, role string) {
 	t.Helper()
 	for leader := b.WaitForLeader(t); (leader == victim) != (role == harness.LeaderRole); leader = b.WaitForLeader(t) {
 		if code := leader.Stop(t, syscall.SIGTERM); code != 0 {
@@ -326,8 +334,9 @@ func (b *brokenDisk) until(t, whole *testing.T, victim *harness.Replica, role st
 	b.WaitRecovered(t)
 }
 
-// TestLoneReplicaOnAFullDisk fills the disk of a cluster of one. The replica answers lookups, is not ready, answers no
-// nsqd OK, and starts no election. When the disk has space, it accepts changes again.
+// TestLoneReplicaOnAFullDisk fills the disk of a single-replica cluster. The replica keeps serving
+// lookups, reports that it is not ready, acknowledges no change and starts no election. Once there
+// is space, it accepts changes again.
 func TestLoneReplicaOnAFullDisk(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -339,7 +348,7 @@ func TestLoneReplicaOnAFullDisk(t *testing.T) {
 	harness.MustConnect(t, r.Lookupd, "nsqd", "kept")
 	filler := filepath.Join(filepath.Dir(small), "filler")
 	fill(t, filler)
-	// though no client writes
+	// The replica must notice the full disk even though no client is writing.
 	harness.Eventually(t, harness.Timeout, func() error { return r.Unavailable("/readyz", "disk is full") })
 	w := &registrar{name: "new", at: r}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -347,7 +356,7 @@ func TestLoneReplicaOnAFullDisk(t *testing.T) {
 	wg.Go(func() { w.run(ctx) })
 	t.Cleanup(func() { cancel(); wg.Wait() })
 	before, told := r.Term(t), len(w.answered())
-	harness.Sleep(ctx, 5*time.Second) // in which nothing may happen
+	harness.Sleep(ctx, 5*time.Second) // neither an election nor an OK may occur in this time
 	if now, ok := r.Term(t), len(w.answered()); now != before || ok != told {
 		t.Errorf("term %d, then %d; %d REGISTERs were answered OK", before, now, ok-told)
 	}
@@ -358,7 +367,7 @@ func TestLoneReplicaOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return r.Get("/readyz", nil) })
-	registrars{w}.goOn(t)
+	registrars{w}.waitForProgress(t)
 	if err := harness.HasAllTopics(r.Lookupd, w.answered()); err != nil {
 		t.Error(err)
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestClusterWaitsToForm starts one of three replicas. It must log what it waits for, and not serve.
+// TestClusterWaitsToForm starts three replicas one at a time. Until the last one is up, the first
+// must log what it is waiting for and must not serve.
 func TestClusterWaitsToForm(t *testing.T) {
 	t.Parallel()
 	c := harness.PrepareCluster(t, 3)
@@ -31,7 +32,7 @@ func TestClusterWaitsToForm(t *testing.T) {
 	c.WaitConverged(t)
 }
 
-// TestClusterMoves restarts all replicas at other addresses, with their data.
+// TestClusterMoves restarts all replicas at new addresses, keeping their data.
 func TestClusterMoves(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
@@ -61,13 +62,13 @@ func TestClusterMoves(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	// The nsqd does not return, so that it expires.
+	// The nsqd never reconnects, so its session expires.
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
 		return c.CheckAll(func(l *harness.Lookupd) error { return errors.Join(l.HasProducers("t1"), l.HasNodes()) })
 	})
 }
 
-// hasMembers returns nil when all running replicas list that many members of that name.
+// hasMembers checks that every running replica lists exactly want members with the given name.
 func hasMembers(c *harness.Cluster, name string, want int) error {
 	for _, r := range c.Running() {
 		s, err := r.Status()
@@ -87,7 +88,7 @@ func hasMembers(c *harness.Cluster, name string, want int) error {
 	return nil
 }
 
-// logged returns nil when one of the running replicas has logged the text.
+// logged checks that at least one running replica has logged text.
 func logged(c *harness.Cluster, text string) error {
 	var errs []error
 	for _, r := range c.Running() {
@@ -100,12 +101,13 @@ func logged(c *harness.Cluster, text string) error {
 	return errors.Join(errs...)
 }
 
-// TestClusterRefuses starts replicas that the cluster must not accept.
-func TestClusterRefuses(t *testing.T) {
+// TestClusterRejectsIntruders starts a replica from another cluster, and one that reuses a live
+// replica's name. The cluster must admit neither.
+func TestClusterRejectsIntruders(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
 	harness.MustConnect(t, c.Replicas[0].Lookupd, "nsqd-x", "ours c1")
-	t.Run("of another cluster", func(t *testing.T) {
+	t.Run("from another cluster", func(t *testing.T) {
 		lone := harness.NewReplica(t, "r9")
 		lone.Start(t)
 		harness.MustConnect(t, lone.Lookupd, "nsqd-y", "theirs")
@@ -114,9 +116,9 @@ func TestClusterRefuses(t *testing.T) {
 		lone.Args = append(lone.Args, "-join", c.JoinList())
 		lone.Launch(t)
 		harness.Eventually(t, harness.Timeout, func() error { return lone.HasLogged("it is of another cluster") })
-		unchanged(t, c, "r9")
+		staysOut(t, c, "r9")
 	})
-	t.Run("of a living name", func(t *testing.T) {
+	t.Run("name of a live replica", func(t *testing.T) {
 		double := harness.NewReplica(t, "r2", "-join", c.JoinList())
 		double.Launch(t)
 		harness.Eventually(t, harness.Timeout, func() error { return logged(c, "of that name is alive") })
@@ -130,8 +132,9 @@ func TestClusterRefuses(t *testing.T) {
 	c.WaitConverged(t)
 }
 
-// unchanged holds for a while that no replica of that name votes, and that no topic of its registry appears.
-func unchanged(t *testing.T, c *harness.Cluster, name string) {
+// staysOut checks for three seconds that the named replica gets no role and that none of its topics
+// appear.
+func staysOut(t *testing.T, c *harness.Cluster, name string) {
 	t.Helper()
 	harness.Throughout(t, 3*time.Second, func() error {
 		for _, r := range c.Running() {
@@ -155,7 +158,7 @@ func unchanged(t *testing.T, c *harness.Cluster, name string) {
 // TestClusterLostDisk restarts a replica with an empty data path.
 func TestClusterLostDisk(t *testing.T) {
 	t.Parallel()
-	w := newClientCluster(t, harness.NewCluster(t, 3), 3)
+	w := newDeployment(t, harness.NewCluster(t, 3), 3)
 	for _, victim := range []*harness.Replica{w.Follower(t), w.WaitForLeader(t)} {
 		before, err := victim.Status()
 		if err != nil {
@@ -184,7 +187,8 @@ func TestClusterLostDisk(t *testing.T) {
 	}
 }
 
-// isMember returns nil when all running replicas list the id, or when none does.
+// isMember checks that every running replica lists id if want is true, and that none does
+// otherwise.
 func isMember(c *harness.Cluster, id string, want bool) error {
 	for _, r := range c.Running() {
 		s, err := r.Status()
@@ -202,7 +206,7 @@ func isMember(c *harness.Cluster, id string, want bool) error {
 	return nil
 }
 
-// isVoter returns nil when all running replicas list the replica as voter or leader.
+// isVoter checks that every running replica lists the named one as a voter or as the leader.
 func isVoter(c *harness.Cluster, name string) error {
 	if err := c.HasRole(name, harness.VoterRole); err == nil {
 		return nil
@@ -213,7 +217,7 @@ func isVoter(c *harness.Cluster, name string) error {
 // TestClusterGrows adds a reader, and then a voter.
 func TestClusterGrows(t *testing.T) {
 	t.Parallel()
-	w := newClientCluster(t, harness.NewCluster(t, 3), 3)
+	w := newDeployment(t, harness.NewCluster(t, 3), 3)
 	join := []string{"-join", w.JoinList(), "-replica-grace", "10s", "-isolation-timeout", "5s"}
 	for _, r := range []*harness.Replica{harness.NewReplica(t, "r4", append(join, "-reader")...),
 		harness.NewReplica(t, "r5", join...)} {
@@ -222,13 +226,14 @@ func TestClusterGrows(t *testing.T) {
 		w.WaitRecovered(t)
 	}
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return isVoter(w.Cluster, "r5") })
-	// The reader has been a member for longer than a new replica needs to become a voter.
+	// By now the reader has been a member for long enough that it would have been promoted if it
+	// could be.
 	if err := w.HasRole("r4", harness.ReaderRole); err != nil {
 		t.Error(err)
 	}
 	w.Nsqds = append(w.Nsqds, harness.StartFakeNsqd(t, "nsqd-reader", w.TCPAddresses()[3:4], "at-the-reader c"))
 	w.WaitRecovered(t)
-	// Three of the four voters remain. The reader must not vote or lead.
+	// Three of the four voters remain. The reader must still neither vote nor lead.
 	w.WaitForLeader(t).Kill()
 	w.WaitRecovered(t)
 	if err := w.HasRole("r4", harness.ReaderRole); err != nil {
@@ -236,11 +241,11 @@ func TestClusterGrows(t *testing.T) {
 	}
 }
 
-// TestClusterIdle holds that a cluster that gets only PINGs writes nothing.
+// TestClusterIdle checks that PINGs alone do not grow the Raft log.
 func TestClusterIdle(t *testing.T) {
 	t.Parallel()
-	w := newClientCluster(t, harness.NewCluster(t, 3), 6)
-	// the last entry of a new cluster
+	w := newDeployment(t, harness.NewCluster(t, 3), 6)
+	// Activating the newest log format is the last write of a new cluster.
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return w.HasFormat(harness.NewestFormat) })
 	for try := 1; ; try++ {
 		w.WaitConverged(t)
@@ -250,13 +255,14 @@ func TestClusterIdle(t *testing.T) {
 		switch after := logPosition(t, w.Cluster); {
 		case after == before:
 			return
-		case after.term == before.term || try == 3: // an election on a busy machine writes too
+		// An election on a busy machine also writes to the log, so retry if the term has changed.
+		case after.term == before.term || try == 3:
 			t.Fatalf("the log has grown from %+v to %+v", before, after)
 		}
 	}
 }
 
-// position is the end of the log, and its term.
+// position is the last log index and the current term.
 type position struct{ index, term uint64 }
 
 func logPosition(t *testing.T, c *harness.Cluster) (p position) {

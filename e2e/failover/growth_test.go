@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestGrowth takes a cluster from one replica to three, to five, and back to three with lookupctl, while clients
-// register. No consumer may miss a producer, and in the end nothing may be missing.
+// TestGrowth uses lookupctl to grow a cluster from one replica to five and shrink it to three,
+// while clients register. No lookup may miss a producer, and no acknowledged topic may be lost.
 func TestGrowth(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
@@ -45,7 +45,7 @@ func TestGrowth(t *testing.T) {
 	}
 	watched := &harness.Deployment{Cluster: &harness.Cluster{Replicas: all[:3]}}
 	stop := watched.WatchLookups(t, "kept", producers...)
-	grow := newStorm(t, all[0])
+	grow := startTopicCreator(t, all[0])
 	for n := 1; n < 5; n++ {
 		all[n].Lookupctl(t, "join", all[0].Gossip)
 		c.Replicas = all[:n+1]
@@ -66,24 +66,25 @@ func TestGrowth(t *testing.T) {
 		}
 	}
 	t.Logf("%d topics were created meanwhile", len(grow.created))
-	all[4].Lookupctl(t, "join", all[1].Gossip) // a replica that has left can join again
+	// A replica that has left can rejoin.
+	all[4].Lookupctl(t, "join", all[1].Gossip)
 	all[4].Unreachable = false
 	c.Replicas = []*harness.Replica{all[0], all[1], all[2], all[4]}
 	w.WaitForVoters(t, 4)
 	w.WaitConverged(t)
 }
 
-// creating creates topics at one replica, one after another.
-type creating struct {
+// topicCreator keeps creating topics at one replica, and records the acknowledged ones.
+type topicCreator struct {
 	created []string
 	stop    func()
 }
 
-func newStorm(t *testing.T, at *harness.Replica) *creating {
+func startTopicCreator(t *testing.T, at *harness.Replica) *topicCreator {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	s := &creating{}
+	s := &topicCreator{}
 	s.stop = func() { cancel(); <-done }
 	t.Cleanup(s.stop)
 	go func() {
@@ -93,7 +94,7 @@ func newStorm(t *testing.T, at *harness.Replica) *creating {
 			if err := at.Post("/topic/create?topic=" + topic); err == nil {
 				s.created = append(s.created, topic)
 			} else if !errors.Is(err, context.Canceled) {
-				t.Logf("create %s: %v", topic, err) // the topic may exist or not
+				t.Logf("create %s: %v", topic, err) // the topic may or may not exist
 			}
 			harness.Sleep(ctx, 20*time.Millisecond)
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestHostnameIsLoopback runs the recommended setup on three machines that resolve their own name to 127.0.1.1, as
-// Debian does. They must form one cluster, reach each other, and stay members.
+// TestHostnameIsLoopback runs the recommended setup on three machines that resolve their own name to
+// 127.0.1.1, as Debian does. They must form one cluster, reach each other and remain members.
 func TestHostnameIsLoopback(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -69,11 +69,12 @@ func TestHostnameIsLoopback(t *testing.T) {
 		return nil
 	}
 	harness.Eventually(t, harness.ClusterTimeout, check)
-	harness.Throughout(t, 15*time.Second, check) // gossip calls a member dead after some 5 s
+	// Gossip would declare an unreachable member dead after about 5 s.
+	harness.Throughout(t, 15*time.Second, check)
 }
 
-// seesAll returns nil when the replica of a node is ready, and lists all replicas as healthy members at the addresses
-// of their machines.
+// seesAll checks that n's replica is ready and lists all replicas as healthy, at their machines'
+// addresses.
 func seesAll(client *http.Client, n *netlab.Node, all []*netlab.Node) error {
 	resp, err := client.Get("http://" + n.IP + ":4161/cluster/status")
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// newDisk makes a disk that can be frozen, or skips the test where that is not possible.
+// newDisk creates a disk that can be frozen, or skips the test if that is not possible.
 func newDisk(t *testing.T) *disk.Disk {
 	t.Helper()
 	d, err := disk.New(t.TempDir(), 64<<20)
@@ -34,7 +34,7 @@ func newDisk(t *testing.T) *disk.Disk {
 	return d
 }
 
-// launchLogTo starts a replica that logs into a file.
+// launchLogTo starts a replica that appends its log to the file at path.
 func launchLogTo(t *testing.T, r *harness.Replica, path string) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -46,20 +46,21 @@ func launchLogTo(t *testing.T, r *harness.Replica, path string) {
 	r.Process = harness.StartProcessTo(t, f, nil, r.Name, r.Bin, r.Args...)
 }
 
-// isOut returns nil when the replica accepts no connections. Its process may remain, because a thread that waits for a
-// frozen disk cannot be ended.
-func isOut(r *harness.Replica) error {
+// refusesConnections checks that r's client ports are closed. The process itself may linger,
+// because a thread that is blocked on a frozen disk cannot be killed.
+func refusesConnections(r *harness.Replica) error {
 	for what, address := range map[string]string{"nsqd": r.Lookupd.TCP, "HTTP": r.Lookupd.HTTP} {
 		if c, err := net.DialTimeout("tcp", address, time.Second); err == nil {
 			_ = c.Close()
-			return fmt.Errorf("%s takes connections for %s", r.Name, what)
+			return fmt.Errorf("%s still accepts %s connections", r.Name, what)
 		}
 	}
 	return nil
 }
 
-// TestDiskHangsWithTheLogOnIt freezes the file system with the leader's data path and its log. The others must elect a
-// leader and continue, and the old leader must neither lead nor serve.
+// TestDiskHangsWithTheLogOnIt freezes the file system that holds the leader's data path and its log
+// file. The others must elect a new leader and continue, and the old leader must stop leading and
+// serving.
 func TestDiskHangsWithTheLogOnIt(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -81,7 +82,7 @@ func TestDiskHangsWithTheLogOnIt(t *testing.T) {
 			t.Log(err)
 		}
 	}
-	commits(t, c, "before")
+	commitTopics(t, c, "before")
 
 	if err := ice.Freeze(); err != nil {
 		t.Fatal(err)
@@ -91,17 +92,18 @@ func TestDiskHangsWithTheLogOnIt(t *testing.T) {
 	start := time.Now()
 	sick.Unreachable = true
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
-		if err := c.Running()[0].Post("/topic/create?topic=frozen"); err != nil { // the disk must allow this write
+		// This write must commit despite the frozen disk.
+		if err := c.Running()[0].Post("/topic/create?topic=frozen"); err != nil {
 			return err
 		}
 		_, err := c.Leader()
 		return err
 	})
-	t.Logf("another leads and commits %s after the disk was frozen", time.Since(start))
-	commits(t, c, "frozen")
-	harness.Eventually(t, harness.ClusterTimeout, func() error { return isOut(sick) })
-	t.Logf("it takes no connections %s after the disk was frozen", time.Since(start))
-	commits(t, c, "without")
+	t.Logf("a new leader commits %s after the disk was frozen", time.Since(start))
+	commitTopics(t, c, "frozen")
+	harness.Eventually(t, harness.ClusterTimeout, func() error { return refusesConnections(sick) })
+	t.Logf("the old leader refuses connections %s after the disk was frozen", time.Since(start))
+	commitTopics(t, c, "without")
 
 	if err := thaw(); err != nil {
 		t.Fatal(err)
@@ -112,7 +114,7 @@ func TestDiskHangsWithTheLogOnIt(t *testing.T) {
 	sick.Unreachable = false
 	launchLogTo(t, sick, log)
 	c.WaitForLeader(t)
-	commits(t, c, "after")
+	commitTopics(t, c, "after")
 	if said, err := os.ReadFile(log); err != nil || !strings.Contains(string(said), "the disk hangs") {
 		t.Logf("error %v; its log does not say why it ended: that line waits for the same disk", err)
 	}

@@ -12,13 +12,13 @@ import (
 
 const (
 	registrations = 10_000
-	defaultWindow = 256 // of -register-window
+	defaultWindow = 256 // the default of -register-window
 )
 
 func topicNumber(i int) string { return fmt.Sprintf("topic-%05d", i) }
 
-// TestKillInTheMiddleOfRegisters kills a cluster of one with SIGKILL while an nsqd registers its topics, and restarts
-// it.
+// TestKillInTheMiddleOfRegisters kills a single replica with SIGKILL while an nsqd is registering
+// topics, and checks what survives the restart.
 func TestKillInTheMiddleOfRegisters(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -42,15 +42,16 @@ func TestKillInTheMiddleOfRegisters(t *testing.T) {
 	})
 }
 
-// registerAfter ends the REGISTERs early on a slow disk, because that must not fail the test. Even such a disk manages
-// leastAnswered.
+// On a slow disk the replica is killed after registerAfter, however far the nsqd has got, so that
+// the disk's speed cannot fail the test. Even a slow disk manages leastAnswered REGISTERs in that
+// time.
 const (
 	registerAfter = 15 * time.Second
 	leastAnswered = 200
 )
 
-// registerUntilKilled registers topics as an nsqd does, one command at a time. It kills the replica after enough
-// answers, and returns how many answers came.
+// registerUntilKilled registers topics one at a time, as nsqd does, and kills the replica after
+// enough of them. It returns the number that were acknowledged.
 func registerUntilKilled(t *testing.T, l *harness.Lookupd, enough int) int {
 	t.Helper()
 	c := harness.MustConnect(t, l, "nsqd-killed")
@@ -81,13 +82,13 @@ func registerUntilKilled(t *testing.T, l *harness.Lookupd, enough int) int {
 	}
 	t.Logf("%d REGISTERs answered before the kill", answered.Load())
 	if answered.Load() < leastAnswered {
-		t.Fatalf("too few to be the middle; want %d", leastAnswered)
+		t.Fatalf("too few REGISTERs before the kill; want %d", leastAnswered)
 	}
 	return int(answered.Load())
 }
 
-// keptInOrder returns the number of topics. It fails unless these are the first ones that were sent, because a lost
-// change must lose all later changes too.
+// keptInOrder returns the number of topics. They must be a prefix of those sent, because losing one
+// change must also lose all later ones.
 func keptInOrder(t *testing.T, l *harness.Lookupd) int {
 	t.Helper()
 	topics, err := l.Topics()
@@ -104,7 +105,7 @@ func keptInOrder(t *testing.T, l *harness.Lookupd) int {
 	return len(topics)
 }
 
-// registerAgain registers everything again, as an nsqd does after a lost connection.
+// registerAgain registers all topics again, as nsqd does after reconnecting.
 func registerAgain(t *testing.T, l *harness.Lookupd) {
 	t.Helper()
 	c := harness.MustConnect(t, l, "nsqd-killed")

@@ -11,9 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestWithoutQuorum kills two of three replicas with -without-quorum=overlay. The last one must serve nsqds and
-// consumers like an nsqlookupd. When the majority is back, all replicas must get its registrations, without a gap or a
-// wrong producer.
+// TestWithoutQuorum kills two of three replicas that run with -without-quorum=overlay. The survivor
+// must serve nsqds and consumers like a standalone nsqlookupd. Once quorum is restored, all
+// replicas must get its registrations, with no missing or stale producer at any point.
 func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3, "-without-quorum", "overlay")
@@ -44,7 +44,8 @@ func TestWithoutQuorum(t *testing.T) {
 	shown := func() error {
 		return errors.Join(left.HasProducers("new", fresh.TCP), left.HasProducers("before", before.TCP))
 	}
-	harness.Throughout(t, 8*time.Second, func() error { // longer than the isolation timeout
+	// Keep checking for longer than the isolation timeout.
+	harness.Throughout(t, 8*time.Second, func() error {
 		return errors.Join(shown(), left.Get("/readyz", nil))
 	})
 	late := harness.StartNsqd(t, left.Lookupd)
@@ -53,7 +54,7 @@ func TestWithoutQuorum(t *testing.T) {
 	}
 	harness.Eventually(t, harness.Timeout, func() error { return left.HasProducers("late", late.TCP) })
 
-	comeBack(t, c, lost, left, func(l *harness.Lookupd) error {
+	restoreQuorum(t, c, lost, left, func(l *harness.Lookupd) error {
 		return errors.Join(l.HasProducers("before", before.TCP), l.HasProducers("new", fresh.TCP),
 			l.HasProducers("late", late.TCP))
 	})
@@ -63,9 +64,9 @@ func TestWithoutQuorum(t *testing.T) {
 	})
 }
 
-// comeBack restarts the lost replicas. The remaining replica must list everything meanwhile, and all replicas in the
-// end.
-func comeBack(
+// restoreQuorum restarts the lost replicas. The survivor must satisfy lists throughout, and all
+// replicas must satisfy it in the end.
+func restoreQuorum(
 	t *testing.T,
 	c *harness.Cluster,
 	lost []*harness.Replica,
@@ -89,7 +90,7 @@ func comeBack(
 	}
 }
 
-// overlaid returns nil when a lookup of the topic has this value of X-Raftlookup-Overlay.
+// overlaid checks that a lookup of topic has the given X-Raftlookup-Overlay header.
 func overlaid(r *harness.Replica, topic, want string) error {
 	a, err := r.Client.Get("http://" + r.HTTP + "/lookup?topic=" + topic)
 	if err != nil {

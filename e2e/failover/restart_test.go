@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestRestart restarts a replica with a connected nsqd. No consumer may miss the producer.
+// TestRestart restarts a replica while an nsqd is connected. No lookup may miss the producer.
 func TestRestart(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -54,7 +54,7 @@ func testReturns(t *testing.T, sig syscall.Signal) {
 	if a, err := l.Lookup("t1"); err != nil || a.Producers[0].RemoteAddress != after.LocalAddr().String() {
 		t.Errorf("listed %+v, %v; want the new connection", a.Producers, err)
 	}
-	// The session of the earlier connection must not remain after the new one.
+	// The old connection's session must not outlive the new one.
 	after.Close()
 	harness.Eventually(t, harness.Timeout, func() error {
 		return errors.Join(l.HasProducers("t1"), l.HasNodes(), l.HasForgotten("nsqd-r:4150"), hasTopics(l, "t1", "t2"))
@@ -76,7 +76,7 @@ func testStaysAway(t *testing.T) {
 	l.Stop(t, syscall.SIGTERM)
 	started := time.Now()
 	l.Start(t)
-	// The grace begins when the replica becomes the leader, so it ends no earlier than this.
+	// The grace period starts when the replica becomes leader, so it cannot end before this.
 	harness.Throughout(t, time.Until(started.Add(grace)), func() error { return l.HasProducers("t1", "nsqd-r:4150") })
 	harness.Eventually(t, harness.Timeout, func() error { return errors.Join(l.HasProducers("t1"), l.HasNodes()) })
 	if err := hasTopics(l, "t1"); err != nil {
@@ -84,10 +84,10 @@ func testStaysAway(t *testing.T) {
 	}
 }
 
-// nsqdPing is how often an nsqd sends a PING. The value is fixed (nsqio/nsq, nsqd/lookup.go).
+// nsqdPing is nsqd's fixed PING interval (nsqio/nsq, nsqd/lookup.go).
 const nsqdPing = 15 * time.Second
 
-// TestRestartUnderNsqd does the same with a real nsqd, which needs longer to return.
+// TestRestartUnderNsqd is TestRestart with a real nsqd, which takes longer to reconnect.
 func TestRestartUnderNsqd(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	if testing.Short() {
@@ -108,7 +108,7 @@ func TestRestartUnderNsqd(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	l.Start(t)
-	// The first PING finds the connection closed, and only the second opens a new one.
+	// The first PING finds the connection closed, and only the second one reconnects.
 	harness.Eventually(t, 2*nsqdPing+harness.Timeout, func() error {
 		a, err := l.Lookup("kept")
 		if err != nil || len(a.Producers) != 1 || a.Producers[0].Key() != n.TCP {

@@ -19,7 +19,8 @@ var (
 	errNotPermitted = errors.New("ptrace is not permitted here")
 )
 
-// needsStrace skips a test where strace is missing or not permitted. A strict run fails only when strace is missing.
+// needsStrace skips the test if strace is missing or ptrace is not permitted. With E2E_STRICT=1, a
+// missing strace is a failure.
 func needsStrace(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("strace"); err != nil {
@@ -39,7 +40,7 @@ func needsStrace(t *testing.T) {
 	}
 }
 
-// strace attaches to all threads of a running process, and returns when it is attached.
+// strace attaches strace to all threads of p, and returns once it is attached.
 func strace(t *testing.T, p *harness.Process, args ...string) (*harness.Process, error) {
 	t.Helper()
 	args = append([]string{"-f", "-p", fmt.Sprint(p.Cmd.Process.Pid), "-o", filepath.Join(t.TempDir(), "trace")},
@@ -70,8 +71,8 @@ func strace(t *testing.T, p *harness.Process, args ...string) (*harness.Process,
 // diskFault is a fault that strace injects into the system calls on a replica's files.
 type diskFault struct {
 	name   string
-	inject string // for strace
-	says   string // in the last line of the replica
+	inject string // argument of strace's -e inject=
+	says   string // expected in the replica's last line
 }
 
 var diskFaults = []diskFault{
@@ -80,8 +81,8 @@ var diskFaults = []diskFault{
 	{"hangs", "fdatasync,fsync:delay_enter=60s", "the disk hangs"},
 }
 
-// diskFiles returns the files whose system calls fail. strace matches whole names, so sockets are not affected, and
-// neither are snapshots, because their names are not known before.
+// diskFiles returns the strace arguments that limit a fault to r's files. strace matches exact
+// paths, so sockets are unaffected, and so are snapshots, whose names are not known in advance.
 func diskFiles(r *harness.Replica) []string {
 	var args []string
 	for _, file := range []string{"", "raft.db", "replica.json", "replica.json.tmp"} {
@@ -90,13 +91,13 @@ func diskFiles(r *harness.Replica) []string {
 	return args
 }
 
-// args returns the arguments of strace.
+// args returns the strace arguments that inject the fault into r.
 func (f diskFault) args(r *harness.Replica) []string {
 	return append(diskFiles(r), "-e", "inject="+f.inject)
 }
 
-// strike breaks the disk of a running replica, and returns a function that repairs it.
-func (f diskFault) strike(t *testing.T, r *harness.Replica) (repair func()) {
+// apply breaks the disk of a running replica, and returns a function that repairs it.
+func (f diskFault) apply(t *testing.T, r *harness.Replica) (repair func()) {
 	t.Helper()
 	s, err := strace(t, r.Process, f.args(r)...)
 	if err != nil {
@@ -105,32 +106,34 @@ func (f diskFault) strike(t *testing.T, r *harness.Replica) (repair func()) {
 	return s.Kill
 }
 
-// startOnBroken starts a replica on a broken disk. strace runs as a grandchild (-D), so that the test gets the exit
-// code of the replica.
+// startOnBroken starts a replica on a broken disk. strace runs as a grandchild (-D), so that the
+// test sees the replica's own exit code.
 func (f diskFault) startOnBroken(t *testing.T, r *harness.Replica) *harness.Process {
 	t.Helper()
 	args := append([]string{"-D", "-f", "-o", filepath.Join(t.TempDir(), "trace")}, f.args(r)...)
 	return harness.StartProcess(t, r.Name, "strace", append(append(args, r.Bin), r.Args...)...)
 }
 
-// lastWords returns the lines that a raftlookupd writes when it exits. Lines of its log have another prefix.
-func lastWords(p *harness.Process) []string {
+// exitMessages returns the lines that raftlookupd prints when it exits with an error. Log lines
+// have a different prefix.
+func exitMessages(p *harness.Process) []string {
 	lines := strings.Split(p.Stderr.String(), "\n")
 	return slices.DeleteFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "raftlookupd: ") })
 }
 
-// endsItself waits until the replica exits with one line that contains the data path and all these words. Then it
-// repairs the disk, because a process under strace cannot exit while a write hangs.
-func endsItself(t *testing.T, r *harness.Replica, p *harness.Process, repair func(), says ...string) {
+// expectDiskExit waits for the replica to print a one-line error that contains its data path and
+// all of says. It then repairs the disk, because a process under strace cannot exit while a write
+// hangs, and checks the exit code.
+func expectDiskExit(t *testing.T, r *harness.Replica, p *harness.Process, repair func(), says ...string) {
 	t.Helper()
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
-		if !p.HasExited() && len(lastWords(p)) == 0 {
+		if !p.HasExited() && len(exitMessages(p)) == 0 {
 			return fmt.Errorf("%s still runs", p.Name)
 		}
 		return nil
 	})
 	repair()
-	code, said := p.WaitExit(t), lastWords(p)
+	code, said := p.WaitExit(t), exitMessages(p)
 	if code != 1 || len(said) != 1 {
 		t.Fatalf("%s: exit code %d, want 1; it ends with %q, want one line\n%s", p.Name, code, said, p.Stderr.Tail())
 	}
@@ -141,12 +144,13 @@ func endsItself(t *testing.T, r *harness.Replica, p *harness.Process, repair fun
 		}
 	}
 	if strings.Contains(said[0], "move the data path away") {
-		t.Errorf("%s ends with %q, but what is there is sound", p.Name, said[0])
+		t.Errorf("%s ends with %q, but the data is intact", p.Name, said[0])
 	}
 }
 
-// smallDisk returns a data path on a file system of 4 MB, or skips the test. The mount is in the namespace of a process
-// that ends with the test, so that it never remains. Tests reach it through /proc.
+// smallDisk returns a data path on a 4 MB file system, or skips the test. The mount lives in the
+// namespace of a helper process that dies with the test, so it cannot leak. The returned path
+// reaches it through /proc.
 func smallDisk(t *testing.T) string {
 	t.Helper()
 	if os.Getuid() != 0 {

@@ -22,12 +22,12 @@ import (
 type logReader struct {
 	pipe, to *os.File
 
-	mu   sync.Mutex
-	held bool
-	goOn *sync.Cond
+	mu      sync.Mutex
+	held    bool
+	resumed *sync.Cond
 }
 
-// launchPiped starts a replica with a reader of its log.
+// launchPiped starts a replica whose log goes through a pipe to a logReader.
 func launchPiped(t *testing.T, r *harness.Replica) *logReader {
 	t.Helper()
 	from, to, err := os.Pipe()
@@ -37,7 +37,7 @@ func launchPiped(t *testing.T, r *harness.Replica) *logReader {
 	r.Client.CloseIdleConnections()
 	r.Process = harness.StartProcessTo(t, to, nil, r.Name, r.Bin, r.Args...)
 	l := &logReader{pipe: from, to: to}
-	l.goOn = sync.NewCond(&l.mu)
+	l.resumed = sync.NewCond(&l.mu)
 	var wg sync.WaitGroup
 	wg.Go(func() { l.read(&r.Process.Stderr) })
 	t.Cleanup(func() {
@@ -52,7 +52,7 @@ func (l *logReader) read(out *harness.Output) {
 	for buf := make([]byte, 4096); ; {
 		l.mu.Lock()
 		for l.held {
-			l.goOn.Wait()
+			l.resumed.Wait()
 		}
 		l.mu.Unlock()
 		n, err := l.pipe.Read(buf)
@@ -63,15 +63,15 @@ func (l *logReader) read(out *harness.Output) {
 	}
 }
 
-// hold pauses the reader, or resumes it.
+// hold pauses or resumes the reader.
 func (l *logReader) hold(held bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.held = held
-	l.goOn.Broadcast()
+	l.resumed.Broadcast()
 }
 
-// full returns nil when the pipe is full.
+// full returns an error while the pipe still has room.
 func (l *logReader) full() error {
 	raw, err := l.to.SyscallConn()
 	if err != nil {
@@ -91,11 +91,11 @@ func (l *logReader) full() error {
 	return nil
 }
 
-// chatty sends requests that make long lines in the log, until the log is stuck.
-func chatty(t *testing.T, r *harness.Replica, stuck func() error) {
+// floodLog sends requests that produce long log lines until stuck returns nil.
+func floodLog(t *testing.T, r *harness.Replica, stuck func() error) {
 	t.Helper()
 	c := harness.NewHTTPClient()
-	c.Timeout = time.Second // a replica whose log is stuck may not answer
+	c.Timeout = time.Second // a replica whose log is blocked might not respond
 	defer c.CloseIdleConnections()
 	url := "http://" + r.HTTP + "/ping?" + strings.Repeat("x", 2000)
 	harness.Eventually(t, harness.Timeout, func() error {
@@ -108,7 +108,7 @@ func chatty(t *testing.T, r *harness.Replica, stuck func() error) {
 	})
 }
 
-// pipedCluster starts three replicas with readers of their logs.
+// pipedCluster starts three replicas whose logs go through pipes.
 func pipedCluster(t *testing.T) (*harness.Cluster, map[*harness.Replica]*logReader) {
 	t.Helper()
 	c := harness.PrepareCluster(t, 3, "-log-level", "debug")
@@ -120,8 +120,8 @@ func pipedCluster(t *testing.T) (*harness.Cluster, map[*harness.Replica]*logRead
 	return c, readers
 }
 
-// commits creates topics at each running replica, one after another, and waits for each commit.
-func commits(t *testing.T, c *harness.Cluster, name string) {
+// commitTopics creates ten topics through each running replica, and waits for each to commit.
+func commitTopics(t *testing.T, c *harness.Cluster, name string) {
 	t.Helper()
 	start := time.Now()
 	for i := range 10 {
@@ -136,19 +136,20 @@ func commits(t *testing.T, c *harness.Cluster, name string) {
 	}
 }
 
-// TestStuckLogReader pauses the reader of the leader's log. The cluster must continue, also when a follower is killed
-// and Raft's main loop logs that. The leader must answer, and exit after a signal.
+// TestStuckLogReader stops reading the leader's log. The cluster must keep committing, even when a
+// follower is killed and Raft's main loop logs that. The leader must keep responding, and must exit
+// on a signal.
 func TestStuckLogReader(t *testing.T) {
 	t.Parallel()
 	c, readers := pipedCluster(t)
 	leader := c.WaitForLeader(t)
 	readers[leader].hold(true)
-	chatty(t, leader, readers[leader].full)
-	commits(t, c, "stuck")
+	floodLog(t, leader, readers[leader].full)
+	commitTopics(t, c, "stuck")
 
 	lost := c.Follower(t)
 	lost.Kill()
-	commits(t, c, "alone")
+	commitTopics(t, c, "alone")
 	for _, path := range []string{"/readyz", "/ping", "/topics", "/cluster/status"} {
 		if err := leader.Get(path, nil); err != nil {
 			t.Errorf("the replica with the stuck log: %v", err)
@@ -159,21 +160,22 @@ func TestStuckLogReader(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		stuck := c.WaitForLeader(t)
 		readers[stuck].hold(true)
-		chatty(t, stuck, readers[stuck].full)
+		floodLog(t, stuck, readers[stuck].full)
 		start := time.Now()
 		if code := stuck.Stop(t, sig); code != 0 {
 			t.Errorf("%v: exit code %d", sig, code)
 		}
-		t.Logf("%v ends it after %s", sig, time.Since(start))
+		t.Logf("%v stopped the replica after %s", sig, time.Since(start))
 		c.WaitForLeader(t)
-		commits(t, c, "after-"+strings.ToLower(unix.SignalName(sig)))
+		commitTopics(t, c, "after-"+strings.ToLower(unix.SignalName(sig)))
 		readers[stuck] = launchPiped(t, stuck)
 		c.WaitForLeader(t)
 	}
 }
 
-// TestLogReaderThatGoesOn resumes the reader. The log must continue, and report how many lines were lost.
-func TestLogReaderThatGoesOn(t *testing.T) {
+// TestLogReaderResumes resumes a stalled reader. Logging must continue, and report that lines were
+// dropped.
+func TestLogReaderResumes(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
 	r := harness.NewReplica(t, "r1")
@@ -181,7 +183,7 @@ func TestLogReaderThatGoesOn(t *testing.T) {
 	harness.Eventually(t, harness.Timeout, r.Serving)
 	reader.hold(true)
 	asked := 0
-	chatty(t, r, func() error {
+	floodLog(t, r, func() error {
 		if asked++; asked < 20 {
 			return errors.New("the buffer of the log is not full yet")
 		}
@@ -205,7 +207,8 @@ func TestLogReaderThatGoesOn(t *testing.T) {
 	})
 }
 
-// TestLogReaderThatDies closes the pipes of all logs. No replica may exit because of that.
+// TestLogReaderThatDies closes the read end of every replica's log pipe. No replica may exit
+// because of it.
 func TestLogReaderThatDies(t *testing.T) {
 	t.Parallel()
 	c, readers := pipedCluster(t)
@@ -214,21 +217,21 @@ func TestLogReaderThatDies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	commits(t, c, "unread")
+	commitTopics(t, c, "unread")
 	for _, r := range c.Replicas {
 		if r.HasExited() {
-			t.Fatalf("%s has ended with the reader of its log: %v", r.Name, r.Cmd.ProcessState)
+			t.Fatalf("%s exited when its log pipe was closed: %v", r.Name, r.Cmd.ProcessState)
 		}
 	}
 	c.Follower(t).Kill()
-	commits(t, c, "alone")
+	commitTopics(t, c, "alone")
 	if code := c.WaitForLeader(t).Stop(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }
 
-// TestStuckLogAtTheEnd holds that a full pipe delays the exit of a program only for a moment.
-func TestStuckLogAtTheEnd(t *testing.T) {
+// TestStuckLogAtExit checks that a full stderr pipe delays a failing command's exit only briefly.
+func TestStuckLogAtExit(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
 	from, to, err := os.Pipe()
@@ -236,7 +239,8 @@ func TestStuckLogAtTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _, _ = from.Close(), to.Close() })
-	for err == nil { // until the deadline
+	// Fill the pipe until a write times out.
+	for err == nil {
 		_ = to.SetWriteDeadline(time.Now().Add(10 * time.Millisecond))
 		_, err = to.Write(make([]byte, 4096))
 	}
@@ -262,8 +266,8 @@ func TestStuckLogAtTheEnd(t *testing.T) {
 	}
 }
 
-// TestSecondSignal holds that a second signal ends a replica at once. The first stop hangs here, because the data path
-// hangs while it is opened.
+// TestSecondSignal checks that a second signal terminates a replica immediately. The graceful
+// shutdown after the first one hangs, because opening the data path blocks on a FIFO.
 func TestSecondSignal(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -282,20 +286,21 @@ func TestSecondSignal(t *testing.T) {
 			}
 			return nil
 		})
-		harness.Eventually(t, harness.Timeout, func() error { // the kernel merges two signals that arrive together
+		// Keep signaling, because the kernel merges signals that arrive together.
+		harness.Eventually(t, harness.Timeout, func() error {
 			if r.HasExited() {
 				return nil
 			}
 			return errors.Join(errors.New("it still runs"), r.Cmd.Process.Signal(sig))
 		})
-		if code, said := r.WaitExit(t), lastWords(r.Process); code != 1 || len(said) > 0 {
+		if code, said := r.WaitExit(t), exitMessages(r.Process); code != 1 || len(said) > 0 {
 			t.Errorf("%v twice: exit code %d, it ends with %q", sig, code, said)
 		}
 	}
 }
 
-// TestLogOnAFullDisk fills the file system with the log, but not that of the data path. The replica must continue, and
-// its log too when there is space again.
+// TestLogOnAFullDisk fills the file system that holds the log file but not the data path. The
+// replica must keep working, and must write the buffered lines once there is space.
 func TestLogOnAFullDisk(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -310,7 +315,8 @@ func TestLogOnAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range 100 { // the last page of the file may have space
+	// Log enough to use up any space in the file's last page.
+	for i := range 100 {
 		if err := r.Post(fmt.Sprintf("/topic/create?topic=full-%d-%s", i, strings.Repeat("x", 40))); err != nil {
 			t.Fatal(err)
 		}

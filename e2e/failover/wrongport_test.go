@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestWrongPorts connects nsqd to the HTTP port, and nsqadmin to the port for nsqds. Each of them must log the right
-// address, and the replica too.
+// TestWrongPorts points nsqd at the HTTP port and nsqadmin at the TCP port. Both of them, and the
+// replica, must log the correct address.
 func TestWrongPorts(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -20,20 +20,20 @@ func TestWrongPorts(t *testing.T) {
 	a := &harness.Lookupd{HTTP: l.TCP}
 	admin := harness.StartNsqadmin(t, a)
 	harness.Eventually(t, harness.Timeout, func() error {
-		// makes nsqadmin send a request
+		// Make nsqadmin contact the replica.
 		_ = harness.Call(admin.Client, http.MethodGet, "http://"+admin.HTTP+"/api/topics", "", nil)
 		return errors.Join(
-			says(n.Process, "parsing response - E_BAD_PROTOCOL nsqds must connect to "+l.TCP),
-			says(admin.Process, "this port is for nsqds: HTTP is at "+l.HTTP),
-			says(l.Process, "it is an nsqd, and this port is for HTTP: nsqds must connect to "+l.TCP),
-			says(l.Process, "this port is for nsqds: HTTP is at "+l.HTTP))
+			hasLogged(n.Process, "parsing response - E_BAD_PROTOCOL nsqds must connect to "+l.TCP),
+			hasLogged(admin.Process, "this port is for nsqds: HTTP is at "+l.HTTP),
+			hasLogged(l.Process, "it is an nsqd, and this port is for HTTP: nsqds must connect to "+l.TCP),
+			hasLogged(l.Process, "this port is for nsqds: HTTP is at "+l.HTTP))
 	})
 }
 
-// says returns nil when the program has logged the text.
-func says(p *harness.Process, text string) error {
+// hasLogged checks that p has logged text.
+func hasLogged(p *harness.Process, text string) error {
 	if !strings.Contains(p.Stderr.String(), text) {
-		return fmt.Errorf("%s does not say %q", p.Name, text)
+		return fmt.Errorf("%s has not logged %q", p.Name, text)
 	}
 	return nil
 }

@@ -6,8 +6,8 @@ import (
 	"net/url"
 )
 
-// Random histories use few names, so that connections use the same ones. Two producers have the same node for
-// /topic/tombstone.
+// Random histories draw from few names, so that connections often collide. Two of the producers
+// share one node name in /topic/tombstone.
 var (
 	names         = []string{"t1", "t2", "e1#ephemeral", "e2#ephemeral"}
 	channelNames  = []string{"c1", "c2", "x#ephemeral"}
@@ -17,27 +17,27 @@ var (
 	badLines  = []string{"NONSENSE", "REGISTER", "REGISTER bad!name", "UNREGISTER t1 bad!name", "IDENTIFY"}
 )
 
-// writer writes random histories for a player. It leaves out requests that nsqlookupd answers at random: topic=* with
-// tombstones.
-type writer struct {
+// generator produces random histories for a player. It avoids tombstones with topic=*, for which
+// nsqlookupd's behavior is random.
+type generator struct {
 	*rand.Rand
-	open map[int]bool // connections, by index of their producer
+	open map[int]bool // open connections, by producer index
 }
 
-func newWriter(seed uint64) *writer {
-	return &writer{rand.New(rand.NewPCG(seed, 0)), map[int]bool{}}
+func newGenerator(seed uint64) *generator {
+	return &generator{rand.New(rand.NewPCG(seed, 0)), map[int]bool{}}
 }
 
-func (w *writer) history(steps int) []string {
+func (w *generator) history(steps int) []string {
 	var lines []string
 	for len(lines) < steps {
-		lines = append(lines, w.some()...)
+		lines = append(lines, w.next()...)
 	}
 	return lines
 }
 
-// some returns the next step, or two steps that belong together.
-func (w *writer) some() []string {
+// next returns the next step, or two steps if a connection has to be opened.
+func (w *generator) next() []string {
 	conn := w.IntN(len(producerNames))
 	name := connName(conn)
 	if !w.open[conn] {
@@ -65,7 +65,7 @@ func (w *writer) some() []string {
 // connName returns the name of a producer's connection.
 func connName(producer int) string { return string(rune('A' + producer)) }
 
-func (w *writer) registration() string {
+func (w *generator) registration() string {
 	if w.IntN(3) == 0 {
 		return pick(w, names)
 	}
@@ -73,7 +73,7 @@ func (w *writer) registration() string {
 }
 
 // change returns an HTTP request that changes the registry.
-func (w *writer) change() string {
+func (w *generator) change() string {
 	topic := url.QueryEscape(pick(w, names))
 	channel := url.QueryEscape(pick(w, channelNames))
 	switch chance := w.IntN(100); {
@@ -92,4 +92,4 @@ func (w *writer) change() string {
 	}
 }
 
-func pick(w *writer, from []string) string { return from[w.IntN(len(from))] }
+func pick(w *generator, from []string) string { return from[w.IntN(len(from))] }

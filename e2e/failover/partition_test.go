@@ -16,40 +16,42 @@ import (
 )
 
 const (
-	cuts     = 6
-	settling = 500 * time.Millisecond // longest time from one cut to the next
+	partitions = 6
+	settling   = 500 * time.Millisecond // longest pause between two partitions
 )
 
-// TestRandomHistoryUnderCuts cuts the network between three replicas at random, in one direction or both, while nsqds
-// and HTTP clients make changes. In the end every replica must list exactly what the nsqds have. E2E_SEED selects
-// another history, but the timing of its steps is not repeated.
-func TestRandomHistoryUnderCuts(t *testing.T) {
+// TestRandomHistoryUnderPartitions partitions three replicas at random, in one or both directions,
+// while nsqds and HTTP clients make changes. In the end every replica must list exactly what the
+// nsqds have. E2E_SEED selects another history, but does not fix its timing.
+func TestRandomHistoryUnderPartitions(t *testing.T) {
 	t.Parallel()
 	seed, ok := harness.EnvNumber(t, "E2E_SEED")
 	if !ok {
 		seed = 1
 	}
 	t.Logf("seed %d", seed)
-	h := &cutHistory{ProxiedCluster: harness.NewProxiedCluster(t), known: harness.NewLedger()}
+	h := &partitionRun{ProxiedCluster: harness.NewProxiedCluster(t), known: harness.NewLedger()}
 	busy, calm := context.WithCancel(t.Context())
 	defer calm()
 	h.startNsqds(t, busy, seed)
 	var wg sync.WaitGroup
-	for i := range uint64(2) { // so that one continues while the other waits for an isolated replica
+	// With two clients, one makes progress while the other waits for an isolated replica.
+	for i := range uint64(2) {
 		wg.Go(func() { h.change(busy, fmt.Sprintf("made-%d", i), rand.New(rand.NewPCG(seed, 100+i))) })
 	}
 	chance := rand.New(rand.NewPCG(seed, 0))
-	for range cuts {
+	for range partitions {
 		harness.Sleep(t.Context(), time.Duration(chance.Int64N(int64(settling))))
-		h.cutSome(t, chance)
+		h.partition(t, chance)
 	}
 	calm()
 	wg.Wait()
-	h.settled(t)
+	h.verify(t)
 }
 
-// of selects wires of a replica to cut, and describes them: all to it, all from it, both, or one to another replica.
-func of(w *harness.ProxiedCluster, r *harness.Replica, chance *rand.Rand) (what string, cut []*harness.Link) {
+// chooseLinks picks links of r to cut, and describes them: all inbound links, all outbound links,
+// both, or a single outbound link.
+func chooseLinks(w *harness.ProxiedCluster, r *harness.Replica, chance *rand.Rand) (what string, cut []*harness.Link) {
 	others := slices.DeleteFunc(slices.Clone(w.Replicas), func(other *harness.Replica) bool { return other == r })
 	kind := chance.IntN(4)
 	if kind == 3 {
@@ -67,15 +69,16 @@ func of(w *harness.ProxiedCluster, r *harness.Replica, chance *rand.Rand) (what 
 		"from " + r.Name + " to " + others[0].Name}[kind], cut
 }
 
-// cutHistory holds the nsqds and the names of such a run.
-type cutHistory struct {
+// partitionRun holds the state of TestRandomHistoryUnderPartitions.
+type partitionRun struct {
 	*harness.ProxiedCluster
 	known *harness.Ledger
-	nsqds []*restless
+	nsqds []*randomNsqd
 }
 
-// startNsqds starts some nsqds that list all replicas, and some that list one address of a load balancer.
-func (h *cutHistory) startNsqds(t *testing.T, busy context.Context, seed uint64) {
+// startNsqds starts nsqds, half of them connected to all replicas and half behind a simulated load
+// balancer.
+func (h *partitionRun) startNsqds(t *testing.T, busy context.Context, seed uint64) {
 	t.Helper()
 	for i := range 8 {
 		var peers []*peer
@@ -88,14 +91,14 @@ func (h *cutHistory) startNsqds(t *testing.T, busy context.Context, seed uint64)
 		} else {
 			peers = append(peers, &peer{addresses: slices.Concat(h.TCPAddresses()[first:], h.TCPAddresses()[:first])})
 		}
-		n := newRestless(name, seed, uint64(i+1), h.known, peers...)
+		n := newRandomNsqd(name, seed, uint64(i+1), h.known, peers...)
 		h.nsqds = append(h.nsqds, n)
 		n.start(t, busy)
 	}
 }
 
-// cutSome cuts some wires for a while, and heals them.
-func (h *cutHistory) cutSome(t *testing.T, chance *rand.Rand) {
+// partition cuts or silences some links for one to three seconds, and then heals them.
+func (h *partitionRun) partition(t *testing.T, chance *rand.Rand) {
 	t.Helper()
 	victim, leads := h.Replicas[chance.IntN(len(h.Replicas))], ""
 	if leader, err := h.Leader(); err == nil {
@@ -104,7 +107,7 @@ func (h *cutHistory) cutSome(t *testing.T, chance *rand.Rand) {
 			victim = leader
 		}
 	}
-	what, wires := of(h.ProxiedCluster, victim, chance)
+	what, wires := chooseLinks(h.ProxiedCluster, victim, chance)
 	how, cut := "silent", (*harness.Link).Silence
 	if chance.IntN(2) == 0 {
 		how, cut = "cut", (*harness.Link).Cut
@@ -120,9 +123,9 @@ func (h *cutHistory) cutSome(t *testing.T, chance *rand.Rand) {
 	}
 }
 
-// change makes changes by HTTP at any replica. It creates and deletes topics that no nsqd has, and channels of topics
-// that nsqds have. Its tombstones end before the history is compared.
-func (h *cutHistory) change(busy context.Context, name string, chance *rand.Rand) {
+// change makes HTTP changes at random replicas. It creates and deletes topics that no nsqd has, and
+// channels of topics that nsqds do have. Its tombstones expire before the final comparison.
+func (h *partitionRun) change(busy context.Context, name string, chance *rand.Rand) {
 	client := harness.NewHTTPClient()
 	defer client.CloseIdleConnections()
 	for busy.Err() == nil {
@@ -155,8 +158,8 @@ func target(verb, subject string) string {
 	return fmt.Sprintf("/topic/%s?topic=%s", verb, topic)
 }
 
-// settled waits until every replica lists the expected registry, and all have the same.
-func (h *cutHistory) settled(t *testing.T) {
+// verify waits until all replicas have converged on the expected registry.
+func (h *partitionRun) verify(t *testing.T) {
 	t.Helper()
 	for _, n := range h.nsqds {
 		<-n.calm
@@ -168,10 +171,10 @@ func (h *cutHistory) settled(t *testing.T) {
 	}
 }
 
-// compare returns nil when a replica lists exactly the names of the ledger, and exactly the sessions of the nsqds.
-func (h *cutHistory) compare(l *harness.Lookupd) error {
+// compare checks that l lists exactly the ledger's names and exactly the nsqds' sessions.
+func (h *partitionRun) compare(l *harness.Lookupd) error {
 	var live []*harness.FakeNsqd
-	sessions := map[string][]string{} // rows of /debug
+	sessions := map[string][]string{} // producer keys by row of /debug
 	for _, n := range h.nsqds {
 		if n.plugged() == 0 {
 			continue
@@ -200,7 +203,7 @@ func (h *cutHistory) compare(l *harness.Lookupd) error {
 }
 
 // compareNames compares topics and channels, and looks for unexpected producers.
-func (h *cutHistory) compareNames(l *harness.Lookupd, sessions map[string][]string) error {
+func (h *partitionRun) compareNames(l *harness.Lookupd, sessions map[string][]string) error {
 	topics, err := l.Topics()
 	if err != nil {
 		return err

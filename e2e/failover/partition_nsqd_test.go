@@ -14,29 +14,32 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// restless is an nsqd that makes and deletes topics and channels at random. It sends each change to its peers one after
-// another, and after an error it connects again and registers everything (nsqio/nsq, nsqd/lookup.go and
-// lookup_peer.go). It always keeps its own topic.
-type restless struct {
+// randomNsqd simulates an nsqd that creates and deletes topics and channels at random. Like the
+// real one, it sends each change to its peers in turn, and after an error it reconnects and
+// registers everything (nsqio/nsq, nsqd/lookup.go and lookup_peer.go). It never deletes the topic
+// named after itself.
+type randomNsqd struct {
 	name  string
 	peers []*peer
 	known *harness.Ledger
 	*rand.Rand
 
-	has  map[string]map[string]bool // channels by topic; read only after calm is closed
-	calm chan struct{}              // closed when it only sends PINGs
+	// has maps topics to their channels. Other goroutines may read it once calm is closed.
+	has map[string]map[string]bool
+	// calm is closed when the nsqd has stopped making changes and only sends PINGs.
+	calm chan struct{}
 }
 
-// peer is a connection to an nsqlookupd, which the nsqd knows by one address or by several.
+// peer is one of an nsqd's lookupd connections. Several addresses model a load balancer.
 type peer struct {
 	addresses []string
 	turn      int
-	conn      *harness.Conn // nil while there is none
-	unplugged bool          // it must not connect again
+	conn      *harness.Conn // nil while disconnected
+	unplugged bool          // must not reconnect
 }
 
-func newRestless(name string, seed, number uint64, known *harness.Ledger, peers ...*peer) *restless {
-	return &restless{
+func newRandomNsqd(name string, seed, number uint64, known *harness.Ledger, peers ...*peer) *randomNsqd {
+	return &randomNsqd{
 		name:  name,
 		peers: peers,
 		known: known,
@@ -46,13 +49,13 @@ func newRestless(name string, seed, number uint64, known *harness.Ledger, peers 
 	}
 }
 
-// start runs the nsqd until the test ends. Soon after busy ends, the nsqd only sends PINGs.
-func (n *restless) start(t *testing.T, busy context.Context) {
+// start runs the nsqd until the test ends. Shortly after busy is canceled, it sends only PINGs.
+func (n *randomNsqd) start(t *testing.T, busy context.Context) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		n.tell("REGISTER own-" + n.name)
+		n.broadcast("REGISTER own-" + n.name)
 		for busy.Err() == nil {
 			n.step()
 			harness.Sleep(busy, time.Duration(n.IntN(60))*time.Millisecond)
@@ -60,11 +63,11 @@ func (n *restless) start(t *testing.T, busy context.Context) {
 		n.rest()
 		close(n.calm)
 		for ctx.Err() == nil {
-			n.tell("PING")
+			n.broadcast("PING")
 			harness.Sleep(ctx, harness.FakeNsqdPingInterval)
 		}
 		for _, p := range n.peers {
-			p.hangUp()
+			p.disconnect()
 		}
 	})
 	t.Cleanup(func() {
@@ -73,51 +76,53 @@ func (n *restless) start(t *testing.T, busy context.Context) {
 	})
 }
 
-func (n *restless) step() {
+func (n *randomNsqd) step() {
 	p := n.peers[n.IntN(len(n.peers))]
-	switch chance := n.IntN(1000); { // connections live for seconds, so that most are longer than a cut
+	// The odds make connections last for seconds, so that most outlive a partition.
+	switch chance := n.IntN(1000); {
 	case chance < 350:
 		n.register()
 	case chance < 550:
 		n.unregister()
 	case chance < 555:
-		p.hangUp() // the next command connects again
+		p.disconnect() // the next command reconnects
 	case chance < 560:
-		p.hangUp()
+		p.disconnect()
 		p.unplugged = !p.unplugged
 	default:
-		n.tell("PING")
+		n.broadcast("PING")
 	}
 }
 
-// rest leaves most nsqds one connection, and some none. So their registrations must stay without a second connection.
-func (n *restless) rest() {
+// rest leaves most nsqds with a single connection and some with none, so that a second connection
+// cannot mask lost registrations.
+func (n *randomNsqd) rest() {
 	keep := n.IntN(len(n.peers))
 	if n.IntN(6) == 0 {
 		keep = -1
 	}
 	for i, p := range n.peers {
 		if p.unplugged = i != keep && n.IntN(4) > 0; p.unplugged {
-			p.hangUp()
+			p.disconnect()
 		}
 	}
 }
 
-func (n *restless) register() {
+func (n *randomNsqd) register() {
 	topic := fmt.Sprintf("t%d", n.IntN(5))
 	if n.has[topic] == nil {
 		n.has[topic] = map[string]bool{}
-		n.tell("REGISTER " + topic)
+		n.broadcast("REGISTER " + topic)
 	}
 	if n.IntN(3) > 0 {
 		channel := fmt.Sprintf("c%d", n.IntN(3))
 		n.has[topic][channel] = true
-		n.tell("REGISTER " + topic + " " + channel)
+		n.broadcast("REGISTER " + topic + " " + channel)
 	}
 }
 
-// unregister deletes a channel, or a topic after its channels.
-func (n *restless) unregister() {
+// unregister deletes one channel, or a topic with all its channels.
+func (n *randomNsqd) unregister() {
 	topics := slices.Sorted(maps.Keys(n.has))
 	topic := topics[n.IntN(len(topics))]
 	if strings.HasPrefix(topic, "own-") {
@@ -130,37 +135,37 @@ func (n *restless) unregister() {
 	}
 	for _, channel := range channels {
 		delete(n.has[topic], channel)
-		n.tell("UNREGISTER " + topic + " " + channel)
+		n.broadcast("UNREGISTER " + topic + " " + channel)
 	}
 	if whole {
 		delete(n.has, topic)
-		n.tell("UNREGISTER " + topic)
+		n.broadcast("UNREGISTER " + topic)
 	}
 }
 
-// tell sends a line to each peer.
-func (n *restless) tell(line string) {
+// broadcast sends a command to each peer that is plugged in.
+func (n *randomNsqd) broadcast(line string) {
 	for _, p := range n.peers {
 		if p.unplugged {
 			continue
 		}
 		if err := n.command(p, line); err != nil {
-			p.hangUp()
+			p.disconnect()
 			p.turn++
 		}
 	}
 }
 
-func (n *restless) command(p *peer, line string) error {
+func (n *randomNsqd) command(p *peer, line string) error {
 	if p.conn == nil {
 		if err := n.connect(p); err != nil {
 			return err
 		}
 	}
-	return n.say(p, line)
+	return n.send(p, line)
 }
 
-func (n *restless) connect(p *peer) error {
+func (n *randomNsqd) connect(p *peer) error {
 	conn, err := harness.Open(p.addresses[p.turn%len(p.addresses)])
 	if err != nil {
 		return err
@@ -171,15 +176,15 @@ func (n *restless) connect(p *peer) error {
 		return fmt.Errorf("identify: %q, %w", text, err)
 	}
 	for _, r := range n.registrations() {
-		if err := n.say(p, "REGISTER "+r); err != nil {
+		if err := n.send(p, "REGISTER "+r); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// say sends one line. nsqds ignore the answer that a change is not committed yet.
-func (n *restless) say(p *peer, line string) error {
+// send sends one command and records the outcome in the ledger. Like nsqd, it ignores E_PENDING.
+func (n *randomNsqd) send(p *peer, line string) error {
 	registration, registers := strings.CutPrefix(line, "REGISTER ")
 	if registers {
 		n.known.Attempted(registration)
@@ -200,15 +205,15 @@ func (n *restless) say(p *peer, line string) error {
 	return nil
 }
 
-func (p *peer) hangUp() {
+func (p *peer) disconnect() {
 	if p.conn != nil {
 		p.conn.Close()
 		p.conn = nil
 	}
 }
 
-// registrations returns the lines that it sends on a new connection.
-func (n *restless) registrations() []string {
+// registrations returns the arguments of the REGISTERs that the nsqd sends on a new connection.
+func (n *randomNsqd) registrations() []string {
 	var all []string
 	for topic, channels := range n.has {
 		if len(channels) == 0 {
@@ -222,8 +227,8 @@ func (n *restless) registrations() []string {
 	return all
 }
 
-// plugged returns how many connections it must have.
-func (n *restless) plugged() int {
+// plugged returns the number of connections that the nsqd should have.
+func (n *randomNsqd) plugged() int {
 	count := 0
 	for _, p := range n.peers {
 		if !p.unplugged {
@@ -233,8 +238,8 @@ func (n *restless) plugged() int {
 	return count
 }
 
-// rows returns the keys of /debug that must list its sessions.
-func (n *restless) rows() []string {
+// rows returns the keys in /debug under which the nsqd's sessions must be listed.
+func (n *randomNsqd) rows() []string {
 	rows := []string{"client::"}
 	for topic, channels := range n.has {
 		rows = append(rows, "topic:"+topic+":")

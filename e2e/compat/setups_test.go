@@ -15,22 +15,25 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// wrongSettings is the exit code of a start with settings that are refused.
-const wrongSettings = 2
+// exitBadSettings is raftlookupd's exit code for invalid settings.
+const exitBadSettings = 2
 
-// setup is a way in which people start an nsqlookupd, or a raftlookupd.
+// setup is one way in which people configure nsqlookupd or raftlookupd in practice.
 type setup struct {
 	name string
-	// file is the text of -config, without a file if it is "". TCP and HTTP in it, and in args, become the addresses.
+	// file is the content of the -config file, or "" for none. The words TCP and HTTP in it and in
+	// args are replaced with the listen addresses.
 	file      string
 	args, env []string
-	warns     string // part of the only warning; "" for none
-	oursOnly  bool   // nsqlookupd does not start so
+	// warns is a substring of the single expected warning, or "" if there must be none.
+	warns string
+	// oursOnly marks a setup with which nsqlookupd does not start.
+	oursOnly bool
 }
 
 const addressesInFile = "tcp_address = \"TCP\"\nhttp_address = \"HTTP\"\n"
 
-func setupsThatServe() []setup {
+func acceptedSetups() []setup {
 	flags := func(more ...string) []string {
 		return append([]string{"-tcp-address=TCP", "-http-address=HTTP", "-broadcast-address=127.0.0.1"}, more...)
 	}
@@ -41,12 +44,12 @@ func setupsThatServe() []setup {
 			warns: "line 1: log-level: taken as log_level",
 		},
 		{
-			name:  "keys of others",
+			name:  "keys of other programs",
 			file:  addressesInFile + "pid_dir = \"/run/x\"\nmax_topics_per_user = 3\n",
 			warns: "pid_dir (line 3), max_topics_per_user (line 4)",
 		},
 		{
-			name:  "tables of others",
+			name:  "tables of other programs",
 			file:  addressesInFile + "[nsqd]\ndata_path = \"/x\"\n[a.b.c]\nd = [{e = 1}]\n",
 			warns: "nsqd (line 3), a (line 5)",
 		},
@@ -56,14 +59,14 @@ func setupsThatServe() []setup {
 			warns: `replica_grace: 45000 has no unit and means 45s`,
 		},
 		{name: "a byte order mark", file: "\ufeff" + addressesInFile},
-		{name: "a switch and a word", args: flags("--verbose", "true"), warns: "write --verbose=true"},
-		{name: "a word", args: flags("start"), warns: `["start"]`},
+		{name: "a boolean flag with a separate value", args: flags("--verbose", "true"), warns: "write --verbose=true"},
+		{name: "a stray argument", args: flags("start"), warns: `["start"]`},
 		{
-			name:  "what a shell would do",
+			name:  "unparsed shell redirections",
 			args:  flags(">>/var/log/lookup.log", "2>&1", "&"),
 			warns: `[">>/var/log/lookup.log" "2>&1" "&"]`,
 		},
-		{name: "an empty word", args: flags(""), warns: `[""]`},
+		{name: "an empty argument", args: flags(""), warns: `[""]`},
 		{name: "an empty value", args: flags("--broadcast-address="), warns: "--broadcast-address: is empty"},
 		{name: "an empty file name", args: flags("-config=", "/etc/none.cfg"), warns: `["/etc/none.cfg"]`},
 		{
@@ -73,13 +76,13 @@ func setupsThatServe() []setup {
 			oursOnly: true,
 		},
 		{
-			name:  "quotes of an env file",
+			name:  "quotes from an env file",
 			args:  flags(),
 			env:   []string{`RAFTLOOKUPD_TOMBSTONE_LIFETIME="30s"`},
 			warns: "RAFTLOOKUPD_TOMBSTONE_LIFETIME: the quotes",
 		},
 		{
-			name: "a link of Docker",
+			name: "variables of a Docker link",
 			args: flags(),
 			env: []string{"RAFTLOOKUPD_NAME=/web/raftlookupd", "RAFTLOOKUPD_PORT_4160_TCP=tcp://172.17.0.2:4160",
 				"RAFTLOOKUPD_ENV_PATH=/bin"},
@@ -94,24 +97,26 @@ func setupsThatServe() []setup {
 	}
 }
 
-// TestSetupsThatServe starts both programs in each way. A real nsqd registers, and a consumer finds it.
-func TestSetupsThatServe(t *testing.T) {
+// TestAcceptedSetups starts both programs with each setup, and checks that a real nsqd can register
+// and a consumer can find it.
+func TestAcceptedSetups(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
-	for _, s := range setupsThatServe() {
+	for _, s := range acceptedSetups() {
 		t.Run(s.name, func(t *testing.T) {
 			l := s.start(t, harness.NewRaftlookupd(t), "-name=r1", "-data-path="+t.TempDir(),
 				"-cluster-address="+harness.FreeAddress(t), "-gossip-address="+harness.FreeAddress(t))
-			discovers(t, l)
+			checkDiscovery(t, l)
 			wantWarning(t, l, s.warns)
 			if !s.oursOnly {
-				discovers(t, s.start(t, harness.NewLookupd(t, "nsqlookupd", harness.Program("nsqlookupd"), nil)))
+				checkDiscovery(t, s.start(t, harness.NewLookupd(t, "nsqlookupd", harness.Program("nsqlookupd"), nil)))
 			}
 		})
 	}
 }
 
-// start starts the program of l as the setup says. first are flags in front of all others.
+// start starts l with the setup's file, arguments and environment. The flags in first precede the
+// setup's arguments.
 func (s setup) start(t *testing.T, l *harness.Lookupd, first ...string) *harness.Lookupd {
 	t.Helper()
 	own := strings.NewReplacer("TCP", l.TCP, "HTTP", l.HTTP)
@@ -122,7 +127,8 @@ func (s setup) start(t *testing.T, l *harness.Lookupd, first ...string) *harness
 	if s.file != "" {
 		l.Args = append(l.Args, "-config", writeFile(t, own.Replace(s.file)))
 	}
-	if s.oursOnly { // its first word is not a flag
+	// This setup must keep its first argument, which is not a flag.
+	if s.oursOnly {
 		l.Args = append(l.Args, first...)
 	} else {
 		l.Args = append(first, l.Args...)
@@ -132,8 +138,8 @@ func (s setup) start(t *testing.T, l *harness.Lookupd, first ...string) *harness
 	return l
 }
 
-// discovers expects that an nsqd registers, and that a consumer gets its message.
-func discovers(t *testing.T, l *harness.Lookupd) {
+// checkDiscovery checks that an nsqd registers at l and that a consumer of l receives its message.
+func checkDiscovery(t *testing.T, l *harness.Lookupd) {
 	t.Helper()
 	n := harness.StartNsqd(t, l)
 	if err := n.Publish("events", "hello"); err != nil {
@@ -146,7 +152,8 @@ func discovers(t *testing.T, l *harness.Lookupd) {
 
 var warningLine = regexp.MustCompile(`(?m)^.*WARNING: .*$`)
 
-// wantWarning expects one warning with that text among the first lines, or none.
+// wantWarning checks that l logged exactly one startup warning, which contains text, or none if
+// text is empty.
 func wantWarning(t *testing.T, l *harness.Lookupd, text string) {
 	t.Helper()
 	before, _, _ := strings.Cut(l.Stderr.String(), "listening on")
@@ -156,24 +163,24 @@ func wantWarning(t *testing.T, l *harness.Lookupd, text string) {
 	}
 }
 
-// TestSetupsThatAreRefused expects a line that says where the mistake is, and what to write.
-// `config` and doctor say the same.
-func TestSetupsThatAreRefused(t *testing.T) {
+// TestRejectedSetups checks that an invalid setup produces one line that locates the mistake and
+// suggests a fix. `raftlookupd config` and `lookupctl doctor` must report the same.
+func TestRejectedSetups(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
 	for _, s := range []setup{
 		{
-			name:  "a protection with a typing error",
+			name:  "a misspelled security key",
 			file:  "\nallow_nsdq = \"10.0.0.0/8\"",
 			warns: "line 2: allow_nsdq: did you mean allow_nsqd?",
 		},
 		{
-			name:  "a flag with a typing error",
+			name:  "a misspelled flag",
 			args:  []string{"-allow-nsdq=10.0.0.0/8"},
 			warns: "-allow-nsdq: no such flag: did you mean -allow-nsqd?",
 		},
 		{
-			name:  "a variable with a typing error",
+			name:  "a misspelled variable",
 			env:   []string{"RAFTLOOKUPD_ALLOW_NSDQ=x"},
 			warns: "did you mean RAFTLOOKUPD_ALLOW_NSQD?",
 		},
@@ -194,12 +201,12 @@ func TestSetupsThatAreRefused(t *testing.T) {
 			warns: "-data-path: ~ is not expanded here: write /home/me/x",
 		},
 		{
-			name:  "a variable of a shell",
+			name:  "an unexpanded shell variable",
 			env:   []string{"RAFTLOOKUPD_DATA_PATH=$HOME/x", "HOME=/home/me"},
 			warns: "RAFTLOOKUPD_DATA_PATH: $HOME is not expanded here: write /home/me/x",
 		},
 		{
-			name:  "a blank",
+			name:  "a trailing space",
 			args:  []string{"-data-path=x "},
 			warns: `-data-path: there is a blank at an end of "x ": write x`,
 		},
@@ -208,7 +215,7 @@ func TestSetupsThatAreRefused(t *testing.T) {
 			args:  []string{"-broadcast-address=$(hostname)"},
 			warns: "-broadcast-address: $(hostname) is not expanded here: write ",
 		},
-		{name: "a protection in other words", file: "auth_path = \"a\"", warns: "did you mean auth_file?"},
+		{name: "a security key with a similar name", file: "auth_path = \"a\"", warns: "did you mean auth_file?"},
 		{name: "an en dash", args: []string{"–auth-file", "a"}, warns: "did you mean -auth-file?"},
 	} {
 		t.Run(s.name, func(t *testing.T) {
@@ -220,7 +227,7 @@ func TestSetupsThatAreRefused(t *testing.T) {
 			}
 			for _, command := range [][]string{nil, {"config"}} {
 				expectFailure(t, harness.StartProcessEnv(t, s.env, "raftlookupd", harness.Programs.Raftlookupd,
-					append(command, args...)...), wrongSettings, s.warns)
+					append(command, args...)...), exitBadSettings, s.warns)
 			}
 			doctor := harness.StartProcessEnv(t, s.env, "doctor", harness.Programs.Lookupctl,
 				append([]string{"doctor", "--"}, args...)...)
@@ -231,7 +238,7 @@ func TestSetupsThatAreRefused(t *testing.T) {
 	}
 }
 
-// examplesOf returns the folder with the example files of a release of NSQ.
+// examplesOf returns the directory with the example configuration files of an NSQ release.
 func examplesOf(t *testing.T, version string) string {
 	t.Helper()
 	out, err := exec.Command("go", "mod", "download", "-json", "github.com/nsqio/nsq@"+version).Output()
@@ -244,15 +251,15 @@ func examplesOf(t *testing.T, version string) string {
 
 var exampleKey = regexp.MustCompile(`(?m)^(?:# ?)?([a-z0-9_-]+) = `)
 
-// TestExampleFilesOfNSQ starts a replica with the example file of each release. It also takes the
-// keys of nsqd's and nsqadmin's files for those of others, because people have one file for all
-// programs.
+// TestExampleFilesOfNSQ starts a replica with the nsqlookupd example file of each NSQ release. It
+// also checks that the keys from nsqd's and nsqadmin's example files are tolerated, because people
+// share one file among all three programs.
 func TestExampleFilesOfNSQ(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
 	for _, version := range []string{"v1.1.0", "v1.2.0", "v1.3.0"} {
 		dir := examplesOf(t, version)
-		discovers(t, harness.StartRaftlookupd(t, "-config", filepath.Join(dir, "nsqlookupd.cfg.example")))
+		checkDiscovery(t, harness.StartRaftlookupd(t, "-config", filepath.Join(dir, "nsqlookupd.cfg.example")))
 		own, err := os.ReadFile("../../docs/raftlookupd.example.toml")
 		if err != nil {
 			t.Fatal(err)
@@ -282,7 +289,8 @@ func TestExampleFilesOfNSQ(t *testing.T) {
 	}
 }
 
-// TestConfigCommand starts a replica with what `raftlookupd config` prints, and breaks a file that the settings name.
+// TestConfigCommand starts a replica from the output of `raftlookupd config`. It then breaks the
+// auth file, and checks that the command fails in the same way as a start does.
 func TestConfigCommand(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
