@@ -120,7 +120,7 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 	if err != nil {
 		return doctor.Restart{}, err
 	}
-	if address := findNsqlookupd(ctx, s, check.name); address != "" {
+	if address := p.findNsqlookupd(ctx, s, check.name); address != "" {
 		reasons, err := p.checkReplacement(ctx, s, address, check.single)
 		return doctor.Restart{Name: check.name, Can: len(reasons) == 0, Reasons: append([]string{}, reasons...)}, err
 	}

@@ -18,12 +18,12 @@ import (
 
 // findNsqlookupd returns the HTTP address of the nsqlookupd on the machine called name, if an
 // in-place migration is about to replace it. Otherwise it returns "".
-func findNsqlookupd(ctx context.Context, s *api.Status, name string) string {
+func (p *program) findNsqlookupd(ctx context.Context, s *api.Status, name string) string {
 	isReplica := slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Alive })
 	if isReplica || len(s.Replaces) == 0 {
 		return ""
 	}
-	ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", name) // The caller reports an unknown name.
+	ips, _ := p.host.LookupNetIP(ctx, "ip", name) // The caller reports an unknown name.
 	for i := range ips {
 		ips[i] = ips[i].Unmap()
 	}
@@ -42,7 +42,7 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 	if reasons := doctor.Unsettled(s); len(reasons) > 0 {
 		return reasons, nil
 	}
-	all := newClient(nil, p.client.timeout, p.client.limit, credentials{}) // The token is for replicas only.
+	all := p.newClient(nil, credentials{}) // The token is for replicas only.
 	defer all.close()
 	for _, other := range s.Replaces {
 		if !all.isNsqlookupd(ctx, "http://"+other) {

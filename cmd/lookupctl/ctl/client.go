@@ -38,23 +38,29 @@ type client struct {
 	clock   func() time.Time
 }
 
-func newClient(addrs []string, timeout time.Duration, limit int64, credentials credentials) *client {
-	dialer := net.Dialer{Timeout: dialTimeout(timeout)}
+// newClient returns a client for the given base URLs that authenticates with creds.
+func (p *program) newClient(addrs []string, creds credentials) *client {
+	connectTimeout := dialTimeout(p.flags.timeout)
+	transport := &http.Transport{
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+			defer cancel()
+			return p.host.DialContext(ctx, network, address)
+		},
+		TLSClientConfig:        creds.tls,
+		TLSHandshakeTimeout:    connectTimeout,
+		MaxIdleConnsPerHost:    maxConcurrent,
+		MaxResponseHeaderBytes: maxErrorResponse,
+		ExpectContinueTimeout:  time.Second,
+	}
 	return &client{
 		addrs:   addrs,
-		timeout: timeout,
-		limit:   limit,
+		timeout: p.flags.timeout,
+		limit:   p.limit,
 		posted:  &atomic.Bool{},
-		clock:   time.Now,
+		clock:   p.clock,
 		http: &http.Client{
-			Transport: &authorizer{credentials.token, &http.Transport{
-				DialContext:            dialer.DialContext,
-				TLSClientConfig:        credentials.tls,
-				TLSHandshakeTimeout:    dialer.Timeout,
-				MaxIdleConnsPerHost:    maxConcurrent,
-				MaxResponseHeaderBytes: maxErrorResponse,
-				ExpectContinueTimeout:  time.Second,
-			}},
+			Transport:     &authorizer{token: creds.token, Transport: transport},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 	}

@@ -9,31 +9,32 @@ import (
 )
 
 func TestTimeout(t *testing.T) {
-	t.Parallel()
-	a := serve(t, routes{
-		"GET /topics": hang,
-		"GET /nodes": func(w http.ResponseWriter, r *http.Request) {
-			_, _ = io.WriteString(w, "{")
-			_ = http.NewResponseController(w).Flush()
-			hang(w, r)
-		},
-		"GET /cluster/snapshot":  hang,
-		"POST /cluster/restore":  hang,
-		"POST /cluster/transfer": hang,
-	})
-	for args, want := range map[string]string{
-		"topics":           "no response: http://a: timed out after 300ms" + nobody,
-		"nodes":            "no response: http://a: timed out after 300ms" + nobody,
-		"transfer":         "no response: http://a: timed out after 300ms" + doubt,
-		"snapshot save -":  "save snapshot: no response: http://a: no progress for 300ms" + nobody,
-		"snapshot restore": "restore snapshot: no response: http://a: no progress for 300ms" + doubt,
-	} {
-		line := append([]string{"--timeout", "300ms"}, strings.Fields(args)...)
-		if args == "snapshot restore" {
-			line = append(line, snapshotFile(t))
+	inBubble(t, func(t *testing.T) {
+		a := serve(t, routes{
+			"GET /topics": hang,
+			"GET /nodes": func(w http.ResponseWriter, r *http.Request) {
+				_, _ = io.WriteString(w, "{")
+				_ = http.NewResponseController(w).Flush()
+				hang(w, r)
+			},
+			"GET /cluster/snapshot":  hang,
+			"POST /cluster/restore":  hang,
+			"POST /cluster/transfer": hang,
+		})
+		for args, want := range map[string]string{
+			"topics":           "no response: http://a: timed out after 300ms" + nobody,
+			"nodes":            "no response: http://a: timed out after 300ms" + nobody,
+			"transfer":         "no response: http://a: timed out after 300ms" + doubt,
+			"snapshot save -":  "save snapshot: no response: http://a: no progress for 300ms" + nobody,
+			"snapshot restore": "restore snapshot: no response: http://a: no progress for 300ms" + doubt,
+		} {
+			line := append([]string{"--timeout", "300ms"}, strings.Fields(args)...)
+			if args == "snapshot restore" {
+				line = append(line, snapshotFile(t))
+			}
+			lookupctl(t, a, line...).want(t, 1, "", "lookupctl: "+want+"\n")
 		}
-		lookupctl(t, a, line...).want(t, 1, "", "lookupctl: "+want+"\n")
-	}
+	})
 }
 
 func TestTheFirstThatAnswersServes(t *testing.T) {
@@ -66,21 +67,22 @@ func TestTheFirstThatAnswersServes(t *testing.T) {
 
 // A request that may have taken effect is not sent to another replica.
 func TestNothingIsDoneTwice(t *testing.T) {
-	t.Parallel()
-	for _, h := range []http.HandlerFunc{hangUp, hang, reply(503, `{"message":"NOT_COMMITTED"}`),
-		reply(500, ""), reply(504, "")} {
-		a := serve(t, routes{"POST /cluster/remove": h, "POST /cluster/transfer": h, "POST /cluster/restore": h})
-		b := serve(t, routes{})
-		for _, args := range [][]string{{"remove", "r3"}, {"transfer"}, {"snapshot", "restore", snapshotFile(t)}} {
-			r := (&run{}).do(t, append([]string{"--timeout", "400ms", "--addr", a.URL, "--addr", b.URL}, args...)...)
-			if r.code != 1 || len(b.asked("POST")) != 0 {
-				t.Errorf("%q: exit code %d, %s, second got %q", args, r.code, r.stderr.String(), b.asked("POST"))
+	inBubble(t, func(t *testing.T) {
+		for _, h := range []http.HandlerFunc{hangUp, hang, reply(503, `{"message":"NOT_COMMITTED"}`),
+			reply(500, ""), reply(504, "")} {
+			a := serve(t, routes{"POST /cluster/remove": h, "POST /cluster/transfer": h, "POST /cluster/restore": h})
+			b := serve(t, routes{})
+			for _, args := range [][]string{{"remove", "r3"}, {"transfer"}, {"snapshot", "restore", snapshotFile(t)}} {
+				r := (&run{}).do(t, append([]string{"--timeout", "400ms", "--addr", a.URL, "--addr", b.URL}, args...)...)
+				if r.code != 1 || len(b.asked("POST")) != 0 {
+					t.Errorf("%q: exit code %d, %s, second got %q", args, r.code, r.stderr.String(), b.asked("POST"))
+				}
+			}
+			if n := len(a.asked("POST")); n != 3 {
+				t.Errorf("%d calls", n)
 			}
 		}
-		if n := len(a.asked("POST")); n != 3 {
-			t.Errorf("%d calls", n)
-		}
-	}
+	})
 }
 
 func TestOldEnvelope(t *testing.T) {

@@ -114,6 +114,7 @@ func (p *program) runConformance(ctx context.Context, tcp string, o conformance.
 		p.note("waiting for a tombstone to expire, which takes 45 seconds by default")
 	}
 	v, err := conformance.Run(ctx, conformance.Target{
+		Host:    p.host,
 		TCP:     tcp,
 		HTTP:    base.String(),
 		Client:  p.client.http,

@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -66,7 +65,7 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 	c := doctor.Cluster{
 		Status:  *s,
 		Now:     p.clock(),
-		Resolve: net.DefaultResolver.LookupHost,
+		Resolve: p.host.LookupHost,
 		Answer: func(ctx context.Context, m api.Member) doctor.Answer {
 			return doctor.Ask(ctx, p.client.http, schemeOf(p.client.serving())+"://"+m.Addresses.HTTP)
 		},

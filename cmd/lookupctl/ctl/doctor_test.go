@@ -7,32 +7,34 @@ import (
 )
 
 func TestDoctor(t *testing.T) {
-	a := serve(t, routes{
-		"GET /cluster/status": ok(statusJSON),
-		"GET /ping":           ok("OK"),
-		"GET /cluster/nsqds":  ok(`{"nsqds":[]}`),
-	})
-	r := lookupctl(t, a, "--timeout", "1s", "doctor")
-	for _, want := range []string{
-		"PROBLEM      r3 is down\n  Impact     the cluster goes on, but changes stop when one more voter fails\n  Fix        on r3, ",
-		"\n1 problem, 0 warnings. Checked: the cluster, as its replicas see it.\nNot checked: the addresses and names that the replicas announce"} {
-		if !strings.Contains(r.stdout.String(), want) {
-			t.Errorf("no %q in\n%s", want, r.stdout.String())
+	inBubble(t, func(t *testing.T) {
+		a := serve(t, routes{
+			"GET /cluster/status": ok(statusJSON),
+			"GET /ping":           ok("OK"),
+			"GET /cluster/nsqds":  ok(`{"nsqds":[]}`),
+		})
+		r := lookupctl(t, a, "--timeout", "1s", "doctor")
+		for _, want := range []string{
+			"PROBLEM      r3 is down\n  Impact     the cluster goes on, but changes stop when one more voter fails\n  Fix        on r3, ",
+			"\n1 problem, 0 warnings. Checked: the cluster, as its replicas see it.\nNot checked: the addresses and names that the replicas announce"} {
+			if !strings.Contains(r.stdout.String(), want) {
+				t.Errorf("no %q in\n%s", want, r.stdout.String())
+			}
 		}
-	}
-	if r.code != exitFailed || r.stderr.String() != "lookupctl: 1 problem found; see above for details\n" {
-		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
-	}
+		if r.code != exitFailed || r.stderr.String() != "lookupctl: 1 problem found; see above for details\n" {
+			t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+		}
 
-	machine := (&run{}).do(t, "doctor", "-o", "json", "--", "-raft-timeout", "1ms")
-	machine.want(t, exitFailed,
-		`{"problems":1,"warnings":0,"findings":[{"severity":"problem","check":"configuration","kind":"configuration","where":[],"topics":[],`+
-			`"what":"-raft-timeout: must be from 50ms to 10s, not 1ms","why":"the replica does not start","do":"correct the setting; 'raftlookupd -help' lists all"}],`+
-			`"checks":["configuration"],"not_checked":[]}`+"\n", "lookupctl: 1 problem found; see above for details\n")
-	if file := (&run{}).do(t, "doctor", "missing.toml"); !strings.Contains(file.stdout.String(),
-		"read config file missing.toml") {
-		t.Errorf("a file: %s", file.stdout.String())
-	}
+		machine := (&run{}).do(t, "doctor", "-o", "json", "--", "-raft-timeout", "1ms")
+		machine.want(t, exitFailed,
+			`{"problems":1,"warnings":0,"findings":[{"severity":"problem","check":"configuration","kind":"configuration","where":[],"topics":[],`+
+				`"what":"-raft-timeout: must be from 50ms to 10s, not 1ms","why":"the replica does not start","do":"correct the setting; 'raftlookupd -help' lists all"}],`+
+				`"checks":["configuration"],"not_checked":[]}`+"\n", "lookupctl: 1 problem found; see above for details\n")
+		if file := (&run{}).do(t, "doctor", "missing.toml"); !strings.Contains(file.stdout.String(),
+			"read config file missing.toml") {
+			t.Errorf("a file: %s", file.stdout.String())
+		}
+	})
 }
 
 // After a rolling restart, nsqds lack connections without ever having been cut off completely.
@@ -42,7 +44,9 @@ func TestDoctorAllowsForReconnecting(t *testing.T) {
 		"GET /cluster/history":                              ok(`{"records":[]}`),
 		"GET /cluster/history?kind=replica_started&limit=1": ok(started),
 	})
-	c := newClient([]string{a.URL}, time.Minute, 1<<20, credentials{})
+	p := newProgram(nil, nil, nil, nil)
+	p.flags.timeout = time.Minute
+	c := p.newClient([]string{a.URL}, credentials{})
 	defer c.http.CloseIdleConnections()
 	for minute, want := range map[int]bool{-1: true, 1: false} {
 		since := time.Date(2026, 1, 1, 12, minute, 0, 0, time.UTC)

@@ -86,12 +86,14 @@ n:4151: empty, but still receiving messages; check that publishers use /publishe
 }
 
 func TestDrainGivesUp(t *testing.T) {
-	nsqd := serve(t, routes{"GET /stats": reply(http.StatusForbidden, "")})
-	r := drainAndWait(t.Context(), t, nsqd, "--timeout", "300ms")
-	if last := r.stderr.String(); r.code != 1 ||
-		!strings.Contains(last, "is drained, but its remaining messages cannot be counted") {
-		t.Errorf("exit code %d: %s", r.code, last)
-	}
+	inBubble(t, func(t *testing.T) {
+		nsqd := serve(t, routes{"GET /stats": reply(http.StatusForbidden, "")})
+		r := drainAndWait(t.Context(), t, nsqd, "--timeout", "300ms")
+		if last := r.stderr.String(); r.code != 1 ||
+			!strings.Contains(last, "is drained, but its remaining messages cannot be counted") {
+			t.Errorf("exit code %d: %s", r.code, last)
+		}
+	})
 }
 
 // An interruption ends the wait, and leaves no doubt about the drain.

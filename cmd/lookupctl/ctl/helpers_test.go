@@ -9,13 +9,47 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
 
 // patience is how long a test waits for what should come at once.
 const patience = 20 * time.Second
+
+// simulatedHosts maps each test that is running in inBubble to its machine.
+var simulatedHosts sync.Map
+
+// inBubble runs test in virtual time. Within it, lookupctl and the fake servers share one machine on
+// an in-memory network.
+func inBubble(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		simulatedHosts.Store(t, simnet.New(1).Add("local", "10.0.0.1").Host())
+		t.Cleanup(func() { simulatedHosts.Delete(t) })
+		test(t)
+	})
+}
+
+// hostOf returns the test's simulated machine, or the real one outside inBubble.
+func hostOf(t *testing.T) host.Host {
+	stored, _ := simulatedHosts.Load(t)
+	h, _ := stored.(host.Host)
+	return h
+}
+
+// listen opens a free loopback port on the test's machine.
+func listen(t *testing.T) net.Listener {
+	t.Helper()
+	l, err := hostOf(t).Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
 
 // routes holds the answers of a fake server, by "METHOD /path?query" or "METHOD /path".
 type routes map[string]http.HandlerFunc
@@ -31,7 +65,8 @@ type fake struct {
 func serve(t *testing.T, r routes) *fake {
 	t.Helper()
 	f := &fake{routes: r}
-	f.Server = httptest.NewServer(f)
+	f.Server = &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: f}}
+	f.Start()
 	t.Cleanup(f.Close)
 	return f
 }
@@ -112,10 +147,7 @@ func hangUp(w http.ResponseWriter, _ *http.Request) {
 // dead returns a URL where no server listens.
 func dead(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := listen(t)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -144,6 +176,7 @@ func (r *run) do(t *testing.T, args ...string) *run {
 		r.stdin = strings.NewReader("")
 	}
 	p := newProgram(r.env, r.stdin, &r.stdout, &r.stderr)
+	p.host = hostOf(t)
 	p.pollEvery = time.Millisecond
 	p.rejectionGrace = 50 * time.Millisecond
 	p.clock = func() time.Time { return time.Date(2024, 2, 29, 12, 0, 0, 0, time.UTC) }

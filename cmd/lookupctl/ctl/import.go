@@ -50,7 +50,7 @@ tombstone is copied only if its nsqd has registered the topic in this cluster.`,
 func (p *program) importFrom(ctx context.Context, sources []string, dry bool) error {
 	found := contents{}
 	// The token is meant for replicas only.
-	others := newClient(sources, p.client.timeout, p.client.limit, credentials{tls: p.creds.tls})
+	others := p.newClient(sources, credentials{tls: p.creds.tls})
 	defer others.close()
 	for _, base := range sources {
 		if err := p.read(ctx, others.withAddrs(p.client.timeout, base), "", "from "+base, nil, found); err != nil {

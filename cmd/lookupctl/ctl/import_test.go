@@ -133,26 +133,27 @@ tombstones  2      1        0         1 for nsqds not registered in this cluster
 }
 
 func TestImportThatFails(t *testing.T) {
-	t.Parallel()
-	a, gone := cluster(t), dead(t)
-	r := &run{names: []string{gone, "GONE", strings.TrimPrefix(gone, "http://"), "GONE"}}
-	r.do(t, "--addr", a.URL, "import", "--from", oldLookupd(t).URL+","+gone).want(t, 1, "",
-		"lookupctl: read from GONE: dial tcp GONE: connect: connection refused; nothing was changed; start it, or remove it from --from\n")
-	bad := oldLookupd(t)
-	bad.set("GET /nodes", ok(`{"nodes":[]}`))
-	r = &run{names: []string{bad.host(), "bad"}}
-	r.do(t, "--addr", a.URL, "import", "--from", bad.URL).want(t, 1, "",
-		`lookupctl: read from http://bad: http://bad returned "{\"nodes\":[]}" for /nodes; check that this is a raftlookupd HTTP address; nothing was changed; start it, or remove it from --from`+"\n")
-	if n := len(a.asked("POST")); n != 0 {
-		t.Errorf("%d posts", n)
-	}
-	a.set("POST /channel/create", reply(503, `{"message":"NO_LEADER"}`))
-	lookupctl(t, a, "--timeout", "300ms", "import", "--from", oldLookupd(t).URL).want(t, 1, "",
-		"lookupctl: create channels: http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'; the change may still be applied; check with 'lookupctl channels TOPIC' before retrying; "+
-			"at least 1 topic and 0 channels were created; run the command again to resume\n")
-	a.set("GET /nodes", reply(503, `{"message":"NOT_READY"}`))
-	lookupctl(t, a, "import", "--from", oldLookupd(t).URL).want(t, 1, "",
-		"lookupctl: read this cluster's registry: http://a returned NOT_READY: the replica is not ready; see 'lookupctl status', retry, or choose another replica with --addr; nothing was changed\n")
+	inBubble(t, func(t *testing.T) {
+		a, gone := cluster(t), dead(t)
+		r := &run{names: []string{gone, "GONE", strings.TrimPrefix(gone, "http://"), "GONE"}}
+		r.do(t, "--addr", a.URL, "import", "--from", oldLookupd(t).URL+","+gone).want(t, 1, "",
+			"lookupctl: read from GONE: dial tcp GONE: connect: connection refused; nothing was changed; start it, or remove it from --from\n")
+		bad := oldLookupd(t)
+		bad.set("GET /nodes", ok(`{"nodes":[]}`))
+		r = &run{names: []string{bad.host(), "bad"}}
+		r.do(t, "--addr", a.URL, "import", "--from", bad.URL).want(t, 1, "",
+			`lookupctl: read from http://bad: http://bad returned "{\"nodes\":[]}" for /nodes; check that this is a raftlookupd HTTP address; nothing was changed; start it, or remove it from --from`+"\n")
+		if n := len(a.asked("POST")); n != 0 {
+			t.Errorf("%d posts", n)
+		}
+		a.set("POST /channel/create", reply(503, `{"message":"NO_LEADER"}`))
+		lookupctl(t, a, "--timeout", "300ms", "import", "--from", oldLookupd(t).URL).want(t, 1, "",
+			"lookupctl: create channels: http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'; the change may still be applied; check with 'lookupctl channels TOPIC' before retrying; "+
+				"at least 1 topic and 0 channels were created; run the command again to resume\n")
+		a.set("GET /nodes", reply(503, `{"message":"NOT_READY"}`))
+		lookupctl(t, a, "import", "--from", oldLookupd(t).URL).want(t, 1, "",
+			"lookupctl: read this cluster's registry: http://a returned NOT_READY: the replica is not ready; see 'lookupctl status', retry, or choose another replica with --addr; nothing was changed\n")
+	})
 }
 
 func TestImportProgress(t *testing.T) {

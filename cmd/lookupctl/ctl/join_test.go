@@ -75,7 +75,6 @@ func TestJoin(t *testing.T) {
 }
 
 func TestJoinThatFails(t *testing.T) {
-	t.Parallel()
 	blank := statusOfR4("4", "", "none", `,"waiting_for":"a leader to take it in"`)
 	refusedByCluster := statusOfR4("4", "", "none",
 		`,"reason":"is refused by the cluster that it is to join","waiting_for":"r1 refuses this replica: its name is taken"`)
@@ -109,9 +108,10 @@ func TestJoinThatFails(t *testing.T) {
 			"contacted h:4163\nlookupctl: r4 has not joined after 500ms: no response: http://a: connection closed before the response was complete; check that raftlookupd is running there, or choose another address with --addr" + late},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			a := serve(t, routes{"GET /cluster/status": inOrder(c.status...), "POST /cluster/join": c.join})
-			lookupctl(t, a, "--timeout", "500ms", "join", "h:4163").want(t, 1, "", c.stderr)
+			inBubble(t, func(t *testing.T) {
+				a := serve(t, routes{"GET /cluster/status": inOrder(c.status...), "POST /cluster/join": c.join})
+				lookupctl(t, a, "--timeout", "500ms", "join", "h:4163").want(t, 1, "", c.stderr)
+			})
 		})
 	}
 }

@@ -42,21 +42,22 @@ func TestKeyring(t *testing.T) {
 
 // rotate names the replicas that it waits for, and returns when all keys are replaced.
 func TestKeyringRotate(t *testing.T) {
-	t.Parallel()
-	last := strings.Replace(keyringNew, `"waiting":[]`, `"waiting":[{"name":"r2","reason":"it was not asked yet"}]`, 1)
-	moment := strings.Replace(keyringOld, "connection refused", "it was not asked yet", 1)
-	a := serve(t, routes{
-		"POST /cluster/keyring": ok(moment),
-		"GET /cluster/keyring":  inOrder(ok(keyringOld), ok(keyringOld), ok(keyringOld), ok(last), ok(keyringNew)),
+	inBubble(t, func(t *testing.T) {
+		last := strings.Replace(keyringNew, `"waiting":[]`, `"waiting":[{"name":"r2","reason":"it was not asked yet"}]`, 1)
+		moment := strings.Replace(keyringOld, "connection refused", "it was not asked yet", 1)
+		a := serve(t, routes{
+			"POST /cluster/keyring": ok(moment),
+			"GET /cluster/keyring":  inOrder(ok(keyringOld), ok(keyringOld), ok(keyringOld), ok(last), ok(keyringNew)),
+		})
+		r := lookupctl(t, a, strings.Fields("keyring rotate")...)
+		if r.code != 0 || !strings.Contains(r.stdout.String(), "cccccccc") ||
+			strings.Contains(r.stdout.String(), "Waiting") || r.stderr.String() != "waiting for r3: connection refused\n" {
+			t.Errorf("%d %s %s", r.code, r.stdout.String(), r.stderr.String())
+		}
+		a.set("GET /cluster/keyring", ok(keyringOld))
+		r = lookupctl(t, a, strings.Fields("--timeout 300ms keyring rotate")...)
+		if r.code != 1 || !strings.Contains(r.stderr.String(), "continues in the background") {
+			t.Errorf("%d %s %s", r.code, r.stdout.String(), r.stderr.String())
+		}
 	})
-	r := lookupctl(t, a, strings.Fields("keyring rotate")...)
-	if r.code != 0 || !strings.Contains(r.stdout.String(), "cccccccc") ||
-		strings.Contains(r.stdout.String(), "Waiting") || r.stderr.String() != "waiting for r3: connection refused\n" {
-		t.Errorf("%d %s %s", r.code, r.stdout.String(), r.stderr.String())
-	}
-	a.set("GET /cluster/keyring", ok(keyringOld))
-	r = lookupctl(t, a, strings.Fields("--timeout 300ms keyring rotate")...)
-	if r.code != 1 || !strings.Contains(r.stderr.String(), "continues in the background") {
-		t.Errorf("%d %s %s", r.code, r.stdout.String(), r.stderr.String())
-	}
 }

@@ -62,14 +62,15 @@ func TestLeave(t *testing.T) {
 }
 
 func TestLeaveThatFails(t *testing.T) {
-	t.Parallel()
-	a := serve(t, routes{
-		"GET /cluster/status": ok(statusJSON),
-		"POST /cluster/leave": reply(409, `{"message":"LEAVE_REFUSED","reason":"r1 is the only voter: stop it"}`),
+	inBubble(t, func(t *testing.T) {
+		a := serve(t, routes{
+			"GET /cluster/status": ok(statusJSON),
+			"POST /cluster/leave": reply(409, `{"message":"LEAVE_REFUSED","reason":"r1 is the only voter: stop it"}`),
+		})
+		lookupctl(t, a, "leave").want(t, 1, "",
+			"lookupctl: http://a returned LEAVE_REFUSED: r1 is the only voter: stop it\n")
+		a.set("POST /cluster/leave", ok(`{"message":"LEFT"}`))
+		lookupctl(t, a, "--timeout", "500ms", "leave").want(t, 1, "", "r1 is leaving\n"+
+			"lookupctl: r1 has not left after 500ms: its role is still leader; the replica keeps trying; see 'lookupctl --addr http://a status'\n")
 	})
-	lookupctl(t, a, "leave").want(t, 1, "",
-		"lookupctl: http://a returned LEAVE_REFUSED: r1 is the only voter: stop it\n")
-	a.set("POST /cluster/leave", ok(`{"message":"LEFT"}`))
-	lookupctl(t, a, "--timeout", "500ms", "leave").want(t, 1, "", "r1 is leaving\n"+
-		"lookupctl: r1 has not left after 500ms: its role is still leader; the replica keeps trying; see 'lookupctl --addr http://a status'\n")
 }

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
 // nsqdAPI returns a client for nsqds. It never sends the token, which is meant for replicas only.
 func (p *program) nsqdAPI() nsqdapi.Client {
-	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(host.Host{}, p.creds.files, p.client.timeout)}
+	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(p.host, p.creds.files, p.client.timeout)}
 }
 
 // adviceOnNsqd returns a suffix for an error message with the next step after a failed request to

@@ -107,16 +107,16 @@ type action func(ctx context.Context, args []string) error
 // online returns the RunE of a command that sends requests to replicas.
 func (p *program) online(v action) func(*cobra.Command, []string) error {
 	return p.offline(func(ctx context.Context, args []string) error {
-		credentials, err := p.loadCredentials()
+		creds, err := p.loadCredentials()
 		if err != nil {
 			return err
 		}
-		addrs, err := parseAddrs(p.flags.addrs, credentials.scheme())
+		addrs, err := parseAddrs(p.flags.addrs, creds.scheme())
 		if err != nil {
 			return err
 		}
-		p.creds, p.client = credentials, newClient(addrs, p.flags.timeout, p.limit, credentials)
-		p.client.clock = p.clock
+		p.creds = creds
+		p.client = p.newClient(addrs, creds)
 		return v(ctx, args)
 	})
 }

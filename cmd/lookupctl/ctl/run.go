@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // These are the exit codes of lookupctl.
@@ -25,7 +27,15 @@ const (
 // env has the format of os.Environ. An error is printed as one line on stderr. Run returns when the
 // command finishes, or soon after ctx is canceled.
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	return newProgram(env, stdin, stdout, stderr).run(ctx, args)
+	return RunOn(ctx, host.Host{}, args, env, stdin, stdout, stderr)
+}
+
+// RunOn is like Run, but makes all connections and name lookups through h. Tests use it to run
+// lookupctl on a simulated network.
+func RunOn(ctx context.Context, h host.Host, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	p := newProgram(env, stdin, stdout, stderr)
+	p.host = h
+	return p.run(ctx, args)
 }
 
 // New returns the command tree. The reference and the man page are generated from it.
@@ -35,6 +45,7 @@ func New() *cobra.Command {
 
 // program holds the state of one lookupctl invocation.
 type program struct {
+	host           host.Host
 	env            []string
 	stdin          io.Reader
 	stdout, stderr io.Writer

@@ -3,9 +3,13 @@ package ctl
 import (
 	"context"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
@@ -53,4 +57,30 @@ func TestPatienceOfLongVerbs(t *testing.T) {
 			t.Errorf("%q: %s, %v", args, p.flags.longTimeout, err)
 		}
 	}
+}
+
+// RunOn resolves names and connects through the given host only.
+func TestRunOnASimulatedNetwork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1)
+		laptop := network.Add("laptop", "10.0.0.9")
+		down := network.Add("lookup1", "10.0.0.1")
+		down.PowerOff()
+		l, err := network.Add("lookup2", "10.0.0.2").Host().Listen("tcp", ":4161")
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := &httptest.Server{Listener: l, Config: &http.Server{Handler: ok(`{"topics":["orders"]}`)}}
+		server.Start()
+		defer server.Close()
+
+		start := time.Now()
+		r := &run{}
+		args := []string{"--addr", "lookup1,lookup2", "topics"}
+		r.code = RunOn(t.Context(), laptop.Host(), args, nil, nil, &r.stdout, &r.stderr)
+		r.want(t, exitDone, "orders\n", "")
+		if took := time.Since(start); took.Round(time.Second) != maxDial {
+			t.Errorf("failing over from a silent machine took %s, want %s", took, maxDial)
+		}
+	})
 }

@@ -57,7 +57,7 @@ use a longer --every.`,
 				total:   total,
 				every:   every,
 				// The token is meant for replicas only.
-				others: newClient(sources, p.client.timeout, p.client.limit, credentials{tls: p.creds.tls}),
+				others: p.newClient(sources, credentials{tls: p.creds.tls}),
 			}
 			defer s.others.close()
 			return s.run(ctx)

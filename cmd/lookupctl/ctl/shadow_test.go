@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
 const shadowNodes = `{"producers":[{"remote_address":"%R","hostname":"h","broadcast_address":"n1","tcp_port":4150,"http_port":4151,"version":"1.3.0","topics":["t"],"tombstones":[false]}]}`
@@ -36,36 +34,40 @@ func compareFor(t *testing.T, total string, a *fake, from ...string) *run {
 }
 
 func TestShadow(t *testing.T) {
-	a := shadowed(t, "10.0.0.1:5", `"x","y"`)
-	x, y := shadowed(t, "10.0.0.1:6", `"x"`), shadowed(t, "10.0.0.1:7", `"y"`)
-	if r := compare(t, a, x.URL, y.URL); r.code != 0 ||
-		r.stdout.String() != "0 differences in 0 s, safe to cut over\n" {
-		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
-	}
-	r := compare(t, a, x.URL)
-	for _, want := range []string{"raftlookupd  channel y of topic t in /channels  ",
-		"raftlookupd  channel y of topic t in /lookup ", "\n2 differences in 0 s\n"} {
-		if !strings.Contains(r.stdout.String(), want) {
-			t.Errorf("%q is not in\n%s", want, r.stdout.String())
+	inBubble(t, func(t *testing.T) {
+		a := shadowed(t, "10.0.0.1:5", `"x","y"`)
+		x, y := shadowed(t, "10.0.0.1:6", `"x"`), shadowed(t, "10.0.0.1:7", `"y"`)
+		if r := compare(t, a, x.URL, y.URL); r.code != 0 ||
+			r.stdout.String() != "0 differences in 0 s, safe to cut over\n" {
+			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 		}
-	}
-	if r.code != 1 || !strings.Contains(r.stderr.String(), "only raftlookupd has channel y of topic t in /lookup\n") ||
-		!strings.Contains(r.stderr.String(), "do not switch consumers yet") {
-		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
-	}
+		r := compare(t, a, x.URL)
+		for _, want := range []string{"raftlookupd  channel y of topic t in /channels  ",
+			"raftlookupd  channel y of topic t in /lookup ", "\n2 differences in 0 s\n"} {
+			if !strings.Contains(r.stdout.String(), want) {
+				t.Errorf("%q is not in\n%s", want, r.stdout.String())
+			}
+		}
+		if r.code != 1 || !strings.Contains(r.stderr.String(), "only raftlookupd has channel y of topic t in /lookup\n") ||
+			!strings.Contains(r.stderr.String(), "do not switch consumers yet") {
+			t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+		}
+	})
 }
 
 // A change reaches both sides, but one was asked before.
 func TestShadowForgivesWhatPasses(t *testing.T) {
-	a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
-	b.set("GET /channels?topic=t",
-		inOrder(ok(`{"channels":["x"]}`), ok(`{"channels":[]}`), ok(`{"channels":["x","new"]}`),
-			ok(`{"channels":["x"]}`)))
-	b.set("GET /lookup?topic=t",
-		inOrder(reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), b.routes["GET /lookup?topic=t"]))
-	if r := compare(t, a, b.URL); r.code != 0 {
-		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
-	}
+	inBubble(t, func(t *testing.T) {
+		a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
+		b.set("GET /channels?topic=t",
+			inOrder(ok(`{"channels":["x"]}`), ok(`{"channels":[]}`), ok(`{"channels":["x","new"]}`),
+				ok(`{"channels":["x"]}`)))
+		b.set("GET /lookup?topic=t",
+			inOrder(reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), b.routes["GET /lookup?topic=t"]))
+		if r := compare(t, a, b.URL); r.code != 0 {
+			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
+		}
+	})
 }
 
 // The time is over after the first poll, but not known yet whether its difference lasts.
@@ -78,21 +80,17 @@ func TestShadowWaitsUntilItIsDecided(t *testing.T) {
 }
 
 func TestShadowWithoutAnswers(t *testing.T) {
-	a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
-	if r := compare(t, a, dead(t)); r.code != 1 || r.stdout.String() != "" ||
-		!strings.HasSuffix(r.stderr.String(), "connection refused; start it, or remove it from --from\n") {
-		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
-	}
-	var r *run
-	// On a busy machine the whole comparison may be over before the second failed poll.
-	for total := 50 * time.Millisecond; total < eventually.Soon; total *= 2 {
-		b.set("GET /topics", inOrder(ok(`{"topics":["t"]}`), hangUp))
-		if r = compareFor(t, total.String(), a, b.URL); strings.Contains(r.stderr.String(), "retrying") {
-			break
+	inBubble(t, func(t *testing.T) {
+		a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
+		if r := compare(t, a, dead(t)); r.code != 1 || r.stdout.String() != "" ||
+			!strings.HasSuffix(r.stderr.String(), "connection refused; start it, or remove it from --from\n") {
+			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 		}
-	}
-	if r.code != 1 || strings.Contains(r.stdout.String(), "safe") ||
-		strings.Count(r.stderr.String(), "retrying") != 1 || !strings.Contains(r.stderr.String(), "polls failed") {
-		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
-	}
+		b.set("GET /topics", inOrder(ok(`{"topics":["t"]}`), hangUp))
+		r := compare(t, a, b.URL)
+		if r.code != 1 || strings.Contains(r.stdout.String(), "safe") ||
+			strings.Count(r.stderr.String(), "retrying") != 1 || !strings.Contains(r.stderr.String(), "polls failed") {
+			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
+		}
+	})
 }

@@ -64,7 +64,6 @@ Contents     1 topic, 2 channels, 3 producers from 4 sessions
 }
 
 func TestSaveThatFails(t *testing.T) {
-	t.Parallel()
 	whole := string(snapshotBytes(t, "body"))
 	const bad = "lookupctl: save snapshot: the downloaded file is not a valid snapshot: "
 	const again = "; try again, or choose another replica with --addr\n"
@@ -88,12 +87,13 @@ func TestSaveThatFails(t *testing.T) {
 			"lookupctl: save snapshot: no response: http://a: no progress for 500ms" + nobody + "\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			dir := t.TempDir()
-			lookupctl(t, saves(t, c.h), "--timeout", "500ms", "snapshot", "save", dir+"/x.snap").want(t, 1, "", c.want)
-			if got := files(t, dir); got != "" {
-				t.Errorf("the directory has %s", got)
-			}
+			inBubble(t, func(t *testing.T) {
+				dir := t.TempDir()
+				lookupctl(t, saves(t, c.h), "--timeout", "500ms", "snapshot", "save", dir+"/x.snap").want(t, 1, "", c.want)
+				if got := files(t, dir); got != "" {
+					t.Errorf("the directory has %s", got)
+				}
+			})
 		})
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // These are the values of Result.Needs. It is empty for a read-only check.
@@ -54,8 +56,9 @@ type Verdict struct {
 
 // Target is the server to check.
 type Target struct {
-	TCP     string // host:port
-	HTTP    string // base URL without a trailing slash
+	Host    host.Host // the machine that opens the TCP connections
+	TCP     string    // host:port
+	HTTP    string    // base URL without a trailing slash
 	Client  *http.Client
 	Timeout time.Duration // per response
 
@@ -104,8 +107,8 @@ func selected(o Options) ([]check, error) {
 // Run runs the selected checks in order. It returns an error if the server is unreachable or ctx is
 // canceled. The verdict then holds the results so far.
 func Run(ctx context.Context, target Target, o Options) (Verdict, error) {
-	target.patience, target.lifetime = cmp.Or(target.patience, defaultPatience),
-		cmp.Or(target.lifetime, longestLifetime)
+	target.patience = cmp.Or(target.patience, defaultPatience)
+	target.lifetime = cmp.Or(target.lifetime, longestLifetime)
 	v := Verdict{TCP: target.TCP, HTTP: target.HTTP, Checks: []Result{}, Left: []string{}}
 	rows, err := selected(o)
 	if err == nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -29,30 +30,34 @@ func (v Verdict) failed() (ids []string) {
 }
 
 func TestGoodProgramPasses(t *testing.T) {
-	f := startFake(t, "")
-	f.topics["real"] = map[*session]time.Time{}
-	v, err := Run(t.Context(), f.target(), everything)
-	if err != nil || len(v.failed()) > 0 || v.Passed != len(v.Checks) || v.Version != "1.3.0" ||
-		v.NotRun+len(v.Left) > 0 {
-		t.Errorf("%+v, %v", v, err)
-	}
-	if left := f.left(); !slices.Equal(left, []string{"real"}) {
-		t.Errorf("it leaves %q", left)
-	}
-	if len(f.foreign) > 0 {
-		t.Errorf("it changes %q", f.foreign)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := startFake(t, "")
+		f.topics["real"] = map[*session]time.Time{}
+		v, err := Run(t.Context(), f.target(), everything)
+		if err != nil || len(v.failed()) > 0 || v.Passed != len(v.Checks) || v.Version != "1.3.0" ||
+			v.NotRun+len(v.Left) > 0 {
+			t.Errorf("%+v, %v", v, err)
+		}
+		if left := f.left(); !slices.Equal(left, []string{"real"}) {
+			t.Errorf("it leaves %q", left)
+		}
+		if len(f.foreign) > 0 {
+			t.Errorf("it changes %q", f.foreign)
+		}
+	})
 }
 
 func TestReadOnlyWithoutWrite(t *testing.T) {
-	f := startFake(t, "")
-	v, err := Run(t.Context(), f.target(), Options{})
-	if err != nil || v.Failed != 0 || v.Passed < 20 || v.Passed+v.NotRun != len(v.Checks) {
-		t.Errorf("%+v, %v", v, err)
-	}
-	if left := f.left(); f.posts.Load() != 0 || len(left) != 0 {
-		t.Errorf("%d changes were posted, and %q is left", f.posts.Load(), left)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := startFake(t, "")
+		v, err := Run(t.Context(), f.target(), Options{})
+		if err != nil || v.Failed != 0 || v.Passed < 20 || v.Passed+v.NotRun != len(v.Checks) {
+			t.Errorf("%+v, %v", v, err)
+		}
+		if left := f.left(); f.posts.Load() != 0 || len(left) != 0 {
+			t.Errorf("%d changes were posted, and %q is left", f.posts.Load(), left)
+		}
+	})
 }
 
 func TestFaultsAreFound(t *testing.T) {
@@ -69,13 +74,14 @@ func TestFaultsAreFound(t *testing.T) {
 		"any method":               "http-method-get",
 	} {
 		t.Run(fault, func(t *testing.T) {
-			t.Parallel()
-			o := everything
-			o.Only = []string{want, "ping-first"}
-			v, err := Run(t.Context(), startFake(t, fault).target(), o)
-			if err != nil || !slices.Equal(v.failed(), []string{want}) || v.Passed != 1 {
-				t.Errorf("%+v, %v; want only %s to fail", v, err, want)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				o := everything
+				o.Only = []string{want, "ping-first"}
+				v, err := Run(t.Context(), startFake(t, fault).target(), o)
+				if err != nil || !slices.Equal(v.failed(), []string{want}) || v.Passed != 1 {
+					t.Errorf("%+v, %v; want only %s to fail", v, err, want)
+				}
+			})
 		})
 	}
 }
@@ -150,27 +156,31 @@ func TestChecksAreWellFormed(t *testing.T) {
 
 // An interrupted run deletes its topics too.
 func TestInterruptedRunCleansUp(t *testing.T) {
-	f := startFake(t, "")
-	f.lifetime = time.Hour
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
-	o := everything
-	o.Only = []string{"tombstone-lifetime"}
-	if v, err := Run(ctx, f.target(), o); !errors.Is(err, context.DeadlineExceeded) || len(v.Left)+len(f.left()) > 0 {
-		t.Errorf("%+v, %v; it leaves %q", v, err, f.left())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := startFake(t, "")
+		f.lifetime = time.Hour
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		o := everything
+		o.Only = []string{"tombstone-lifetime"}
+		if v, err := Run(ctx, f.target(), o); !errors.Is(err, context.DeadlineExceeded) || len(v.Left)+len(f.left()) > 0 {
+			t.Errorf("%+v, %v; it leaves %q", v, err, f.left())
+		}
+	})
 }
 
 func TestNoAnswer(t *testing.T) {
-	f := startFake(t, "")
-	none := f.target()
-	none.TCP = "127.0.0.1:1"
-	if v, err := Run(t.Context(), none, everything); err == nil || !strings.Contains(err.Error(), "TCP port") ||
-		len(v.Checks) > 0 {
-		t.Errorf("no TCP: %v", err)
-	}
-	none.HTTP = "http://127.0.0.1:1"
-	if _, err := Run(t.Context(), none, everything); err == nil || !strings.Contains(err.Error(), "over HTTP") {
-		t.Errorf("no HTTP: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := startFake(t, "")
+		none := f.target()
+		none.TCP = "127.0.0.1:1"
+		if v, err := Run(t.Context(), none, everything); err == nil || !strings.Contains(err.Error(), "TCP port") ||
+			len(v.Checks) > 0 {
+			t.Errorf("no TCP: %v", err)
+		}
+		none.HTTP = "http://127.0.0.1:1"
+		if _, err := Run(t.Context(), none, everything); err == nil || !strings.Contains(err.Error(), "over HTTP") {
+			t.Errorf("no HTTP: %v", err)
+		}
+	})
 }

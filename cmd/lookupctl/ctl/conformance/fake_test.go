@@ -17,12 +17,16 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 )
 
 // fake is a small nsqlookupd that can have a fault.
 type fake struct {
 	fault    string
 	lifetime time.Duration // of tombstones
+	host     host.Host
 	tcp      net.Listener
 	http     *httptest.Server
 	posts    atomic.Int64
@@ -44,20 +48,28 @@ type session struct {
 	Region   string `json:"topology_region"`
 }
 
+// startFake starts a server on an in-memory network. It must be called in a synctest bubble.
 func startFake(t *testing.T, fault string) *fake {
 	t.Helper()
 	f := &fake{
 		fault:    fault,
+		host:     simnet.New(1).Add("local", "10.0.0.1").Host(),
 		lifetime: 300 * time.Millisecond,
 		sessions: map[*session]bool{},
 		topics:   map[string]map[*session]time.Time{},
 		channels: map[[2]string]map[*session]bool{},
 	}
 	var err error
-	if f.tcp, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+	if f.tcp, err = f.host.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
-	f.http = httptest.NewServer(f)
+	l, err := f.host.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.http = &httptest.Server{Listener: l, Config: &http.Server{Handler: f}}
+	f.http.Start()
+	f.http.Client().Transport = &http.Transport{DialContext: f.host.DialContext}
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {
@@ -78,6 +90,7 @@ func startFake(t *testing.T, fault string) *fake {
 
 func (f *fake) target() Target {
 	return Target{
+		Host:     f.host,
 		TCP:      f.tcp.Addr().String(),
 		HTTP:     f.http.URL,
 		Client:   f.http.Client(),

@@ -73,7 +73,8 @@ func (r *run) host(nsqd string) string { return nsqd + "." + r.name + ".invalid"
 func (r *run) cleanup() []string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), cleanupTimeout)
 	defer cancel()
-	r.ctx, r.header = ctx, nil
+	r.ctx = ctx
+	r.header = nil
 	for _, c := range r.conns {
 		c.hangUp()
 	}

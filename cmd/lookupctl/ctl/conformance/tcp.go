@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
@@ -30,8 +31,9 @@ type conn struct {
 }
 
 func (t Target) dial(ctx context.Context) (*conn, error) {
-	d := net.Dialer{Timeout: t.Timeout}
-	c, err := d.DialContext(ctx, "tcp", t.TCP)
+	ctx, cancel := context.WithTimeout(ctx, t.Timeout)
+	defer cancel()
+	c, err := t.Host.DialContext(ctx, "tcp", t.TCP)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +83,7 @@ func ending(err error) (string, error) {
 // hangUp closes the connection gracefully. It drains pending responses first, because closing with
 // unread data sends a reset, which the server would treat as a failure.
 func (c *conn) hangUp() {
-	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+	if tcp, ok := c.Conn.(host.TCPConn); ok {
 		_ = tcp.CloseWrite()
 		_ = c.SetReadDeadline(time.Now().Add(time.Second))
 		_, _ = io.Copy(io.Discard, c)
@@ -95,7 +97,8 @@ func dial(r *run) error {
 	if err != nil {
 		return err
 	}
-	r.conns, r.conn = append(r.conns, c), c
+	r.conns = append(r.conns, c)
+	r.conn = c
 	return nil
 }
 
@@ -127,7 +130,7 @@ func pause(r *run) error {
 }
 
 // halfClose shuts down the sending side of the connection.
-func halfClose(r *run) error { return r.conn.Conn.(*net.TCPConn).CloseWrite() }
+func halfClose(r *run) error { return r.conn.Conn.(host.TCPConn).CloseWrite() }
 
 // answers expects the given responses, in order.
 func answers(at string, want ...string) step {
