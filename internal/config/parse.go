@@ -23,6 +23,13 @@ func Parse(args, environ []string, out io.Writer) (Config, error) {
 	return newParser().parse(args, environ, out)
 }
 
+// ParseFor is like Parse on a machine with the given hostname, on which some defaults depend.
+func ParseFor(hostname string, args, environ []string, out io.Writer) (Config, error) {
+	p := newParser()
+	p.config = defaults(hostname)
+	return p.parse(args, environ, out)
+}
+
 func newParser() *parser {
 	// Without a hostname, Validate asks for the flags that depend on it.
 	hostname, _ := os.Hostname()

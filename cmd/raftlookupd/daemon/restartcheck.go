@@ -27,7 +27,9 @@ const (
 // and environ are what config.Parse was given. Call it before Run.
 func (d *Daemon) WatchConfig(args, environ []string) {
 	if config.CanReread(args, environ) {
-		d.rereadConfig = func() (config.Config, error) { return config.Parse(args, environ, io.Discard) }
+		d.rereadConfig = func() (config.Config, error) {
+			return config.ParseFor(d.host.Hostname(), args, environ, io.Discard)
+		}
 	}
 }
 
