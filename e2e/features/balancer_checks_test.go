@@ -14,8 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// haproxySettings has two balancers in front of one port for nsqds. They send version 1 and version
-// 2 of the PROXY protocol, also in their checks.
+// haproxySettings puts two listeners in front of one TCP port. They send versions 1 and 2 of the
+// PROXY protocol, in their health checks too.
 const haproxySettings = `
 defaults
   mode tcp
@@ -31,8 +31,9 @@ listen two
   server replica %[3]s check inter 100 send-proxy-v2
 `
 
-// TestChecksOfHAProxy needs the Debian package haproxy.
-func TestChecksOfHAProxy(t *testing.T) {
+// TestHAProxyHealthChecks checks that health checks with a PROXY header succeed and are not counted
+// as nsqds rejected by -allow-nsqd.
+func TestHAProxyHealthChecks(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	bin, err := exec.LookPath("haproxy")
 	if err != nil {
@@ -54,8 +55,9 @@ func TestChecksOfHAProxy(t *testing.T) {
 		}
 		return nil
 	})
-	for _, address := range balancers { // the rule holds for what comes through them
-		if answer := firstAnswer(t, address); !strings.Contains(answer, "E_UNAVAILABLE") {
+	// Real clients behind the balancers are still subject to -allow-nsqd.
+	for _, address := range balancers {
+		if answer := firstResponse(t, address); !strings.Contains(answer, "E_UNAVAILABLE") {
 			t.Errorf("an nsqd of another network gets %q", answer)
 		}
 	}
@@ -67,12 +69,13 @@ func TestChecksOfHAProxy(t *testing.T) {
 	text, err := io.ReadAll(metrics.Body)
 	_, refused, _ := strings.Cut(string(text), `raftlookupd_limit_rejections_total{limit="allow-nsqd",listener="tcp"} `)
 	if refused, _, _ = strings.Cut(refused, "\n"); err != nil || refused != "2" {
-		t.Errorf("checks count as refused nsqds: %s instead of 2, %v", refused, err)
+		t.Errorf("health checks count as rejected nsqds: %s instead of 2, %v", refused, err)
 	}
 }
 
-// firstAnswer returns what an nsqd is answered whose connection ends after one command.
-func firstAnswer(t *testing.T, address string) string {
+// firstResponse sends one PING and returns everything that the server sends before it closes the
+// connection.
+func firstResponse(t *testing.T, address string) string {
 	t.Helper()
 	c, err := net.Dial("tcp", address)
 	if err != nil {

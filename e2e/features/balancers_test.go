@@ -15,9 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// balancerOf returns the configuration for a load balancer in docs/deploying.md, with other
-// addresses: those of ready for the first replica there, of unready for the others, and free ones
-// for clients.
+// balancerOf returns the configuration for program from docs/deploying.md with local addresses
+// filled in: ready as the first replica, unready as the other two, and free ports for clients.
 func balancerOf(t *testing.T, program string, ready, unready *harness.Replica) (config, tcp, http string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
@@ -46,8 +45,8 @@ func balancerOf(t *testing.T, program string, ready, unready *harness.Replica) (
 	return config, tcp, http
 }
 
-// servesAll returns an error unless 12 requests in a row are answered 200, which is more than one
-// round over all replicas.
+// servesAll checks that 12 requests in a row return 200, which is more than one round through all
+// replicas.
 func servesAll(l *harness.Lookupd) error {
 	for range 12 {
 		if a, err := harness.Request(l.Client, http.MethodGet, "http://"+l.HTTP+"/topics", ""); err != nil ||
@@ -58,7 +57,8 @@ func servesAll(l *harness.Lookupd) error {
 	return nil
 }
 
-// HAProxy leaves out replicas that are not ready, for consumers and nsqds, whether it asks with GET or with OPTIONS.
+// TestHAProxy checks that HAProxy routes neither consumers nor nsqds to replicas that are not
+// ready, whether its health check uses GET or OPTIONS.
 func TestHAProxy(t *testing.T) {
 	t.Parallel()
 	ready, unready := harness.StartReadyAndUnready(t)
@@ -73,7 +73,8 @@ func TestHAProxy(t *testing.T) {
 		balanced := &harness.Lookupd{TCP: tcp, HTTP: http, Client: harness.NewHTTPClient()}
 		t.Cleanup(balanced.Client.CloseIdleConnections)
 		harness.Eventually(t, harness.Timeout, func() error {
-			if n := strings.Count(proxy.Stderr.String(), " is DOWN"); n != 4 { // two replicas in two parts
+			// Two replicas are down in each of two backends.
+			if n := strings.Count(proxy.Stderr.String(), " is DOWN"); n != 4 {
 				return fmt.Errorf("option %s has found %d replicas that are not ready, want 4", check, n)
 			}
 			return nil
@@ -99,7 +100,7 @@ func TestHAProxy(t *testing.T) {
 	}
 }
 
-// nginx asks the next replica when one is not ready.
+// TestNginx checks that nginx tries the next replica when one is not ready.
 func TestNginx(t *testing.T) {
 	t.Parallel()
 	ready, unready := harness.StartReadyAndUnready(t)
@@ -134,7 +135,8 @@ func startBalancer(t *testing.T, program, config, address string) *harness.Looku
 	return balanced
 }
 
-// A 503 for one client's max_stale must not take replicas out of rotation for other clients.
+// TestBalancersIsolateStaleReads checks that a 503 caused by one client's max_stale does not take
+// replicas out of rotation for other clients.
 func TestBalancersIsolateStaleReads(t *testing.T) {
 	t.Parallel()
 	follower := harness.NewCluster(t, 3).Follower(t)
@@ -159,8 +161,9 @@ func TestBalancersIsolateStaleReads(t *testing.T) {
 	}
 }
 
-// Requests must succeed before any health check has noticed that a replica stopped or is not ready.
-// nsqd asks for a new topic's channels only once, so a single failure loses messages.
+// TestBalancersRetryAtAnotherReplica checks that requests succeed even before a health check has
+// noticed that a replica is down or not ready. nsqd asks for a new topic's channels only once, so a
+// single failure loses messages.
 func TestBalancersRetryAtAnotherReplica(t *testing.T) {
 	t.Parallel()
 	ready, unready := harness.StartReadyAndUnready(t)

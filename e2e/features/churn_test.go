@@ -40,7 +40,7 @@ func TestChurnStaysFlat(t *testing.T) {
 		})
 		c.WaitConverged(t)
 		t.Logf("round %d: %s", round, now)
-		// The history is full after two long rounds. Until then it makes the snapshot grow.
+		// The history fills up during the first two long rounds, and the snapshot grows with it.
 		if round == 0 || (long && round == 1) {
 			first = now
 		}
@@ -53,7 +53,8 @@ func TestChurnStaysFlat(t *testing.T) {
 			t.Errorf("round %d: the snapshot grew from %d to %d bytes", round, first.snapshotBytes, now.snapshotBytes)
 		}
 	}
-	if long { // Gossip lists a dead replica for a minute.
+	// Gossip lists a dead replica for a minute.
+	if long {
 		harness.Eventually(t, 3*time.Minute, func() error { return c.CheckAll(hasNoDeadMembers) })
 	}
 }
@@ -76,8 +77,8 @@ func churnNsqds(t *testing.T, c *harness.Cluster, round, n int) {
 	}
 }
 
-// replaceReplica adds a replica with a new name, and ends the oldest one: by kill -9 in even rounds,
-// and by leave in odd ones.
+// replaceReplica adds a replica with a new name and retires the oldest one: with kill -9 in even
+// rounds, and with `lookupctl leave` in odd ones.
 func replaceReplica(t *testing.T, c *harness.Cluster, round int) {
 	t.Helper()
 	args := append([]string{"-bootstrap-expect", "0", "-join", c.JoinList()}, churnTimes...)
@@ -96,7 +97,7 @@ func replaceReplica(t *testing.T, c *harness.Cluster, round int) {
 	c.Replicas = c.Replicas[1:]
 }
 
-// footprint measures what a replica remembers.
+// footprint measures how much state a replica retains.
 type footprint struct {
 	members       int
 	series        int

@@ -19,11 +19,11 @@ const (
 	composeProject   = "raftlookupd-e2e"
 )
 
-// containers is the cluster of docker-compose.yml, with its own project name.
+// containers is the cluster from docker-compose.yml, run under a separate project name.
 type containers struct {
 	*harness.Deployment
 	ctx     context.Context
-	compose []string // the command: docker compose or docker-compose
+	compose []string // docker compose or docker-compose, with its flags
 }
 
 // TestContainers runs the repository's docker-compose.yml.
@@ -53,8 +53,8 @@ func TestContainers(t *testing.T) {
 	w.WaitRecovered(t)
 	stop()
 
-	// Docker's proxy closes the connections of a container's clients just before it cuts the network. To the replica
-	// these clients have left, so that a gap is no fault here.
+	// Docker's proxy closes client connections just before it disconnects the network. The replica
+	// sees those nsqds leave, so a gap in lookups is correct here and is not checked.
 	follower := w.Follower(t)
 	network := composeProject + "_nsq"
 	w.must(t, "docker", "network", "disconnect", network, w.id(t, follower))
@@ -66,8 +66,8 @@ func TestContainers(t *testing.T) {
 	w.secure(t)
 }
 
-// secure adds the settings of deploy/secure to the running replicas. They keep their data, and changes need a client
-// certificate.
+// secure applies deploy/secure to the running replicas. They must keep their data, and changes must
+// then require a client certificate.
 func (w *containers) secure(t *testing.T) {
 	t.Helper()
 	w.compose = append(w.compose, "-f", "../../deploy/secure/docker-compose.yml")
@@ -88,14 +88,16 @@ func (w *containers) secure(t *testing.T) {
 	if _, err := w.run(change...); err == nil || !strings.Contains(err.Error(), "UNAUTHORIZED") {
 		t.Errorf("a change without a certificate: %v", err)
 	}
-	harness.Eventually(t, harness.Timeout, func() error { // there may be no leader yet
+	// Retry, because there may be no leader yet.
+	harness.Eventually(t, harness.Timeout, func() error {
 		_, err := w.run(append(change, "--cert", filepath.Join(dir, "admin.pem"), "--key",
 			filepath.Join(dir, "admin-key.pem"))...)
 		return err
 	})
 }
 
-// startContainers skips the test where Docker is missing.
+// startContainers builds the image and starts the cluster. It skips the test if Docker is
+// unavailable.
 func startContainers(t *testing.T) *containers {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), containersWithin)
@@ -108,14 +110,16 @@ func startContainers(t *testing.T) *containers {
 	}
 	_, err := w.run("docker", "info")
 	skipUnless("no Docker", err)
-	w.compose = []string{"docker", "compose"} // as the Makefile chooses
+	// Choose the command in the same way as the Makefile.
+	w.compose = []string{"docker", "compose"}
 	if _, err := w.run("docker", "compose", "version"); err != nil {
 		w.compose = []string{"docker-compose"}
 		_, err := w.run("docker-compose", "version")
 		skipUnless("no docker-compose", err)
 	}
 	w.compose = append(w.compose, "-p", composeProject, "-f", "../../docker-compose.yml")
-	w.must(t, append(w.compose, "down", "-v")...) // left by a run that was killed
+	// Remove anything that a killed run has left behind.
+	w.must(t, append(w.compose, "down", "-v")...)
 	for i := range 3 {
 		r := &harness.Replica{
 			Lookupd: &harness.Lookupd{
@@ -125,7 +129,8 @@ func startContainers(t *testing.T) *containers {
 			},
 		}
 		t.Cleanup(r.Client.CloseIdleConnections)
-		r.Lookupd.TCP, r.HTTP = fmt.Sprintf("127.0.0.1:41%d0", 6+i), fmt.Sprintf("127.0.0.1:41%d1", 6+i)
+		r.Lookupd.TCP = fmt.Sprintf("127.0.0.1:41%d0", 6+i)
+		r.HTTP = fmt.Sprintf("127.0.0.1:41%d1", 6+i)
 		for _, address := range []string{r.Lookupd.TCP, r.HTTP} {
 			if !subprocess.IsFree(address) {
 				t.Skipf("%s, which docker-compose.yml uses, is taken", address)
@@ -141,7 +146,7 @@ func startContainers(t *testing.T) *containers {
 	return w
 }
 
-// down removes everything. If the test has failed, it first prints the logs.
+// down removes the containers and volumes. If the test has failed, it prints their logs first.
 func (w *containers) down(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

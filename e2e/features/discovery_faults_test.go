@@ -8,9 +8,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// within waits for a message, and logs how long after an event it came. The promised time holds on an idle machine. The
-// test allows more, but far less than a poll would take.
-func within(t *testing.T, in *harness.Arrivals, message, what string, since time.Time, promised time.Duration) {
+// waitForMessage waits for message and logs how long after since it arrived. The promised time
+// holds only on an idle machine, so the test allows more, though far less than a polling interval.
+func waitForMessage(t *testing.T, in *harness.Arrivals, message, what string, since time.Time, promised time.Duration) {
 	t.Helper()
 	const much = 15 * time.Second
 	var at time.Time
@@ -21,8 +21,9 @@ func within(t *testing.T, in *harness.Arrivals, message, what string, since time
 	t.Logf("%s: %v, promised %v", what, at.Sub(since).Round(time.Millisecond), promised)
 }
 
-// TestDiscoveryAtAReplicaThatIsCutOff isolates the replica that the consumer follows, so that it learns of no new nsqd.
-func TestDiscoveryAtAReplicaThatIsCutOff(t *testing.T) {
+// TestDiscoveryAtAnIsolatedReplica partitions off the replica that the consumer follows. The
+// consumer must still discover a new nsqd.
+func TestDiscoveryAtAnIsolatedReplica(t *testing.T) {
 	t.Parallel()
 	w := harness.NewProxiedCluster(t)
 	r := w.Replicas
@@ -44,10 +45,11 @@ func TestDiscoveryAtAReplicaThatIsCutOff(t *testing.T) {
 	if err := n.Publish("news", "one"); err != nil {
 		t.Fatal(err)
 	}
-	within(t, in, "one", "from the cut to the newcomer's message", cut, 3*time.Second)
+	waitForMessage(t, in, "one", "from the partition to the newcomer's message", cut, 3*time.Second)
 }
 
-// TestDiscoveryAfterAnOutage stops all replicas for 20 s, and starts a new nsqd with them.
+// TestDiscoveryAfterAnOutage stops all replicas for 20 s. The consumer must discover an nsqd that
+// starts when they return.
 func TestDiscoveryAfterAnOutage(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
@@ -67,18 +69,20 @@ func TestDiscoveryAfterAnOutage(t *testing.T) {
 	if err := n.Publish("news", "one"); err != nil {
 		t.Fatal(err)
 	}
-	within(t, in, "one", "from a leader to the newcomer's message", back, 3*time.Second)
+	waitForMessage(t, in, "one", "from a leader to the newcomer's message", back, 3*time.Second)
 }
 
-// TestDiscoveryBesideAnAddressThatHangs gives the discovery an address that accepts connections and never answers.
-func TestDiscoveryBesideAnAddressThatHangs(t *testing.T) {
+// TestDiscoveryWithAnUnresponsiveAddress lists an address that accepts connections and never
+// responds ahead of a working one.
+func TestDiscoveryWithAnUnresponsiveAddress(t *testing.T) {
 	t.Parallel()
 	l := harness.StartRaftlookupd(t)
 	n := harness.StartNsqd(t, l)
 	if err := n.Publish("news", "one"); err != nil {
 		t.Fatal(err)
 	}
-	hangs, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts
+	// The kernel completes the handshake even though nothing calls Accept.
+	hangs, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,5 +90,5 @@ func TestDiscoveryBesideAnAddressThatHangs(t *testing.T) {
 	hanging := &harness.Lookupd{HTTP: hangs.Addr().String()}
 	start := time.Now()
 	in, _ := harness.Discover(t, "news", "c", hanging, hanging, l)
-	within(t, in, "one", "from the start to the first message", start, 500*time.Millisecond)
+	waitForMessage(t, in, "one", "from the start to the first message", start, 500*time.Millisecond)
 }

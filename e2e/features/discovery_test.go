@@ -13,18 +13,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// followed returns the address of the replica that the discovery follows.
+// followed returns the address of the replica that a Discovery follows, according to its log.
 func followed(said *harness.Output) (string, error) {
 	_, last, ok := strings.Cut(said.String()[max(0, strings.LastIndex(said.String(), "following a replica")):],
 		"replica=http://")
 	if !ok {
-		return "", errors.New("it follows nobody")
+		return "", errors.New("not following any replica")
 	}
 	return strings.Fields(last)[0], nil
 }
 
-// TestDiscovery expects the messages of a new nsqd at a consumer within milliseconds after the nsqd has registered. The
-// same holds when the replica that the consumer follows was just killed. A consumer that polls needs up to a minute.
+// TestDiscovery checks that a consumer receives a new nsqd's messages within moments of its
+// registration, even right after the replica that it follows was killed. A polling consumer needs
+// up to a minute.
 func TestDiscovery(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
@@ -40,14 +41,15 @@ func TestDiscovery(t *testing.T) {
 		return err
 	})
 	first := newcomer(t, c, "news")
-	arrive(t, first, in, "one")
+	publishAndReceive(t, first, in, "one")
 
 	for _, replica := range r {
 		if replica.HTTP == address {
 			replica.Kill()
 		}
 	}
-	if err := first.Publish("news", "two"); err != nil { // the consumer's connection does not depend on replicas
+	// The consumer's existing nsqd connection does not depend on any replica.
+	if err := first.Publish("news", "two"); err != nil {
 		t.Fatal(err)
 	}
 	harness.Eventually(t, harness.Timeout, func() error { _, err := in.TimeOf("two"); return err })
@@ -60,14 +62,14 @@ func TestDiscovery(t *testing.T) {
 		return err
 	})
 	second := newcomer(t, c, "news")
-	arrive(t, second, in, "three")
+	publishAndReceive(t, second, in, "three")
 	if at, err := polled.TimeOf("one"); err == nil {
 		t.Errorf("the consumer that polls every minute had a message at %v", at)
 	}
 }
 
-// newcomer starts an nsqd, and returns when all running replicas know it. So the test measures only from the
-// registration of the topic.
+// newcomer starts an nsqd and waits until all running replicas list it, so that later timings cover
+// only the registration of a topic.
 func newcomer(t *testing.T, c *harness.Cluster, topic string) *harness.Nsqd {
 	t.Helper()
 	var tcp []string
@@ -92,9 +94,9 @@ func newcomer(t *testing.T, c *harness.Cluster, topic string) *harness.Nsqd {
 	return n
 }
 
-// arrive publishes the first message of a topic at an nsqd, which then registers the topic. It prints the time until
-// the consumer had it.
-func arrive(t *testing.T, n *harness.Nsqd, in *harness.Arrivals, message string) {
+// publishAndReceive publishes the topic's first message on n, which makes n register the topic. It
+// logs how long the message takes to reach the consumer.
+func publishAndReceive(t *testing.T, n *harness.Nsqd, in *harness.Arrivals, message string) {
 	t.Helper()
 	begin := time.Now()
 	if err := n.Publish("news", message); err != nil {
@@ -102,7 +104,9 @@ func arrive(t *testing.T, n *harness.Nsqd, in *harness.Arrivals, message string)
 	}
 	published := time.Now()
 	var at time.Time
-	const most = 5 * time.Second // far from the minute of a poll; usually some milliseconds
+	// This usually takes milliseconds. The limit only has to be far below the one-minute polling
+	// interval.
+	const most = 5 * time.Second
 	harness.Eventually(t, most, func() (err error) {
 		at, err = in.TimeOf(message)
 		return err
@@ -111,7 +115,8 @@ func arrive(t *testing.T, n *harness.Nsqd, in *harness.Arrivals, message string)
 		message, published.Sub(begin), at.Sub(begin))
 }
 
-// TestExamples sends lines with examples/producer to two nsqds, one of which dies. All lines reach examples/consumer.
+// TestExamples sends lines through examples/producer to two nsqds, one of which is killed. All
+// lines must reach examples/consumer.
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -160,7 +165,8 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// TestDiscoveryOfStockLookupds holds that a discovery polls nsqlookupds, which have no /watch.
+// TestDiscoveryOfStockLookupds checks that a Discovery falls back to polling nsqlookupds, which
+// have no /watch.
 func TestDiscoveryOfStockLookupds(t *testing.T) {
 	t.Parallel()
 	one, two := harness.StartNsqlookupd(t), harness.StartNsqlookupd(t)

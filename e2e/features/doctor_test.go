@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestDoctor breaks a cluster, and expects lookupctl doctor to name each fault. can-restart must refuse a replica when
-// an nsqd has no other one, and when the others would be no majority.
+// TestDoctor injects faults and checks that `lookupctl doctor` reports each one. can-restart must
+// reject a replica that is an nsqd's only one, or that the quorum depends on.
 func TestDoctor(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -25,7 +25,7 @@ func TestDoctor(t *testing.T) {
 	says := func(want string, args ...string) {
 		t.Helper()
 		harness.Eventually(t, harness.Timeout, func() error {
-			out, err := lead.TryLookupctl(t, args...) // the error has what is on stderr
+			out, err := lead.TryLookupctl(t, args...) // err includes stderr
 			if said := fmt.Sprint(out, err); !strings.Contains(said, want) {
 				return fmt.Errorf("lookupctl %v says %q, want %q", args, said, want)
 			}
@@ -49,7 +49,8 @@ func TestDoctor(t *testing.T) {
 			`"hostname":"`+host+`"`, 1)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := conn.Command("PING"); err != nil { // an nsqd that has just connected may only have moved
+		// Until its first PING, a second connection could just be the same nsqd moving.
+		if _, err := conn.Command("PING"); err != nil {
 			t.Fatal(err)
 		}
 	}

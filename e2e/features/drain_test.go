@@ -19,15 +19,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// publishing is a pool of go-nsq producers that publishes all the time.
-type publishing struct {
+// producerPool is a pool of go-nsq producers that publishes continuously.
+type producerPool struct {
 	list *discovery.Publishers
 	mu   sync.Mutex
-	sent map[string]int // by address
+	sent map[string]int // messages by nsqd address
 }
 
-// publish starts a pool, which ends with the test. No message may fail.
-func publish(t *testing.T, topic string, replicas ...*harness.Replica) *publishing {
+// startProducerPool starts a pool that runs until the test ends. A failed publish fails the test.
+func startProducerPool(t *testing.T, topic string, replicas ...*harness.Replica) *producerPool {
 	t.Helper()
 	cfg := discovery.Config{Topic: topic}
 	for _, r := range replicas {
@@ -37,7 +37,7 @@ func publish(t *testing.T, topic string, replicas ...*harness.Replica) *publishi
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &publishing{list: list, sent: map[string]int{}}
+	p := &producerPool{list: list, sent: map[string]int{}}
 	ctx, cancel := context.WithCancel(context.Background())
 	var routines sync.WaitGroup
 	routines.Go(func() { _ = list.Run(ctx) })
@@ -49,7 +49,7 @@ func publish(t *testing.T, topic string, replicas ...*harness.Replica) *publishi
 	return p
 }
 
-func (p *publishing) run(ctx context.Context, t *testing.T, topic string) {
+func (p *producerPool) run(ctx context.Context, t *testing.T, topic string) {
 	pool := map[string]*nsq.Producer{}
 	defer func() {
 		for _, producer := range pool {
@@ -74,13 +74,13 @@ func (p *publishing) run(ctx context.Context, t *testing.T, topic string) {
 			return err
 		})
 		if err != nil && ctx.Err() == nil {
-			t.Errorf("a message was not taken: %v", err)
+			t.Errorf("publish failed: %v", err)
 		}
 	}
 }
 
-// sendsTo returns nil when the pool has sent the nsqd more than that many further messages.
-func (p *publishing) sendsTo(n *harness.Nsqd, more int) error {
+// sendsTo checks that the pool has sent n more than the given total of messages.
+func (p *producerPool) sendsTo(n *harness.Nsqd, more int) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.sent[n.TCP] <= more {
@@ -89,13 +89,13 @@ func (p *publishing) sendsTo(n *harness.Nsqd, more int) error {
 	return nil
 }
 
-func (p *publishing) sentTo(n *harness.Nsqd) int {
+func (p *producerPool) sentTo(n *harness.Nsqd) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.sent[n.TCP]
 }
 
-// hasPublishers returns nil when a replica lists exactly these nsqds for new messages.
+// hasPublishers checks that /publishers lists exactly the wanted nsqds for topic.
 func hasPublishers(l *harness.Lookupd, topic string, want ...*harness.Nsqd) error {
 	var answer struct {
 		Publishers []harness.Producer `json:"publishers"`
@@ -113,7 +113,7 @@ func hasPublishers(l *harness.Lookupd, topic string, want ...*harness.Nsqd) erro
 	return nil
 }
 
-// drain runs lookupctl drain --wait in the background, and returns a channel for its result.
+// drain runs `lookupctl drain --wait` in the background and returns a channel for its result.
 func drain(t *testing.T, r *harness.Replica, n *harness.Nsqd) <-chan error {
 	drained := make(chan error, 1)
 	go func() {
@@ -126,8 +126,9 @@ func drain(t *testing.T, r *harness.Replica, n *harness.Nsqd) <-chan error {
 	return drained
 }
 
-// avoids checks that the pool sends no messages to a drained nsqd while lookupctl waits until the nsqd is empty.
-func (p *publishing) avoids(t *testing.T, n *harness.Nsqd, drained <-chan error) {
+// checkAvoids checks that the pool stops publishing to a drained nsqd, and that lookupctl keeps
+// waiting while the nsqd has messages.
+func (p *producerPool) checkAvoids(t *testing.T, n *harness.Nsqd, drained <-chan error) {
 	t.Helper()
 	harness.Eventually(t, harness.Timeout, func() error {
 		if all := p.list.Addresses(); len(all) != 1 {
@@ -135,7 +136,7 @@ func (p *publishing) avoids(t *testing.T, n *harness.Nsqd, drained <-chan error)
 		}
 		return nil
 	})
-	most := p.sentTo(n) + 1 // one may be in flight
+	most := p.sentTo(n) + 1 // one message may be in flight
 	harness.Throughout(t, 2*time.Second, func() error {
 		if now := p.sentTo(n); now > most {
 			return fmt.Errorf("%d messages for a drained nsqd", now-most)
@@ -149,9 +150,9 @@ func (p *publishing) avoids(t *testing.T, n *harness.Nsqd, drained <-chan error)
 	})
 }
 
-// TestDrain drains one of two nsqds while a pool publishes to both. The pool stops using the nsqd, consumers read its
-// messages, and then lookupctl returns. The nsqd stays drained after a restart of all replicas, until the operator ends
-// the drain.
+// TestDrain drains one of two nsqds while a pool publishes to both. The pool stops using the nsqd,
+// consumers empty it, and only then does lookupctl return. The drain survives a restart of all
+// replicas, until the operator undoes it.
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3, harness.DefaultTimeouts...)
@@ -165,7 +166,7 @@ func TestDrain(t *testing.T) {
 	harness.Eventually(t, harness.Timeout, func() error {
 		return c.CheckAll(func(l *harness.Lookupd) error { return hasPublishers(l, "orders", old, other) })
 	})
-	pool := publish(t, "orders", c.Replicas...)
+	pool := startProducerPool(t, "orders", c.Replicas...)
 	harness.Eventually(t, harness.Timeout, func() error {
 		return errors.Join(pool.sendsTo(old, 5), pool.sendsTo(other, 5))
 	})
@@ -178,7 +179,7 @@ func TestDrain(t *testing.T) {
 		return errors.Join(hasPublishers(l, "orders", other), l.HasProducers("orders", old.TCP, other.TCP))
 	}
 	harness.Eventually(t, harness.Timeout, func() error { return c.CheckAll(leavesOut) })
-	pool.avoids(t, old, drained)
+	pool.checkAvoids(t, old, drained)
 	sent := pool.sentTo(old)
 
 	consumer, in := harness.NewConsumer(t, "orders", "archive")
@@ -210,10 +211,11 @@ func TestDrain(t *testing.T) {
 	c.WaitConverged(t)
 }
 
-// formatOne is the last commit whose program knows only format 1.
+// formatOne is the last commit that supports only log format 1.
 const formatOne = "e77910299ae16fc4869b4f6db3f3efb2ae736da9"
 
-// TestUpgradeFromFormat1 upgrades a cluster of format 1. A drain must not stop the replicas that do not know it.
+// TestUpgradeFromFormat1 upgrades a cluster from log format 1. A drain must be rejected until all
+// replicas support it, rather than crash the old ones.
 func TestUpgradeFromFormat1(t *testing.T) {
 	t.Parallel()
 	list := filepath.Join(t.TempDir(), "releases")

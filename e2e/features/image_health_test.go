@@ -11,10 +11,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// TestImageIsHealthyWithoutAMajority runs the HEALTHCHECK of the image for a replica that waits for
-// two others. Docker Swarm would otherwise replace such replicas again and again, which brings no
-// majority back.
-func TestImageIsHealthyWithoutAMajority(t *testing.T) {
+// TestImageIsHealthyWithoutQuorum runs the image's HEALTHCHECK against a replica that is waiting
+// for two others. It must pass, or Docker Swarm would keep replacing such replicas, which does not
+// restore quorum.
+func TestImageIsHealthyWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
 	file, err := os.ReadFile("../../Dockerfile")

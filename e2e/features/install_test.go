@@ -10,9 +10,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestGoInstall installs the programs with `go install …@version` from a bare clone, which stands
-// for the repository's address, into an empty GOPATH. A replica of these takes an nsqd. Only go.mod
-// can break that, and all is compiled again, so it needs E2E_LONG=1.
+// TestGoInstall runs `go install …@version` into an empty GOPATH, with a bare clone standing in for
+// the public repository, and checks that the installed programs work. It recompiles everything and
+// only a change to go.mod can break it, so it needs E2E_LONG=1.
 func TestGoInstall(t *testing.T) {
 	if os.Getenv("E2E_LONG") != "1" {
 		t.Skip("`make install-check` runs it")
@@ -28,7 +28,8 @@ func TestGoInstall(t *testing.T) {
 		0o600); err != nil {
 		t.Fatal(err)
 	}
-	known := strings.TrimSpace(command(t, nil, "go", "env", "GOMODCACHE")) // so that other modules are downloaded once
+	// Use the existing module cache as a proxy, so that dependencies are not downloaded again.
+	known := strings.TrimSpace(command(t, nil, "go", "env", "GOMODCACHE"))
 	proxies := strings.TrimSpace(command(t, nil, "go", "env", "GOPROXY"))
 	env := append(os.Environ(), "GOPATH="+filepath.Join(dir, "go"), "GOMODCACHE=", "GOBIN=",
 		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", "GIT_CONFIG_GLOBAL="+config, "GOPRIVATE="+module,
@@ -49,7 +50,8 @@ func TestGoInstall(t *testing.T) {
 	}
 }
 
-// command runs a program, and returns what it prints. env is nil for this process's environment.
+// command runs a program and returns its standard output. A nil env inherits this process's
+// environment.
 func command(t *testing.T, env []string, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)

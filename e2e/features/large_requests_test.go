@@ -27,7 +27,8 @@ func startCapped(t *testing.T, limit int, args ...string) *harness.Lookupd {
 	return l
 }
 
-// pacedRequest is sent as text, then piece times over with a pause before each, then end.
+// pacedRequest is a raw HTTP request that is sent in parts: first text, then piece the given number
+// of times with a pause before each, then end.
 type pacedRequest struct {
 	text  string
 	piece string
@@ -36,7 +37,7 @@ type pacedRequest struct {
 	end   string
 }
 
-// postRepeated returns a POST whose body is piece, times over.
+// postRepeated returns a POST whose body is piece repeated the given number of times.
 func postRepeated(target, piece string, times int) pacedRequest {
 	return pacedRequest{
 		text:  fmt.Sprintf("POST %s HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n", target, len(piece)*times),
@@ -45,7 +46,7 @@ func postRepeated(target, piece string, times int) pacedRequest {
 	}
 }
 
-// postChunked is postRepeated without a Content-Length.
+// postChunked is like postRepeated, but uses chunked encoding.
 func postChunked(target, piece string, times int) pacedRequest {
 	return pacedRequest{
 		text:  "POST " + target + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n",
@@ -55,7 +56,8 @@ func postChunked(target, piece string, times int) pacedRequest {
 	}
 }
 
-// getWithHeader returns a GET with one header field whose value is piece, times over.
+// getWithHeader returns a GET with one header whose value is piece repeated the given number of
+// times.
 func getWithHeader(target, piece string, times int) pacedRequest {
 	return pacedRequest{
 		text:  "GET " + target + " HTTP/1.1\r\nHost: h\r\nX: ",
@@ -70,8 +72,8 @@ func (r pacedRequest) every(pause time.Duration) pacedRequest {
 	return r
 }
 
-// send returns the status code and the body of the response, or the error as text. Like many
-// clients, it reads only after it has written the whole request.
+// send returns the response's status code and body, or the text of an error. Like many clients, it
+// reads nothing until it has written the whole request.
 func (r pacedRequest) send(address string) string {
 	c, err := net.Dial("tcp", address)
 	if err != nil {
@@ -81,7 +83,7 @@ func (r pacedRequest) send(address string) string {
 	_ = c.SetDeadline(time.Now().Add(2 * time.Minute))
 	_, err = io.WriteString(c, r.text)
 	for i := 0; i < r.times && err == nil; i++ {
-		harness.Sleep(context.Background(), r.pause) // The slowness is the subject of the test.
+		harness.Sleep(context.Background(), r.pause) // the slow client is what is being tested
 		_, err = io.WriteString(c, r.piece)
 	}
 	if err == nil {
@@ -109,8 +111,8 @@ func watchOf(topics, nameLength int) pacedRequest {
 	return getWithHeader("/watch?heartbeat=1s"+query.String(), "x", 1)
 }
 
-// TestRequestLimits sends requests just below and far above each limit of size and time, all at
-// once, to a replica under a memory cap. Every rejection must arrive and name its limit.
+// TestRequestLimits concurrently sends requests just below and far above each size and time limit
+// to a replica under a memory cap. Every rejection must reach the client and name the limit.
 func TestRequestLimits(t *testing.T) {
 	t.Parallel()
 	l := startCapped(t, 128*mebibyte)
@@ -140,7 +142,7 @@ func TestRequestLimits(t *testing.T) {
 		"query above":        {postRepeated(create+strings.Repeat("&a", 40_000), "", 0), "400", "10000 parameters"},
 		"watch below":        {watchOf(1000, 64), "200", ""},
 		"watch above":        {watchOf(7000, 4), "400", "1000 topics"},
-		"reason below":       {postRepeated(drain+kib, "", 0), "4", ""}, // The node is unknown.
+		"reason below":       {postRepeated(drain+kib, "", 0), "4", ""}, // rejected because the node is unknown
 		"reason above":       {postRepeated(drain+strings.Repeat(kib, 50), "", 0), "400", "1024 bytes"},
 		"body below":         {postRepeated(create, mib, 1), "200", ""},
 		"body above":         {postRepeated(create, mib, 30), "400", "1 MiB"},
@@ -174,7 +176,7 @@ func TestRequestLimits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = c.Send(text) // The response decides.
+		_ = c.Send(text) // only the response matters
 		if got, err := c.ReadResponse(); !strings.Contains(got, want) {
 			t.Errorf("%.20q: %q, %v; want %q", text, got, err, want)
 		}
@@ -182,8 +184,9 @@ func TestRequestLimits(t *testing.T) {
 	}
 }
 
-// TestConcurrentLargeBodies sends six bodies of 31 MiB with a million changes each to a replica that
-// has less memory than their sum. The topic limit ends each request soon after it has been read.
+// TestConcurrentLargeBodies sends six bodies of 31 MiB, with a million changes each, to a replica
+// whose memory cap is less than their sum. The topic limit fails each request soon after it has
+// been read.
 func TestConcurrentLargeBodies(t *testing.T) {
 	t.Parallel()
 	l := startCapped(t, 128*mebibyte, "-max-topics", "100")

@@ -17,7 +17,8 @@ import (
 
 const channelsPerBackupTopic = 1000
 
-// generateBackup returns a snapshot file whose topics all have the same channels, with the longest names.
+// generateBackup returns a snapshot file in which every topic has the same channels, with names of
+// the maximum length.
 func generateBackup(t *testing.T, topics int) []byte {
 	t.Helper()
 	registry := fsm.New()

@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// limitedGroup returns a control group whose processes may use so much memory. It skips the test
-// where it cannot make one.
+// limitedGroup creates a cgroup with a memory limit and returns its directory. It skips the test if
+// that is not possible.
 func limitedGroup(t *testing.T, bytes int) string {
 	t.Helper()
 	var all error
@@ -26,7 +26,7 @@ func limitedGroup(t *testing.T, bytes int) string {
 			all = errors.Join(all, err)
 			continue
 		}
-		t.Cleanup(func() { _ = os.Remove(group) }) // the program has ended before
+		t.Cleanup(func() { _ = os.Remove(group) }) // runs after the process has been killed
 		limit, err := os.OpenFile(filepath.Join(group, file), os.O_WRONLY, 0)
 		if err == nil {
 			_, err = fmt.Fprint(limit, bytes)
@@ -40,7 +40,8 @@ func limitedGroup(t *testing.T, bytes int) string {
 	return ""
 }
 
-// TestHeapFollowsTheControlGroup starts replicas in a control group with a memory limit, as in a container.
+// TestHeapFollowsTheControlGroup checks that a replica derives Go's memory limit from its cgroup,
+// as in a container, unless GOMEMLIMIT is set.
 func TestHeapFollowsTheControlGroup(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)

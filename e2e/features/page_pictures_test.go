@@ -13,14 +13,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestStatusPagePictures takes the pictures of docs/operations.md, from a cluster on the ports of that page. It runs
-// only with E2E_UPDATE=1, because other tests cover the page.
+// TestStatusPagePictures takes the screenshots of the status page in docs/images. It runs only with
+// E2E_UPDATE=1, because other tests cover the page itself.
 func TestStatusPagePictures(t *testing.T) {
 	if os.Getenv(harness.UpdateEnv) != "1" {
 		t.Skipf("%s=1 takes the pictures", harness.UpdateEnv)
 	}
 	const pictures = "../../docs/images/status-page"
-	c := lookups(t)
+	c := namedCluster(t)
 	for i, r := range c.Replicas {
 		useAddress(r, &r.TCP, fmt.Sprintf("127.0.0.1:%d", 4160+10*i))
 		useAddress(r, &r.HTTP, fmt.Sprintf("127.0.0.1:%d", 4161+10*i))
@@ -53,8 +53,8 @@ func TestStatusPagePictures(t *testing.T) {
 	phone.Picture(pictures + "-phone.png")
 }
 
-// lookups prepares three replicas with the names that the documents use.
-func lookups(t *testing.T) *harness.Cluster {
+// namedCluster prepares three replicas with the names that the documentation uses.
+func namedCluster(t *testing.T) *harness.Cluster {
 	t.Helper()
 	c := &harness.Cluster{}
 	for i := range 3 {
@@ -63,7 +63,7 @@ func lookups(t *testing.T) *harness.Cluster {
 	return c
 }
 
-// form starts the replicas, and returns when they are a cluster.
+// form starts the replicas and waits until they have elected a leader.
 func form(t *testing.T, c *harness.Cluster, args ...string) {
 	t.Helper()
 	c.JoinAll(append([]string{"-bootstrap-expect", strconv.Itoa(len(c.Replicas))}, args...))
@@ -73,7 +73,7 @@ func form(t *testing.T, c *harness.Cluster, args ...string) {
 	c.WaitForLeader(t)
 }
 
-// useAddress makes a replica that has not started listen on another address.
+// useAddress changes one listen address of a replica that has not been started.
 func useAddress(r *harness.Replica, old *string, address string) {
 	r.Args[slices.Index(r.Args, *old)] = address
 	*old = address

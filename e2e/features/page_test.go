@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestStatusPage keeps the page of a replica open while an nsqd connects and disconnects, and while the other replicas
-// are killed.
+// TestStatusPage keeps a replica's status page open in a browser while an nsqd connects and
+// disconnects, and while the other replicas are killed.
 func TestStatusPage(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)

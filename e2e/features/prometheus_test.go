@@ -24,7 +24,7 @@ type prometheus struct {
 	client *http.Client
 }
 
-// delay matches the lines that delay an alert by minutes.
+// delay matches the "for:" clauses that delay alerts by minutes.
 var delay = regexp.MustCompile(`(?m)^ *for: .*\n`)
 
 // startPrometheus starts Prometheus with the alerts of deploy/monitoring, without their delays.
@@ -86,8 +86,8 @@ func (p *prometheus) values(query, label string) ([]string, error) {
 	return all, err
 }
 
-// shows waits until a query has these results.
-func (p *prometheus) shows(t *testing.T, query, label string, want ...string) {
+// waitFor waits until a query returns the wanted results.
+func (p *prometheus) waitFor(t *testing.T, query, label string, want ...string) {
 	t.Helper()
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
 		got, err := p.values(query, label)
@@ -119,7 +119,7 @@ func (p *prometheus) waitForDashboard(t *testing.T) {
 	harness.Eventually(t, harness.Timeout, func() error { return d.hasData(countSeries) })
 }
 
-// certificate returns flags for a certificate that expires in so many days.
+// certificate returns the flags for a certificate that expires in the given number of days.
 func certificate(t *testing.T, days int) []string {
 	t.Helper()
 	long := time.Now().AddDate(-1, 0, days)
@@ -135,8 +135,9 @@ func certificate(t *testing.T, days int) []string {
 	return []string{"-tls-cert", cert, "-tls-key", key}
 }
 
-// differs changes the registry of a follower. The follower notices when another replica becomes the leader.
-func differs(t *testing.T, c *harness.Cluster, follower *harness.Replica) {
+// diverge corrupts a follower's registry in memory, and transfers leadership so that the follower
+// notices.
+func diverge(t *testing.T, c *harness.Cluster, follower *harness.Replica) {
 	t.Helper()
 	const topic = "a-name-that-memory-forgets"
 	leader := c.WaitForLeader(t)
@@ -151,37 +152,37 @@ func differs(t *testing.T, c *harness.Cluster, follower *harness.Replica) {
 	if err := leader.Post("/topic/delete?topic=" + topic); err != nil {
 		t.Fatal(err)
 	}
-	// A new leader compares its registry at the beginning of its term.
+	// A new leader has the fingerprints compared at the start of its term.
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return next.HasNoTopic(topic) })
 	if err := leader.Post("/cluster/transfer?name=" + next.Name); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// TestPrometheus runs Prometheus, which must scrape a cluster, find its nsqds, and fire alerts only for the real
-// faults.
+// TestPrometheus runs a real Prometheus, which must scrape the cluster, discover its nsqds, fill
+// the dashboard, and fire alerts for real faults only.
 func TestPrometheus(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3, certificate(t, 5)...)
 	n := harness.StartNsqdFor(t, c.TCPAddresses()...)
 	p := startPrometheus(t, c)
-	p.shows(t, `count(up{job="raftlookupd"} == 1)`, "", "=3")
-	p.shows(t, `sum(raftlookupd_registry_producers)`, "", "=3") // each replica counts the only nsqd
-	p.shows(t, `count by (instance) (up{job="nsqd"})`, "instance", n.HTTP+"=1")
-	// Only the leader exports this value. A 0 from a follower would fire alerts.
-	p.shows(t, `count(raftlookupd_failure_tolerance == 1)`, "", "=1")
-	p.shows(t, `count(raftlookupd_replica_lag_entries == 0)`, "", "=2")
+	p.waitFor(t, `count(up{job="raftlookupd"} == 1)`, "", "=3")
+	p.waitFor(t, `sum(raftlookupd_registry_producers)`, "", "=3") // each of three replicas counts the one nsqd
+	p.waitFor(t, `count by (instance) (up{job="nsqd"})`, "instance", n.HTTP+"=1")
+	// Only the leader exports the next two metrics. A 0 from a follower would fire alerts.
+	p.waitFor(t, `count(raftlookupd_failure_tolerance == 1)`, "", "=1")
+	p.waitFor(t, `count(raftlookupd_replica_lag_entries == 0)`, "", "=2")
 	p.waitForDashboard(t)
 	const firing = `count by (alertname) (ALERTS{alertstate="firing"})`
-	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=3")
+	p.waitFor(t, firing, "alertname", "RaftlookupdCertificateExpires=3")
 	wrong := c.Follower(t)
-	differs(t, c, wrong)
-	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=3", "RaftlookupdFailureToleranceZero=1",
+	diverge(t, c, wrong)
+	p.waitFor(t, firing, "alertname", "RaftlookupdCertificateExpires=3", "RaftlookupdFailureToleranceZero=1",
 		"RaftlookupdNotReady=1", "RaftlookupdRegistryDiverged=1")
 	wrong.Kill()
-	p.shows(t, firing, "alertname", "RaftlookupdCertificateExpires=2", "RaftlookupdFailureToleranceZero=1",
+	p.waitFor(t, firing, "alertname", "RaftlookupdCertificateExpires=2", "RaftlookupdFailureToleranceZero=1",
 		"RaftlookupdInsufficientReplicas=1")
 	c.WaitForLeader(t).Kill()
-	p.shows(t, `count by (alertname) (ALERTS{alertstate="firing",alertname="RaftlookupdNoLeader"})`,
+	p.waitFor(t, `count by (alertname) (ALERTS{alertstate="firing",alertname="RaftlookupdNoLeader"})`,
 		"alertname", "RaftlookupdNoLeader=1")
 }

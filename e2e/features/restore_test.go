@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestRestoreAfterAccidentalDelete deletes a topic that real nsqds have, each connected to a
-// different replica. A restore through the third replica lists them again.
+// TestRestoreAfterAccidentalDelete deletes a topic that two real nsqds have, each connected to a
+// different replica. A restore through the third replica must list them again.
 func TestRestoreAfterAccidentalDelete(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)

@@ -19,8 +19,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// startGate returns an address that accepts connections but sends no data until open is called. Then it forwards to
-// address.
+// startGate returns an address that accepts connections but holds them until open is called, and
+// then forwards them to address.
 func startGate(t *testing.T, address string) (gate string, open func()) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -54,8 +54,9 @@ func startGate(t *testing.T, address string) (gate string, open func()) {
 	return listener.Addr().String(), sync.OnceFunc(func() { close(opened) })
 }
 
-// publishAtOnce publishes the messages as soon as the nsqd listens, and returns how long the first one took.
-func publishAtOnce(t *testing.T, n *harness.Nsqd, topic string, messages []string) time.Duration {
+// publishImmediately publishes the messages as soon as the nsqd is listening, and returns how long
+// the first one took.
+func publishImmediately(t *testing.T, n *harness.Nsqd, topic string, messages []string) time.Duration {
 	t.Helper()
 	limit := time.Now().Add(harness.Timeout)
 	for {
@@ -88,8 +89,9 @@ func numbered(prefix string) (messages []string) {
 	return messages
 }
 
-// TestMissingChannels publishes to an nsqd before any lookupd has answered it, so that the nsqd creates the topic
-// without its channels. The replica must create them, and a late consumer must get every message.
+// TestMissingChannels publishes to an nsqd before any lookupd has responded to it, so that the nsqd
+// creates the topic without its channels. The replica must create them, and a late consumer must
+// receive every message.
 func TestMissingChannels(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3, "-create-missing-channels")
@@ -102,8 +104,8 @@ func TestMissingChannels(t *testing.T) {
 	gate, open := startGate(t, c.Follower(t).TCP)
 	n := harness.LaunchNsqd(t, harness.Program("nsqd"), gate)
 	early, late := numbered("early"), numbered("late")
-	t.Logf("the first message was published %s after the nsqd listened", publishAtOnce(t, n, "orders", early))
-	publishAtOnce(t, n, "clicks", early)
+	t.Logf("the first message was published %s after the nsqd listened", publishImmediately(t, n, "orders", early))
+	publishImmediately(t, n, "clicks", early)
 	if err := errors.Join(n.HasChannels("orders"), n.HasChannels("clicks")); err != nil {
 		t.Fatalf("the nsqd knows channels before a lookupd has answered: %v", err)
 	}
@@ -111,8 +113,8 @@ func TestMissingChannels(t *testing.T) {
 	harness.Eventually(t, 30*time.Second, func() error {
 		return errors.Join(n.HasChannels("orders", "billing"), n.HasChannels("clicks", "a", "b"))
 	})
-	publishAtOnce(t, n, "orders", late)
-	publishAtOnce(t, n, "clicks", late)
+	publishImmediately(t, n, "orders", late)
+	publishImmediately(t, n, "clicks", late)
 	for _, of := range []struct {
 		topic, channel string
 		want           []string
@@ -128,7 +130,7 @@ func TestMissingChannels(t *testing.T) {
 	}
 }
 
-// includes returns nil when all these messages have come. Others may have come too.
+// includes checks that i has received all of want. It may have received others too.
 func includes(i *harness.Inbox, want []string) error {
 	i.Mu.Lock()
 	defer i.Mu.Unlock()
@@ -140,7 +142,8 @@ func includes(i *harness.Inbox, want []string) error {
 	return nil
 }
 
-// TestMissingChannelsStayMissingByDefault shows that nsqd misses the channels when the replica does not create them.
+// TestMissingChannelsStayMissingByDefault checks that the channels are not created without
+// -create-missing-channels.
 func TestMissingChannelsStayMissingByDefault(t *testing.T) {
 	t.Parallel()
 	l := harness.StartRaftlookupd(t)
@@ -149,14 +152,14 @@ func TestMissingChannelsStayMissingByDefault(t *testing.T) {
 	}
 	gate, open := startGate(t, l.TCP)
 	n := harness.LaunchNsqd(t, harness.Program("nsqd"), gate)
-	publishAtOnce(t, n, "orders", []string{"early"})
+	publishImmediately(t, n, "orders", []string{"early"})
 	open()
 	harness.Eventually(t, 30*time.Second, func() error { return l.HasProducers("orders", n.TCP) })
 	harness.Throughout(t, 3*time.Second, func() error { return n.HasChannels("orders") })
 }
 
-// TestEnroll gives an nsqd only the address of a proxy. After lookupctl enroll it must register at all replicas, and
-// every lookup must list it all the time.
+// TestEnroll starts an nsqd that knows only a proxy's address. After `lookupctl enroll` it must be
+// connected to all replicas, without ever having been unlisted.
 func TestEnroll(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3)
@@ -169,11 +172,11 @@ func TestEnroll(t *testing.T) {
 		return c.CheckAll(func(l *harness.Lookupd) error { return l.HasProducers("seen", n.TCP) })
 	})
 	out := c.Replicas[1].Lookupctl(t, "enroll", "--all")
-	// The nsqd closes the connection to the proxy only after it has opened others.
+	// The nsqd closes its connection to the proxy only after it has opened the new ones.
 	harness.Eventually(t, harness.Timeout, func() error {
 		ends, err := c.Replicas[1].TryLookupctl(t, "-o", "json", "history", "--kind", "nsqd_disconnected")
 		if err == nil && (strings.Count(ends, "\n") != 1 || !strings.Contains(ends, `"unlisted":false`)) {
-			err = fmt.Errorf("the ends of connections are %q, want one that leaves the nsqd listed", ends)
+			err = fmt.Errorf("the disconnects are %q, want one that leaves the nsqd listed", ends)
 		}
 		return err
 	})
@@ -186,7 +189,7 @@ func TestEnroll(t *testing.T) {
 			t.Errorf("%s is not in\n%s", want, out)
 		}
 	}
-	// The nsqd must work with the replicas that it did not know before.
+	// The nsqd must keep working through the replicas that it has just learned about.
 	c.Replicas[0].Stop(t, syscall.SIGKILL)
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return n.Post("/topic/create?topic=new", "") })
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
@@ -194,7 +197,8 @@ func TestEnroll(t *testing.T) {
 	})
 }
 
-// TestShadow compares a cluster with two nsqlookupds that have the same nsqd.
+// TestShadow uses `lookupctl shadow` to compare a cluster with two nsqlookupds that serve the same
+// nsqd.
 func TestShadow(t *testing.T) {
 	t.Parallel()
 	old := []*harness.Lookupd{harness.StartNsqlookupd(t), harness.StartNsqlookupd(t)}
@@ -219,8 +223,8 @@ func TestShadow(t *testing.T) {
 	}
 }
 
-// TestExportToNsqlookupd copies topics back to an nsqlookupd. An nsqd with one of the topics must get its channel. Only
-// topics that no nsqd has may be deleted.
+// TestExportToNsqlookupd copies topics back to an nsqlookupd. An nsqd that has one of the topics
+// must get its channel, and only topics that no nsqd has may be pruned.
 func TestExportToNsqlookupd(t *testing.T) {
 	t.Parallel()
 	l, stock := harness.StartRaftlookupd(t), harness.StartNsqlookupd(t)
@@ -238,11 +242,11 @@ func TestExportToNsqlookupd(t *testing.T) {
 	harness.Eventually(t, harness.Timeout, func() error {
 		return errors.Join(stock.HasProducers("used", n.TCP), stock.HasProducers("ahead", n.TCP))
 	})
-	file, err := control(t, nil, l.HTTP, "export")
+	file, err := runLookupctl(t, nil, l.HTTP, "export")
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := control(t, strings.NewReader(file), stock.HTTP, "apply", "--prune", "-f", "-")
+	out, err := runLookupctl(t, strings.NewReader(file), stock.HTTP, "apply", "--prune", "-f", "-")
 	want := "+ channel archive of topic ahead, also on " + n.NodeName() +
 		"\n- topic old\n+ topic orders.eu\n! topic used is not in the file, but exists on " + n.NodeName() +
 		"\n2 created, 1 deleted\n"
@@ -260,13 +264,15 @@ func TestExportToNsqlookupd(t *testing.T) {
 	}
 }
 
-// control runs lookupctl against the server at that HTTP address.
-func control(t *testing.T, stdin io.Reader, address string, args ...string) (stdout string, err error) {
+// runLookupctl runs lookupctl against the server at an HTTP address.
+func runLookupctl(t *testing.T, stdin io.Reader, address string, args ...string) (stdout string, err error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), harness.Programs.Lookupctl, append([]string{"--addr", address}, args...)...)
 	cmd.Env = subprocess.Environ()
 	var out, errs bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, &out, &errs
+	cmd.Stdin = stdin
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
 	if err = cmd.Run(); err != nil {
 		err = fmt.Errorf("%w: %s", err, errs.String())
 	}

@@ -12,10 +12,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// firstEvents returns the kinds of the events up to ready, and the id of the last one.
+// firstEvents opens /watch and returns the event types up to and including ready, and the last
+// event ID.
 func firstEvents(t *testing.T, r *harness.Replica, lastID string) (kinds, id string) {
 	t.Helper()
-	// with a parameter that makes the ids name the cluster
+	// With the heartbeat parameter, event IDs include the cluster's ID.
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+r.HTTP+"/watch?heartbeat=10s", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -46,8 +47,8 @@ func firstEvents(t *testing.T, r *harness.Replica, lastID string) (kinds, id str
 	return "", ""
 }
 
-// TestWatchAfterARecovery holds that a client with an event id from before a recovery gets a resync, because it may
-// know lost topics.
+// TestWatchAfterARecovery checks that a client resuming from before a recovery gets a resync,
+// because it may know topics that were lost.
 func TestWatchAfterARecovery(t *testing.T) {
 	t.Parallel()
 	r := harness.NewReplica(t, "survivor", harness.DefaultTimeouts...)
@@ -71,8 +72,8 @@ func TestWatchAfterARecovery(t *testing.T) {
 	}
 }
 
-// TestDiscoveryOfTheFirstRelease runs a discovery with a replica of the first release, which cannot change its
-// heartbeat interval and has no limits of age.
+// TestDiscoveryOfTheFirstRelease runs a Discovery against the first release, which supports neither
+// a custom heartbeat interval nor staleness limits.
 func TestDiscoveryOfTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	r := harness.NewReplica(t, "old", harness.DefaultTimeouts...)
@@ -85,8 +86,9 @@ func TestDiscoveryOfTheFirstRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	harness.Eventually(t, harness.Timeout, func() error { _, err := in.TimeOf("one"); return err })
-	harness.Sleep(t.Context(), 4*time.Second) // longer than a replica of this version may be silent
+	// Wait for longer than a replica of the current version is allowed to stay silent.
+	harness.Sleep(t.Context(), 4*time.Second)
 	if lost := strings.Count(said.String(), "lost a replica"); lost > 0 {
-		t.Errorf("the stream was left %d times", lost)
+		t.Errorf("the stream was dropped %d times", lost)
 	}
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// startNsqdAt starts an nsqd that listens on these addresses. args set what it announces.
+// startNsqdAt starts an nsqd that listens on the given addresses. args determine what it
+// advertises.
 func startNsqdAt(t *testing.T, l *harness.Lookupd, tcp, http string, args ...string) *harness.Nsqd {
 	t.Helper()
 	n := &harness.Nsqd{TCP: tcp, HTTP: http, Client: harness.NewHTTPClient()}
@@ -27,7 +28,7 @@ func startNsqdAt(t *testing.T, l *harness.Lookupd, tcp, http string, args ...str
 	return n
 }
 
-// startNsqdIn starts an nsqd on its own loopback address, and so in its own network.
+// startNsqdIn starts an nsqd on its own loopback IP, which puts it in its own network.
 func startNsqdIn(t *testing.T, l *harness.Lookupd, ip string) *harness.Nsqd {
 	t.Helper()
 	there := func() string { return strings.Replace(harness.FreeAddress(t), "127.0.0.1", ip, 1) }
@@ -45,8 +46,8 @@ func withNetworks(t *testing.T, text string) *harness.Lookupd {
 	return harness.StartRaftlookupd(t, "-networks-file", path)
 }
 
-// TestZones runs stock consumers with a zone in the query of their lookupd address. They must read only from nsqds of
-// their zone. When their zone has no nsqd left, they must read from the other zone.
+// TestZones runs unmodified consumers whose lookupd address has a zone in its query. They must read
+// only from nsqds in their zone, and fall back to the other zone when theirs has none.
 func TestZones(t *testing.T) {
 	t.Parallel()
 	l := withNetworks(t, "[\"127.0.1.0/24\"]\nzone = \"a\"\n[\"127.0.2.0/24\"]\nzone = \"b\"\n")
@@ -82,7 +83,7 @@ func TestZones(t *testing.T) {
 		return errors.Join(read["a"].Has(sent["a"]), read["b"].Has(sent["b"]))
 	})
 
-	// Zone a has no nsqd now, and must read from zone b.
+	// With zone a's only nsqd gone, its consumer must read from zone b.
 	if code := nsqds["a"].Stop(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code of nsqd %d", code)
 	}
@@ -99,8 +100,8 @@ func TestZones(t *testing.T) {
 	})
 }
 
-// TestNAT has an nsqd that announces an address where only clients inside could reach it. A stock
-// consumer and a stock nsqadmin outside work with it all the same.
+// TestNAT runs an nsqd that advertises an address reachable only from inside a NAT. An unmodified
+// consumer and nsqadmin on the outside must still work with it.
 func TestNAT(t *testing.T) {
 	t.Parallel()
 	const announced = "127.0.77.7"
@@ -140,10 +141,12 @@ func TestNAT(t *testing.T) {
 	a := harness.StartNsqadmin(t, l)
 	if err := a.Do(http.MethodDelete, "/api/nodes/"+n.NodeName(), `{"topic":"retired"}`, nil); err == nil ||
 		!strings.Contains(err.Error(), announced) {
-		t.Errorf("nsqadmin hides a node: %v; it used to ask the nsqd for its address, which docs/zones.md says", err)
+		t.Errorf(
+			"nsqadmin tombstones a node: %v; want the failure at the advertised address that docs/zones.md describes",
+			err)
 	}
 	if err := l.HasProducers("retired"); err != nil {
-		t.Errorf("after nsqadmin has hidden the node: %v", err)
+		t.Errorf("after nsqadmin has tombstoned the node: %v", err)
 	}
 	if err := errors.Join(a.Do(http.MethodDelete, "/api/topics/orders", "", nil), n.HasNoTopic("orders")); err != nil {
 		t.Errorf("nsqadmin deletes a topic: %v", err)

@@ -49,7 +49,9 @@ func (c *FakeNsqd) run(ctx context.Context) {
 	for i := 0; ctx.Err() == nil; i++ {
 		err := c.serve(ctx, c.addresses[i%len(c.addresses)])
 		c.mu.Lock()
-		c.sent, c.registeredAt, c.lastErr = 0, "", err
+		c.sent = 0
+		c.registeredAt = ""
+		c.lastErr = err
 		c.mu.Unlock()
 		Sleep(ctx, FakeNsqdPingInterval)
 	}

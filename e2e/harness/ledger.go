@@ -25,7 +25,8 @@ func (l *Ledger) Attempted(name string) {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
 	topic, _, _ := strings.Cut(name, " ")
-	l.may[topic], l.may[name] = true, true
+	l.may[topic] = true
+	l.may[name] = true
 }
 
 // Acknowledged is called after an answer that promises the name.
@@ -55,13 +56,15 @@ func (l *Ledger) Delete(name string, ask func() error) {
 	}
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
-	l.Must[name], l.may[name] = false, l.uncertain[name]
+	l.Must[name] = false
+	l.may[name] = l.uncertain[name]
 }
 
 func (l *Ledger) markUncertain(name string) {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
-	l.uncertain[name], l.Must[name] = true, false
+	l.uncertain[name] = true
+	l.Must[name] = false
 }
 
 // Fail records an error that makes compare fail.

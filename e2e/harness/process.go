@@ -69,7 +69,8 @@ func StartProcessTo(t testing.TB, stderr *os.File, env []string, name, bin strin
 	cmd := exec.Command(bin, args...)
 	cmd.Dir = t.TempDir() // its files are removed with the test
 	cmd.Env = append(subprocess.Environ(), env...)
-	cmd.Stdout, cmd.Stderr = &p.Stdout, &p.Stderr
+	cmd.Stdout = &p.Stdout
+	cmd.Stderr = &p.Stderr
 	if stderr != nil {
 		cmd.Stderr = stderr
 	}

@@ -128,7 +128,8 @@ func (r *Replica) TryLookupctl(t *testing.T, args ...string) (stdout string, err
 	cmd := exec.CommandContext(ctx, Programs.Lookupctl, append([]string{"--addr", "http://" + r.HTTP}, args...)...)
 	cmd.Env = subprocess.Environ()
 	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
 	if err := cmd.Run(); err != nil {
 		return out.String(), fmt.Errorf("lookupctl %s: %w: %s", strings.Join(args, " "), err, errs.String())
 	}

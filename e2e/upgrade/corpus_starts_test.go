@@ -29,7 +29,7 @@ type corpusStart struct {
 	TLS   bool
 }
 
-// startOutcome is what a client without TLS or a token gets from a program that was started.
+// startOutcome is how a started program treats a client that has neither TLS nor a token.
 type startOutcome string
 
 const (
@@ -49,8 +49,9 @@ func readCorpus(t *testing.T, name string, into any) {
 	}
 }
 
-// TestCorpusOfStarts starts the releases and this version with the same command lines, variables and
-// files. The corpus records no results: the releases themselves are the reference.
+// TestCorpusOfStarts starts the releases and this version with the same command lines, environment
+// variables and files. The corpus records no expected results, because the releases themselves are
+// the reference.
 func TestCorpusOfStarts(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -68,7 +69,8 @@ func TestCorpusOfStarts(t *testing.T) {
 	}
 	for name, c := range corpus.Protection {
 		t.Run("protection/"+name, func(t *testing.T) {
-			// The first release has no protections, and so rejects every case.
+			// The first release has no security settings and rejects every such case, so it is left
+			// out.
 			tag, _ := c.newestRelease(t, pems, mixableReleases, false)
 			if got, log := c.run(t, pems, harness.Programs.Raftlookupd); got == outcomeOpen {
 				t.Errorf("%s rejects it, but this version %s:\n%s", tag, got, log)
@@ -85,8 +87,9 @@ func TestCorpusOfStarts(t *testing.T) {
 	}
 }
 
-// newestRelease returns the newest release that starts, or that does not, with its outcome. Where
-// releases differ the newest one counts, so older ones need not run. A case without one tests nothing.
+// newestRelease returns the newest release that starts (or, if starts is false, fails to) and its
+// outcome. Where releases disagree the newest counts, so older ones need not run. If there is no
+// such release, the case tests nothing and fails.
 func (c corpusStart) newestRelease(
 	t *testing.T, pems *strings.Replacer, tags []string, starts bool,
 ) (string, startOutcome) {
@@ -103,7 +106,7 @@ func (c corpusStart) newestRelease(
 	return "", ""
 }
 
-// run starts a program, and returns the outcome and the end of its log.
+// run starts bin with this case, and returns the outcome and the tail of its log.
 func (c corpusStart) run(t *testing.T, pems *strings.Replacer, bin string) (startOutcome, string) {
 	t.Helper()
 	const anyPort = "127.0.0.1:0"
@@ -135,7 +138,7 @@ func (c corpusStart) run(t *testing.T, pems *strings.Replacer, bin string) (star
 		if p.HasExited() {
 			return nil
 		}
-		// /info needs the permission to read, but no leader.
+		// /info requires read permission but no leader.
 		resp, err := client.Get("http://" + address + "/info")
 		if err != nil {
 			return err
@@ -154,7 +157,7 @@ func (c corpusStart) run(t *testing.T, pems *strings.Replacer, bin string) (star
 	return outcome, log.Tail()
 }
 
-// writeFiles returns a new directory with the files of the case.
+// writeFiles writes the case's files to a new directory and returns it.
 func (c corpusStart) writeFiles(t *testing.T, pems *strings.Replacer) string {
 	t.Helper()
 	files := map[string]string{
@@ -173,7 +176,7 @@ func (c corpusStart) writeFiles(t *testing.T, pems *strings.Replacer) string {
 	return dir
 }
 
-// corpusPEMs returns the replacements for the placeholders in the files of the corpus.
+// corpusPEMs returns a replacer for the certificate placeholders in the corpus's files.
 func corpusPEMs(t *testing.T) *strings.Replacer {
 	t.Helper()
 	ca, root, err := certs.NewAuthority("ca", time.Now())

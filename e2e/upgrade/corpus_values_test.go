@@ -16,7 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
-// valueCorpus is testdata/corpus/values.toml, which explains the fields.
+// valueCorpus mirrors testdata/corpus/values.toml, which explains the fields.
 type valueCorpus struct {
 	Enumerated []string
 	Lookupctl  []string
@@ -27,9 +27,9 @@ type valueCorpus struct {
 // valueSet holds strings of the form "request: field=value".
 type valueSet map[string]bool
 
-// TestCorpusOfValues sends the same requests to each release and to this version, each with its own
-// lookupctl. No enumerated value may disappear, because a script that selects by it would silently
-// find nothing.
+// TestCorpusOfValues sends the same requests to each release and to this version, each through its
+// own lookupctl. No enumerated value may disappear, because a script that selects by it would
+// silently find nothing.
 func TestCorpusOfValues(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -57,7 +57,7 @@ func TestCorpusOfValues(t *testing.T) {
 	}
 }
 
-// collect starts a replica, and returns the enumerated values of all responses.
+// collect starts a replica and returns the enumerated values in all of its responses.
 func (c valueCorpus) collect(t *testing.T, raftlookupd, lookupctl string) valueSet {
 	t.Helper()
 	r := harness.NewReplica(t, "r1", harness.DefaultTimeouts...)
@@ -94,7 +94,7 @@ func (c valueCorpus) collect(t *testing.T, raftlookupd, lookupctl string) valueS
 			t.Fatal(err)
 		}
 		if path != "/nowhere" && strings.Contains(string(a.Body), `"NOT_FOUND"`) {
-			continue // The release does not have the route yet.
+			continue // this release predates the route
 		}
 		values[fmt.Sprintf("%s: status=%d", path, a.Status)] = true
 		c.addJSON(values, path, a.Body)
@@ -103,7 +103,7 @@ func (c valueCorpus) collect(t *testing.T, raftlookupd, lookupctl string) valueS
 	return values
 }
 
-// addJSON adds the enumerated fields of a response. It adds nothing if the response is not JSON.
+// addJSON adds the enumerated fields of a response, if it is JSON.
 func (c valueCorpus) addJSON(values valueSet, request string, response []byte) {
 	var walk func(path, field string, value any)
 	walk = func(path, field string, value any) {
@@ -133,7 +133,8 @@ var (
 	seriesLabel = regexp.MustCompile(`(\w+)="([^"]*)"`)
 )
 
-// addLabels adds the enumerated labels of our metrics. These include every kind of finding.
+// addLabels adds the enumerated label values of raftlookupd's metrics, which include every kind of
+// finding.
 func (c valueCorpus) addLabels(values valueSet, metrics string) {
 	for _, series := range ourSeries.FindAllStringSubmatch(metrics, -1) {
 		for _, label := range seriesLabel.FindAllStringSubmatch(series[2], -1) {

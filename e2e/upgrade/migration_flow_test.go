@@ -14,11 +14,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// flowPause is the time between two messages.
+// flowPause is the interval between two published messages.
 const flowPause = 5 * time.Millisecond
 
-// read starts the readers of the flow, a consumer and nsq_to_file. It returns when they are connected to every nsqd.
-func (m *migration) read(t *testing.T, addresses []string) (stop func()) {
+// startReaders starts a go-nsq consumer and nsq_to_file on the flow's topic, and waits until both
+// are connected to every nsqd.
+func (m *migration) startReaders(t *testing.T, addresses []string) (stop func()) {
 	t.Helper()
 	dir := t.TempDir()
 	args := []string{"-topic", flowTopic, "-channel", "archive", "-output-dir", dir, "-sync-interval", "100ms",
@@ -40,7 +41,7 @@ func (m *migration) read(t *testing.T, addresses []string) (stop func()) {
 	}
 }
 
-// hasReaders returns nil when the channels workers and archive have that many readers each.
+// hasReaders checks that the channels workers and archive have want clients each.
 func hasReaders(n *harness.Nsqd, want int) error {
 	var stats struct {
 		Topics []struct {
@@ -65,7 +66,8 @@ func hasReaders(n *harness.Nsqd, want int) error {
 	return nil
 }
 
-// startFlow publishes to the nsqds in turn. stop ends that, and returns the messages.
+// startFlow keeps publishing to the nsqds in turn. stop ends the flow and returns the messages
+// sent.
 func (m *migration) startFlow(t *testing.T) (stop func() (sent []string)) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -86,7 +88,7 @@ func (m *migration) startFlow(t *testing.T) (stop func() (sent []string)) {
 	return func() []string { cancel(); wg.Wait(); return sent }
 }
 
-// sameNames returns nil when ours has exactly the topics and channels of the others together.
+// sameNames checks that ours has exactly the union of the topics and channels of old.
 func sameNames(old []*harness.Lookupd, ours *harness.Lookupd) error {
 	want, err := harness.TopicsAndChannels(old...)
 	if err != nil {
@@ -99,7 +101,7 @@ func sameNames(old []*harness.Lookupd, ours *harness.Lookupd) error {
 	return err
 }
 
-// sameProducers returns nil when both give the same producers for each topic of the old one.
+// sameProducers checks that old and ours list the same producers for each of old's topics.
 func sameProducers(old, ours *harness.Lookupd) error {
 	topics, err := old.Topics()
 	if err != nil {

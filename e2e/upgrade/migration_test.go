@@ -16,53 +16,57 @@ import (
 
 const (
 	flowTopic     = "events"
-	longTombstone = "5m" // no test needs its end
+	longTombstone = "5m" // outlasts the test
 )
 
-// migration is a fleet that moves from nsqlookupds to a cluster, by the steps of docs/migrating.md.
+// migration is a deployment that moves from nsqlookupds to a cluster, following docs/migrating.md.
 type migration struct {
 	old     []*harness.Lookupd // nsqlookupds
 	cluster *harness.Cluster
 	nsqds   []*harness.Nsqd
 
-	workers  *harness.Inbox // messages that consumers of the flow got, from any address
+	// workers collects the messages that the flow's consumers received, whichever lookupds they
+	// used.
+	workers  *harness.Inbox
 	archives []string
 	stopRead func() // stops the current readers
 	stages   int
 }
 
-// TestMigration moves a fleet while messages flow. No message may be lost, and no step may leave a topic that only one
-// side knows when consumers need it. Each step but the last is also undone.
+// TestMigration migrates a deployment while messages are flowing. No message may be lost, and
+// consumers must be able to discover every topic after every step. Each step except the last is
+// also rolled back.
 func TestMigration(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
 	m := startOldWorld(t)
-	m.stopRead = m.read(t, harness.HTTPAddresses(m.old))
+	m.stopRead = m.startReaders(t, harness.HTTPAddresses(m.old))
 	flow := m.startFlow(t)
-	m.discovers(t, harness.HTTPAddresses(m.old))
+	m.checkDiscovery(t, harness.HTTPAddresses(m.old))
 
 	m.cluster = harness.NewCluster(t, 3, "-tombstone-lifetime", longTombstone)
-	m.importsNames(t)
-	m.listBoth(t)
-	m.importsTombstones(t)
-	m.discovers(t, harness.HTTPAddresses(m.old))
-	m.alike(t)
+	m.importNames(t)
+	m.registerWithBoth(t)
+	m.importTombstones(t)
+	m.checkDiscovery(t, harness.HTTPAddresses(m.old))
+	m.waitInSync(t)
 
-	m.movesReaders(t)
+	m.moveReaders(t)
 	m.testNsqadmin(t)
-	m.discovers(t, harness.HTTPAddresses(m.old)) // for consumers that have not moved, or have moved back
-	m.alike(t)
+	// Consumers that have not moved yet, or have moved back, must still work.
+	m.checkDiscovery(t, harness.HTTPAddresses(m.old))
+	m.waitInSync(t)
 
-	m.leavesOld(t)
-	m.listBoth(t) // undoes the step
-	m.discovers(t, harness.HTTPAddresses(m.old))
-	m.leavesOld(t)
+	m.dropOldLookupds(t)
+	m.registerWithBoth(t) // rolls the previous step back
+	m.checkDiscovery(t, harness.HTTPAddresses(m.old))
+	m.dropOldLookupds(t)
 	for _, l := range m.old {
 		if code := l.Stop(t, syscall.SIGTERM); code != 0 {
 			t.Errorf("exit code of nsqlookupd %d", code)
 		}
 	}
-	m.discovers(t, m.addresses())
+	m.checkDiscovery(t, m.addresses())
 	m.testAhead(t)
 
 	sent := flow()
@@ -74,7 +78,7 @@ func TestMigration(t *testing.T) {
 	t.Logf("%d messages", len(sent))
 }
 
-// startOldWorld starts nsqlookupds and nsqds, with a topic and channels that no nsqd has.
+// startOldWorld starts the nsqlookupds and nsqds, including a topic and channels that no nsqd has.
 func startOldWorld(t *testing.T) *migration {
 	t.Helper()
 	m := &migration{workers: &harness.Inbox{Seen: map[string]bool{}}}
@@ -115,8 +119,9 @@ func (m *migration) addresses() []string {
 	return harness.HTTPAddresses(all)
 }
 
-// discovers publishes to a new topic at one nsqd. A consumer that polls these addresses must get the message.
-func (m *migration) discovers(t *testing.T, addresses []string) {
+// checkDiscovery publishes to a new topic on one nsqd, and checks that a consumer polling addresses
+// receives the message.
+func (m *migration) checkDiscovery(t *testing.T, addresses []string) {
 	t.Helper()
 	m.stages++
 	topic, in := fmt.Sprintf("stage-%d", m.stages), &harness.Inbox{Seen: map[string]bool{}}
@@ -128,9 +133,9 @@ func (m *migration) discovers(t *testing.T, addresses []string) {
 	harness.Eventually(t, harness.Timeout, func() error { return in.Has([]string{"first"}) })
 }
 
-// imports runs lookupctl import, and returns the last fields of its lines (FOUND, CREATED and so on) for topics,
-// channels and tombstones.
-func (m *migration) imports(t *testing.T, more ...string) map[string]string {
+// runImport runs `lookupctl import` and returns the counts (FOUND, CREATED and so on) from its rows
+// for topics, channels and tombstones.
+func (m *migration) runImport(t *testing.T, more ...string) map[string]string {
 	t.Helper()
 	args := append([]string{"import", "--from", strings.Join(harness.HTTPAddresses(m.old), ",")}, more...)
 	rows := map[string]string{}
@@ -142,19 +147,19 @@ func (m *migration) imports(t *testing.T, more ...string) map[string]string {
 	return rows
 }
 
-// importsNames is step 2. It imports topics and channels, but no tombstone, because the nsqds are not registered at the
-// cluster yet.
-func (m *migration) importsNames(t *testing.T) {
+// importNames is step 2. It imports topics and channels, but no tombstones, because the nsqds are
+// not registered with the cluster yet.
+func (m *migration) importNames(t *testing.T) {
 	t.Helper()
-	// The topics are events, retired, ahead and stage-1. events has archive, workers and spare, ahead has later,
-	// stage-1 has workers.
+	// The topics are events, retired, ahead and stage-1. The channels are archive, workers and
+	// spare in events, later in ahead, and workers in stage-1.
 	want := map[string]string{"topics": "4 4 0 0", "channels": "5 5 0 0",
 		"tombstones": "1 0 0 1 for nsqds not registered in this cluster"}
 	for _, args := range [][]string{{"--dry-run"}, nil} {
 		if topics, err := m.cluster.Replicas[1].Topics(); err != nil || len(topics) != 0 {
 			t.Fatalf("topics %v before the import, %v", topics, err)
 		}
-		got := m.imports(t, args...)
+		got := m.runImport(t, args...)
 		delete(got, "")
 		if !maps.Equal(got, want) {
 			t.Errorf("import %v: %v, want %v", args, got, want)
@@ -165,24 +170,24 @@ func (m *migration) importsNames(t *testing.T) {
 	})
 }
 
-// importsTombstones is step 4.
-func (m *migration) importsTombstones(t *testing.T) {
+// importTombstones is step 4.
+func (m *migration) importTombstones(t *testing.T) {
 	t.Helper()
-	if got := m.imports(t)["tombstones"]; got != "1 1 0 0" {
+	if got := m.runImport(t)["tombstones"]; got != "1 1 0 0" {
 		t.Errorf("tombstones imported: %q", got)
 	}
 	harness.Eventually(t, harness.Timeout, func() error {
 		return m.cluster.CheckAll(func(l *harness.Lookupd) error { return l.HasProducers("retired", m.nsqds[1].TCP) })
 	})
-	for name, counts := range m.imports(t, "--dry-run") {
+	for name, counts := range m.runImport(t, "--dry-run") {
 		if fields := strings.Fields(counts); name != "" && fields[1] != "0" {
 			t.Errorf("%s: %s, but all is imported", name, counts)
 		}
 	}
 }
 
-// list sets the lookupd addresses of all running nsqds.
-func (m *migration) list(t *testing.T, addresses []string) {
+// setLookupds changes the lookupd addresses of the running nsqds.
+func (m *migration) setLookupds(t *testing.T, addresses []string) {
 	t.Helper()
 	body, err := json.Marshal(addresses)
 	if err != nil {
@@ -198,36 +203,37 @@ func (m *migration) list(t *testing.T, addresses []string) {
 	}
 }
 
-// listBoth is step 3. It also undoes step 6.
-func (m *migration) listBoth(t *testing.T) {
+// registerWithBoth is step 3. It is also the rollback of step 6.
+func (m *migration) registerWithBoth(t *testing.T) {
 	t.Helper()
-	m.list(t, append([]string{m.old[0].TCP, m.old[1].TCP}, m.cluster.TCPAddresses()...))
+	m.setLookupds(t, append([]string{m.old[0].TCP, m.old[1].TCP}, m.cluster.TCPAddresses()...))
 	all := func(l *harness.Lookupd) error { return l.HasNodes(m.nsqds[0].TCP, m.nsqds[1].TCP) }
 	harness.Eventually(t, harness.Timeout, func() error {
 		return errors.Join(all(m.old[0]), all(m.old[1]), m.cluster.CheckAll(all))
 	})
 }
 
-// leavesOld is step 6.
-func (m *migration) leavesOld(t *testing.T) {
+// dropOldLookupds is step 6.
+func (m *migration) dropOldLookupds(t *testing.T) {
 	t.Helper()
-	m.list(t, m.cluster.TCPAddresses())
+	m.setLookupds(t, m.cluster.TCPAddresses())
 	harness.Eventually(t, harness.Timeout, func() error {
 		return errors.Join(m.old[0].HasNodes(), m.old[1].HasNodes())
 	})
-	m.discovers(t, m.addresses())
+	m.checkDiscovery(t, m.addresses())
 }
 
-// movesReaders is step 5. New readers start before the old ones stop.
-func (m *migration) movesReaders(t *testing.T) {
+// moveReaders is step 5. The new readers start before the old ones stop.
+func (m *migration) moveReaders(t *testing.T) {
 	t.Helper()
 	stopOld := m.stopRead
-	m.stopRead = m.read(t, m.addresses())
+	m.stopRead = m.startReaders(t, m.addresses())
 	stopOld()
-	m.discovers(t, m.addresses())
+	m.checkDiscovery(t, m.addresses())
 }
 
-// testNsqadmin creates and deletes a topic with an nsqadmin that has the addresses of both sides.
+// testNsqadmin creates and deletes a topic through an nsqadmin that lists both the old lookupds and
+// the cluster.
 func (m *migration) testNsqadmin(t *testing.T) {
 	t.Helper()
 	a := &harness.Nsqadmin{HTTP: harness.FreeAddress(t), Client: harness.NewHTTPClient()}
@@ -262,8 +268,9 @@ func (m *migration) testNsqadmin(t *testing.T) {
 	}))
 }
 
-// alike waits until every replica has all topics and channels of the nsqlookupds, and their nsqds.
-func (m *migration) alike(t *testing.T) {
+// waitInSync waits until every replica has the same topics, channels and producers as the
+// nsqlookupds.
+func (m *migration) waitInSync(t *testing.T) {
 	t.Helper()
 	harness.Eventually(t, harness.Timeout, func() error {
 		return m.cluster.CheckAll(func(l *harness.Lookupd) error {
@@ -272,8 +279,9 @@ func (m *migration) alike(t *testing.T) {
 	})
 }
 
-// testAhead publishes to a topic that only an nsqlookupd had, with a channel but no consumer. Each nsqd must get the
-// channel from the cluster, and keep the message there for a later consumer.
+// testAhead publishes to a topic that was created in advance on one nsqlookupd, with a channel but
+// no consumer. Each nsqd must learn the channel from the cluster and keep the message for a later
+// consumer.
 func (m *migration) testAhead(t *testing.T) {
 	t.Helper()
 	for _, n := range m.nsqds {

@@ -9,7 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
-// A backup that an earlier release has saved can be restored today.
+// TestBackupsOfEarlierReleases checks that this version restores a backup saved by each earlier
+// release.
 func TestBackupsOfEarlierReleases(t *testing.T) {
 	t.Parallel()
 	for _, tag := range releases.All() {

@@ -20,7 +20,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// oldCommands are what scripts call, in this order. NODE is an nsqd with the topic used.
+// oldCommands are commands that scripts call, run in this order. NODE stands for an nsqd that has
+// the topic "used".
 var oldCommands = []string{
 	"version", "status", "members", "verify", "topics", "channels used", "lookup used", "nodes",
 	"topic create made", "channel create made c", "topics", "channel delete made c",
@@ -32,15 +33,16 @@ var oldCommands = []string{
 	"doctor", "can-restart", "keyring status", "bogus", "topics --bogus",
 }
 
-// oldTopics is the file for apply. Only a topic with an nsqd gets a channel: 0.3.0 raises a warning for
-// any other after 30 s, and this version a note.
+// oldTopics is the input of apply. Only a topic that has an nsqd gets a channel, because for any
+// other 0.3.0 raises a warning after 30 s and this version a note.
 const oldTopics = "[topics]\napplied = []\nused = [\"c\"]\n"
 
-// sameText are commands whose whole output must be the same, because nothing in it depends on the replica.
+// sameText lists the commands whose output must be identical, because it does not depend on the
+// replica.
 var sameText = []string{"version", "topics", "channels", "export", "topic", "channel"}
 
-// Each command of an earlier lookupctl does the same with today's replica as with one of its own
-// release: it ends with the same exit code, and prints every field of that time.
+// TestOldLookupctl runs each earlier lookupctl against a replica of its own release and one of this
+// version. Every command must exit with the same code and print all the fields that it did before.
 func TestOldLookupctl(t *testing.T) {
 	t.Parallel()
 	for _, tag := range releases.All() {
@@ -69,22 +71,22 @@ func TestOldLookupctl(t *testing.T) {
 					args := append([]string{"-o", format},
 						strings.Fields(strings.ReplaceAll(line, "NODE", n.NodeName()))...)
 					want, got := runOld(t, lookupctl, old, args), runOld(t, lookupctl, present, args)
-					if err := got.serves(want, line, format); err != nil {
-						t.Errorf("lookupctl %s: %v\nat a replica of %s: %s\nat today's: %s",
+					if err := got.compatibleWith(want, line, format); err != nil {
+						t.Errorf("lookupctl %s: %v\nat a replica of %s: %s\nat this version: %s",
 							strings.Join(args, " "), err, tag, want, got)
 					}
 				}
 			}
 			was, is := firstChange(t, lookupctl, old), firstChange(t, lookupctl, present)
-			if err := is.serves(was, "watch", "json"); err != nil || is.stdout == "" {
+			if err := is.compatibleWith(was, "watch", "json"); err != nil || is.stdout == "" {
 				t.Errorf("lookupctl watch: %v\n%s\n%s", err, was, is)
 			}
 		})
 	}
 }
 
-// firstChange returns the first line that lookupctl watch prints, after a topic was created.
-func firstChange(t *testing.T, lookupctl string, r *harness.Replica) called {
+// firstChange starts `lookupctl watch`, creates a topic, and returns the first line of output.
+func firstChange(t *testing.T, lookupctl string, r *harness.Replica) result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Timeout)
 	defer cancel()
@@ -95,7 +97,8 @@ func firstChange(t *testing.T, lookupctl string, r *harness.Replica) called {
 	if err := errors.Join(err, err2, cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
-	begun, err := bufio.NewReader(stderr).ReadString('\n') // it has seen what there was
+	// The first line on stderr means that the watch has received the initial state.
+	begun, err := bufio.NewReader(stderr).ReadString('\n')
 	if err := errors.Join(err, r.Post("/topic/create?topic=watched")); err != nil {
 		t.Error(err)
 	}
@@ -104,11 +107,11 @@ func firstChange(t *testing.T, lookupctl string, r *harness.Replica) called {
 		t.Error(err)
 	}
 	cancel()
-	_ = cmd.Wait() // it was killed
-	return called{stdout: line, stderr: begun}
+	_ = cmd.Wait() // killed by cancel
+	return result{stdout: line, stderr: begun}
 }
 
-// lists returns an error unless a lookup shows the nsqd.
+// lists checks that `lookupctl lookup` shows n as a producer of topic.
 func lists(r *harness.Replica, n *harness.Nsqd, topic string) error {
 	out, err := exec.Command(harness.Programs.Lookupctl, "--addr", r.HTTP, "lookup", topic).Output()
 	if err == nil && !strings.Contains(string(out), n.NodeName()) {
@@ -117,39 +120,40 @@ func lists(r *harness.Replica, n *harness.Nsqd, topic string) error {
 	return err
 }
 
-// called is one run of a program.
-type called struct {
+// result is the outcome of running a program.
+type result struct {
 	code           int
 	stdout, stderr string
 }
 
-func (c called) String() string {
+func (c result) String() string {
 	return fmt.Sprintf("exit code %d, stdout %.1500q, stderr %.500q", c.code, c.stdout, c.stderr)
 }
 
-func runOld(t *testing.T, lookupctl string, r *harness.Replica, args []string) called {
+func runOld(t *testing.T, lookupctl string, r *harness.Replica, args []string) result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, lookupctl, append([]string{"--addr", "http://" + r.HTTP}, args...)...)
-	cmd.Dir = filepath.Dir(r.DataPath) // of its snapshots
+	cmd.Dir = filepath.Dir(r.DataPath) // snapshot files go here
 	cmd.Env = subprocess.Environ()
 	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
 	if err := cmd.Run(); err != nil && !errors.As(err, new(*exec.ExitError)) {
 		t.Fatal(err)
 	}
-	return called{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
+	return result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 }
 
-// serves returns an error unless a script that knows the output want can use this one.
-func (c called) serves(want called, line, format string) error {
+// compatibleWith checks that a script written for the output want would also work with c.
+func (c result) compatibleWith(want result, line, format string) error {
 	if c.code != want.code {
-		return errors.New("another exit code")
+		return errors.New("different exit code")
 	}
 	if command, _, _ := strings.Cut(line, " "); slices.Contains(sameText, command) &&
 		!strings.Contains(line, "tombstone") && c.stdout != want.stdout {
-		return errors.New("another output")
+		return errors.New("different output")
 	}
 	if format != "json" {
 		return nil
@@ -167,8 +171,8 @@ func (c called) serves(want called, line, format string) error {
 	return nil
 }
 
-// hasFields returns an error unless a JSON value has all fields of another one, with their types,
-// and empty ones only where the other has them.
+// hasFields checks that the JSON value is has every field of was, with the same type, and that a
+// field is empty only if it is empty in was.
 func hasFields(is, was any, path string) error {
 	switch was := was.(type) {
 	case map[string]any:
@@ -185,7 +189,7 @@ func hasFields(is, was any, path string) error {
 	case []any:
 		items, isList := is.([]any)
 		if !isList {
-			return fmt.Errorf("%s is no list", path)
+			return fmt.Errorf("%s is not a list", path)
 		}
 		if len(was) > 0 && len(items) > 0 {
 			return hasFields(items[0], was[0], path+"[]")
@@ -193,7 +197,7 @@ func hasFields(is, was any, path string) error {
 		return nil
 	}
 	empty := func(v any) bool { return v == nil || reflect.ValueOf(v).IsZero() }
-	// lookupctl prints 0 for a field that a replica lacks
+	// lookupctl prints the zero value for a field that the replica did not send.
 	if reflect.TypeOf(is) != reflect.TypeOf(was) || empty(is) && !empty(was) {
 		return fmt.Errorf("%s is %#v, and was %#v", path, is, was)
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
-// mixableReleases can share a cluster with this version, and run on a data path that it has written.
+// mixableReleases can share a cluster with this version, and can run on a data path that it has
+// written.
 var mixableReleases = releases.All()[1:]
 
 // TestReleasesAreAllTested fails when the releases file gains a release that the tests do not know.
@@ -38,8 +39,8 @@ func forReleases(t *testing.T, tags []string, test func(t *testing.T, tag string
 	}
 }
 
-// TestRelease builds the first release into an empty cache, and uses the cache the second time. Without the history,
-// the error must say what to do.
+// TestRelease builds the first release into an empty cache, and checks that a second build uses the
+// cache. Without the git history, the error must say how to get it.
 func TestRelease(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
@@ -50,9 +51,9 @@ func TestRelease(t *testing.T) {
 	}
 	out, err := exec.Command(first, "-version").Output()
 	if err != nil || !strings.HasPrefix(string(out), "raftlookupd "+harness.FirstRelease+" ") {
-		t.Errorf("it says %q, %v", out, err)
+		t.Errorf("-version printed %q, %v", out, err)
 	}
-	// the cache needs no repository
+	// A cache hit must not need the repository.
 	again, err := releases.Build(harness.ReleasesFile, t.TempDir(), cache, harness.FirstRelease)
 	if err != nil || again != first {
 		t.Errorf("the second time: %q, %v; want %q", again, err, first)

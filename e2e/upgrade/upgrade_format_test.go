@@ -16,33 +16,34 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// TestUpgradeOverTwoReleases upgrades a cluster of the first release by way of the second one. The
-// first release is refused afterwards.
+// TestUpgradeOverTwoReleases upgrades a cluster from the first release to this version by way of
+// the second. Afterwards the first release is rejected.
 func TestUpgradeOverTwoReleases(t *testing.T) {
 	t.Parallel()
 	c := newClusterOf(t, harness.FirstRelease)
 	older := c.Replicas[0].Bin
 	c.CreateTopics(t, "before")
 	for _, r := range c.Replicas {
-		leavesFirst(t, c, r)
+		upgradeToSecondRelease(t, c, r)
 	}
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return c.HasFormat(harness.NewestFormat) })
 	for _, r := range c.Replicas {
 		c.ReplaceBinary(t, r, harness.Programs.Raftlookupd)
 	}
 	c.CreateTopics(t, "after")
-	harness.Throughout(t, 2*time.Second, pausesUnderNsqd(t, c, c.Follower(t)))
-	refusesOlder(t, c, older)
-	refusesOlderMember(t, c, older)
+	harness.Throughout(t, 2*time.Second, pauseUnderNsqd(t, c, c.Follower(t)))
+	expectDataPathsTooNew(t, c, older)
+	expectOldMemberRejected(t, c, older)
 	c.WaitConverged(t)
 	if err := errors.Join(c.HasFormat(harness.NewestFormat), c.HasTopics("before", "after")); err != nil {
 		t.Error(err)
 	}
 }
 
-// leavesFirst replaces the first release by the second one. That may take its own data path for an
-// older copy at its first start, and exit. Then it is started again, as a service manager does.
-func leavesFirst(t *testing.T, c *harness.Cluster, r *harness.Replica) {
+// upgradeToSecondRelease replaces the first release with the second. On its first start, the second
+// release may mistake its own data path for an older copy and exit, so it is restarted as a service
+// manager would.
+func upgradeToSecondRelease(t *testing.T, c *harness.Cluster, r *harness.Replica) {
 	t.Helper()
 	c.StopAll(t, r)
 	r.Bin = harness.Release(t, harness.SecondRelease)
@@ -56,9 +57,9 @@ func leavesFirst(t *testing.T, c *harness.Cluster, r *harness.Replica) {
 	})
 }
 
-// pausesUnderNsqd pauses a replica until an nsqd closes the connection, because it got no answer.
-// The nsqd stays listed, which the returned function checks.
-func pausesUnderNsqd(t *testing.T, c *harness.Cluster, r *harness.Replica) (listed func() error) {
+// pauseUnderNsqd pauses a replica until its nsqd times out and disconnects. The returned function
+// checks that the nsqd is still listed.
+func pauseUnderNsqd(t *testing.T, c *harness.Cluster, r *harness.Replica) (listed func() error) {
 	t.Helper()
 	nsqd := harness.MustConnect(t, r.Lookupd, "nsqd-paused", "paused c")
 	nsqd.Timeout = harness.FakeNsqdTimeout
@@ -70,7 +71,8 @@ func pausesUnderNsqd(t *testing.T, c *harness.Cluster, r *harness.Replica) (list
 	}
 	harness.Eventually(t, harness.Timeout, listed)
 	r.Pause(t)
-	harness.Eventually(t, harness.Timeout, func() error { // the replica may have answered just before the pause
+	// Retry, because the replica may respond once more before the pause takes effect.
+	harness.Eventually(t, harness.Timeout, func() error {
 		if nsqd.ExpectOK("PING") == nil {
 			return fmt.Errorf("%s still answers", r.Name)
 		}
@@ -82,9 +84,9 @@ func pausesUnderNsqd(t *testing.T, c *harness.Cluster, r *harness.Replica) (list
 	return listed
 }
 
-// refusesOlder starts an older program on the data path of each replica, one after another. The program must log that
-// it is too old, and never serve.
-func refusesOlder(t *testing.T, c *harness.Cluster, older string) {
+// expectDataPathsTooNew starts an older binary on each replica's data path in turn. It must log
+// that it is too old and must never serve.
+func expectDataPathsTooNew(t *testing.T, c *harness.Cluster, older string) {
 	t.Helper()
 	for _, r := range c.Replicas {
 		c.StopAll(t, r)
@@ -106,33 +108,34 @@ func refusesOlder(t *testing.T, c *harness.Cluster, older string) {
 	}
 }
 
-// tooOld matches messages that a program is too old for a cluster or a data path.
+// tooOld matches messages saying that a binary is too old for a cluster or a data path.
 var tooOld = regexp.MustCompile(`newer version of raftlookupd|too old|upgrade`)
 
-// refusesOlderMember starts a new replica with an older program, which the cluster must refuse.
-func refusesOlderMember(t *testing.T, c *harness.Cluster, older string) {
+// expectOldMemberRejected tries to join a new replica that runs an older binary. The cluster must
+// reject it.
+func expectOldMemberRejected(t *testing.T, c *harness.Cluster, older string) {
 	t.Helper()
 	r := harness.NewReplica(t, "r9", append([]string{"-join", c.JoinList()}, harness.DefaultTimeouts...)...)
 	r.Bin = older
 	r.Launch(t)
-	saysTooOld(t, c, r)
+	waitForTooOld(t, c, r)
 	outside := func() error { return c.HasRole("r9", "none") }
-	harness.Eventually(t, harness.ClusterTimeout, outside) // gossip needs a moment
+	harness.Eventually(t, harness.ClusterTimeout, outside) // gossip takes a moment
 	harness.Throughout(t, 2*time.Second, outside)
 	if r.HasExited() {
-		t.Errorf("it has ended: %s", r.LastLine())
+		t.Errorf("the rejected replica exited: %s", r.LastLine())
 	}
 	t.Logf("%s says: %s", r.Name, r.LastLine())
 	r.Kill()
 }
 
-// saysTooOld waits until a running replica has logged that the program of r is too old.
-func saysTooOld(t *testing.T, c *harness.Cluster, r *harness.Replica) {
+// waitForTooOld waits until a running replica has logged that r's binary is too old.
+func waitForTooOld(t *testing.T, c *harness.Cluster, r *harness.Replica) {
 	t.Helper()
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
 		for _, other := range c.Running() {
 			for line := range strings.Lines(other.Stderr.String()) {
-				// its greeting does not name it
+				// The first release does not send its name in the handshake.
 				about := strings.Contains(line, "name="+r.Name) || strings.Contains(line, "release 0.1.0")
 				if about && tooOld.MatchString(line) {
 					t.Logf("%s says: %s", other.Name, strings.TrimSpace(line))
@@ -144,19 +147,19 @@ func saysTooOld(t *testing.T, c *harness.Cluster, r *harness.Replica) {
 	})
 }
 
-// TestUpgradeLeavesOneBehind removes a dead replica during an upgrade over two releases. The
-// cluster must refuse its old program when it returns with its data, and continue. After its
-// upgrade the replica needs an empty data path.
+// TestUpgradeLeavesOneBehind removes a dead replica during an upgrade over two releases. When it
+// returns with its old binary and data, the cluster must reject it and keep working. Once upgraded,
+// it needs an empty data path to rejoin.
 func TestUpgradeLeavesOneBehind(t *testing.T) {
 	t.Parallel()
 	c := newClusterOf(t, harness.FirstRelease)
 	r1, r2, r3 := c.Replicas[0], c.Replicas[1], c.Replicas[2]
-	leavesFirst(t, c, r1)
-	leavesFirst(t, c, r2)
+	upgradeToSecondRelease(t, c, r1)
+	upgradeToSecondRelease(t, c, r2)
 	r3.Kill()
 	c.WaitForLeader(t)
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
-		_, err := r1.TryLookupctl(t, "remove", r3.Name) // the leader first checks that it is dead
+		_, err := r1.TryLookupctl(t, "remove", r3.Name) // the leader first verifies that r3 is dead
 		return err
 	})
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return c.HasFormat(harness.NewestFormat) })
@@ -164,7 +167,7 @@ func TestUpgradeLeavesOneBehind(t *testing.T) {
 	left.ReplaceBinary(t, r1, harness.Programs.Raftlookupd)
 	left.ReplaceBinary(t, r2, harness.Programs.Raftlookupd)
 	r3.Launch(t)
-	saysTooOld(t, left, r3)
+	waitForTooOld(t, left, r3)
 	harness.Throughout(t, 2*time.Second, func() error {
 		if r3.Serving() == nil {
 			return errors.New("r3 serves")
@@ -177,7 +180,8 @@ func TestUpgradeLeavesOneBehind(t *testing.T) {
 		r3.Kill()
 	}
 	r3.Bin = harness.Programs.Raftlookupd
-	r3.Launch(t) // it has no keys of the cluster
+	// r3's data path predates the cluster's keys.
+	r3.Launch(t)
 	harness.Eventually(t, harness.Timeout, func() error {
 		if !strings.Contains(r3.Stderr.String(), "move its data path away") {
 			return errors.New("r3 does not say what to do")
@@ -194,7 +198,8 @@ func TestUpgradeLeavesOneBehind(t *testing.T) {
 	}
 }
 
-// TestUpgradeReadsSnapshot starts the new program on a data path with a snapshot of the first release.
+// TestUpgradeReadsSnapshot starts this version on a data path that holds a snapshot of the first
+// release.
 func TestUpgradeReadsSnapshot(t *testing.T) {
 	t.Parallel()
 	r := harness.NewReplica(t, "r1", harness.DefaultTimeouts...)
@@ -206,7 +211,8 @@ func TestUpgradeReadsSnapshot(t *testing.T) {
 	harness.MustConnect(t, r.Lookupd, "nsqd-old", "registered c")
 	harness.Eventually(t, harness.Timeout, func() error { return r.HasProducers("registered", "nsqd-old:4150") })
 	r.Stop(t, syscall.SIGTERM)
-	recovery := exec.Command(r.Bin, "recover", "-data-path", r.DataPath, "-yes") // leaves a snapshot and no log
+	// recover leaves a snapshot and no log.
+	recovery := exec.Command(r.Bin, "recover", "-data-path", r.DataPath, "-yes")
 	recovery.Env = subprocess.Environ()
 	if out, err := recovery.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -226,10 +232,10 @@ func TestUpgradeReadsSnapshot(t *testing.T) {
 	if err := complete(); err != nil {
 		t.Error(err)
 	}
-	// The replica is the whole cluster, so that the format rises at once.
+	// The replica is the whole cluster, so it activates the newest format immediately.
 	lone := &harness.Cluster{Replicas: []*harness.Replica{r}}
 	harness.Eventually(t, harness.Timeout, func() error { return lone.HasFormat(harness.NewestFormat) })
-	refusesOlder(t, lone, harness.Release(t, harness.FirstRelease))
+	expectDataPathsTooNew(t, lone, harness.Release(t, harness.FirstRelease))
 	if err := complete(); err != nil {
 		t.Error(err)
 	}

@@ -15,24 +15,25 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// traffic runs while the replicas of a cluster are replaced. Some nsqds stay unchanged, others register and unregister,
-// topics are created and deleted over HTTP, and consumers look up nsqds.
+// traffic is the workload that runs while replicas are replaced. Some nsqds stay unchanged, others
+// register and unregister topics, HTTP clients create and delete topics, and consumers poll
+// /lookup.
 type traffic struct {
 	*harness.Cluster
 	ledger   *harness.Ledger
 	changing []*changingNsqd
-	quiet    func() // ends the changes; all nsqds stay
-	stop     func() // ends everything else
+	quiet    func() // stops the changes but keeps the nsqds connected
+	stop     func() // stops everything else
 }
 
 const (
 	keptTopic = "kept" // registered by the unchanged nsqds
-	// changeEvery is the time between two changes of the same kind.
+	// changeEvery is the interval between two changes of the same kind.
 	changeEvery = 10 * time.Millisecond
 )
 
-// startTraffic starts the traffic. At any time, each /lookup of keptTopic at each replica must show the unchanged
-// nsqds.
+// startTraffic starts the workload. From then on, every replica must list the unchanged nsqds in
+// every lookup of keptTopic.
 func startTraffic(t *testing.T, c *harness.Cluster) *traffic {
 	t.Helper()
 	w := &traffic{Cluster: c, ledger: harness.NewLedger()}
@@ -40,7 +41,7 @@ func startTraffic(t *testing.T, c *harness.Cluster) *traffic {
 	for i, address := range c.TCPAddresses() {
 		addresses := append(slices.Clone(c.TCPAddresses()[i:]), c.TCPAddresses()[:i]...)
 		stay = append(stay, harness.StartFakeNsqd(t, fmt.Sprintf("nsqd-%d", i), addresses, keptTopic+" c").Key())
-		n := harness.StartNsqdFor(t, address) // knows only one replica
+		n := harness.StartNsqdFor(t, address) // connected to only one replica
 		if err := n.Post("/topic/create?topic="+keptTopic, ""); err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +69,7 @@ func startTraffic(t *testing.T, c *harness.Cluster) *traffic {
 	return w
 }
 
-// edit creates topics at one replica after another, and deletes some of the older ones.
+// edit creates topics at each replica in turn, and later deletes every other one.
 func (w *traffic) edit(ctx context.Context) {
 	const keep = 20
 	client := harness.NewHTTPClient()
@@ -81,7 +82,7 @@ func (w *traffic) edit(ctx context.Context) {
 	for i := 0; ctx.Err() == nil; i++ {
 		topic := fmt.Sprintf("edited-%d", i)
 		w.ledger.Create(topic, post(i, "/topic/create?topic="+topic))
-		if old := i - keep; old >= 0 && old%2 == 0 { // the others stay
+		if old := i - keep; old >= 0 && old%2 == 0 {
 			topic := fmt.Sprintf("edited-%d", old)
 			w.ledger.Delete(topic, post(i, "/topic/delete?topic="+topic))
 		}
@@ -89,8 +90,9 @@ func (w *traffic) edit(ctx context.Context) {
 	}
 }
 
-// complete waits until every running replica has all topics whose creation was answered 200, and no deleted ones.
-func (w *traffic) complete(t *testing.T) {
+// waitForLedger waits until every running replica has all topics whose creation was acknowledged,
+// and none that were deleted.
+func (w *traffic) waitForLedger(t *testing.T) {
 	t.Helper()
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
 		return w.CheckAll(func(l *harness.Lookupd) error {
@@ -101,8 +103,8 @@ func (w *traffic) complete(t *testing.T) {
 	})
 }
 
-// fingerprints returns nil when all running replicas have the same fingerprint at the same index. The log may grow
-// meanwhile.
+// fingerprints checks that all running replicas have the same fingerprint at an index that they
+// have all applied. The log may keep growing.
 func fingerprints(c *harness.Cluster) error {
 	var index uint64
 	for i, r := range c.Running() {
@@ -117,16 +119,17 @@ func fingerprints(c *harness.Cluster) error {
 	return c.SameResponse(fmt.Sprintf("/cluster/fingerprint?index=%d", index))
 }
 
-// changingNsqd is an nsqd that registers and unregisters all the time, until changing ends. After an error it connects
-// to the next of its addresses and registers everything.
+// changingNsqd simulates an nsqd that keeps registering and unregistering topics until the context
+// changing is canceled. After an error it connects to its next address and registers everything
+// again.
 type changingNsqd struct {
 	name      string
 	addresses []string
 
 	mu       sync.Mutex
-	topics   map[string]bool // its registered topics
+	topics   map[string]bool // currently registered
 	next     int
-	commands int   // answered OK
+	commands int   // acknowledged commands
 	last     error // the error that ended the last connection
 }
 
@@ -140,7 +143,7 @@ func (n *changingNsqd) run(ctx, changing context.Context) {
 	}
 }
 
-// serve keeps one connection until an error.
+// serve uses one connection until an error occurs.
 func (n *changingNsqd) serve(ctx, changing context.Context, address string) error {
 	conn, err := harness.Open(address)
 	if err != nil {
@@ -151,13 +154,13 @@ func (n *changingNsqd) serve(ctx, changing context.Context, address string) erro
 	if _, err := conn.Identify(harness.Identity(n.name, 4150, 4151)); err != nil {
 		return err
 	}
-	for _, topic := range n.has() {
-		if err := n.say(conn, "REGISTER "+topic); err != nil {
+	for _, topic := range n.currentTopics() {
+		if err := n.send(conn, "REGISTER "+topic); err != nil {
 			return err
 		}
 	}
 	for ctx.Err() == nil {
-		if err := n.say(conn, "PING"); err != nil {
+		if err := n.send(conn, "PING"); err != nil {
 			return err
 		}
 		if changing.Err() != nil {
@@ -181,10 +184,10 @@ func (n *changingNsqd) change(conn *harness.Conn) error {
 	n.topics[come] = true
 	delete(n.topics, gone)
 	n.mu.Unlock()
-	return errors.Join(n.say(conn, "REGISTER "+come), n.say(conn, "UNREGISTER "+gone))
+	return errors.Join(n.send(conn, "REGISTER "+come), n.send(conn, "UNREGISTER "+gone))
 }
 
-func (n *changingNsqd) say(conn *harness.Conn, command string) error {
+func (n *changingNsqd) send(conn *harness.Conn, command string) error {
 	if err := conn.ExpectOK(command); err != nil {
 		return err
 	}
@@ -194,20 +197,20 @@ func (n *changingNsqd) say(conn *harness.Conn, command string) error {
 	return nil
 }
 
-func (n *changingNsqd) has() []string {
+func (n *changingNsqd) currentTopics() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.Collect(maps.Keys(n.topics))
 }
 
-// isListed returns nil when /nodes shows the nsqd with exactly its topics.
+// isListed checks that /nodes lists the nsqd with exactly its topics.
 func (n *changingNsqd) isListed(l *harness.Lookupd) error {
 	nodes, err := l.Nodes()
 	if err != nil {
 		return err
 	}
 	for _, node := range nodes {
-		if node.Key() == n.name+":4150" && harness.SameSet(node.Topics, n.has()) {
+		if node.Key() == n.name+":4150" && harness.SameSet(node.Topics, n.currentTopics()) {
 			return nil
 		}
 	}
@@ -216,7 +219,8 @@ func (n *changingNsqd) isListed(l *harness.Lookupd) error {
 	return fmt.Errorf("%s: %s is not listed with %v; its last connection: %w", l.Name, n.name, n.topics, n.last)
 }
 
-// progress returns the number of successful commands, first of the ledger and then of each nsqd.
+// progress returns the number of completed commands of the HTTP client, followed by that of each
+// nsqd.
 func (w *traffic) progress() []int {
 	counts := []int{created(w.ledger)}
 	for _, n := range w.changing {
@@ -225,7 +229,7 @@ func (w *traffic) progress() []int {
 	return counts
 }
 
-// created returns the number of topics whose creation was answered, also with an error.
+// created returns the number of topics whose creation has completed, successfully or not.
 func created(l *harness.Ledger) int {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()

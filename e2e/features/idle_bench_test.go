@@ -17,18 +17,20 @@ import (
 )
 
 const (
-	idleTopics = 3                // of each nsqd
+	idleTopics = 3                // topics per nsqd
 	idlePing   = 15 * time.Second // nsqio/nsq, nsqd/lookup.go
 	idleWarmUp = 5 * time.Second
 	idleRound  = time.Second
 	clockTick  = 10 * time.Millisecond // the unit of /proc/PID/stat: USER_HZ is 100 on every Linux
 	mebibyte   = 1 << 20
 
-	idleCheckpoint = 30 * time.Second // cluster/internal/duties/checkpoint.go: an idle leader writes nothing else
+	// idleCheckpoint is the interval of the leader's checkpoints, the only entries that an idle
+	// cluster writes.
+	idleCheckpoint = 30 * time.Second
 )
 
-// BenchmarkIdle measures the CPU and the memory of three replicas while nothing changes: without clients, and with
-// nsqds that only send PINGs. It fails when the log gets more than checkpoints.
+// BenchmarkIdle measures the CPU and memory use of three idle replicas, without clients and with
+// nsqds that only send PINGs. It fails if anything but checkpoints is written to the log.
 func BenchmarkIdle(b *testing.B) {
 	for _, clients := range []int{0, 1000} {
 		b.Run(fmt.Sprintf("clients=%d", clients), func(b *testing.B) { benchIdle(b, clients) })
@@ -39,7 +41,7 @@ func benchIdle(b *testing.B, clients int) {
 	c := benchCluster(b)
 	idle := startIdle(b, c, clients)
 	harness.Sleep(b.Context(), idleWarmUp)
-	level(b, c)
+	waitCaughtUp(b, c)
 	leader, err := c.Leader()
 	if err != nil {
 		b.Fatal(err)
@@ -94,8 +96,8 @@ func indexes(c *harness.Cluster) (all [][2]uint64, err error) {
 	return all, nil
 }
 
-// startIdle connects nsqds, spread over the replicas, which register everything and then only send PINGs. stop ends
-// them, and returns their errors.
+// startIdle connects n nsqds, spread over the replicas, which register their topics and then only
+// send PINGs. stop disconnects them and returns their errors.
 func startIdle(b *testing.B, c *harness.Cluster, n int) (stop func() error) {
 	b.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -119,7 +121,7 @@ func startIdle(b *testing.B, c *harness.Cluster, n int) (stop func() error) {
 		}
 		wg.Go(func() {
 			defer conn.Close()
-			if err := pingOn(ctx, conn); err != nil {
+			if err := pingLoop(ctx, conn); err != nil {
 				failed <- fmt.Errorf("nsqd-%d: %w", i, err)
 			}
 		})
@@ -127,7 +129,8 @@ func startIdle(b *testing.B, c *harness.Cluster, n int) (stop func() error) {
 	return stop
 }
 
-// idler connects one nsqd. It sends the first PING too, because that one is still a change: it ends the registration.
+// idler connects one nsqd. It also sends the first PING, which marks the end of registration and is
+// therefore still a change.
 func idler(l *harness.Lookupd, i int) (*harness.Conn, error) {
 	var registrations []string
 	for topic := range idleTopics {
@@ -144,8 +147,8 @@ func idler(l *harness.Lookupd, i int) (*harness.Conn, error) {
 	return conn, nil
 }
 
-// pingOn sends PINGs, beginning at a random moment, because nsqds do not start at the same time.
-func pingOn(ctx context.Context, c *harness.Conn) error {
+// pingLoop sends PINGs from a random offset, because real nsqds do not start at the same time.
+func pingLoop(ctx context.Context, c *harness.Conn) error {
 	for harness.Sleep(ctx, rand.N(idlePing)); ctx.Err() == nil; harness.Sleep(ctx, idlePing) {
 		if err := c.ExpectOK("PING"); err != nil {
 			return err
@@ -156,12 +159,13 @@ func pingOn(ctx context.Context, c *harness.Conn) error {
 
 // usage is the CPU time and the memory of a process.
 type usage struct {
-	cpu time.Duration // in user and in kernel mode, since its start
-	rss float64       // MiB, now
+	cpu time.Duration // user and system time since the start
+	rss float64       // in MiB
 }
 
-// usage reads /proc/PID/stat (proc_pid_stat(5)): utime and stime are the fields 14 and 15, rss is 24, in pages. The
-// name in field 2 may contain spaces, so fields are counted from its end.
+// usageOf reads /proc/PID/stat (proc_pid_stat(5)), where utime and stime are fields 14 and 15, and
+// rss in pages is field 24. The name in field 2 may contain spaces, so fields are counted from its
+// end.
 func usageOf(b *testing.B, r *harness.Replica) usage {
 	b.Helper()
 	text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(r.Cmd.Process.Pid), "stat"))
@@ -173,7 +177,7 @@ func usageOf(b *testing.B, r *harness.Replica) usage {
 	}
 	_, rest, _ := strings.Cut(string(text), ") ")
 	fields := strings.Fields(rest)
-	field := func(n int) int64 { // numbered as in the manual
+	field := func(n int) int64 { // n is numbered as in the man page
 		if len(fields) <= n-3 {
 			b.Fatalf("read %s's stat: %s", r.Name, text)
 		}
@@ -189,7 +193,7 @@ func usageOf(b *testing.B, r *harness.Replica) usage {
 	}
 }
 
-// benchCluster starts three replicas with default flags, and returns when all have applied the same.
+// benchCluster starts three replicas with default flags and waits until they have caught up.
 func benchCluster(b *testing.B) *harness.Cluster {
 	b.Helper()
 	harness.SkipForNsqlookupd(b)
@@ -202,12 +206,13 @@ func benchCluster(b *testing.B) *harness.Cluster {
 	for _, r := range c.Replicas {
 		r.Launch(b)
 	}
-	level(b, c)
+	waitCaughtUp(b, c)
 	return c
 }
 
-// level waits until all are ready, agree on a leader, and have applied the same.
-func level(b *testing.B, c *harness.Cluster) {
+// waitCaughtUp waits until all replicas are ready, agree on a leader and have applied the same
+// entries.
+func waitCaughtUp(b *testing.B, c *harness.Cluster) {
 	b.Helper()
 	harness.Eventually(b, harness.ClusterTimeout, func() error {
 		if _, err := c.Leader(); err != nil {

@@ -9,8 +9,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
-// lookupctl of each release reads why a replica refuses a listing. Clients that do not ask for JSON get text instead.
-func TestOldLookupctlReadsRefusals(t *testing.T) {
+// TestOldLookupctlReadsErrors checks that each release's lookupctl can parse the error of a replica
+// that is not ready. Replicas send that error as plain text to clients that do not ask for JSON.
+func TestOldLookupctlReadsErrors(t *testing.T) {
 	t.Parallel()
 	_, unready := harness.StartReadyAndUnready(t)
 	for _, tag := range releases.All() {

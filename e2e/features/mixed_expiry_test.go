@@ -9,9 +9,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestExpiryAndRestoreInAMixedCluster leaves ephemeral names in a cluster of 0.3.0 and upgrades one
-// replica. As the leader it expires them and restores a backup. The other replicas must apply the
-// same changes, and the upgraded one must be able to roll back.
+// TestExpiryAndRestoreInAMixedCluster leaves ephemeral names in a 0.3.0 cluster and upgrades one
+// replica, which then, as leader, expires them and restores a backup. The other replicas must apply
+// the same changes, and the upgraded one must be able to roll back.
 func TestExpiryAndRestoreInAMixedCluster(t *testing.T) {
 	t.Parallel()
 	c := harness.PrepareCluster(t, 3, churnTimes...)

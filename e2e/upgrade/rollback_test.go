@@ -10,9 +10,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestUpgradeWayBack copies topics and channels from a cluster with a raised format to a cluster of the first
-// release, as docs/upgrading.md describes. It uses import, because the first release cannot read the newer files.
-func TestUpgradeWayBack(t *testing.T) {
+// TestRollbackToFirstRelease copies topics and channels from a cluster with a newer log format to
+// one of the first release, as docs/upgrading.md describes. It uses import, because the first
+// release cannot read newer backups.
+func TestRollbackToFirstRelease(t *testing.T) {
 	t.Parallel()
 	older, newer := harness.NewReplica(t, "old", harness.DefaultTimeouts...),
 		harness.NewReplica(t, "new", harness.DefaultTimeouts...)
@@ -38,7 +39,7 @@ func TestUpgradeWayBack(t *testing.T) {
 	newer.Lookupctl(t, "snapshot", "save", since)
 	if out, err := older.TryLookupctl(t, "snapshot", "restore", since, "--force"); err == nil ||
 		!strings.Contains(err.Error(), "newer version") {
-		t.Errorf("%s takes a file of a newer format: %v %s", harness.FirstRelease, err, out)
+		t.Errorf("%s accepted a backup in a newer format: %v %s", harness.FirstRelease, err, out)
 	}
 	older.Lookupctl(t, "import", "--from", newer.HTTP)
 	if channels, err := older.Channels("since"); err != nil || len(channels) != 1 {
@@ -46,9 +47,10 @@ func TestUpgradeWayBack(t *testing.T) {
 	}
 }
 
-// TestUpgradeBackAfterKill starts earlier releases on a data path of this version, after kill -9 and
-// after a clean stop. Each must continue in a later term, also 0.2.0, which does not read the votes file.
-func TestUpgradeBackAfterKill(t *testing.T) {
+// TestRollbackAfterKill starts earlier releases on this version's data path, after kill -9 and
+// after a clean shutdown. Each must continue in a later term, including 0.2.0, which does not read
+// the votes file.
+func TestRollbackAfterKill(t *testing.T) {
 	t.Parallel()
 	forReleases(t, mixableReleases, rollBackAfterKill)
 }
@@ -88,9 +90,9 @@ func rollBackAfterKill(t *testing.T, tag string) {
 	}
 }
 
-// TestUpgradeBackBeforeForming starts earlier releases on the data path of a replica that was never
-// part of a cluster. Each must form one there.
-func TestUpgradeBackBeforeForming(t *testing.T) {
+// TestRollbackBeforeForming starts earlier releases on the data path of a replica that never joined
+// a cluster. Each must be able to form one.
+func TestRollbackBeforeForming(t *testing.T) {
 	t.Parallel()
 	forReleases(t, mixableReleases, rollBackBeforeForming)
 }
@@ -102,6 +104,7 @@ func rollBackBeforeForming(t *testing.T, tag string) {
 	r.Launch(t)
 	harness.Eventually(t, harness.Timeout, func() error { return r.HasLogged("1 of 2 seen") })
 	r.Stop(t, syscall.SIGTERM)
-	r.Bin, r.Args = harness.Release(t, tag), alone
+	r.Bin = harness.Release(t, tag)
+	r.Args = alone
 	r.Start(t)
 }
