@@ -16,18 +16,21 @@ import (
 const (
 	// ClusterTimeout is long enough for an election or a snapshot on a busy machine.
 	ClusterTimeout = 30 * time.Second
-	LeaderRole     = "leader"
-	VoterRole      = "voter"
-	ReaderRole     = "reader"
+
+	// These are values of Member.Role.
+	LeaderRole = "leader"
+	VoterRole  = "voter"
+	ReaderRole = "reader"
 )
 
-// Cluster is several replicas that form one cluster. The methods skip a replica whose process has ended, or that is
-// away.
+// Cluster is a set of replicas that form one cluster. Its checks and waits skip replicas that have
+// exited or are marked Unreachable.
 type Cluster struct {
 	Replicas []*Replica
 }
 
-// NewCluster starts replicas r1, r2 and so on, and returns when all are ready and agree on a leader.
+// NewCluster starts n replicas named r1, r2 and so on, and waits until all are ready, agree on a
+// leader and use the newest log format.
 func NewCluster(t testing.TB, n int, args ...string) *Cluster {
 	t.Helper()
 	c := PrepareCluster(t, n, args...)
@@ -35,12 +38,13 @@ func NewCluster(t testing.TB, n int, args ...string) *Cluster {
 		r.Launch(t)
 	}
 	c.WaitForLeader(t)
-	// Before the newest format is in force, a failed replica may lose its nsqds.
+	// Until the newest log format is active, a replica's failure may unlist its nsqds.
 	Eventually(t, ClusterTimeout, func() error { return c.HasFormat(NewestFormat) })
 	return c
 }
 
-// PrepareCluster returns replicas that are not started yet.
+// PrepareCluster is like NewCluster, but does not start the replicas. Both shorten -replica-grace
+// and -isolation-timeout unless args override them.
 func PrepareCluster(t testing.TB, n int, args ...string) *Cluster {
 	t.Helper()
 	SkipForNsqlookupd(t)
@@ -53,7 +57,8 @@ func PrepareCluster(t testing.TB, n int, args ...string) *Cluster {
 	return c
 }
 
-// JoinAll gives every replica the same join list: the current addresses of all.
+// JoinAll appends common and a -join flag with all current gossip addresses to each replica's
+// arguments.
 func (c *Cluster) JoinAll(common []string) {
 	common = append(slices.Clone(common), "-join", c.JoinList())
 	for _, r := range c.Replicas {
@@ -61,7 +66,7 @@ func (c *Cluster) JoinAll(common []string) {
 	}
 }
 
-// JoinList returns the join list.
+// JoinList returns the replicas' gossip addresses as a value for -join.
 func (c *Cluster) JoinList() string {
 	var addresses []string
 	for _, r := range c.Replicas {
@@ -70,7 +75,7 @@ func (c *Cluster) JoinList() string {
 	return strings.Join(addresses, ",")
 }
 
-// TCPAddresses returns the addresses for nsqds.
+// TCPAddresses returns the addresses that nsqds connect to.
 func (c *Cluster) TCPAddresses() []string {
 	var addresses []string
 	for _, r := range c.Replicas {
@@ -79,14 +84,14 @@ func (c *Cluster) TCPAddresses() []string {
 	return addresses
 }
 
-// Running returns the running replicas.
+// Running returns the replicas that have not exited and are not marked Unreachable.
 func (c *Cluster) Running() []*Replica {
 	return slices.DeleteFunc(slices.Clone(c.Replicas), func(r *Replica) bool {
 		return r.Unreachable || r.Process != nil && r.HasExited()
 	})
 }
 
-// Leader returns the leader on which all running replicas agree, once all are ready.
+// Leader returns the leader if all running replicas are ready and agree on a running one.
 func (c *Cluster) Leader() (*Replica, error) {
 	var leader string
 	for _, r := range c.Running() {
@@ -98,7 +103,7 @@ func (c *Cluster) Leader() (*Replica, error) {
 			return nil, err
 		}
 		if s.Leader == "" || leader != "" && s.Leader != leader {
-			return nil, fmt.Errorf("%s says that %q leads, another that %q does", r.Name, s.Leader, leader)
+			return nil, fmt.Errorf("%s reports leader %q, another replica %q", r.Name, s.Leader, leader)
 		}
 		leader = s.Leader
 	}
@@ -107,7 +112,7 @@ func (c *Cluster) Leader() (*Replica, error) {
 			return r, nil
 		}
 	}
-	return nil, fmt.Errorf("the leader %q does not run", leader)
+	return nil, fmt.Errorf("leader %q is not running", leader)
 }
 
 // WaitForLeader waits until all running replicas are ready and agree on a running leader.
@@ -121,24 +126,26 @@ func (c *Cluster) WaitForLeader(t testing.TB) *Replica {
 	return leader
 }
 
-// Follower returns a running replica that does not lead.
+// Follower waits for a leader and returns another running replica.
 func (c *Cluster) Follower(t testing.TB) *Replica {
 	t.Helper()
 	leader := c.WaitForLeader(t)
 	i := slices.IndexFunc(c.Running(), func(r *Replica) bool { return r != leader })
 	if i < 0 {
-		t.Fatal("no follower runs")
+		t.Fatal("no follower is running")
 	}
 	return c.Running()[i]
 }
 
-// WaitConverged waits until all running replicas have the same registry, and list it in the same bytes.
+// WaitConverged waits for a leader, and then until Converged succeeds.
 func (c *Cluster) WaitConverged(t testing.TB) {
 	t.Helper()
 	c.WaitForLeader(t)
 	Eventually(t, ClusterTimeout, c.Converged)
 }
 
+// Converged checks that all running replicas have the same fingerprint and return identical
+// listings.
 func (c *Cluster) Converged() error {
 	index, err := c.CaughtUp()
 	if err != nil {
@@ -147,7 +154,7 @@ func (c *Cluster) Converged() error {
 	return errors.Join(c.SameResponse(fmt.Sprintf("/cluster/fingerprint?index=%d", index)), c.sameListings())
 }
 
-// CaughtUp returns the last log index, once all running replicas have applied it.
+// CaughtUp returns the last log index if all running replicas have applied it.
 func (c *Cluster) CaughtUp() (uint64, error) {
 	var index uint64
 	for i, r := range c.Running() {
@@ -166,7 +173,7 @@ func (c *Cluster) CaughtUp() (uint64, error) {
 	return index, nil
 }
 
-// SameResponse returns nil when all running replicas give the same bytes for a GET.
+// SameResponse checks that all running replicas return the same body for a GET of path.
 func (c *Cluster) SameResponse(path string) error {
 	var first []byte
 	for i, r := range c.Running() {
@@ -204,7 +211,7 @@ func (c *Cluster) sameListings() error {
 	return nil
 }
 
-// CheckAll returns nil when check returns nil for all running replicas.
+// CheckAll runs check on every running replica and returns the first error.
 func (c *Cluster) CheckAll(check func(*Lookupd) error) error {
 	for _, r := range c.Running() {
 		if err := check(r.Lookupd); err != nil {
@@ -214,7 +221,7 @@ func (c *Cluster) CheckAll(check func(*Lookupd) error) error {
 	return nil
 }
 
-// HasRole returns nil when all running replicas list the named replica once, in that role.
+// HasRole checks that every running replica lists the named one exactly once, with the given role.
 func (c *Cluster) HasRole(name, role string) error {
 	for _, r := range c.Running() {
 		s, err := r.Status()
@@ -234,10 +241,10 @@ func (c *Cluster) HasRole(name, role string) error {
 	return nil
 }
 
-// DefaultTimeouts are the defaults of the flags that tests of clusters shorten.
+// DefaultTimeouts restores the default values of the flags that PrepareCluster shortens.
 var DefaultTimeouts = []string{"-replica-grace", "60s", "-isolation-timeout", "30s"}
 
-// CreateTopics creates topics at every running replica.
+// CreateTopics creates the topics through every running replica.
 func (c *Cluster) CreateTopics(t *testing.T, topics ...string) {
 	t.Helper()
 	for _, r := range c.Running() {
@@ -249,7 +256,7 @@ func (c *Cluster) CreateTopics(t *testing.T, topics ...string) {
 	}
 }
 
-// StopAll ends replicas one after another, as a service manager does.
+// StopAll stops the given replicas one at a time with SIGTERM. Each must exit with code 0.
 func (c *Cluster) StopAll(t *testing.T, replicas ...*Replica) {
 	t.Helper()
 	for _, r := range replicas {
@@ -259,7 +266,8 @@ func (c *Cluster) StopAll(t *testing.T, replicas ...*Replica) {
 	}
 }
 
-// StartAll starts replicas, and fails the test when one exits or is not ready soon.
+// StartAll starts the given replicas and waits for the cluster to converge. It fails the test if
+// one of them exits or does not become ready.
 func (c *Cluster) StartAll(t *testing.T, replicas ...*Replica) {
 	t.Helper()
 	for _, r := range replicas {
@@ -269,7 +277,7 @@ func (c *Cluster) StartAll(t *testing.T, replicas ...*Replica) {
 		Eventually(t, ClusterTimeout, func() error {
 			err := r.Serving()
 			if errors.Is(err, errExited) {
-				t.Fatalf("%s has ended: %s", r.Name, r.LastLine())
+				t.Fatalf("%s has exited: %s", r.Name, r.LastLine())
 			}
 			return err
 		})
@@ -277,7 +285,8 @@ func (c *Cluster) StartAll(t *testing.T, replicas ...*Replica) {
 	c.WaitConverged(t)
 }
 
-// StartReadyAndUnready returns a replica that serves, and one that waits for its cluster.
+// StartReadyAndUnready starts two unrelated replicas: one that is ready, and one that waits forever
+// for its cluster to form.
 func StartReadyAndUnready(t *testing.T) (ready, unready *Replica) {
 	t.Helper()
 	SkipForNsqlookupd(t)
@@ -288,7 +297,7 @@ func StartReadyAndUnready(t *testing.T) (ready, unready *Replica) {
 	return ready, unready
 }
 
-// HasTopics returns nil when all running replicas list each of the topics.
+// HasTopics checks that every running replica lists all of the topics.
 func (c *Cluster) HasTopics(topics ...string) error {
 	return c.CheckAll(func(l *Lookupd) error {
 		for _, topic := range topics {
@@ -300,7 +309,7 @@ func (c *Cluster) HasTopics(topics ...string) error {
 	})
 }
 
-// ReplaceBinary restarts a replica with another program on the same data path.
+// ReplaceBinary restarts r with another binary on the same data path, and waits for a leader.
 func (c *Cluster) ReplaceBinary(t *testing.T, r *Replica, bin string) {
 	t.Helper()
 	start := time.Now()
@@ -314,17 +323,17 @@ func (c *Cluster) ReplaceBinary(t *testing.T, r *Replica, bin string) {
 	t.Logf("%s is replaced: %v", r.Name, time.Since(start).Round(time.Millisecond))
 }
 
-// RequireAllRunning fails the test when a replica has ended.
+// RequireAllRunning fails the test if any replica has exited.
 func (c *Cluster) RequireAllRunning(t *testing.T) {
 	t.Helper()
 	for _, r := range c.Replicas {
 		if r.HasExited() {
-			t.Fatalf("%s has ended: %s", r.Name, r.LastLine())
+			t.Fatalf("%s has exited: %s", r.Name, r.LastLine())
 		}
 	}
 }
 
-// MakeLeader makes a replica the leader.
+// MakeLeader transfers leadership to r.
 func (c *Cluster) MakeLeader(t *testing.T, r *Replica) {
 	t.Helper()
 	start := time.Now()
@@ -333,15 +342,15 @@ func (c *Cluster) MakeLeader(t *testing.T, r *Replica) {
 			return err
 		}
 		_, err := c.Running()[0].TryLookupctl(t, "transfer", r.Name)
-		return errors.Join(err, errors.New("leadership has just been moved"))
+		return errors.Join(err, errors.New("leadership transfer requested"))
 	})
 	t.Logf("%s leads: %v", r.Name, time.Since(start).Round(time.Millisecond))
 }
 
-// NewestFormat is the format of the current program.
+// NewestFormat is the newest log format that this version supports.
 const NewestFormat = 2
 
-// HasFormat returns nil when all running replicas report this format.
+// HasFormat checks that every running replica reports want as the active log format.
 func (c *Cluster) HasFormat(want uint64) error {
 	for _, r := range c.Running() {
 		var s struct {
@@ -353,7 +362,7 @@ func (c *Cluster) HasFormat(want uint64) error {
 			return err
 		}
 		if got := s.Registry.LogLevel; got == nil || *got != want {
-			return fmt.Errorf("%s does not say that format %d is in force", r.Name, want)
+			return fmt.Errorf("%s does not report log format %d as active", r.Name, want)
 		}
 	}
 	return nil

@@ -13,19 +13,22 @@ import (
 )
 
 const (
+	// Magic is the first thing that a client of the TCP protocol sends.
 	Magic           = "  V1"
 	maxResponseSize = 1 << 20
+
+	// ResponseTimeout is the default of Conn.Timeout.
 	ResponseTimeout = 5 * time.Second
 )
 
-// Conn is a client of the TCP protocol that also sends wrong commands. Its methods return errors, so that any goroutine
-// may use it.
+// Conn is a low-level client for the TCP protocol that can also send invalid input. Its methods
+// return errors instead of failing the test, so they can be called outside the test's goroutine.
 type Conn struct {
 	net.Conn
-	Timeout time.Duration // of each command
+	Timeout time.Duration // applies to each read and write
 }
 
-// Dial connects and sends nothing.
+// Dial connects without sending the protocol magic.
 func Dial(address string) (*Conn, error) {
 	c, err := net.DialTimeout("tcp", address, ResponseTimeout)
 	if err != nil {
@@ -34,7 +37,7 @@ func Dial(address string) (*Conn, error) {
 	return &Conn{c, ResponseTimeout}, nil
 }
 
-// Open connects and sends the magic.
+// Open connects and sends the protocol magic.
 func Open(address string) (*Conn, error) {
 	c, err := Dial(address)
 	if err != nil {
@@ -43,6 +46,7 @@ func Open(address string) (*Conn, error) {
 	return c, c.Send(Magic)
 }
 
+// Send writes text as it is.
 func (c *Conn) Send(text string) error {
 	if err := c.SetWriteDeadline(time.Now().Add(c.Timeout)); err != nil {
 		return err
@@ -51,7 +55,7 @@ func (c *Conn) Send(text string) error {
 	return err
 }
 
-// ReadResponse reads one answer: a length of four bytes, and that many bytes.
+// ReadResponse reads one length-prefixed response.
 func (c *Conn) ReadResponse() (string, error) {
 	if err := c.SetReadDeadline(time.Now().Add(c.Timeout)); err != nil {
 		return "", err
@@ -61,14 +65,14 @@ func (c *Conn) ReadResponse() (string, error) {
 		return "", err
 	}
 	if size > maxResponseSize {
-		return "", fmt.Errorf("answer of %d bytes", size)
+		return "", fmt.Errorf("response of %d bytes", size)
 	}
 	body := make([]byte, size)
 	_, err := io.ReadFull(c, body)
 	return string(body), err
 }
 
-// Command sends one line and returns the answer.
+// Command sends one line and returns the response.
 func (c *Conn) Command(line string) (string, error) {
 	if err := c.Send(line + "\n"); err != nil {
 		return "", err
@@ -76,19 +80,19 @@ func (c *Conn) Command(line string) (string, error) {
 	return c.ReadResponse()
 }
 
-// ExpectOK sends one line that must be answered OK.
+// ExpectOK sends one line and returns an error unless the response is OK.
 func (c *Conn) ExpectOK(line string) error {
 	got, err := c.Command(line)
 	if err != nil {
 		return fmt.Errorf("%s: %w", line, err)
 	}
 	if got != "OK" {
-		return fmt.Errorf("%s: answered %q", line, got)
+		return fmt.Errorf("%s: got %q", line, got)
 	}
 	return nil
 }
 
-// Identify sends IDENTIFY with a body and returns the answer.
+// Identify sends IDENTIFY with body and returns the response.
 func (c *Conn) Identify(body string) (string, error) {
 	if err := c.Send(IdentifyCommand(body)); err != nil {
 		return "", err
@@ -96,11 +100,13 @@ func (c *Conn) Identify(body string) (string, error) {
 	return c.ReadResponse()
 }
 
+// IdentifyCommand encodes an IDENTIFY command with the given body.
 func IdentifyCommand(body string) string {
 	return string(binary.BigEndian.AppendUint32([]byte("IDENTIFY\n"), uint32(len(body)))) + body
 }
 
-// WaitClosed waits for the other side to close, and reports whether it did in time.
+// WaitClosed reports whether the server closes the connection in time. Receiving data instead is an
+// error.
 func (c *Conn) WaitClosed(within time.Duration) (bool, error) {
 	if err := c.SetReadDeadline(time.Now().Add(within)); err != nil {
 		return false, err
@@ -108,7 +114,7 @@ func (c *Conn) WaitClosed(within time.Duration) (bool, error) {
 	n, err := c.Read(make([]byte, 1))
 	switch {
 	case n > 0:
-		return false, errors.New("an answer instead of the end")
+		return false, errors.New("received data instead of EOF")
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return true, nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -117,13 +123,14 @@ func (c *Conn) WaitClosed(within time.Duration) (bool, error) {
 	return false, err
 }
 
-// Identity is the body with which an nsqd identifies itself.
+// Identity returns the IDENTIFY body of an nsqd with the given address and ports.
 func Identity(address string, tcpPort, httpPort int) string {
 	return fmt.Sprintf(`{"broadcast_address":%q,"hostname":%q,"tcp_port":%d,"http_port":%d,"version":"1.3.0"}`,
 		address, address, tcpPort, httpPort)
 }
 
-// Connect opens a connection that is identified as the producer address:4150 and has the registrations.
+// Connect opens a connection, identifies it as the producer address:4150, and sends a REGISTER for
+// each registration ("topic" or "topic channel").
 func Connect(l *Lookupd, address string, registrations ...string) (*Conn, error) {
 	c, err := Open(l.TCP)
 	if err != nil {
@@ -142,7 +149,8 @@ func Connect(l *Lookupd, address string, registrations ...string) (*Conn, error)
 	return c, nil
 }
 
-// MustConnect is connect for the test's own goroutine; the connection ends with the test.
+// MustConnect is like Connect, but fails the test on an error and closes the connection when the
+// test ends.
 func MustConnect(t *testing.T, l *Lookupd, address string, registrations ...string) *Conn {
 	t.Helper()
 	c, err := Connect(l, address, registrations...)
@@ -153,5 +161,5 @@ func MustConnect(t *testing.T, l *Lookupd, address string, registrations ...stri
 	return c
 }
 
-// CloseTimeout is how soon a connection must be closed after an answer that ends it.
+// CloseTimeout is how soon a server must close a connection after a fatal error response.
 const CloseTimeout = 2 * time.Second

@@ -19,12 +19,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/discovery"
 )
 
-// Arrivals is a consumer's handler that records when each message came.
+// Arrivals is a go-nsq handler that records when each message first arrived.
 type Arrivals struct {
 	mu    sync.Mutex
 	times map[string]time.Time
 }
 
+// HandleMessage implements nsq.Handler.
 func (a *Arrivals) HandleMessage(m *nsq.Message) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -34,24 +35,26 @@ func (a *Arrivals) HandleMessage(m *nsq.Message) error {
 	return nil
 }
 
+// TimeOf returns when message arrived, or an error if it has not.
 func (a *Arrivals) TimeOf(message string) (time.Time, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	at, ok := a.times[message]
 	if !ok {
-		return at, fmt.Errorf("message %q has not come", message)
+		return at, fmt.Errorf("message %q has not arrived", message)
 	}
 	return at, nil
 }
 
-// NewConsumer makes a consumer with go-nsq's default intervals. It is stopped with the test.
+// NewConsumer returns an unconnected consumer with go-nsq's default polling intervals. It is
+// stopped when the test ends.
 func NewConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *Arrivals) {
 	t.Helper()
 	config := nsq.NewConfig()
-	// With less than 2,500 messages in flight for each nsqd, go-nsq sometimes gives a further nsqd its share only after
-	// 5 s (consumer.go, updateRDY).
+	// With fewer than 2,500 messages in flight per nsqd, go-nsq sometimes takes 5 s to give a new
+	// nsqd its share (consumer.go, updateRDY).
 	config.MaxInFlight = 10_000
-	// the minimum; an nsqd waits that long for more messages, by default 250 ms
+	// This is the minimum. By default nsqd buffers messages for 250 ms.
 	config.OutputBufferTimeout = 25 * time.Millisecond
 	c, err := nsq.NewConsumer(topic, channel, config)
 	if err != nil {
@@ -67,7 +70,8 @@ func NewConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *Arrivals)
 	return c, in
 }
 
-// Discover runs a discovery for a new consumer until the test ends, and returns its log too.
+// Discover connects a new consumer through package discovery until the test ends. It returns the
+// consumer's messages and the Discovery's log.
 func Discover(t *testing.T, topic, channel string, lookupds ...*Lookupd) (*Arrivals, *Output) {
 	t.Helper()
 	c, in := NewConsumer(t, topic, channel)
@@ -100,7 +104,8 @@ func Discover(t *testing.T, topic, channel string, lookupds ...*Lookupd) (*Arriv
 	return in, said
 }
 
-// ConsumeInto starts a consumer that polls these addresses, and returns a function that stops it.
+// ConsumeInto starts a consumer that polls the lookupds at addresses and delivers to in. It runs
+// until stop is called or the test ends.
 func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *Inbox) (stop func()) {
 	t.Helper()
 	config := nsq.NewConfig()
@@ -120,12 +125,13 @@ func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *In
 	return stop
 }
 
-// Inbox collects the messages of a consumer.
+// Inbox is a go-nsq handler that collects message bodies.
 type Inbox struct {
 	Mu   sync.Mutex
 	Seen map[string]bool
 }
 
+// HandleMessage implements nsq.Handler.
 func (i *Inbox) HandleMessage(m *nsq.Message) error {
 	i.Mu.Lock()
 	defer i.Mu.Unlock()
@@ -133,7 +139,7 @@ func (i *Inbox) HandleMessage(m *nsq.Message) error {
 	return nil
 }
 
-// Has returns nil when exactly these messages have come.
+// Has checks that exactly the wanted messages have arrived.
 func (i *Inbox) Has(want []string) error {
 	i.Mu.Lock()
 	defer i.Mu.Unlock()
@@ -148,12 +154,13 @@ func (i *Inbox) Has(want []string) error {
 	return nil
 }
 
-// StartConsumer consumes a topic, which need not exist yet, from the nsqds that the lookupd lists.
+// StartConsumer starts a consumer that polls l for topic, which need not exist yet.
 func StartConsumer(t *testing.T, l *Lookupd, topic, channel string) *Inbox {
 	t.Helper()
 	config := nsq.NewConfig()
 	config.LookupdPollInterval = 100 * time.Millisecond
-	config.MaxInFlight = 10 // with fewer than the number of nsqds, go-nsq would serve each in turn for 5 s
+	// If this were less than the number of nsqds, go-nsq would read from each in turn for 5 s.
+	config.MaxInFlight = 10
 	c, err := nsq.NewConsumer(topic, channel, config)
 	if err != nil {
 		t.Fatal(err)
@@ -171,14 +178,14 @@ func StartConsumer(t *testing.T, l *Lookupd, topic, channel string) *Inbox {
 	return in
 }
 
-// ReadLines returns the lines of all files in dir.
+// ReadLines returns the lines of all files in dir, such as nsq_to_file's output, as messages.
 func ReadLines(dir string) *Inbox {
 	in := &Inbox{Seen: map[string]bool{}}
-	files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is good
+	files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is valid
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			continue // nsq_to_file renames its files
+			continue // nsq_to_file may have renamed the file
 		}
 		for line := range strings.Lines(string(text)) {
 			in.Seen[strings.TrimSuffix(line, "\n")] = true

@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// Deployment is a cluster with clients.
+// Deployment is a cluster together with the fake nsqds that are registered with it.
 type Deployment struct {
 	*Cluster
 	Nsqds []*FakeNsqd
 }
 
-// WaitRecovered waits until every client is connected again, and every running replica lists exactly the clients'
-// registrations.
+// WaitRecovered waits until every nsqd has reconnected and every running replica lists exactly
+// their registrations.
 func (w *Deployment) WaitRecovered(t *testing.T) {
 	t.Helper()
 	w.WaitForLeader(t)
@@ -30,7 +30,7 @@ func (w *Deployment) WaitRecovered(t *testing.T) {
 	w.WaitConverged(t)
 }
 
-// allReconnected returns nil when every client has registered everything at a running replica.
+// allReconnected checks that every nsqd has finished registering with a running replica.
 func (w *Deployment) allReconnected() error {
 	for _, c := range w.Nsqds {
 		at, err := c.ConnectedTo()
@@ -44,9 +44,9 @@ func (w *Deployment) allReconnected() error {
 	return nil
 }
 
-// WatchLookups requests a lookup of the topic from all replicas every 10 ms, until the returned
-// function is called. Each answer must show exactly these producers, and at any time at least one
-// replica must answer.
+// WatchLookups looks topic up on all replicas every 10 ms until stop is called. stop fails the test
+// if any response did not list exactly the wanted producers, or if there was a round in which no
+// replica responded.
 func (w *Deployment) WatchLookups(t *testing.T, topic string, want ...string) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -93,12 +93,12 @@ func (w *Deployment) WatchLookups(t *testing.T, topic string, want ...string) (s
 	return func() {
 		cancel()
 		wg.Wait()
-		t.Logf("%d answers", answers)
+		t.Logf("%d responses", answers)
 		if gaps > 0 {
-			t.Errorf("%d answers show a gap, from\n%s\nto\n%s", gaps, first, last)
+			t.Errorf("%d responses show a gap, from\n%s\nto\n%s", gaps, first, last)
 		}
 		if silent > 0 {
-			t.Errorf("%d times no replica answered", silent)
+			t.Errorf("no replica responded in %d rounds", silent)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (w *Deployment) WaitForVoters(t *testing.T, n int) {
 				}
 			}
 			if votes != n {
-				return fmt.Errorf("%s says that %d vote, want %d", r.Name, votes, n)
+				return fmt.Errorf("%s lists %d voters, want %d", r.Name, votes, n)
 			}
 		}
 		return nil

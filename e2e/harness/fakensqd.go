@@ -10,28 +10,30 @@ import (
 	"time"
 )
 
-// Times of nsqd towards each nsqlookupd (nsqio/nsq, nsqd/lookup_peer.go). Only the time between PINGs is shorter here.
+// FakeNsqdTimeout is nsqd's real timeout for a lookupd's response (nsqio/nsq, nsqd/lookup_peer.go).
+// The PING interval is much shorter than the real 15 s, so that tests do not wait for it.
 const (
 	FakeNsqdTimeout      = time.Second
 	FakeNsqdPingInterval = 200 * time.Millisecond
 )
 
-// FakeNsqd plays the nsqd of one connection: it registers all its topics and channels, and sends
-// PINGs. After an error it connects to the next of its addresses.
+// FakeNsqd simulates one lookupd connection of an nsqd: it registers all its topics and channels,
+// and then sends PINGs. After an error it connects to the next of its addresses.
 type FakeNsqd struct {
 	Name      string
 	addresses []string
 
 	mu            sync.Mutex
 	Registrations []string
-	sent          int    // registrations sent on this connection
-	registeredAt  string // the address where everything is registered, else ""
+	sent          int    // registrations sent on the current connection
+	registeredAt  string // the lookupd's address, once registration is complete
 	lastErr       error  // the error that ended the previous connection
 
-	Stop func() // closes the connection, and returns when it is closed
+	// Stop disconnects the nsqd and waits until the connection is closed.
+	Stop func()
 }
 
-// StartFakeNsqd starts the producer name:4150; it stops with the test at the latest.
+// StartFakeNsqd starts the producer name:4150, which runs until Stop is called or the test ends.
 func StartFakeNsqd(t *testing.T, name string, addresses []string, registrations ...string) *FakeNsqd {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -43,6 +45,7 @@ func StartFakeNsqd(t *testing.T, name string, addresses []string, registrations 
 	return c
 }
 
+// Key returns the nsqd's producer key, as Producer.Key does.
 func (c *FakeNsqd) Key() string { return c.Name + ":4150" }
 
 func (c *FakeNsqd) run(ctx context.Context) {
@@ -57,7 +60,7 @@ func (c *FakeNsqd) run(ctx context.Context) {
 	}
 }
 
-// serve keeps one connection until an error.
+// serve uses one connection until an error occurs.
 func (c *FakeNsqd) serve(ctx context.Context, address string) error {
 	conn, err := Open(address)
 	if err != nil {
@@ -104,18 +107,20 @@ func (c *FakeNsqd) markRegistered(address string) {
 	}
 }
 
-// ConnectedTo returns the address at which the client has registered everything.
+// ConnectedTo returns the address at which the nsqd has completed its registration, or an error if
+// it has not.
 func (c *FakeNsqd) ConnectedTo() (string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.registeredAt == "" {
-		return "", fmt.Errorf("%s has told %d of %d registrations; its last connection: %v",
+		return "", fmt.Errorf("%s has sent %d of %d registrations; its last connection: %v",
 			c.Name, c.sent, len(c.Registrations), c.lastErr)
 	}
 	return c.registeredAt, nil
 }
 
-// HaveSent returns nil when the clients together have sent that many registrations on their connections.
+// HaveSent checks that the nsqds have sent at least enough registrations in total on their current
+// connections.
 func HaveSent(clients []*FakeNsqd, enough int) error {
 	n := 0
 	for _, c := range clients {
@@ -124,12 +129,12 @@ func HaveSent(clients []*FakeNsqd, enough int) error {
 		c.mu.Unlock()
 	}
 	if n < enough {
-		return fmt.Errorf("%d registrations are told, want %d", n, enough)
+		return fmt.Errorf("%d registrations were sent, want %d", n, enough)
 	}
 	return nil
 }
 
-// topicsByProducer returns the topics of each producer, as the clients have them.
+// topicsByProducer returns each nsqd's topics by producer key.
 func topicsByProducer(clients []*FakeNsqd) map[string][]string {
 	byKey := map[string][]string{}
 	for _, c := range clients {
@@ -145,7 +150,8 @@ func topicsByProducer(clients []*FakeNsqd) map[string][]string {
 	return byKey
 }
 
-// ListsExactly returns nil when /nodes and /lookup show each client once with all its topics, and no other producer.
+// ListsExactly checks that /nodes and /lookup list each nsqd once with all its topics, and no other
+// producer.
 func ListsExactly(l *Lookupd, clients []*FakeNsqd) error {
 	want := topicsByProducer(clients)
 	nodes, err := l.Nodes()

@@ -48,7 +48,8 @@ func NewFleet(t *testing.T, n int, args ...string) *fleet.Fleet {
 	return f
 }
 
-// closeFleet fails the test for lines that no log may contain, and prints the end of the logs when the test has failed.
+// closeFleet stops the fleet and fails the test if a replica has logged a forbidden line. If the
+// test has failed, it prints the end of each log.
 func closeFleet(t *testing.T, f *fleet.Fleet) {
 	f.Close()
 	for _, r := range f.Replicas {
@@ -66,7 +67,7 @@ func closeFleet(t *testing.T, f *fleet.Fleet) {
 	}
 }
 
-// withoutRequests returns the last lines of a log without those of HTTP requests, because tests send many.
+// withoutRequests returns the last lines of a log, omitting the many HTTP requests that tests make.
 func withoutRequests(log string, lines int) string {
 	all := slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool {
 		return strings.Contains(line, " GET /") || strings.Contains(line, " POST /")

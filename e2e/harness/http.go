@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// Response is the answer of an HTTP server.
+// Response is an HTTP response whose body has been read.
 type Response struct {
 	Status int
 	Header http.Header
 	Body   []byte
 }
 
-// NewHTTPClient returns a client that follows no redirects, because tests compare them.
+// NewHTTPClient returns a client that does not follow redirects, because tests compare them.
 func NewHTTPClient() *http.Client {
 	return &http.Client{
 		Transport:     &http.Transport{},
@@ -25,6 +25,7 @@ func NewHTTPClient() *http.Client {
 	}
 }
 
+// Request sends a request and returns the response, whatever its status.
 func Request(c *http.Client, method, url, body string) (Response, error) {
 	req, err := http.NewRequest(method, url, strings.NewReader(body))
 	if err != nil {
@@ -37,6 +38,7 @@ func Request(c *http.Client, method, url, body string) (Response, error) {
 	return ReadResponse(resp)
 }
 
+// ReadResponse reads and closes the body of resp.
 func ReadResponse(resp *http.Response) (Response, error) {
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
@@ -46,7 +48,8 @@ func ReadResponse(resp *http.Response) (Response, error) {
 	return Response{Status: resp.StatusCode, Header: resp.Header, Body: body}, nil
 }
 
-// Call makes a request that must be answered 200. It decodes the body into out, unless out is nil.
+// Call sends a request and returns an error unless the status is 200. It decodes the JSON body into
+// out, unless out is nil.
 func Call(c *http.Client, method, url, body string, out any) error {
 	a, err := Request(c, method, url, body)
 	if err != nil {

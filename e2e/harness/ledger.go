@@ -7,20 +7,25 @@ import (
 	"sync"
 )
 
-// Ledger records which names must exist in the end, and which may, as "topic" or "topic channel". Names that nsqds
-// register stay when the nsqds leave.
+// Ledger tracks which names must exist at the end of a test and which may, given the requests that
+// clients made and the responses that they got. A name is "topic" or "topic channel". Names that
+// nsqds register remain when the nsqds leave. A Ledger is safe for concurrent use.
 type Ledger struct {
-	Mu         sync.Mutex
-	Must, may  map[string]bool
-	uncertain  map[string]bool // names with a change whose result is unknown: it may be made at any time
-	unexpected error           // the last answer that an nsqd must not get
+	Mu        sync.Mutex
+	Must, may map[string]bool
+	// uncertain holds the names with a change whose outcome is unknown. Such a change may take
+	// effect at any later time.
+	uncertain map[string]bool
+	// unexpected is the last error passed to Fail.
+	unexpected error
 }
 
+// NewLedger returns an empty ledger.
 func NewLedger() *Ledger {
 	return &Ledger{Must: map[string]bool{}, may: map[string]bool{}, uncertain: map[string]bool{}}
 }
 
-// Attempted is called before a request for a name.
+// Attempted records that a request for name is about to be sent, so that the name may exist.
 func (l *Ledger) Attempted(name string) {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
@@ -29,7 +34,7 @@ func (l *Ledger) Attempted(name string) {
 	l.may[name] = true
 }
 
-// Acknowledged is called after an answer that promises the name.
+// Acknowledged records that the creation of name has been acknowledged, so that it must exist.
 func (l *Ledger) Acknowledged(name string) {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
@@ -38,7 +43,8 @@ func (l *Ledger) Acknowledged(name string) {
 	l.Must[name] = !l.uncertain[name]
 }
 
-// Create requests a name. No other client creates or deletes it meanwhile.
+// Create calls ask, which must request the creation of name, and records the outcome. No other
+// client may create or delete name concurrently.
 func (l *Ledger) Create(name string, ask func() error) {
 	l.Attempted(name)
 	if err := ask(); err != nil {
@@ -48,7 +54,7 @@ func (l *Ledger) Create(name string, ask func() error) {
 	l.Acknowledged(name)
 }
 
-// Delete requests that the name is deleted.
+// Delete calls ask, which must request the deletion of name, and records the outcome.
 func (l *Ledger) Delete(name string, ask func() error) {
 	if err := ask(); err != nil {
 		l.markUncertain(name)
@@ -67,14 +73,15 @@ func (l *Ledger) markUncertain(name string) {
 	l.Must[name] = false
 }
 
-// Fail records an error that makes compare fail.
+// Fail records an error that Compare will return.
 func (l *Ledger) Fail(err error) {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
 	l.unexpected = err
 }
 
-// Compare returns nil when got has the expected channels of the topic, once each. With "" it compares the topics.
+// Compare checks got, the channels of topic, against the ledger and for duplicates. If topic is
+// empty, got is the list of topics.
 func (l *Ledger) Compare(topic string, got []string) error {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
@@ -84,7 +91,7 @@ func (l *Ledger) Compare(topic string, got []string) error {
 	full := func(name string) string { return strings.TrimPrefix(topic+" "+name, " ") }
 	for i, name := range got {
 		if !l.may[full(name)] || slices.Contains(got[:i], name) {
-			return fmt.Errorf("%q is listed, and should not be or not again, in %v", full(name), got)
+			return fmt.Errorf("%q is unexpected or listed twice in %v", full(name), got)
 		}
 	}
 	for name, must := range l.Must {

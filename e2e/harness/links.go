@@ -12,25 +12,26 @@ import (
 	"time"
 )
 
-// links is the network between replicas. Each replica advertises a proxy in front of its cluster port. The connections
-// from one replica to another are a wire, which can be cut alone.
+// links is the network between the replicas of a ProxiedCluster. Each replica advertises a proxy in
+// front of its cluster port, and the proxy assigns each connection to a Link.
 type links struct {
-	ctx context.Context // ends with the test
+	ctx context.Context // canceled when the test ends
 	wg  sync.WaitGroup
 
 	mu    sync.Mutex
 	byKey map[linkKey]*Link
 }
 
-// linkKey is the id of the dialling replica, and the address that it dials.
+// linkKey identifies a Link by the dialing replica's ID and the address that it dials.
 type linkKey struct{ from, to string }
 
+// Link carries all connections that one replica opens to another. Each Link can fail independently.
 type Link struct {
 	mu         sync.Mutex
 	rejecting  bool
-	passes     chan struct{} // closed while data passes
+	passes     chan struct{} // closed unless the link is silenced
 	ctx        context.Context
-	closeConns context.CancelFunc // closes the connections
+	closeConns context.CancelFunc
 }
 
 func newLinks(t *testing.T) *links {
@@ -44,7 +45,7 @@ func newLinks(t *testing.T) *links {
 	return w
 }
 
-// proxy returns the address of a proxy in front of an address.
+// proxy starts a proxy in front of address and returns the proxy's address.
 func (w *links) proxy(t *testing.T, address string) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -64,21 +65,21 @@ func (w *links) proxy(t *testing.T, address string) string {
 	return listener.Addr().String()
 }
 
-// carry forwards one connection.
+// carry forwards one accepted connection to address.
 func (w *links) carry(conn net.Conn, address string) {
 	defer context.AfterFunc(w.ctx, func() { conn.Close() })()
-	greeting, from, err := readHandshake(conn)
+	handshake, from, err := readHandshake(conn)
 	if err != nil {
 		conn.Close()
 		return
 	}
-	wire := w.link(from, address)
-	ctx, ok := wire.accepts()
+	link := w.link(from, address)
+	ctx, ok := link.accepts()
 	if !ok {
 		conn.Close()
 		return
 	}
-	c := &linkConn{Conn: conn, head: bytes.NewReader(greeting), link: wire, ctx: ctx}
+	c := &linkConn{Conn: conn, head: bytes.NewReader(handshake), link: link, ctx: ctx}
 	if err := c.pass(); err != nil {
 		conn.Close()
 		return
@@ -99,15 +100,16 @@ func (w *links) link(from, to string) *Link {
 	return w.byKey[k]
 }
 
-// used returns how many wires have had connections.
+// used returns the number of links that have carried a connection.
 func (w *links) used() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.byKey)
 }
 
-// readHandshake reads the first bytes of a connection between replicas: two bytes, and three texts with their length in
-// one byte. The last text is the id of the dialling replica. Nothing else distinguishes replicas on one machine.
+// readHandshake reads the start of a connection between replicas: two bytes, followed by three
+// strings with one-byte lengths. The last string is the dialing replica's ID, which is the only way
+// to tell replicas on one machine apart.
 func readHandshake(conn net.Conn) (raw []byte, from string, err error) {
 	if err := conn.SetReadDeadline(time.Now().Add(ResponseTimeout)); err != nil {
 		return nil, "", err
@@ -131,14 +133,14 @@ func readHandshake(conn net.Conn) (raw []byte, from string, err error) {
 	return all.Bytes(), from, conn.SetReadDeadline(time.Time{})
 }
 
-// accepts returns a context for a new connection, and whether the wire accepts it.
+// accepts returns the context for a new connection, and false if the link is cut.
 func (w *Link) accepts() (context.Context, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.ctx, !w.rejecting
 }
 
-// Cut closes the connections and refuses new ones, as if the process had ended.
+// Cut closes the link's connections and rejects new ones, as if the peer had exited.
 func (w *Link) Cut() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -146,7 +148,7 @@ func (w *Link) Cut() {
 	w.closeConns()
 }
 
-// Silence stops all data, as if the cable was pulled.
+// Silence holds back all data without closing anything, as if the cable had been pulled.
 func (w *Link) Silence() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -157,7 +159,7 @@ func (w *Link) Silence() {
 	}
 }
 
-// heal ends a cut or a silence. Delayed data arrives then.
+// heal undoes Cut and Silence.
 func (w *Link) heal(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -178,8 +180,8 @@ func (w *Link) passing() <-chan struct{} {
 	return w.passes
 }
 
-// linkConn is the dialler's side of a connection, after its greeting. During a silence it passes nothing, not even the
-// close.
+// linkConn is the proxy's connection to the dialing replica. While its link is silenced it passes
+// nothing on, not even a close.
 type linkConn struct {
 	net.Conn
 	head *bytes.Reader
@@ -192,7 +194,7 @@ func (c *linkConn) pass() error {
 	case <-c.link.passing():
 		return nil
 	case <-c.ctx.Done():
-		return fmt.Errorf("the wire is cut: %w", c.ctx.Err())
+		return fmt.Errorf("the link is cut: %w", c.ctx.Err())
 	}
 }
 
@@ -222,14 +224,17 @@ func (c *linkConn) Close() error {
 	return c.Conn.Close()
 }
 
-// ProxiedCluster is a cluster whose replicas reach each other's cluster port through wires.
+// ProxiedCluster is a cluster whose replicas reach each other's cluster ports through proxies, so
+// that a test can partition it without root.
 type ProxiedCluster struct {
 	*Cluster
 	*links
-	ids   map[string]string // by name, as the cluster ports below
+	// ids and ports hold each replica's ID and real cluster address, by name.
+	ids   map[string]string
 	ports map[string]string
 }
 
+// NewProxiedCluster starts three replicas behind proxies and waits for a leader.
 func NewProxiedCluster(t *testing.T) *ProxiedCluster {
 	t.Helper()
 	// The isolation timeout lies between the shortest and the longest partition that tests make, so
@@ -243,14 +248,15 @@ func NewProxiedCluster(t *testing.T) *ProxiedCluster {
 	}
 	w.WaitForLeader(t)
 	for _, r := range w.Replicas {
-		s, err := r.Status() // the replica asks the others for it, through their wires
+		// Serving the status makes r contact the others, which opens all of its links.
+		s, err := r.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
 		w.ids[r.Name] = s.ID
 	}
 	if n := w.used(); n != len(w.Replicas)*(len(w.Replicas)-1) {
-		t.Fatalf("%d wires are in use, want one for each way", n)
+		t.Fatalf("%d links are in use, want one per direction", n)
 	}
 	return w
 }
@@ -258,7 +264,7 @@ func NewProxiedCluster(t *testing.T) *ProxiedCluster {
 // Heal restores a link after Cut or Silence. Data that was held back is then delivered.
 func (w *ProxiedCluster) Heal(link *Link) { link.heal(w.ctx) }
 
-// Link returns the wire by which one replica reaches another.
+// Link returns the link through which from reaches to.
 func (w *ProxiedCluster) Link(from, to *Replica) *Link {
 	return w.link(w.ids[from.Name], w.ports[to.Name])
 }

@@ -10,17 +10,18 @@ import (
 	"testing"
 )
 
-// Lookupd is an nsqlookupd or a raftlookupd. After a stop it can be started again with the same arguments, and so with
-// the same addresses and data.
+// Lookupd is an nsqlookupd or raftlookupd process. It can be restarted with the same arguments, and
+// therefore keeps its addresses and data.
 type Lookupd struct {
 	*Process
 	Name, Bin string
 	Args      []string
-	TCP, HTTP string // its addresses, host:port
+	TCP, HTTP string // listen addresses, as host:port
 	Client    *http.Client
-	ReadyPath string // answers 200 when it serves
+	ReadyPath string // returns 200 once the server is ready
 }
 
+// StartNsqlookupd starts a real nsqlookupd and waits until it serves.
 func StartNsqlookupd(t *testing.T, args ...string) *Lookupd {
 	t.Helper()
 	l := NewLookupd(t, "nsqlookupd", Program("nsqlookupd"), args)
@@ -28,7 +29,8 @@ func StartNsqlookupd(t *testing.T, args ...string) *Lookupd {
 	return l
 }
 
-// StartRaftlookupd starts a cluster of one, or nsqlookupd in its place.
+// StartRaftlookupd starts a single-replica cluster and waits until it is ready. With
+// E2E_BIN=nsqlookupd it starts that program instead.
 func StartRaftlookupd(t *testing.T, args ...string) *Lookupd {
 	t.Helper()
 	l := NewRaftlookupd(t, args...)
@@ -36,7 +38,7 @@ func StartRaftlookupd(t *testing.T, args ...string) *Lookupd {
 	return l
 }
 
-// NewRaftlookupd prepares a replica without starting it.
+// NewRaftlookupd is like StartRaftlookupd, but does not start the process.
 func NewRaftlookupd(t testing.TB, args ...string) *Lookupd {
 	t.Helper()
 	l := NewLookupd(t, "raftlookupd", Programs.Raftlookupd, args)
@@ -52,6 +54,7 @@ func NewRaftlookupd(t testing.TB, args ...string) *Lookupd {
 	return l
 }
 
+// NewLookupd prepares bin to run on free TCP and HTTP ports, without starting it.
 func NewLookupd(t testing.TB, name, bin string, args []string) *Lookupd {
 	t.Helper()
 	l := &Lookupd{
@@ -68,14 +71,14 @@ func NewLookupd(t testing.TB, name, bin string, args []string) *Lookupd {
 	return l
 }
 
-// Start starts the program, and returns when it serves.
+// Start starts the process and waits until it is ready.
 func (l *Lookupd) Start(t testing.TB) {
 	t.Helper()
 	l.Launch(t)
 	Eventually(t, Timeout, l.Serving)
 }
 
-// Launch starts the program without waiting.
+// Launch starts the process without waiting for it.
 func (l *Lookupd) Launch(t testing.TB) {
 	t.Helper()
 	l.Client.CloseIdleConnections()
@@ -84,6 +87,7 @@ func (l *Lookupd) Launch(t testing.TB) {
 
 var errExited = errors.New("the program has exited")
 
+// Serving checks that the process is running and ready.
 func (l *Lookupd) Serving() error {
 	if l.HasExited() {
 		return fmt.Errorf("%w: %s", errExited, l.Stderr.Tail())
@@ -94,7 +98,7 @@ func (l *Lookupd) Serving() error {
 	return l.Get(l.ReadyPath, nil)
 }
 
-// Producer is a row of /lookup or /nodes.
+// Producer is an entry of /lookup or /nodes.
 type Producer struct {
 	RemoteAddress    string   `json:"remote_address"`
 	BroadcastAddress string   `json:"broadcast_address"`
@@ -104,9 +108,10 @@ type Producer struct {
 	Tombstones       []bool   `json:"tombstones"`
 }
 
-// Key returns the address by which raftlookupd and the tests name a producer.
+// Key returns broadcast_address:tcp_port, by which raftlookupd and the tests identify a producer.
 func (p Producer) Key() string { return fmt.Sprintf("%s:%d", p.BroadcastAddress, p.TCPPort) }
 
+// Keys returns the key of each producer.
 func Keys(producers []Producer) []string {
 	var out []string
 	for _, p := range producers {
@@ -115,32 +120,37 @@ func Keys(producers []Producer) []string {
 	return out
 }
 
-// LookupResponse is the body of /lookup. /nodes has only the producers.
+// LookupResponse is the body of /lookup. /nodes fills only Producers.
 type LookupResponse struct {
 	Channels  []string   `json:"channels"`
 	Producers []Producer `json:"producers"`
 }
 
+// Get requests path, which must return 200, and decodes the body into out unless out is nil.
 func (l *Lookupd) Get(path string, out any) error {
 	return Call(l.Client, http.MethodGet, "http://"+l.HTTP+path, "", out)
 }
 
+// Post sends an empty POST to path, which must return 200.
 func (l *Lookupd) Post(path string) error {
 	return Call(l.Client, http.MethodPost, "http://"+l.HTTP+path, "", nil)
 }
 
+// Lookup returns the response of /lookup for topic.
 func (l *Lookupd) Lookup(topic string) (LookupResponse, error) {
 	var a LookupResponse
 	err := l.Get("/lookup?topic="+url.QueryEscape(topic), &a)
 	return a, err
 }
 
+// Nodes returns the producers in /nodes.
 func (l *Lookupd) Nodes() ([]Producer, error) {
 	var a LookupResponse
 	err := l.Get("/nodes", &a)
 	return a.Producers, err
 }
 
+// Topics returns the names in /topics.
 func (l *Lookupd) Topics() ([]string, error) {
 	var a struct {
 		Topics []string `json:"topics"`
@@ -149,20 +159,21 @@ func (l *Lookupd) Topics() ([]string, error) {
 	return a.Topics, err
 }
 
+// Channels returns the names in /channels for topic.
 func (l *Lookupd) Channels(topic string) ([]string, error) {
 	var a LookupResponse
 	err := l.Get("/channels?topic="+url.QueryEscape(topic), &a)
 	return a.Channels, err
 }
 
-// DebugRows returns /debug: producers by "category:topic:channel".
+// DebugRows returns the producers in /debug, keyed by "category:topic:channel".
 func (l *Lookupd) DebugRows() (map[string][]Producer, error) {
 	var rows map[string][]Producer
 	err := l.Get("/debug", &rows)
 	return rows, err
 }
 
-// HasForgotten returns nil when the lookupd has no connection of the producer.
+// HasForgotten checks that the producer with the given key no longer appears in /debug.
 func (l *Lookupd) HasForgotten(key string) error {
 	rows, err := l.DebugRows()
 	if err != nil {
@@ -176,7 +187,7 @@ func (l *Lookupd) HasForgotten(key string) error {
 	return nil
 }
 
-// HasProducers returns nil when /lookup shows exactly these producers, in any order.
+// HasProducers checks that /lookup lists exactly the wanted producers, in any order.
 func (l *Lookupd) HasProducers(topic string, want ...string) error {
 	a, err := l.Lookup(topic)
 	if err != nil {
@@ -188,7 +199,7 @@ func (l *Lookupd) HasProducers(topic string, want ...string) error {
 	return nil
 }
 
-// HasNodes returns nil when /nodes shows exactly these producers, in any order.
+// HasNodes checks that /nodes lists exactly the wanted producers, in any order.
 func (l *Lookupd) HasNodes(want ...string) error {
 	nodes, err := l.Nodes()
 	if err != nil {
@@ -200,10 +211,12 @@ func (l *Lookupd) HasNodes(want ...string) error {
 	return nil
 }
 
+// SameSet reports whether a and b contain the same strings equally often, in any order.
 func SameSet(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
+// HasAllTopics checks that l lists every topic in want, with a single request.
 func HasAllTopics(l *Lookupd, want []string) error {
 	topics, err := l.Topics()
 	if err != nil {
@@ -212,13 +225,13 @@ func HasAllTopics(l *Lookupd, want []string) error {
 	slices.Sort(topics)
 	for _, topic := range want {
 		if _, found := slices.BinarySearch(topics, topic); !found {
-			return fmt.Errorf("%s has lost %s, which was answered OK", l.Name, topic)
+			return fmt.Errorf("%s has lost %s, which was acknowledged", l.Name, topic)
 		}
 	}
 	return nil
 }
 
-// HasTopic returns nil when the topic is listed.
+// HasTopic checks that /topics lists topic.
 func (l *Lookupd) HasTopic(topic string) error {
 	topics, err := l.Topics()
 	if err == nil && !slices.Contains(topics, topic) {
@@ -227,7 +240,8 @@ func (l *Lookupd) HasTopic(topic string) error {
 	return err
 }
 
-// TopicsAndChannels lists topics and topic:channel, without duplicates.
+// TopicsAndChannels returns the sorted union of the lookupds' topics and channels, the latter as
+// topic:channel.
 func TopicsAndChannels(all ...*Lookupd) ([]string, error) {
 	var names []string
 	for _, l := range all {
@@ -250,6 +264,7 @@ func TopicsAndChannels(all ...*Lookupd) ([]string, error) {
 	return slices.Compact(names), nil
 }
 
+// HTTPAddresses returns the HTTP address of each lookupd.
 func HTTPAddresses(all []*Lookupd) []string {
 	var addresses []string
 	for _, l := range all {
@@ -258,7 +273,7 @@ func HTTPAddresses(all []*Lookupd) []string {
 	return addresses
 }
 
-// HasChannel returns nil when the lookupd has exactly this channel of the topic, or none for "".
+// HasChannel checks that want is the only channel of topic, or that there is none if want is empty.
 func (l *Lookupd) HasChannel(topic, want string) error {
 	channels, err := l.Channels(topic)
 	if err == nil && (want == "" && len(channels) > 0 || want != "" && !SameSet(channels, []string{want})) {
@@ -267,7 +282,7 @@ func (l *Lookupd) HasChannel(topic, want string) error {
 	return err
 }
 
-// HasNoTopic returns nil when the lookupd does not know the topic.
+// HasNoTopic checks that /lookup returns 404 for topic.
 func (l *Lookupd) HasNoTopic(topic string) error {
 	a, err := Request(l.Client, http.MethodGet, "http://"+l.HTTP+"/lookup?topic="+url.QueryEscape(topic), "")
 	if err == nil && a.Status != http.StatusNotFound {

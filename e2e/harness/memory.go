@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// CorruptMemory imitates a memory error: it changes the last byte of every copy of a text in the memory of a process.
+// CorruptMemory simulates a memory error: it flips a bit in the last byte of every occurrence of
+// text in the process's private writable memory.
 func CorruptMemory(t *testing.T, p *Process, text string) {
 	t.Helper()
 	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", p.Pid()))
@@ -21,7 +22,7 @@ func CorruptMemory(t *testing.T, p *Process, text string) {
 		t.Fatal(err)
 	}
 	defer memory.Close()
-	spoilt := 0
+	corrupted := 0
 	for line := range strings.Lines(string(maps)) {
 		var from, to uint64
 		var rights string
@@ -31,9 +32,9 @@ func CorruptMemory(t *testing.T, p *Process, text string) {
 		if rights != "rw-p" {
 			continue
 		}
-		// unreadable parts do not belong to the program
+		// Ignore read errors, because unreadable regions hold none of the program's data.
 		held, _ := io.ReadAll(io.NewSectionReader(memory, int64(from), int64(to-from)))
-		for at := 0; ; spoilt++ {
+		for at := 0; ; corrupted++ {
 			next := bytes.Index(held[at:], []byte(text))
 			if next < 0 {
 				break
@@ -44,7 +45,7 @@ func CorruptMemory(t *testing.T, p *Process, text string) {
 			}
 		}
 	}
-	if spoilt == 0 {
+	if corrupted == 0 {
 		t.Fatalf("%s does not hold %q", p.Name, text)
 	}
 }

@@ -14,12 +14,13 @@ type Nsqadmin struct {
 	Client *http.Client
 }
 
+// StartNsqadmin starts an nsqadmin that uses the given lookupds, and waits until it serves.
 func StartNsqadmin(t *testing.T, lookupds ...*Lookupd) *Nsqadmin {
 	t.Helper()
 	return StartNsqadminBinary(t, Program("nsqadmin"), lookupds...)
 }
 
-// StartNsqadminBinary does the same with the nsqadmin of any release.
+// StartNsqadminBinary is like StartNsqadmin, but runs bin, which may be from another NSQ release.
 func StartNsqadminBinary(t *testing.T, bin string, lookupds ...*Lookupd) *Nsqadmin {
 	t.Helper()
 	a := &Nsqadmin{HTTP: FreeAddress(t), Client: NewHTTPClient()}
@@ -35,7 +36,8 @@ func StartNsqadminBinary(t *testing.T, bin string, lookupds ...*Lookupd) *Nsqadm
 	return a
 }
 
-// Do sends a request that nsqadmin must answer without a warning.
+// Do sends a request to nsqadmin, which must succeed without a warning, and decodes the response
+// into out unless out is nil.
 func (a *Nsqadmin) Do(method, path, body string, out *AdminResponse) error {
 	if out == nil {
 		out = &AdminResponse{}
@@ -43,25 +45,26 @@ func (a *Nsqadmin) Do(method, path, body string, out *AdminResponse) error {
 	if err := Call(a.Client, method, "http://"+a.HTTP+path, body, out); err != nil {
 		return err
 	}
-	if out.Message != "" { // a server did not answer as it should
+	// nsqadmin reports the failure of an upstream request in Message.
+	if out.Message != "" {
 		return fmt.Errorf("%s %s: %s", method, path, out.Message)
 	}
 	return nil
 }
 
-// AdminResponse has the fields of nsqadmin's API that tests read.
+// AdminResponse holds the fields of nsqadmin's API responses that tests read.
 type AdminResponse struct {
 	Message string          `json:"message"`
-	Topics  json.RawMessage `json:"topics"` // names, or objects if the answer is about one node
+	Topics  json.RawMessage `json:"topics"` // names, or objects in a response about one node
 	Nodes   []AdminNode     `json:"nodes"`
-	// only in /api/topics/x
+	// The remaining fields appear only in /api/topics/NAME.
 	Channels []struct {
 		Name string `json:"channel_name"`
 	} `json:"channels"`
 	MessageCount int `json:"message_count"`
 }
 
-// AdminNode is a row of /api/nodes. In /api/topics/x it has only the name.
+// AdminNode is an entry of /api/nodes. In /api/topics/NAME only Node is set.
 type AdminNode struct {
 	Node             string `json:"node"`
 	BroadcastAddress string `json:"broadcast_address"`

@@ -8,25 +8,26 @@ import (
 	"testing"
 )
 
-// Nsqd is a real nsqd. The key of its producer is its TCP address.
+// Nsqd is a real nsqd process. Its TCP address is also its producer key.
 type Nsqd struct {
 	*Process
 	TCP, HTTP string
 	Client    *http.Client
 }
 
+// StartNsqd starts an nsqd that registers with l, and waits until it serves.
 func StartNsqd(t *testing.T, l *Lookupd) *Nsqd {
 	t.Helper()
 	return StartNsqdFor(t, l.TCP)
 }
 
-// StartNsqdFor starts an nsqd that registers at each of the addresses.
+// StartNsqdFor is like StartNsqd, but registers with each of the given TCP addresses.
 func StartNsqdFor(t *testing.T, addresses ...string) *Nsqd {
 	t.Helper()
 	return StartNsqdBinary(t, Program("nsqd"), addresses...)
 }
 
-// StartNsqdBinary does the same with the nsqd of any release.
+// StartNsqdBinary is like StartNsqdFor, but runs bin, which may be from another NSQ release.
 func StartNsqdBinary(t *testing.T, bin string, addresses ...string) *Nsqd {
 	t.Helper()
 	n := LaunchNsqd(t, bin, addresses...)
@@ -34,7 +35,7 @@ func StartNsqdBinary(t *testing.T, bin string, addresses ...string) *Nsqd {
 	return n
 }
 
-// LaunchNsqd starts an nsqd without waiting until it serves.
+// LaunchNsqd is like StartNsqdBinary, but does not wait.
 func LaunchNsqd(t *testing.T, bin string, addresses ...string) *Nsqd {
 	t.Helper()
 	n := &Nsqd{TCP: FreeAddress(t), HTTP: FreeAddress(t), Client: NewHTTPClient()}
@@ -48,19 +49,22 @@ func LaunchNsqd(t *testing.T, bin string, addresses ...string) *Nsqd {
 	return n
 }
 
+// Get requests path, which must return 200, and decodes the body into out unless out is nil.
 func (n *Nsqd) Get(path string, out any) error {
 	return Call(n.Client, http.MethodGet, "http://"+n.HTTP+path, "", out)
 }
 
+// Post sends body to path, which must return 200.
 func (n *Nsqd) Post(path, body string) error {
 	return Call(n.Client, http.MethodPost, "http://"+n.HTTP+path, body, nil)
 }
 
+// Publish publishes one message over HTTP.
 func (n *Nsqd) Publish(topic, message string) error {
 	return n.Post("/pub?topic="+url.QueryEscape(topic), message)
 }
 
-// HasChannels returns nil when the nsqd has exactly these channels of a topic.
+// HasChannels checks that the nsqd has topic with exactly the wanted channels.
 func (n *Nsqd) HasChannels(topic string, want ...string) error {
 	var stats struct {
 		Topics []struct {
@@ -84,7 +88,7 @@ func (n *Nsqd) HasChannels(topic string, want ...string) error {
 	return nil
 }
 
-// HasNoTopic returns nil when the nsqd does not have the topic.
+// HasNoTopic checks that the nsqd does not have topic.
 func (n *Nsqd) HasNoTopic(topic string) error {
 	var stats struct {
 		Topics []struct{} `json:"topics"`
@@ -96,7 +100,7 @@ func (n *Nsqd) HasNoTopic(topic string) error {
 	return err
 }
 
-// NodeName returns the name that nsqadmin gives an nsqd: broadcast_address:http_port.
+// NodeName returns the name by which nsqadmin knows the nsqd: broadcast_address:http_port.
 func (n *Nsqd) NodeName() string {
 	_, port, _ := net.SplitHostPort(n.HTTP)
 	return net.JoinHostPort("127.0.0.1", port)

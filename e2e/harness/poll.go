@@ -7,6 +7,7 @@ import (
 	"time"
 )
 
+// Sleep waits for d, or until ctx is done.
 func Sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -18,10 +19,11 @@ func Sleep(ctx context.Context, d time.Duration) {
 
 const (
 	pollInterval = 10 * time.Millisecond
-	Timeout      = 15 * time.Second // for events that usually take milliseconds, on a busy machine
+	// Timeout is generous enough, on a busy machine, for events that normally take milliseconds.
+	Timeout = 15 * time.Second
 )
 
-// Poll calls check until it returns nil, and returns its last error when that takes too long.
+// Poll calls check until it returns nil. After the timeout within, it returns check's last error.
 func Poll(within time.Duration, check func() error) error {
 	deadline := time.NewTimer(within)
 	defer deadline.Stop()
@@ -40,7 +42,7 @@ func Poll(within time.Duration, check func() error) error {
 	}
 }
 
-// Eventually fails the test unless check returns nil in time.
+// Eventually is like Poll, but fails the test on a timeout.
 func Eventually(t testing.TB, within time.Duration, check func() error) {
 	t.Helper()
 	if err := Poll(within, check); err != nil {
@@ -48,7 +50,7 @@ func Eventually(t testing.TB, within time.Duration, check func() error) {
 	}
 }
 
-// Throughout fails the test when check fails at any time during d.
+// Throughout calls check repeatedly for d, and fails the test on its first error.
 func Throughout(t testing.TB, d time.Duration, check func() error) {
 	t.Helper()
 	end := time.NewTimer(d)

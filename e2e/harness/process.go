@@ -14,28 +14,31 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// exitTimeout is how long a program may take to end after a signal.
+// exitTimeout is how long a program may take to exit after a signal.
 const exitTimeout = 10 * time.Second
 
-// Output collects the output of a running program.
+// Output collects a running program's output. Its methods are safe for concurrent use.
 type Output struct {
 	mu   sync.Mutex
 	Text bytes.Buffer
 }
 
+// Write implements io.Writer.
 func (o *Output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.Text.Write(p)
 }
 
+// String returns everything written so far.
 func (o *Output) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.Text.String()
 }
 
-// Tail returns the last lines for an error message, without the requests that tests repeat.
+// Tail returns the last lines for a failure message, omitting the GET requests that polling
+// produces.
 func (o *Output) Tail() string {
 	const most = 30
 	lines := strings.Split(strings.TrimSpace(o.String()), "\n")
@@ -46,28 +49,31 @@ func (o *Output) Tail() string {
 	return strings.Join(lines, "\n")
 }
 
-// Process is a program that a test has started. It is killed when the test ends, or when the test process dies.
+// Process is a program started by a test. It is killed when the test ends or the test binary dies.
 type Process struct {
 	*subprocess.Process
 	Stdout, Stderr Output
 }
 
+// StartProcess starts bin in a temporary directory and captures its output. name identifies it in
+// failure messages.
 func StartProcess(t testing.TB, name, bin string, args ...string) *Process {
 	t.Helper()
 	return StartProcessEnv(t, nil, name, bin, args...)
 }
 
+// StartProcessEnv is like StartProcess, with additional environment variables.
 func StartProcessEnv(t testing.TB, env []string, name, bin string, args ...string) *Process {
 	t.Helper()
 	return StartProcessTo(t, nil, env, name, bin, args...)
 }
 
-// StartProcessTo starts a program that writes stderr to a file. With nil, the test collects it.
+// StartProcessTo is like StartProcessEnv, but sends standard error to a file, unless stderr is nil.
 func StartProcessTo(t testing.TB, stderr *os.File, env []string, name, bin string, args ...string) *Process {
 	t.Helper()
 	p := &Process{}
 	cmd := exec.Command(bin, args...)
-	cmd.Dir = t.TempDir() // its files are removed with the test
+	cmd.Dir = t.TempDir()
 	cmd.Env = append(subprocess.Environ(), env...)
 	cmd.Stdout = &p.Stdout
 	cmd.Stderr = &p.Stderr
@@ -82,7 +88,8 @@ func StartProcessTo(t testing.TB, stderr *os.File, env []string, name, bin strin
 	return p
 }
 
-// cleanUp ends the program, and prints its output if the test has failed.
+// cleanUp kills the program, scans a replica's log for forbidden lines, and prints the output if
+// the test has failed.
 func (p *Process) cleanUp(t testing.TB) {
 	p.Kill()
 	if log := p.Stdout.String() + p.Stderr.String(); p.Cmd.Path == Programs.Raftlookupd {
@@ -97,7 +104,7 @@ func (p *Process) cleanUp(t testing.TB) {
 	}
 }
 
-// Stop sends a signal and returns the exit code.
+// Stop sends sig, waits for the program to exit, and returns its exit code.
 func (p *Process) Stop(t testing.TB, sig os.Signal) int {
 	t.Helper()
 	if err := p.Cmd.Process.Signal(sig); err != nil {
@@ -106,7 +113,7 @@ func (p *Process) Stop(t testing.TB, sig os.Signal) int {
 	return p.WaitExit(t)
 }
 
-// WaitExit waits until the program exits. It returns -1 when a signal has ended it.
+// WaitExit waits for the program to exit and returns its exit code, or -1 if a signal killed it.
 func (p *Process) WaitExit(t testing.TB) int {
 	t.Helper()
 	code, err := p.ExitCode(exitTimeout)
@@ -116,7 +123,7 @@ func (p *Process) WaitExit(t testing.TB) int {
 	return code
 }
 
-// FreeAddress returns 127.0.0.1 with a port that neither TCP nor UDP uses.
+// FreeAddress returns a loopback address whose port is free for both TCP and UDP.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
 	free, err := subprocess.FreeAddresses(1)
@@ -126,7 +133,7 @@ func FreeAddress(t testing.TB) string {
 	return free[0]
 }
 
-// LastLine returns the last line that the program wrote.
+// LastLine returns the last line that the program wrote to standard error.
 func (p *Process) LastLine() string {
 	lines := strings.Split(strings.TrimSpace(p.Stderr.String()), "\n")
 	return lines[len(lines)-1]

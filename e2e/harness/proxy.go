@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// StartProxy returns the address of a proxy that sends each connection to the next of the addresses.
+// StartProxy starts a TCP proxy that spreads connections over addresses round-robin, and returns
+// its address.
 func StartProxy(t *testing.T, addresses ...string) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -37,7 +38,8 @@ func StartProxy(t *testing.T, addresses ...string) string {
 	return listener.Addr().String()
 }
 
-// Pipe copies in both directions until one side closes, or the context ends.
+// Pipe connects to address and copies data between it and from, until either side closes or ctx is
+// canceled.
 func Pipe(ctx context.Context, from net.Conn, address string) {
 	defer from.Close()
 	to, err := net.Dial("tcp", address)
@@ -48,7 +50,7 @@ func Pipe(ctx context.Context, from net.Conn, address string) {
 	defer context.AfterFunc(ctx, func() { from.Close() })()
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		io.Copy(to, from) // in both cases the connection has ended
+		io.Copy(to, from) // an error is just the end of the connection
 		to.Close()
 	})
 	io.Copy(from, to)

@@ -8,13 +8,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
+// These are the tags of the earlier releases.
 const (
 	FirstRelease  = releases.First
 	SecondRelease = releases.Second
 	LastRelease   = releases.Last
 )
 
-// ReleasesFile lists tags with their commits.
+// ReleasesFile is the path of the file that maps release tags to commits.
 const ReleasesFile = repoRoot + "/releases"
 
 var errRelease = errors.New("no older program to test with")
@@ -22,8 +23,8 @@ var errRelease = errors.New("no older program to test with")
 // releaseBuilds prevents two tests of this process from building the same release at the same time.
 var releaseBuilds sync.Mutex
 
-// Release returns the raftlookupd of an earlier release, built from the repository's history. The user's cache keeps
-// it.
+// Release returns the path of an earlier release's raftlookupd, with its lookupctl in the same
+// directory. It is built from the git history on first use and kept in the user's cache.
 func Release(t testing.TB, tag string) string {
 	t.Helper()
 	return ReleaseFrom(t, ReleasesFile, tag)

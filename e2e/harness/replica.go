@@ -15,16 +15,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// Replica is one raftlookupd of a cluster.
+// Replica is one raftlookupd in a cluster.
 type Replica struct {
 	*Lookupd
-	DataPath    string // its data path
-	CommonArgs  []string
-	Gossip      string
-	Unreachable bool // no test client can reach it
+	DataPath   string
+	CommonArgs []string
+	Gossip     string
+	// Unreachable makes the Cluster's checks skip the replica, for example while it is paused.
+	Unreachable bool
 }
 
-// NewReplica prepares one replica with a new data path.
+// NewReplica prepares a replica with an empty data path, without starting it.
 func NewReplica(t testing.TB, name string, args ...string) *Replica {
 	t.Helper()
 	r := &Replica{DataPath: filepath.Join(t.TempDir(), "data"), CommonArgs: args}
@@ -32,7 +33,8 @@ func NewReplica(t testing.TB, name string, args ...string) *Replica {
 	return r
 }
 
-// AssignAddresses gives a stopped replica new addresses.
+// AssignAddresses gives a stopped replica new listen addresses. It rebuilds Args from them and
+// CommonArgs.
 func (r *Replica) AssignAddresses(t testing.TB, name string) {
 	t.Helper()
 	r.Gossip = FreeAddress(t)
@@ -42,12 +44,13 @@ func (r *Replica) AssignAddresses(t testing.TB, name string) {
 	r.ReadyPath = "/readyz"
 }
 
-// Member and status are the fields of /cluster/status that tests read.
+// Member is an entry of the member list in /cluster/status.
 type Member struct {
 	Name, ID, Role string
 	Alive          bool
 }
 
+// Status holds the fields of /cluster/status that tests read.
 type Status struct {
 	Name, ID, Role, Leader string
 	Term                   uint64
@@ -60,12 +63,14 @@ type Status struct {
 	Members []Member
 }
 
+// Status requests /cluster/status.
 func (r *Replica) Status() (Status, error) {
 	var s Status
 	err := r.Get("/cluster/status", &s)
 	return s, err
 }
 
+// Pause stops the process with SIGSTOP and marks the replica Unreachable.
 func (r *Replica) Pause(t testing.TB) {
 	t.Helper()
 	if err := r.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
@@ -74,6 +79,7 @@ func (r *Replica) Pause(t testing.TB) {
 	r.Unreachable = true
 }
 
+// Resume undoes Pause.
 func (r *Replica) Resume(t testing.TB) {
 	t.Helper()
 	if err := r.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
@@ -82,6 +88,7 @@ func (r *Replica) Resume(t testing.TB) {
 	r.Unreachable = false
 }
 
+// Term returns the replica's current Raft term.
 func (r *Replica) Term(t *testing.T) uint64 {
 	t.Helper()
 	var s struct{ Term uint64 }
@@ -91,7 +98,7 @@ func (r *Replica) Term(t *testing.T) uint64 {
 	return s.Term
 }
 
-// HasLogged returns nil when the log has a line with that text.
+// HasLogged checks that the replica's log contains text.
 func (r *Replica) HasLogged(text string) error {
 	if !strings.Contains(r.Stderr.String(), text) {
 		return fmt.Errorf("%s has not logged %q", r.Name, text)
@@ -99,7 +106,7 @@ func (r *Replica) HasLogged(text string) error {
 	return nil
 }
 
-// Unavailable returns nil when a GET is answered 503 with that message.
+// Unavailable checks that a GET of path returns 503 with a body that contains message.
 func (r *Replica) Unavailable(path, message string) error {
 	a, err := Request(r.Client, http.MethodGet, "http://"+r.HTTP+path, "")
 	if err != nil {
@@ -111,7 +118,8 @@ func (r *Replica) Unavailable(path, message string) error {
 	return nil
 }
 
-// Lookupctl runs lookupctl against a replica. It must succeed.
+// Lookupctl runs lookupctl against the replica and returns its standard output. It fails the test
+// on an error.
 func (r *Replica) Lookupctl(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := r.TryLookupctl(t, args...)
@@ -121,6 +129,7 @@ func (r *Replica) Lookupctl(t *testing.T, args ...string) string {
 	return out
 }
 
+// TryLookupctl is like Lookupctl, but returns the error, which includes standard error.
 func (r *Replica) TryLookupctl(t *testing.T, args ...string) (stdout string, err error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*ClusterTimeout)
@@ -136,8 +145,8 @@ func (r *Replica) TryLookupctl(t *testing.T, args ...string) (stdout string, err
 	return out.String(), nil
 }
 
-// snapshotIndex returns the index of the newest snapshot in the replica's data path, or 0. The library names a snapshot
-// term-index-time.
+// snapshotIndex returns the index of the newest snapshot in the data path, or 0. hashicorp/raft
+// names snapshots term-index-time.
 func (r *Replica) snapshotIndex() (uint64, error) {
 	dirs, err := filepath.Glob(filepath.Join(r.DataPath, "snapshots", "*-*-*"))
 	if err != nil {
@@ -157,7 +166,7 @@ func (r *Replica) snapshotIndex() (uint64, error) {
 	return newest, nil
 }
 
-// HasSnapshotAt returns nil when each of the replicas has a snapshot at that index or a later one.
+// HasSnapshotAt checks that each replica has a snapshot at index or later.
 func HasSnapshotAt(index uint64, replicas ...*Replica) error {
 	for _, r := range replicas {
 		at, err := r.snapshotIndex()
