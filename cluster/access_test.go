@@ -48,7 +48,7 @@ func TestClosedLeaderIsReplaced(t *testing.T) {
 	c, closed, open := closeLeader(t, 3)
 	eventually.True(t, eventually.Soon, "another replica leads", func() error {
 		for _, r := range c.replicas {
-			if id := r.view.Term().Leader; r != closed && (id == "" || id == closed.ID()) {
+			if id := r.leadership.Term().Leader; r != closed && (id == "" || id == closed.ID()) {
 				return errors.New("the closed one leads, or none")
 			}
 		}
@@ -71,7 +71,7 @@ func TestReplicaWithoutAWayToTheLeaderIsNotReady(t *testing.T) {
 		other = c.replicas[1]
 	}
 	eventually.True(t, eventually.Soon, "the leader is known to be closed", func() error {
-		_, err := other.network.access.Closed()
+		_, err := other.access.Closed()
 		if err == nil {
 			return errors.New("it is not")
 		}
@@ -80,8 +80,8 @@ func TestReplicaWithoutAWayToTheLeaderIsNotReady(t *testing.T) {
 	if ok, reason := other.Ready(); !ok {
 		t.Errorf("it %s, although its own connection is open", reason)
 	}
-	other.network.router.forwarder.Close()
-	<-other.network.router.forwarder.Ended
+	other.router.forwarder.Close()
+	<-other.router.forwarder.Done()
 	if ok, reason := other.Ready(); ok || !strings.Contains(reason, "cannot connect to the leader: ") {
 		t.Errorf("ready %v: %q", ok, reason)
 	}

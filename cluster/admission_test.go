@@ -14,7 +14,7 @@ import (
 func TestKilledAndRemovedStaysOut(t *testing.T) {
 	c := newTestCluster(t, 4, nil)
 	gone := c.follower()
-	listed, _ := c.leader().view.Members.Get(gone.ID())
+	listed, _ := c.leader().members.Get(gone.ID())
 	if !listed.Alive {
 		t.Fatal("gossip does not know it")
 	}
@@ -27,22 +27,22 @@ func TestKilledAndRemovedStaysOut(t *testing.T) {
 		_, err := leading.leader.Remove(t.Context(), gone.Name(), "")
 		return err
 	})
-	leading.view.Members.Put(listed)
+	leading.members.Put(listed)
 	stopping, stop := context.WithCancel(t.Context())
 	stop()
 	for name, ctx := range map[string]context.Context{"leader is stopping": stopping, "leader asks": t.Context()} {
 		for _, heard := range []bool{false, true} {
 			if heard {
-				leading.view.Port.Book.Heard(gone.ID()) // a connection of before, accepted late
+				leading.peers.Heard(gone.ID()) // a connection of before, accepted late
 			}
 			is := leading.leader.ReconcileMember(ctx, listed)
-			if _, in := leading.view.Servers()[gone.ID()]; in {
+			if _, in := leading.servers.All()[gone.ID()]; in {
 				t.Fatalf("%s, heard %v: it is taken in again: %+v", name, heard, is)
 			}
 		}
 	}
 	if plainraft.BecomesTrue(4*duties.AdmissionPeriod, func() bool {
-		_, in := leading.view.Servers()[gone.ID()]
+		_, in := leading.servers.All()[gone.ID()]
 		return in
 	}) {
 		t.Error("it was taken in again")

@@ -22,11 +22,11 @@ func (r *Replica) Backup(ctx context.Context) (index uint64, write func(io.Write
 	}
 	counts := state.Counts()
 	h := snapfile.Header{
-		ClusterID:   r.view.Data.Cluster(),
+		ClusterID:   r.data.Cluster(),
 		Index:       state.Index(),
 		Fingerprint: state.Fingerprint().String(),
 		TakenAt:     time.Now(),
-		TakenBy:     r.view.Data.Name,
+		TakenBy:     r.data.Name,
 		Version:     r.cfg.Version,
 		Topics:      counts.Topics,
 		Channels:    counts.Channels,

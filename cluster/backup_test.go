@@ -92,14 +92,14 @@ func unchanged(t testing.TB, r *Replica, restore func() error) error {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "the format of log entries is raised, which is an entry of its own",
 		func() error {
-			if r.view.Registry.State().Format() < fsm.MaxFormat {
+			if r.registry.State().Format() < fsm.MaxFormat {
 				return errors.New("it is not")
 			}
 			return nil
 		})
-	before := r.view.Registry.State()
+	before := r.registry.State()
 	err := restore()
-	if after := r.view.Registry.State(); err == nil || after != before {
+	if after := r.registry.State(); err == nil || after != before {
 		t.Errorf("restored with %v: %d %s, was %d %s",
 			err, after.Index(), after.Fingerprint(), before.Index(), before.Fingerprint())
 	}
@@ -111,11 +111,11 @@ func TestBackupSaysWhatItHolds(t *testing.T) {
 	populate(t, r)
 	before := time.Now().Truncate(time.Second)
 	h := header(t, backup(t, r))
-	s := r.view.Registry.State()
+	s := r.registry.State()
 	counts := s.Counts()
 	want := snapfile.Header{
 		Format:      1,
-		ClusterID:   r.view.Data.Cluster(),
+		ClusterID:   r.data.Cluster(),
 		Index:       s.Index(),
 		Fingerprint: s.Fingerprint().String(),
 		TakenAt:     h.TakenAt,
@@ -351,18 +351,18 @@ func TestForeignBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range []*Replica{a, b} {
-		id := r.view.Data.Cluster()
+		id := r.data.Cluster()
 		if !strings.Contains(err.Error(), id[:8]) || strings.Contains(err.Error(), id[:9]) {
 			t.Errorf("error does not name cluster %.8s: %v", id, err)
 		}
 	}
 	done := mustRestore(t, b, file, true)
-	if counts := b.view.Registry.State().Counts(); done.TopicsCreated != 7 || counts.Topics != 7 ||
+	if counts := b.registry.State().Counts(); done.TopicsCreated != 7 || counts.Topics != 7 ||
 		counts.Sessions != 0 {
 		t.Errorf("restored %+v; counts %+v", done, counts)
 	}
 	// Damage is told before the foreign id, of which nothing is known then.
-	file[bytes.Index(file, []byte(a.view.Data.Cluster()))] ^= 1
+	file[bytes.Index(file, []byte(a.data.Cluster()))] ^= 1
 	if _, err := restore(a, file, false); !errors.Is(err, api.ErrBadBackup) || errors.Is(err, api.ErrForeignBackup) {
 		t.Error(err)
 	}

@@ -10,20 +10,23 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 func benchConfig(dir string) Config {
 	return Config{
-		Name:             "r1",
-		DataPath:         dir,
-		Version:          "0.0.0",
-		Limits:           Limits{RegisterWindow: 256},
-		CommitTimeout:    5 * time.Second,
-		ReplicaGrace:     time.Minute,
-		IsolationTimeout: time.Minute,
-		RaftTimeout:      300 * time.Millisecond,
-		InactiveTimeout:  5 * time.Minute,
-		DeadAfter:        time.Hour,
+		Name:     "r1",
+		DataPath: dir,
+		Version:  "0.0.0",
+		Limits:   Limits{RegisterWindow: 256},
+		Settings: tuning.Settings{
+			CommitTimeout:    5 * time.Second,
+			ReplicaGrace:     time.Minute,
+			IsolationTimeout: time.Minute,
+			RaftTimeout:      300 * time.Millisecond,
+			InactiveTimeout:  5 * time.Minute,
+			DeadAfter:        time.Hour,
+		},
 		Network: Network{
 			Gossip:           gossip.Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"},
 			ClusterAdvertise: "127.0.0.1",
@@ -106,7 +109,7 @@ func BenchmarkRestart(b *testing.B) {
 			r := benchOpen(b, dir)
 			benchStorm(b, r)
 			if snapshot {
-				if err := r.view.Raft.Snapshot().Error(); err != nil {
+				if err := r.raft.Snapshot().Error(); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -116,7 +119,7 @@ func BenchmarkRestart(b *testing.B) {
 			for b.Loop() {
 				r := benchOpen(b, dir)
 				b.StopTimer()
-				if n := r.view.Registry.State().Counts().Topics; n != 100_000 {
+				if n := r.registry.State().Counts().Topics; n != 100_000 {
 					b.Fatalf("%d topics", n)
 				}
 				if err := r.Close(); err != nil {

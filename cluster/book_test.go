@@ -25,22 +25,22 @@ func gossipedAs(id string, incarnation uint64, port int) gossip.Member {
 func TestAcknowledgementsAreKept(t *testing.T) {
 	parallel.Test(t)
 	r := openReady(t, testConfig(t.TempDir()))
-	cluster := r.view.Data.Cluster()
+	cluster := r.data.Cluster()
 	kept := func() uint64 {
-		b, err := peers.LoadTable(r.view.Data, cluster, peers.TableConfig{})
+		b, err := peers.LoadTable(r.data, cluster, peers.TableConfig{})
 		if err != nil {
 			t.Error(err)
 		}
 		return b.Get("a").Acked
 	}
-	r.view.Port.Book.SetAcked("a", 12)
+	r.peers.SetAcked("a", 12)
 	eventually.True(t, eventually.Soon, "it is written", func() error {
 		if got := kept(); got != 12 {
 			return fmt.Errorf("%d is", got)
 		}
 		return nil
 	})
-	r.view.Port.Book.SetAcked("a", 13)
+	r.peers.SetAcked("a", 13)
 	mustClose(t, r)
 	if got := kept(); got != 13 {
 		t.Errorf("%d was written at the end", got)

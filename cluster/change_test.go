@@ -33,7 +33,7 @@ func change(t testing.TB, r *Replica, c fsm.Change) {
 func TestChangeIsAppliedWhenItReturns(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	change(t, r, fsm.CreateTopic("topic"))
-	if got := string(r.view.Registry.State().Topics()); got != `{"topics":["topic"]}` {
+	if got := string(r.registry.State().Topics()); got != `{"topics":["topic"]}` {
 		t.Errorf("topics %s", got)
 	}
 	if err := r.Change(context.Background(), fsm.DeleteChannel("topic", "none")); !errors.Is(err,
@@ -91,7 +91,7 @@ func TestChangeOnASlowDisk(t *testing.T) {
 
 func TestChangeWithoutALeader(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
-	if err := r.view.Raft.Shutdown().Error(); err != nil {
+	if err := r.raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
@@ -117,7 +117,7 @@ func TestLogThatFailsForAWhile(t *testing.T) {
 	done := make(chan error)
 	go func() { done <- r.Change(context.Background(), fsm.CreateTopic("other")) }()
 	eventually.True(t, eventually.Soon, "no leader", func() error {
-		if r.view.Term().Own {
+		if r.leadership.Term().Own {
 			return errors.New("still leads")
 		}
 		return nil

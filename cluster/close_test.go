@@ -21,6 +21,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 func TestCloseIsIdempotent(t *testing.T) {
@@ -108,7 +109,7 @@ func TestCloseWhenTheLogHangs(t *testing.T) {
 	}
 	g.open()
 	eventually.True(t, eventually.Soon, "every goroutine ended", func() error { return goleak.Find(before) })
-	if err := r.view.Stores.Close(); err != nil {
+	if err := r.stores.Close(); err != nil {
 		t.Error(err)
 	}
 }
@@ -134,7 +135,7 @@ func TestCloseUnderLoad(t *testing.T) {
 			})
 		}
 		eventually.True(t, eventually.Soon, "load", func() error {
-			if n := r.view.Registry.State().Counts().Topics; n < 50 {
+			if n := r.registry.State().Counts().Topics; n < 50 {
 				return fmt.Errorf("%d topics", n)
 			}
 			return nil
@@ -168,7 +169,7 @@ func TestOpenValidates(t *testing.T) {
 	if err := whole.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	_, err := Open(Config{Limits: Limits{RegisterWindow: -1}, TombstoneLifetime: -1})
+	_, err := Open(Config{Limits: Limits{RegisterWindow: -1}, Settings: tuning.Settings{TombstoneLifetime: -1}})
 	if err == nil {
 		t.Fatal("took nothing for a configuration")
 	}

@@ -9,10 +9,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 // Config holds the settings of a replica. Validate lists the limits of the values.
@@ -31,14 +33,8 @@ type Config struct {
 	Reader          bool // this replica holds the registry, but does not vote
 	Left            bool // see Replica.HasLeft; the replica then looks for no others until Join is called
 
-	Limits            Limits        // for clients
-	CommitTimeout     time.Duration // longest wait of a REGISTER or UNREGISTER
-	ReplicaGrace      time.Duration // how long the nsqds of a lost or restarted replica stay listed
-	DeadAfter         time.Duration // how long a voter must be dead before it is replaced; 0 for no fixed wait
-	IsolationTimeout  time.Duration // how long a replica without a leader keeps its nsqds
-	RaftTimeout       time.Duration // Raft's heartbeat, election and leader lease timeout
-	InactiveTimeout   time.Duration // how long an nsqd stays active after its last PING
-	TombstoneLifetime time.Duration // how long a tombstone hides a producer
+	Limits Limits
+	tuning.Settings
 
 	Logger *slog.Logger
 	// Conditions collects the faults that only this replica can observe, and reports them to the
@@ -54,28 +50,23 @@ type Config struct {
 	hooks hooks
 }
 
-// sessions returns the settings that matter to sessions.
-func (c Config) sessions() journal.Config {
-	return journal.Config{
-		RegisterWindow:  c.Limits.RegisterWindow,
-		CommitTimeout:   c.CommitTimeout,
-		ReplicaGrace:    c.ReplicaGrace,
-		InactiveTimeout: c.InactiveTimeout,
-	}
+// Limits bounds what clients can add to the registry, and decides what they are answered before a change is committed.
+// Except for RegisterWindow, 0 means no limit.
+type Limits struct {
+	RegisterWindow int // unapplied changes of one session that may be answered OK; 0 waits for each commit
+	// Overlay says that without a majority this replica stays ready and accepts nsqds. Its reads of
+	// the level local then include changes that are not committed.
+	Overlay bool
+
+	Topics           int
+	ChannelsPerTopic int
+	Registrations    int // topics and channels that one nsqd has registered
+
+	Counters *counters.Set // counts what was refused; nil for none
 }
 
-// leader returns the settings that matter to a leader.
-func (c Config) leader() duties.Config {
-	return duties.Config{
-		RaftTimeout:       c.RaftTimeout,
-		IsolationTimeout:  c.IsolationTimeout,
-		ReplicaGrace:      c.ReplicaGrace,
-		DeadAfter:         c.DeadAfter,
-		BootstrapExpect:   c.BootstrapExpect,
-		TombstoneLifetime: c.TombstoneLifetime,
-		KnownFormat:       c.knownFormat,
-		Conditions:        c.Conditions,
-	}
+func (l Limits) max() limits.Max {
+	return limits.Max{Topics: l.Topics, ChannelsPerTopic: l.ChannelsPerTopic, Registrations: l.Registrations}
 }
 
 // knownFormat returns the newest format of log entries that this replica says it knows.
@@ -141,7 +132,7 @@ type hooks struct {
 	trySpace func() error                      // replaces the write that tries a full disk
 
 	format func() uint64                         // the newest format of log entries that this replica says it knows
-	fault  func(to string, heartbeat bool) error // see wire.Transport
+	fault  func(to string, heartbeat bool) error // see raftnet.Transport
 	deaf   func() bool                           // see gossip.Config
 
 	closeAge time.Duration // replaces journal.CloseAge if it is positive

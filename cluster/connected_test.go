@@ -9,18 +9,18 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
 // cutLink cuts the network between two replicas, in both directions.
 func (c *testCluster) cutLink(a, b *Replica) {
 	c.net.mu.Lock()
-	c.net.cuts[[2]string{a.view.Data.ID, b.view.Data.ID}] = true
-	c.net.cuts[[2]string{b.view.Data.ID, a.view.Data.ID}] = true
+	c.net.cuts[[2]string{a.data.ID, b.data.ID}] = true
+	c.net.cuts[[2]string{b.data.ID, a.data.ID}] = true
 	c.net.mu.Unlock()
-	a.view.Port.Drop()
-	b.view.Port.Drop()
+	a.port.CloseConns()
+	b.port.CloseConns()
 }
 
 // The choice depends on which replicas the leader and the others reach by calls now.
@@ -29,16 +29,16 @@ func TestBetterConnectedVoter(t *testing.T) {
 	c.checkSameState()
 	leader, f := c.leader(), c.follower()
 	third := slices.DeleteFunc(c.running(), func(r *Replica) bool { return r == leader || r == f })[0]
-	term, ctx, voters := leader.view.Raft.CurrentTerm(), t.Context(),
-		[]string{leader.view.Data.ID, f.view.Data.ID, third.view.Data.ID}
+	term, ctx, voters := leader.raft.CurrentTerm(), t.Context(),
+		[]string{leader.data.ID, f.data.ID, third.data.ID}
 	says := func(want ...string) {
 		t.Helper()
 		slices.Sort(want)
 		eventually.True(t, eventually.Soon, "whom the third reaches", func() error {
-			a := leader.leader.AskReach(ctx, []string{third.view.Data.ID},
-				append(voters, "unknown"))[third.view.Data.ID]
+			a := leader.leader.AskReach(ctx, []string{third.data.ID},
+				append(voters, "unknown"))[third.data.ID]
 			slices.Sort(a.Reached)
-			if !slices.Equal(a.Reached, want) || a.LastIndex != third.view.Raft.LastIndex() || a.LastIndex == 0 {
+			if !slices.Equal(a.Reached, want) || a.LastIndex != third.raft.LastIndex() || a.LastIndex == 0 {
 				return fmt.Errorf("it says %+v", a)
 			}
 			return nil
@@ -54,16 +54,17 @@ func TestBetterConnectedVoter(t *testing.T) {
 			return nil
 		})
 	}
-	says(leader.view.Data.ID, f.view.Data.ID)
+	says(leader.data.ID, f.data.ID)
 	choose("")
 	c.cutLink(leader, f)
-	says(leader.view.Data.ID, f.view.Data.ID)
-	choose(third.view.Data.ID)
+	says(leader.data.ID, f.data.ID)
+	choose(third.data.ID)
 	c.net.mu.Lock()
-	c.net.cuts[[2]string{third.view.Data.ID, leader.view.Data.ID}] = true // one way: it answers the leader
+	c.net.cuts[[2]string{third.data.ID, leader.data.ID}] = true // one way: it answers the leader
 	c.net.mu.Unlock()
-	third.view.Caller.HTTP.CloseIdleConnections()
-	says(f.view.Data.ID)
+	third.router.forwarder.Close()
+	third.client.Close() // This closes only its idle connections.
+	says(f.data.ID)
 	choose("")
 }
 
@@ -88,13 +89,13 @@ func TestBusyVoterMovesNothing(t *testing.T) {
 		cfg.RaftTimeout = 300 * time.Millisecond // else a busy machine has elections all the time
 		cfg.hooks.fault = func(to string, _ bool) error {
 			if id := busy.Load(); id != nil && *id == to {
-				return wire.ErrCut
+				return port.ErrPartitioned
 			}
 			return nil
 		}
 	})
 	c.checkSameState()
-	busy.Store(&c.follower().view.Data.ID)
+	busy.Store(&c.follower().data.ID)
 	c.checkLeaderStays()
 }
 
@@ -104,7 +105,7 @@ func (c *testCluster) checkLeaderStays() {
 	c.t.Helper()
 	for range 5 {
 		leader := c.leader()
-		if leader.leadsBesideSilence(c.t, leader.view.Raft.CurrentTerm()) {
+		if leader.leadsBesideSilence(c.t, leader.raft.CurrentTerm()) {
 			return
 		}
 	}
@@ -116,10 +117,10 @@ func (r *Replica) leadsBesideSilence(t testing.TB, term uint64) bool {
 	t.Helper()
 	silent := duties.SilentTimeouts * r.cfg.RaftTimeout
 	eventually.True(t, eventually.Soon, "a voter is silent for long", func() error {
-		if r.view.Raft.CurrentTerm() != term {
+		if r.raft.CurrentTerm() != term {
 			return nil
 		}
-		for _, last := range r.view.Transport.Contacts.In(term, r.view.OtherVoters()) {
+		for _, last := range r.transport.LastContacts(term, r.servers.OtherVoters()) {
 			if time.Since(last) > 3*silent {
 				return nil
 			}
@@ -129,5 +130,5 @@ func (r *Replica) leadsBesideSilence(t testing.TB, term uint64) bool {
 	if best, why := r.leader.BetterPlaced(t.Context(), term, silent); best != "" {
 		t.Errorf("%s would be better: %s", best, why)
 	}
-	return r.view.Term().Own && r.view.Raft.CurrentTerm() == term
+	return r.leadership.Term().Own && r.raft.CurrentTerm() == term
 }

@@ -53,7 +53,7 @@ func watchListed(t testing.TB, replicas func() []*Replica, nsqds ...int) (end fu
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			for _, r := range replicas() {
-				state := r.view.Registry.State()
+				state := r.registry.State()
 				for _, n := range nsqds {
 					if r.journal.Applied.Load() > 0 && !lists(state, "topic", n) {
 						t.Errorf("nsqd %d is missing at %s, index %d", n, r.Name(), state.Index())
@@ -73,7 +73,7 @@ func watchListed(t testing.TB, replicas func() []*Replica, nsqds ...int) (end fu
 func (c *testCluster) checkCounts(sessions, orphans int) {
 	c.t.Helper()
 	c.checkSameState()
-	if got := c.running()[0].view.Registry.State().Counts(); got.Sessions != sessions || got.Orphans != orphans {
+	if got := c.running()[0].registry.State().Counts(); got.Sessions != sessions || got.Orphans != orphans {
 		c.t.Errorf("%d sessions and %d orphans, want %d and %d", got.Sessions, got.Orphans, sessions, orphans)
 	}
 }
@@ -106,12 +106,12 @@ func TestOrphansAgeAcrossElections(t *testing.T) {
 	eventually.True(t, eventually.Soon, "the orphan expires", func() error {
 		if time.Since(moved) > grace/2 {
 			for err := errors.New("not yet"); err != nil && time.Since(began) < eventually.Soon; {
-				err = c.leader().view.Raft.LeadershipTransfer().Error()
+				err = c.leader().raft.LeadershipTransfer().Error()
 			}
 			moved = time.Now()
 		}
 		for _, r := range c.running() {
-			if lists(r.view.Registry.State(), "topic", 1) {
+			if lists(r.registry.State(), "topic", 1) {
 				return errors.New("it is listed")
 			}
 		}

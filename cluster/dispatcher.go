@@ -7,10 +7,10 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // dispatcher passes the effects of applied entries on to the parts of this replica. raftFSM calls it, so its methods
@@ -19,19 +19,17 @@ type dispatcher struct {
 	data     *storage.DataPath
 	stores   *storage.Stores
 	registry *fsm.Registry
-	book     *peers.Table
+	peers    *peers.Table
 	log      *slog.Logger
 	seen     *duties.Seen
 	journal  *journal.Journal
 	sessions *journal.Sessions
+	limiter  *limits.Limiter
 	fail     func(error) // closes this replica
 
-	// index of the last entry that the registry has applied, or that changed the configuration
-	progress    await.Progress
 	divergences atomic.Int64 // number of checkpoints since the start that the registry did not match
 
 	deletions deletions
-	limiter   limiter
 	diverges  atomic.Bool // the registry differs from the leader's; false again after a snapshot
 }
 
@@ -41,7 +39,7 @@ func (d *dispatcher) applied(o *fsm.Outcome) {
 		d.dispatch(e)
 	}
 	d.deletions.observe(o, d.data.ID, time.Now())
-	d.limiter.ledger.observe(d.position)
+	d.limiter.Observe()
 	// The journal comes after the events, because it wakes goroutines that wait for their effects.
 	if o.Err == nil && o.Replica != "" && d.journal.Owns(o.Replica, o.Incarnation) {
 		d.journal.Observe(o.Last, o.Result)
@@ -59,13 +57,13 @@ func (d *dispatcher) dispatch(e fsm.Event) {
 	case fsm.ResyncRequested:
 		d.sessions.Resync(d.registry.State())
 	case fsm.ReplicaLost:
-		d.book.SetLost(e.Replica, true)
+		d.peers.SetLost(e.Replica, true)
 		if d.journal.Owns(e.Replica, e.Incarnation) {
 			d.log.Warn("the cluster has declared this replica lost: reporting that it is back")
 			d.journal.SetLost(true)
 		}
 	case fsm.ReplicaFound:
-		d.book.SetLost(e.Replica, false)
+		d.peers.SetLost(e.Replica, false)
 		if d.journal.Owns(e.Replica, e.Incarnation) {
 			d.journal.SetLost(false)
 		}

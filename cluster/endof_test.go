@@ -24,49 +24,49 @@ func TestEndFacts(t *testing.T) {
 	})
 	r := c.follower()
 	eventually.True(t, eventually.Soon, "a healthy follower", func() error {
-		if f := r.endFacts(); f.Leads || !f.Leader || f.Contact <= 0 || f.Contact > f.Recent ||
+		if f := r.endings.facts(); f.Leads || !f.Leader || f.Contact <= 0 || f.Contact > f.Recent ||
 			f.Isolated || f.Leaving || f.Lost || f.Unready || f.Paused {
 			return fmt.Errorf("%+v", f)
 		}
 		return nil
 	})
-	if f := c.leader().endFacts(); !f.Leads {
+	if f := c.leader().endings.facts(); !f.Leads {
 		t.Errorf("the leader: %+v", f)
 	}
 	r.dispatcher.diverges.Store(true)
-	if r.endFacts().Unready {
+	if r.endings.facts().Unready {
 		t.Error("no load balancer was told that it is not ready")
 	}
-	if ok, _ := r.Ready(); ok || !r.endFacts().Unready {
+	if ok, _ := r.Ready(); ok || !r.endings.facts().Unready {
 		t.Error("load balancers close its connections from now on")
 	}
 	wasPaused.Store(true)
-	r.view.Isolated.Store(true)
-	r.announcer.left.Store(true)
+	r.reads.Isolated.Store(true)
+	r.self.left.Store(true)
 	r.journal.SetLost(true)
-	if f := r.endFacts(); !f.Isolated || !f.Leaving || !f.Lost || !f.Paused {
+	if f := r.endings.facts(); !f.Isolated || !f.Leaving || !f.Lost || !f.Paused {
 		t.Errorf("%+v", f)
 	}
-	r.announcer.left.Store(false)
+	r.self.left.Store(false)
 }
 
 // A replica that was removed from its cluster counts as leaving, even if it was not told to leave.
 func TestEndFactsOfOneThatIsOut(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	r := c.leader()
-	if r.endFacts().Leaving {
+	if r.endings.facts().Leaving {
 		t.Error("it is leaving from the beginning")
 	}
-	if err := r.view.Raft.RemoveServer(raft.ServerID(r.ID()), 0, eventually.Soon).Error(); err != nil {
+	if err := r.raft.RemoveServer(raft.ServerID(r.ID()), 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
 	eventually.True(t, eventually.Soon, "it is out", func() error {
-		if !r.view.Removed() {
+		if !r.servers.Removed() {
 			return errors.New("it is not")
 		}
 		return nil
 	})
-	if f := r.endFacts(); !f.Leaving {
+	if f := r.endings.facts(); !f.Leaving {
 		t.Errorf("%+v", f)
 	}
 }

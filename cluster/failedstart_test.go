@@ -4,75 +4,94 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 )
 
-var errStep = errors.New("the step failed")
-
-// Whichever step of a start fails, Open returns its error and releases everything, although a peer
+// Whichever stage of a start fails, Open returns that error and releases everything, even if a peer
 // has connections of every kind waiting to be served.
-func TestStartFailsAtEachStepWhilePeersCall(t *testing.T) {
+func TestStartFailsAtEachStageWhilePeersCall(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	caller, stopped := c.replicas[0], c.replicas[2]
-	cfg, id := stopped.cfg, stopped.ID()
 	c.stop(2)
-	for failing := range len(stopped.startSteps()) {
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, []byte("neither a directory nor a key"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, stage := range []struct {
+		want     string
+		sabotage func(*Config)
+	}{
+		{file, func(cfg *Config) { cfg.DataPath = file }},
+		{file, func(cfg *Config) { cfg.GossipKeyFile = file }},
+		{"the ports are taken", func(cfg *Config) { cfg.Without.Ports = "the ports are taken" }},
+		{"LocalID", func(cfg *Config) { cfg.hooks.raft = func(c *raft.Config) { c.LocalID = "" } }},
+		{"listen for gossip", func(cfg *Config) { cfg.Gossip.Bind = caller.gossip.Address }},
+	} {
+		cfg := stopped.cfg
 		cfg.Listener, cfg.Gossip.Bind = ports.Pair()
+		cfg.Gossip.Join = []string{caller.gossip.Address}
 		address := cfg.Listener.Addr().String()
-		r := newReplica(cfg)
-		fail := func() error {
-			if r.network.port != nil {
-				callWithEveryKind(t, caller, id, address)
+		stage.sabotage(&cfg)
+		configureRaft := cfg.hooks.raft
+		cfg.hooks.raft = func(c *raft.Config) { // This runs after the cluster port has opened.
+			callWithEveryKind(t, caller, stopped.ID(), address)
+			if configureRaft != nil {
+				configureRaft(c)
 			}
-			return errStep
 		}
-		err := r.start(append(r.startSteps()[:failing], fail))
-		if err == nil || err.Error() != errStep.Error() {
-			t.Fatalf("step %d: error %q, want only %q", failing, err, errStep)
+		_, err := Open(cfg)
+		if err == nil || !strings.Contains(err.Error(), stage.want) || errors.Is(err, errCloseTimeout) {
+			t.Fatalf("error %q, want only one about %q", err, stage.want)
 		}
 		if conn, err := net.Dial("tcp", address); err == nil {
 			_ = conn.Close()
-			t.Errorf("step %d: the cluster port is still open", failing)
+			t.Errorf("%s: the cluster port is still open", stage.want)
 		}
 	}
 	waitReady(t, c.start(2))
 }
 
 // callWithEveryKind leaves a connection of each kind open to a starting replica until the test ends.
-// It returns once the replica has accepted the call; the other kinds may wait in the handshake.
+// It returns once the replica has accepted the RPC connection; the other kinds may wait in the handshake.
 func callWithEveryKind(t *testing.T, from *Replica, id, address string) {
 	t.Helper()
-	port := from.view.Port
-	for _, kind := range []byte{wire.KindRaft, wire.KindJournal} {
-		port.Go(func() {
-			if conn, err := port.Dial(t.Context(), kind, id, address); err == nil {
+	for _, kind := range []byte{port.KindRaft, port.KindJournal} {
+		from.lifecycle.background.Go(func() {
+			if conn, err := from.port.DialAddress(t.Context(), kind, id, address); err == nil {
 				<-t.Context().Done()
 				_ = conn.Close()
 			}
 		})
 	}
-	conn, err := port.Dial(t.Context(), wire.KindCall, id, address)
+	conn, err := from.port.DialAddress(t.Context(), port.KindCall, id, address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n", wire.StatsPath, id); err != nil {
+	if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n", rpc.StatsPath, id); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestFailedStartReportsItsCauseWhenTheReleaseHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := new(Replica)
-		r.lifecycle.atRelease(func() error {
+		life := newLifecycle()
+		life.atRelease(func() error {
 			<-t.Context().Done()
 			return nil
 		})
-		if err := r.start([]func() error{func() error { return errStep }}); !errors.Is(err, errStep) {
+		cause := errors.New("the start failed")
+		if err := life.abort(cause); !errors.Is(err, cause) || !errors.Is(err, errCloseTimeout) {
 			t.Errorf("error %v", err)
 		}
 	})

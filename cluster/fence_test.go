@@ -50,7 +50,7 @@ func checkOlderIdentity(t *testing.T, r *Replica, known uint64) {
 		t.Errorf("the registry has %s", listings(now))
 	}
 	got := r.Status(t.Context()).Incarnation
-	if kept := identityOf(t, r.view.Data.Dir).Incarnation; got <= known || got != kept {
+	if kept := identityOf(t, r.data.Dir).Incarnation; got <= known || got != kept {
 		t.Errorf("incarnation %d, in the data path %d, the log knows %d", got, kept, known)
 	}
 	if r.LastUpdate(fsm.SessionKey{Replica: r.ID(), Incarnation: got, Number: early.Number()}).IsZero() {
@@ -89,7 +89,7 @@ func TestAnotherProcessWithTheSameID(t *testing.T) {
 	r := openReady(t, cfg)
 	other := fsm.Header{Replica: r.ID(), Incarnation: r.Status(t.Context()).Incarnation + 1, First: 1}
 	entry := other.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.OpenReplica("r1"))))
-	if err := r.view.Raft.Apply(entry, eventually.Soon).Error(); err != nil {
+	if err := r.raft.Apply(entry, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
 	register(t, session(t, r, 1), "topic", "")

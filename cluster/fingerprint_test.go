@@ -30,7 +30,7 @@ func TestFingerprintNow(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	register(t, session(t, r, 1), "topic", "")
 	awaitApplied(t, r)
-	s := r.view.Registry.State()
+	s := r.registry.State()
 	at, fp, err := r.Fingerprint(context.Background(), 0)
 	if err != nil || at != s.Index() || fp != s.Fingerprint() {
 		t.Errorf("index %d, fingerprint %s, error %v; want %d, %s", at, fp, err, s.Index(), s.Fingerprint())
@@ -42,7 +42,7 @@ func TestFingerprintsOfThePast(t *testing.T) {
 	want := make(map[uint64]fsm.Fingerprint)
 	for i := range 10 {
 		change(t, r, fsm.CreateTopic(fmt.Sprintf("topic-%d", i)))
-		s := r.view.Registry.State()
+		s := r.registry.State()
 		want[s.Index()] = s.Fingerprint()
 	}
 	for index, fp := range want {
@@ -60,7 +60,7 @@ func TestFingerprintTooOld(t *testing.T) {
 	first := openReady(t, cfg)
 	populate(t, first)
 	compact(t, first)
-	old := first.view.Registry.State().Index() - 1
+	old := first.registry.State().Index() - 1
 	mustClose(t, first)
 	r := openReady(t, cfg)
 	if _, _, err := r.Fingerprint(context.Background(), old); !errors.Is(err, fsm.ErrIndexTooOld) {
@@ -72,7 +72,7 @@ func TestFingerprintNotReached(t *testing.T) {
 	parallel.Test(t)
 	r := openReady(t, testConfig(t.TempDir()))
 	awaitApplied(t, r)
-	ahead := r.view.Registry.State().Index() + 2
+	ahead := r.registry.State().Index() + 2
 	for _, index := range []uint64{ahead, 1 << 62} {
 		if _, _, err := r.Fingerprint(context.Background(), index); !errors.Is(err, api.ErrNotReached) {
 			t.Errorf("at %d: error %v, want ErrNotReached", index, err)
@@ -88,7 +88,7 @@ func TestFingerprintNotReached(t *testing.T) {
 func TestFingerprintWaitsBriefly(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	awaitApplied(t, r)
-	next := r.view.Registry.State().Index() + 1
+	next := r.registry.State().Index() + 1
 	type answer struct {
 		fp  fsm.Fingerprint
 		err error
@@ -99,7 +99,7 @@ func TestFingerprintWaitsBriefly(t *testing.T) {
 		got <- answer{fp, err}
 	}()
 	change(t, r, fsm.CreateTopic("topic"))
-	if a := <-got; a.err != nil || a.fp != r.view.Registry.State().Fingerprint() {
+	if a := <-got; a.err != nil || a.fp != r.registry.State().Fingerprint() {
 		t.Errorf("fingerprint %s, error %v", a.fp, a.err)
 	}
 }
@@ -111,8 +111,8 @@ func TestFingerprintAtAnEntryOfRaft(t *testing.T) {
 	change(t, r, fsm.CreateTopic("topic"))
 	awaitApplied(t, r)
 	awaitFormat(t, r)
-	before := r.view.Registry.State()
-	future := r.view.Raft.Barrier(eventually.Soon)
+	before := r.registry.State()
+	future := r.raft.Barrier(eventually.Soon)
 	if err := future.Error(); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestFingerprintAtAnEntryOfRaft(t *testing.T) {
 		t.Fatalf("the barrier is entry %d, the registry at %d", barrier, before.Index())
 	}
 	eventually.True(t, eventually.Soon, "the barrier counts as applied", func() error {
-		if at := r.network.own.appliedIndex(); at < barrier {
+		if at := r.local.appliedIndex(); at < barrier {
 			return fmt.Errorf("entry %d does", at)
 		}
 		return nil

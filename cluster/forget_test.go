@@ -13,7 +13,7 @@ import (
 func awaitContents(t *testing.T, r *Replica, want string) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "the expected topics and channels", func() error {
-		if got := contents(r.view.Registry.State()); got != want {
+		if got := contents(r.registry.State()); got != want {
 			return fmt.Errorf("%s has %.200q, want %q", r.Name(), got, want)
 		}
 		return nil
@@ -41,7 +41,7 @@ func TestStoredEphemeralNamesExpire(t *testing.T) {
 	register(t, session(t, r, 2), "orders", "tail7#ephemeral")
 	awaitContents(t, r, "orders(true)[billing tail7#ephemeral] ")
 
-	state := r.view.Registry.State()
+	state := r.registry.State()
 	if got := state.History(history.Filter{Kind: history.TopicDeleted}); len(got) != 1 || got[0].Caller != "expiry" {
 		t.Errorf("history of deleted topics: %+v, want one by expiry", got)
 	}

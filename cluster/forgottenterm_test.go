@@ -5,10 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 )
 
 // A follower that has accepted a commit index from a leader must not restart in an older term, even
@@ -39,7 +38,7 @@ func checkTermSurvivesACrash(t *testing.T, fill func(request *raft.AppendEntries
 	c.checkSameState()
 	leader, follower := c.leader(), c.follower()
 	var last raft.Log
-	if err := follower.view.Stores.Log.GetLog(follower.view.Applied.Load(), &last); err != nil {
+	if err := follower.stores.Log.GetLog(follower.applied.Load(), &last); err != nil {
 		t.Fatal(err)
 	}
 	id := []byte(leader.ID())
@@ -49,12 +48,11 @@ func checkTermSurvivesACrash(t *testing.T, fill func(request *raft.AppendEntries
 	}
 	fill(request, &last)
 	// Without the old leader there is no election that would write the term for another reason.
-	if err := leader.view.Raft.Shutdown().Error(); err != nil {
+	if err := leader.raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
-	port := impersonate(t, leader, leader.announcer)
-	port.Book = leader.view.Port.Book
-	sender := wire.NewTransport(wire.NewStream(port, leader.ID()), hclog.NewNullLogger())
+	dialer := openPort(t, leader.self, leader.keys, leader.peers)
+	sender := raftnet.New(raftnet.Config{ID: leader.ID(), Dialer: dialer, Peers: leader.peers})
 	defer func() { _ = sender.Close() }()
 	var response raft.AppendEntriesResponse
 	err := sender.AppendOnce(raft.ServerID(follower.ID()), raft.ServerAddress(follower.ID()), request, &response)
@@ -63,7 +61,7 @@ func checkTermSurvivesACrash(t *testing.T, fill func(request *raft.AppendEntries
 	}
 
 	image := filepath.Join(t.TempDir(), "crashed")
-	if err := os.CopyFS(image, os.DirFS(follower.view.Data.Dir)); err != nil {
+	if err := os.CopyFS(image, os.DirFS(follower.data.Dir)); err != nil {
 		t.Fatal(err)
 	}
 	stores, closeStores := storesOf(t, image)

@@ -39,7 +39,7 @@ func TestFormatRisesWhenAllKnowIt(t *testing.T) {
 	c.checkSameState()
 	leading := c.leader()
 	if plainraft.BecomesTrue(3*duties.RaiseEvery, func() bool {
-		return leading.view.Registry.State().Format() > olderFormat
+		return leading.registry.State().Format() > olderFormat
 	}) {
 		t.Fatal("it rose with a replica that does not know it")
 	}
@@ -72,7 +72,7 @@ func TestFormatRisesWhenAllKnowIt(t *testing.T) {
 func TestTooOldForTheFormatInForce(t *testing.T) {
 	c := newTestCluster(t, 1, nil)
 	eventually.True(t, eventually.Soon, "the format is in force", func() error {
-		if c.leader().view.Registry.State().Format() < duties.KnownFormat {
+		if c.leader().registry.State().Format() < duties.KnownFormat {
 			return errors.New("it is not")
 		}
 		return nil
@@ -116,7 +116,7 @@ func TestReaderKeepsTheFormatDown(t *testing.T) {
 	c.start(0)
 	waitReady(t, c.replicas[0])
 	if plainraft.BecomesTrue(3*duties.RaiseEvery, func() bool {
-		return c.replicas[0].view.Registry.State().Format() > olderFormat
+		return c.replicas[0].registry.State().Format() > olderFormat
 	}) {
 		t.Fatal("it rose with a reader that does not know it")
 	}
@@ -125,7 +125,7 @@ func TestReaderKeepsTheFormatDown(t *testing.T) {
 	c.start(1)
 	eventually.True(t, eventually.Soon, "the format is in force", func() error {
 		for _, r := range c.running() {
-			if format := r.view.Registry.State().Format(); format != duties.KnownFormat {
+			if format := r.registry.State().Format(); format != duties.KnownFormat {
 				return fmt.Errorf("%s has %d", r.Name(), format)
 			}
 		}

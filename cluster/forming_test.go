@@ -71,7 +71,7 @@ func TestCrashAfterTheFirstEntry(t *testing.T) {
 	id.Phase = storage.Forming
 	writeIdentity(t, dir, id)
 	r := openReady(t, testConfig(dir))
-	if got := r.view.Data.Cluster(); got != id.Cluster {
+	if got := r.data.Cluster(); got != id.Cluster {
 		t.Errorf("it is of cluster %q, want %q", got, id.Cluster)
 	}
 }
@@ -92,10 +92,10 @@ func TestBootstrapWithoutAnIdentity(t *testing.T) {
 	}
 	r := open(t, cfg)
 	me := []raft.Server{{ID: raft.ServerID(r.ID()), Address: raft.ServerAddress(r.ID())}}
-	inTheWay := blocked(t, r.view.Data.Dir, storage.IdentityFile)
+	inTheWay := blocked(t, r.data.Dir, storage.IdentityFile)
 	if err := r.membership.Bootstrap(me); err == nil || !strings.Contains(err.Error(), "cannot write") ||
-		r.view.Raft.LastIndex() > 0 {
-		t.Errorf("error %v, and %d entries", err, r.view.Raft.LastIndex())
+		r.raft.LastIndex() > 0 {
+		t.Errorf("error %v, and %d entries", err, r.raft.LastIndex())
 	}
 	if err := os.Remove(inTheWay); err != nil {
 		t.Fatal(err)

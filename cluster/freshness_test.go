@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
@@ -56,7 +56,7 @@ func TestHeartbeatsDoNotMakeFresh(t *testing.T) {
 		cfg.IsolationTimeout = 2 * time.Second
 		cfg.hooks.fault = func(to string, beat bool) error {
 			if id := starved.Load(); id != nil && *id == to && !beat {
-				return wire.ErrCut
+				return port.ErrPartitioned
 			}
 			return nil
 		}
@@ -66,7 +66,7 @@ func TestHeartbeatsDoNotMakeFresh(t *testing.T) {
 	if _, _, _, age := leader.Position(); age != 0 {
 		t.Errorf("the leader's age is %s", age)
 	}
-	starved.Store(&f.view.Data.ID)
+	starved.Store(&f.data.ID)
 	change(t, leader, fsm.CreateTopic("topic"))
 	committed := time.Now()
 	eventually.True(t, eventually.Soon, "the follower is not ready", func() error {
@@ -84,15 +84,15 @@ func TestHeartbeatsDoNotMakeFresh(t *testing.T) {
 	if _, reason := f.Ready(); !strings.Contains(reason, "has not caught up with the leader for ") {
 		t.Errorf("reason %q", reason)
 	}
-	if f.view.Term().Leader == "" || !f.Admits() {
-		t.Errorf("leader %q, accepts nsqds: %v", f.view.Term().Leader, f.Admits())
+	if f.leadership.Term().Leader == "" || !f.Admits() {
+		t.Errorf("leader %q, accepts nsqds: %v", f.leadership.Term().Leader, f.Admits())
 	}
 	if ms := f.Status(t.Context()).LastContactMS; ms < 2000 {
 		t.Errorf("the status says %d ms", ms)
 	}
 	starved.Store(nil)
 	waitReady(t, f)
-	if !strings.Contains(listings(f.view.Registry.State()), `"topic"`) {
+	if !strings.Contains(listings(f.registry.State()), `"topic"`) {
 		t.Error("it is ready without the topic")
 	}
 	// At first it may be fresh as of a question that it asked while the topic was committed.
@@ -133,7 +133,7 @@ func (h *committedTopics) check(r *Replica) error {
 	known := h.all[max(0, len(h.all)-200):]
 	h.mu.Unlock()
 	asOf := r.reads.FreshAsOf()
-	state := r.view.Registry.State()
+	state := r.registry.State()
 	for _, one := range known {
 		if _, there := state.Lookup(one.name); !there && one.done.Before(asOf) {
 			return fmt.Errorf("%s lacks %s, committed %s before the time as of which it is fresh",

@@ -18,12 +18,12 @@ func TestBootstrapWaitsForSpace(t *testing.T) {
 	disk.on(&cfg)
 	cfg.hooks.watch = func(w *storage.WatchedLog) { w.Space.Fill(syscall.ENOSPC) }
 	r := open(t, cfg)
-	if plainraft.BecomesTrue(5*membership.FormationPoll, func() bool { return r.view.Data.Cluster() != "" }) {
+	if plainraft.BecomesTrue(5*membership.FormationPoll, func() bool { return r.data.Cluster() != "" }) {
 		t.Error("it has formed a cluster on a full disk")
 	}
 	disk.full.Store(false)
 	waitReady(t, r)
-	if term, err := r.view.Stores.Stable.GetUint64([]byte("CurrentTerm")); err != nil || term == 0 {
+	if term, err := r.stores.Stable.GetUint64([]byte("CurrentTerm")); err != nil || term == 0 {
 		t.Errorf("term %d, error %v", term, err)
 	}
 }

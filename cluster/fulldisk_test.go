@@ -88,12 +88,12 @@ func TestLoneReplicaOutlivesAFullDisk(t *testing.T) {
 	disk.full.Store(true)
 	register(t, s, "told-ok", "")
 	checkFull(t, r, s)
-	term, failed := r.view.Raft.CurrentTerm(), disk.failed.Load()
+	term, failed := r.raft.CurrentTerm(), disk.failed.Load()
 	if plainraft.BecomesTrue(20*cfg.RaftTimeout, func() bool {
-		return r.view.Raft.CurrentTerm() != term || disk.failed.Load() != failed
+		return r.raft.CurrentTerm() != term || disk.failed.Load() != failed
 	}) {
 		t.Errorf("%d elections and %d writes while the disk is full",
-			r.view.Raft.CurrentTerm()-term, disk.failed.Load()-failed)
+			r.raft.CurrentTerm()-term, disk.failed.Load()-failed)
 	}
 	start := time.Now()
 	if !lists(read(t, r), "before", 1) {
@@ -143,7 +143,7 @@ func TestFullDiskOfOneInACluster(t *testing.T) {
 		disks[sick].full.Store(false)
 		c.ready()
 		c.checkSameState()
-		if _, found := c.replicas[sick].view.Registry.State().Lookup("without-" + role); !found {
+		if _, found := c.replicas[sick].registry.State().Lookup("without-" + role); !found {
 			t.Errorf("the %s has not caught up", role)
 		}
 	}
@@ -175,12 +175,12 @@ func TestFullDiskDoesNotLead(t *testing.T) {
 	}
 	leader, sick := c.leader(), c.follower()
 	disks[c.index(sick)].full.Store(true)
-	sick.view.Stores.Space.Fill(syscall.ENOSPC)
-	term := leader.view.Raft.CurrentTerm()
+	sick.stores.Space.Fill(syscall.ENOSPC)
+	term := leader.raft.CurrentTerm()
 	if err := leader.leader.TransferTo(t.Context(), sick.ID()); err == nil {
 		t.Error("it was told to lead")
 	}
-	if plainraft.BecomesTrue(5*leader.cfg.RaftTimeout, func() bool { return leader.view.Raft.CurrentTerm() > term }) {
+	if plainraft.BecomesTrue(5*leader.cfg.RaftTimeout, func() bool { return leader.raft.CurrentTerm() > term }) {
 		t.Error("there was an election")
 	}
 }

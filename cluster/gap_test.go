@@ -34,7 +34,7 @@ func newGapCluster(t *testing.T) *testCluster {
 	})
 	register(t, session(t, c.replicas[0], 1), "topic", "channel")
 	c.checkSameState()
-	missed := c.replicas[2].view.Raft.LastIndex()
+	missed := c.replicas[2].raft.LastIndex()
 	c.stop(2)
 	n := 0
 	eventually.True(t, eventually.Soon, "the others' logs begin after what the third has", func() error {
@@ -43,7 +43,7 @@ func newGapCluster(t *testing.T) *testCluster {
 			change(t, c.replicas[0], fsm.CreateTopic(fmt.Sprintf("missed-%d", n)))
 		}
 		for _, r := range c.running() {
-			if first, err := r.view.Stores.Log.FirstIndex(); err != nil || first <= missed+1 {
+			if first, err := r.stores.Log.FirstIndex(); err != nil || first <= missed+1 {
 				return fmt.Errorf("%s begins at %d, %d is needed, error %v", r.Name(), first, missed+2, err)
 			}
 		}
@@ -123,7 +123,7 @@ func leaveHole(t *testing.T, c *testCluster) (dir string) {
 // A start accepts the hole that release 0.1.0 has left, and removes it.
 func TestStartWithAHoleThatAReleaseLeft(t *testing.T) {
 	c := newGapCluster(t)
-	want := c.replicas[0].view.Registry.State().Counts().Topics + 1
+	want := c.replicas[0].registry.State().Counts().Topics + 1
 	dir := leaveHole(t, c)
 	before := spansOf(t, dir)
 	for _, dry := range []bool{true, true, false} {

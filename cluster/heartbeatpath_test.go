@@ -17,7 +17,7 @@ func TestHeartbeatsDuringSlowWrites(t *testing.T) {
 	// A busy machine may stop all replicas for longer than the timeout of other tests.
 	c := newFaultyCluster(t, noWriteLimit, func(_ int, cfg *Config) { cfg.RaftTimeout = 1500 * time.Millisecond })
 	leader := c.replicas[c.choose("leader")]
-	term := leader.view.Raft.CurrentTerm()
+	term := leader.raft.CurrentTerm()
 	fault, release := hang(lands)
 	changed := make(chan error, 1)
 	for i, r := range c.replicas {
@@ -33,7 +33,7 @@ func TestHeartbeatsDuringSlowWrites(t *testing.T) {
 	}
 	const answered = 2500 * time.Millisecond // of the 3 s for which heartbeats are answered during one write
 	if plainraft.BecomesTrue(answered, func() bool {
-		return leader.view.Raft.CurrentTerm() != term || leader.view.Raft.State() != raft.Leader
+		return leader.raft.CurrentTerm() != term || leader.raft.State() != raft.Leader
 	}) {
 		t.Error("the leader is deposed while its followers write")
 	}

@@ -11,15 +11,15 @@ import (
 func TestGreetingDuringAStart(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	change(t, r, fsm.CreateTopic("topic"))
-	starting := &announcer{
-		cfg:      &r.cfg,
-		data:     r.view.Data,
-		stores:   r.view.Stores,
-		registry: r.view.Registry,
+	starting := &identity{
+		cfg:      r.cfg,
+		data:     r.data,
+		log:      r.stores.Log,
+		registry: r.registry,
 		journal:  r.journal,
-		port:     r.view.Port,
+		keys:     r.keys,
 	}
-	if got, want := starting.Hello().Last, r.view.Raft.LastIndex(); got != want || want == 0 {
+	if got, want := starting.Hello().Last, r.raft.LastIndex(); got != want || want == 0 {
 		t.Errorf("it says that its log ends at %d, want %d", got, want)
 	}
 }

@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
 // When a replica accepts a newer start of another one, it closes the connections of the earlier start.
 func TestConnectionsOfAFormerLifeEnd(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
-	as := func(l storage.Starts) (*wire.Port, net.Conn) {
-		p := impersonate(t, r, peerWithStarts{fixedPeer{"other", r.view.Data.Cluster()}, l})
-		c, err := p.Dial(t.Context(), wire.KindJournal, r.ID(), r.view.Port.Listener.Addr().String())
+	as := func(l storage.Starts) (*port.Port, net.Conn) {
+		p := impersonate(t, r, peerWithStarts{fixedPeer{"other", r.data.Cluster()}, l})
+		c, err := p.DialAddress(t.Context(), port.KindJournal, r.ID(), r.port.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -33,8 +33,8 @@ func TestConnectionsOfAFormerLifeEnd(t *testing.T) {
 	if _, err := former.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the former start's connection stays: %v", err)
 	}
-	p := impersonate(t, r, peerWithStarts{fixedPeer{"other", r.view.Data.Cluster()}, first})
-	if c, err := p.Dial(t.Context(), wire.KindCall, r.ID(), r.view.Port.Listener.Addr().String()); err == nil {
+	p := impersonate(t, r, peerWithStarts{fixedPeer{"other", r.data.Cluster()}, first})
+	if c, err := p.DialAddress(t.Context(), port.KindCall, r.ID(), r.port.Addr().String()); err == nil {
 		_ = c.Close()
 		t.Error("the former start is taken again")
 	}
@@ -44,14 +44,14 @@ func TestConnectionsOfAFormerLifeEnd(t *testing.T) {
 func TestLifeIsKeptBeforeItIsAccepted(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	for l := (storage.Starts{}).Next(); l.Count < 30; l = l.Next() {
-		p := impersonate(t, r, peerWithStarts{fixedPeer{"other", r.view.Data.Cluster()}, l})
-		c, err := p.Dial(t.Context(), wire.KindCall, r.ID(), r.view.Port.Listener.Addr().String())
+		p := impersonate(t, r, peerWithStarts{fixedPeer{"other", r.data.Cluster()}, l})
+		c, err := p.DialAddress(t.Context(), port.KindCall, r.ID(), r.port.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept, err := peers.LoadTable(r.view.Data, r.view.Data.Cluster(), peers.TableConfig{})
+		kept, err := peers.LoadTable(r.data, r.data.Cluster(), peers.TableConfig{})
 		_ = c.Close()
-		p.Wait()
+		p.Close()
 		if err != nil || kept.Get("other").Start != l.NewestStart() {
 			t.Fatalf("start %d was accepted, on disk is %+v, error %v", l.Count, kept.Get("other").Start, err)
 		}

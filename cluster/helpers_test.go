@@ -14,29 +14,34 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 // testConfig returns the configuration of a replica named r1, which forms a cluster by itself, elects itself quickly
 // and expires nothing.
 func testConfig(dir string) Config {
 	return Config{
-		Name:              "r1",
-		DataPath:          dir,
-		Version:           "0.0.0",
-		Limits:            Limits{RegisterWindow: 256},
-		CommitTimeout:     eventually.Soon,
-		ReplicaGrace:      time.Hour,
-		IsolationTimeout:  time.Hour,
-		RaftTimeout:       50 * time.Millisecond,
-		InactiveTimeout:   time.Hour,
-		TombstoneLifetime: time.Hour,
-		DeadAfter:         time.Hour,
+		Name:     "r1",
+		DataPath: dir,
+		Version:  "0.0.0",
+		Limits:   Limits{RegisterWindow: 256},
+		Settings: tuning.Settings{
+			CommitTimeout:     eventually.Soon,
+			ReplicaGrace:      time.Hour,
+			IsolationTimeout:  time.Hour,
+			RaftTimeout:       50 * time.Millisecond,
+			InactiveTimeout:   time.Hour,
+			TombstoneLifetime: time.Hour,
+			DeadAfter:         time.Hour,
+		},
 		Network: Network{
 			Gossip:           gossip.Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"},
 			ClusterAdvertise: "127.0.0.1",
@@ -87,10 +92,10 @@ func openReady(t testing.TB, cfg Config) *Replica {
 	t.Helper()
 	r := open(t, cfg)
 	waitReady(t, r)
-	if r.view.Term().Own {
+	if r.leadership.Term().Own {
 		awaitFormat(t, r)
 		eventually.True(t, eventually.Soon, "the cluster's id is stored", func() error {
-			if r.view.Data.Cluster() == "" {
+			if r.data.Cluster() == "" {
 				return errors.New("the replica is still forming it")
 			}
 			return nil
@@ -104,19 +109,22 @@ func openReady(t testing.TB, cfg Config) *Replica {
 func awaitKeys(t testing.TB, r *Replica) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "the cluster has keys", func() error {
-		if !r.view.Port.Keys.Get(r.view.Data.Cluster()).Required {
+		if !r.keys.Get(r.data.Cluster()).Required {
 			return errors.New("not every server has them")
 		}
 		return nil
 	})
 }
 
-// impersonate returns the port of a replica that has the keys of r's cluster. Its connections end with the test.
-func impersonate(t testing.TB, r *Replica, as wire.Local) *wire.Port {
-	t.Helper()
-	p := wire.NewPort(noListener{}, as, r.log)
-	p.Keys = r.view.Port.Keys
-	t.Cleanup(func() { p.Drop(); p.Wait() })
+// impersonate returns the port of a replica that has the keys of r's cluster.
+func impersonate(t testing.TB, r *Replica, as port.Local) *port.Port {
+	return openPort(t, as, r.keys, peers.NewTable())
+}
+
+// openPort returns a cluster port that is not part of any replica. It is closed when the test ends.
+func openPort(t testing.TB, as port.Local, store *keys.Store, table *peers.Table) *port.Port {
+	p := port.New(port.Config{Listener: ports.Listen(), Local: as, Peers: table, Keys: store, Log: discard})
+	t.Cleanup(func() { p.Close(); p.Wait() })
 	return p
 }
 
@@ -170,7 +178,7 @@ func mustClose(t testing.TB, r *Replica) {
 func awaitFormat(t testing.TB, r *Replica) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "the format is in force", func() error {
-		if in := r.view.Registry.State().Format(); in < duties.KnownFormat {
+		if in := r.registry.State().Format(); in < duties.KnownFormat {
 			return fmt.Errorf("format %d is", in)
 		}
 		return nil

@@ -19,7 +19,7 @@ func TestOlderCopyOfTheSameLifeIsRefused(t *testing.T) {
 			c := newTestCluster(t, 3, nil)
 			i := 2
 			for n, r := range c.replicas {
-				if r.view.Term().Own == (role == "leader") {
+				if r.leadership.Term().Own == (role == "leader") {
 					i = n
 				}
 			}
@@ -29,7 +29,7 @@ func TestOlderCopyOfTheSameLifeIsRefused(t *testing.T) {
 			c.checkSameState()
 			others := 0
 			for _, r := range c.running() {
-				if known := r.view.Port.Book.Get(c.replicas[i].ID()); known.Acked > 0 {
+				if known := r.peers.Get(c.replicas[i].ID()); known.Acked > 0 {
 					others++
 				}
 			}
@@ -39,7 +39,7 @@ func TestOlderCopyOfTheSameLifeIsRefused(t *testing.T) {
 			c.stop(i)
 			c.replaceData(i, old)
 			c.checkRefused(i, "ends at entry", "has acknowledged entry")
-			if _, ok := c.leader().view.Registry.State().Lookup("acknowledged"); !ok {
+			if _, ok := c.leader().registry.State().Lookup("acknowledged"); !ok {
 				t.Error("an acknowledged change is lost")
 			}
 		})
@@ -64,7 +64,7 @@ func TestWitnessOfALaterLifeRefusesTheCopy(t *testing.T) {
 	c.replaceData(1, old)
 	r2 := c.start(2)
 	c.checkRefused(1, "not the history") // it counts the same start, of another nonce
-	if r2.view.Term().Own {
+	if r2.leadership.Term().Own {
 		t.Error("the copy has voted")
 	}
 }
@@ -76,7 +76,7 @@ func TestCopyOfALiveReplicaGoes(t *testing.T) {
 	live := c.replicas[1]
 	c.awaitKnownStart(live, c.replicas[0], c.replicas[2])
 	c.checkEndsRefused(1, c.copyPath(1), "runs already", "never copy a data path")
-	c.alter = func(_ int, cfg *Config) { cfg.ClusterAdvertise = live.view.Port.Listener.Addr().String() }
+	c.alter = func(_ int, cfg *Config) { cfg.ClusterAdvertise = live.port.Addr().String() }
 	c.checkEndsRefused(1, c.copyPath(1), "runs already") // also when it says that it is where the live one is
 	change(t, live, fsm.CreateTopic("afterwards"))
 	c.checkSameState()
@@ -85,7 +85,7 @@ func TestCopyOfALiveReplicaGoes(t *testing.T) {
 		t.Errorf("the live one ended: %v", err)
 	default:
 	}
-	if known := c.replicas[0].view.Port.Book.Get(live.ID()); known.Start != live.announcer.start.starts.NewestStart() {
+	if known := c.replicas[0].peers.Get(live.ID()); known.Start != live.self.start.starts.NewestStart() {
 		t.Error("the copy is taken for the live one")
 	}
 }

@@ -60,7 +60,7 @@ func (c *testCluster) tryOpen(i int, dir string) (*Replica, error) {
 	cfg.Logger = c.log.Logger().With("replica", cfg.Name+" copy")
 	cfg.BootstrapExpect = len(c.replicas)
 	for _, r := range c.running() {
-		cfg.Gossip.Join = append(cfg.Gossip.Join, r.view.Gossip.Address)
+		cfg.Gossip.Join = append(cfg.Gossip.Join, r.gossip.Address)
 	}
 	if c.alter != nil {
 		c.alter(i, &cfg)
@@ -73,7 +73,7 @@ func (c *testCluster) awaitKnownStart(of *Replica, by ...*Replica) {
 	c.t.Helper()
 	for _, r := range by {
 		eventually.True(c.t, eventually.Soon, "the start is known", func() error {
-			if known := r.view.Port.Book.Get(of.ID()); known.Start != of.announcer.start.starts.NewestStart() {
+			if known := r.peers.Get(of.ID()); known.Start != of.self.start.starts.NewestStart() {
 				return errors.New("it is not")
 			}
 			return nil

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
@@ -18,11 +17,11 @@ func TestHeldCallEnds(t *testing.T) {
 	leader, f := c.leader(), c.follower()
 	c.cutOff(f, true)
 	change(t, leader, fsm.CreateTopic("topic"))
-	if err := leader.view.Raft.RemoveServer(raft.ServerID(f.view.Data.ID), 0, eventually.Soon).Error(); err != nil {
+	if err := leader.raft.RemoveServer(raft.ServerID(f.data.ID), 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
 	eventually.True(t, eventually.Soon, "no call is held", func() error {
-		if leader.view.Transport.Holder.Holds(f.ID()) {
+		if leader.transport.Busy(f.ID()) {
 			return errors.New("it still is")
 		}
 		return nil
@@ -39,15 +38,15 @@ func TestHeldCallEnds(t *testing.T) {
 func TestCallsAfterConnectionsWereDropped(t *testing.T) {
 	c := newTestCluster(t, 2, nil)
 	leader, f := c.leader(), c.follower()
-	_ = leader.view.Transport.Call(raft.ServerID(f.view.Data.ID), func() error { return wire.ErrCut })
+	leader.port.CloseConns()
 	for range 8 {
 		var answer raft.AppendEntriesResponse
 		beat := &raft.AppendEntriesRequest{
-			RPCHeader: plainraft.HeaderOf(leader.view.Data.ID),
-			Term:      leader.view.Raft.CurrentTerm(),
+			RPCHeader: plainraft.HeaderOf(leader.data.ID),
+			Term:      leader.raft.CurrentTerm(),
 		}
-		if err := leader.view.Transport.AppendEntries(raft.ServerID(f.view.Data.ID),
-			raft.ServerAddress(f.view.Data.ID), beat, &answer); err != nil {
+		if err := leader.transport.AppendEntries(raft.ServerID(f.data.ID),
+			raft.ServerAddress(f.data.ID), beat, &answer); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
@@ -23,9 +25,9 @@ func TestRaftAndBatchesOfNoClusterAreRefused(t *testing.T) {
 		"of a cluster": openReady(t, testConfig(t.TempDir())),
 		"of none":      open(t, blank),
 	} {
-		stranger := wire.NewPort(noListener{}, fixedPeer{ID: "stranger"}, r.log)
-		for _, kind := range []byte{wire.KindRaft, wire.KindJournal} {
-			c, err := stranger.Dial(t.Context(), kind, r.ID(), r.view.Port.Listener.Addr().String())
+		stranger := openPort(t, fixedPeer{ID: "stranger"}, new(keys.Store), peers.NewTable())
+		for _, kind := range []byte{port.KindRaft, port.KindJournal} {
+			c, err := stranger.DialAddress(t.Context(), kind, r.ID(), r.port.Addr().String())
 			if err == nil {
 				_ = c.Close()
 			}
@@ -42,17 +44,17 @@ func TestElectionWhileForming(t *testing.T) {
 	for range 50 {
 		c := newUnformedCluster(t, 3, nil)
 		first := slices.MinFunc(c.replicas, func(a, b *Replica) int { return strings.Compare(a.ID(), b.ID()) })
-		for me := first.view.Data.Identity(); me.Phase != storage.Forming &&
-			me.Cluster == ""; me = first.view.Data.Identity() {
+		for me := first.data.Identity(); me.Phase != storage.Forming &&
+			me.Cluster == ""; me = first.data.Identity() {
 			runtime.Gosched()
 		}
-		release := holdIdentity(first.view.Data)
+		release := holdIdentity(first.data)
 		// otherwise this goroutine was too late, as on a busy machine
-		inTime := first.view.Data.Identity().Phase == storage.Forming
-		cluster := first.view.Data.Identity().Cluster
+		inTime := first.data.Identity().Phase == storage.Forming
+		cluster := first.data.Identity().Cluster
 		if inTime && plainraft.BecomesTrue(4*first.cfg.RaftTimeout, func() bool {
-			return first.view.Term().Own && !slices.ContainsFunc(c.replicas, func(r *Replica) bool {
-				return r != first && r.view.Data.Cluster() == cluster
+			return first.leadership.Term().Own && !slices.ContainsFunc(c.replicas, func(r *Replica) bool {
+				return r != first && r.data.Cluster() == cluster
 			})
 		}) {
 			t.Error("it leads replicas that do not know of which cluster they are")
@@ -77,7 +79,7 @@ func TestCrashWhileForming(t *testing.T) {
 	id.Cluster, id.Phase = storage.RandomID(), storage.Forming
 	writeIdentity(t, dir, id)
 	r := openReady(t, testConfig(dir))
-	if got := r.view.Data.Cluster(); got != id.Cluster {
+	if got := r.data.Cluster(); got != id.Cluster {
 		t.Errorf("cluster %s, want %s", got, id.Cluster)
 	}
 	if identityOf(t, dir).Phase == storage.Forming {
@@ -89,9 +91,9 @@ func TestCrashWhileForming(t *testing.T) {
 func TestJoinComesFirst(t *testing.T) {
 	one := openReady(t, testConfig(t.TempDir()))
 	cfg := testConfig(t.TempDir())
-	cfg.Name, cfg.Gossip.Join = "r2", []string{one.view.Gossip.Address}
+	cfg.Name, cfg.Gossip.Join = "r2", []string{one.gossip.Address}
 	two := openReady(t, cfg)
-	if a, b := one.view.Data.Cluster(), two.view.Data.Cluster(); a != b {
+	if a, b := one.data.Cluster(), two.data.Cluster(); a != b {
 		t.Errorf("clusters %s and %s", a, b)
 	}
 }
@@ -112,7 +114,7 @@ func TestManyCommandsWithLongTexts(t *testing.T) {
 	}
 	change(t, r, fsm.Tombstone(fsm.AllTopics, info.BroadcastAddress+":4151"))
 	eventually.True(t, eventually.Soon, "the tombstones end", func() error {
-		if n := r.view.Registry.State().Counts().Tombstones; n > 0 {
+		if n := r.registry.State().Counts().Tombstones; n > 0 {
 			return fmt.Errorf("%d are left", n)
 		}
 		return nil

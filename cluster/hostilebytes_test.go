@@ -17,7 +17,8 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
@@ -34,7 +35,7 @@ const (
 // connectAs connects to a replica under the id of another one, as if that one had a memory fault.
 func connectAs(t *testing.T, from, to *Replica, kind byte) net.Conn {
 	t.Helper()
-	c, err := from.view.Port.Reach(t.Context(), kind, to.ID())
+	c, err := from.port.Dial(t.Context(), kind, to.ID())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +46,7 @@ func connectAs(t *testing.T, from, to *Replica, kind byte) net.Conn {
 // ask sends a request of Raft and the data behind it, and returns the error in the answer.
 func ask(t *testing.T, from, to *Replica, kind byte, request any, data []byte) string {
 	t.Helper()
-	c := connectAs(t, from, to, wire.KindRaft)
+	c := connectAs(t, from, to, port.KindRaft)
 	message := bytes.NewBuffer([]byte{kind})
 	if err := codec.NewEncoder(message, &codec.MsgpackHandle{}).Encode(request); err != nil {
 		t.Fatal(err)
@@ -85,15 +86,15 @@ func newHostileCluster(t *testing.T) *hostileCluster {
 	}
 	change(t, c.leading, fsm.CreateTopic("before"))
 	c.checkSameState()
-	c.term = c.leading.view.Raft.CurrentTerm()
+	c.term = c.leading.raft.CurrentTerm()
 	return c
 }
 
 // checkUnharmed checks that all replicas go on as before, and start again.
 func (c *hostileCluster) checkUnharmed() {
 	c.t.Helper()
-	if now := c.leader(); now.view.Raft.CurrentTerm() > c.term+3 { // a busy machine may elect another leader
-		c.t.Errorf("term %d, it was %d", now.view.Raft.CurrentTerm(), c.term)
+	if now := c.leader(); now.raft.CurrentTerm() > c.term+3 { // a busy machine may elect another leader
+		c.t.Errorf("term %d, it was %d", now.raft.CurrentTerm(), c.term)
 	}
 	change(c.t, c.follower, fsm.CreateTopic("after"))
 	for _, r := range c.replicas {
@@ -117,7 +118,7 @@ func (c *hostileCluster) checkUnharmed() {
 // A leader with a fault sends entries and snapshots that would end a follower, now or at its next start.
 func TestBrokenEntriesAndSnapshots(t *testing.T) {
 	c := newHostileCluster(t)
-	header, last := requestHeader(c.leading), c.follower.view.Raft.LastIndex()
+	header, last := requestHeader(c.leading), c.follower.raft.LastIndex()
 	next := func(entries ...*raft.Log) *raft.AppendEntriesRequest {
 		r := &raft.AppendEntriesRequest{
 			RPCHeader:         header,
@@ -154,7 +155,7 @@ func TestBrokenEntriesAndSnapshots(t *testing.T) {
 		"is committed here") {
 		t.Errorf("another entry in place of a committed one: answer %q", answer)
 	}
-	servers := raft.EncodeConfiguration(c.leading.view.Raft.GetConfiguration().Configuration())
+	servers := raft.EncodeConfiguration(c.leading.raft.GetConfiguration().Configuration())
 	snapshot := raft.InstallSnapshotRequest{
 		RPCHeader:          header,
 		SnapshotVersion:    1,
@@ -182,7 +183,7 @@ func TestBrokenEntriesAndSnapshots(t *testing.T) {
 // A follower with a fault acts as the leader, or asks for another one.
 func TestFalseLeaders(t *testing.T) {
 	c := newHostileCluster(t)
-	header, last := requestHeader(c.third), c.leading.view.Raft.LastIndex()
+	header, last := requestHeader(c.third), c.leading.raft.LastIndex()
 	forged := &raft.AppendEntriesRequest{
 		RPCHeader:         header,
 		Term:              c.term,
@@ -203,7 +204,7 @@ func TestFalseLeaders(t *testing.T) {
 		Term:            c.term,
 		LastLogIndex:    last,
 		LastLogTerm:     c.term,
-		Configuration:   raft.EncodeConfiguration(c.leading.view.Raft.GetConfiguration().Configuration()),
+		Configuration:   raft.EncodeConfiguration(c.leading.raft.GetConfiguration().Configuration()),
 		Size:            1 << 20,
 	}
 	for name, m := range map[string]struct {
@@ -245,18 +246,21 @@ func TestImpossibleIncarnation(t *testing.T) {
 	c := newHostileCluster(t)
 	open := fsm.AppendChange(nil, new(fsm.OpenReplica("x")))
 	for _, incarnation := range []uint64{1 << 60, math.MaxUint64 - 1, math.MaxUint64} {
-		f := wire.NewForwarder(c.leading.ID(), connectAs(t, c.third, c.leading, wire.KindJournal))
-		go f.Read()
+		f, err := c.third.client.DialLeader(t.Context(), c.leading.ID())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(f.Close)
 		entry := fsm.Header{Replica: c.third.ID(), Incarnation: incarnation, First: 1}.AppendEntry(nil, 1, open)
-		if err := f.Propose(entry)(t.Context()); !errors.Is(err, wire.ErrRefused) {
+		if err := f.Propose(entry)(t.Context()); !errors.Is(err, rpc.ErrRefused) {
 			t.Errorf("incarnation %d: error %v", incarnation, err)
 		}
 	}
 	// A leader with a fault answers that a later one is known.
-	now := c.third.view.Data.Identity().Incarnation
+	now := c.third.data.Identity().Incarnation
 	for _, known := range []uint64{1 << 60, math.MaxUint64} {
 		if err := c.third.replaceIncarnation(&fsm.IncarnationError{Known: known}); err != nil ||
-			c.third.view.Data.Identity().Incarnation != now {
+			c.third.data.Identity().Incarnation != now {
 			t.Errorf("it believed incarnation %d: error %v", known, err)
 		}
 	}
@@ -279,9 +283,9 @@ func TestLongMessagesAndHeldConnections(t *testing.T) {
 		kind byte
 		sent []byte
 	}{
-		"entry of 500 MB": {wire.KindRaft,
+		"entry of 500 MB": {port.KindRaft,
 			append([]byte("\x00\x81\xa7Entries\x91\x81\xa4Data\xc6"), binary.BigEndian.AppendUint32(nil, 500<<20)...)},
-		"batch of 500 MB": {wire.KindJournal, binary.BigEndian.AppendUint32(nil, 500<<20)},
+		"batch of 500 MB": {port.KindJournal, binary.BigEndian.AppendUint32(nil, 500<<20)},
 	} {
 		conn := connectAs(t, c.third, c.leading, m.kind)
 		if _, err := conn.Write(m.sent); err != nil {
@@ -296,7 +300,7 @@ func TestLongMessagesAndHeldConnections(t *testing.T) {
 		t.Errorf("%d bytes were allocated", taken)
 	}
 	descriptors := openFiles(t)
-	for kind, most := range map[byte]int{wire.KindRaft: 16, wire.KindJournal: maxJournals} {
+	for kind, most := range map[byte]int{port.KindRaft: 16, port.KindJournal: 8} {
 		open := make(map[net.Conn]bool)
 		for range 200 {
 			open[connectAs(t, c.third, c.leading, kind)] = true

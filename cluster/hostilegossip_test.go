@@ -21,13 +21,14 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 )
 
 // aliveNode is memberlist's message that a node is alive. Its type is 4.
@@ -89,7 +90,7 @@ func gossipBomb(t testing.TB) []byte {
 // sendGossip sends packets to the gossip of a replica, and then the bomb over 30 connections at once.
 func sendGossip(t testing.TB, r *Replica, bomb []byte, packets ...[]byte) {
 	t.Helper()
-	udp, err := net.Dial("udp", r.view.Gossip.Address)
+	udp, err := net.Dial("udp", r.gossip.Address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +103,7 @@ func sendGossip(t testing.TB, r *Replica, bomb []byte, packets ...[]byte) {
 	var all sync.WaitGroup
 	for range 30 {
 		all.Go(func() {
-			c, err := net.Dial("tcp", r.view.Gossip.Address)
+			c, err := net.Dial("tcp", r.gossip.Address)
 			if err != nil {
 				t.Error(err)
 				return
@@ -122,7 +123,7 @@ func (c *testCluster) checkGossip() {
 	eventually.True(c.t, 2*eventually.Soon, "all know each other", func() error {
 		for _, r := range c.running() {
 			for _, o := range c.running() {
-				if m, _ := r.view.Members.Get(o.ID()); !m.Alive || m.Meta != o.announcer.meta() {
+				if m, _ := r.members.Get(o.ID()); !m.Alive || m.Meta != o.self.meta() {
 					return fmt.Errorf("%s sees %s as %+v", r.Name(), o.Name(), m)
 				}
 			}
@@ -138,19 +139,19 @@ func TestHostileGossip(t *testing.T) {
 	c := newTestCluster(t, 3, longTimeouts)
 	c.checkGossip()
 	leading := c.leader()
-	term := leading.view.Raft.CurrentTerm()
+	term := leading.raft.CurrentTerm()
 	packets := [][]byte{gossipMessage(t, 4, struct {
 		Node string
 		Addr []byte
 	}{"ghost", []byte{1}}), []byte("GET / HTTP/1.1\r\n\r\n"), make([]byte, 60000)}
 	for _, r := range c.running() {
-		wrong := r.announcer.meta()
+		wrong := r.self.meta()
 		wrong.ClusterPort, wrong.TCP, wrong.HTTP = 1, 1, 1
 		n := announcementOf(t, wrong)
-		n.Incarnation, n.Port = math.MaxUint32, uint16(r.view.Gossip.Port)
+		n.Incarnation, n.Port = math.MaxUint32, uint16(r.gossip.Port)
 		packets = append(packets, gossipMessage(t, 4, n))
 	}
-	invented := leading.announcer.meta()
+	invented := leading.self.meta()
 	for i := range 1000 { // the leader answers at its cluster port, but under another id
 		invented.ID, invented.Name = fmt.Sprintf("%032d", i), fmt.Sprint("invented", i)
 		packets = append(packets, gossipMessage(t, 4, announcementOf(t, invented)))
@@ -170,9 +171,9 @@ func TestHostileGossip(t *testing.T) {
 	c.ready()
 	c.checkGossip()
 	c.checkSameState()
-	if now := c.leader(); now != leading || now.view.Raft.CurrentTerm() != term || len(now.view.Servers()) != 3 {
+	if now := c.leader(); now != leading || now.raft.CurrentTerm() != term || len(now.servers.All()) != 3 {
 		t.Errorf("%s leads in term %d, with %d servers",
-			now.Name(), now.view.Raft.CurrentTerm(), len(now.view.Servers()))
+			now.Name(), now.raft.CurrentTerm(), len(now.servers.All()))
 	}
 	eventually.True(t, eventually.Soon, "memory is free again", func() error { // other tests run too
 		runtime.GC()
@@ -191,7 +192,7 @@ func TestServerOfAnotherCluster(t *testing.T) {
 	c.sharesKeys()
 	c.checkGossip()
 	victim, leading := c.follower(), c.leader()
-	said := victim.announcer.meta()
+	said := victim.self.meta()
 	said.Cluster, said.Incarnation, said.Reader, said.ClusterPort = "other", math.MaxUint64, true, 1
 	alive := announcementOf(t, said)
 	node := &memberlist.Node{
@@ -203,14 +204,14 @@ func TestServerOfAnotherCluster(t *testing.T) {
 		PMax: 5,
 		PCur: 2,
 	}
-	if err := leading.view.Gossip.NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "another cluster") {
+	if err := leading.gossip.NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "another cluster") {
 		t.Errorf("the announcement is not rejected: %v", err)
 	}
-	if m, _ := leading.view.Members.Get(victim.ID()); m.Meta != victim.announcer.meta() {
+	if m, _ := leading.members.Get(victim.ID()); m.Meta != victim.self.meta() {
 		t.Errorf("gossip lists the server as %+v", m)
 	}
-	if known := leading.view.Port.Book.Get(victim.ID()); known.Reader ||
-		known.Incarnation != victim.announcer.meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
+	if known := leading.peers.Get(victim.ID()); known.Reader ||
+		known.Incarnation != victim.self.meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
 		t.Errorf("the book has %+v", known)
 	}
 }
@@ -224,23 +225,13 @@ func (i impostor) Hello() peers.Hello {
 
 // start opens the cluster port, and returns the Meta to announce.
 func (i impostor) start(t testing.TB) gossip.Meta {
-	l := ports.Listen()
-	p := wire.NewPort(l, i, discard)
-	hangUp := func(c net.Conn, _ wire.Peer) { _ = c.Close() }
-	p.Handle[wire.KindRaft], p.Handle[wire.KindJournal] = hangUp, hangUp
-	s := wire.NewServer(p, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	table := peers.NewTable()
+	p := openPort(t, i, new(keys.Store), table)
+	s := rpc.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(peers.Stats{ID: i.ID, Cluster: i.Cluster})
-	}), discard)
-	close(p.Begun)
-	p.Serve()
-	var served sync.WaitGroup
-	served.Go(func() { _ = s.HTTP.Serve(s) })
-	t.Cleanup(func() {
-		p.HangUp()
-		_ = s.HTTP.Close()
-		served.Wait()
-		p.Wait()
-	})
+	}), table, discard)
+	t.Cleanup(s.Close)
+	p.Serve(port.Handlers{Call: s.ServeConn})
 	return gossip.Meta{
 		ID:          i.ID,
 		Name:        i.ID,
@@ -248,7 +239,7 @@ func (i impostor) start(t testing.TB) gossip.Meta {
 		Cluster:     i.Cluster,
 		Format:      duties.KnownFormat,
 		ClusterHost: "127.0.0.1",
-		ClusterPort: l.Addr().(*net.TCPAddr).Port,
+		ClusterPort: p.Addr().(*net.TCPAddr).Port,
 	}
 }
 
@@ -258,20 +249,20 @@ func TestFewNewReplicasAtATime(t *testing.T) {
 	const many, most = 12, 8
 	var ids []string
 	for n := range many {
-		i := impostor{fixedPeer{fmt.Sprintf("%032d", n), r.view.Data.Cluster()}}
+		i := impostor{fixedPeer{fmt.Sprintf("%032d", n), r.data.Cluster()}}
 		ids = append(ids, i.ID)
 		m := gossip.Member{Meta: i.start(t), Node: i.ID + "-1", Alive: true}
-		r.view.Port.Book.LearnGossip(m)
-		r.view.Members.Put(m)
+		r.peers.LearnGossip(m)
+		r.members.Put(m)
 	}
 	waiting := func() (n int) {
-		servers := r.view.Servers()
+		servers := r.servers.All()
 		for _, id := range ids {
 			if _, in := servers[id]; in {
 				continue
 			}
 			w := httptest.NewRecorder()
-			r.leader.ServeAdmission(w, httptest.NewRequest(http.MethodGet, wire.AdmissionPath+"?id="+id, nil))
+			r.leader.ServeAdmission(w, httptest.NewRequest(http.MethodGet, rpc.AdmissionPath+"?id="+id, nil))
 			if strings.Contains(w.Body.String(), "have not caught up yet") {
 				n++
 			}
@@ -279,7 +270,7 @@ func TestFewNewReplicasAtATime(t *testing.T) {
 		return n
 	}
 	eventually.True(t, eventually.Soon, "some are added, and the others wait", func() error {
-		if n, in := waiting(), len(r.view.Servers())-1; n != many-most || in != most {
+		if n, in := waiting(), len(r.servers.All())-1; n != many-most || in != most {
 			return fmt.Errorf("%d wait, %d are added", n, in)
 		}
 		return nil

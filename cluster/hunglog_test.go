@@ -45,7 +45,7 @@ func TestHungLeaderFallsSilent(t *testing.T) {
 		if err := r.Change(t.Context(), fsm.CreateTopic("meanwhile")); err != nil {
 			return err
 		}
-		if r.view.Term().Leader == c.replicas[sick].ID() {
+		if r.leadership.Term().Leader == c.replicas[sick].ID() {
 			return errors.New("the replica leads whose disk hangs")
 		}
 		return nil

@@ -14,13 +14,13 @@ import (
 // one.
 func TestFirstEntryIsWrittenDown(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
-	if identityOf(t, r.view.Data.Dir).Phase != storage.Member {
+	if identityOf(t, r.data.Dir).Phase != storage.Member {
 		t.Error("it is not written down")
 	}
-	if err := r.view.Data.Update(func(me *storage.Identity) { me.Phase = storage.Admitted }); err != nil {
+	if err := r.data.Update(func(me *storage.Identity) { me.Phase = storage.Admitted }); err != nil {
 		t.Fatal(err)
 	}
-	blocked(t, r.view.Data.Dir, storage.IdentityFile)
+	blocked(t, r.data.Dir, storage.IdentityFile)
 	r.dispatcher.started()
 	select {
 	case err := <-r.Failed():
@@ -35,12 +35,12 @@ func TestFirstEntryIsWrittenDown(t *testing.T) {
 // When a replica joins a cluster, the book of the other replicas is saved.
 func TestBookIsKeptByJoining(t *testing.T) {
 	r := formingReplica(t)
-	r.view.Port.Book.LearnGossip(gossipedAs("a", 1, 1))
+	r.peers.LearnGossip(gossipedAs("a", 1, 1))
 	if err := r.membership.BecomeMember("c", storage.Admitted); err != nil {
 		t.Fatal(err)
 	}
 	eventually.True(t, eventually.Soon, "saved", func() error {
-		if b, err := peers.LoadTable(r.view.Data, "c", peers.TableConfig{}); err != nil || b.Get("a").Name != "n-a" {
+		if b, err := peers.LoadTable(r.data, "c", peers.TableConfig{}); err != nil || b.Get("a").Name != "n-a" {
 			return fmt.Errorf("error %w, %+v", err, b.All())
 		}
 		return nil

@@ -48,7 +48,7 @@ func TestPingKeepsActive(t *testing.T) {
 	register(t, s, "topic", "")
 	s.Ping()
 	awaitApplied(t, r)
-	quiet := r.view.Registry.State().Index()
+	quiet := r.registry.State().Index()
 	start := time.Now()
 	eventually.True(t, eventually.Soon, "three timeouts", func() error {
 		s.Ping()
@@ -60,7 +60,7 @@ func TestPingKeepsActive(t *testing.T) {
 		}
 		return nil
 	})
-	if now := r.view.Registry.State().Index(); now != quiet {
+	if now := r.registry.State().Index(); now != quiet {
 		t.Errorf("PINGs made %d entries", now-quiet)
 	}
 }

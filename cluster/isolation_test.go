@@ -77,10 +77,10 @@ func TestIsolatedThoughItHearsTheLeader(t *testing.T) {
 	c := newTestCluster(t, 2, func(_ int, cfg *Config) { cfg.IsolationTimeout = time.Second })
 	c.checkSameState()
 	leader, f := c.leader(), c.follower()
-	_ = leader.network.calls.HTTP.Close()
+	leader.rpcServer.Close()
 	eventually.True(t, eventually.Soon, "isolated", func() error {
-		if f.view.Term().Leader == "" || !f.view.Isolated.Load() {
-			return fmt.Errorf("leader %q, isolated: %v", f.view.Term().Leader, f.view.Isolated.Load())
+		if f.leadership.Term().Leader == "" || !f.reads.IsIsolated() {
+			return fmt.Errorf("leader %q, isolated: %v", f.leadership.Term().Leader, f.reads.IsIsolated())
 		}
 		return nil
 	})

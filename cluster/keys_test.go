@@ -15,8 +15,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
@@ -30,12 +32,12 @@ func (c *testCluster) sharesKeys() keys.Keys {
 	c.t.Helper()
 	var shared keys.Keys
 	eventually.True(c.t, 2*eventually.Soon, "all share the newest keys", func() error {
-		shared = c.leader().view.Port.Keys.Get(c.leader().view.Data.Cluster())
+		shared = c.leader().keys.Get(c.leader().data.Cluster())
 		if _, more := shared.Next(); more || shared.Cluster == "" {
 			return errors.New("they are being distributed")
 		}
 		for _, r := range c.replicas {
-			if r != nil && !r.view.Port.Keys.Get(shared.Cluster).Equal(shared) {
+			if r != nil && !r.keys.Get(shared.Cluster).Equal(shared) {
 				return fmt.Errorf("%s lacks them", r.Name())
 			}
 		}
@@ -61,42 +63,41 @@ func TestStrangerWithoutKeysIsRefused(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	c.sharesKeys()
 	victim, member := c.follower(), c.leader()
-	term := victim.view.Raft.CurrentTerm()
-	for _, as := range []wire.Peer{member.announcer.Self(), {ID: "stranger", Cluster: member.view.Data.Cluster()},
+	term := victim.raft.CurrentTerm()
+	for _, as := range []port.Peer{member.self.Self(), {ID: "stranger", Cluster: member.data.Cluster()},
 		{ID: "stranger"}} {
-		p := wire.NewPort(noListener{}, fixedPeer(as), victim.log)
-		for _, kind := range []byte{wire.KindRaft, wire.KindJournal, wire.KindCall} {
-			conn, err := p.Dial(t.Context(), kind, victim.ID(), victim.view.Port.Listener.Addr().String())
+		p := openPort(t, fixedPeer(as), new(keys.Store), peers.NewTable())
+		for _, kind := range []byte{port.KindRaft, port.KindJournal, port.KindCall} {
+			conn, err := p.DialAddress(t.Context(), kind, victim.ID(), victim.port.Addr().String())
 			if err != nil {
 				continue
 			}
 			_ = conn.Close()
-			if kind != wire.KindCall || as.Cluster != "" {
+			if kind != port.KindCall || as.Cluster != "" {
 				t.Errorf("%+v opens a connection of kind %c", as, kind)
 			}
 		}
-		p.Wait()
 	}
-	caller := wire.NewPort(noListener{}, fixedPeer{ID: "stranger"}, victim.log)
-	caller.Book.AddAddress(victim.ID(), victim.view.Port.Listener.Addr().String())
-	client := wire.NewClient(caller)
+	table := peers.NewTable()
+	caller := openPort(t, fixedPeer{ID: "stranger"}, new(keys.Store), table)
+	table.AddAddress(victim.ID(), victim.port.Addr().String())
+	client := rpc.NewClient(caller, table)
 	if _, err := client.Stats(t.Context(), victim.ID()); err != nil {
 		t.Errorf("a new replica cannot ask how the cluster is: %v", err)
 	}
 	if _, err := client.Post(t.Context(), victim.ID(), "/orders", []byte(`{"verb":"remove"}`)); err == nil {
 		t.Error("a stranger may remove replicas")
 	}
-	if _, err := client.Get(t.Context(), victim.ID(), wire.KeysPath); err == nil {
+	if _, err := client.Get(t.Context(), victim.ID(), rpc.KeysPath); err == nil {
 		t.Error("a stranger gets the keys")
 	}
 	client.Close()
-	caller.Wait()
-	if now := victim.view.Raft.CurrentTerm(); now != term {
+	if now := victim.raft.CurrentTerm(); now != term {
 		t.Errorf("the term is %d, was %d", now, term)
 	}
 	beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf(member.ID()), Term: term}
 	// with the keys it is let in
-	if err := appendAs(t, victim, member.announcer.Self(), victim.ID(), beat); err != nil {
+	if err := appendAs(t, victim, member.self.Self(), victim.ID(), beat); err != nil {
 		t.Errorf("with the keys: %v", err)
 	}
 }
@@ -158,7 +159,7 @@ func TestGossipIsEncryptedWithTLS(t *testing.T) {
 	c.replicas = append(c.replicas, nil)
 	newcomer := c.start(3)
 	c.awaitRole(newcomer.ID(), "voter")
-	if got := newcomer.view.Port.Keys.Gossip().Used(); got != c.sharesKeys().Gossip.Used() {
+	if got := newcomer.keys.Gossip().Used(); got != c.sharesKeys().Gossip.Used() {
 		t.Errorf("the new replica has the key %s", got)
 	}
 	c.stop(1)
@@ -182,12 +183,12 @@ func TestJoinWhereGossipHasAnotherKey(t *testing.T) {
 		}
 	})
 	c.replicas = append(c.replicas, nil)
-	address := c.replicas[0].view.Gossip.Address
+	address := c.replicas[0].gossip.Address
 	second := c.start(1)
 	for _, r := range c.replicas {
 		waitReady(t, r)
 		eventually.True(t, eventually.Soon, "gossip has a key", func() error {
-			if r.view.Port.Keys.Gossip().Used() == "" {
+			if r.keys.Gossip().Used() == "" {
 				return errors.New("it has none")
 			}
 			return nil
@@ -204,7 +205,7 @@ func TestJoinWhereGossipHasAnotherKey(t *testing.T) {
 	c.awaitRole(second.ID(), "voter")
 	waitReady(t, second)
 	eventually.True(t, eventually.Soon, "it leaves", func() error {
-		return second.membership.Leave(t.Context(), false)
+		return second.Leave(t.Context(), false)
 	})
 	second = c.reopen(1)
 	if err := joinError(second, address); err != nil {
@@ -227,7 +228,7 @@ func TestLostKeysWithoutAnAddress(t *testing.T) {
 		return nil
 	})
 	lost := c.replicas[2]
-	at, gossip := lost.view.Port.Listener.Addr().String(), lost.view.Gossip.Address
+	at, gossip := lost.port.Addr().String(), lost.gossip.Address
 	c.stop(2)
 	if err := os.RemoveAll(filepath.Join(c.dir, "2")); err != nil {
 		t.Fatal(err)
@@ -244,15 +245,15 @@ func TestLostKeysWithoutAnAddress(t *testing.T) {
 	}
 	blank := c.start(2)
 	eventually.True(t, eventually.Soon, "the cluster has contacted it", func() error {
-		if blank.view.Port.Book.Addresses(c.leader().ID()) == nil {
+		if blank.peers.Addresses(c.leader().ID()) == nil {
 			return errors.New("not yet")
 		}
 		return nil
 	})
-	if plainraft.BecomesTrue(2*time.Second, func() bool { return blank.view.Port.Keys.Gossip().Used() != "" }) {
+	if plainraft.BecomesTrue(2*time.Second, func() bool { return blank.keys.Gossip().Used() != "" }) {
 		t.Fatal("it has taken the keys of a cluster that its -join does not name")
 	}
-	if err := joinError(blank, c.replicas[0].view.Gossip.Address); err != nil {
+	if err := joinError(blank, c.replicas[0].gossip.Address); err != nil {
 		t.Fatal(err)
 	}
 	c.awaitRole(blank.ID(), "voter")
@@ -325,7 +326,7 @@ func TestKeysWaitForTheDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually.True(t, eventually.Soon, "it has keys", func() error {
-		if r.view.Port.Keys.Get(r.view.Data.Cluster()).Cluster == "" {
+		if r.keys.Get(r.data.Cluster()).Cluster == "" {
 			return errors.New("none")
 		}
 		return nil

@@ -23,8 +23,8 @@ func TestLeaveWaitsForWhatWasSaidOKTo(t *testing.T) {
 	awaitApplied(t, leaves)
 	leaves.journal.Ack(leaves.journal.Applied.Load() + 1) // of a change that comes later
 	start, left := time.Now(), make(chan error, 1)
-	go func() { left <- leaves.membership.Leave(t.Context(), false) }()
-	out := plainraft.BecomesTrue(500*time.Millisecond, func() bool { return !leader.view.Voters()[leaves.ID()] })
+	go func() { left <- leaves.Leave(t.Context(), false) }()
+	out := plainraft.BecomesTrue(500*time.Millisecond, func() bool { return !leader.servers.Voters()[leaves.ID()] })
 	if out && time.Since(start) < journal.FlushWait {
 		t.Error("it was taken out before")
 	}
@@ -40,8 +40,8 @@ func TestLeaveOfOneThatIsOut(t *testing.T) {
 	c := newTestCluster(t, 3, longTimeouts)
 	leader, out := c.leader(), c.follower()
 	// so that the leader does not add it again at once
-	leader.leader.Leaving.Store(out.ID(), out.view.Data.Identity().Incarnation)
-	if err := leader.view.Raft.RemoveServer(raft.ServerID(out.ID()), 0, eventually.Soon).Error(); err != nil {
+	leader.leader.Leaving.Store(out.ID(), out.data.Identity().Incarnation)
+	if err := leader.raft.RemoveServer(raft.ServerID(out.ID()), 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
 	eventually.True(t, eventually.Soon, "it knows", func() error {
@@ -54,7 +54,7 @@ func TestLeaveOfOneThatIsOut(t *testing.T) {
 		t.Errorf("it waits for %q", s.WaitingFor)
 	}
 	i, id := c.index(out), out.ID()
-	if err := out.membership.Leave(t.Context(), false); err != nil {
+	if err := out.Leave(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
 	if blank := c.reopen(i); blank.ID() == id || !blank.membership.HasLeft() {
@@ -64,8 +64,8 @@ func TestLeaveOfOneThatIsOut(t *testing.T) {
 	// A replica that stops and restarts without leaving is added again.
 	back := c.leader()
 	other := c.follower()
-	back.leader.Leaving.Store(other.ID(), other.view.Data.Identity().Incarnation)
-	if err := back.view.Raft.RemoveServer(raft.ServerID(other.ID()), 0, eventually.Soon).Error(); err != nil {
+	back.leader.Leaving.Store(other.ID(), other.data.Identity().Incarnation)
+	if err := back.raft.RemoveServer(raft.ServerID(other.ID()), 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
 	j := c.index(other)
@@ -81,7 +81,7 @@ func TestPeersAreForgottenByLeaving(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.membership.RememberPeers()
-	if me := r.view.Data.Identity(); !r.membership.HasLeft() || len(me.Peers) > 0 {
+	if me := r.data.Identity(); !r.membership.HasLeft() || len(me.Peers) > 0 {
 		t.Errorf("left %v, peers %v", r.membership.HasLeft(), me.Peers)
 	}
 	if err := r.Change(t.Context(), fsm.CreateTopic("topic")); !errors.Is(err, api.ErrNoLeader) {

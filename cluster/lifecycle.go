@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 const (
@@ -23,19 +24,51 @@ const (
 	closeLimit = 20 * time.Second
 )
 
-// lifecycle holds what a replica needs to fail and to close.
+// lifecycle tracks the resources and goroutines of a replica, and its first fatal error.
 type lifecycle struct {
-	restoring   atomic.Bool               // while RestoreBackup runs
-	lastUnready atomic.Pointer[time.Time] // when Ready last returned false after the start; nil for never
+	// acquired holds the functions that release calls.
+	acquired []func() error
+	// started is true once Open can no longer fail.
+	started bool
+	// stop cancels the context of the tasks.
+	stop  context.CancelFunc
+	tasks *errgroup.Group
+	// background runs short-lived goroutines, which exit once the cluster port is closed.
+	background await.Group
 
-	acquired []func() error     // see atRelease
-	stop     context.CancelFunc // ends the tasks
-	tasks    *errgroup.Group
-	failure  chan error // has room for one error; see Failed
+	// failure has room for the one error that Failed delivers.
+	failure  chan error
 	failOnce sync.Once
-	failing  atomic.Bool // fail was called
+	failing  atomic.Bool
+
 	close    sync.Once
-	closeErr error // the result of Close
+	closeErr error
+}
+
+func newLifecycle() *lifecycle { return &lifecycle{failure: make(chan error, 1)} }
+
+// fail records a fatal error, unless there is one already. It does not block.
+func (l *lifecycle) fail(err error) {
+	l.failOnce.Do(func() {
+		l.failing.Store(true)
+		l.failure <- err
+	})
+}
+
+// failed returns and consumes the fatal error, if there is one. Only Open calls it.
+func (l *lifecycle) failed() error {
+	select {
+	case err := <-l.failure:
+		return err
+	default:
+		return nil
+	}
+}
+
+// abort releases what a failed Open has acquired. It returns the cause even if the release hangs, for
+// example on a dead disk.
+func (l *lifecycle) abort(cause error) error {
+	return errors.Join(cause, runWithin(closeWait, l.release))
 }
 
 // atRelease adds what release has to do. The last one comes first.
@@ -51,37 +84,38 @@ func (l *lifecycle) release() error {
 }
 
 // startTasks starts the goroutines that run until Close.
-func (r *Replica) startTasks() error {
+func (r *Replica) startTasks() {
+	r.lifecycle.started = true
 	ctx, stop := context.WithCancel(context.Background())
 	r.lifecycle.stop = stop
 	r.lifecycle.tasks, ctx = errgroup.WithContext(ctx)
-	sender := journal.NewSender(r.journal, r.measures.Proposer(r.network.router), r.format, r.replaceIncarnation)
+	sender := journal.NewSender(r.journal, r.measures.Proposer(r.router), r.format, r.replaceIncarnation)
 	for _, task := range []func(context.Context) error{
 		r.membership.Form, // forms or joins a cluster
 		r.runMigration,
-		r.view.Gossip.KeepJoining,
+		func(ctx context.Context) error { return r.gossip.KeepJoining(ctx, r.membership.FetchKeys) },
 		r.announcer.announceToMembers,
-		r.announcer.announceFormat,
-		r.network.book.SaveLoop,
+		r.announceFormat,
+		r.peers.SaveLoop,
 		r.membership.Remember, // stores the gossip addresses of the others in the data path
 		sender.Send,
 		sender.Collect,
 		r.sessions.WatchSilence, // of nsqds
-		r.reads.WatchIsolation,  // disconnects the nsqds after too long without a leader
+		func(ctx context.Context) error { return r.reads.WatchIsolation(ctx, r.sessions, r.overlay) }, // disconnects the nsqds after too long without a leader
 		r.overlay.Run,
-		func(ctx context.Context) error { return r.network.leadership.Follow(ctx, r.network.raft) },
-		func(ctx context.Context) error { return noteLeaders(ctx, r.view, r.measures.LeaderChanges) },
-		r.network.notifier.run,
-		r.network.succession.Run, // elects a new leader when the process of the old one has ended
-		r.network.access.Run,     // elects a new leader when the old one accepts no new connections
+		func(ctx context.Context) error { return r.leadership.Follow(ctx, r.raft) },
+		r.noteLeaders,
+		r.notifier.run,
+		r.succession.Run, // elects a new leader when the process of the old one has ended
+		r.access.Run,     // elects a new leader when the old one accepts no new connections
 		// gives elections on slow disks more time
-		func(ctx context.Context) error { return r.network.elections.Run(ctx, r.network.leadership) },
-		r.view.FailureDetector.Run,
+		func(ctx context.Context) error { return r.electionTimeout.Run(ctx, r.leadership) },
+		r.detector.Run,
 		r.reads.LeaderIndex.Run,
 		r.reads.LinearizableIndex.Run,
 		r.reads.KeepFresh,
-		r.disk.compactor.run,
-		r.disk.full.run,
+		r.compactor.run,
+		r.fullDisk.run,
 		func(ctx context.Context) error {
 			return r.watcher.Run(ctx, func(ctx context.Context) { r.reporter.Look(ctx); r.Status(ctx) }, r.log)
 		},
@@ -93,28 +127,15 @@ func (r *Replica) startTasks() error {
 		r.lifecycle.tasks.Go(func() error {
 			err := task(ctx)
 			if err != nil {
-				r.fail(err)
+				r.lifecycle.fail(err)
 			}
 			return err
 		})
 	}
-	r.lifecycle.tasks.Go(func() error {
-		_ = r.network.calls.HTTP.Serve(r.network.calls)
-		return nil
-	})
-	return nil
 }
 
 // Failed returns a channel that gets the error after which this replica cannot go on. The caller must then call Close.
 func (r *Replica) Failed() <-chan error { return r.lifecycle.failure }
-
-// fail reports the first error on Failed, and ignores further ones. It does not block.
-func (r *Replica) fail(err error) {
-	r.lifecycle.failOnce.Do(func() {
-		r.lifecycle.failing.Store(true)
-		r.lifecycle.failure <- err
-	})
-}
 
 // Close stops the replica. It first waits, for 2 s at most, until the changes are committed that were answered OK, and
 // transfers leadership. It blocks for 20 s at most. The sessions stay in the registry, and become orphans when the
@@ -123,6 +144,8 @@ func (r *Replica) Close() error {
 	r.lifecycle.close.Do(func() { r.lifecycle.closeErr = runWithin(closeLimit, r.shutdown) })
 	return r.lifecycle.closeErr
 }
+
+var errCloseTimeout = errors.New("close replica: not done")
 
 // runWithin returns the result of f, or an error after the limit. In that case f goes on in its goroutine.
 func runWithin(limit time.Duration, f func() error) error {
@@ -134,7 +157,7 @@ func runWithin(limit time.Duration, f func() error) error {
 	case err := <-done:
 		return err
 	case <-t.C:
-		return fmt.Errorf("close replica: not done in %s", limit)
+		return fmt.Errorf("%w in %s", errCloseTimeout, limit)
 	}
 }
 
@@ -142,19 +165,18 @@ func runWithin(limit time.Duration, f func() error) error {
 // or refused this replica.
 func (r *Replica) shutdown() error {
 	r.journal.Close()
-	failedLeader := r.lifecycle.failing.Load() && r.view.Term().Own // it would only delay the election of another one
-	if !r.view.Removed() && !r.view.Port.IsClosed() && !failedLeader {
+	failedLeader := r.lifecycle.failing.Load() && r.leadership.Term().Own // it would only delay the election of another one
+	if !r.servers.Removed() && !r.port.IsClosed() && !failedLeader {
 		r.journal.Flush(r.log)
 		r.leader.HandOver()
 		r.leader.GiveUpSurplusVote()
 	}
 	r.lifecycle.stop()
-	_ = r.network.calls.Close()
-	_ = r.network.calls.HTTP.Close()
+	r.rpcServer.Close()
 	// The connections end before the wait for the tasks, because a task may wait for a disk that hangs. A leader with
 	// such a disk stays the leader as long as it sends heartbeats.
-	_ = r.view.Transport.Close()
-	r.view.Port.HangUp()
+	_ = r.transport.Close()
+	r.port.Close()
 	late := runWithin(closeWait, func() error {
 		_ = r.lifecycle.tasks.Wait() // fail has reported the error
 		return nil
@@ -166,11 +188,11 @@ func (r *Replica) shutdown() error {
 // the identity in the data path is older than the log, as after a restore of the files. It returns an error if another
 // process uses this replica's id.
 func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
-	now := r.view.Data.Identity().Incarnation
+	now := r.data.Identity().Incarnation
 	if known.Known <= now {
 		return nil // the batch was sent before the present incarnation began
 	}
-	if here, _ := r.view.Registry.Head().Replica(r.view.Data.ID); here.Incarnation < known.Known &&
+	if here, _ := r.registry.Head().Replica(r.data.ID); here.Incarnation < known.Known &&
 		!storage.CanFollow(now, known.Known) {
 		r.log.Warn("the leader answered with an incarnation that this replica cannot have: sending the changes again",
 			"answer", known.Known, "incarnation", now)
@@ -179,16 +201,16 @@ func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 	// The incarnation is durable before any message has it.
 	next, err := storage.LaterIncarnation(known.Known, 1)
 	if err != nil {
-		return fmt.Errorf("data path %s: %w", r.view.Data.Dir, err)
+		return fmt.Errorf("data path %s: %w", r.data.Dir, err)
 	}
-	if err := r.view.Data.Update(func(me *storage.Identity) { me.Incarnation = next }); err != nil {
+	if err := r.data.Update(func(me *storage.Identity) { me.Incarnation = next }); err != nil {
 		return err
 	}
 	if !r.journal.Reopen(next) {
 		return fmt.Errorf("another process runs under this replica's id %s (%w): stop one of the two, "+
-			"and never copy a data path to a second replica", r.view.Data.ID, known)
+			"and never copy a data path to a second replica", r.data.ID, known)
 	}
 	r.log.Warn("the registry knows a greater incarnation of this replica: taking the next", "incarnation", next)
-	r.view.Port.Go(r.view.Gossip.Update)
+	r.gossip.UpdateSoon()
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
@@ -35,8 +36,13 @@ func TestLimits(t *testing.T) {
 		"it may always unregister":        {all, fsm.Unregister(0, "a", ""), 0, ""},
 		"deleting":                        {all, fsm.DeleteTopic("new"), 0, ""},
 	} {
-		limited := &Replica{cfg: Config{Limits: c.limits}, view: r.view, dispatcher: r.dispatcher}
-		queued, err := limited.admit(c.change, c.registrations)
+		limiter := limits.New(limits.Config{
+			Max:        c.limits.max(),
+			Journal:    r.journal,
+			Registry:   r.registry,
+			Leadership: r.leadership,
+		})
+		queued, err := limiter.Admit(c.change, c.registrations)
 		if err == nil {
 			queued(0)
 		}

@@ -82,9 +82,9 @@ func TestClusterOverLongLinks(t *testing.T) {
 	c.checkSameState()
 	for _, r := range c.replicas {
 		eventually.True(t, eventually.Soon, "the round trips are known", func() error {
-			for id, seen := range r.view.Survey(t.Context()) {
-				if is := r.view.Port.Book.RoundTrip(id); id != r.ID() && is < 2*oneWay {
-					return fmt.Errorf("that to %s (%s) is %s", r.view.NameOf(id), seen.Health, is)
+			for id, seen := range r.detector.Survey(t.Context()) {
+				if is := r.peers.RoundTrip(id); id != r.ID() && is < 2*oneWay {
+					return fmt.Errorf("that to %s (%s) is %s", r.directory.NameOf(id), seen.Health, is)
 				}
 			}
 			return nil

@@ -35,14 +35,14 @@ func TestNewReplicaWithoutTheRightCertificate(t *testing.T) {
 		c.replicas = append(c.replicas, nil)
 		first, newcomer := c.replicas[0], c.start(i)
 		// in a cluster it is the port before that of gossip
-		newcomer.view.Port.Book.AddAddress(first.ID(), first.view.Port.Listener.Addr().String())
+		newcomer.peers.AddAddress(first.ID(), first.port.Addr().String())
 		eventually.True(t, eventually.Soon, "it says what is wrong", func() error {
 			if waits := newcomer.WaitingFor(); !strings.Contains(waits, want) {
 				return errors.New(waits)
 			}
 			return nil
 		})
-		refused(t, joinError(newcomer, c.replicas[0].view.Gossip.Address), api.ErrNoAnswer, want)
+		refused(t, joinError(newcomer, c.replicas[0].gossip.Address), api.ErrNoAnswer, want)
 	}
 	join(1, "this one has no certificate")
 	c.stop(1) // otherwise it answers the next one

@@ -48,7 +48,7 @@ func TestFollowersBearAShortLog(t *testing.T) {
 	sent := strings.Count(c.log.String(), "Installed remote snapshot")
 	for _, r := range c.replicas {
 		eventually.True(t, eventually.Soon, "a short log", func() error {
-			first, err := r.view.Stores.Log.FirstIndex()
+			first, err := r.stores.Log.FirstIndex()
 			if err == nil && first < uint64(n)/4 { // an entry may have two of them
 				err = fmt.Errorf("the log of %s begins at %d", r.Name(), first)
 			}

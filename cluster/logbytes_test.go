@@ -34,7 +34,7 @@ func TestLogIsBoundedInBytes(t *testing.T) {
 		endSession(s)
 	}
 	awaitApplied(t, r)
-	sizes := r.view.Stores.Counted.Sizes
+	sizes := r.stores.Counted.Sizes
 	eventually.True(t, eventually.Soon, "a short log", func() error {
 		if s, most := sizes(), cfg.hooks.limits.Snapshot+cfg.hooks.limits.Trailing; s.Total > most ||
 			s.Total < cfg.hooks.limits.Trailing/2 {
@@ -46,7 +46,7 @@ func TestLogIsBoundedInBytes(t *testing.T) {
 	last := before.Last()
 	mustClose(t, r)
 	r = openReady(t, cfg)
-	if s := r.view.Stores.Found.Sizes; s.Last() < last || s.Total < cfg.hooks.limits.Trailing/2 ||
+	if s := r.stores.Found.Sizes; s.Last() < last || s.Total < cfg.hooks.limits.Trailing/2 ||
 		s.Total > 2*(cfg.hooks.limits.Snapshot+cfg.hooks.limits.Trailing) {
 		t.Errorf("after a restart the log ends at %d with %d bytes, want at least %d", s.Last(), s.Total, last)
 	}
@@ -68,12 +68,12 @@ func TestSnapshotIsNotWaitedForWithoutEnd(t *testing.T) {
 	disk.full.Store(true)
 	register(t, s, "topic", "")
 	checkFull(t, r, s)
-	r.view.Stores.Counted.Limits = storage.LogLimits{}
-	<-r.view.Stores.Space.Blocked // the main loop waits
+	r.stores.Counted.Limits = storage.LogLimits{}
+	<-r.stores.Space.Blocked // the main loop waits
 	done := make(chan error)
 	for range 3 {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		go func() { done <- r.disk.compactor.compact(ctx) }()
+		go func() { done <- r.compactor.compact(ctx) }()
 		select {
 		case err := <-done:
 			if err == nil {

@@ -29,9 +29,9 @@ func TestBootstrapThatCannotBeWritten(t *testing.T) {
 	r := open(t, cfg)
 	checkFailure(t, r, cfg.DataPath, "make room")
 	again := raft.Configuration{
-		Servers: []raft.Server{{ID: raft.ServerID(r.view.Data.ID), Address: raft.ServerAddress(r.view.Data.ID)}},
+		Servers: []raft.Server{{ID: raft.ServerID(r.data.ID), Address: raft.ServerAddress(r.data.ID)}},
 	}
-	if err := r.view.Raft.BootstrapCluster(again).Error(); err == nil || errors.Is(err, raft.ErrCantBootstrap) {
+	if err := r.raft.BootstrapCluster(again).Error(); err == nil || errors.Is(err, raft.ErrCantBootstrap) {
 		t.Errorf("tried again before the replica has closed: %v", err)
 	}
 	mustClose(t, r)

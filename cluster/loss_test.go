@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
@@ -18,7 +18,7 @@ func TestNewsOfLostReplicas(t *testing.T) {
 	c := &dispatcher{
 		log:     slog.New(slog.DiscardHandler),
 		journal: journal.New("me", 3),
-		book:    book,
+		peers:   book,
 		seen:    duties.NewSeen(),
 	}
 	for _, id := range []string{"me", "other"} {
@@ -41,7 +41,7 @@ func TestNewsOfLostReplicas(t *testing.T) {
 func TestLostByASnapshot(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	awaitApplied(t, r)
-	registry, incarnation := fsm.New(), r.view.Data.Identity().Incarnation
+	registry, incarnation := fsm.New(), r.data.Identity().Incarnation
 	h := fsm.Header{Replica: r.ID(), Incarnation: incarnation, First: 1}
 	for i, entry := range [][]byte{h.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.OpenReplica("r1")))),
 		fsm.EncodeCommands(fsm.LoseReplica(r.ID(), incarnation))} {
@@ -53,7 +53,7 @@ func TestLostByASnapshot(t *testing.T) {
 	if !r.journal.IsLost() {
 		t.Error("it does not deny that it is lost")
 	}
-	r.dispatcher.catchUp(r.view.Registry.State())
+	r.dispatcher.catchUp(r.registry.State())
 	if r.journal.IsLost() {
 		t.Error("it denies what nobody says")
 	}
@@ -70,13 +70,13 @@ func TestNewsOfAnotherLeader(t *testing.T) {
 		}
 	}
 	change(t, follower, fsm.CreateTopic("over a connection"))
-	old := follower.network.router.forwarder
-	follower.view.Port.Book.Heartbeat(leading.ID(), wire.ErrCut)
+	old := follower.router.forwarder
+	follower.peers.Heartbeat(leading.ID(), port.ErrPartitioned)
 	if _, err := leading.leader.Transfer(t.Context(), next.Name()); err != nil {
 		t.Fatal(err)
 	}
 	eventually.True(t, eventually.Soon, "the follower has heard", func() error {
-		if failing := follower.view.Port.Book.Unreachable(0); old.Alive() || len(failing) > 0 {
+		if failing := follower.peers.Unreachable(0); old.Alive() || len(failing) > 0 {
 			return fmt.Errorf("connection to the former leader open: %v, failing heartbeats to %v",
 				old.Alive(), failing)
 		}

@@ -9,8 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
@@ -20,7 +21,7 @@ import (
 // joining makes a replica join a cluster, and form none.
 func joining(cfg *Config) { cfg.BootstrapExpect = 0 }
 
-func (c *testCluster) role(id string) string { return string(c.leader().view.Role(id)) }
+func (c *testCluster) role(id string) string { return string(c.leader().directory.Role(id)) }
 
 func (c *testCluster) awaitRole(id, role string) {
 	c.t.Helper()
@@ -38,10 +39,10 @@ func TestForeignReplicaIsRefused(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	mustClose(t, openReady(t, cfg))
 	cfg.Logger = log.Logger()
-	cfg.Gossip.Join = []string{c.replicas[0].view.Gossip.Address}
+	cfg.Gossip.Join = []string{c.replicas[0].gossip.Address}
 	foreign := openReady(t, cfg)
 	log.AwaitLine(t, "refused a replica", c.replicas[0].ID(), "of another cluster")
-	if _, in := c.replicas[0].view.Servers()[foreign.ID()]; in || c.replicas[0].membership.SeesOtherCluster() {
+	if _, in := c.replicas[0].servers.All()[foreign.ID()]; in || c.replicas[0].membership.SeesOtherCluster() {
 		t.Error("taken in")
 	}
 }
@@ -88,20 +89,20 @@ func TestNameOfALivingReplicaIsRefused(t *testing.T) {
 func TestPortRefusesStrangers(t *testing.T) {
 	c := newTestCluster(t, 2, nil)
 	a, b := c.replicas[0], c.replicas[1]
-	address := a.view.Port.Book.Addresses(b.ID())[0]
-	me := a.announcer.Self()
+	address := a.peers.Addresses(b.ID())[0]
+	me := a.self.Self()
 	for name, as := range map[string]struct {
 		kind   byte
 		target string
-		from   wire.Peer
+		from   port.Peer
 		want   string
 	}{
-		"another target":  {wire.KindRaft, me.ID, me, "meant for replica"},
-		"another cluster": {wire.KindRaft, b.ID(), wire.Peer{ID: me.ID, Cluster: "other"}, "of cluster"},
+		"another target":  {port.KindRaft, me.ID, me, "meant for replica"},
+		"another cluster": {port.KindRaft, b.ID(), port.Peer{ID: me.ID, Cluster: "other"}, "of cluster"},
 		"unknown kind":    {'X', b.ID(), me, "unknown kind"},
 	} {
-		stranger := wire.NewPort(noListener{}, fixedPeer(as.from), a.log)
-		conn, err := stranger.Dial(t.Context(), as.kind, as.target, address)
+		stranger := openPort(t, fixedPeer(as.from), new(keys.Store), peers.NewTable())
+		conn, err := stranger.DialAddress(t.Context(), as.kind, as.target, address)
 		if err == nil {
 			_ = conn.Close()
 		}
@@ -111,13 +112,11 @@ func TestPortRefusesStrangers(t *testing.T) {
 	}
 }
 
-type fixedPeer wire.Peer
+type fixedPeer port.Peer
 
-func (i fixedPeer) Self() wire.Peer      { return wire.Peer(i) }
-func (i fixedPeer) IsServer(string) bool { return true }
-func (i fixedPeer) Invited(string) error { return nil }
-func (i fixedPeer) Hello() peers.Hello   { return peers.Hello{} }
-func (i fixedPeer) DataRefused(string)   {}
+func (i fixedPeer) Self() port.Peer    { return port.Peer(i) }
+func (i fixedPeer) Hello() peers.Hello { return peers.Hello{} }
+func (i fixedPeer) DataRefused(string) {}
 
 // hashicorp/raft issue 612: replication goes on to a follower that has refused an AppendEntries once.
 func TestFollowerThatFailsOnce(t *testing.T) {
@@ -153,7 +152,7 @@ func TestFalselyLost(t *testing.T) {
 	register(t, elsewhere, "topic", "channel")
 	elsewhere.Ping()
 	c.checkSameState()
-	known, _ := leader.view.Registry.State().Replica(r.ID())
+	known, _ := leader.registry.State().Replica(r.ID())
 	before := one.Number()
 	leader.leader.ProposeCommands(fsm.LoseReplica(r.ID(), known.Incarnation))
 	eventually.True(t, eventually.Soon, "opened again", func() error {
@@ -165,7 +164,7 @@ func TestFalselyLost(t *testing.T) {
 	c.checkSameState()
 	endSession(elsewhere)
 	c.checkSameState()
-	state := leader.view.Registry.State()
+	state := leader.registry.State()
 	if !lists(state, "topic", 1) || state.Counts().Sessions != 1 || state.Counts().Orphans != 0 {
 		t.Errorf("%s, %+v", listings(state), state.Counts())
 	}
@@ -177,7 +176,7 @@ func TestDivergence(t *testing.T) {
 	r := c.leader()
 	register(t, session(t, r, 1), "topic", "")
 	awaitApplied(t, r)
-	state := r.view.Registry.State()
+	state := r.registry.State()
 	r.leader.ProposeCommands(fsm.Checkpoint(state.Index(), state.Fingerprint()))
 	if ok, reason := r.Ready(); !ok {
 		t.Fatalf("not ready after a true checkpoint: %s", reason)
@@ -201,25 +200,25 @@ func TestHandOver(t *testing.T) {
 	c := newTestCluster(t, 3, longTimeouts)
 	old := c.leader()
 	register(t, session(t, old, 1), "topic", "")
-	term := old.view.Raft.CurrentTerm()
+	term := old.raft.CurrentTerm()
 	for i, r := range c.replicas {
 		if r == old {
 			c.stop(i)
 		}
 	}
 	next := c.running()[0]
-	if next.view.Term().Leader == "" || next.view.Term().Leader == old.ID() {
+	if next.leadership.Term().Leader == "" || next.leadership.Term().Leader == old.ID() {
 		next = c.running()[1]
 	}
-	if got := next.view.Raft.CurrentTerm(); got != term+1 {
+	if got := next.raft.CurrentTerm(); got != term+1 {
 		t.Errorf("term %d, want %d", got, term+1)
 	}
 	leader := c.leader()
-	if state := leader.view.Raft.State(); state != raft.Leader {
+	if state := leader.raft.State(); state != raft.Leader {
 		t.Errorf("state %s", state)
 	}
 	c.checkSameState()
-	if !lists(leader.view.Registry.State(), "topic", 1) {
+	if !lists(leader.registry.State(), "topic", 1) {
 		t.Error("the registration is missing")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
@@ -41,11 +42,11 @@ func (r *Replica) PrepareRestart() error {
 // migratingCluster implements predecessor.Cluster.
 type migratingCluster struct{ r *Replica }
 
-func (c migratingCluster) ID() string { return c.r.view.Data.Cluster() }
+func (c migratingCluster) ID() string { return c.r.data.Cluster() }
 
 func (c migratingCluster) Members() (ips []netip.Addr) {
-	for _, m := range c.r.view.Members.All() {
-		if m.Alive && m.ID != c.r.view.Data.ID && m.Cluster != "" && m.Cluster == c.ID() {
+	for _, m := range c.r.members.All() {
+		if m.Alive && m.ID != c.r.data.ID && m.Cluster != "" && m.Cluster == c.ID() {
 			ips = append(ips, gossipIP(m.Gossip))
 		}
 	}
@@ -53,21 +54,21 @@ func (c migratingCluster) Members() (ips []netip.Addr) {
 }
 
 func (c migratingCluster) LostVoters() (voters []predecessor.Voter) {
-	if c.r.view.Term().HasLeader() {
+	if c.r.leadership.Term().HasLeader() {
 		return nil
 	}
-	for _, id := range c.r.view.OtherVoters() {
-		known := c.r.view.Port.Book.Get(id)
+	for _, id := range c.r.servers.OtherVoters() {
+		known := c.r.peers.Get(id)
 		voters = append(voters, predecessor.Voter{IP: gossipIP(known.Gossip), HTTP: known.HTTP})
 	}
 	return voters
 }
 
 func (c migratingCluster) Create(ctx context.Context, topic, channel string) error {
-	if ready, _ := c.r.Ready(); !ready || !c.r.view.Term().HasLeader() {
+	if ready, _ := c.r.Ready(); !ready || !c.r.leadership.Term().HasLeader() {
 		return api.ErrNoLeader // A change would stay in the journal, once for each retry.
 	}
-	if topicExists, channelExists, _ := c.r.view.Registry.State().Size(topic, channel); topicExists &&
+	if topicExists, channelExists, _ := c.r.registry.State().Size(topic, channel); topicExists &&
 		(channel == "" || channelExists) {
 		return nil
 	}
@@ -78,4 +79,15 @@ func (c migratingCluster) Create(ctx context.Context, topic, channel string) err
 func gossipIP(address string) netip.Addr {
 	parsed, _ := netip.ParseAddrPort(address)
 	return parsed.Addr()
+}
+
+// create creates a topic, or a channel unless that is "". It ignores names that an nsqlookupd takes and nsqds do not.
+func create(ctx context.Context, r *Replica, topic, channel string) error {
+	switch {
+	case !fsm.ValidName(topic) || channel != "" && !fsm.ValidName(channel):
+		return nil
+	case channel == "":
+		return r.Change(ctx, fsm.CreateTopic(topic))
+	}
+	return r.Change(ctx, fsm.CreateChannel(topic, channel))
 }

@@ -87,7 +87,7 @@ func TestMajorityThatGossipDoesNotKnow(t *testing.T) {
 	change(t, c.leader(), fsm.CreateTopic("afterwards"))
 	eventually.True(t, eventually.Soon, "both have it", func() error {
 		for _, r := range c.running() {
-			if _, ok := r.view.Registry.State().Lookup("afterwards"); !ok {
+			if _, ok := r.registry.State().Lookup("afterwards"); !ok {
 				return errors.New("not yet")
 			}
 		}

@@ -1,32 +1,14 @@
 package cluster
 
 import (
-	"encoding/json"
 	"errors"
 	"net"
-	"net/http"
-	"slices"
-	"strings"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/elections"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
-
-// Bounds on the connections that one replica may hold open here.
-const (
-	maxJournals = 8  // a sound one has two for a moment
-	maxCalls    = 64 // by HTTP; a sound one has one for each call under way
-)
-
-// GossipConfig holds the addresses of gossip, and those where it looks for other replicas.
-type GossipConfig = gossip.Config
 
 // Network holds the addresses of a replica.
 type Network struct {
@@ -61,64 +43,20 @@ type ClientPorts struct {
 // ErrKeyFile means that Config.GossipKeyFile is wrong.
 var ErrKeyFile = keys.ErrFile
 
-// handleCalls adds the handlers of the HTTP calls that other replicas make over the cluster port.
-// Replicas that are not part of the cluster yet may make the first ones.
-func handleCalls(all *http.ServeMux, r *Replica) {
-	members := http.NewServeMux()
-	all.HandleFunc("GET "+wire.StatsPath, func(w http.ResponseWriter, req *http.Request) {
-		s := statsOf(r)
-		if s.Cluster == "" {
-			s.Objection = r.membership.Objection()
-		}
-		if !wire.Trusts(req.Context(), r.view.Port) {
-			s.Report = findings.Report{}
-		} else if about := req.URL.Query().Get("about"); about != "" {
-			s.About = r.view.FailureDetector.About(strings.Split(about, ","))
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(s)
-	})
-	all.HandleFunc("GET "+wire.AdmissionPath, r.leader.ServeAdmission)
-	all.Handle(wire.KeysPath, wire.ServeKeys(r.view.Port, func() string {
-		return r.view.Term().Leader
-	}, r.membership.MayJoin))
-	all.HandleFunc("/", r.view.Port.MembersOnly(members.ServeHTTP))
-	members.HandleFunc("POST "+duties.RequestsPath, r.leader.ServeRequest)
-	members.HandleFunc("GET "+duties.ReachPath, r.leader.ServeReach)
-	members.HandleFunc("GET "+elections.EndedPath, r.network.succession.Serve)
-	members.HandleFunc("GET "+elections.AccessPath, r.network.access.Serve)
-	members.HandleFunc("POST "+wire.ProbePath, wire.ServeProbe)
-	members.HandleFunc("POST "+grantsPath, r.serveGrants)
-	r.reads.RegisterHandlers(members)
-}
-
-// GossipPort returns the port on which gossip listens.
-func (r *Replica) GossipPort() int { return r.view.Gossip.Port }
-
-// seeds returns the gossip addresses at which this replica looks for others: those of -join, and those that the data
-// path has stored.
-func seeds(cfg Config, data *storage.DataPath) []string {
-	if cfg.Left {
-		return nil
-	}
-	known := data.Identity()
-	return slices.Concat(gossip.WithPorts(cfg.Gossip.Join), known.Given, known.Peers)
-}
-
 // Reload reads the files of Network.TLS and Network.GossipKeyFile again, and reports whether they
 // have changed. New certificates count for new connections, and for those that could not be
 // encrypted before. After an error the former content of that file stays in use.
 func (r *Replica) Reload() (changed bool, err error) {
-	newKeys, err := r.view.Port.Keys.ReadFile(r.cfg.GossipKeyFile, r.log)
+	newKeys, err := r.keys.ReadFile(r.cfg.GossipKeyFile, r.log)
 	if newKeys {
-		r.view.Gossip.Rekey()
+		r.gossip.Rekey()
 	}
 	if r.cfg.TLS == nil {
 		return newKeys, err
 	}
 	newCertificates, tlsErr := r.cfg.TLS.Reload()
 	if newCertificates {
-		r.view.Port.DropPlain()
+		r.port.DropPlain()
 	}
 	return newKeys || newCertificates, errors.Join(err, tlsErr)
 }

@@ -7,7 +7,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -20,7 +22,15 @@ const notifyRetry = 100 * time.Millisecond
 // After the leader has applied an entry, commitNotifier sends each follower an empty AppendEntries with the leader's
 // commit index, one at a time. Raft could send the same message, so followers need no new code for it.
 type commitNotifier struct {
-	view      *view.View
+	id         string
+	raft       *raft.Raft
+	log        raft.LogStore
+	transport  *raftnet.Transport
+	servers    *servers.Configuration
+	leadership *servers.Leadership
+	peers      *peers.Table
+	applied    *await.Progress
+
 	followers map[raft.ServerID]notifiedFollower // only run uses it
 }
 
@@ -30,29 +40,25 @@ type notifiedFollower struct {
 	stop context.CancelFunc
 }
 
-func newCommitNotifier(v *view.View) *commitNotifier {
-	return &commitNotifier{view: v, followers: make(map[raft.ServerID]notifiedFollower)}
-}
-
 // run notifies the followers while this replica is the leader, until the context ends.
 func (n *commitNotifier) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for applied := uint64(0); n.view.Applied.Wait(ctx, applied+1) == nil; {
-		applied = n.view.Applied.Load()
-		if term := n.view.Term(); !term.Own {
+	for applied := uint64(0); n.applied.Wait(ctx, applied+1) == nil; {
+		applied = n.applied.Load()
+		if term := n.leadership.Term(); !term.Own {
 			// The leader has all committed entries on its disk, because otherwise it could not have been elected.
 			if term.HasLeader() {
-				n.view.Port.Book.SetAcked(term.Leader, applied)
+				n.peers.SetAcked(term.Leader, applied)
 			}
 			continue
 		}
-		if n.view.Raft.LastIndex() > applied { // Raft tells the followers with the next entries
+		if n.raft.LastIndex() > applied { // Raft tells the followers with the next entries
 			continue
 		}
-		servers := n.view.Servers()
+		servers := n.servers.All()
 		for id := range servers {
-			if id != n.view.Data.ID {
+			if id != n.id {
 				n.wake(ctx, &wg, raft.ServerID(id))
 			}
 		}
@@ -111,17 +117,16 @@ func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) e
 // this replica is no longer the leader. The term is read before and after, because only the leader of that term may
 // send the message.
 func (n *commitNotifier) send(id raft.ServerID) (known bool, err error) {
-	v := n.view
-	term := v.Term()
-	index := v.Applied.Load()
+	term := n.leadership.Term()
+	index := n.applied.Load()
 	var entry raft.Log
-	if err := v.Stores.Log.GetLog(index, &entry); err != nil {
+	if err := n.log.GetLog(index, &entry); err != nil {
 		return false, err
 	}
-	if !term.Own || v.Term() != term {
+	if !term.Own || n.leadership.Term() != term {
 		return true, nil
 	}
-	me := []byte(v.Data.ID)
+	me := []byte(n.id)
 	request := raft.AppendEntriesRequest{
 		RPCHeader:         raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: me, Addr: me},
 		Term:              term.Number,
@@ -130,6 +135,6 @@ func (n *commitNotifier) send(id raft.ServerID) (known bool, err error) {
 		LeaderCommitIndex: index,
 	}
 	var response raft.AppendEntriesResponse
-	err = v.Transport.AppendOnce(id, raft.ServerAddress(id), &request, &response)
+	err = n.transport.AppendOnce(id, raft.ServerAddress(id), &request, &response)
 	return response.Success, err
 }

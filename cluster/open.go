@@ -1,220 +1,421 @@
 package cluster
 
 import (
-	"cmp"
-	"errors"
+	"context"
 	"fmt"
-	"io"
-	"net"
 	"slices"
-	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/elections"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/report"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire/intake"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// Open starts the replica of cfg.DataPath. It may block for seconds, because it reads the whole log and the newest
-// snapshot. The caller must call Close. Open closes cfg.Listener if it fails, unless cfg is invalid. An ErrData says
-// what is wrong with the data path.
+// Open starts the replica whose data is in cfg.DataPath. It may block for seconds, because it reads
+// the whole log and the newest snapshot. The caller must call Close.
+//
+// If Open fails, it releases everything that it has acquired, and closes cfg.Listener unless cfg is
+// invalid. An error that wraps ErrData describes what is wrong with the data path.
 func Open(cfg Config) (*Replica, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("configure replica: %w", err)
 	}
-	r := newReplica(cfg)
-	if err := r.start(r.startSteps()); err != nil {
-		return nil, err
+	life := newLifecycle()
+	life.atRelease(func() error {
+		_ = cfg.Listener.Close() // The port, if there is one, has closed it already.
+		return nil
+	})
+	r, err := assemble(cfg, life)
+	if err != nil {
+		return nil, life.abort(err)
 	}
+	r.serve()
+	r.startTasks()
+	r.log.Info("replica started",
+		"name", r.data.Name, "id", r.data.ID, "incarnation", r.journal.Incarnation(),
+		"data_path", r.data.Dir, "cluster_address", cfg.Listener.Addr(), "gossip_address", r.gossip.Address)
 	return r, nil
 }
 
-// newReplica returns a replica that owns cfg.Listener and has not started anything.
-func newReplica(cfg Config) *Replica {
-	r := &Replica{cfg: cfg, log: cfg.Logger, measures: measure.New()}
-	r.lifecycle.failure = make(chan error, 1)
-	// the port has closed it if there is one
-	r.lifecycle.atRelease(func() error { _ = cfg.Listener.Close(); return nil })
-	return r
-}
+// assemble builds each component of a replica from the ones before it. It registers whatever must be
+// closed with life. The only reference to a later component is lateRaft.
+func assemble(cfg Config, life *lifecycle) (*Replica, error) {
+	log := cfg.Logger
 
-// start runs the steps in order. If one fails, start releases what the earlier ones acquired and
-// returns the step's error, even if the release hangs, for example on a dead disk.
-func (r *Replica) start(steps []func() error) error {
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return errors.Join(err, runWithin(closeWait, r.lifecycle.release))
-		}
-	}
-	return nil
-}
-
-// startSteps returns the steps of Open.
-func (r *Replica) startSteps() []func() error {
-	return []func() error{
-		r.openData, // first, because it tells whether this start continues a log
-		r.begin,    // before any message, because each has the incarnation
-		r.openPort, // before the announcement, because the other replicas may call back
-		// before Raft, because a copied data path must not vote
-		func() error { return r.announcer.announce(r.lifecycle.failure) },
-		r.startRaft, // before gossip, because the others call a replica that gossip reports
-		r.startGossip,
-		r.createParts, // those that use all of the above
-		r.startTasks,
-	}
-}
-
-// begin creates what belongs to this start: its incarnation, its journal, and an empty registry.
-func (r *Replica) begin() error {
-	began := time.Now()
-	start, err := beginStart(r.disk.data, r.disk.stores)
+	// Storage comes first, because it determines this replica's ID and whether it continues a log.
+	data, err := storage.OpenDataPathOn(cfg.Host, cfg.DataPath, cfg.Name, cfg.NameGiven)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	r.journal = journal.New(r.disk.data.ID, start.incarnation)
-	r.journal.NoteCommit(2 * time.Since(began)) // the leader and a follower write one after another
-	r.journal.LateClose = journal.LateClose{After: cmp.Or(r.cfg.hooks.closeAge, journal.CloseAge), Paused: r.cfg.paused}
-	r.dispatcher = &dispatcher{
-		data:     r.disk.data,
-		stores:   r.disk.stores,
-		registry: fsm.New(),
-		book:     r.network.book,
-		log:      r.log,
-		journal:  r.journal,
-		seen:     duties.NewSeen(),
-		fail:     r.fail,
+	life.atRelease(func() error { data.Close(); return nil })
+	keyStore, err := openKeys(data, cfg.GossipKeyFile, log)
+	if err != nil {
+		return nil, err
 	}
-	r.announcer = &announcer{
-		cfg:      &r.cfg,
+	if err := cfg.checkPorts(seeds(cfg, data)); err != nil {
+		return nil, err
+	}
+	stores, err := openStores(data, log)
+	if err != nil {
+		return nil, err
+	}
+	life.atRelease(stores.close)
+	table := loadPeers(cfg, data, stores.Space)
+	cfg.findAddress(cfg.Host, seeds(cfg, data), table.Resolver.LookUpOwn)
+
+	// Every message carries the incarnation, so it must be durable before the port opens.
+	start, err := beginStart(data, stores.Stores)
+	if err != nil {
+		return nil, err
+	}
+	pending, err := openJournal(cfg, data, start)
+	if err != nil {
+		return nil, err
+	}
+	registry := fsm.New()
+	applied := new(await.Progress)
+	members := gossip.NewMembers()
+	self := &identity{
+		cfg:      cfg,
 		start:    start,
-		data:     r.disk.data,
-		stores:   r.disk.stores,
-		registry: r.dispatcher.registry,
-		journal:  r.journal,
-		members:  gossip.NewMembers(),
-		fail:     r.fail,
-		invited:  func(cluster string) error { return r.membership.Invited(cluster) },
+		data:     data,
+		log:      stores.Log,
+		keys:     keyStore,
+		registry: registry,
+		journal:  pending,
+		fail:     life.fail,
 	}
-	r.announcer.left.Store(r.cfg.Left || r.disk.data.Identity().HasLeft() && len(r.cfg.Gossip.Join) == 0)
-	r.overlay = newOverlay(r)
-	r.sessions = newSessions(r)
-	r.dispatcher.sessions = r.sessions
-	// Once this first change is applied, so is everything that was committed before it.
-	_, err = r.journal.Append(fsm.OpenReplica(r.disk.data.Name), nil)
-	return err
-}
+	self.left.Store(cfg.Left || (data.Identity().HasLeft() && len(cfg.Gossip.Join) == 0))
 
-// openPort opens the cluster port. Other replicas get answers to their greetings from now on, and
-// Raft, batches and calls are served when everything has started.
-func (r *Replica) openPort() error {
-	port := wire.NewPort(r.cfg.Listener, r.announcer, r.log)
-	port.Book, port.TLS, port.Keys, port.Cut = r.network.book, r.cfg.TLS, r.network.keys, r.cfg.Without.Replicas
-	port.Book.Space, port.Book.Log, port.Connected = r.disk.stores.Space, r.log, r.announcer.connected
-	r.network.port, r.announcer.port = port, port
-	r.network.caller, r.network.calls = wire.NewClient(port), wire.NewServer(port, &r.network.handler, r.log)
-
-	transport := wire.NewTransport(wire.NewStream(port, r.disk.data.ID), newRaftLogger(r.log, r.disk.data, port.Book))
-	transport.Ended = func(id string) { r.network.succession.Ended(id) }
-	holder := &transport.Holder
-	holder.Open = func(index, term uint64) (io.ReadCloser, error) {
-		return wire.OpenSnapshot(r.disk.stores.Snapshots, index, term)
-	}
-	holder.Book, holder.Log, transport.Fault = port.Book, r.log, r.cfg.hooks.fault
-	r.network.transport, r.announcer.transport = transport, transport
-	r.network.elections = elections.NewTimeout(r.disk.data.ID, transport, r.cfg.RaftTimeout, r.log)
-
-	port.Handle[wire.KindJournal] = func(c net.Conn, from wire.Peer) { r.leader.ServeJournal(c, from) }
-	for kind, most := range map[byte]int{wire.KindJournal: maxJournals, wire.KindCall: maxCalls} {
-		limiter, serve := &intake.Limiter{Max: most, Known: transport.IsServer}, port.Handle[kind]
-		port.Handle[kind] = func(c net.Conn, from wire.Peer) { serve(limiter.Admit(c, from.ID), from) }
-	}
-	r.lifecycle.atRelease(r.closePort)
-	port.Serve()
-	return nil
-}
-
-// createParts creates what works on the running Raft and gossip. After it the port serves other replicas.
-func (r *Replica) createParts() error {
-	d, n := r.dispatcher, &r.network
-	r.view = &view.View{
-		Host:          r.cfg.Host,
-		Configuration: n.servers,
-		Leadership:    n.leadership,
-		Log:           r.log,
-		Data:          r.disk.data,
-		Stores:        r.disk.stores,
-		Raft:          n.raft,
-		Registry:      d.registry,
-		Members:       r.announcer.members,
-		Gossip:        n.gossip,
-		Caller:        n.caller,
-		Port:          n.port,
-		Transport:     n.transport,
-		Reader:        r.cfg.Reader,
-		Paused:        r.cfg.paused,
-		Applied:       &d.progress,
-	}
-	r.reads = reads.New(r.view, reads.Config{
-		RaftTimeout:      r.cfg.RaftTimeout,
-		IsolationTimeout: r.cfg.IsolationTimeout,
-		ReadWait:         r.cfg.hooks.readWait,
-	},
-		r.announcer.start.at, r.journal, r.sessions, r.overlay)
-	n.own = &own{
-		Configuration: n.servers,
-		data:          r.disk.data,
-		log:           r.disk.stores.Log,
-		raft:          n.raft,
-		leadership:    n.leadership,
-		applied:       &d.progress,
-		divergences:   &d.divergences,
-		reads:         r.reads,
-		port:          n.port,
-		transport:     n.transport,
-	}
-	r.view.FailureDetector = peers.NewFailureDetector(peers.DetectorConfig{
-		ID:      r.disk.data.ID,
-		Local:   n.own,
-		Table:   n.book,
-		Members: r.announcer.members,
-		Pinger:  n.gossip,
-		Asker:   n.caller,
+	// The port answers handshakes from here on. Everything else waits for Replica.serve.
+	clusterPort := port.New(port.Config{
+		Host:        cfg.Host,
+		Listener:    cfg.Listener,
+		Local:       self,
+		Peers:       table,
+		Keys:        keyStore,
+		TLS:         cfg.TLS,
+		Log:         log,
+		Partitioned: cfg.Without.Replicas,
 	})
-	r.leader = duties.New(r.view, r.cfg.leader(), d.seen, newHCLog(r.log), r.fail)
-	r.membership = newMembership(r)
-	r.leader.JoinsOtherCluster = r.membership.JoinsOtherCluster
-	n.router, n.notifier = &router{view: r.view, leader: r.leader}, newCommitNotifier(r.view)
-	n.succession, n.access = elections.NewSuccession(r.view), elections.NewAccess(r.view)
-	r.disk.compactor = &compactor{stores: r.disk.stores, raft: n.raft, log: r.log}
-	r.watcher = &report.Watcher{View: r.view, Closed: r.cfg.Without.Ports}
-	r.reporter = &report.Reporter{
-		View:      r.view,
-		Journal:   r.journal,
-		Sessions:  r.sessions,
-		Started:   r.reads.Started,
-		Temporary: r.cfg.Without.Disk,
-		Needs:     append(slices.Clone(r.cfg.Gossip.Join), r.cfg.ClusterAdvertise),
-		Overlay:   r.overlay,
-		Describe:  r.cfg.Clients.Describe,
-		Errors:    r.cfg.Errors,
+	client := rpc.NewClient(clusterPort, table)
+	life.atRelease(func() error {
+		if life.started { // A failed start must leave the file as it was.
+			_ = table.Save()
+		}
+		clusterPort.Close()
+		clusterPort.Wait()
+		life.background.Wait()
+		client.Close()
+		return nil
+	})
+
+	// Announce this start before Raft runs, because a copied data path must never vote.
+	announcer := &announcer{data: data, port: clusterPort, peers: table, members: members}
+	announcer.announce()
+	if err := life.failed(); err != nil {
+		return nil, err
 	}
-	n.keys.Changed = func() {
-		n.port.DropUnproved()
-		n.gossip.Rekey()
-		n.port.Go(n.gossip.Update) // it is signed
+
+	// Raft needs its transport, its stores and the FSM, and each of them needs to query Raft.
+	late := new(lateRaft)
+	configuration := servers.NewConfiguration(data.ID, late, client)
+	leadership := servers.NewLeadership(data.ID, late)
+	disk := &storage.DiskWatch{
+		Dir:       data.Dir,
+		Failed:    life.fail,
+		Limit:     storage.WriteLimit,
+		Space:     stores.Space,
+		SoleVoter: func() bool { return len(configuration.Voters()) == 1 },
 	}
-	handleCalls(&n.handler, r)
-	close(n.port.Begun)
-	r.log.Info("replica started",
-		"name", r.disk.data.Name, "id", r.disk.data.ID, "incarnation", r.journal.Incarnation(),
-		"data_path", r.disk.data.Dir, "cluster_address", r.cfg.Listener.Addr(), "gossip_address", n.gossip.Address)
-	return nil
+	transport := raftnet.New(raftnet.Config{
+		ID:        data.ID,
+		Dialer:    clusterPort,
+		Peers:     table,
+		Raft:      late.Load,
+		LogStore:  stores.Log,
+		Votes:     stores.Stable,
+		Disk:      disk,
+		Snapshots: stores.Snapshots,
+		Dir:       data.Dir,
+		Log:       log,
+		RaftLog:   newRaftLogger(log, data, table),
+		Fault:     cfg.hooks.fault,
+	})
+	life.atRelease(func() error { _ = transport.Close(); return nil })
+	electionTimeout := elections.NewTimeout(data.ID, late.Load, cfg.RaftTimeout, log)
+
+	// These components serve clients. The dispatcher feeds them the effects of applied entries.
+	reader := reads.New(reads.Config{
+		ID:               data.ID,
+		RaftTimeout:      cfg.RaftTimeout,
+		IsolationTimeout: cfg.IsolationTimeout,
+		ReadWait:         cfg.hooks.readWait,
+		Started:          start.at,
+		Raft:             late,
+		Contacts:         transport,
+		Servers:          configuration,
+		Leadership:       leadership,
+		Registry:         registry,
+		Applied:          applied,
+		Journal:          pending,
+		Space:            stores.Space,
+		Peers:            table,
+		Client:           client,
+		Background:       &life.background,
+		Log:              log,
+	})
+	readOverlay := newOverlay(cfg, data.ID, pending, registry, stores.Space, reader)
+	limiter := limits.New(limits.Config{
+		Max:        cfg.Limits.max(),
+		Counters:   cfg.Limits.Counters,
+		Journal:    pending,
+		Registry:   registry,
+		Leadership: leadership,
+		Client:     client,
+		Background: &life.background,
+		Log:        log,
+	})
+	endings := &sessionEndings{
+		raftTimeout: cfg.RaftTimeout,
+		paused:      cfg.paused,
+		raft:        late,
+		servers:     configuration,
+		leadership:  leadership,
+		reads:       reader,
+		journal:     pending,
+		left:        &self.left,
+	}
+	sessions := newSessions(cfg, pending, stores.Space, readOverlay, limiter, endings)
+	dispatcher := &dispatcher{
+		data:     data,
+		stores:   stores.Stores,
+		registry: registry,
+		peers:    table,
+		log:      log,
+		seen:     duties.NewSeen(),
+		journal:  pending,
+		sessions: sessions,
+		limiter:  limiter,
+		fail:     life.fail,
+	}
+
+	measures := measure.New()
+	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout, cfg.hooks)
+	node, err := startRaft(raftParts{
+		config:    raftConfig(cfg, data.ID, newRaftLogger(log, data, table)),
+		fsm:       newRaftFSM(registry, applied, dispatcher),
+		log:       transport.Retaining(logStore),
+		stable:    stableStore,
+		transport: transport,
+	}, stores, measures)
+	if err != nil {
+		return nil, err
+	}
+	late.Store(node)
+	life.atRelease(func() error { return stopRaft(node, transport, clusterPort, stores) })
+
+	// Gossip starts after Raft, because other replicas connect as soon as gossip reports this one.
+	gossiper, err := startGossip(cfg, data, gossip.Callbacks{
+		Describe: self.meta,
+		Learn:    table.LearnGossip,
+		Known:    func(id string) string { return table.Get(id).Gossip },
+		Diagnose: clusterPort.WrongPorts,
+		Servers:  configuration.ServerIDs,
+		Keys:     keyStore,
+		Migrating: func(ctx context.Context) bool {
+			n, _ := cfg.Clients.Migration.Nsqlookupds(ctx)
+			return n > 0
+		},
+	}, members)
+	if err != nil {
+		return nil, err
+	}
+	life.atRelease(gossiper.Close)
+	self.gossipAddress.Store(&gossiper.Address)
+
+	// Nothing below can fail. These components manage and observe the running cluster.
+	directory := servers.NewDirectory(servers.DirectoryConfig{
+		ID:         data.ID,
+		Reader:     cfg.Reader,
+		Servers:    configuration,
+		Leadership: leadership,
+		Registry:   registry,
+		Members:    members,
+		Peers:      table,
+	})
+	local := &localStats{
+		Configuration: configuration,
+		data:          data,
+		log:           stores.Log,
+		disk:          disk,
+		keys:          keyStore,
+		port:          clusterPort,
+		raft:          node,
+		leadership:    leadership,
+		applied:       applied,
+		divergences:   &dispatcher.divergences,
+		reads:         reader,
+	}
+	detector := peers.NewFailureDetector(peers.DetectorConfig{
+		ID:      data.ID,
+		Local:   local,
+		Table:   table,
+		Members: members,
+		Pinger:  gossiper,
+		Asker:   client,
+	})
+	member := membership.New(membership.Config{
+		Host:          cfg.Host,
+		JoinAddresses: cfg.Gossip.Join,
+		Meta:          self.meta,
+		Left:          &self.left,
+		Data:          data,
+		Space:         stores.Space,
+		Keys:          keyStore,
+		TLS:           cfg.TLS,
+		Peers:         table,
+		Port:          clusterPort,
+		Client:        client,
+		Raft:          node,
+		Servers:       configuration,
+		Leadership:    leadership,
+		Registry:      registry,
+		Journal:       pending,
+		Members:       members,
+		Gossip:        gossiper,
+		Seeds:         gossiper,
+		Predecessors:  cfg.Clients.Migration,
+		Background:    &life.background,
+		Log:           log,
+	})
+	leader := duties.New(duties.Config{
+		Settings:        cfg.Settings,
+		BootstrapExpect: cfg.BootstrapExpect,
+		KnownFormat:     cfg.knownFormat,
+		Paused:          cfg.paused,
+		Fail:            life.fail,
+		Data:            data,
+		Disk:            disk,
+		Keys:            keyStore,
+		TLS:             cfg.TLS.Use(),
+		Raft:            node,
+		Transport:       transport,
+		Servers:         configuration,
+		Leadership:      leadership,
+		Registry:        registry,
+		Applied:         applied,
+		Seen:            dispatcher.seen,
+		Directory:       directory,
+		Members:         members,
+		Peers:           table,
+		Detector:        detector,
+		Dialer:          clusterPort,
+		Client:          client,
+		Isolation:       reader,
+		Membership:      member,
+		Conditions:      cfg.Conditions,
+		Log:             log,
+	})
+	voter := elections.Config{
+		ID:         data.ID,
+		Servers:    configuration,
+		Leadership: leadership,
+		Directory:  directory,
+		Peers:      table,
+		Client:     client,
+		Local:      local,
+		Elector:    transport,
+		Log:        log,
+	}
+	reporter := report.NewReporter(report.ReporterConfig{
+		Started:   start.at,
+		Temporary: cfg.Without.Disk,
+		Needs:     append(slices.Clone(cfg.Gossip.Join), cfg.ClusterAdvertise),
+		Describe:  cfg.Clients.Describe,
+		Data:      data,
+		Registry:  registry,
+		Journal:   pending,
+		Sessions:  sessions,
+		Overlay:   readOverlay,
+		Servers:   configuration,
+		Directory: directory,
+		Peers:     table,
+		Detector:  detector,
+		Prober:    clusterPort,
+		Errors:    cfg.Errors,
+	})
+
+	return &Replica{
+		cfg:       cfg,
+		log:       log,
+		lifecycle: life,
+
+		data:      data,
+		stores:    stores.Stores,
+		keys:      keyStore,
+		fullDisk:  newFullDiskWatch(data, stores.Stores, cfg.hooks, log),
+		compactor: &compactor{stores: stores.Stores, raft: node, log: log},
+
+		self:      self,
+		peers:     table,
+		port:      clusterPort,
+		client:    client,
+		announcer: announcer,
+		gossip:    gossiper,
+		members:   members,
+		detector:  detector,
+
+		raft:            node,
+		transport:       transport,
+		servers:         configuration,
+		leadership:      leadership,
+		directory:       directory,
+		electionTimeout: electionTimeout,
+		succession:      elections.NewSuccession(voter),
+		access:          elections.NewAccess(voter, clusterPort, cfg.paused),
+		membership:      member,
+		leader:          leader,
+
+		journal:    pending,
+		router:     &router{leadership: leadership, leader: leader, client: client, background: &life.background},
+		registry:   registry,
+		applied:    applied,
+		dispatcher: dispatcher,
+		notifier: &commitNotifier{
+			id:         data.ID,
+			raft:       node,
+			log:        stores.Log,
+			transport:  transport,
+			servers:    configuration,
+			leadership: leadership,
+			peers:      table,
+			applied:    applied,
+			followers:  make(map[raft.ServerID]notifiedFollower),
+		},
+		sessions: sessions,
+		endings:  endings,
+		limiter:  limiter,
+		reads:    reader,
+		overlay:  readOverlay,
+
+		local:    local,
+		reporter: reporter,
+		watcher:  report.NewWatcher(data.Name, cfg.Without.Ports, configuration, leadership, directory),
+		measures: measures,
+	}, nil
 }

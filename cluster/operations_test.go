@@ -67,7 +67,7 @@ func (c *testCluster) index(r *Replica) int {
 func (c *testCluster) awaitDead(id string) {
 	c.t.Helper()
 	eventually.True(c.t, 3*eventually.Soon, "replica dead", func() error {
-		return c.leader().view.CheckDead(c.t.Context(), id)
+		return c.leader().detector.CheckDead(c.t.Context(), id)
 	})
 }
 
@@ -77,10 +77,10 @@ func TestJoinAtTheStart(t *testing.T) {
 	c.replicas = append(c.replicas, nil)
 	c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
 	second := c.start(1)
-	if err := joinError(second, c.replicas[0].view.Gossip.Address); err != nil {
+	if err := joinError(second, c.replicas[0].gossip.Address); err != nil {
 		t.Fatal(err)
 	}
-	if second.view.Data.Cluster() != "" && second.view.Data.Cluster() != c.replicas[0].view.Data.Cluster() {
+	if second.data.Cluster() != "" && second.data.Cluster() != c.replicas[0].data.Cluster() {
 		second = c.reopen(1)
 	}
 	c.awaitRole(second.ID(), "voter")
@@ -103,14 +103,14 @@ func TestResetAfterACrash(t *testing.T) {
 	id := r.ID()
 	mustClose(t, r)
 	r = open(t, cfg)
-	if r.ID() == id || r.view.Data.Cluster() != "" || r.view.Registry.State().Counts().Topics != 0 {
-		t.Errorf("it is not blank: id %s, %+v", r.ID(), r.network.own.Stats())
+	if r.ID() == id || r.data.Cluster() != "" || r.registry.State().Counts().Topics != 0 {
+		t.Errorf("it is not blank: id %s, %+v", r.ID(), r.local.Stats())
 	}
-	if got := r.view.Gossip.Addresses(); len(got) != 1 || got[0] != "127.0.0.1:1" {
+	if got := r.gossip.Addresses(); len(got) != 1 || got[0] != "127.0.0.1:1" {
 		t.Errorf("it looks at %v", got)
 	}
 	await.Sleep(t.Context(), 2*membership.FormationPoll)
-	if r.view.Data.Cluster() != "" {
+	if r.data.Cluster() != "" {
 		t.Error("it formed a cluster of its own")
 	}
 }
@@ -126,7 +126,7 @@ func TestVotesAreNotChangedWithoutAMajority(t *testing.T) {
 	if err := pilot.DemoteVoter(raft.ServerID(other.ID()), 0, eventually.Soon).Error(); err == nil {
 		t.Error("a voter was demoted")
 	}
-	if err := leading.view.Raft.AddNonvoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err != nil {
+	if err := leading.raft.AddNonvoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
 	if err := pilot.AddVoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err == nil {

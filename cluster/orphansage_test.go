@@ -18,7 +18,7 @@ func (c *testCluster) awaitExpiry(n int) time.Time {
 	c.t.Helper()
 	eventually.True(c.t, eventually.Soon, fmt.Sprintf("nsqd %d expires", n), func() error {
 		for _, r := range c.running() {
-			if lists(r.view.Registry.State(), "topic", n) {
+			if lists(r.registry.State(), "topic", n) {
 				return errors.New(r.Name() + " lists it")
 			}
 		}
@@ -64,7 +64,7 @@ func TestGraceRestartsAfterIsolation(t *testing.T) {
 	var isolated time.Time
 	eventually.True(t, eventually.Soon, "no leader for long", func() error {
 		for _, r := range c.replicas {
-			if !r.view.Isolated.Load() {
+			if !r.reads.IsIsolated() {
 				isolated = time.Time{}
 				return errors.New(r.Name() + " has one")
 			}
@@ -77,7 +77,7 @@ func TestGraceRestartsAfterIsolation(t *testing.T) {
 		}
 		return nil
 	})
-	if !lists(c.replicas[0].view.Registry.State(), "topic", 1) {
+	if !lists(c.replicas[0].registry.State(), "topic", 1) {
 		t.Fatal("it has expired before")
 	}
 	c.heal()
@@ -96,7 +96,7 @@ func TestNoReplicaIsLostAcrossAPause(t *testing.T) {
 	gone := c.follower()
 	c.stop(c.index(gone))
 	isLost := func() bool {
-		known, _ := c.leader().view.Registry.State().Replica(gone.ID())
+		known, _ := c.leader().registry.State().Replica(gone.ID())
 		return known.Lost
 	}
 	if plainraft.BecomesTrue(6*gone.cfg.RaftTimeout, isLost) {

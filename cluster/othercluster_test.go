@@ -4,10 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
@@ -27,40 +28,40 @@ func TestReplicaDoesNotObeyAnotherCluster(t *testing.T) {
 	register(t, session(t, r, 1), "topic", "")
 	awaitApplied(t, r)
 	awaitFormat(t, r)
-	term, last, mine := r.view.Raft.CurrentTerm(), r.view.Raft.LastIndex(), r.announcer.Self()
+	term, last, mine := r.raft.CurrentTerm(), r.raft.LastIndex(), r.self.Self()
 	for name, as := range map[string]struct {
-		from   wire.Peer
+		from   port.Peer
 		target string
 		want   string
 	}{
-		"its member was there":    {wire.Peer{ID: "leader", Cluster: "foreign"}, "member", "meant for replica"},
-		"its member had that id":  {wire.Peer{ID: "leader", Cluster: "foreign"}, mine.ID, "of cluster"},
-		"it belongs to none":      {wire.Peer{ID: "leader", Cluster: ""}, mine.ID, "of no cluster"},
-		"it gives itself this id": {wire.Peer{ID: mine.ID, Cluster: "foreign"}, mine.ID, "of cluster"},
+		"its member was there":    {port.Peer{ID: "leader", Cluster: "foreign"}, "member", "meant for replica"},
+		"its member had that id":  {port.Peer{ID: "leader", Cluster: "foreign"}, mine.ID, "of cluster"},
+		"it belongs to none":      {port.Peer{ID: "leader", Cluster: ""}, mine.ID, "of no cluster"},
+		"it gives itself this id": {port.Peer{ID: mine.ID, Cluster: "foreign"}, mine.ID, "of cluster"},
 	} {
 		err := appendAs(t, r, as.from, as.target, overwriteFirst("leader"))
 		if err == nil || !strings.Contains(err.Error(), as.want) {
 			t.Errorf("%s: error %v, want %q", name, err, as.want)
 		}
 	}
-	if r.view.Raft.CurrentTerm() != term || r.view.Raft.LastIndex() != last || !r.view.Term().Own {
+	if r.raft.CurrentTerm() != term || r.raft.LastIndex() != last || !r.leadership.Term().Own {
 		t.Errorf("term %d, was %d; %d entries, were %d; leads: %v",
-			r.view.Raft.CurrentTerm(), term, r.view.Raft.LastIndex(), last, r.view.Term().Own)
+			r.raft.CurrentTerm(), term, r.raft.LastIndex(), last, r.leadership.Term().Own)
 	}
 	beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("leader"), Term: 100}
-	if err := appendAs(t, r, wire.Peer{ID: "leader", Cluster: mine.Cluster}, mine.ID, beat); err != nil ||
-		r.view.Raft.CurrentTerm() < 100 {
-		t.Errorf("from its own cluster: error %v, term %d", err, r.view.Raft.CurrentTerm())
+	if err := appendAs(t, r, port.Peer{ID: "leader", Cluster: mine.Cluster}, mine.ID, beat); err != nil ||
+		r.raft.CurrentTerm() < 100 {
+		t.Errorf("from its own cluster: error %v, term %d", err, r.raft.CurrentTerm())
 	}
 }
 
 // appendAs sends an AppendEntries to a replica, over the transport of another replica.
-func appendAs(t *testing.T, r *Replica, from wire.Peer, target string, request *raft.AppendEntriesRequest) error {
+func appendAs(t *testing.T, r *Replica, from port.Peer, target string, request *raft.AppendEntriesRequest) error {
 	t.Helper()
-	p := impersonate(t, r, fixedPeer(from))
-	p.Book.AddAddress(target, r.view.Port.Listener.Addr().String())
-	wire := wire.NewTransport(wire.NewStream(p, from.ID), hclog.NewNullLogger())
-	defer plainraft.CloseWire(wire)
+	table := peers.NewTable()
+	table.AddAddress(target, r.port.Addr().String())
+	sender := raftnet.New(raftnet.Config{ID: from.ID, Dialer: openPort(t, fixedPeer(from), r.keys, table), Peers: table})
+	defer func() { _ = sender.Close() }()
 	var answer raft.AppendEntriesResponse
-	return wire.AppendEntries(raft.ServerID(target), raft.ServerAddress(target), request, &answer)
+	return sender.AppendEntries(raft.ServerID(target), raft.ServerAddress(target), request, &answer)
 }

@@ -35,7 +35,7 @@ func local(t testing.TB, r *Replica) *fsm.State {
 func checkAlone(t *testing.T, last *Replica) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "isolated", func() error {
-		if !last.view.Isolated.Load() {
+		if !last.reads.IsIsolated() {
 			return errors.New("not isolated")
 		}
 		return nil

@@ -25,7 +25,7 @@ func newStalledCluster(t *testing.T) (c *testCluster, stalled *Replica) {
 	})
 	c.checkSameState()
 	stalled = c.leader()
-	faulty.Store(&stalled.view.Data.Name)
+	faulty.Store(&stalled.data.Name)
 	mustAppend(t, stalled.journal, fsm.CreateTopic("pending"), nil)
 	return c, stalled
 }
@@ -44,7 +44,7 @@ func TestTransferFromALeaderThatCannotCommit(t *testing.T) {
 	c, stalled := newStalledCluster(t)
 	to := c.follower()
 	eventually.True(t, eventually.Soon, "the entry is pending", func() error {
-		if stalled.view.Term().Own && stalled.view.Raft.LastIndex() == stalled.view.Raft.CommitIndex() {
+		if stalled.leadership.Term().Own && stalled.raft.LastIndex() == stalled.raft.CommitIndex() {
 			return errors.New("it is not in the log yet")
 		}
 		return nil

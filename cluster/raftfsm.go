@@ -29,6 +29,17 @@ type raftFSM struct {
 	err     error // the result of the last Restore
 }
 
+func newRaftFSM(registry *fsm.Registry, applied *await.Progress, d *dispatcher) *raftFSM {
+	return &raftFSM{
+		registry: registry,
+		progress: applied,
+		started:  d.started,
+		applied:  d.applied,
+		restored: d.restored,
+		failed:   d.fail,
+	}
+}
+
 // Apply implements raft.FSM. It returns nil, or a duties.RefusedEntry if the registry refuses the entry.
 func (m *raftFSM) Apply(entry *raft.Log) any { return m.ApplyBatch([]*raft.Log{entry})[0] }
 

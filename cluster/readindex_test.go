@@ -36,7 +36,7 @@ func (c *testCluster) cutOffLeader() (old, leader *Replica) {
 	old = c.replicas[0]
 	eventually.True(c.t, 2*eventually.Soon, "the first replica leads", func() error {
 		_, err := c.leader().leader.Transfer(c.t.Context(), old.Name())
-		if _, established := old.view.Term().Established(); err == nil && !established {
+		if _, established := old.leadership.Term().Established(); err == nil && !established {
 			err = errors.New("it has committed nothing in its term yet")
 		}
 		return err
@@ -61,7 +61,7 @@ func TestFreshReadAtALeaderOfOld(t *testing.T) {
 		topic := fmt.Sprintf("after-%d", tries)
 		change(t, leader, fsm.CreateTopic(topic))
 		s, err := old.reads.ReadFresh(t.Context(), consistency.Leader, "")
-		if !old.view.Term().Own || err != nil {
+		if !old.leadership.Term().Own || err != nil {
 			return fmt.Errorf("it has noticed before it was asked: %w", err)
 		}
 		if exists(s, topic) || !exists(s, "before") {

@@ -23,25 +23,25 @@ func (r *Replica) Ready() (ok bool, reason string) {
 func readinessOf(r *Replica) (ok bool, fault, reason string) {
 	f := readiness{
 		caughtUp:  r.journal.Applied.Load() > 0,
-		left:      r.announcer.left.Load() && r.view.Data.Cluster() == "",
+		left:      r.self.left.Load() && r.data.Cluster() == "",
 		refused:   r.membership.Refused(),
-		removed:   r.view.Removed(),
+		removed:   r.servers.Removed(),
 		refusal:   r.refusesNsqds(),
 		diverges:  r.dispatcher.diverges.Load(),
-		stopped:   r.view.Raft.State() == raft.Shutdown,
+		stopped:   r.raft.State() == raft.Shutdown,
 		overlay:   r.overlay.On(),
-		joining:   r.view.Role(r.view.Data.ID) == api.RoleJoining,
+		joining:   r.directory.Role(r.data.ID) == api.RoleJoining,
 		age:       r.reads.Age(),
 		isolation: r.cfg.IsolationTimeout,
 	}
-	if _, err := r.network.access.Closed(); err != nil && !r.network.router.isConnected() {
+	if _, err := r.access.Closed(); err != nil && !r.router.isConnected() {
 		f.closed = err
 	}
 	ok, fault, reason = f.isReady()
 	switch {
 	case !ok && f.caughtUp:
 		now := time.Now()
-		r.lifecycle.lastUnready.Store(&now)
+		r.endings.lastUnready.Store(&now)
 	case ok && f.overlay:
 		reason = "answers with changes that no majority has committed"
 	}

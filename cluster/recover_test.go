@@ -133,11 +133,11 @@ func TestRecoverFromASnapshot(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	r := openReady(t, cfg)
 	change(t, r, fsm.CreateTopic("before"))
-	if err := r.view.Raft.Snapshot().Error(); err != nil {
+	if err := r.raft.Snapshot().Error(); err != nil {
 		t.Fatal(err)
 	}
 	change(t, r, fsm.CreateTopic("after"))
-	want := r.view.Registry.State().Fingerprint()
+	want := r.registry.State().Fingerprint()
 	mustClose(t, r)
 	for _, dry := range []bool{true, false, true} {
 		s, err := Recover(cfg.DataPath, dry, discard)
@@ -150,8 +150,8 @@ func TestRecoverFromASnapshot(t *testing.T) {
 	}
 	r = openReady(t, cfg)
 	eventually.True(t, eventually.Soon, "both topics", func() error {
-		if n := r.view.Registry.State().Counts().Topics; n != 2 {
-			return errors.New(listings(r.view.Registry.State()))
+		if n := r.registry.State().Counts().Topics; n != 2 {
+			return errors.New(listings(r.registry.State()))
 		}
 		return nil
 	})

@@ -3,94 +3,101 @@ package cluster
 import (
 	"context"
 	"log/slog"
-	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/elections"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/report"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // Replica is a running replica: one process's part in the cluster. Use Open. Its methods may be called from any
 // goroutine.
 type Replica struct {
-	cfg  Config
-	log  *slog.Logger
-	view *view.View
+	cfg       Config
+	log       *slog.Logger
+	lifecycle *lifecycle
 
-	journal    *journal.Journal
-	sessions   *journal.Sessions
-	overlay    *overlay.Overlay // nil unless reads are to include pending changes without a majority
-	reads      *reads.Reads
-	leader     *duties.Leader
-	membership *membership.Membership
-
-	measures   *measure.Measures
-	announcer  *announcer
-	dispatcher *dispatcher
-	network    network
-	disk       disk
-	lifecycle  lifecycle
-	reporter   *report.Reporter
-	watcher    *report.Watcher
-}
-
-// network holds the connections with other replicas, and the parts that work on them.
-type network struct {
-	keys       *keys.Store
-	book       *peers.Table
-	port       *wire.Port
-	caller     wire.Client
-	transport  *wire.Transport
-	raft       *raft.Raft
-	servers    *servers.Configuration
-	leadership *servers.Leadership
-	gossip     *gossip.Gossip
-	own        *own
-
-	handler    http.ServeMux // of calls
-	notifier   *commitNotifier
-	router     *router
-	calls      *wire.Server // answers the HTTP calls of other replicas
-	succession *elections.Succession
-	elections  *elections.Timeout
-	access     *elections.Access
-}
-
-// disk holds the parts that look after the data path.
-type disk struct {
+	// Storage.
 	data      *storage.DataPath
 	stores    *storage.Stores
-	inUse     bool           // Raft has not stopped, and may still use the stores
-	votes     errgroup.Group // prepares the file of the votes, before Raft starts
-	full      *fullDiskWatch
+	keys      *keys.Store
+	fullDisk  *fullDiskWatch
 	compactor *compactor
+
+	// Communication with other replicas.
+	self      *identity
+	peers     *peers.Table
+	port      *port.Port
+	client    *rpc.Client
+	rpcServer *rpc.Server // set by serve, because its handlers are methods of Replica
+	announcer *announcer
+	gossip    *gossip.Gossip
+	members   *gossip.Members
+	detector  *peers.FailureDetector
+
+	// Consensus and membership.
+	raft            *raft.Raft
+	transport       *raftnet.Transport
+	servers         *servers.Configuration
+	leadership      *servers.Leadership
+	directory       *servers.Directory
+	electionTimeout *elections.Timeout
+	succession      *elections.Succession
+	access          *elections.Access
+	membership      *membership.Membership
+	leader          *duties.Leader
+
+	// The path of changes and reads.
+	journal  *journal.Journal
+	router   *router
+	registry *fsm.Registry
+	// applied is the index of the last entry that the registry applied or that changed the configuration.
+	applied    *await.Progress
+	dispatcher *dispatcher
+	notifier   *commitNotifier
+	sessions   *journal.Sessions
+	endings    *sessionEndings
+	limiter    *limits.Limiter
+	reads      *reads.Reads
+	overlay    *overlay.Overlay // nil unless Limits.Overlay is set
+	// restoring is true while a backup is being restored or previewed.
+	restoring atomic.Bool
+
+	// Status and metrics.
+	local    *localStats
+	reporter *report.Reporter
+	watcher  *report.Watcher
+	measures *measure.Measures
 }
 
 // ErrData means that the data path cannot be used. Its text says what to do. Nothing in the data path was changed.
 var ErrData = storage.ErrData
 
 // ID returns the id of this replica, 32 hexadecimal digits. A replica that has left its cluster gets a new one.
-func (r *Replica) ID() string { return r.view.Data.ID }
+func (r *Replica) ID() string { return r.data.ID }
 
 // Name returns the name of this replica, which is unique among the living replicas of a cluster.
-func (r *Replica) Name() string { return r.view.Data.Name }
+func (r *Replica) Name() string { return r.data.Name }
 
 // Tombstone returns when this replica applied the tombstone with the given id, and when the
 // tombstone ends. Both are the zero time if there is none.
@@ -121,7 +128,9 @@ func (r *Replica) Join(ctx context.Context, address string) (member bool, err er
 // Leave first checks that the rest of the cluster can go on. With force it also removes dead replicas if that is
 // needed. It may block for seconds, even after the context has ended. If its error is a refusal (api.AsPermanent),
 // nothing was changed.
-func (r *Replica) Leave(ctx context.Context, force bool) error { return r.membership.Leave(ctx, force) }
+func (r *Replica) Leave(ctx context.Context, force bool) error {
+	return r.membership.Leave(ctx, r.leader, force)
+}
 
 // Remove removes a dead replica from the cluster, and returns its id. id may be "" if only one replica has the name.
 // The last argument, force, has no effect, because a dead replica can always be removed on its own. Remove may block

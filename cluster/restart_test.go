@@ -139,7 +139,7 @@ func TestManyRestarts(t *testing.T) {
 // quickSnapshots makes Raft take snapshots and compact the log all the time.
 func quickSnapshots(t testing.TB, r *Replica) {
 	t.Helper()
-	err := r.view.Raft.ReloadConfig(raft.ReloadableConfig{
+	err := r.raft.ReloadConfig(raft.ReloadableConfig{
 		TrailingLogs:      3,
 		SnapshotInterval:  5 * time.Millisecond,
 		SnapshotThreshold: 10,
@@ -149,7 +149,7 @@ func quickSnapshots(t testing.TB, r *Replica) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := r.view.Raft.Snapshot().Error(); err != nil { // the interval before this one is long
+	if err := r.raft.Snapshot().Error(); err != nil { // the interval before this one is long
 		t.Fatal(err)
 	}
 }
@@ -166,7 +166,7 @@ func TestRestartFromSnapshots(t *testing.T) {
 		populate(t, r)
 		quickSnapshots(t, r)
 		s := session(t, r, 70+life)
-		first, err := r.view.Stores.Log.FirstIndex()
+		first, err := r.stores.Log.FirstIndex()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -176,7 +176,7 @@ func TestRestartFromSnapshots(t *testing.T) {
 				i++
 				register(t, s, fmt.Sprintf("life-%d-%d", life, i), "")
 			}
-			if now, err := r.view.Stores.Log.FirstIndex(); err != nil || now <= first {
+			if now, err := r.stores.Log.FirstIndex(); err != nil || now <= first {
 				return fmt.Errorf("the log begins at %d, error %v", now, err)
 			}
 			return nil
@@ -215,7 +215,7 @@ func TestSnapshotsUnderLoad(t *testing.T) {
 		}
 	}()
 	for range 5 {
-		if err := r.view.Raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		if err := r.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			t.Fatal(err)
 		}
 	}
@@ -242,10 +242,10 @@ func compact(t testing.TB, r *Replica) {
 		HeartbeatTimeout:  r.cfg.RaftTimeout,
 		ElectionTimeout:   r.cfg.RaftTimeout,
 	}
-	if err := r.view.Raft.ReloadConfig(keep); err != nil {
+	if err := r.raft.ReloadConfig(keep); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.view.Raft.Snapshot().Error(); err != nil {
+	if err := r.raft.Snapshot().Error(); err != nil {
 		t.Fatal(err)
 	}
 }

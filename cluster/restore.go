@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
@@ -48,10 +48,10 @@ const (
 func (r *Replica) RestoreBackup(
 	ctx context.Context, by fsm.Requester, body io.Reader, foreign bool,
 ) (api.RestoreReport, error) {
-	if !r.lifecycle.restoring.CompareAndSwap(false, true) {
+	if !r.restoring.CompareAndSwap(false, true) {
 		return api.RestoreReport{}, api.ErrRestoring
 	}
-	defer r.lifecycle.restoring.Store(false)
+	defer r.restoring.Store(false)
 	header, wanted, err := r.acceptBackup(body, foreign)
 	if err != nil {
 		return api.RestoreReport{}, err
@@ -61,8 +61,8 @@ func (r *Replica) RestoreBackup(
 	if err := r.Change(ctx, fsm.Prune("")); err != nil {
 		return api.RestoreReport{}, err
 	}
-	p := restoration{by: by, view: r.view, journal: r.journal, results: make(chan restoredChange, restoreWindow)}
-	err = p.run(ctx, changesTo(contentsOf(r.view.Registry.State()), wanted))
+	p := restoration{by: by, leadership: r.leadership, journal: r.journal, results: make(chan restoredChange, restoreWindow)}
+	err = p.run(ctx, changesTo(contentsOf(r.registry.State()), wanted))
 	if err == nil {
 		err = r.Change(ctx, fsm.Resync())
 	}
@@ -72,7 +72,7 @@ func (r *Replica) RestoreBackup(
 	if err != nil {
 		return p.done, fmt.Errorf("restore is not complete, repeat it: %w", err)
 	}
-	state := r.view.Registry.State()
+	state := r.registry.State()
 	p.done.Index = state.Index()
 	p.done.OverLimits = exceededLimits(r.cfg.Limits, state)
 	r.log.Info("restored the registry from a file", "file_cluster_id", header.ClusterID, "file_index", header.Index,
@@ -82,11 +82,11 @@ func (r *Replica) RestoreBackup(
 
 // acceptBackup reads a backup, and checks that this replica may restore it.
 func (r *Replica) acceptBackup(body io.Reader, foreign bool) (snapfile.Header, []topicContents, error) {
-	if r.journal.Applied.Load() == 0 || r.announcer.left.Load() {
+	if r.journal.Applied.Load() == 0 || r.self.left.Load() {
 		return snapfile.Header{}, nil, api.ErrNotReady
 	}
 	header, wanted, err := readBackup(body)
-	if cluster := r.view.Data.Cluster(); err == nil && cluster != header.ClusterID && !foreign {
+	if cluster := r.data.Cluster(); err == nil && cluster != header.ClusterID && !foreign {
 		err = fmt.Errorf("%w: it is of %.8s…, this replica of %.8s…",
 			api.ErrForeignBackup, header.ClusterID, cluster)
 	}
@@ -118,12 +118,12 @@ func exceededLimits(limits Limits, state *fsm.State) []string {
 
 // restoration commits the changes of one restore.
 type restoration struct {
-	by       fsm.Requester
-	view     *view.View
-	journal  *journal.Journal
-	results  chan restoredChange // has room for all changes in flight
-	inFlight int
-	done     api.RestoreReport
+	by         fsm.Requester
+	leadership *servers.Leadership
+	journal    *journal.Journal
+	results    chan restoredChange // has room for all changes in flight
+	inFlight   int
+	done       api.RestoreReport
 }
 
 // restoredChange is a change and the registry's error for it.
@@ -191,7 +191,7 @@ func (p *restoration) awaitNext(ctx context.Context) error {
 
 // stalled returns the error for a change that was not applied in time.
 func (p *restoration) stalled() error {
-	if !p.view.Term().HasLeader() {
+	if !p.leadership.Term().HasLeader() {
 		return api.ErrNoLeader
 	}
 	return api.ErrNotCommitted

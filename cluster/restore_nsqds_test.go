@@ -37,12 +37,12 @@ func TestRestoreBringsConnectedNsqdsBack(t *testing.T) {
 	change(t, at, fsm.DeleteChannel("clicks", "count"))
 
 	mustRestore(t, at, file, false)
-	if !lists(at.view.Registry.State(), "orders", 0) {
+	if !lists(at.registry.State(), "orders", 0) {
 		t.Error("the restore returned before the nsqd of its own replica was listed")
 	}
 	const want = "clicks(true)[count] orders(true)[billing newer tail#ephemeral] replies#ephemeral(true)[] "
 	eventually.True(t, eventually.Soon, "all registrations", func() error {
-		state := at.view.Registry.State()
+		state := at.registry.State()
 		held := 0
 		for row := range state.Held {
 			if row.Category != "client" {
@@ -63,9 +63,9 @@ func TestNsqdsComeBackAfterARestoreWithinASnapshot(t *testing.T) {
 	register(t, session(t, r, 1), "orders", "billing")
 	change(t, r, fsm.DeleteTopic("orders"))
 	change(t, r, fsm.CreateTopic("orders"))
-	r.dispatcher.catchUp(r.view.Registry.State())
+	r.dispatcher.catchUp(r.registry.State())
 	awaitApplied(t, r)
-	if !lists(r.view.Registry.State(), "orders", 1) {
+	if !lists(r.registry.State(), "orders", 1) {
 		t.Error("the nsqd is not listed")
 	}
 }
@@ -87,9 +87,9 @@ func TestPreviewPredictsTheRestore(t *testing.T) {
 	if _, err := r.PreviewRestore(t.Context(), bytes.NewReader(file), false); !errors.Is(err, api.ErrForeignBackup) {
 		t.Errorf("preview of a foreign backup: %v", err)
 	}
-	before := r.view.Registry.Head().Fingerprint()
+	before := r.registry.Head().Fingerprint()
 	preview, err := r.PreviewRestore(t.Context(), bytes.NewReader(file), true)
-	if err != nil || r.view.Registry.Head().Fingerprint() != before || r.journal.Length() > 0 {
+	if err != nil || r.registry.Head().Fingerprint() != before || r.journal.Length() > 0 {
 		t.Fatalf("the preview failed or changed the registry: %v", err)
 	}
 	done, err := r.RestoreBackup(t.Context(), restorer, bytes.NewReader(file), true)

@@ -113,7 +113,7 @@ func TestRestoreThroughAnotherReplica(t *testing.T) {
 		t.Errorf("restored %+v, want %+v", done, expect)
 	}
 	c.checkSameState()
-	state := c.replicas[0].view.Registry.State()
+	state := c.replicas[0].registry.State()
 	if made := state.History(history.Filter{Topic: "made", Kind: history.TopicCreated, Limit: 1}); len(made) != 1 ||
 		made[0].Address != restorer.Address || made[0].Caller != restorer.Caller {
 		t.Errorf("the history does not say who restored: %+v", made)
@@ -136,7 +136,7 @@ func TestRestoreThroughAnotherReplica(t *testing.T) {
 		t.Errorf("when nobody holds it: %+v", last)
 	}
 	c.checkSameState()
-	if got := contents(c.replicas[0].view.Registry.State()); got != want {
+	if got := contents(c.replicas[0].registry.State()); got != want {
 		t.Errorf("contents %s\nthe file's are %s", got, want)
 	}
 }
@@ -161,9 +161,9 @@ func TestRestoreLeavesSessionsAlone(t *testing.T) {
 	}
 	change(t, r, fsm.Tombstone("topic", "nsqd-4:4151"))
 	awaitApplied(t, r)
-	before := r.view.Registry.State()
+	before := r.registry.State()
 	mustRestore(t, r, file, false)
-	if after := r.view.Registry.State(); listings(after) != listings(before) || after.Counts() != before.Counts() {
+	if after := r.registry.State(); listings(after) != listings(before) || after.Counts() != before.Counts() {
 		t.Errorf("registry has %s\nbefore %s", listings(after), listings(before))
 	}
 }
@@ -182,7 +182,7 @@ func TestRestoreOfEphemeralNames(t *testing.T) {
 	endSession(s)
 	change(t, r, fsm.DeleteTopic(fsm.AllTopics))
 	done := mustRestore(t, r, file, false)
-	if got := contents(r.view.Registry.State()); got != "topic(true)[] " || done.TopicsCreated != 1 ||
+	if got := contents(r.registry.State()); got != "topic(true)[] " || done.TopicsCreated != 1 ||
 		done.ChannelsCreated != 0 {
 		t.Errorf("contents %s, %+v", got, done)
 	}
@@ -228,7 +228,7 @@ func TestRestoreWhileChangesStreamIn(t *testing.T) {
 	stop()
 	storm.Wait()
 	c.checkSameState()
-	state := c.replicas[0].view.Registry.State()
+	state := c.replicas[0].registry.State()
 	for i, n := range said {
 		for k := range n {
 			if topic := fmt.Sprintf("live-%d-%d", i, k); !lists(state, topic, i) {
@@ -251,7 +251,7 @@ func TestRestoreThatCannotCommit(t *testing.T) {
 	r := openReady(t, cfg)
 	awaitApplied(t, r)
 	awaitFormat(t, r)
-	g.hang(r.view.Raft.LastIndex() + 2) // the first of the restore's entries goes through
+	g.hang(r.raft.LastIndex() + 2) // the first of the restore's entries goes through
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	ended := make(chan error, 1)
@@ -274,7 +274,7 @@ func TestRestoreThatCannotCommit(t *testing.T) {
 	}
 	g.open()
 	mustRestore(t, r, file, true)
-	if got := contents(r.view.Registry.State()); got != fileContents(t, file) {
+	if got := contents(r.registry.State()); got != fileContents(t, file) {
 		t.Errorf("%d bytes of contents differ from the file's", len(got))
 	}
 }
@@ -309,7 +309,7 @@ func TestOneRestoreAtATime(t *testing.T) {
 func TestRestoreWithoutALeader(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	file := backup(t, r)
-	if err := r.view.Raft.Shutdown().Error(); err != nil {
+	if err := r.raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
@@ -322,7 +322,7 @@ func TestRestoreWithoutALeader(t *testing.T) {
 // A restore returns the first error, even that of its last change, and does not count the failed change.
 func TestRestoreStopsAtAnError(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
-	p := restoration{view: r.view, journal: r.journal, results: make(chan restoredChange, 1), inFlight: 1}
+	p := restoration{leadership: r.leadership, journal: r.journal, results: make(chan restoredChange, 1), inFlight: 1}
 	p.results <- restoredChange{fsm.CreateTopic("topic"), api.ErrClosed}
 	none := func(func(fsm.Change) bool) {}
 	if err := p.run(t.Context(), none); !errors.Is(err, api.ErrClosed) || p.done.Restored != (api.Restored{}) {
@@ -331,7 +331,7 @@ func TestRestoreStopsAtAnError(t *testing.T) {
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
 	for r, want := range map[*Replica]error{r: api.ErrNotCommitted, formingReplica(t): api.ErrNoLeader} {
-		if err := (&restoration{view: r.view}).awaitNext(over); !errors.Is(err, want) {
+		if err := (&restoration{leadership: r.leadership}).awaitNext(over); !errors.Is(err, want) {
 			t.Errorf("error %v, want %v", err, want)
 		}
 	}

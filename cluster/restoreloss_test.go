@@ -42,7 +42,7 @@ func TestRestoreIsRepeatedAfterItsReplicaWasLost(t *testing.T) {
 	}
 	c.heal()
 	c.leader(rest...)
-	if n := rest[0].view.Registry.State().Counts().Topics; n >= restoredTopics {
+	if n := rest[0].registry.State().Counts().Topics; n >= restoredTopics {
 		t.Fatalf("%d topics before the restore is repeated", n)
 	}
 	mustRestore(t, rest[0], file, true)
@@ -53,7 +53,7 @@ func TestRestoreIsRepeatedAfterItsReplicaWasLost(t *testing.T) {
 	}
 	c.ready()
 	c.checkSameState()
-	if got := contents(c.replicas[0].view.Registry.State()); got != fileContents(t, file) {
+	if got := contents(c.replicas[0].registry.State()); got != fileContents(t, file) {
 		t.Errorf("%d bytes of contents differ from the file's", len(got))
 	}
 }
@@ -88,7 +88,7 @@ func awaitTopics(t *testing.T, c *testCluster) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "the begin of the restore", func() error {
 		for _, r := range c.running() {
-			if n := r.view.Registry.State().Counts().Topics; n < 2 {
+			if n := r.registry.State().Counts().Topics; n < 2 {
 				return fmt.Errorf("%s has %d topics", r.Name(), n)
 			}
 		}
@@ -109,7 +109,7 @@ func TestRestoreGoesOnWithTheNextLeader(t *testing.T) {
 	}()
 	awaitTopics(t, c)
 	old := c.index(c.leader())
-	if n := at.view.Registry.State().Counts().Topics; n >= restoredTopics {
+	if n := at.registry.State().Counts().Topics; n >= restoredTopics {
 		t.Fatal("the restore was done before the leader was lost")
 	}
 	release()
@@ -120,7 +120,7 @@ func TestRestoreGoesOnWithTheNextLeader(t *testing.T) {
 	c.start(old)
 	c.ready()
 	c.checkSameState()
-	if got := contents(c.replicas[old].view.Registry.State()); got != fileContents(t, file) {
+	if got := contents(c.replicas[old].registry.State()); got != fileContents(t, file) {
 		t.Errorf("%d bytes of contents differ from the file's", len(got))
 	}
 }
@@ -152,7 +152,7 @@ func TestRestoreAtAReplicaThatIsBehind(t *testing.T) {
 		return err
 	})
 	c.checkSameState()
-	if got := contents(behind.view.Registry.State()); got != "topic(true)[] " {
+	if got := contents(behind.registry.State()); got != "topic(true)[] " {
 		t.Errorf("contents %s", got)
 	}
 }

@@ -17,10 +17,10 @@ import (
 // PreviewRestore reports what RestoreBackup would do now, and changes nothing. It rejects the same
 // files, and counts as a restore in progress because it needs as much memory.
 func (r *Replica) PreviewRestore(ctx context.Context, body io.Reader, foreign bool) (api.RestoreReport, error) {
-	if !r.lifecycle.restoring.CompareAndSwap(false, true) {
+	if !r.restoring.CompareAndSwap(false, true) {
 		return api.RestoreReport{}, api.ErrRestoring
 	}
-	defer r.lifecycle.restoring.Store(false)
+	defer r.restoring.Store(false)
 	_, wanted, err := r.acceptBackup(body, foreign)
 	if err != nil {
 		return api.RestoreReport{}, err

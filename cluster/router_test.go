@@ -19,12 +19,12 @@ func TestDialToAFormerLeaderEnds(t *testing.T) {
 	}
 	defer func() { _ = silent.Close() }()
 	r, leader := c.follower(), c.leader()
-	r.view.Port.Book.Update(leader.ID(), func(known *peers.Record) {
+	r.peers.Update(leader.ID(), func(known *peers.Record) {
 		known.Addresses, known.Hint = []string{silent.Addr().String()}, ""
 	})
 	over, done := make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := (&router{view: r.view}).connect(&servers.Term{Leader: leader.ID(), Over: over})
+		_, err := (&router{client: r.client}).connect(&servers.Term{Leader: leader.ID(), Over: over})
 		done <- err
 	}()
 	dialled, err := silent.Accept()

@@ -1,34 +1,139 @@
 package cluster
 
 import (
+	"sync/atomic"
+	"time"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// newOverlay returns nil unless the configuration wants an Overlay.
-func newOverlay(r *Replica) *overlay.Overlay {
-	if !r.cfg.Limits.Overlay {
-		return nil
+// newSessions returns the table of nsqd sessions, which is empty until Open returns.
+func newSessions(
+	cfg Config,
+	j *journal.Journal,
+	space *storage.Space,
+	o *overlay.Overlay,
+	limiter *limits.Limiter,
+	endings *sessionEndings,
+) *journal.Sessions {
+	settings := journal.Config{
+		RegisterWindow:  cfg.Limits.RegisterWindow,
+		CommitTimeout:   cfg.CommitTimeout,
+		ReplicaGrace:    cfg.ReplicaGrace,
+		InactiveTimeout: cfg.InactiveTimeout,
+		ReadsPending:    o.On,
 	}
-	return &overlay.Overlay{
-		Log:      r.log,
-		Replica:  r.disk.data.ID,
-		Journal:  r.journal,
-		Registry: r.dispatcher.registry,
-		// A full disk is no lack of a majority.
-		Connected: func() bool { return r.disk.stores.Space.Full() != nil || r.reads.ConnectedToLeader() },
+	if cfg.Limits.max() != (limits.Max{}) { // Without limits, keep the check off the REGISTER path.
+		settings.Admit = limiter.Admit
 	}
+	return journal.NewSessions(settings, j, space, func() fsm.Kind { return journal.EndOf(endings.facts()) })
 }
 
-// newSessions returns the list of sessions, which stays empty until Open returns.
-func newSessions(r *Replica) *journal.Sessions {
-	cfg := r.cfg.sessions()
-	cfg.ReadsPending = r.overlay.On
-	if l := r.cfg.Limits; l.Topics+l.ChannelsPerTopic+l.Registrations > 0 { // else each REGISTER would pay for it
-		cfg.Admit = r.admit
+// OpenSession begins the session of an nsqd that has connected to this replica. It does not wait for a commit, unless
+// the info is large (4 KiB or more); then it blocks for the commit timeout at most. evict closes the connection. It
+// must not block, and may be called from any goroutine, more than once.
+//
+// The error is api.ErrDiskFull, api.ErrLeft, api.ErrIsolated or api.ErrUnanswered if Admits returns false, or says why
+// this info or any further one is refused.
+func (r *Replica) OpenSession(info fsm.ProducerInfo, evict func()) (*journal.Session, error) {
+	if err := r.refusesNsqds(); err != nil {
+		return nil, err
 	}
-	return journal.NewSessions(cfg, r.journal, r.disk.stores.Space, func() fsm.Kind {
-		return journal.EndOf(r.endFacts())
-	})
+	return r.sessions.Open(info, evict)
+}
+
+// Admits reports whether this replica accepts nsqds. It does not block.
+func (r *Replica) Admits() bool { return r.refusesNsqds() == nil }
+
+// LastUpdate returns when the session last sent a PING. It returns the zero time if the session's
+// connection is not one of this replica.
+func (r *Replica) LastUpdate(k fsm.SessionKey) time.Time {
+	if k.Replica != r.data.ID {
+		return time.Time{}
+	}
+	if s := r.sessions.Get(k.Number); s != nil && r.journal.Owns(k.Replica, k.Incarnation) {
+		return s.Pinged()
+	}
+	return time.Time{}
+}
+
+// refusesNsqds returns why this replica accepts no nsqds, or nil if it does.
+func (r *Replica) refusesNsqds() error {
+	f := nsqdFacts{
+		diskFull: r.stores.Space.Full() != nil,
+		left:     r.self.left.Load(),
+		isolated: r.reads.IsIsolated() && !r.overlay.On(),
+	}
+	if f.isolated {
+		f.connected, f.leaderKnown = r.reads.ConnectedToLeader(), r.leadership.Term().HasLeader()
+	}
+	return f.refusal()
+}
+
+// nsqdFacts are the values that decide whether a replica accepts nsqds.
+type nsqdFacts struct {
+	diskFull bool
+	left     bool // it is leaving or has left its cluster
+	// at WatchIsolation's last look, there had been no leader for the isolation timeout; false with an overlay
+	isolated    bool
+	connected   bool // it is the leader, or connected to the leader now
+	leaderKnown bool
+}
+
+// refusal returns nil if the replica accepts nsqds. A leader that is connected now counts at once,
+// because WatchIsolation may notice it some hundred milliseconds later.
+func (f nsqdFacts) refusal() error {
+	switch {
+	case f.diskFull:
+		return api.ErrDiskFull
+	case f.left:
+		return api.ErrLeft
+	case !f.isolated || f.connected:
+		return nil
+	case f.leaderKnown:
+		return api.ErrUnanswered
+	}
+	return api.ErrIsolated
+}
+
+// sessionEndings gathers the facts from which journal.EndOf decides whether a session whose nsqd has
+// disconnected ends immediately or becomes an orphan.
+type sessionEndings struct {
+	raftTimeout time.Duration
+	paused      func(since time.Time) bool
+	raft        interface{ LastContact() time.Time }
+	servers     *servers.Configuration
+	leadership  *servers.Leadership
+	reads       *reads.Reads
+	journal     *journal.Journal
+	left        *atomic.Bool
+
+	// lastUnready is when Ready last returned false after this replica had caught up, or nil.
+	lastUnready atomic.Pointer[time.Time]
+}
+
+// facts returns the current facts. It does not block.
+func (e *sessionEndings) facts() journal.EndFacts {
+	now := time.Now()
+	recent := journal.RecentContact(e.raftTimeout)
+	unready := e.lastUnready.Load()
+	term := e.leadership.Term()
+	return journal.EndFacts{
+		Leads:    term.Own,
+		Leader:   term.HasLeader(),
+		Contact:  now.Sub(e.raft.LastContact()),
+		Recent:   recent,
+		Isolated: e.reads.IsIsolated(),
+		Leaving:  e.left.Load() || e.servers.Removed(),
+		Lost:     e.journal.IsLost(),
+		Unready:  unready != nil && now.Sub(*unready) <= recent,
+		Paused:   e.paused(now.Add(-recent)),
+	}
 }

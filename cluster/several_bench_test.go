@@ -46,7 +46,7 @@ func BenchmarkFailover(b *testing.B) {
 		c.checkSameState()
 		start := time.Now()
 		c.cutOff(old, true)
-		for other.view.Term().Leader == old.ID() || other.view.Term().Leader == "" {
+		for other.leadership.Term().Leader == old.ID() || other.leadership.Term().Leader == "" {
 			await.Sleep(context.Background(), time.Millisecond)
 		}
 		committed(b, other, fmt.Sprintf("topic-%d", n))
@@ -88,7 +88,7 @@ func BenchmarkVisible(b *testing.B) {
 		start := time.Now()
 		register(b, sessions[i], topic, "")
 		for _, r := range c.replicas {
-			for !lists(r.view.Registry.State(), topic, i) {
+			for !lists(r.registry.State(), topic, i) {
 				await.Sleep(context.Background(), 50*time.Microsecond)
 			}
 		}

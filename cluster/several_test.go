@@ -86,7 +86,7 @@ func (c *testCluster) start(i int) *Replica {
 	cfg.BootstrapExpect = len(c.replicas)
 	for _, r := range c.replicas {
 		if r != nil {
-			cfg.Gossip.Join = append(cfg.Gossip.Join, r.view.Gossip.Address)
+			cfg.Gossip.Join = append(cfg.Gossip.Join, r.gossip.Address)
 		}
 	}
 	var me *Replica
@@ -94,7 +94,7 @@ func (c *testCluster) start(i int) *Replica {
 	cfg.Without.Replicas = func(id string) bool {
 		mu.Lock()
 		defer mu.Unlock()
-		return me != nil && c.net.cut(me.view.Data.ID, id)
+		return me != nil && c.net.cut(me.data.ID, id)
 	}
 	if c.alter != nil {
 		c.alter(i, &cfg)
@@ -141,7 +141,7 @@ func (c *testCluster) leader(among ...*Replica) *Replica {
 	var found *Replica
 	eventually.True(c.t, eventually.Soon, "a leader", func() error {
 		for _, r := range among {
-			if r.view.Term().Own && r.view.Raft.VerifyLeader().Error() == nil {
+			if r.leadership.Term().Own && r.raft.VerifyLeader().Error() == nil {
 				found = r
 				return nil
 			}
@@ -168,12 +168,12 @@ func (c *testCluster) follower() *Replica {
 func (c *testCluster) cutOff(r *Replica, both bool) {
 	c.net.mu.Lock()
 	for _, o := range c.running() {
-		c.net.cuts[[2]string{o.view.Data.ID, r.view.Data.ID}] = o != r
-		c.net.cuts[[2]string{r.view.Data.ID, o.view.Data.ID}] = o != r && both
+		c.net.cuts[[2]string{o.data.ID, r.data.ID}] = o != r
+		c.net.cuts[[2]string{r.data.ID, o.data.ID}] = o != r && both
 	}
 	c.net.mu.Unlock()
 	for _, o := range c.running() {
-		o.view.Port.Drop()
+		o.port.CloseConns()
 	}
 }
 
@@ -192,7 +192,7 @@ func (c *testCluster) checkSameState() {
 			if n := r.journal.Length(); n > 0 {
 				return fmt.Errorf("%s has %d changes pending", r.Name(), n)
 			}
-			if got, want := r.view.Registry.State(), all[0].view.Registry.State(); got.Index() != want.Index() ||
+			if got, want := r.registry.State(), all[0].registry.State(); got.Index() != want.Index() ||
 				got.Fingerprint() != want.Fingerprint() {
 				return fmt.Errorf("%s is at %d %s, %s at %d %s", r.Name(), got.Index(), got.Fingerprint(),
 					all[0].Name(), want.Index(), want.Fingerprint())
@@ -201,7 +201,7 @@ func (c *testCluster) checkSameState() {
 		return nil
 	})
 	for _, r := range all[1:] {
-		if got, want := listings(r.view.Registry.State()), listings(all[0].view.Registry.State()); got != want {
+		if got, want := listings(r.registry.State()), listings(all[0].registry.State()); got != want {
 			c.t.Errorf("%s lists\n%s, want\n%s", r.Name(), got, want)
 		}
 	}

@@ -2,9 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -14,37 +17,16 @@ import (
 // a follower hangs. Without a time limit, Close would hang too. After the limit the stores stay open, because Raft
 // panics if they close under it, and bbolt survives without Close. TestPlainPipelineStrandsAFollower shows the issue,
 // and TestCloseWhenTheLogHangs another cause.
-func (r *Replica) stopRaft() error {
+func stopRaft(node *raft.Raft, transport *raftnet.Transport, p *port.Port, stores *raftStores) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
-	r.disk.stores.Space.Close() // because Raft's main loop may wait for space
-	future := r.network.raft.Shutdown()
-	_ = r.network.transport.Close()
-	r.network.port.HangUp() // because goroutines of Raft may wait for answers of other replicas
+	stores.Space.Close() // because Raft's main loop may wait for space
+	future := node.Shutdown()
+	_ = transport.Close()
+	p.Close() // because goroutines of Raft may wait for answers of other replicas
 	if err := await.Future(ctx, future); err != nil {
-		r.disk.inUse = true
+		stores.inUse = true
 		return fmt.Errorf("stop Raft: %w", err)
 	}
-	return nil
-}
-
-// closeStores closes the stores of Raft, unless Raft still uses them.
-func (r *Replica) closeStores() error {
-	if r.disk.inUse {
-		return nil
-	}
-	_ = r.disk.votes.Wait() // startRaft has reported the error
-	return errors.Join(r.disk.stores.Stable.Retire(), r.disk.stores.Close())
-}
-
-// closePort closes the cluster port, and saves what is known of the other replicas, unless the start has failed.
-func (r *Replica) closePort() error {
-	_ = r.network.transport.Close()
-	if r.view != nil {
-		_ = r.network.book.Save()
-	}
-	r.network.port.HangUp()
-	r.network.port.Wait()
-	r.network.caller.Close()
 	return nil
 }

@@ -18,19 +18,19 @@ const standalonePoll = 2 * time.Millisecond
 // Raft waits for heartbeats before its first election, but nobody can send any to a sole server. So
 // AwaitStandalone starts the election.
 func (r *Replica) AwaitStandalone(ctx context.Context) {
-	identity := r.disk.data.Identity()
-	if len(seeds(r.cfg, r.disk.data)) > 0 || identity.Expects(r.cfg.BootstrapExpect) != 1 || r.cfg.Reader {
+	identity := r.data.Identity()
+	if len(seeds(r.cfg, r.data)) > 0 || identity.Expects(r.cfg.BootstrapExpect) != 1 || r.cfg.Reader {
 		return
 	}
 	elected := false
-	for len(r.view.Servers()) <= 1 && !r.announcer.left.Load() && r.disk.stores.Space.Full() == nil {
-		if ready, _ := r.Ready(); ready || r.view.Raft.State() == raft.Shutdown {
+	for len(r.servers.All()) <= 1 && !r.self.left.Load() && r.stores.Space.Full() == nil {
+		if ready, _ := r.Ready(); ready || r.raft.State() == raft.Shutdown {
 			return
 		}
-		if !elected && r.view.SoleServer() && r.view.Raft.State() == raft.Follower {
+		if !elected && r.servers.SoleServer() && r.raft.State() == raft.Follower {
 			elected = true
 			// Elect blocks while Raft waits for the disk. If it fails, Raft's timeout still applies.
-			r.view.Port.Go(func() { _ = r.view.Transport.Elect() })
+			r.lifecycle.background.Go(func() { _ = r.transport.Elect() })
 		}
 		if !await.Sleep(ctx, standalonePoll) {
 			return

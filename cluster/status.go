@@ -4,23 +4,15 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -31,34 +23,34 @@ import (
 func (r *Replica) Status(ctx context.Context) api.Status {
 	pending := r.journal.Length() // before the registry, which may only be newer
 	ready, reason := r.Ready()
-	if pending > 0 && r.view.Data.Cluster() == "" {
+	if pending > 0 && r.data.Cluster() == "" {
 		pending-- // without a cluster, the replica's own first change waits too, and no client has requested it
 	}
 	if ready {
 		reason = ""
 	}
-	state := r.view.Registry.State()
+	state := r.registry.State()
 	s := api.Status{
-		Name:      r.view.Data.Name,
-		ID:        r.view.Data.ID,
+		Name:      r.data.Name,
+		ID:        r.data.ID,
 		Version:   r.cfg.Version,
-		ClusterID: r.view.Data.Cluster(),
-		Role:      api.Role(r.view.Role(r.view.Data.ID)),
+		ClusterID: r.data.Cluster(),
+		Role:      api.Role(r.directory.Role(r.data.ID)),
 		Reader:    r.cfg.Reader,
-		Term:      r.view.Raft.CurrentTerm(),
+		Term:      r.raft.CurrentTerm(),
 		Ready:     ready,
 		Reason:    reason,
 		Progress: api.Progress{
-			CommitIndex:   r.view.Raft.CommitIndex(),
-			AppliedIndex:  r.network.own.appliedIndex(),
-			LastContactMS: r.network.own.lastContactMS(),
+			CommitIndex:   r.raft.CommitIndex(),
+			AppliedIndex:  r.local.appliedIndex(),
+			LastContactMS: r.local.lastContactMS(),
 		},
 		Incarnation: r.journal.Incarnation(),
 		Divergences: r.dispatcher.divergences.Load(),
 		Addresses:   r.Addresses(),
 		Registry:    registryStatus(state),
 	}
-	seen := r.view.Survey(ctx)
+	seen := r.detector.Survey(ctx)
 	if own, listed := seen[s.ID]; listed {
 		own.Stats = statsOf(r)
 		seen[s.ID] = own
@@ -67,8 +59,8 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 	s.Registry.Pending, s.Registry.Overlay = pending, r.overlay.On()
 	s.WaitingFor = r.membership.WaitingFor()
 	s.Replaces = r.Migration().Replaces()
-	if term := r.view.Term(); term.HasLeader() {
-		s.Leader = r.view.NameOf(term.Leader)
+	if term := r.leadership.Term(); term.HasLeader() {
+		s.Leader = r.directory.NameOf(term.Leader)
 	} else {
 		s.LeaderlessMS = max(1, time.Since(term.Since).Milliseconds())
 	}
@@ -80,41 +72,50 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 // RegisterMetrics adds the metrics of a replica to a registry.
 func RegisterMetrics(to prometheus.Registerer, r *Replica) {
 	r.measures.Register(to, measure.Replica{
-		View:        r.view,
-		Findings:    r.watcher.Findings,
-		MayFail:     r.watcher.MayFail,
-		Gone:        r.watcher.Gone,
-		LongestGone: r.watcher.LongestGone,
-		Pending:     r.journal.Length,
-		Age:         r.reads.Age,
-		Started:     r.reads.Started,
-		Overlay:     r.overlay.On,
-		Ready:       func() bool { ok, _ := r.Ready(); return ok },
+		ID:         r.data.ID,
+		Name:       r.data.Name,
+		Started:    r.reads.Started,
+		Ready:      func() bool { ok, _ := r.Ready(); return ok },
+		Raft:       r.raft,
+		Log:        r.stores.Counted,
+		Servers:    r.servers,
+		Leadership: r.leadership,
+		Directory:  r.directory,
+		Peers:      r.peers,
+		Detector:   r.detector,
+		Members:    r.members,
+		Gossip:     r.gossip,
+		Registry:   r.registry,
+		Journal:    r.journal,
+		Overlay:    r.overlay,
+		Local:      r.local,
+		Reads:      r.reads,
+		Watcher:    r.watcher,
 	})
 }
 
 // Addresses returns the addresses of this replica for other replicas and for clients.
 func (r *Replica) Addresses() api.Addresses {
-	return r.announcer.meta().Addresses(r.view.Gossip.Address)
+	return r.self.meta().Addresses(r.gossip.Address)
 }
 
 // Position returns the index of the last applied entry, and the id of the cluster and the name of the leader, "" for
 // none. lastContact is how long ago this replica was last known to have applied all that was committed. It is negative
 // if that has not happened since the start. Position does not block.
 func (r *Replica) Position() (applied uint64, cluster, leader string, lastContact time.Duration) {
-	if term := r.view.Term(); term.HasLeader() {
-		leader = r.view.NameOf(term.Leader)
+	if term := r.leadership.Term(); term.HasLeader() {
+		leader = r.directory.NameOf(term.Leader)
 	}
-	return r.view.Applied.Load(), r.view.Data.Cluster(), leader, r.reads.Age()
+	return r.applied.Load(), r.data.Cluster(), leader, r.reads.Age()
 }
 
 // memberStatus returns the status of Raft's servers and of the other replicas that gossip reports, sorted by name.
 func (r *Replica) memberStatus(survey map[string]peers.Seen) []api.Member {
 	var all []api.Member
-	newest := r.view.Raft.CommitIndex()
+	newest := r.raft.CommitIndex()
 	for id, seen := range survey {
 		m := r.memberOf(id, seen)
-		if _, added := r.view.Registry.Head().Replica(id); isOver(m, seen.Liveness, added) {
+		if _, added := r.registry.Head().Replica(id); isOver(m, seen.Liveness, added) {
 			continue
 		}
 		newest = max(newest, m.AppliedIndex)
@@ -142,11 +143,11 @@ func isOver(m api.Member, seen peers.Liveness, added bool) bool {
 
 // memberOf returns the status of a replica. seen is the result of the last probe.
 func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
-	known := r.view.Port.Book.Get(id)
+	known := r.peers.Get(id)
 	s := api.Member{
-		Name:          r.view.NameOf(id),
+		Name:          r.directory.NameOf(id),
 		ID:            id,
-		Role:          r.view.Role(id),
+		Role:          r.directory.Role(id),
 		Alive:         seen.State == peers.Alive,
 		Health:        seen.Health,
 		AppliedIndex:  seen.Stats.AppliedIndex,
@@ -158,7 +159,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		LedMS:         seen.Stats.LedMS,
 		ClusterTLS:    seen.Stats.TLS,
 		Key:           seen.Stats.Key,
-		Fitness:       api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.view.Port.Book.RoundTrip(id))},
+		Fitness:       api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.peers.RoundTrip(id))},
 	}
 	s.WithoutQuorum = seen.Stats.Report.WithoutQuorum
 	s.LookupsFail = seen.Stats.Report.LookupsFail
@@ -172,9 +173,9 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 	if !seen.Since.IsZero() {
 		s.GoneMS = max(1, time.Since(seen.Since).Milliseconds())
 	}
-	if m, gossiped := r.view.Members.Get(id); gossiped {
+	if m, gossiped := r.members.Get(id); gossiped {
 		s.Name, s.Addresses, s.Leaving = m.Name, m.Addresses(m.Gossip), m.Left
-		if m.Alive && !m.IsOf(r.view.ClusterID()) {
+		if m.Alive && !m.IsOf(r.data.Cluster()) {
 			s.Alive, s.Health, s.GoneMS = false, api.HealthOtherCluster, 0
 		}
 	}
@@ -226,115 +227,3 @@ func registryStatus(s *fsm.State) api.RegistryStatus {
 		LogLevel:    s.Format(),
 	}
 }
-
-// own says how this replica does. It implements peers.Own.
-type own struct {
-	*servers.Configuration
-	data        *storage.DataPath
-	log         raft.LogStore
-	raft        *raft.Raft
-	leadership  *servers.Leadership
-	applied     *await.Progress
-	divergences *atomic.Int64
-	reads       *reads.Reads
-	port        *wire.Port
-	transport   *wire.Transport
-}
-
-// ClusterID implements peers.Own.
-func (o *own) ClusterID() string { return o.data.Cluster() }
-
-// Stats implements peers.Own.
-func (o *own) Stats() peers.Stats {
-	term, cluster := o.leadership.Now(), o.data.Cluster()
-	led, _ := term.Established()
-	lastTerm, _ := strconv.ParseUint(o.raft.Stats()["last_log_term"], 10, 64)
-	return peers.Stats{
-		ID:            o.data.ID,
-		Cluster:       cluster,
-		HasState:      cluster != "",
-		LastIndex:     o.raft.LastIndex(),
-		LastTerm:      lastTerm,
-		AppliedIndex:  o.appliedIndex(),
-		LastContactMS: o.lastContactMS(),
-		Leader:        term.Own,
-		LedMS:         led.Milliseconds(),
-		Divergences:   o.divergences.Load(),
-		WriteMS:       o.transport.Disk.WriteTime().Milliseconds(),
-		TLS:           o.port.DescribeTLS(),
-		Key:           o.port.Keys.Get(cluster).Members.Used(),
-	}
-}
-
-// lastContactMS returns how many milliseconds ago this replica was last known to have applied all that was committed.
-// It returns -1 if that has not happened since its start.
-func (o *own) lastContactMS() int64 {
-	if age := o.reads.Age(); age >= 0 {
-		return age.Milliseconds()
-	}
-	return -1
-}
-
-// appliedIndex returns the index of the last log entry that the registry has applied. Raft's own AppliedIndex may be
-// ahead of it, because Raft counts an entry as soon as it has queued it for the state machine.
-func (o *own) appliedIndex() uint64 {
-	return appliedIndex(o.raft.AppliedIndex(), o.applied.Load(), o.log.GetLog)
-}
-
-// appliedIndex returns queued, the index up to which Raft has queued entries for the state machine,
-// if all of them are applied. Those after applied, the last that the state machine got, are Raft's
-// own then. Otherwise it returns applied.
-func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Log) error) uint64 {
-	for i := queued; i > applied; i-- {
-		var entry raft.Log
-		if err := read(i, &entry); err != nil || entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
-			return applied
-		}
-	}
-	return max(queued, applied)
-}
-
-// statsOf returns what a replica tells others about itself.
-func statsOf(r *Replica) peers.Stats {
-	s := r.network.own.Stats()
-	ready, fault, reason := readinessOf(r)
-	if !ready {
-		s.Unready = reason
-	}
-	s.Report = r.reporter.Report()
-	s.Report.Fault = fault
-	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)
-	s.Report.WithoutQuorum = api.WithoutQuorumServe
-	if r.cfg.Limits.Overlay {
-		s.Report.WithoutQuorum = api.WithoutQuorumOverlay
-	}
-	s.Report.LookupsFail = lookupsFail(r)
-	if r.cfg.TLS != nil {
-		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore
-	}
-	s.RaftTimeoutMS, s.RoundTripsMS = r.cfg.RaftTimeout.Milliseconds(), make(map[string]int64)
-	if time.Since(r.reads.Started) < busyStart {
-		return s
-	}
-	for _, id := range r.view.Listed() {
-		if ms := roundedUp(r.view.Port.Book.RoundTrip(id)); ms > 0 {
-			s.RoundTripsMS[id] = ms
-		}
-	}
-	return s
-}
-
-// lookupsFail reports whether the replica rejects lookups at its default consistency level.
-func lookupsFail(r *Replica) bool {
-	if r.cfg.ReadsNeedLeader {
-		return !r.view.Term().HasLeader()
-	}
-	return r.journal.Applied.Load() == 0
-}
-
-// busyStart is how long a replica tells no round trips after its start. A process that starts takes
-// longer to answer than its links.
-const busyStart = 10 * time.Second
-
-// roundedUp returns a duration in milliseconds, which is 0 only for 0.
-func roundedUp(d time.Duration) int64 { return int64((d + time.Millisecond - 1) / time.Millisecond) }

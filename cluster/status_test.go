@@ -40,11 +40,11 @@ func TestStatus(t *testing.T) {
 	addresses := api.Addresses{
 		TCP:     "h:4160",
 		HTTP:    "h:4161",
-		Cluster: r.view.Port.Listener.Addr().String(),
-		Gossip:  r.view.Gossip.Address,
+		Cluster: r.port.Addr().String(),
+		Gossip:  r.gossip.Address,
 	}
-	state := r.view.Registry.State()
-	term := r.view.Raft.CurrentTerm()
+	state := r.registry.State()
+	term := r.raft.CurrentTerm()
 	want := api.Status{
 		Name:        "r1",
 		ID:          r.ID(),
@@ -82,7 +82,7 @@ func TestStatus(t *testing.T) {
 			Addresses:     addresses,
 			ClusterTLS:    api.ClusterTLS{Mode: "off"},
 			WithoutQuorum: "serve",
-			Key:           r.view.Port.Keys.Get(r.view.Data.Cluster()).Members.Used(),
+			Key:           r.keys.Get(r.data.Cluster()).Members.Used(),
 		}},
 		Verdict: api.Verdict{
 			Findings: []api.Finding{},
@@ -139,7 +139,7 @@ func TestStatusBeforeItIsReady(t *testing.T) {
 func TestStatusWithoutALeader(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
 	awaitApplied(t, r)
-	if err := r.view.Raft.Shutdown().Error(); err != nil {
+	if err := r.raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
 	s := r.Status(t.Context())
@@ -225,7 +225,7 @@ func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
 	logs[sick].AwaitLine(t, "the disk of "+name+" is slow")
 	eventually.True(t, eventually.Soon, "the log of the leader has it", func() error {
 		for i, r := range c.replicas {
-			if r.view.Term().Own && strings.Contains(logs[i].String(), "the disk of "+name+" is slow") {
+			if r.leadership.Term().Own && strings.Contains(logs[i].String(), "the disk of "+name+" is slow") {
 				return nil
 			}
 		}

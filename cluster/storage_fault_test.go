@@ -186,8 +186,8 @@ func (c *faultyCluster) survive(sick int, e ending, says ...string) {
 	c.ready()
 	c.checkSameState()
 	for _, r := range c.replicas {
-		c.acks.check(r.view.Registry.State())
-		if !lists(r.view.Registry.State(), "acknowledged", 1) {
+		c.acks.check(r.registry.State())
+		if !lists(r.registry.State(), "acknowledged", 1) {
 			c.t.Errorf("%s: the registration that was there is missing", r.Name())
 		}
 	}

@@ -11,9 +11,9 @@ import (
 func (c *testCluster) patient(followers ...*Replica) {
 	c.t.Helper()
 	for _, r := range followers {
-		cfg := r.view.Raft.ReloadableConfig()
+		cfg := r.raft.ReloadableConfig()
 		cfg.HeartbeatTimeout, cfg.ElectionTimeout = 10*time.Minute, 10*time.Minute
-		if err := r.view.Raft.ReloadConfig(cfg); err != nil {
+		if err := r.raft.ReloadConfig(cfg); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -30,7 +30,7 @@ func TestProcessOfTheLeaderEnds(t *testing.T) {
 		}
 	}
 	c.patient(others...)
-	leader.view.Port.HangUp()
+	leader.port.Close()
 	next := c.leader(others...)
 	change(t, next, fsm.CreateTopic("after"))
 }
@@ -41,14 +41,14 @@ func TestConnectionWithTheLeaderEnds(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	for range 5 {
 		leader := c.leader()
-		term := leader.view.Raft.CurrentTerm()
+		term := leader.raft.CurrentTerm()
 		for _, r := range c.replicas {
-			r.network.succession.Ended(leader.ID())
+			r.succession.Ended(leader.ID())
 			for range 20 { // it takes some milliseconds
 				change(t, r, fsm.CreateTopic("t"))
 			}
 		}
-		if leader.view.Raft.CurrentTerm() == term {
+		if leader.raft.CurrentTerm() == term {
 			return
 		}
 	}

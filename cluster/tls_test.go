@@ -117,7 +117,7 @@ func TestRotationOfTheCA(t *testing.T) {
 			if changed, err := r.Reload(); !changed || err != nil {
 				t.Fatalf("step %d: changed %v, %v", step, changed, err)
 			}
-			r.view.Port.Drop() // so that it connects again, while the others have not reloaded
+			r.port.CloseConns() // so that it connects again, while the others have not reloaded
 			c.commit(10*step + i)
 		}
 	}
@@ -135,7 +135,7 @@ func TestWrongCertificateIsReplaced(t *testing.T) {
 	files := []certs.Files{ca.Replica(t), ca.Replica(t), certstest.New(t, "another").Replica(t)}
 	c := newTestCluster(t, 3, func(i int, cfg *Config) { cfg.TLS = peersOf(t, files[i]) })
 	c.commit(0)
-	if is := c.replicas[2].view.Port.DescribeTLS(); is.Plain == 0 {
+	if is := c.replicas[2].port.DescribeTLS(); is.Plain == 0 {
 		t.Errorf("TLS with a wrong certificate: %+v", is)
 	}
 	certstest.Write(t, files[2], ca.Issue(t, time.Now(), certs.RoleOf(certstest.Cluster)), ca.Cert)

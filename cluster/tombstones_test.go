@@ -43,7 +43,7 @@ func TestTombstone(t *testing.T) {
 	before := time.Now()
 	change(t, r, fsm.Tombstone("topic", "nsqd-1:4151"))
 	found := 0
-	r.view.Registry.State().Tombstones(func(e fsm.Event) bool {
+	r.registry.State().Tombstones(func(e fsm.Event) bool {
 		found++
 		if at, until := r.Tombstone(e.ID); at.Before(before) || at.After(time.Now()) ||
 			until.Sub(at) != r.cfg.TombstoneLifetime {

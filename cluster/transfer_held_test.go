@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
@@ -27,7 +27,7 @@ func TestTransferToAReplicaThatIsHeld(t *testing.T) {
 	faulty.Store(&id)
 	change(t, leader, fsm.CreateTopic("before")) // the other does not have it
 	for range 3 {
-		ctx, cancel := context.WithTimeout(t.Context(), 2*wire.TransportTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*raftnet.Timeout)
 		if err := leader.leader.TransferTo(ctx, id); err == nil {
 			t.Error("leadership was handed over")
 		}

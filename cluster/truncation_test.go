@@ -78,9 +78,9 @@ func TestReplicaEndsWhenItsTruncationFails(t *testing.T) {
 		c.heal()
 		sick = c.choose("leader")
 		old = c.replicas[sick]
-		own = old.view.Raft.LastIndex() + 1
+		own = old.raft.LastIndex() + 1
 		c.cutOff(old, true)
-		if err := old.view.Raft.Apply(fsm.EncodeCommands(), eventually.Soon).Error(); old.view.Raft.LastIndex() < own {
+		if err := old.raft.Apply(fsm.EncodeCommands(), eventually.Soon).Error(); old.raft.LastIndex() < own {
 			return fmt.Errorf("it was deposed before: %w", err)
 		}
 		return nil
@@ -88,7 +88,7 @@ func TestReplicaEndsWhenItsTruncationFails(t *testing.T) {
 	next := c.leader(c.others(sick)...)
 	change(t, next, fsm.CreateTopic("instead"))
 	eventually.True(t, eventually.Soon, "the others' log is longer", func() error {
-		if at := next.view.Raft.LastIndex(); at >= own {
+		if at := next.raft.LastIndex(); at >= own {
 			return nil
 		}
 		return errors.Join(errors.New("it is not"), next.Change(t.Context(), fsm.CreateTopic("instead")))

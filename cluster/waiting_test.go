@@ -28,7 +28,7 @@ func TestWhyNsqdsAreRefused(t *testing.T) {
 // A replica that becomes the leader after an isolation accepts nsqds at once.
 func TestLeaderAfterIsolationTakesNsqds(t *testing.T) {
 	r := openReady(t, testConfig(t.TempDir()))
-	r.view.Isolated.Store(true) // until WatchIsolation looks again, within a second
+	r.reads.Isolated.Store(true) // until WatchIsolation looks again, within a second
 	if err := r.refusesNsqds(); err != nil {
 		t.Errorf("the leader refuses nsqds: %v", err)
 	}
@@ -43,7 +43,7 @@ func TestLeftReplicaSaysSo(t *testing.T) {
 	c.checkSameState()
 	leaves := c.follower()
 	i := c.index(leaves)
-	if err := leaves.membership.Leave(t.Context(), false); err != nil {
+	if err := leaves.Leave(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
 	left := c.reopen(i)

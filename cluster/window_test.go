@@ -23,13 +23,13 @@ func TestWindowOfNone(t *testing.T) {
 	for i := range 30 {
 		topic := fmt.Sprintf("topic-%d", i)
 		register(t, s, topic, "channel")
-		if !lists(r.view.Registry.State(), topic, 1) {
+		if !lists(r.registry.State(), topic, 1) {
 			t.Fatalf("%s: OK came before the commit", topic)
 		}
 		if pending, err := s.Unregister(topic, ""); pending || err != nil {
 			t.Fatal(pending, err)
 		}
-		if lists(r.view.Registry.State(), topic, 1) {
+		if lists(r.registry.State(), topic, 1) {
 			t.Fatalf("%s: OK came before the commit", topic)
 		}
 	}

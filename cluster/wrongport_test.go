@@ -28,10 +28,10 @@ func TestJoinAtAWrongPort(t *testing.T) {
 	lookupd := answering(t, "\x00\x00\x00\x02OK")
 	newcomer := open(t, joiningAt(t, "127.0.0.1:1"))
 	for name, c := range map[string]struct{ address, want string }{
-		"HTTP":       {api.Listener.Addr().String(), "an HTTP port, no gossip port: join " + r.view.Gossip.Address},
+		"HTTP":       {api.Listener.Addr().String(), "an HTTP port, no gossip port: join " + r.gossip.Address},
 		"other HTTP": {other.Listener.Addr().String(), "an HTTP port, no gossip port: gossip is on port 4163"},
-		"cluster port": {r.view.Port.Listener.Addr().String(),
-			"the cluster port of a replica, no gossip port: join " + r.view.Gossip.Address},
+		"cluster port": {r.port.Addr().String(),
+			"the cluster port of a replica, no gossip port: join " + r.gossip.Address},
 		"nsqd":       {nsqd, "the port of an nsqd for clients, no gossip port: gossip is on port 4163"},
 		"nsqlookupd": {lookupd, "the port of a lookupd for nsqds, no gossip port: gossip is on port 4163"},
 		"nobody":     {"127.0.0.1:1", "no replica answers at gossip address"},
@@ -41,8 +41,8 @@ func TestJoinAtAWrongPort(t *testing.T) {
 		}
 	}
 	for address, want := range map[string]string{
-		r.view.Port.Listener.Addr().String(): "the cluster port of a replica, no gossip port: join " +
-			r.view.Gossip.Address,
+		r.port.Addr().String(): "the cluster port of a replica, no gossip port: join " +
+			r.gossip.Address,
 		"no..name:4163": "no..name has no IP address", // which no name server is asked for
 	} {
 		wrong := open(t, joiningAt(t, address))
@@ -89,7 +89,7 @@ func TestStrangersAtTheClusterPort(t *testing.T) {
 	cfg.Logger = log.Logger()
 	r := openReady(t, cfg)
 	for i := range 50 {
-		c, err := net.Dial("tcp", r.view.Port.Listener.Addr().String())
+		c, err := net.Dial("tcp", r.port.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}

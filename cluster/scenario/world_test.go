@@ -20,6 +20,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/pace"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 // world is what a story acts on: replicas on this machine, the network between them, and nsqds.
@@ -119,18 +120,20 @@ func (w *world) start(name string, alter ...func(*cluster.Config)) error {
 		return fmt.Errorf("%s runs already", name)
 	}
 	cfg := cluster.Config{
-		Name:              name,
-		DataPath:          filepath.Join(w.dir, name),
-		Version:           "0.0.0",
-		Limits:            cluster.Limits{RegisterWindow: 256},
-		CommitTimeout:     eventually.Soon,
-		ReplicaGrace:      time.Hour,
-		IsolationTimeout:  time.Hour,
-		RaftTimeout:       pace.Of(500 * time.Millisecond),
-		InactiveTimeout:   time.Hour,
-		TombstoneLifetime: time.Hour,
-		DeadAfter:         time.Hour,
-		Logger:            slog.New(slog.NewTextHandler(w, nil)).With("replica", name),
+		Name:     name,
+		DataPath: filepath.Join(w.dir, name),
+		Version:  "0.0.0",
+		Limits:   cluster.Limits{RegisterWindow: 256},
+		Settings: tuning.Settings{
+			CommitTimeout:     eventually.Soon,
+			ReplicaGrace:      time.Hour,
+			IsolationTimeout:  time.Hour,
+			RaftTimeout:       pace.Of(500 * time.Millisecond),
+			InactiveTimeout:   time.Hour,
+			TombstoneLifetime: time.Hour,
+			DeadAfter:         time.Hour,
+		},
+		Logger: slog.New(slog.NewTextHandler(w, nil)).With("replica", name),
 	}
 	port, gossip := ports.Pair()
 	cfg.Listener, cfg.ClusterAdvertise = listener{port, w}, "127.0.0.1"

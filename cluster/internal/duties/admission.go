@@ -30,7 +30,7 @@ func (l *Leader) reconcileMembers(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-t.C:
-		case <-l.view.Members.Changed:
+		case <-l.members.Changed:
 		}
 		l.reconcileAll(ctx, &lines)
 	}
@@ -39,8 +39,8 @@ func (l *Leader) reconcileMembers(ctx context.Context) {
 // ReconcileMember adds a member to the cluster if it is not part of it yet. It returns why the member has to wait, or
 // the zero Admission. It may block for seconds.
 func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission {
-	servers := l.view.Servers()
-	c := candidate{Member: m, self: m.ID == l.view.Data.ID, leaving: l.isLeaving(m)}
+	servers := l.servers.All()
+	c := candidate{Member: m, self: m.ID == l.data.ID, leaving: l.isLeaving(m)}
 	_, c.server = servers[m.ID]
 	if !c.waits() {
 		return Admission{}
@@ -48,7 +48,7 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 	if why := l.refusal(m); why != "" {
 		return Admission{refused: why}
 	}
-	seen := l.view.Probe(ctx, m.ID)
+	seen := l.detector.Probe(ctx, m.ID)
 	if add, waits := afterProbe(seen.Stats.ID == m.ID, seen.State); !add {
 		return waits
 	}
@@ -66,30 +66,30 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 		return Admission{Delayed: "it does not take the keys of the cluster: " + err.Error()}
 	}
 	if err := l.reconfigure(func() error { return l.prepareAdmission(ctx, m, namesakes) }, func() raft.IndexFuture {
-		return l.view.Raft.AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, configWait)
+		return l.raft.AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, configWait)
 	}); err != nil {
 		return Admission{Delayed: err.Error()}
 	}
 	l.newcomers.add(m.ID, time.Now())
-	l.view.Log.Info("added a replica to the cluster", "name", m.Name, "id", m.ID)
+	l.log.Info("added a replica to the cluster", "name", m.Name, "id", m.ID)
 	return Admission{}
 }
 
 // prepareAdmission removes the dead servers whose name a new replica takes. It returns an error if the
 // replica must not be added now. The caller holds l.reconfiguring.
 func (l *Leader) prepareAdmission(ctx context.Context, m gossip.Member, namesakes []string) error {
-	if me, _ := l.view.Members.Get(l.view.Data.ID); me.Left {
+	if me, _ := l.members.Get(l.data.ID); me.Left {
 		return errors.New("the leader is leaving the cluster")
 	}
 	for _, id := range namesakes {
-		err := l.view.CheckDead(ctx, id)
+		err := l.detector.CheckDead(ctx, id)
 		if err == nil {
 			err = l.removeLocked(id)
 		}
 		if err != nil {
 			return fmt.Errorf("the dead replica %.8s… of its name is not removed yet: %w", id, err)
 		}
-		l.view.Log.Warn("a new replica replaces a dead one of its name", "name", m.Name, "dead", id, "new", m.ID)
+		l.log.Warn("a new replica replaces a dead one of its name", "name", m.Name, "dead", id, "new", m.ID)
 	}
 	return nil
 }
@@ -121,10 +121,10 @@ func stillLeaves(m gossip.Member, removed uint64) bool { return !m.Left && m.Inc
 
 // refusal returns why a member may not be part of the cluster, or "". Waiting does not change it.
 func (l *Leader) refusal(m gossip.Member) string {
-	if m.Cluster != "" && m.Cluster != l.view.Data.Cluster() {
+	if m.Cluster != "" && m.Cluster != l.data.Cluster() {
 		return l.foreign(m)
 	}
-	if why := tooOld(m.Format, l.view.Registry.Head().Format(), m.Version); why != "" {
+	if why := tooOld(m.Format, l.registry.Head().Format(), m.Version); why != "" {
 		return why
 	}
 	said := peers.Hello{
@@ -132,7 +132,7 @@ func (l *Leader) refusal(m gossip.Member) string {
 		Starts:  storage.Starts{Count: m.Start, Nonces: []uint32{m.Nonce}},
 		Last:    math.MaxUint64,
 	}
-	known, v := l.view.Port.Book.Judge(m.ID, said)
+	known, v := l.peers.Judge(m.ID, said)
 	return v.Explain(known, said)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 func TestCandidateWaits(t *testing.T) {
@@ -123,7 +124,7 @@ func TestCheckTarget(t *testing.T) {
 
 func TestExplicitDeadAfterRemovesFromEvenCountsOnly(t *testing.T) {
 	for voters, want := range map[int]bool{2: true, 3: false, 4: true, 5: false} {
-		if _, got := (Config{DeadAfter: time.Minute}).deadVoterLimit(voters, 2); got != want {
+		if _, got := (settings{Settings: tuning.Settings{DeadAfter: time.Minute}}).deadVoterLimit(voters, 2); got != want {
 			t.Errorf("%d voters: %v", voters, got)
 		}
 	}

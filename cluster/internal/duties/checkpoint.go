@@ -20,10 +20,10 @@ const idleCheckpoint = 30 * time.Second
 // checkpoints commits the registry's fingerprint every checkpointEvery entries, and every
 // idleCheckpoint without an entry, until the context ends.
 func (l *Leader) checkpoints(ctx context.Context) {
-	newest := l.view.Registry.Head().Index()
+	newest := l.registry.Head().Index()
 	clock := checkpointClock{last: newest, newest: newest} // establish has just committed one
 	await.Tick(ctx, time.Second, func(step time.Duration) {
-		if s := l.view.Registry.Head(); clock.due(s.Index(), step) {
+		if s := l.registry.Head(); clock.due(s.Index(), step) {
 			l.ProposeCommands(fsm.Checkpoint(s.Index(), s.Fingerprint()))
 		}
 	})

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
@@ -33,12 +33,12 @@ func checkFormat(entry []byte, inForce uint64) error {
 
 // Propose implements journal.Proposer for the entries of this and other replicas. It blocks for EnqueueWait at most.
 func (l *Leader) Propose(entry []byte) func(context.Context) error {
-	if !l.view.Term().Own { // Raft would refuse it too, but only when its main loop gets to it
+	if !l.leadership.Term().Own { // Raft would refuse it too, but only when its main loop gets to it
 		l.transfers.observe(raft.ErrNotLeader)
 		return func(context.Context) error { return raft.ErrNotLeader }
 	}
-	if err := checkFormat(entry, l.view.Registry.Head().Format()); err != nil {
-		return wire.Failed(err)
+	if err := checkFormat(entry, l.registry.Head().Format()); err != nil {
+		return rpc.Failed(err)
 	}
 	return l.apply(entry)
 }
@@ -46,16 +46,16 @@ func (l *Leader) Propose(entry []byte) func(context.Context) error {
 // ProposeFor proposes a batch of another replica. It refuses an incarnation that the replica cannot
 // have, because that would lock the replica out for ever.
 func (l *Leader) ProposeFor(h fsm.Header, entry []byte) func(context.Context) error {
-	if known, _ := l.view.Registry.Head().Replica(h.Replica); !storage.CanFollow(known.Incarnation, h.Incarnation) {
-		return wire.Failed(fmt.Errorf("%w: incarnation %d cannot follow %d",
-			wire.ErrRefused, h.Incarnation, known.Incarnation))
+	if known, _ := l.registry.Head().Replica(h.Replica); !storage.CanFollow(known.Incarnation, h.Incarnation) {
+		return rpc.Failed(fmt.Errorf("%w: incarnation %d cannot follow %d",
+			rpc.ErrRefused, h.Incarnation, known.Incarnation))
 	}
 	return l.Propose(entry)
 }
 
 // apply proposes an entry without a look at its format.
 func (l *Leader) apply(entry []byte) func(context.Context) error {
-	future := l.view.Raft.Apply(entry, EnqueueWait)
+	future := l.raft.Apply(entry, EnqueueWait)
 	return func(ctx context.Context) error {
 		err := outcomeOf(ctx, future)
 		l.transfers.observe(err)
@@ -85,7 +85,7 @@ func (l *Leader) ProposeCommands(changes ...fsm.Change) bool {
 		err := l.Propose(fsm.EncodeCommands(changes[:n]...))(ctx)
 		cancel()
 		if err != nil {
-			l.view.Log.Warn("commands of the leader were not committed, and are tried again",
+			l.log.Warn("commands of the leader were not committed, and are tried again",
 				"commands", len(changes), "error", err)
 			return false
 		}

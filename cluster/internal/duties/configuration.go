@@ -39,13 +39,13 @@ func awaitCommit(change raft.IndexFuture) error {
 // removeServer removes a server from Raft's configuration, unless check returns an error.
 func (l *Leader) removeServer(id string, check func() error) error {
 	return l.reconfigure(check, func() raft.IndexFuture {
-		return l.view.Raft.RemoveServer(raft.ServerID(id), 0, configWait)
+		return l.raft.RemoveServer(raft.ServerID(id), 0, configWait)
 	})
 }
 
 // removeLocked removes a server as one step of a larger change. The caller holds l.reconfiguring.
 func (l *Leader) removeLocked(id string) error {
-	return awaitCommit(l.view.Raft.RemoveServer(raft.ServerID(id), 0, configWait))
+	return awaitCommit(l.raft.RemoveServer(raft.ServerID(id), 0, configWait))
 }
 
 // pilotRaft checks autopilot's decisions again, because they rest on a state that is up to a second old. Promoting a
@@ -56,7 +56,7 @@ type pilotRaft struct {
 }
 
 // PilotRaft returns the Raft that autopilot uses.
-func (l *Leader) PilotRaft() autopilot.Raft { return pilotRaft{l.view.Raft, l} }
+func (l *Leader) PilotRaft() autopilot.Raft { return pilotRaft{l.raft, l} }
 
 // errNotNonvoter means that a server cannot be promoted, because it votes already or is no server any more.
 var errNotNonvoter = errors.New("it is not a non-voter of this cluster")
@@ -79,14 +79,14 @@ func (p pilotRaft) AddVoter(
 	timeout time.Duration,
 ) raft.IndexFuture {
 	err := p.leader.reconfigure(func() error {
-		if err := checkNonvoter(p.leader.view.Servers(), string(id)); err != nil {
+		if err := checkNonvoter(p.leader.servers.All(), string(id)); err != nil {
 			return err
 		}
-		voters := p.leader.view.Voters()
+		voters := p.leader.servers.Voters()
 		voters[string(id)] = true
-		answering, err := p.leader.view.CheckMajority(context.Background(), voters)
+		answering, err := p.leader.servers.CheckMajority(context.Background(), voters)
 		if !answering[string(id)] {
-			return api.Errorf(api.ErrRefused, "replica %s does not answer", p.leader.view.NameOf(string(id)))
+			return api.Errorf(api.ErrRefused, "replica %s does not answer", p.leader.directory.NameOf(string(id)))
 		}
 		if err != nil {
 			return err
@@ -102,7 +102,7 @@ func (p pilotRaft) AddVoter(
 // DemoteVoter implements autopilot.Raft. It makes a non-voter of a voter if a majority of the others answers.
 func (p pilotRaft) DemoteVoter(id raft.ServerID, _ uint64, timeout time.Duration) raft.IndexFuture {
 	return settled{p.leader.reconfigure(func() error {
-		return p.leader.view.CheckQuorumWithout(context.Background(), string(id))
+		return p.leader.servers.CheckQuorumWithout(context.Background(), string(id))
 	}, func() raft.IndexFuture { return p.Raft.DemoteVoter(id, 0, timeout) })}
 }
 

@@ -10,9 +10,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -117,10 +118,10 @@ func (c *placeClock) due(now time.Time, silent time.Duration, slow, found bool) 
 func (l *Leader) watchPlace(ctx context.Context) {
 	silent := min(SilentTimeouts*l.cfg.RaftTimeout, l.cfg.IsolationTimeout/3)
 	limiter := &l.limiter // it remembers the transfers of earlier terms
-	limiter.step(time.Now(), l.view.Term().Led(), "")
+	limiter.step(time.Now(), l.leadership.Term().Led(), "")
 	var clock placeClock
 	await.Tick(ctx, slowCheck, func(time.Duration) {
-		slow := l.view.Transport.Disk.WriteTime() >= storage.SlowWrite
+		slow := l.disk.WriteTime() >= storage.SlowWrite
 		if !clock.due(time.Now(), silent, slow, limiter.choice != "") {
 			return
 		}
@@ -135,17 +136,17 @@ func (l *Leader) watchPlace(ctx context.Context) {
 		if !limiter.step(time.Now(), limiter.term, choice) {
 			return
 		}
-		l.view.Log.Warn("handing leadership over: "+why, "to", l.view.NameOf(choice))
-		ctx, cancel := context.WithTimeout(ctx, l.view.Port.Book.ScaleTimeout(2*wire.TransportTimeout))
+		l.log.Warn("handing leadership over: "+why, "to", l.directory.NameOf(choice))
+		ctx, cancel := context.WithTimeout(ctx, l.peers.ScaleTimeout(2*raftnet.Timeout))
 		defer cancel()
 		var err error
-		if slow && !l.view.Transport.Holder.Holds(choice) {
-			err = standAside(ctx, l.view, choice)
+		if slow && !l.transport.Busy(choice) {
+			err = standAside(ctx, l.transport, l.leadership.Term(), l.data.ID, choice)
 		} else {
 			err = l.TransferTo(ctx, choice)
 		}
 		if err != nil && !errors.Is(err, context.Canceled) { // The end of the term cancels the context.
-			l.view.Log.Warn("leadership was not transferred", "error", err)
+			l.log.Warn("leadership was not transferred", "error", err)
 		}
 	})
 }
@@ -157,14 +158,13 @@ func (l *Leader) watchPlace(ctx context.Context) {
 // It blocks until this replica is deposed, or the context ends. Meanwhile this replica answers no
 // reads as the leader. Afterwards it does, because the voter may have failed before it asked for
 // votes.
-func standAside(ctx context.Context, v *view.View, to string) error {
-	term := v.Term()
-	me := []byte(v.Data.ID) // also its address, see wire.Stream
+func standAside(ctx context.Context, transport *raftnet.Transport, term *servers.Term, from, to string) error {
+	me := []byte(from) // A replica's ID is also its Raft address.
 	request := raft.TimeoutNowRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: me, Addr: me},
 	}
 	defer term.Suspend()()
-	if err := v.Transport.TimeoutNow(raft.ServerID(to), raft.ServerAddress(to), &request,
+	if err := transport.TimeoutNow(raft.ServerID(to), raft.ServerAddress(to), &request,
 		new(raft.TimeoutNowResponse)); err != nil {
 		return err
 	}
@@ -189,9 +189,9 @@ func standAside(ctx context.Context, v *view.View, to string) error {
 // commits are slow. A voter that answers a request instead counts as reached, because one that
 // takes a snapshot answers no heartbeats. BetterPlaced blocks for about a second at most.
 func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Duration) (id, why string) {
-	others := l.view.OtherVoters()
+	others := l.servers.OtherVoters()
 	var reached, unheard []string
-	for i, last := range l.view.Transport.Contacts.In(term, others) {
+	for i, last := range l.transport.LastContacts(term, others) {
 		if time.Since(last) < silent {
 			reached = append(reached, others[i])
 		} else {
@@ -199,21 +199,21 @@ func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Dura
 		}
 	}
 	if len(unheard) > 0 {
-		reached = slices.AppendSeq(reached, maps.Keys(l.view.StatsOf(ctx, unheard)))
+		reached = slices.AppendSeq(reached, maps.Keys(l.detector.StatsOf(ctx, unheard)))
 	}
 	responsive, probe := reached, 0
 	reached = slices.DeleteFunc(slices.Clone(reached), l.progress.dropsLargePackets)
 	if len(reached) < len(responsive) {
-		probe = wire.MinProbe
+		probe = rpc.MinProbe
 	}
-	mine := ownReach(l.view, reached)
+	mine := l.ownReach(reached)
 	if len(reached) == len(others) && mine.commits(others, nil) < storage.SlowWrite {
 		return "", ""
 	}
-	voters := append(others, l.view.Data.ID)
-	answers, last := askReach(ctx, l.view, responsive, voters, probe), l.view.Raft.LastIndex()
+	voters := append(others, l.data.ID)
+	answers, last := askReach(ctx, l.client, responsive, voters, probe), l.raft.LastIndex()
 	maps.DeleteFunc(answers, func(_ string, a reachAnswer) bool { return probe > 0 && !a.Probed })
-	if best, ok := bestConnected(l.view.Data.ID, reached, voters, answers, last); ok {
+	if best, ok := bestConnected(l.data.ID, reached, voters, answers, last); ok {
 		return best, "another voter reaches voters that this leader does not reach"
 	}
 	best, ok := quickest(mine, others, answers, last)

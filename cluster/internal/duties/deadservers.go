@@ -81,7 +81,7 @@ func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader 
 // costs nothing. Removing one of an odd number would, so it stays until a replacement arrives. Two
 // dead voters of an oversized cluster go together: that is what remains after several machines were
 // replaced at once.
-func (c Config) deadVoterLimit(voters, dead int) (limit time.Duration, removable bool) {
+func (c settings) deadVoterLimit(voters, dead int) (limit time.Duration, removable bool) {
 	switch {
 	case voters%2 == 0:
 		return c.DeadAfter, true
@@ -102,8 +102,8 @@ func (l *Leader) CleanUpDeadServers(ctx context.Context) error {
 	var voters, nonvoters deadServerCleanup
 	await.Tick(ctx, period, func(step time.Duration) {
 		dead := l.deadVoters(ctx)
-		term := l.view.Term()
-		limit, removable := l.cfg.deadVoterLimit(len(l.view.Voters()), len(dead))
+		term := l.leadership.Term()
+		limit, removable := l.cfg.deadVoterLimit(len(l.servers.Voters()), len(dead))
 		if id := voters.step(step, limit, term.HasLeader(), term.Own, dead); id != "" && removable {
 			l.RemoveDeadServer(ctx, id)
 		}
@@ -117,37 +117,37 @@ func (l *Leader) CleanUpDeadServers(ctx context.Context) error {
 
 // deadVoters returns the sorted ids of the dead voters. It probes those that are not known to be alive.
 func (l *Leader) deadVoters(ctx context.Context) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.view.Voters())), func(id string) bool {
-		return l.view.LivenessOf(id).State == peers.Alive || l.view.CheckDead(ctx, id) != nil
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.servers.Voters())), func(id string) bool {
+		return l.detector.LivenessOf(id).State == peers.Alive || l.detector.CheckDead(ctx, id) != nil
 	})
 }
 
 // deadNonvoters returns the ids of the non-voters that are known to be dead.
 func (l *Leader) deadNonvoters() []string {
-	voters := l.view.Voters()
-	return slices.DeleteFunc(l.view.OtherServers(), func(id string) bool {
-		return voters[id] || l.view.LivenessOf(id).State != peers.Dead
+	voters := l.servers.Voters()
+	return slices.DeleteFunc(l.servers.OtherServers(), func(id string) bool {
+		return voters[id] || l.detector.LivenessOf(id).State != peers.Dead
 	})
 }
 
 // RemoveDeadServer removes a server if it is still dead and the cluster can do without it.
 func (l *Leader) RemoveDeadServer(ctx context.Context, id string) {
 	err := l.removeServer(id, func() error {
-		if voters := l.view.Voters(); voters[id] {
+		if voters := l.servers.Voters(); voters[id] {
 			if _, removable := l.cfg.deadVoterLimit(len(voters), len(l.deadVoters(ctx))); !removable {
 				return errNoReplacement
 			}
 		}
-		if err := l.view.CheckDead(ctx, id); err != nil {
+		if err := l.detector.CheckDead(ctx, id); err != nil {
 			return err
 		}
-		return l.view.CheckQuorumWithout(ctx, id)
+		return l.servers.CheckQuorumWithout(ctx, id)
 	})
 	if err != nil {
-		l.view.Log.Debug("a dead replica is not removed yet", "name", l.view.NameOf(id), "error", err)
+		l.log.Debug("a dead replica is not removed yet", "name", l.directory.NameOf(id), "error", err)
 		return
 	}
-	l.view.Log.Warn("removed a dead replica; it rejoins if it comes back", "name", l.view.NameOf(id), "id", id)
+	l.log.Warn("removed a dead replica; it rejoins if it comes back", "name", l.directory.NameOf(id), "id", id)
 }
 
 var errNoReplacement = errors.New("no other replica votes in its place")
@@ -163,12 +163,12 @@ func (l *Leader) makeRoomFor(ctx context.Context, id string, answering map[strin
 	}
 	var oldest string
 	var since time.Time
-	for _, voter := range slices.Sorted(maps.Keys(l.view.Voters())) {
+	for _, voter := range slices.Sorted(maps.Keys(l.servers.Voters())) {
 		if answering[voter] {
 			continue
 		}
 		// Ask again, so that one late response does not cost a voter its place.
-		if seen := l.view.Probe(ctx, voter); seen.Stats.ID == "" && (oldest == "" || seen.Since.Before(since)) {
+		if seen := l.detector.Probe(ctx, voter); seen.Stats.ID == "" && (oldest == "" || seen.Since.Before(since)) {
 			oldest = voter
 			since = seen.Since
 		}
@@ -179,8 +179,8 @@ func (l *Leader) makeRoomFor(ctx context.Context, id string, answering map[strin
 	if err := l.removeLocked(oldest); err != nil {
 		return err
 	}
-	l.view.Log.Warn("replaced an unresponsive voter; it rejoins if it comes back",
-		"name", l.view.NameOf(oldest), "id", oldest, "replacement", l.view.NameOf(id))
+	l.log.Warn("replaced an unresponsive voter; it rejoins if it comes back",
+		"name", l.directory.NameOf(oldest), "id", oldest, "replacement", l.directory.NameOf(id))
 	return nil
 }
 
@@ -188,30 +188,30 @@ func (l *Leader) makeRoomFor(ctx context.Context, id string, answering map[strin
 // even number of voters. The leader would remove it within a second anyway, but a second machine
 // that stops during that second would cost the quorum.
 func (l *Leader) GiveUpSurplusVote() {
-	if !l.isSurplusVoter(l.view.Data.ID) || l.view.Term().Own {
+	if !l.isSurplusVoter(l.data.ID) || l.leadership.Term().Own {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), resignTimeout)
 	defer cancel()
-	if _, err := l.forwardToLeader(ctx, Request{Verb: verbResign, ID: l.view.Data.ID}); err != nil {
-		l.view.Log.Debug("stopping without giving up the vote", "error", err)
+	if _, err := l.forwardToLeader(ctx, Request{Verb: verbResign, ID: l.data.ID}); err != nil {
+		l.log.Debug("stopping without giving up the vote", "error", err)
 		return
 	}
-	l.view.Log.Info("gave up a surplus vote before stopping; this replica rejoins at its next start")
+	l.log.Info("gave up a surplus vote before stopping; this replica rejoins at its next start")
 }
 
 // resign carries out GiveUpSurplusVote on the leader.
 func (l *Leader) resign(ctx context.Context, id string) error {
 	return l.removeDeparting(id, func() error {
 		if !l.isSurplusVoter(id) {
-			return api.Errorf(api.ErrRefused, "replica %s keeps its vote", l.view.NameOf(id))
+			return api.Errorf(api.ErrRefused, "replica %s keeps its vote", l.directory.NameOf(id))
 		}
-		return l.view.CheckQuorumWithout(ctx, id)
+		return l.servers.CheckQuorumWithout(ctx, id)
 	})
 }
 
 // isSurplusVoter reports whether id votes, and the cluster tolerates as many failures without it.
 func (l *Leader) isSurplusVoter(id string) bool {
-	voters := l.view.Voters()
+	voters := l.servers.Voters()
 	return l.cfg.DeadAfter == 0 && voters[id] && len(voters)%2 == 0 && len(voters) > minVoters
 }

@@ -109,12 +109,12 @@ func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, term uint64) {
 func (l *Leader) WatchOrphans(ctx context.Context) error {
 	var watch orphanExpiry
 	await.Tick(ctx, await.Period(l.cfg.ReplicaGrace), func(step time.Duration) {
-		term, state := l.view.Term(), l.view.Registry.State()
+		term, state := l.leadership.Term(), l.registry.State()
 		groups := state.Orphans()
 		watch.step(orphanTick{
 			step:     step,
 			groups:   groups,
-			isolated: l.view.Isolated.Load(),
+			isolated: l.isolation.IsIsolated(),
 			returned: l.Returned.Take(),
 		}, term.HasLeader(), term.Led())
 		if term.Own {

@@ -35,7 +35,7 @@ func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 	var vacancies vacancyAges
 	period := max(l.cfg.ReplicaGrace/scansPerGrace, time.Millisecond)
 	await.Tick(ctx, period, func(step time.Duration) {
-		term, state := l.view.Term(), l.view.Registry.State()
+		term, state := l.leadership.Term(), l.registry.State()
 		if !term.HasLeader() {
 			step = 0 // No nsqd can register a name without a leader.
 		}
@@ -57,7 +57,7 @@ func (l *Leader) commitWhileLeading(ctx context.Context, j *journal.Journal, cha
 				return
 			}
 		}
-		if j.Wait(ctx, j.Newest()) != nil || !l.view.Term().Own {
+		if j.Wait(ctx, j.Newest()) != nil || !l.leadership.Term().Own {
 			return
 		}
 	}

@@ -43,12 +43,12 @@ func formatToRaise(inForce uint64, servers []serverFormat) uint64 {
 
 // serverFormat returns the format that the server with the given id knows.
 func (l *Leader) serverFormat(id string) serverFormat {
-	if id == l.view.Data.ID {
-		return serverFormat{l.cfg.KnownFormat(), true}
+	if id == l.data.ID {
+		return serverFormat{l.knownFormat(), true}
 	}
-	known := l.view.Port.Book.Get(id)
-	m, _ := l.view.Members.Get(id)
-	return serverFormat{known.Format, formatIsCurrent(known, m) && l.view.LivenessOf(id).State == peers.Alive}
+	known := l.peers.Get(id)
+	m, _ := l.members.Get(id)
+	return serverFormat{known.Format, formatIsCurrent(known, m) && l.detector.LivenessOf(id).State == peers.Alive}
 }
 
 // formatIsCurrent reports whether a replica's format in the book is still true. It is not if gossip reports a later
@@ -60,12 +60,12 @@ func formatIsCurrent(known peers.Record, m gossip.Member) bool {
 // raiseFormat puts each format of log entries in force once every server knows it, until the context ends.
 func (l *Leader) raiseFormat(ctx context.Context) {
 	look := func(time.Duration) {
-		inForce := l.view.Registry.Head().Format()
+		inForce := l.registry.Head().Format()
 		if inForce >= KnownFormat {
 			return
 		}
 		var servers []serverFormat
-		for id := range l.view.Servers() {
+		for id := range l.servers.All() {
 			servers = append(servers, l.serverFormat(id))
 		}
 		if format := formatToRaise(inForce, servers); format > 0 {
@@ -80,11 +80,11 @@ func (l *Leader) raise(ctx context.Context, format uint64) {
 	ctx, cancel := context.WithTimeout(ctx, journal.MaxCommitWait)
 	defer cancel()
 	if err := l.apply(fsm.EncodeCommands(fsm.RaiseFormat(format)))(ctx); err != nil {
-		l.view.Log.Warn("the format of log entries was not raised, and will be tried again",
+		l.log.Warn("the format of log entries was not raised, and will be tried again",
 			"format", format, "error", err)
 		return
 	}
-	l.view.Log.Info("raised the format of log entries, because every replica knows it", "format", format)
+	l.log.Info("raised the format of log entries, because every replica knows it", "format", format)
 }
 
 // tooOld returns why a replica that knows log entries up to the given format may not join the cluster, or "".

@@ -3,9 +3,6 @@ package duties
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"io"
-	"net"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -52,7 +49,7 @@ func TestTransfer(t *testing.T) {
 			before: func(t *testing.T, l *leading) {
 				l.others["y"].Disconnect(l.raft)
 				for range healthyLag + 1 {
-					l.view.Raft.Apply([]byte("entry"), time.Minute)
+					l.raft.Apply([]byte("entry"), time.Minute)
 				}
 				l.settle(t)
 			},
@@ -76,9 +73,9 @@ func TestTransfer(t *testing.T) {
 				}
 				leader, err := l.Transfer(t.Context(), c.to)
 				if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) ||
-					err == nil && leader != c.leads || l.view.Term().Leader != c.leads {
+					err == nil && leader != c.leads || l.leadership.Term().Leader != c.leads {
 					t.Errorf("%q, error %v, %q leads; want %q, error %q",
-						leader, err, l.view.Term().Leader, c.leads, c.err)
+						leader, err, l.leadership.Term().Leader, c.leads, c.err)
 				}
 			})
 		})
@@ -88,7 +85,7 @@ func TestTransfer(t *testing.T) {
 // addNonvoter adds a replica to the cluster, without a vote.
 func (l *leading) addNonvoter(t *testing.T, id string) {
 	t.Helper()
-	if err := l.view.Raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(id), 0, time.Minute).Error(); err != nil {
+	if err := l.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(id), 0, time.Minute).Error(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -99,13 +96,13 @@ func TestHandOver(t *testing.T) {
 		l := leads(t, "z")
 		z := l.others["z"]
 		delete(l.others, "z")
-		if l.HandOver(); !l.view.Term().Own {
+		if l.HandOver(); !l.leadership.Term().Own {
 			t.Error("it leads no more, and the other one does not answer")
 		}
 		l.others["z"] = z
 		for range 2 { // the second time as a follower
 			l.HandOver()
-			if term, _ := l.view.Leadership.Await(t.Context(), (*servers.Term).HasLeader); term.Leader != "z" {
+			if term, _ := l.leadership.Await(t.Context(), (*servers.Term).HasLeader); term.Leader != "z" {
 				t.Errorf("%+v", term)
 			}
 		}
@@ -127,17 +124,17 @@ func TestBetterPlaced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := leads(t, "y", "z")
-				l.others["y"].reach = reachAnswer{Reached: c.reach, LastIndex: l.view.Raft.LastIndex()}
+				l.others["y"].reach = reachAnswer{Reached: c.reach, LastIndex: l.raft.LastIndex()}
 				if c.off {
 					l.cuts("z")
 				}
-				if got, why := l.BetterPlaced(t.Context(), l.view.Term().Number, silent); got != c.want ||
+				if got, why := l.BetterPlaced(t.Context(), l.leadership.Term().Number, silent); got != c.want ||
 					(why == "") != (c.want == "") {
 					t.Errorf("%q, %s; want %q", got, why, c.want)
 				}
 				during(t, l.watchPlace, func() { time.Sleep(20 * time.Second) })
-				if moved := l.view.Term().Leader == "y"; moved != (c.want == "y") {
-					t.Errorf("%q leads", l.view.Term().Leader)
+				if moved := l.leadership.Term().Leader == "y"; moved != (c.want == "y") {
+					t.Errorf("%q leads", l.leadership.Term().Leader)
 				}
 			})
 		})
@@ -158,7 +155,7 @@ func TestServeReach(t *testing.T) {
 			t.Fatal(err)
 		}
 		if slices.Sort(a.Reached); !slices.Equal(a.Reached, []string{"x", "y"}) || len(a.TripsMS) != 2 ||
-			a.LastIndex != l.view.Raft.LastIndex() {
+			a.LastIndex != l.raft.LastIndex() {
 			t.Errorf("%+v", a)
 		}
 	})
@@ -172,50 +169,24 @@ func (slowLog) StoreLogs([]*raft.Log) error {
 	return nil
 }
 
-// stream is a raft.StreamLayer whose connections fail.
-type stream struct {
-	dialled chan raft.ServerAddress
-	closed  chan struct{}
-}
-
-func (s stream) Dial(to raft.ServerAddress, _ time.Duration) (net.Conn, error) {
-	s.dialled <- to
-	return nil, errors.New("connection refused")
-}
-
-func (s stream) Accept() (net.Conn, error) {
-	<-s.closed
-	return nil, net.ErrClosed
-}
-
-func (s stream) Close() error {
-	close(s.closed)
-	return nil
-}
-
-func (stream) Addr() net.Addr { return new(net.TCPAddr) }
-
 // As soon as the disk of a leader becomes slow, it tells a voter that commits much faster to stand for election.
 func TestSlowLeaderMakesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
-		asked := stream{make(chan raft.ServerAddress, 9), make(chan struct{})}
-		l.view.Transport.NetworkTransport = raft.NewNetworkTransport(asked, 1, time.Second, io.Discard)
-		l.view.Transport.Holder.Book = l.view.Port.Book
-		defer func() { _ = l.view.Transport.NetworkTransport.Close() }()
+		dialed := l.dialer.(refusingDialer)
 		for id, other := range map[string]string{"y": "z", "z": "y"} {
 			l.others[id].reach = reachAnswer{
 				Reached:   []string{"me", other},
-				LastIndex: l.view.Raft.LastIndex(),
+				LastIndex: l.raft.LastIndex(),
 				TripsMS:   map[string]int64{"me": 1, other: 1},
 			}
 		}
 		during(t, l.watchPlace, func() {
 			time.Sleep(2 * slowCheck)
-			l.view.Transport.Disk.Limit = time.Hour
-			log := storage.WatchedLog{LogStore: slowLog{}, DiskWatch: l.view.Transport.Disk}
+			l.disk.Limit = time.Hour
+			log := storage.WatchedLog{LogStore: slowLog{}, DiskWatch: l.disk}
 			for range 2 {
-				if len(asked.dialled) > 0 {
+				if len(dialed) > 0 {
 					t.Error("a fast disk, or one write, moves leadership")
 				}
 				if err := log.StoreLogs([]*raft.Log{{Index: 9}}); err != nil {
@@ -223,7 +194,7 @@ func TestSlowLeaderMakesWay(t *testing.T) {
 				}
 			}
 			time.Sleep(3 * slowCheck)
-			if len(asked.dialled) != 1 || <-asked.dialled != "y" {
+			if len(dialed) != 1 || <-dialed != "y" {
 				t.Error("y is not asked")
 			}
 		})
@@ -234,7 +205,7 @@ func TestSlowLeaderMakesWay(t *testing.T) {
 func TestEstablish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
-		term := l.view.Term()
+		term := l.leadership.Term()
 		if _, is := term.Established(); is {
 			t.Error("established before a commit")
 		}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -12,18 +11,20 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 )
 
 // admissionOf returns what the leader tells a replica that asks why it is not part of the cluster.
-func (l *leading) admissionOf(t *testing.T, id string) wire.AdmissionAnswer {
+func (l *leading) admissionOf(t *testing.T, id string) rpc.AdmissionAnswer {
 	t.Helper()
 	w := httptest.NewRecorder()
-	l.ServeAdmission(w, httptest.NewRequest("GET", wire.AdmissionPath+"?id="+id, nil))
-	var a wire.AdmissionAnswer
+	l.ServeAdmission(w, httptest.NewRequest("GET", rpc.AdmissionPath+"?id="+id, nil))
+	var a rpc.AdmissionAnswer
 	if err := json.Unmarshal(w.Body.Bytes(), &a); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +37,7 @@ func saying(alter func(*gossip.Member)) func(*testing.T, *leading) {
 		l.newcomer(t, "new")
 		m := l.member("new", "new")
 		alter(&m)
-		l.view.Members.Put(m)
+		l.members.Put(m)
 	}
 }
 
@@ -66,14 +67,14 @@ func TestNewReplicas(t *testing.T) {
 		"of the cluster that this one is to join": {
 			arrives: func(t *testing.T, l *leading) {
 				saying(func(m *gossip.Member) { m.Cluster = "theirs" })(t, l)
-				l.JoinsOtherCluster = func() string { return "lookupctl join" }
+				l.membership = joinAdvice("lookupctl join")
 			},
 			refused: "this replica waits: lookupctl join",
 		},
 		"a copy of another's data path": {
 			arrives: func(t *testing.T, l *leading) {
 				saying(func(m *gossip.Member) { m.Start, m.Nonce = 3, 7 })(t, l)
-				l.view.Port.Book.Update("new", func(known *peers.Record) {
+				l.peers.Update("new", func(known *peers.Record) {
 					known.Refused = []storage.Start{{Number: 3, Nonce: 7}}
 				})
 			},
@@ -82,7 +83,7 @@ func TestNewReplicas(t *testing.T) {
 		"one whose start gossip does not tell": {
 			arrives: func(t *testing.T, l *leading) {
 				saying(func(m *gossip.Member) { m.Start, m.Nonce = 0, 0 })(t, l)
-				l.view.Port.Book.Update("new", func(known *peers.Record) {
+				l.peers.Update("new", func(known *peers.Record) {
 					known.Start = storage.Start{Number: 5, Nonce: 7}
 				})
 			},
@@ -130,7 +131,7 @@ func TestNewReplicas(t *testing.T) {
 				c.arrives(t, l)
 				// not while it looks
 				during(t, l.reconcileMembers, func() { time.Sleep(2*time.Second + AdmissionPeriod/2) })
-				_, added := l.view.Servers()["new"]
+				_, added := l.servers.All()["new"]
 				a := l.admissionOf(t, "new")
 				if added != c.added || !strings.Contains(a.Refused, c.refused) ||
 					(a.Refused == "") != (c.refused == "") ||
@@ -150,7 +151,7 @@ func TestNewReplicaReplacesADeadOne(t *testing.T) {
 		l.kills(t, "z")
 		l.newcomer(t, "new")
 		waits := l.ReconcileMember(t.Context(), l.member("new", "z"))
-		if all := fmt.Sprint(l.view.OtherServers()); all != "[new y]" || waits != (Admission{}) {
+		if all := fmt.Sprint(l.servers.OtherServers()); all != "[new y]" || waits != (Admission{}) {
 			t.Errorf("servers %s, %+v", all, waits)
 		}
 	})
@@ -179,38 +180,34 @@ func TestNewReplicasThatDoNotCatchUp(t *testing.T) {
 				l.adds(fmt.Sprint(i), fmt.Sprint(i), nil) // they answer, but get no entries
 			}
 			time.Sleep(time.Second)
-			if n := len(l.view.OtherServers()); n != maxNewcomers {
+			if n := len(l.servers.OtherServers()); n != maxNewcomers {
 				t.Errorf("%d are added, want %d", n, maxNewcomers)
 			}
-			dead := l.view.OtherServers()[0]
+			dead := l.servers.OtherServers()[0]
 			l.kills(t, dead)
-			for _, id := range l.view.OtherServers()[1:3] {
-				l.view.Port.Book.SetAcked(id, l.view.Applied.Load())
+			for _, id := range l.servers.OtherServers()[1:3] {
+				l.peers.SetAcked(id, l.applied.Load())
 			}
 			time.Sleep(time.Second)
-			if n := len(l.view.OtherServers()); n != maxNewcomers+1 {
+			if n := len(l.servers.OtherServers()); n != maxNewcomers+1 {
 				t.Errorf("%d are added when some have caught up", n)
 			}
-			before := l.view.Applied.Load()
+			before := l.applied.Load()
 			time.Sleep(newcomerTime)
-			if changes := l.view.Applied.Load() - before; changes != 1 {
+			if changes := l.applied.Load() - before; changes != 1 {
 				t.Errorf("%d changes of the servers, and one is dead", changes)
 			}
-			if servers := l.view.Servers(); len(servers) != maxNewcomers+1 || servers[dead].ID != "" {
+			if servers := l.servers.All(); len(servers) != maxNewcomers+1 || servers[dead].ID != "" {
 				t.Errorf("%s is dead: servers %v", dead, servers)
 			}
 		})
 	})
 }
 
-// stranger implements wire.Local for a replica of no cluster.
+// stranger implements port.Local for a replica of no cluster.
 type stranger string
 
-func (s stranger) Self() wire.Peer { return wire.Peer{ID: string(s)} }
-
-func (stranger) IsServer(string) bool { return true }
-
-func (stranger) Invited(string) error { return nil }
+func (s stranger) Self() port.Peer { return port.Peer{ID: string(s)} }
 
 func (s stranger) Hello() peers.Hello { return peers.Hello{Replica: peers.Replica{Name: string(s)}} }
 
@@ -218,18 +215,22 @@ func (stranger) DataRefused(string) {}
 
 // A replica that was added hears whether the leader can connect to its cluster port.
 func TestUnreachable(t *testing.T) {
-	open := func(id string) *wire.Port {
-		p := wire.NewPort(ports.Listen(), stranger(id), slog.New(slog.DiscardHandler))
-		p.Handle[wire.KindCall] = func(c net.Conn, _ wire.Peer) { _ = c.Close() }
-		close(p.Begun)
-		p.Serve()
-		t.Cleanup(func() { p.HangUp(); p.Wait() })
+	open := func(id string, table *peers.Table) *port.Port {
+		p := port.New(port.Config{
+			Listener: ports.Listen(),
+			Local:    stranger(id),
+			Peers:    table,
+			Keys:     new(keys.Store),
+			Log:      slog.New(slog.DiscardHandler),
+		})
+		p.Serve(port.Handlers{})
+		t.Cleanup(func() { p.Close(); p.Wait() })
 		return p
 	}
 	l := loneLeader(t)
-	l.view.Port = open("me")
-	l.view.Port.Book.AddAddress("there", open("there").Listener.Addr().String())
-	l.view.Port.Book.AddAddress("gone", "127.0.0.1:1")
+	l.dialer = open("me", l.peers)
+	l.peers.AddAddress("there", open("there", peers.NewTable()).Addr().String())
+	l.peers.AddAddress("gone", "127.0.0.1:1")
 	for id, want := range map[string]bool{"there": false, "gone": true} {
 		if why := l.unreachable(t.Context(), id); (why != "") != want {
 			t.Errorf("%s: %q", id, why)

@@ -1,55 +1,127 @@
 package duties
 
 import (
+	"context"
+	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
-// Config has the fields of a replica's Config that matter to a leader.
-type Config struct {
-	RaftTimeout, IsolationTimeout, ReplicaGrace, TombstoneLifetime time.Duration
-
-	// DeadAfter is how long a voter must have been dead before it is replaced. With 0, a voter is
-	// removed as soon as that cannot lower the cluster's fault tolerance.
-	DeadAfter time.Duration
-	// BootstrapExpect is the size that the cluster was configured to have.
-	BootstrapExpect int
-
-	// Conditions receives the faults that only a leader can observe. It may be nil.
-	Conditions *findings.Conditions
-
-	KnownFormat func() uint64 // returns the newest format of log entries that this replica knows
+// Dialer opens a new connection to a replica. *port.Port implements it.
+type Dialer interface {
+	Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 }
 
-// Leader carries out the duties of a leader on behalf of this replica, and passes requests to the present leader if
-// that is another one. Use New.
+// Isolation reports whether this replica has been without a leader for the isolation timeout.
+type Isolation interface{ IsIsolated() bool }
+
+// Membership explains, for an operator, that this replica formed a cluster of its own although it was
+// told to join another. It returns "" if that is not the case.
+type Membership interface{ JoinsOtherCluster() string }
+
+// Config holds the settings and dependencies of a Leader.
+type Config struct {
+	tuning.Settings
+	// BootstrapExpect is the size that the cluster was configured to have.
+	BootstrapExpect int
+	// KnownFormat returns the newest log entry format that this replica supports.
+	KnownFormat func() uint64
+	// Paused reports whether this process was suspended at any point since the given time.
+	Paused func(since time.Time) bool
+	// Fail shuts this replica down with an error. It must not block.
+	Fail func(error)
+
+	Data *storage.DataPath
+	Disk *storage.DiskWatch
+	Keys *keys.Store
+	// TLS is the TLS mode of the cluster port.
+	TLS certs.Use
+
+	Raft       *raft.Raft
+	Transport  *raftnet.Transport
+	Servers    *servers.Configuration
+	Leadership *servers.Leadership
+	Registry   *fsm.Registry
+	// Applied is the index of the last entry that the registry has applied.
+	Applied *await.Progress
+	// Seen must be kept up to date with the log by the caller.
+	Seen *Seen
+
+	Directory *servers.Directory
+	Members   *gossip.Members
+	Peers     *peers.Table
+	Detector  *peers.FailureDetector
+	Dialer    Dialer
+	Client    *rpc.Client
+
+	Isolation  Isolation
+	Membership Membership
+	// Conditions receives the faults that only a leader can observe. It may be nil.
+	Conditions *findings.Conditions
+	Log        *slog.Logger
+}
+
+// settings holds the values from Config that determine the leader's policies.
+type settings struct {
+	tuning.Settings
+	BootstrapExpect int
+}
+
+// Leader performs the leader's duties while this replica leads, and forwards requests to the current
+// leader otherwise.
 type Leader struct {
-	view   *view.View
-	cfg    Config
-	logger hclog.Logger // for autopilot
+	cfg         settings
+	knownFormat func() uint64
+
+	data       *storage.DataPath
+	disk       *storage.DiskWatch
+	raft       *raft.Raft
+	transport  *raftnet.Transport
+	servers    *servers.Configuration
+	leadership *servers.Leadership
+	registry   *fsm.Registry
+	applied    *await.Progress
+	directory  *servers.Directory
+	members    *gossip.Members
+	peers      *peers.Table
+	detector   *peers.FailureDetector
+	dialer     Dialer
+	client     *rpc.Client
+	isolation  Isolation
+	membership Membership
+	log        *slog.Logger
 
 	*Seen
+	keys      *keys.Keeper
 	transfers *transferWatch
 	progress  *progressWatch
-	limiter   transferLimiter // only watchPlace uses it
+	newcomers newcomers
+	// limiter is used only by watchPlace.
+	limiter transferLimiter
 
-	admissions    atomic.Pointer[admissions] // of the replicas that are not added yet; never nil
-	keys          *keys.Keeper
-	newcomers     newcomers
-	reconfiguring await.Mutex // held during each change of Raft's configuration
-	Leaving       sync.Map    // incarnations, by id, of the replicas that were removed because they leave
-
-	// JoinsOtherCluster is membership.Membership.JoinsOtherCluster. Set it before Run.
-	JoinsOtherCluster func() string
+	// admissions explains why each waiting replica has not been added. It is never nil.
+	admissions atomic.Pointer[admissions]
+	// reconfiguring is held during each change of Raft's configuration.
+	reconfiguring await.Mutex
+	// Leaving maps the ID of each replica that was removed at its own request to its incarnation.
+	Leaving sync.Map
 }
 
 // Seen is what each replica notes of the log for the time when it leads.
@@ -61,22 +133,46 @@ type Seen struct {
 // NewSeen returns a Seen of an empty log.
 func NewSeen() *Seen { return &Seen{Tombstones: newTombstones()} }
 
-// New returns a Leader. Nothing runs until Run is called. seen is kept up to date with the log, and
-// fail closes the replica with an error.
-func New(v *view.View, cfg Config, seen *Seen, logger hclog.Logger, fail func(error)) *Leader {
+// New returns a Leader. It starts no goroutines.
+func New(cfg Config) *Leader {
 	l := &Leader{
-		view:   v,
-		cfg:    cfg,
-		logger: logger,
-		Seen:   seen,
-		keys:   keys.NewKeeper(v.Port.Keys, v, v.Port, v.Port.TLS.Use(), v.Log),
+		cfg:         settings{Settings: cfg.Settings, BootstrapExpect: cfg.BootstrapExpect},
+		knownFormat: cfg.KnownFormat,
+		data:        cfg.Data,
+		disk:        cfg.Disk,
+		raft:        cfg.Raft,
+		transport:   cfg.Transport,
+		servers:     cfg.Servers,
+		leadership:  cfg.Leadership,
+		registry:    cfg.Registry,
+		applied:     cfg.Applied,
+		directory:   cfg.Directory,
+		members:     cfg.Members,
+		peers:       cfg.Peers,
+		detector:    cfg.Detector,
+		dialer:      cfg.Dialer,
+		client:      cfg.Client,
+		isolation:   cfg.Isolation,
+		membership:  cfg.Membership,
+		log:         cfg.Log,
+		Seen:        cfg.Seen,
+		keys:        keys.NewKeeper(cfg.Keys, keyHolders{cfg.Data, cfg.Servers, cfg.Directory}, cfg.Client, cfg.TLS, cfg.Log),
+		transfers: &transferWatch{
+			call:     cfg.Peers.ScaleTimeout(raftnet.Timeout),
+			failed:   cfg.Fail,
+			election: func() time.Duration { return cfg.Raft.ReloadableConfig().ElectionTimeout },
+		},
+		progress: newProgressWatch(cfg),
 	}
-	l.transfers = &transferWatch{
-		call:     v.Port.Book.ScaleTimeout(wire.TransportTimeout),
-		failed:   fail,
-		election: func() time.Duration { return v.Raft.ReloadableConfig().ElectionTimeout },
-	}
-	l.progress = newProgressWatch(v, cfg.Conditions)
 	l.admissions.Store(new(admissions))
 	return l
 }
+
+// keyHolders implements keys.Cluster.
+type keyHolders struct {
+	data *storage.DataPath
+	*servers.Configuration
+	*servers.Directory
+}
+
+func (k keyHolders) ClusterID() string { return k.data.Cluster() }

@@ -41,7 +41,7 @@ func TestRequestsToTheLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := leads(t, "z")
-				l.view.Leadership = servers.NewLeadership("me", ledBy(c.leader))
+				l.leadership = servers.NewLeadership("me", ledBy(c.leader))
 				var asked Request
 				l.others["z"].asked = func(r Request) (string, error) {
 					if c.fails--; c.fails >= 0 {

@@ -7,32 +7,35 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 // leading is the leader of a cluster whose servers are in memory. Its registry is real. The others
 // answer calls as the test says. The clock is that of synctest, so waiting takes no time.
 type leading struct {
 	*Leader
-	raft *raftleader.Server
+	raft     *raftleader.Server
+	keyStore *keys.Store
 
 	mu     sync.Mutex
 	others map[string]*other // by id
@@ -58,44 +61,19 @@ func leads(t *testing.T, voters ...string) *leading {
 	}
 	all := raftleader.Cluster(t, &machine{registry: registry, applied: applied}, ids...)
 	l.raft = all[0]
-	port := &wire.Port{Book: peers.NewTable(), Keys: new(keys.Store)}
-	v := &view.View{
-		Log:       slog.New(slog.DiscardHandler),
-		Raft:      l.raft.Raft,
-		Registry:  registry,
-		Members:   gossip.NewMembers(),
-		Port:      port,
-		Caller:    wire.NewClient(port),
-		Transport: &wire.Transport{Disk: new(storage.DiskWatch)},
-		Stores:    &storage.Stores{Log: raft.NewInmemStore()},
-		Data:      &storage.DataPath{ID: "me", Name: "me"},
-		Paused:    func(time.Time) bool { return false },
-		Applied:   applied,
-	}
-	v.Caller.HTTP.Transport.(*http.Transport).RegisterProtocol("http", l) // for all kinds of calls
-	v.Configuration = servers.NewConfiguration("me", v.Raft, v.Caller)
-	v.Leadership = servers.NewLeadership("me", v.Raft)
-	// a test may put another one in its place
-	go func(of *servers.Leadership) { _ = of.Follow(t.Context(), v.Raft) }(v.Leadership)
-	v.FailureDetector = peers.NewFailureDetector(peers.DetectorConfig{
-		ID:      "me",
-		Local:   &ownAnswers{v.Configuration, peers.Stats{ID: "me"}},
-		Table:   port.Book,
-		Members: v.Members,
-		Pinger:  deaf{},
-		Asker:   v.Caller,
-	})
-	cfg := Config{
+	cfg := leaderConfig(t, l.raft.Raft, registry, l)
+	cfg.Applied = applied
+	cfg.Settings = tuning.Settings{
 		RaftTimeout:       500 * time.Millisecond,
 		IsolationTimeout:  15 * time.Second,
 		ReplicaGrace:      time.Minute,
 		DeadAfter:         30 * time.Second,
 		TombstoneLifetime: 45 * time.Second,
-		KnownFormat:       func() uint64 { return KnownFormat },
 	}
-	l.Leader = New(v, cfg, NewSeen(), hclog.NewNullLogger(), func(err error) { t.Errorf("closed: %v", err) })
-	l.JoinsOtherCluster = func() string { return "" }
-	v.Members.Put(l.member("me", "me"))
+	go func() { _ = cfg.Leadership.Follow(t.Context(), cfg.Raft) }()
+	l.Leader = New(cfg)
+	l.keyStore = cfg.Keys
+	l.members.Put(l.member("me", "me"))
 	for i, id := range voters {
 		l.adds(id, id, all[i+1])
 	}
@@ -103,10 +81,81 @@ func leads(t *testing.T, voters ...string) *leading {
 	return l
 }
 
+// leaderConfig returns the Config of the replica "me". Its RPCs go to others, and its Raft transport
+// cannot connect to anything.
+func leaderConfig(t *testing.T, node *raft.Raft, registry *fsm.Registry, others http.RoundTripper) Config {
+	table, members := peers.NewTable(), gossip.NewMembers()
+	client := rpc.NewClientWithTransport(others, table)
+	configuration := servers.NewConfiguration("me", node, client)
+	leadership := servers.NewLeadership("me", node)
+	dialer := make(refusingDialer, 9)
+	transport := raftnet.New(raftnet.Config{ID: "me", Dialer: dialer, Peers: table})
+	t.Cleanup(func() { _ = transport.Close() })
+	return Config{
+		KnownFormat: func() uint64 { return KnownFormat },
+		Paused:      func(time.Time) bool { return false },
+		Fail:        func(err error) { t.Errorf("closed: %v", err) },
+		Data:        &storage.DataPath{ID: "me", Name: "me"},
+		Disk:        new(storage.DiskWatch),
+		Keys:        new(keys.Store),
+		Raft:        node,
+		Transport:   transport,
+		Servers:     configuration,
+		Leadership:  leadership,
+		Registry:    registry,
+		Applied:     new(await.Progress),
+		Seen:        NewSeen(),
+		Directory: servers.NewDirectory(servers.DirectoryConfig{
+			ID:         "me",
+			Servers:    configuration,
+			Leadership: leadership,
+			Registry:   registry,
+			Members:    members,
+			Peers:      table,
+		}),
+		Members: members,
+		Peers:   table,
+		Detector: peers.NewFailureDetector(peers.DetectorConfig{
+			ID:      "me",
+			Local:   &ownAnswers{configuration, peers.Stats{ID: "me"}},
+			Table:   table,
+			Members: members,
+			Pinger:  deaf{},
+			Asker:   client,
+		}),
+		Dialer:     dialer,
+		Client:     client,
+		Isolation:  isolated(false),
+		Membership: joinAdvice(""),
+		Log:        slog.New(slog.DiscardHandler),
+	}
+}
+
+// refusingDialer fails every dial, and records the IDs of the first few.
+type refusingDialer chan string
+
+func (d refusingDialer) Dial(_ context.Context, _ byte, id string) (net.Conn, error) {
+	select {
+	case d <- id:
+	default:
+	}
+	return nil, errors.New("connection refused")
+}
+
+// isolated implements Isolation.
+type isolated bool
+
+func (i isolated) IsIsolated() bool { return bool(i) }
+
+// joinAdvice implements Membership.
+type joinAdvice string
+
+func (j joinAdvice) JoinsOtherCluster() string { return string(j) }
+
 // settle commits an entry, so that the leader knows what is committed.
 func (l *leading) settle(t *testing.T) {
 	t.Helper()
-	if err := l.view.Raft.Barrier(time.Minute).Error(); err != nil {
+	if err := l.raft.Barrier(time.Minute).Error(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -118,8 +167,8 @@ func (l *leading) adds(id, name string, s *raftleader.Server) *other {
 	o := &other{Server: s, stats: peers.Stats{ID: id}}
 	l.others[id] = o
 	m := l.member(id, name)
-	l.view.Port.Book.LearnGossip(m)
-	l.view.Members.Put(m)
+	l.peers.LearnGossip(m)
+	l.members.Put(m)
 	return o
 }
 
@@ -142,10 +191,10 @@ func (l *leading) newcomer(t *testing.T, id string) *other {
 func (l *leading) kills(t *testing.T, id string) {
 	t.Helper()
 	l.cuts(id)
-	gone, _ := l.view.Members.Get(id)
+	gone, _ := l.members.Get(id)
 	gone.Alive, gone.Gone = false, time.Now()
-	l.view.Members.Put(gone)
-	eventually.True(t, time.Minute, id+" is dead", func() error { return l.view.CheckDead(t.Context(), id) })
+	l.members.Put(gone)
+	eventually.True(t, time.Minute, id+" is dead", func() error { return l.detector.CheckDead(t.Context(), id) })
 }
 
 // cuts ends the connections with another replica. It may only be paused.
@@ -168,7 +217,7 @@ func (l *leading) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	var answer any
 	switch req.URL.Path {
-	case wire.StatsPath:
+	case rpc.StatsPath:
 		s := o.stats
 		if o.Server != nil {
 			s.LastIndex, s.LastTerm = o.LastIndex(), l.raft.CurrentTerm()
@@ -238,10 +287,18 @@ func (l *leading) hasKeys(t *testing.T) {
 	}
 	t.Cleanup(data.Close)
 	data.ID = "me"
-	l.view.Data = data
+	l.data = data
+	l.keys = keys.NewKeeper(l.keyStore, keyHolders{data, l.servers, l.directory}, rejectsKeys{}, certs.NoTLS, l.log)
 	err = errors.Join(data.Enter(storage.Admitted, func(me *storage.Identity) { me.Cluster = "mine" }),
-		l.view.Port.Keys.Update(func(keys.Keys) (keys.Keys, error) { return keys.First("mine"), nil }))
+		l.keyStore.Update(func(keys.Keys) (keys.Keys, error) { return keys.First("mine"), nil }))
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// rejectsKeys implements keys.Replicas for replicas that never accept any keys.
+type rejectsKeys struct{}
+
+func (rejectsKeys) GiveKeys(context.Context, string, keys.Keys) (keys.Keys, error) {
+	return keys.Keys{}, errors.New("connection refused")
 }

@@ -9,7 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -58,14 +60,14 @@ func (s *linkState) due(now time.Time, failing, busy bool) bool {
 
 // watchLinks probes the links to the other replicas until the context is canceled.
 func (w *progressWatch) watchLinks(ctx context.Context) {
-	term := w.view.Term().Led()
+	term := w.leadership.Term().Led()
 	var probes sync.WaitGroup
 	defer w.keepLinks(nil)
 	defer probes.Wait()
 	await.Tick(ctx, linkCheck, func(time.Duration) {
 		var responsive []string
-		for id := range w.view.Servers() {
-			if id != w.view.Data.ID && w.answersHeartbeats(term, id) {
+		for id := range w.servers.All() {
+			if id != w.id && w.answersHeartbeats(term, id) {
 				responsive = append(responsive, id)
 			}
 		}
@@ -80,8 +82,8 @@ func (w *progressWatch) watchLinks(ctx context.Context) {
 
 // answersHeartbeats reports whether small packets get to a replica and back.
 func (w *progressWatch) answersHeartbeats(term uint64, id string) bool {
-	last := w.view.Transport.Contacts.In(term, []string{id})[0]
-	return time.Since(last) < w.view.Port.Book.ScaleTimeout(wire.TransportTimeout)
+	last := w.transport.LastContacts(term, []string{id})[0]
+	return time.Since(last) < w.peers.ScaleTimeout(raftnet.Timeout)
 }
 
 // keepLinks makes links hold exactly the given replicas.
@@ -103,8 +105,7 @@ func (w *progressWatch) keepLinks(ids []string) {
 
 // beginProbe reports whether a probe of a replica is due. If so, the caller must call endProbe.
 func (w *progressWatch) beginProbe(id string) bool {
-	holder := &w.view.Transport.Holder
-	failing, busy := wire.IsTimeout(holder.Failure(id)), holder.Holds(id)
+	failing, busy := raftnet.IsTimeout(w.transport.LastError(id)), w.transport.Busy(id)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	link := w.links[id]
@@ -120,17 +121,17 @@ func (w *progressWatch) beginProbe(id string) bool {
 // losesProbe reports whether a probe of a replica times out while its heartbeats get through.
 func (w *progressWatch) losesProbe(ctx context.Context, term uint64, id string) bool {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, w.view.Port.Book.ScaleTimeout(probeWait))
+	ctx, cancel := context.WithTimeout(ctx, w.peers.ScaleTimeout(probeWait))
 	defer cancel()
 	var failure net.Error
-	timedOut := errors.As(w.view.Caller.Probe(ctx, id, wire.MinProbe), &failure) && failure.Timeout()
-	return timedOut && w.answersHeartbeats(term, id) && !w.view.Paused(begun)
+	timedOut := errors.As(w.client.Probe(ctx, id, rpc.MinProbe), &failure) && failure.Timeout()
+	return timedOut && w.answersHeartbeats(term, id) && !w.paused(begun)
 }
 
 // endProbe records the result of a probe.
 func (w *progressWatch) endProbe(id string, lost bool) {
-	condition := blackHoleCondition(id, w.view.NameOf(id), w.view.Port.Book.Get(id).LastKnown().Cluster)
-	failing := wire.IsTimeout(w.view.Transport.Holder.Failure(id))
+	condition := blackHoleCondition(id, w.directory.NameOf(id), w.peers.Get(id).LastKnown().Cluster)
+	failing := raftnet.IsTimeout(w.transport.LastError(id))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	link := w.links[id]
@@ -157,9 +158,9 @@ func (w *progressWatch) dropsLargePackets(id string) bool {
 }
 
 // ServeJournal proposes the batches that another replica forwards, until the connection closes.
-func (l *Leader) ServeJournal(c net.Conn, from wire.Peer) {
+func (l *Leader) ServeJournal(c net.Conn, from port.Peer) {
 	l.progress.noteReconnect()
-	wire.ServeJournal(c, from, l.ProposeFor)
+	rpc.ServeJournal(c, from, l.ProposeFor)
 }
 
 // suspectLinks makes the leader probe all links soon. A symptom on one link may be a fault at the

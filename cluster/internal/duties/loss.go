@@ -22,9 +22,9 @@ func (l *Leader) markLost(ctx context.Context) {
 		case <-t.C:
 		}
 		var changes []fsm.Change
-		for _, lost := range newlyLost(l.view.Registry.Head().Replicas(),
-			l.view.Port.Book.Unreachable(2*l.cfg.RaftTimeout), l.view.Servers()) {
-			l.view.Log.Warn("a replica is lost: its nsqds stay listed for the grace",
+		for _, lost := range newlyLost(l.registry.Head().Replicas(),
+			l.peers.Unreachable(2*l.cfg.RaftTimeout), l.servers.All()) {
+			l.log.Warn("a replica is lost: its nsqds stay listed for the grace",
 				"name", lost.Name, "id", lost.ID, "grace", l.cfg.ReplicaGrace)
 			changes = append(changes, fsm.LoseReplica(lost.ID, lost.Incarnation))
 		}

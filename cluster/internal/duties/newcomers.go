@@ -78,28 +78,28 @@ func (n *newcomers) settle(now time.Time, caughtUp func(id string) bool) (late [
 // settleNewcomers makes room for further new replicas. It removes those that have stopped to answer before they had
 // caught up. If they come back, they are added again.
 func (l *Leader) settleNewcomers(ctx context.Context) {
-	servers, last := l.view.Servers(), l.view.Applied.Load()
+	servers, last := l.servers.All(), l.applied.Load()
 	late := l.newcomers.settle(time.Now(), func(id string) bool {
 		_, in := servers[id]
-		return !in || isCaughtUp(l.view.Port.Book.Get(id).Acked, last)
+		return !in || isCaughtUp(l.peers.Get(id).Acked, last)
 	})
 	for _, id := range late {
 		err := l.removeServer(id, func() error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			if err := checkNonvoter(l.view.Servers(), id); err != nil {
+			if err := checkNonvoter(l.servers.All(), id); err != nil {
 				return err
 			}
-			return l.view.CheckDead(ctx, id)
+			return l.detector.CheckDead(ctx, id)
 		})
 		if err != nil {
-			l.view.Log.Warn("a new replica does not catch up",
-				"name", l.view.NameOf(id), "id", id, "added_before", newcomerTime, "stays", err)
+			l.log.Warn("a new replica does not catch up",
+				"name", l.directory.NameOf(id), "id", id, "added_before", newcomerTime, "stays", err)
 			continue
 		}
-		l.view.Log.Warn("removed a new replica, because it died before it had caught up",
-			"name", l.view.NameOf(id), "id", id)
+		l.log.Warn("removed a new replica, because it died before it had caught up",
+			"name", l.directory.NameOf(id), "id", id)
 	}
 }
 

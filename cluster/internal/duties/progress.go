@@ -2,11 +2,17 @@ package duties
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -16,7 +22,16 @@ import (
 // watchCommits (stall.go) replaces a leader whose entries do not commit. watchLinks (links.go) finds
 // the replicas with which the leader cannot exchange large packets.
 type progressWatch struct {
-	view       *view.View
+	id         string
+	raft       *raft.Raft
+	transport  *raftnet.Transport
+	servers    *servers.Configuration
+	leadership *servers.Leadership
+	directory  *servers.Directory
+	peers      *peers.Table
+	client     *rpc.Client
+	paused     func(since time.Time) bool
+	log        *slog.Logger
 	conditions *findings.Conditions
 
 	// stalled is true while the leader has entries to commit and its commit index stands still.
@@ -27,10 +42,19 @@ type progressWatch struct {
 	links map[string]*linkState
 }
 
-func newProgressWatch(v *view.View, conditions *findings.Conditions) *progressWatch {
+func newProgressWatch(cfg Config) *progressWatch {
 	return &progressWatch{
-		view:       v,
-		conditions: conditions,
+		id:         cfg.Data.ID,
+		raft:       cfg.Raft,
+		transport:  cfg.Transport,
+		servers:    cfg.Servers,
+		leadership: cfg.Leadership,
+		directory:  cfg.Directory,
+		peers:      cfg.Peers,
+		client:     cfg.Client,
+		paused:     cfg.Paused,
+		log:        cfg.Log,
+		conditions: cfg.Conditions,
 		links:      make(map[string]*linkState),
 	}
 }
@@ -39,5 +63,5 @@ func newProgressWatch(v *view.View, conditions *findings.Conditions) *progressWa
 // duties it does not wait for the term's first commit, which may never come.
 func (w *progressWatch) run(ctx context.Context) {
 	immediately := func(context.Context, *servers.Term) bool { return true }
-	lead(ctx, w.view.Leadership, immediately, w.watchCommits, w.watchLinks)
+	lead(ctx, w.leadership, immediately, w.watchCommits, w.watchLinks)
 }

@@ -9,6 +9,7 @@ import (
 	autopilot "github.com/hashicorp/raft-autopilot"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
 const (
@@ -32,7 +33,7 @@ type pilot struct {
 
 func (l *Leader) newPilot() *autopilot.Autopilot {
 	p := pilot{leader: l}
-	return autopilot.New(l.PilotRaft(), p, autopilot.WithLogger(l.logger.Named("autopilot")), autopilot.WithPromoter(p),
+	return autopilot.New(l.PilotRaft(), p, autopilot.WithLogger(logging.HCLog(l.log, "raft").Named("autopilot")), autopilot.WithPromoter(p),
 		autopilot.WithUpdateInterval(pilotInterval), autopilot.WithReconcileInterval(pilotReconcile))
 }
 
@@ -55,21 +56,21 @@ func (pilot) RemoveFailedServer(*autopilot.Server) {}
 // KnownServers implements autopilot.ApplicationIntegration.
 func (p pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 	known := make(map[raft.ServerID]*autopilot.Server)
-	term := p.leader.view.Term()
-	for id := range p.leader.view.Servers() {
+	term := p.leader.leadership.Term()
+	for id := range p.leader.servers.All() {
 		s := &autopilot.Server{
 			ID:          raft.ServerID(id),
-			Name:        p.leader.view.NameOf(id),
+			Name:        p.leader.directory.NameOf(id),
 			Address:     raft.ServerAddress(id),
 			RaftVersion: 3,
 			NodeStatus:  autopilot.NodeFailed,
 			NodeType:    autopilot.NodeVoter,
 			IsLeader:    term.Own && id == term.Leader,
 		}
-		if p.leader.view.LivenessOf(id).State == peers.Alive {
+		if p.leader.detector.LivenessOf(id).State == peers.Alive {
 			s.NodeStatus = autopilot.NodeAlive
 		}
-		if p.leader.view.IsReader(id) {
+		if p.leader.directory.IsReader(id) {
 			s.NodeType = nodeReader
 		}
 		known[s.ID] = s
@@ -87,7 +88,7 @@ func (p pilot) FetchServerStats(
 		ids = append(ids, string(id))
 	}
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
-	for id, s := range p.leader.view.StatsOf(ctx, ids) {
+	for id, s := range p.leader.detector.StatsOf(ctx, ids) {
 		stats[raft.ServerID(id)] = &autopilot.ServerStats{
 			LastContact: autopilotContact(s.LastContactMS),
 			LastTerm:    s.LastTerm,

@@ -55,11 +55,11 @@ func TestPromotionsAndDemotions(t *testing.T) {
 // last contact is negative.
 func TestWhatAutopilotSees(t *testing.T) {
 	l := loneLeader(t)
-	l.view.Local.(*ownAnswers).stats.LastContactMS = -1
-	if err := l.view.Raft.AddNonvoter("gone", "gone", 0, eventually.Soon).Error(); err != nil {
+	l.detector.Local.(*ownAnswers).stats.LastContactMS = -1
+	if err := l.raft.AddNonvoter("gone", "gone", 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
-	p, me := pilot{leader: l}, raft.ServerID(l.view.Data.ID)
+	p, me := pilot{leader: l}, raft.ServerID(l.data.ID)
 	known := p.KnownServers()
 	for id, want := range map[raft.ServerID]autopilot.NodeStatus{me: autopilot.NodeAlive,
 		"gone": autopilot.NodeFailed} {
@@ -76,10 +76,10 @@ func TestWhatAutopilotSees(t *testing.T) {
 // A reader gets no vote while gossip does not know it.
 func TestAutopilotKnowsReadersWithoutGossip(t *testing.T) {
 	l := loneLeader(t)
-	if err := l.view.Raft.AddNonvoter("reader", "reader", 0, eventually.Soon).Error(); err != nil {
+	if err := l.raft.AddNonvoter("reader", "reader", 0, eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
-	l.view.Port.Book.Update("reader", func(known *peers.Record) { known.Reader = true })
+	l.peers.Update("reader", func(known *peers.Record) { known.Reader = true })
 	if s := (pilot{leader: l}).KnownServers()["reader"]; s == nil || s.NodeType != nodeReader {
 		t.Errorf("%+v", s)
 	}
@@ -88,12 +88,12 @@ func TestAutopilotKnowsReadersWithoutGossip(t *testing.T) {
 // Autopilot may decide to promote a server that was removed meanwhile.
 func TestPromotionOfARemovedServer(t *testing.T) {
 	l := loneLeader(t)
-	for _, id := range []raft.ServerID{"gone", raft.ServerID(l.view.Data.ID)} { // the latter votes already
+	for _, id := range []raft.ServerID{"gone", raft.ServerID(l.data.ID)} { // the latter votes already
 		if err := l.PilotRaft().AddVoter(id, raft.ServerAddress(id), 0, eventually.Soon).Error(); err != nil {
 			t.Errorf("promotion of %s: %v", id, err)
 		}
 	}
-	if servers := l.view.Servers(); len(servers) != 1 {
+	if servers := l.servers.All(); len(servers) != 1 {
 		t.Errorf("servers %v", servers)
 	}
 }

@@ -14,15 +14,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 const (
 	// ReachPath is the path of ServeReach.
 	ReachPath = "/reach"
-	// reachAskWait limits the requests that ServeReach makes. It is shorter than wire.CallTimeout, so
+	// reachAskWait limits the requests that ServeReach makes. It is shorter than rpc.CallTimeout, so
 	// that the response comes in time.
 	reachAskWait = 300 * time.Millisecond
 )
@@ -52,17 +51,17 @@ func (a reachAnswer) compareLog(b reachAnswer) int {
 }
 
 // ownReach returns the reachAnswer of this replica, which reaches the voters given.
-func ownReach(v *view.View, reached []string) reachAnswer {
+func (l *Leader) ownReach(reached []string) reachAnswer {
 	a := reachAnswer{
 		Reached:   reached,
-		LastIndex: v.Raft.LastIndex(),
-		WriteMS:   v.Transport.Disk.WriteTime().Milliseconds(),
+		LastIndex: l.raft.LastIndex(),
+		WriteMS:   l.disk.WriteTime().Milliseconds(),
 		TripsMS:   make(map[string]int64),
-		LastTerm:  v.Local.Stats().LastTerm,
-		DiskFull:  v.Transport.Disk.DiskFull() != nil,
+		LastTerm:  l.detector.Local.Stats().LastTerm,
+		DiskFull:  l.disk.DiskFull() != nil,
 	}
 	for _, id := range reached {
-		a.TripsMS[id] = v.Port.Book.RoundTrip(id).Milliseconds()
+		a.TripsMS[id] = l.peers.RoundTrip(id).Milliseconds()
 	}
 	return a
 }
@@ -70,44 +69,44 @@ func ownReach(v *view.View, reached []string) reachAnswer {
 // askReach asks the replicas with the given ids, all at the same time, which of the voters they reach.
 // The result holds those that responded. If probe is positive, a voter counts as reached only if it
 // passes a probe of that many bytes.
-func askReach(ctx context.Context, v *view.View, ids, voters []string, probe int) map[string]reachAnswer {
+func askReach(ctx context.Context, client *rpc.Client, ids, voters []string, probe int) map[string]reachAnswer {
 	query := url.Values{"ids": {strings.Join(voters, ",")}}
 	if probe > 0 {
 		query.Set("probe", strconv.Itoa(probe))
 	}
-	return wire.GetEach[reachAnswer](ctx, v.Caller, ids, ReachPath+"?"+query.Encode())
+	return rpc.GetEach[reachAnswer](ctx, client, ids, ReachPath+"?"+query.Encode())
 }
 
 // AskReach is askReach without probes.
 func (l *Leader) AskReach(ctx context.Context, ids, voters []string) map[string]reachAnswer {
-	return askReach(ctx, l.view, ids, voters, 0)
+	return askReach(ctx, l.client, ids, voters, 0)
 }
 
 // ServeReach responds to askReach. It blocks for reachAskWait at most.
 func (l *Leader) ServeReach(w http.ResponseWriter, req *http.Request) {
 	query := req.URL.Query()
 	probe, err := strconv.Atoi(cmp.Or(query.Get("probe"), "0"))
-	if err != nil || probe < 0 || probe > wire.MaxProbe {
+	if err != nil || probe < 0 || probe > rpc.MaxProbe {
 		http.Error(w, "invalid probe size", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(req.Context(), l.view.Port.Book.ScaleTimeout(reachAskWait))
+	ctx, cancel := context.WithTimeout(req.Context(), l.peers.ScaleTimeout(reachAskWait))
 	defer cancel()
-	servers := l.view.Servers()
+	servers := l.servers.All()
 	var ids []string
 	for _, id := range strings.Split(query.Get("ids"), ",") {
-		if s, in := servers[id]; in && s.Suffrage == raft.Voter && id != l.view.Data.ID && !slices.Contains(ids, id) {
+		if s, in := servers[id]; in && s.Suffrage == raft.Voter && id != l.data.ID && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
 	reached := await.AnswersOf(ids, func(id string) (struct{}, error) {
 		if probe > 0 {
-			return struct{}{}, l.view.Caller.Probe(ctx, id, probe)
+			return struct{}{}, l.client.Probe(ctx, id, probe)
 		}
-		_, err := l.view.Caller.Stats(ctx, id)
+		_, err := l.client.Stats(ctx, id)
 		return struct{}{}, err
 	})
-	a := ownReach(l.view, slices.AppendSeq([]string{}, maps.Keys(reached)))
+	a := l.ownReach(slices.AppendSeq([]string{}, maps.Keys(reached)))
 	a.Probed = probe > 0
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(a)

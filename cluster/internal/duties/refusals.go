@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
@@ -29,12 +30,12 @@ func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 	waiting := make(admissions)
 	l.settleNewcomers(ctx)
 	l.Leaving.Range(func(id, _ any) bool {
-		if _, listed := l.view.Members.Get(id.(string)); !listed {
+		if _, listed := l.members.Get(id.(string)); !listed {
 			l.Leaving.Delete(id)
 		}
 		return true
 	})
-	members := l.view.Members.All()
+	members := l.members.All()
 	// so that each gets a turn
 	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	for _, m := range members {
@@ -50,9 +51,9 @@ func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 			continue
 		}
 		if a.refused != "" {
-			l.view.Log.Error("refused a replica", "name", m.Name, "id", m.ID, "reason", a.refused)
+			l.log.Error("refused a replica", "name", m.Name, "id", m.ID, "reason", a.refused)
 		} else {
-			l.view.Log.Warn("a new replica has to wait", "name", m.Name, "id", m.ID, "reason", a.Delayed)
+			l.log.Warn("a new replica has to wait", "name", m.Name, "id", m.ID, "reason", a.Delayed)
 		}
 	}
 	l.admissions.Store(&waiting)
@@ -61,12 +62,12 @@ func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 // ServeAdmission handles the request of a replica, with its id in the query, why it is not part of the cluster. A
 // follower answers only with the leader's id and name.
 func (l *Leader) ServeAdmission(w http.ResponseWriter, req *http.Request) {
-	term := l.view.Term()
-	a := wire.AdmissionAnswer{Leader: term.Leader, Name: l.view.NameOf(term.Leader)}
+	term := l.leadership.Term()
+	a := rpc.AdmissionAnswer{Leader: term.Leader, Name: l.directory.NameOf(term.Leader)}
 	if id := req.URL.Query().Get("id"); term.Own {
 		admission := (*l.admissions.Load())[id]
 		a.Refused, a.Delayed = admission.refused, admission.Delayed
-		if _, in := l.view.Servers()[id]; in {
+		if _, in := l.servers.All()[id]; in {
 			a.Delayed = l.unreachable(req.Context(), id)
 		}
 	}
@@ -76,9 +77,9 @@ func (l *Leader) ServeAdmission(w http.ResponseWriter, req *http.Request) {
 
 // unreachable returns why the leader cannot connect to a replica that it has added, or "" if it can.
 func (l *Leader) unreachable(ctx context.Context, id string) string {
-	ctx, cancel := context.WithTimeout(ctx, l.view.Port.Book.ScaleTimeout(wire.CallTimeout/2))
+	ctx, cancel := context.WithTimeout(ctx, l.peers.ScaleTimeout(rpc.CallTimeout/2))
 	defer cancel()
-	c, err := l.view.Port.Reach(ctx, wire.KindCall, id)
+	c, err := l.dialer.Dial(ctx, port.KindCall, id)
 	if err == nil {
 		_ = c.Close()
 		return ""
@@ -97,9 +98,9 @@ func nameTaken(name, holder string, at api.Addresses) string {
 // foreign returns why a replica of another cluster is refused. If this replica was started with -join but has formed a
 // cluster by itself, the advice is to change this one.
 func (l *Leader) foreign(m gossip.Member) string {
-	if why := l.JoinsOtherCluster(); why != "" {
+	if why := l.membership.JoinsOtherCluster(); why != "" {
 		return fmt.Sprintf("it is of another cluster, %.8s…; this replica waits: %s", m.Cluster, why)
 	}
 	return fmt.Sprintf("it is of another cluster, %.8s…, and this is %.8s…: its -join addresses are wrong, "+
-		"or it needs a new data path", m.Cluster, l.view.Data.Cluster())
+		"or it needs a new data path", m.Cluster, l.data.Cluster())
 }

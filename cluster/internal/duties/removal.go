@@ -20,12 +20,12 @@ import (
 // quicker than the operator.
 func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, err error) {
 	if id != "" {
-		_, member := l.view.Servers()[id]
-		_, former := l.view.Registry.Head().Replica(id)
-		if err := checkTarget(name, id, member || former, l.view.NameOf(id)); err != nil {
+		_, member := l.servers.All()[id]
+		_, former := l.registry.Head().Replica(id)
+		if err := checkTarget(name, id, member || former, l.directory.NameOf(id)); err != nil {
 			return "", err
 		}
-	} else if id, err = l.view.IDOf(name); errors.Is(err, api.ErrNoSuchReplica) {
+	} else if id, err = l.directory.IDOf(name); errors.Is(err, api.ErrNoSuchReplica) {
 		id = l.formerMember(name)
 	}
 	return l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: id, Name: name})
@@ -34,7 +34,7 @@ func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, e
 // formerMember returns the id of a removed replica with the given name, or "". The registry keeps a
 // record of every replica that has ever started in this cluster.
 func (l *Leader) formerMember(name string) string {
-	for _, r := range l.view.Registry.Head().Replicas() {
+	for _, r := range l.registry.Head().Replicas() {
 		if r.Name == name {
 			return r.ID
 		}
@@ -71,7 +71,7 @@ func (l *Leader) RemoveReplica(ctx context.Context, r Request) error {
 			if err := l.removeLocked(id); err != nil {
 				return err
 			}
-			l.view.Log.Warn("removed a dead replica by force", "name", l.view.NameOf(id), "id", id)
+			l.log.Warn("removed a dead replica by force", "name", l.directory.NameOf(id), "id", id)
 		}
 		return nil
 	}
@@ -80,16 +80,16 @@ func (l *Leader) RemoveReplica(ctx context.Context, r Request) error {
 		remove = l.removeDeparting
 	}
 	if err := remove(r.ID, prepare); err != nil {
-		return fmt.Errorf("remove replica %s: %w", l.view.NameOf(r.ID), err)
+		return fmt.Errorf("remove replica %s: %w", l.directory.NameOf(r.ID), err)
 	}
-	l.view.Log.Warn("removed a replica from the cluster", "name", l.view.NameOf(r.ID), "id", r.ID, "leaving", r.Leaving)
+	l.log.Warn("removed a replica from the cluster", "name", l.directory.NameOf(r.ID), "id", r.ID, "leaving", r.Leaving)
 	return nil
 }
 
 // removeDeparting removes a running replica at its own request, unless check returns an error. The
 // leader does not add the replica again until it has restarted.
 func (l *Leader) removeDeparting(id string, check func() error) error {
-	m, _ := l.view.Members.Get(id)
+	m, _ := l.members.Get(id)
 	l.Leaving.Store(id, m.Incarnation)
 	err := l.removeServer(id, check)
 	if err != nil {
@@ -100,31 +100,31 @@ func (l *Leader) removeDeparting(id string, check func() error) error {
 
 // CheckLeave returns the error with which a leader would reject RemoveSelf. It changes nothing.
 func (l *Leader) CheckLeave(ctx context.Context, force bool) error {
-	_, err := l.planRemoval(ctx, Request{ID: l.view.Data.ID, Leaving: true, Force: force})
+	_, err := l.planRemoval(ctx, Request{ID: l.data.ID, Leaving: true, Force: force})
 	return err
 }
 
 // planRemoval returns the dead voters that must be removed before the replica that r names, or an
 // error if that replica must stay.
 func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, err error) {
-	if _, in := l.view.Servers()[r.ID]; !in {
+	if _, in := l.servers.All()[r.ID]; !in {
 		return nil, nil
 	}
-	voters := l.view.Voters()
-	facts := removal{name: l.view.NameOf(r.ID), votes: voters[r.ID], voters: len(voters)}
+	voters := l.servers.Voters()
+	facts := removal{name: l.directory.NameOf(r.ID), votes: voters[r.ID], voters: len(voters)}
 	if !r.Leaving {
-		facts.keeps = l.view.Probe(ctx, r.ID).WhyNotDead(time.Now())
+		facts.keeps = l.detector.Probe(ctx, r.ID).WhyNotDead(time.Now())
 	}
 	if err := facts.check(); err != nil || !facts.votes {
 		return nil, err
 	}
 	delete(voters, r.ID)
-	answering, noQuorum := l.view.CheckMajority(ctx, voters)
+	answering, noQuorum := l.servers.CheckMajority(ctx, voters)
 	if noQuorum == nil || !r.Leaving || !r.Force {
 		return nil, noQuorum
 	}
 	for _, id := range slices.Sorted(maps.Keys(voters)) {
-		if answering[id] || l.view.CheckDead(ctx, id) != nil {
+		if answering[id] || l.detector.CheckDead(ctx, id) != nil {
 			continue
 		}
 		first = append(first, id)

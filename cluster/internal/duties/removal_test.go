@@ -72,7 +72,7 @@ func TestRemove(t *testing.T) {
 				}
 				c.request.Verb = verbRemove
 				id, err := l.handle(t.Context(), c.request)
-				if left := fmt.Sprint(l.view.OtherServers()); left != c.servers ||
+				if left := fmt.Sprint(l.servers.OtherServers()); left != c.servers ||
 					(err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
 					t.Errorf("removed %q, error %v, left are %s; want error %q, %s", id, err, left, c.err, c.servers)
 				}
@@ -90,9 +90,9 @@ func TestRepeatedRemovalWaitsForCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
 		l.cuts("y")
-		l.view.Raft.RemoveServer("z", 0, 0)
+		l.raft.RemoveServer("z", 0, 0)
 		synctest.Wait()
-		if _, in := l.view.Servers()["z"]; in {
+		if _, in := l.servers.All()["z"]; in {
 			t.Fatal("the first removal is not in the log")
 		}
 		if err := l.RemoveReplica(t.Context(), Request{ID: "z", Leaving: true}); err == nil {
@@ -128,7 +128,7 @@ func TestNoRemovalWithoutAMajority(t *testing.T) {
 			delete(l.others, id) // Raft still reaches it
 		}
 		l.RemoveDeadServer(t.Context(), "z")
-		if servers := l.view.OtherServers(); len(servers) != 3 {
+		if servers := l.servers.OtherServers(); len(servers) != 3 {
 			t.Errorf("left are %v", servers)
 		}
 	})
@@ -153,18 +153,18 @@ func TestDeadVotersAreReplaced(t *testing.T) {
 				}
 				during(t, func(ctx context.Context) { _ = l.CleanUpDeadServers(ctx) }, func() {
 					time.Sleep(l.cfg.DeadAfter - time.Second)
-					if left := l.view.OtherServers(); len(left) != len(c.voters) {
+					if left := l.servers.OtherServers(); len(left) != len(c.voters) {
 						t.Errorf("too early: %v are left", left)
 					}
 					time.Sleep(10 * time.Second)
 				})
-				if left := fmt.Sprint(l.view.OtherServers()); left != c.servers {
+				if left := fmt.Sprint(l.servers.OtherServers()); left != c.servers {
 					t.Errorf("left are %s, want %s", left, c.servers)
 				}
-				for _, id := range l.view.OtherServers() {
+				for _, id := range l.servers.OtherServers() {
 					l.RemoveDeadServer(t.Context(), id)
 				}
-				if left := fmt.Sprint(l.view.OtherServers()); left != c.servers {
+				if left := fmt.Sprint(l.servers.OtherServers()); left != c.servers {
 					t.Errorf("one that lives is removed: left are %s", left)
 				}
 			})

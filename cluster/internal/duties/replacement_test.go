@@ -22,7 +22,7 @@ func (l *leading) addsNonvoter(t *testing.T, id string) {
 
 func (l *leading) wantServers(t *testing.T, want string) {
 	t.Helper()
-	if got := fmt.Sprint(l.view.OtherServers()); got != want {
+	if got := fmt.Sprint(l.servers.OtherServers()); got != want {
 		t.Errorf("other servers are %s, want %s", got, want)
 	}
 }
@@ -97,7 +97,7 @@ func TestPromotionReplacesUnresponsiveVoter(t *testing.T) {
 					t.Fatal(err)
 				}
 				l.wantServers(t, c.want)
-				if l.view.Servers()["new"].Suffrage != raft.Voter {
+				if l.servers.All()["new"].Suffrage != raft.Voter {
 					t.Error("the new replica does not vote")
 				}
 			})
@@ -140,7 +140,7 @@ func TestRemovingAFormerMemberSucceeds(t *testing.T) {
 		l := leads(t, "x", "y", "z")
 		opened := fsm.Header{Replica: "z", Incarnation: 1, First: 1}
 		entry := opened.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.OpenReplica("z"))))
-		if err := l.view.Raft.Apply(entry, time.Minute).Error(); err != nil {
+		if err := l.raft.Apply(entry, time.Minute).Error(); err != nil {
 			t.Fatal(err)
 		}
 		l.kills(t, "z")
@@ -159,7 +159,7 @@ func TestLeavingLeaderAdmitsNoReplica(t *testing.T) {
 		l := leads(t)
 		me := l.member("me", "me")
 		me.Left = true
-		l.view.Members.Put(me)
+		l.members.Put(me)
 		l.newcomer(t, "new")
 		l.ReconcileMember(t.Context(), l.member("new", "new"))
 		l.wantServers(t, "[]")

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
@@ -99,9 +99,9 @@ func (l *Leader) forwardToLeader(ctx context.Context, r Request) (id string, err
 		if _, refused := api.AsPermanent(err); err == nil || refused {
 			return id, err
 		}
-		l.view.Log.Debug("the leader has not carried out a request yet", "verb", r.Verb, "error", err)
+		l.log.Debug("the leader has not carried out a request yet", "verb", r.Verb, "error", err)
 		if !await.Sleep(ctx, requestRetry) {
-			if !l.view.Term().HasLeader() {
+			if !l.leadership.Term().HasLeader() {
 				return "", api.ErrNoLeader
 			}
 			return "", fmt.Errorf("%w: %w", api.ErrNotCommitted, err)
@@ -110,24 +110,24 @@ func (l *Leader) forwardToLeader(ctx context.Context, r Request) (id string, err
 }
 
 func (l *Leader) tryForward(ctx context.Context, r Request) (id string, err error) {
-	switch term := l.view.Term(); {
+	switch term := l.leadership.Term(); {
 	case !term.HasLeader():
 		return "", api.ErrNoLeader
 	case term.Own:
 		return l.handle(ctx, r)
 	default:
-		return sendRequest(ctx, l.view.Caller, term.Leader, r)
+		return sendRequest(ctx, l.client, term.Leader, r)
 	}
 }
 
 // handle carries out a request on the leader, and returns the id that forwardToLeader returns. On a follower it returns
 // raft.ErrNotLeader. It may block for seconds.
 func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
-	if !l.view.Term().Own {
+	if !l.leadership.Term().Own {
 		return "", raft.ErrNotLeader
 	}
 	if r.ID == "" && r.Name != "" {
-		if r.ID, err = l.view.IDOf(r.Name); err != nil {
+		if r.ID, err = l.directory.IDOf(r.Name); err != nil {
 			return "", err
 		}
 	}
@@ -137,8 +137,8 @@ func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 	case verbResign:
 		return r.ID, l.resign(ctx, r.ID)
 	case verbTransfer:
-		if r.isTransferred(l.view.Data.ID) {
-			return l.view.Data.ID, nil
+		if r.isTransferred(l.data.ID) {
+			return l.data.ID, nil
 		}
 		return l.transfer(ctx, r.ID)
 	case verbKeyring:
@@ -150,7 +150,7 @@ func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 		return string(raw), err
 	}
 	return "", api.Errorf(api.ErrRefused, "the leader, %s, does not know the request %q: is it of an older version?",
-		l.view.Data.Name, r.Verb)
+		l.data.Name, r.Verb)
 }
 
 // isTransferred reports whether a transfer away from a leader has happened already, because another replica is the
@@ -160,7 +160,7 @@ func (r Request) isTransferred(leader string) bool {
 }
 
 // sendRequest sends a request to the replica with the given id, and returns the result.
-func sendRequest(ctx context.Context, c wire.Client, id string, r Request) (result string, err error) {
+func sendRequest(ctx context.Context, c *rpc.Client, id string, r Request) (result string, err error) {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return "", err
@@ -191,14 +191,14 @@ func (l *Leader) ServeRequest(w http.ResponseWriter, req *http.Request) {
 
 // TransferAway transfers leadership to another replica, if this one is the leader. It may block for seconds.
 func (l *Leader) TransferAway(ctx context.Context) error {
-	_, err := l.forwardToLeader(ctx, Request{Verb: verbTransfer, From: l.view.Data.ID})
+	_, err := l.forwardToLeader(ctx, Request{Verb: verbTransfer, From: l.data.ID})
 	return err
 }
 
 // RemoveSelf has the leader remove this replica from the cluster, because it leaves. With force, dead voters are
 // removed first if too few would remain otherwise. RemoveSelf may block for seconds.
 func (l *Leader) RemoveSelf(ctx context.Context, force bool) error {
-	_, err := l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: l.view.Data.ID, Leaving: true, Force: force})
+	_, err := l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: l.data.ID, Leaving: true, Force: force})
 	return err
 }
 

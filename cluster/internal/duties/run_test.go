@@ -10,7 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
@@ -39,38 +40,38 @@ func TestRun(t *testing.T) {
 			go func() { _ = l.WatchOrphans(ctx) }()
 			_ = l.Run(ctx)
 		}
-		l.Tombstones.Restore(l.view.Registry.State())
-		listed := func() int { return l.view.Registry.Head().Counts().Producers }
+		l.Tombstones.Restore(l.registry.State())
+		listed := func() int { return l.registry.Head().Counts().Producers }
 		hidden := func() (n int) {
-			for range l.view.Registry.State().Tombstones {
+			for range l.registry.State().Tombstones {
 				n++
 			}
 			return n
 		}
 		during(t, both, func() {
 			time.Sleep(time.Second)
-			if _, established := l.view.Term().Established(); !established ||
-				l.view.Registry.Head().Format() != KnownFormat {
-				t.Errorf("established %v, format %d", established, l.view.Registry.Head().Format())
+			if _, established := l.leadership.Term().Established(); !established ||
+				l.registry.Head().Format() != KnownFormat {
+				t.Errorf("established %v, format %d", established, l.registry.Head().Format())
 			}
 			l.newcomer(t, "new")
 			time.Sleep(10 * time.Second)
-			if !l.view.Voters()["new"] {
-				t.Errorf("servers %v", l.view.Servers())
+			if !l.servers.Voters()["new"] {
+				t.Errorf("servers %v", l.servers.All())
 			}
-			before := l.view.Applied.Load()
+			before := l.applied.Load()
 			time.Sleep(idleCheckpoint + time.Second)
-			if after := l.view.Registry.Head().Index(); after != before+1 {
+			if after := l.registry.Head().Index(); after != before+1 {
 				t.Errorf("%d entries in %s, want a checkpoint", after-before, idleCheckpoint)
 			}
 			if hidden() != 1 {
 				t.Error("a tombstone has ended before its lifetime")
 			}
 			for range 8 { // heartbeats
-				l.view.Port.Book.Heartbeat("z", wire.ErrCut)
+				l.peers.Heartbeat("z", port.ErrPartitioned)
 				time.Sleep(l.cfg.RaftTimeout)
 			}
-			if z, _ := l.view.Registry.Head().Replica("z"); !z.Lost || listed() != 1 || hidden() != 0 {
+			if z, _ := l.registry.Head().Replica("z"); !z.Lost || listed() != 1 || hidden() != 0 {
 				t.Errorf("%+v, %d nsqds are listed, %d hidden", z, listed(), hidden())
 			}
 			time.Sleep(l.cfg.ReplicaGrace - 5*time.Second)
@@ -91,7 +92,7 @@ func TestPropose(t *testing.T) {
 		l := leads(t, "z")
 		l.registers(t, "y")
 		h := fsm.Header{Replica: "y", Incarnation: 1 << 62, First: 1}
-		if err := l.ProposeFor(h, h.AppendEntry(nil, 0, nil))(t.Context()); !errors.Is(err, wire.ErrRefused) {
+		if err := l.ProposeFor(h, h.AppendEntry(nil, 0, nil))(t.Context()); !errors.Is(err, rpc.ErrRefused) {
 			t.Errorf("an incarnation that cannot follow: %v", err)
 		}
 		if err := l.Propose(fsm.EncodeCommands(fsm.RaiseFormat(1)))(t.Context()); !errors.Is(err, errFormat) {
@@ -106,9 +107,9 @@ func TestPropose(t *testing.T) {
 		for i := range many {
 			many[i] = fsm.LoseReplica(fmt.Sprint(i), 1)
 		}
-		before := l.view.Registry.Head().Index()
-		if n := l.view.Registry.Head().Index(); !l.ProposeCommands(many...) ||
-			l.view.Registry.Head().Index() != before+4 {
+		before := l.registry.Head().Index()
+		if n := l.registry.Head().Index(); !l.ProposeCommands(many...) ||
+			l.registry.Head().Index() != before+4 {
 			t.Errorf("%d entries", n-before)
 		}
 		if _, err := l.Transfer(t.Context(), "z"); err != nil {
@@ -143,10 +144,10 @@ func TestPilotRaft(t *testing.T) {
 				l.newcomer(t, "new")
 				l.addNonvoter(t, "new")
 				delete(l.others, c.off)
-				before := l.view.Voters()[c.id]
+				before := l.servers.Voters()[c.id]
 				if err := c.change(raft.ServerID(c.id), l).Error(); (err == nil) != c.ok ||
-					(l.view.Voters()[c.id] != before) != c.ok {
-					t.Errorf("error %v, voters %v", err, l.view.Voters())
+					(l.servers.Voters()[c.id] != before) != c.ok {
+					t.Errorf("error %v, voters %v", err, l.servers.Voters())
 				}
 			})
 		})

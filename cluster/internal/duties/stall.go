@@ -7,7 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -52,7 +53,7 @@ type stall struct {
 	rounds int
 	// choice is the successor that the previous round found, or "".
 	choice string
-	// delivered holds wire.Transport.Delivered for each voter at the time measured.
+	// delivered holds raftnet.Transport.Delivered for each voter at the time measured.
 	delivered map[string]int64
 	measured  time.Time
 }
@@ -64,10 +65,10 @@ func (w *progressWatch) watchCommits(ctx context.Context) {
 	defer w.conditions.Clear(findings.ReplicationStalled, "")
 	var clock stallClock
 	var current stall
-	scale := w.view.Port.Book.ScaleTimeout
+	scale := w.peers.ScaleTimeout
 	await.Tick(ctx, stallCheck, func(step time.Duration) {
-		committed := w.view.Raft.CommitIndex()
-		lasted := clock.advance(committed, w.view.Raft.LastIndex(), step)
+		committed := w.raft.CommitIndex()
+		lasted := clock.advance(committed, w.raft.LastIndex(), step)
 		w.stalled.Store(lasted > 0)
 		if lasted == 0 {
 			current = stall{}
@@ -83,7 +84,7 @@ func (w *progressWatch) watchCommits(ctx context.Context) {
 			return
 		}
 		choice, diskFull := w.findSuccessor(ctx, rate, lasted)
-		if w.view.Raft.CommitIndex() != committed {
+		if w.raft.CommitIndex() != committed {
 			return
 		}
 		if lasted >= scale(stallReported) && !diskFull { // A full disk is a finding of its own.
@@ -94,10 +95,10 @@ func (w *progressWatch) watchCommits(ctx context.Context) {
 			return
 		}
 		current.choice = ""
-		w.view.Log.Warn("handing leadership over: entries do not commit although heartbeats arrive; check the MTU",
-			"to", w.view.NameOf(choice), "for", lasted.Round(stallCheck))
+		w.log.Warn("handing leadership over: entries do not commit although heartbeats arrive; check the MTU",
+			"to", w.directory.NameOf(choice), "for", lasted.Round(stallCheck))
 		if err := w.stepAside(ctx, choice); err != nil {
-			w.view.Log.Warn("leadership was not transferred", "error", err)
+			w.log.Warn("leadership was not transferred", "error", err)
 		}
 	})
 }
@@ -107,9 +108,9 @@ func (w *progressWatch) watchCommits(ctx context.Context) {
 func (w *progressWatch) measureRate(s *stall) int {
 	delivered := make(map[string]int64)
 	var sum int64
-	for _, id := range w.view.OtherVoters() {
-		delivered[id] = w.view.Transport.Delivered(id)
-		if err := w.view.Transport.Holder.Failure(id); err == nil || wire.IsTimeout(err) {
+	for _, id := range w.servers.OtherVoters() {
+		delivered[id] = w.transport.Delivered(id)
+		if err := w.transport.LastError(id); err == nil || raftnet.IsTimeout(err) {
 			sum += max(0, delivered[id]-s.delivered[id])
 		}
 	}
@@ -125,15 +126,15 @@ func (w *progressWatch) measureRate(s *stall) int {
 // A successor has reachAskWait to deliver what this leader delivers in a second. Leadership therefore
 // stays put when all links are equally narrow or broken, or when all replicas are overloaded.
 func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
-	if rate > wire.MaxProbe {
+	if rate > rpc.MaxProbe {
 		return "", false
 	}
-	others := w.view.OtherVoters()
-	answers := askReach(ctx, w.view, others, others, max(rate, wire.MinProbe))
+	others := w.servers.OtherVoters()
+	answers := askReach(ctx, w.client, others, others, max(rate, rpc.MinProbe))
 	for _, a := range answers {
 		diskFull = diskFull || a.DiskFull
 	}
-	if rate > wire.MinProbe { // Release 0.3.0 cannot show that it is faster than a leader that is moving.
+	if rate > rpc.MinProbe { // Release 0.3.0 cannot show that it is faster than a leader that is moving.
 		maps.DeleteFunc(answers, func(_ string, a reachAnswer) bool { return !a.Probed })
 	}
 	if able := ableToLead(others, answers, lasted/muchQuicker); len(able) > 0 {
@@ -173,12 +174,12 @@ func ableToLead(others []string, answers map[string]reachAnswer, limit time.Dura
 // request: wanted, or the best one if wanted is "". ok is false if this leader is not stalled, or if
 // that voter could not win.
 func (w *progressWatch) successorOnRequest(ctx context.Context, wanted string) (id string, ok bool) {
-	others := w.view.OtherVoters()
-	failing := func(id string) bool { return w.view.Transport.Holder.Failure(id) != nil }
+	others := w.servers.OtherVoters()
+	failing := func(id string) bool { return w.transport.LastError(id) != nil }
 	if !w.stalled.Load() || !slices.ContainsFunc(others, failing) {
 		return "", false
 	}
-	for _, id := range ableToLead(others, askReach(ctx, w.view, others, others, wire.MinProbe), never) {
+	for _, id := range ableToLead(others, askReach(ctx, w.client, others, others, rpc.MinProbe), never) {
 		if wanted == "" || wanted == id {
 			return id, true
 		}
@@ -189,11 +190,11 @@ func (w *progressWatch) successorOnRequest(ctx context.Context, wanted string) (
 // stepAside hands leadership to a voter that lacks this leader's newest entries. None of those is
 // committed, and the journals that they came from send them again.
 func (w *progressWatch) stepAside(ctx context.Context, to string) error {
-	scale := w.view.Port.Book.ScaleTimeout
-	w.view.Transport.Abstain(scale(abstention))
-	ctx, cancel := context.WithTimeout(ctx, scale(2*wire.TransportTimeout))
+	scale := w.peers.ScaleTimeout
+	w.transport.Abstain(scale(abstention))
+	ctx, cancel := context.WithTimeout(ctx, scale(2*raftnet.Timeout))
 	defer cancel()
-	if err := standAside(ctx, w.view, to); err != nil {
+	if err := standAside(ctx, w.transport, w.leadership.Term(), w.id, to); err != nil {
 		return err
 	}
 	w.conditions.SetFor(steppedAsideCondition, steppedAsideReported)

@@ -23,13 +23,13 @@ func judgeNameHolder(holder peers.Liveness, now time.Time) (given, refused bool)
 // may still be alive, it returns why the new replica has to wait instead.
 func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]string, Admission) {
 	var dead []string
-	for id := range l.view.Servers() {
-		if l.view.NameOf(id) != newcomer.Name {
+	for id := range l.servers.All() {
+		if l.directory.NameOf(id) != newcomer.Name {
 			continue
 		}
-		switch given, refused := judgeNameHolder(l.view.Probe(ctx, id).Liveness, time.Now()); {
+		switch given, refused := judgeNameHolder(l.detector.Probe(ctx, id).Liveness, time.Now()); {
 		case refused:
-			return nil, Admission{refused: nameTaken(newcomer.Name, id, l.view.Port.Book.Get(id).LastKnown())}
+			return nil, Admission{refused: nameTaken(newcomer.Name, id, l.peers.Get(id).LastKnown())}
 		case !given:
 			const why = "replica %.8s… of that name does not answer: " +
 				"the new one replaces it when it has been dead for %s"

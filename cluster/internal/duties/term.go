@@ -53,7 +53,7 @@ func (l *Leader) Run(ctx context.Context) error {
 	defer watching.Wait()
 	watching.Go(func() { l.progress.run(ctx) })
 	pilot := l.newPilot()
-	lead(ctx, l.view.Leadership, l.establish,
+	lead(ctx, l.leadership, l.establish,
 		l.reconcileMembers, // adds new replicas
 		l.markLost,         // declares replicas lost that do not answer
 		l.raiseFormat,      // puts a newer format of log entries in force
@@ -73,9 +73,9 @@ func (l *Leader) Run(ctx context.Context) error {
 // committed. It returns false if the term or the context ends first.
 func (l *Leader) establish(ctx context.Context, term *servers.Term) bool {
 	for {
-		s := l.view.Registry.Head()
+		s := l.registry.Head()
 		committed := l.ProposeCommands(fsm.Checkpoint(s.Index(), s.Fingerprint()))
-		if l.view.Term() != term { // the entry may be of a later term
+		if l.leadership.Term() != term { // the entry may be of a later term
 			return false
 		}
 		if committed {

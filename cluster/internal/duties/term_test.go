@@ -58,16 +58,16 @@ func TestDutiesEndWithTheirTerm(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 2))
 		for n := range uint64(100) {
 			term.Store(n + 1)
-			leadership.Now()
+			leadership.Term()
 			time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 			if random.IntN(2) == 0 {
 				term.Store(0)
-				leadership.Now()
+				leadership.Term()
 				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 			}
 		}
 		term.Store(1000)
-		leadership.Now()
+		leadership.Term()
 		time.Sleep(time.Second)
 		if running.Load() != 1 || led != 1000 {
 			t.Errorf("%d duties run in the last term", running.Load())

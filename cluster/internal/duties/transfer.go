@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
@@ -19,17 +19,17 @@ import (
 // election timeout. It does nothing if this replica is not the leader. It blocks for two transport timeouts at most. If
 // it fails, the others elect a leader.
 func (l *Leader) HandOver() {
-	if !l.view.Term().Own {
+	if !l.leadership.Term().Own {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), l.view.Port.Book.ScaleTimeout(2*wire.TransportTimeout))
+	ctx, cancel := context.WithTimeout(context.Background(), l.peers.ScaleTimeout(2*raftnet.Timeout))
 	defer cancel()
 	to, ok := l.successor(ctx)
 	if !ok {
 		return
 	}
 	if err := l.TransferTo(ctx, to); err != nil {
-		l.view.Log.Warn("leadership was not transferred: the others elect a leader", "error", err)
+		l.log.Warn("leadership was not transferred: the others elect a leader", "error", err)
 	}
 }
 
@@ -37,21 +37,21 @@ func (l *Leader) HandOver() {
 // It returns the name of the new leader. Transfer may block for seconds. If its error is a refusal (api.AsPermanent),
 // nothing was changed.
 func (l *Leader) Transfer(ctx context.Context, name string) (leader string, err error) {
-	id, err := l.forwardToLeader(ctx, Request{Verb: verbTransfer, Name: name, From: l.view.Term().Leader})
+	id, err := l.forwardToLeader(ctx, Request{Verb: verbTransfer, Name: name, From: l.leadership.Term().Leader})
 	if err != nil {
 		return "", err
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if _, ok := l.view.Leadership.Await(ctx, func(t *servers.Term) bool { return t.Leader == id }); !ok {
+	if _, ok := l.leadership.Await(ctx, func(t *servers.Term) bool { return t.Leader == id }); !ok {
 		return "", api.ErrNoLeader
 	}
-	return l.view.NameOf(id), nil
+	return l.directory.NameOf(id), nil
 }
 
 // transfer carries out a transfer request on the leader, and returns the id of the new one.
 func (l *Leader) transfer(ctx context.Context, id string) (to string, err error) {
-	if id == l.view.Data.ID {
+	if id == l.data.ID {
 		return id, nil // it is the leader already
 	}
 	// The library's transfer first brings the voter up to date, which a stalled leader cannot do.
@@ -63,15 +63,15 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 		best, ok := l.successor(ctx)
 		if !ok {
 			return "", api.Errorf(api.ErrRefused, "no other replica that votes answers: %s stays the leader",
-				l.view.Data.Name)
+				l.data.Name)
 		}
 		id = best
-	case !l.view.Voters()[id]:
-		return "", api.Errorf(api.ErrRefused, "replica %s does not vote, so it cannot lead", l.view.NameOf(id))
+	case !l.servers.Voters()[id]:
+		return "", api.Errorf(api.ErrRefused, "replica %s does not vote, so it cannot lead", l.directory.NameOf(id))
 	}
-	s, answered := l.view.StatsOf(ctx, []string{id})[id]
-	if why := cannotLead(s, answered, l.view.Raft.LastIndex()); why != "" {
-		return "", api.Errorf(api.ErrRefused, "replica %s %s", l.view.NameOf(id), why)
+	s, answered := l.detector.StatsOf(ctx, []string{id})[id]
+	if why := cannotLead(s, answered, l.raft.LastIndex()); why != "" {
+		return "", api.Errorf(api.ErrRefused, "replica %s %s", l.directory.NameOf(id), why)
 	}
 	return id, l.TransferTo(ctx, id)
 }
@@ -88,7 +88,7 @@ func cannotLead(s peers.Stats, answered bool, last uint64) string {
 	return ""
 }
 
-// errHeld means that a replica cannot become the leader now, because replication to it is held; see wire.Holder.
+// errHeld means that a replica cannot become the leader now, because replication to it is held; see raftnet.Transport.
 var errHeld = errors.New("it does not accept log entries at the moment")
 
 // TransferTo transfers leadership from this replica to the voter with the given id. It blocks until that is done or has
@@ -99,23 +99,23 @@ var errHeld = errors.New("it does not accept log entries at the moment")
 // (leadershipTransfer in raft.go). A second request would wait for as long as replication is held, and nothing could be
 // committed meanwhile.
 func (l *Leader) TransferTo(ctx context.Context, id string) error {
-	if l.view.Transport.Holder.Holds(id) || l.transfers.failedRecently(id) {
-		return fmt.Errorf("transfer leadership to %s: %w", l.view.NameOf(id), errHeld)
+	if l.transport.Busy(id) || l.transfers.failedRecently(id) {
+		return fmt.Errorf("transfer leadership to %s: %w", l.directory.NameOf(id), errHeld)
 	}
 	start := time.Now()
-	err := await.Future(ctx, l.view.Raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)))
+	err := await.Future(ctx, l.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)))
 	if err != nil {
 		l.transfers.noteFailure(id)
-		return fmt.Errorf("transfer leadership to %s: %w", l.view.NameOf(id), err)
+		return fmt.Errorf("transfer leadership to %s: %w", l.directory.NameOf(id), err)
 	}
-	l.view.Log.Info("transferred leadership", "to", l.view.NameOf(id), "took", time.Since(start))
+	l.log.Info("transferred leadership", "to", l.directory.NameOf(id), "took", time.Since(start))
 	return nil
 }
 
 // successor returns the id of the other voter that should lead. hashicorp/raft would choose one
 // without asking whether it is alive.
 func (l *Leader) successor(ctx context.Context) (best string, ok bool) {
-	return bestSuccessor(l.view.StatsOf(ctx, l.view.OtherVoters()))
+	return bestSuccessor(l.detector.StatsOf(ctx, l.servers.OtherVoters()))
 }
 
 // bestSuccessor returns the id of the replica with the longest log. One with a fast disk that is at

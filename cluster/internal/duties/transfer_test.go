@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
+	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,15 +13,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
@@ -149,28 +145,7 @@ func (*ownAnswers) ClusterID() string { return "" }
 // loneLeader returns the leader of a cluster that has no other replica.
 func loneLeader(t *testing.T) *Leader {
 	t.Helper()
-	v := &view.View{
-		Log:       slog.New(slog.DiscardHandler),
-		Raft:      raftleader.Start(t, "me"),
-		Registry:  fsm.New(),
-		Members:   gossip.NewMembers(),
-		Port:      &wire.Port{Book: peers.NewTable(), Keys: new(keys.Store)},
-		Transport: new(wire.Transport),
-		Stores:    &storage.Stores{Log: raft.NewInmemStore()},
-		Data:      &storage.DataPath{ID: "me"},
-		Paused:    func(time.Time) bool { return false },
-	}
-	v.Transport.Holder.Book = v.Port.Book
-	v.Applied = new(await.Progress)
-	v.Configuration = servers.NewConfiguration("me", v.Raft, nil)
-	v.Leadership = servers.NewLeadership("me", v.Raft)
-	v.FailureDetector = peers.NewFailureDetector(peers.DetectorConfig{
-		ID:      "me",
-		Local:   &ownAnswers{v.Configuration, peers.Stats{ID: "me"}},
-		Table:   v.Port.Book,
-		Members: v.Members,
-	})
-	return New(v, Config{}, NewSeen(), nil, func(err error) { t.Errorf("closed: %v", err) })
+	return New(leaderConfig(t, raftleader.Start(t, "me"), fsm.New(), new(leading)))
 }
 
 // The watch gets the result of each entry.
@@ -198,10 +173,10 @@ func TestTransferIsNotRepeatedAtOnce(t *testing.T) {
 func TestTransferIsNotDoneTwice(t *testing.T) {
 	l := loneLeader(t)
 	away := Request{Verb: verbTransfer, From: "a former leader"}
-	if id, err := l.handle(t.Context(), away); err != nil || id != l.view.Data.ID {
+	if id, err := l.handle(t.Context(), away); err != nil || id != l.data.ID {
 		t.Errorf("leader %q, error %v", id, err)
 	}
-	if err := l.view.Raft.Shutdown().Error(); err != nil {
+	if err := l.raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := l.handle(t.Context(), away); !errors.Is(err, raft.ErrNotLeader) {
@@ -213,17 +188,14 @@ func TestTransferIsNotDoneTwice(t *testing.T) {
 // does nothing, the leader does again.
 func TestStandingAsideInVain(t *testing.T) {
 	l := loneLeader(t)
-	network := func() *raft.NetworkTransport {
-		n, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Second, io.Discard)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = n.Close() })
-		return n
+	other, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Second, io.Discard)
+	if err != nil {
+		t.Fatal(err)
 	}
-	other := network()
-	l.view.Transport.NetworkTransport = network()
-	term := l.view.Term()
+	defer func() { _ = other.Close() }()
+	transport := raftnet.New(raftnet.Config{ID: "me", Dialer: addressDialer{}, Peers: l.peers})
+	defer func() { _ = transport.Close() }()
+	term := l.leadership.Term()
 	term.Establish()
 	ctx, end := context.WithCancel(t.Context())
 	go func() {
@@ -234,10 +206,17 @@ func TestStandingAsideInVain(t *testing.T) {
 		asked.Respond(new(raft.TimeoutNowResponse), nil)
 		end()
 	}()
-	if err := standAside(ctx, l.view, string(other.LocalAddr())); err != nil {
+	if err := standAside(ctx, transport, term, "me", string(other.LocalAddr())); err != nil {
 		t.Fatal(err)
 	}
-	if _, established := l.view.Term().Established(); !established {
+	if _, established := l.leadership.Term().Established(); !established {
 		t.Error("it answers no reads afterwards")
 	}
+}
+
+// addressDialer treats a replica's ID as its TCP address, and skips the handshake.
+type addressDialer struct{}
+
+func (addressDialer) Dial(ctx context.Context, _ byte, id string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", id)
 }

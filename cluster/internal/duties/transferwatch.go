@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 )
 
 // transferWatch closes this replica if a transfer of leadership never ends, and remembers the last one that failed.
@@ -41,7 +41,7 @@ func (w *transferWatch) noteFailure(id string) {
 
 // retry returns how long no transfer to a replica is tried after one has failed. By then replication has dealt with the
 // request of the failed one, or is held.
-func (w *transferWatch) retry() time.Duration { return w.call + wire.HoldMax }
+func (w *transferWatch) retry() time.Duration { return w.call + raftnet.MaxRetryDelay }
 
 // failedRecently reports whether the last failed transfer was to that replica, and less than retry ago.
 func (w *transferWatch) failedRecently(id string) bool {

@@ -4,14 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -31,8 +32,15 @@ const (
 // clock may have left the time of its certificates, or it has no free file descriptors. Then the changes of each
 // replica fail once its own connection ends.
 type Access struct {
-	view  *view.View
-	fault atomic.Pointer[accessFault] // nil while the leader accepts connections
+	voter
+	dialer Dialer
+	paused func(since time.Time) bool
+	fault  atomic.Pointer[accessFault] // nil while the leader accepts connections
+}
+
+// Dialer opens a new connection to a replica. *port.Port implements it.
+type Dialer interface {
+	Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 }
 
 // accessFault says since when a leader accepts no new connections from this replica.
@@ -43,7 +51,10 @@ type accessFault struct {
 }
 
 // NewAccess returns an Access, which does nothing before Run.
-func NewAccess(v *view.View) *Access { return &Access{view: v} }
+// paused reports whether this process was suspended at any point since the given time.
+func NewAccess(cfg Config, dialer Dialer, paused func(since time.Time) bool) *Access {
+	return &Access{voter: newVoter(cfg), dialer: dialer, paused: paused}
+}
 
 // Run connects to the leader again and again until the context ends. It then returns nil.
 func (a *Access) Run(ctx context.Context) error {
@@ -58,7 +69,7 @@ func (a *Access) Run(ctx context.Context) error {
 
 // check connects to the leader once.
 func (a *Access) check(ctx context.Context) {
-	term := a.view.Term()
+	term := a.leadership.Term()
 	leader := term.Leader
 	if !term.HasLeader() || term.Own {
 		a.fault.Store(nil)
@@ -68,9 +79,9 @@ func (a *Access) check(ctx context.Context) {
 	err := a.connect(ctx, leader)
 	was := a.fault.Load()
 	switch {
-	case err == nil || a.view.Paused(begun):
+	case err == nil || a.paused(begun):
 		a.fault.Store(nil)
-	case was != nil && was.leader == leader && !a.view.Paused(was.since):
+	case was != nil && was.leader == leader && !a.paused(was.since):
 		a.fault.Store(&accessFault{leader, was.since, err})
 	default:
 		a.fault.Store(&accessFault{leader, begun, err})
@@ -79,7 +90,7 @@ func (a *Access) check(ctx context.Context) {
 
 // connect opens a new connection to a replica, and closes it.
 func (a *Access) connect(ctx context.Context, id string) error {
-	c, err := a.view.Port.Reach(ctx, wire.KindCall, id)
+	c, err := a.dialer.Dial(ctx, port.KindCall, id)
 	if err != nil {
 		return err
 	}
@@ -90,7 +101,7 @@ func (a *Access) connect(ctx context.Context, id string) error {
 // err is nil if it has. Closed does not block.
 func (a *Access) Closed() (leader string, err error) {
 	f := a.fault.Load()
-	if f == nil || f.leader != a.view.Term().Leader || time.Since(f.since) < a.view.Port.Book.ScaleTimeout(accessLimit) {
+	if f == nil || f.leader != a.leadership.Term().Leader || time.Since(f.since) < a.peers.ScaleTimeout(accessLimit) {
 		return "", nil
 	}
 	return f.leader, f.err
@@ -99,19 +110,19 @@ func (a *Access) Closed() (leader string, err error) {
 // replace makes this replica stand for election if it can connect to a majority, none of that can
 // connect to the leader, and this replica is to follow it.
 func (a *Access) replace(ctx context.Context, leader string) {
-	me, voters := a.view.Data.ID, a.view.Voters()
+	me, voters := a.id, a.servers.Voters()
 	if !voters[me] {
 		return
 	}
-	others := slices.DeleteFunc(a.view.OtherVoters(), func(id string) bool { return id == leader })
+	others := slices.DeleteFunc(a.servers.OtherVoters(), func(id string) bool { return id == leader })
 	reached := await.AnswersOf(others, func(id string) (bool, error) { return true, a.connect(ctx, id) })
-	answers := wire.GetEach[accessAnswer](ctx, a.view.Caller, slices.Collect(maps.Keys(reached)),
+	answers := rpc.GetEach[accessAnswer](ctx, a.client, slices.Collect(maps.Keys(reached)),
 		AccessPath+"?id="+url.QueryEscape(leader))
 	answers[me] = a.answer(ctx, leader)
-	if nextLeader(len(voters), answers) != me || a.view.Term().Leader != leader {
+	if nextLeader(len(voters), answers) != me || a.leadership.Term().Leader != leader {
 		return
 	}
-	stand(a.view, "the leader accepts no new connections from a majority", leader)
+	a.campaign("the leader accepts no new connections from a majority", leader)
 }
 
 // accessAnswer is what a voter knows of a leader. Ended means that the voter cannot connect to it.
@@ -141,14 +152,14 @@ func nextLeader(voters int, answers map[string]accessAnswer) string {
 // answer returns what this replica knows of a leader. If it hears no leader, it tries to connect, for askWait at most.
 func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 	closed, _ := a.Closed()
-	known := a.view.Term().Leader
+	known := a.leadership.Term().Leader
 	ended := closed != "" && closed == leader
-	if known == "" && a.view.Voters()[leader] {
-		ctx, cancel := context.WithTimeout(ctx, a.view.Port.Book.ScaleTimeout(askWait))
+	if known == "" && a.servers.Voters()[leader] {
+		ctx, cancel := context.WithTimeout(ctx, a.peers.ScaleTimeout(askWait))
 		defer cancel()
 		ended = a.connect(ctx, leader) != nil
 	}
-	return accessAnswer{answerOf(a.view, ended), known == leader}
+	return accessAnswer{a.ownAnswer(ended), known == leader}
 }
 
 // Serve answers another voter what this one knows of the leader with the `id` in the query.

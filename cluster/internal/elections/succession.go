@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -19,7 +19,7 @@ const (
 	// The sockets of a process end one after another, so a replica looks several times.
 	looks    = 5
 	lookWait = 5 * time.Millisecond
-	// askWait bounds one look, and is shorter than wire.CallTimeout.
+	// askWait bounds one look, and is shorter than rpc.CallTimeout.
 	askWait = 200 * time.Millisecond
 )
 
@@ -35,18 +35,18 @@ const (
 // A leader that is paused, hangs, or is cut off refuses no connection. Neither does a machine that
 // has died. Then Raft's own timeout decides.
 type Succession struct {
-	view  *view.View
+	voter
 	ended chan string // id of a replica that has closed a connection
 }
 
 // NewSuccession returns a Succession, which does nothing before Run.
-func NewSuccession(v *view.View) *Succession {
-	return &Succession{view: v, ended: make(chan string, 1)}
+func NewSuccession(cfg Config) *Succession {
+	return &Succession{voter: newVoter(cfg), ended: make(chan string, 1)}
 }
 
 // Ended notes that a connection of Raft with a replica has ended. It does not block.
 func (w *Succession) Ended(id string) {
-	if id != "" && id == w.view.Term().Leader {
+	if id != "" && id == w.leadership.Term().Leader {
 		select {
 		case w.ended <- id:
 		default:
@@ -61,7 +61,7 @@ func (w *Succession) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case id := <-w.ended:
-			for w.view.Term().Leader == id && w.view.Voters()[w.view.Data.ID] && w.look(ctx, id).Ended {
+			for w.leadership.Term().Leader == id && w.servers.Voters()[w.id] && w.look(ctx, id).Ended {
 				w.succeed(ctx, id)
 				await.Sleep(ctx, lookWait) // a voter may not have answered in time
 			}
@@ -72,19 +72,11 @@ func (w *Succession) Run(ctx context.Context) error {
 // succeed makes this replica stand for election if a majority sees that the leader has ended, and
 // this replica is to follow it.
 func (w *Succession) succeed(ctx context.Context, leader string) {
-	id, ok := successor(len(w.view.Voters()), w.ask(ctx, leader))
-	if !ok || id != w.view.Data.ID || w.view.Term().Leader != leader {
+	id, ok := successor(len(w.servers.Voters()), w.ask(ctx, leader))
+	if !ok || id != w.id || w.leadership.Term().Leader != leader {
 		return
 	}
-	stand(w.view, "the leader's process has ended", leader)
-}
-
-// stand makes this replica stand for election, and logs why. It blocks while Raft's main loop is busy.
-func stand(v *view.View, why, leader string) {
-	v.Log.Warn(why+": standing for election", "leader", v.NameOf(leader))
-	if err := v.Transport.Elect(); err != nil {
-		v.Log.Warn("cannot stand for election", "error", err)
-	}
+	w.campaign("the leader's process has ended", leader)
 }
 
 // answer is what a voter knows of another replica.
@@ -124,37 +116,31 @@ func successor(voters int, answers map[string]answer) (best string, ok bool) {
 
 // look asks a replica whether it leads. It blocks for askWait at most.
 func (w *Succession) look(ctx context.Context, id string) answer {
-	ctx, cancel := context.WithTimeout(ctx, w.view.Port.Book.ScaleTimeout(askWait))
+	ctx, cancel := context.WithTimeout(ctx, w.peers.ScaleTimeout(askWait))
 	defer cancel()
 	ended := false
 	for range looks {
-		is, err := w.view.Caller.Stats(ctx, id)
-		if ended = wire.IsAbsent(err) || err == nil && !is.Leader; ended || err == nil || !await.Sleep(ctx, lookWait) {
+		is, err := w.client.Stats(ctx, id)
+		if ended = port.IsAbsent(err) || err == nil && !is.Leader; ended || err == nil || !await.Sleep(ctx, lookWait) {
 			break
 		}
 	}
-	return answerOf(w.view, ended)
-}
-
-// answerOf returns the answer of this replica.
-func answerOf(v *view.View, ended bool) answer {
-	mine := v.Local.Stats()
-	return answer{Ended: ended, LastIndex: mine.LastIndex, LastTerm: mine.LastTerm, Slow: mine.IsSlow()}
+	return w.ownAnswer(ended)
 }
 
 // ask lets all voters look, this replica too. The result has those that have answered.
 func (w *Succession) ask(ctx context.Context, leader string) map[string]answer {
 	mine := w.look(ctx, leader)
-	others := slices.DeleteFunc(w.view.OtherVoters(), func(id string) bool { return id == leader })
-	answers := wire.GetEach[answer](ctx, w.view.Caller, others, EndedPath+"?id="+url.QueryEscape(leader))
-	answers[w.view.Data.ID] = mine
+	others := slices.DeleteFunc(w.servers.OtherVoters(), func(id string) bool { return id == leader })
+	answers := rpc.GetEach[answer](ctx, w.client, others, EndedPath+"?id="+url.QueryEscape(leader))
+	answers[w.id] = mine
 	return answers
 }
 
 // Serve answers another voter whether the replica with the `id` in the query still leads.
 func (w *Succession) Serve(rw http.ResponseWriter, req *http.Request) {
 	var a answer
-	if id := req.URL.Query().Get("id"); id != w.view.Data.ID && w.view.Voters()[id] {
+	if id := req.URL.Query().Get("id"); id != w.id && w.servers.Voters()[id] {
 		a = w.look(req.Context(), id)
 		if a.Ended {
 			w.Ended(id) // when this replica looked itself, the process may still have answered

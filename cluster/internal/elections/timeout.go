@@ -6,8 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 )
 
 const (
@@ -28,17 +29,17 @@ const (
 type Timeout struct {
 	own        string // id of this replica
 	log        *slog.Logger
-	transport  *wire.Transport
+	raft       func() *raft.Raft
 	configured time.Duration // -raft-timeout
 
 	mu    sync.Mutex
 	tries int // elections of this replica since the last leader that lasted
 }
 
-// NewTimeout returns a Timeout for the replica with the id own. t is the transport of its Raft, and
+// NewTimeout returns a Timeout for the replica with the id own. r returns its Raft, or nil while that starts, and
 // configured is -raft-timeout.
-func NewTimeout(own string, t *wire.Transport, configured time.Duration, log *slog.Logger) *Timeout {
-	return &Timeout{own: own, log: log, transport: t, configured: configured}
+func NewTimeout(own string, r func() *raft.Raft, configured time.Duration, log *slog.Logger) *Timeout {
+	return &Timeout{own: own, log: log, raft: r, configured: configured}
 }
 
 // Voted lengthens the timeout if this replica has voted for itself. Writing the vote took the time
@@ -65,7 +66,7 @@ func electionTimeout(configured, write time.Duration, tries int) time.Duration {
 
 // set changes Raft's election timeout. It does nothing while Raft starts.
 func (t *Timeout) set(timeout time.Duration) {
-	server := t.transport.Holder.Server.Load()
+	server := t.raft()
 	if server == nil {
 		return
 	}

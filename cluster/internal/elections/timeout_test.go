@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
@@ -38,12 +39,11 @@ func TestElectionTimeout(t *testing.T) {
 // A vote for itself lengthens Raft's timeout. A leader that lasts brings the configured one back,
 // and a new leader does not.
 func TestTimeoutFollowsElections(t *testing.T) {
-	server, transport := raftleader.Start(t, "me"), new(wire.Transport)
+	server := raftleader.Start(t, "me")
 	leadership := servers.NewLeadership("me", server)
-	transport.HoldFor(server)
 	configured := server.ReloadableConfig().ElectionTimeout
 	timeout := func() time.Duration { return server.ReloadableConfig().ElectionTimeout }
-	watched := NewTimeout("me", transport, configured, slog.New(slog.DiscardHandler))
+	watched := NewTimeout("me", func() *raft.Raft { return server }, configured, slog.New(slog.DiscardHandler))
 	if watched.Voted("other", time.Second); timeout() != configured {
 		t.Errorf("after a vote for another candidate: %s", timeout())
 	}
@@ -53,7 +53,7 @@ func TestTimeoutFollowsElections(t *testing.T) {
 	}
 	ctx, end := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	leadership.Now().Since = time.Now().Add(100*time.Millisecond - calmAfter)
+	leadership.Term().Since = time.Now().Add(100*time.Millisecond - calmAfter)
 	go func() { done <- watched.Run(ctx, leadership) }()
 	if timeout() != 4*configured {
 		t.Errorf("with a new leader: %s", timeout())

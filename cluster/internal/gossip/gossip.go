@@ -92,10 +92,6 @@ type Callbacks struct {
 	Known    func(id string) string // returns the last known gossip address of a replica, "" for none
 	Keys     *keys.Store            // encrypts and signs gossip; may be nil
 	Servers  func() map[string]bool // returns the ids of Raft's servers; nil for none; runs under memberlist's lock
-	// FetchKeys looks for newer keys when gossip fails at the addresses, and reports whether it found any.
-	// If not, it returns which certificate or key is missing or wrong, or "". It may block for seconds,
-	// and may be nil.
-	FetchKeys func(ctx context.Context, addresses []string) (found bool, why string)
 	// Diagnose returns which of the addresses have a wrong port, "" for none. It runs when no
 	// replica answers there, and may block for seconds.
 	Diagnose func(ctx context.Context, addresses []string) string

@@ -24,11 +24,10 @@ func TestReplicaWithoutTheKey(t *testing.T) {
 	var reason atomic.Pointer[string]
 	reason.Store(new("the certificate is missing"))
 	b, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, Callbacks{
-		Describe:  func() Meta { return Meta{ID: "b", Name: "b"} },
-		Learn:     func(Member) {},
-		Keys:      &late,
-		FetchKeys: func(context.Context, []string) (bool, string) { return false, *reason.Load() },
-		Diagnose:  func(context.Context, []string) string { return "" },
+		Describe: func() Meta { return Meta{ID: "b", Name: "b"} },
+		Learn:    func(Member) {},
+		Keys:     &late,
+		Diagnose: func(context.Context, []string) string { return "" },
 	}, NewMembers(), slog.New(slog.NewTextHandler(&said, nil)))
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +35,8 @@ func TestReplicaWithoutTheKey(t *testing.T) {
 	b.AddSeeds(a.Address)
 	ctx, cancel := context.WithCancel(t.Context())
 	joined := make(chan error, 1)
-	go func() { joined <- b.KeepJoining(ctx) }()
+	fetch := func(context.Context, []string) (bool, string) { return false, *reason.Load() }
+	go func() { joined <- b.KeepJoining(ctx, fetch) }()
 	await := func(want string) {
 		t.Helper()
 		eventually.True(t, eventually.Soon, "it says "+want, func() error {
@@ -76,14 +76,14 @@ func TestMembersWithOldKeysFetchNewOnes(t *testing.T) {
 		c.Describe = func() Meta { return Meta{ID: "me", Name: "me", Cluster: "prod"} }
 		c.Servers = func() map[string]bool { return map[string]bool{"me": true, "peer": true, "leader": true} }
 		c.Known = func(string) string { return "" }
-		c.FetchKeys = func(_ context.Context, addresses []string) (bool, string) {
-			asked = addresses
-			cancel()
-			return false, ""
-		}
 	})
+	fetch := func(_ context.Context, addresses []string) (bool, string) {
+		asked = addresses
+		cancel()
+		return false, ""
+	}
 	me.AddSeeds(peer.Address, leader.Address)
-	if err := me.KeepJoining(ctx); err != nil || len(asked) != 1 || asked[0] != leader.Address {
+	if err := me.KeepJoining(ctx, fetch); err != nil || len(asked) != 1 || asked[0] != leader.Address {
 		t.Errorf("asked %v, want %s (%v)", asked, leader.Address, err)
 	}
 }

@@ -49,9 +49,14 @@ func (s joinState) next() (time.Duration, joinState) {
 	return wait, s
 }
 
+// KeyFetcher looks for newer keys when gossip fails at the given addresses, and reports whether it found
+// any. If not, why names the certificate or key that is missing or wrong, or is empty. A KeyFetcher may
+// block for seconds.
+type KeyFetcher func(ctx context.Context, addresses []string) (found bool, why string)
+
 // KeepJoining joins the other replicas every 10 s until the context is canceled, and then returns nil.
-// It retries sooner while a replica is missing, or this one has no cluster.
-func (g *Gossip) KeepJoining(ctx context.Context) error {
+// It retries sooner while a replica is missing, or this one has no cluster. fetch may be nil.
+func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 	var state joinState
 	var warned time.Time
 	for {
@@ -61,10 +66,10 @@ func (g *Gossip) KeepJoining(ctx context.Context) error {
 		state.missing = len(g.unseen()) > 0
 		// Other blank replicas are no substitute for the cluster whose gossip this one cannot read.
 		lockedOut := !state.found || (state.blank && g.Survey().NeedsKeys())
-		if lockedOut && g.fetchKeys(ctx, contacts, &state) {
+		if lockedOut && g.fetchKeys(ctx, fetch, contacts, &state) {
 			continue
 		}
-		if !lockedOut && state.missing && g.refreshKeys(ctx, contacts) {
+		if !lockedOut && state.missing && refreshKeys(ctx, fetch, contacts) {
 			continue
 		}
 		switch {
@@ -174,16 +179,16 @@ func lacksKeyAfter(member bool) int {
 	return 1 // the first attempt may be before the others can give keys
 }
 
-// fetchKeys calls Callbacks.FetchKeys, and keeps its reason for WrongPort. It reports whether there are newer keys.
-func (g *Gossip) fetchKeys(ctx context.Context, contacts []Contact, state *joinState) (newer bool) {
-	if g.ask.FetchKeys == nil {
+// fetchKeys calls fetch, and keeps its reason for WrongPort. It reports whether there are newer keys.
+func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact, state *joinState) (newer bool) {
+	if fetch == nil {
 		return false
 	}
 	encrypted := encryptedOf(contacts)
 	if len(encrypted) > 0 {
 		contacts = encrypted
 	}
-	newer, why := g.ask.FetchKeys(ctx, addressesOf(contacts))
+	newer, why := fetch(ctx, addressesOf(contacts))
 	if !newer && why == "" && state.tries >= lacksKeyAfter(!state.blank) && len(encrypted) > 0 {
 		why = lacksKey
 	}
@@ -200,9 +205,9 @@ func (g *Gossip) fetchKeys(ctx context.Context, contacts []Contact, state *joinS
 // refreshKeys looks for newer keys at the addresses whose gossip this replica cannot read, and reports
 // whether there are some. Replicas that were removed before a key rotation still find each other. A
 // failure is not reported, because such an address may as well belong to another cluster.
-func (g *Gossip) refreshKeys(ctx context.Context, contacts []Contact) (newer bool) {
-	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && g.ask.FetchKeys != nil {
-		newer, _ = g.ask.FetchKeys(ctx, addressesOf(encrypted))
+func refreshKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact) (newer bool) {
+	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && fetch != nil {
+		newer, _ = fetch(ctx, addressesOf(encrypted))
 	}
 	return newer
 }

@@ -3,30 +3,56 @@ package measure
 import (
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// Replica says where the values come from that are read at each scrape. No function may block.
+// Replica holds the sources of the values that are read at each scrape. None of them may block.
 type Replica struct {
-	*view.View
-	Ready   func() bool
-	Pending func() int           // changes that are not applied
-	Age     func() time.Duration // see reads.Reads.Age
+	ID   string
+	Name string
+	// Started is when the replica started.
 	Started time.Time
-	Overlay func() bool // see overlay.Overlay.On
+	// Ready reports whether the replica should get traffic.
+	Ready func() bool
 
-	Findings func() []api.Finding
-	MayFail  func() int // see api.Voting
-	Gone     func() int // nsqds that went, see findings.Registry
-	// LongestGone returns for how long the first of them has been gone.
-	LongestGone func() time.Duration
+	Raft       *raft.Raft
+	Log        *storage.CountedLog
+	Servers    *servers.Configuration
+	Leadership *servers.Leadership
+	Directory  *servers.Directory
+	Peers      *peers.Table
+	Detector   *peers.FailureDetector
+	Members    *gossip.Members
+	Gossip     *gossip.Gossip
+	Registry   *fsm.Registry
+	Journal    *journal.Journal
+	Overlay    *overlay.Overlay // may be nil
+	Local      interface{ Stats() peers.Stats }
+	Reads      interface{ Age() time.Duration }
+	Watcher    Watcher
+}
+
+// Watcher supplies the current findings and the figures behind them. *report.Watcher implements it.
+type Watcher interface {
+	Findings() []api.Finding
+	// MayFail returns how many more voters can fail before quorum is lost.
+	MayFail() int
+	// Gone returns how many nsqds are offline without having been drained.
+	Gone() int
+	// LongestGone returns how long the first of those nsqds has been offline.
+	LongestGone() time.Duration
 }
 
 // Register adds all metrics of a replica that has started to a registry.
@@ -43,10 +69,10 @@ func (r Replica) ofRaft() []metrics.Reading {
 	return []metrics.Reading{
 		metrics.Gauge("raftlookupd_ready", "1 if this replica should get requests, as /readyz.", metrics.Is(r.Ready)),
 		metrics.Gauge("raftlookupd_has_leader", "1 if this replica knows a leader.", metrics.Is(func() bool {
-			return r.Term().HasLeader()
+			return r.Leadership.Term().HasLeader()
 		})),
 		metrics.Gauge("raftlookupd_is_leader", "1 if this replica is the leader.", metrics.Is(func() bool {
-			return r.Term().Own
+			return r.Leadership.Term().Own
 		})),
 		metrics.Gauge("raftlookupd_term", "Raft's term, which grows with each election.",
 			metrics.Value(r.Raft.CurrentTerm)),
@@ -58,18 +84,18 @@ func (r Replica) ofRaft() []metrics.Reading {
 			"Time since this replica had applied all that was committed, or since its start. 0 on the leader.",
 			metrics.Value(r.lastContact)),
 		metrics.Gauge("raftlookupd_changes_pending", "Changes of this replica that are not applied.",
-			metrics.Value(r.Pending)),
+			metrics.Value(r.Journal.Length)),
 		metrics.Gauge("raftlookupd_overlay",
 			"1 while reads include changes that no majority has committed (-without-quorum=overlay).",
-			metrics.Is(r.Overlay)),
+			metrics.Is(r.Overlay.On)),
 		metrics.Gauge("raftlookupd_log_store_bytes", "Size of the entries in the log.", metrics.Value(func() int {
-			return r.Stores.Counted.Sizes().Total
+			return r.Log.Sizes().Total
 		})),
 	}
 }
 
 func (r Replica) lastContact() float64 {
-	if age := r.Age(); age >= 0 {
+	if age := r.Reads.Age(); age >= 0 {
 		return age.Seconds()
 	}
 	return time.Since(r.Started).Seconds()
@@ -78,32 +104,32 @@ func (r Replica) lastContact() float64 {
 func (r Replica) ofMembers() []metrics.Reading {
 	return []metrics.Reading{
 		metrics.Gauge("raftlookupd_voters", "Replicas that vote.", metrics.Value(func() int {
-			return len(r.Voters())
+			return len(r.Servers.Voters())
 		})),
 		metrics.Gauge("raftlookupd_voters_alive", "Voters that are alive, as far as this replica knows.",
 			metrics.Value(r.votersAlive)),
 		metrics.Gauge("raftlookupd_failure_tolerance",
 			"Voters that may fail before the cluster stops. Only the leader has it.", func(show metrics.Show) {
-				if r.Term().Own {
-					show(float64(r.MayFail()))
+				if r.Leadership.Term().Own {
+					show(float64(r.Watcher.MayFail()))
 				}
 			}),
 		metrics.Gauge("raftlookupd_replica_lag_entries",
 			"Committed entries that another replica has not confirmed. Only the leader has it.",
 			func(show metrics.Show) {
-				if r.Term().Own {
+				if r.Leadership.Term().Own {
 					for name, lag := range r.lags() {
 						show(float64(lag), name)
 					}
 				}
 			}, "name"),
 		metrics.Gauge("raftlookupd_nsqds_gone", "nsqds that went, were not drained before, and are not back.",
-			metrics.Value(r.Gone)),
+			metrics.Value(r.Watcher.Gone)),
 		metrics.Gauge("raftlookupd_nsqds_gone_longest_seconds", "Time since the first of those nsqds went, or 0.",
-			metrics.Value(func() float64 { return r.LongestGone().Seconds() })),
+			metrics.Value(func() float64 { return r.Watcher.LongestGone().Seconds() })),
 		metrics.Gauge("raftlookupd_finding",
 			"What is wrong in the cluster, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or nothing.",
-			func(show metrics.Show) { showFindings(r.Data.Name, r.Findings(), show) }, "kind", "replica"),
+			func(show metrics.Show) { showFindings(r.Name, r.Watcher.Findings(), show) }, "kind", "replica"),
 	}
 }
 
@@ -131,8 +157,8 @@ func showFindings(own string, found []api.Finding, show metrics.Show) {
 
 func (r Replica) votersAlive() int {
 	alive := 0
-	for id := range r.Voters() {
-		if r.LivenessOf(id).State == peers.Alive {
+	for id := range r.Servers.Voters() {
+		if r.Detector.LivenessOf(id).State == peers.Alive {
 			alive++
 		}
 	}
@@ -143,10 +169,10 @@ func (r Replica) votersAlive() int {
 // the same name, as while one replaces the other, it has the larger number.
 func (r Replica) lags() map[string]uint64 {
 	committed, lags := r.Raft.CommitIndex(), make(map[string]uint64)
-	for id := range r.ServerIDs() {
-		if id != r.Data.ID {
-			known := r.Port.Book.Get(id)
-			lags[r.NameOf(id)] = max(lags[r.NameOf(id)], committed-min(committed, known.Acked))
+	for id := range r.Servers.ServerIDs() {
+		if id != r.ID {
+			known := r.Peers.Get(id)
+			lags[r.Directory.NameOf(id)] = max(lags[r.Directory.NameOf(id)], committed-min(committed, known.Acked))
 		}
 	}
 	return lags

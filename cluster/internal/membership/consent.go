@@ -30,7 +30,7 @@ const (
 // lead to several, it chooses the one at most addresses, and disregards those that have no leader.
 // MayJoin may block for a call to each other cluster.
 func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
-	survey := m.Seeds.Survey()
+	survey := m.seeds.Survey()
 	reached := survey.Clusters()
 	if reached[cluster] == 0 {
 		return fmt.Errorf("cluster %.8s… is at none of its -join addresses", cluster)
@@ -61,20 +61,20 @@ func (m *Membership) mayHaveLeader(ctx context.Context, cluster string) bool {
 // reachedMembers returns the members that gossip reports, without those of clusters that are known to be
 // at none of the join addresses.
 func (m *Membership) reachedMembers() []gossip.Member {
-	survey := m.Seeds.Survey()
+	survey := m.seeds.Survey()
 	reached := survey.Clusters()
-	return slices.DeleteFunc(m.View.Members.All(), func(other gossip.Member) bool {
+	return slices.DeleteFunc(m.members.All(), func(other gossip.Member) bool {
 		return survey.Current && other.Cluster != "" && reached[other.Cluster] == 0
 	})
 }
 
 // Objection returns why this replica must not be a founder of a new cluster now, or "". It does not block.
 func (m *Membership) Objection() string {
-	survey := m.Seeds.Survey()
+	survey := m.seeds.Survey()
 	if why := clusterMayExist(survey); why != "" {
 		return why
 	}
-	return unconfirmedAddresses(survey, m.Meta().Expect, time.Now())
+	return unconfirmedAddresses(survey, m.meta().Expect, time.Now())
 }
 
 // clusterMayExist returns why a replica that runs at a join address may belong to a cluster, or "".

@@ -9,7 +9,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 )
 
 func TestMayJoin(t *testing.T) {
@@ -33,9 +33,9 @@ func TestMayJoin(t *testing.T) {
 		}
 		for _, cluster := range []string{"a", "b"} {
 			r.sees(gossip.Meta{ID: cluster, Cluster: cluster})
-			r.answers[cluster+wire.AdmissionPath] = wire.AdmissionAnswer{Leader: cluster}
+			r.answers[cluster+rpc.AdmissionPath] = rpc.AdmissionAnswer{Leader: cluster}
 		}
-		r.answers[c.leaderless+wire.AdmissionPath] = wire.AdmissionAnswer{}
+		r.answers[c.leaderless+rpc.AdmissionPath] = rpc.AdmissionAnswer{}
 		for _, cluster := range []string{"a", "b"} {
 			if err := r.MayJoin(t.Context(), cluster); (err == nil) != slices.Contains(c.want, cluster) {
 				t.Errorf("%s: cluster %s: %v", name, cluster, err)
@@ -70,12 +70,12 @@ func TestFoundingDependsOnJoinAddresses(t *testing.T) {
 	} {
 		r := newReplica(t, nil)
 		r.expect = 2
-		r.View.Gossip.Update()
+		r.gossip.Update()
 		r.sees(gossip.Meta{ID: "z", Name: "z", Expect: 2})
-		r.answers["z"+wire.StatsPath] = peers.Stats{}
+		r.answers["z"+rpc.StatsPath] = peers.Stats{}
 		r.contacts = c.contacts
 		why := r.tryForming(t.Context())
-		if formed := r.View.Data.Cluster() != ""; !strings.Contains(why, c.want) || formed != (c.want == "") {
+		if formed := r.data.Cluster() != ""; !strings.Contains(why, c.want) || formed != (c.want == "") {
 			t.Errorf("%s: formed %v, waits for %q; want %q", name, formed, why, c.want)
 		}
 	}

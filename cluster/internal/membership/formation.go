@@ -29,22 +29,22 @@ func (m *Membership) Form(ctx context.Context) error {
 	var logged string
 	var since time.Time
 	var asks newcomer
-	defer m.Waiting.Store(new(WaitReason))
-	for m.View.Data.Cluster() == "" || m.View.Data.Identity().Phase == storage.Forming {
+	defer m.waiting.Store(new(waitReason))
+	for m.data.Cluster() == "" || m.data.Identity().Phase == storage.Forming {
 		why := m.tryForming(ctx)
 		if why == "" {
 			return nil
 		}
-		if wrong := m.View.Gossip.WrongPort(); wrong != "" {
+		if wrong := m.gossip.WrongPort(); wrong != "" {
 			why += "; " + wrong
 		}
-		reason := WaitReason{reason: why}
-		if seesOtherCluster(m.reachedMembers(), "") && !m.Left.Load() {
+		reason := waitReason{reason: why}
+		if seesOtherCluster(m.reachedMembers(), "") && !m.left.Load() {
 			reason = asks.ask(ctx, m, why)
 		}
-		m.Waiting.Store(&reason)
+		m.waiting.Store(&reason)
 		if reason.reason != logged || time.Since(since) >= reason.logEvery() {
-			m.View.Log.Log(ctx, reason.level(), "waiting to be part of a cluster: "+reason.reason)
+			m.log.Log(ctx, reason.level(), "waiting to be part of a cluster: "+reason.reason)
 			logged, since = reason.reason, time.Now()
 		}
 		if !await.Sleep(ctx, FormationPoll) {
@@ -58,20 +58,20 @@ func (m *Membership) Form(ctx context.Context) error {
 func (m *Membership) tryForming(ctx context.Context) string {
 	m.deciding.Lock()
 	defer m.deciding.Unlock()
-	if m.View.Raft.LastIndex() == 0 { // otherwise the cluster is formed, and only the identity has to be written
-		why, founders := findFounders(m.Meta(), m.View.Gossip.Addresses(), m.reachedMembers())
+	if m.raft.LastIndex() == 0 { // otherwise the cluster is formed, and only the identity has to be written
+		why, founders := findFounders(m.meta(), m.gossip.Addresses(), m.reachedMembers())
 		switch objection := m.Objection(); {
 		case founders != nil && objection != "":
 			return objection
 		case founders != nil:
-		case clusterMayExist(m.Seeds.Survey()) == "" && m.isFirst(ctx):
-			m.View.Log.Info("nsqlookupd runs on all other machines: forming the cluster alone")
-			founders = []gossip.Member{{Meta: m.Meta()}}
+		case clusterMayExist(m.seeds.Survey()) == "" && m.isFirst(ctx):
+			m.log.Info("nsqlookupd runs on all other machines: forming the cluster alone")
+			founders = []gossip.Member{{Meta: m.meta()}}
 		default:
 			return m.explainMigration(ctx, why)
 		}
-		servers, why := firstVoters(m.View.Data.ID, founders, func(id string) (peers.Stats, error) {
-			return m.View.Caller.Stats(ctx, id)
+		servers, why := firstVoters(m.data.ID, founders, func(id string) (peers.Stats, error) {
+			return m.client.Stats(ctx, id)
 		})
 		if why != "" {
 			return why
@@ -79,9 +79,9 @@ func (m *Membership) tryForming(ctx context.Context) string {
 		if err := m.Bootstrap(servers); err != nil {
 			return err.Error()
 		}
-		m.View.Log.Info("formed a cluster", "replicas", names(founders))
+		m.log.Info("formed a cluster", "replicas", names(founders))
 	}
-	if err := m.BecomeMember(m.View.Data.Identity().Cluster, storage.Member); err != nil {
+	if err := m.BecomeMember(m.data.Identity().Cluster, storage.Member); err != nil {
 		return err.Error()
 	}
 	return ""
@@ -101,19 +101,19 @@ func names(ms []gossip.Member) string {
 func (m *Membership) Bootstrap(servers []raft.Server) error {
 	m.forming.Lock()
 	defer m.forming.Unlock()
-	if cluster := m.View.Data.Cluster(); cluster != "" {
+	if cluster := m.data.Cluster(); cluster != "" {
 		return alreadyIn(cluster)
 	}
 	// An existing id is written again, because the write that brought it may have failed half-way.
-	err := m.View.Data.Enter(storage.Forming, func(me *storage.Identity) {
+	err := m.data.Enter(storage.Forming, func(me *storage.Identity) {
 		me.Cluster = cmp.Or(me.Cluster, storage.RandomID())
 	})
 	if err != nil {
 		return err
 	}
-	err = m.View.Raft.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
+	err = m.raft.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
 	if err == nil {
-		m.View.Data.Formed()
+		m.data.Formed()
 	}
 	return err
 }
@@ -123,7 +123,7 @@ func (m *Membership) Bootstrap(servers []raft.Server) error {
 func (m *Membership) Invited(cluster string) error {
 	m.forming.Lock()
 	defer m.forming.Unlock()
-	i := invitation{from: cluster, own: m.View.Data.Cluster(), left: m.Left.Load()}
+	i := invitation{from: cluster, own: m.data.Cluster(), left: m.left.Load()}
 	if join, err := i.decide(); !join {
 		return err
 	}
@@ -158,12 +158,12 @@ func alreadyIn(cluster string) error {
 // BecomeMember makes this replica, which has no cluster yet, part of the given one. as is the phase that it enters.
 // That is durable before this replica accepts anything from the cluster.
 func (m *Membership) BecomeMember(cluster string, as storage.Phase) error {
-	if err := m.View.Data.Enter(as, func(me *storage.Identity) { me.Cluster = cluster }); err != nil {
+	if err := m.data.Enter(as, func(me *storage.Identity) { me.Cluster = cluster }); err != nil {
 		return err
 	}
-	m.View.Port.Go(func() { _ = m.View.Port.Book.Save() }) // it was not saved before, because it belongs to a cluster
-	m.View.Port.DropUnproved()                             // over which it was a newcomer
-	m.View.Log.Info("part of a cluster now", "cluster", cluster)
-	m.View.Port.Go(m.View.Gossip.Update)
+	m.background.Go(func() { _ = m.peers.Save() }) // it was not saved before, because it belongs to a cluster
+	m.port.DropUnauthenticated()                   // over which it was a newcomer
+	m.log.Info("part of a cluster now", "cluster", cluster)
+	m.gossip.UpdateSoon()
 	return nil
 }

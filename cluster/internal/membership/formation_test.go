@@ -14,9 +14,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
@@ -34,8 +34,8 @@ func (n nsqlookupds) Replicas() int                           { return n.replica
 func TestMigrationWithBlockedGossip(t *testing.T) {
 	r := newReplica(t, nil)
 	r.expect = 3
-	r.View.Gossip.Update()
-	r.Predecessors = nsqlookupds{running: 1, replicas: 1}
+	r.gossip.Update()
+	r.predecessors = nsqlookupds{running: 1, replicas: 1}
 	if why := r.tryForming(t.Context()); !strings.Contains(why, "ports 4162 and 4163") {
 		t.Errorf("it waits for %q", why)
 	}
@@ -46,13 +46,13 @@ func TestFormAlone(t *testing.T) {
 	for expect, others := range map[int]nsqlookupds{1: {}, 3: {running: 2, all: true}} {
 		r := newReplica(t, nil)
 		r.expect = expect
-		r.Predecessors = others
+		r.predecessors = others
 		if err := r.Form(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if is := r.View.Data.Identity(); is.Phase != storage.Member || is.Cluster == "" ||
-			r.View.Data.Cluster() != is.Cluster || !r.View.SoleServer() {
-			t.Errorf("%+v, servers %v", is, r.View.Servers())
+		if is := r.data.Identity(); is.Phase != storage.Member || is.Cluster == "" ||
+			r.data.Cluster() != is.Cluster || !r.servers.SoleServer() {
+			t.Errorf("%+v, servers %v", is, r.servers.All())
 		}
 		if r.WaitingFor() != "" {
 			t.Errorf("waits for %q", r.WaitingFor())
@@ -64,9 +64,9 @@ func TestFormAlone(t *testing.T) {
 func TestFormTogether(t *testing.T) {
 	r := newReplica(t, nil)
 	r.expect = 2
-	r.View.Gossip.Update()
+	r.gossip.Update()
 	r.sees(gossip.Meta{ID: "z", Name: "z", Expect: 2})
-	const stats = "z" + wire.StatsPath
+	const stats = "z" + rpc.StatsPath
 	for _, c := range []struct {
 		answer any
 		want   string
@@ -79,7 +79,7 @@ func TestFormTogether(t *testing.T) {
 			t.Errorf("it waits for %q, want %q", why, c.want)
 		}
 	}
-	if voters := r.View.Voters(); len(voters) != 2 || !voters["z"] || !voters[r.View.Data.ID] {
+	if voters := r.servers.Voters(); len(voters) != 2 || !voters["z"] || !voters[r.data.ID] {
 		t.Errorf("voters %v", voters)
 	}
 }
@@ -89,12 +89,12 @@ func TestFormWaits(t *testing.T) {
 	r := newReplica(t, nil)
 	r.sees(gossip.Meta{ID: "m", Name: "m", Cluster: "theirs"})
 	r.reaches("theirs")
-	r.answers["m"+wire.AdmissionPath] = wire.AdmissionAnswer{Leader: "m", Name: "m", Refused: "its name is taken"}
+	r.answers["m"+rpc.AdmissionPath] = rpc.AdmissionAnswer{Leader: "m", Name: "m", Refused: "its name is taken"}
 	for left, want := range map[bool]string{
 		true:  "it has left its cluster",
 		false: "refuses this replica: its name is taken",
 	} {
-		r.Left.Store(left)
+		r.left.Store(left)
 		ctx, end := context.WithCancel(t.Context())
 		formed := make(chan error)
 		go func() { formed <- r.Form(ctx) }()
@@ -114,12 +114,12 @@ func TestFormWaits(t *testing.T) {
 // After a crash between the id of a new cluster and its first entry, the replica forms the cluster of that id.
 func TestBootstrapAfterACrash(t *testing.T) {
 	r := newReplica(t, nil)
-	if err := r.View.Data.Enter(storage.Forming, func(me *storage.Identity) { me.Cluster = "begun" }); err != nil {
+	if err := r.data.Enter(storage.Forming, func(me *storage.Identity) { me.Cluster = "begun" }); err != nil {
 		t.Fatal(err)
 	}
-	me := []raft.Server{{ID: raft.ServerID(r.View.Data.ID), Address: "me"}}
-	if err := r.Bootstrap(me); err != nil || r.View.Data.Cluster() != "begun" {
-		t.Errorf("cluster %q, error %v", r.View.Data.Cluster(), err)
+	me := []raft.Server{{ID: raft.ServerID(r.data.ID), Address: "me"}}
+	if err := r.Bootstrap(me); err != nil || r.data.Cluster() != "begun" {
+		t.Errorf("cluster %q, error %v", r.data.Cluster(), err)
 	}
 	if err := r.Bootstrap(me); err == nil || !strings.Contains(err.Error(), "already part of cluster begun") {
 		t.Errorf("the second time: %v", err)
@@ -129,21 +129,21 @@ func TestBootstrapAfterACrash(t *testing.T) {
 // A replica that has joined a cluster forms none, and joins no other one.
 func TestOneClusterOnly(t *testing.T) {
 	r := newReplica(t, nil)
-	r.Left.Store(true)
-	if err := r.Invited("a"); err == nil || r.View.Data.Cluster() != "" {
-		t.Errorf("it has left, and is of cluster %q: %v", r.View.Data.Cluster(), err)
+	r.left.Store(true)
+	if err := r.Invited("a"); err == nil || r.data.Cluster() != "" {
+		t.Errorf("it has left, and is of cluster %q: %v", r.data.Cluster(), err)
 	}
-	r.Left.Store(false)
+	r.left.Store(false)
 	for _, c := range []struct {
 		by string
 		ok bool
 	}{{"a", true}, {"b", false}, {"a", true}} {
-		if err := r.Invited(c.by); (err == nil) != c.ok || r.View.Data.Cluster() != "a" ||
-			r.View.Data.Identity().Phase != storage.Admitted {
-			t.Errorf("invited by %s: error %v, %+v", c.by, err, r.View.Data.Identity())
+		if err := r.Invited(c.by); (err == nil) != c.ok || r.data.Cluster() != "a" ||
+			r.data.Identity().Phase != storage.Admitted {
+			t.Errorf("invited by %s: error %v, %+v", c.by, err, r.data.Identity())
 		}
 	}
-	if err := r.Bootstrap([]raft.Server{{ID: "me", Address: "me"}}); err == nil || r.View.Raft.LastIndex() > 0 {
+	if err := r.Bootstrap([]raft.Server{{ID: "me", Address: "me"}}); err == nil || r.raft.LastIndex() > 0 {
 		t.Errorf("it forms a cluster, and is of another: %v", err)
 	}
 }
@@ -152,16 +152,10 @@ func TestOneClusterOnly(t *testing.T) {
 // others, and closes the connections over which it was a newcomer.
 func TestBecomeMember(t *testing.T) {
 	r, other := newReplica(t, nil), newReplica(t, nil)
-	book, err := peers.LoadTable(r.View.Data, "", peers.TableConfig{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	book.AddAddress("z", "10.0.0.9:4162")
-	port := r.View.Port
-	port.Book, port.Handle[wire.KindCall] = book, func(c net.Conn, _ wire.Peer) { _, _ = io.Copy(io.Discard, c) }
-	port.Serve()
+	r.peers.AddAddress("z", "10.0.0.9:4162")
+	r.clusterPort.Serve(port.Handlers{Call: func(c net.Conn, _ port.Peer) { _, _ = io.Copy(io.Discard, c) }})
 	r.gets(t, keys.Keys{Cluster: "c", Required: true})
-	c, err := other.View.Port.Dial(t.Context(), wire.KindCall, r.View.Data.ID, port.Listener.Addr().String())
+	c, err := other.clusterPort.DialAddress(t.Context(), port.KindCall, r.data.ID, r.port.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +168,7 @@ func TestBecomeMember(t *testing.T) {
 	}
 	r.awaitOwn(t, "it is part of the cluster", func(m gossip.Meta) bool { return m.Cluster == "c" })
 	eventually.True(t, eventually.Soon, "the book is stored", func() error {
-		stored, err := peers.LoadTable(r.View.Data, "c", peers.TableConfig{})
+		stored, err := peers.LoadTable(r.data, "c", peers.TableConfig{})
 		if err == nil && len(stored.Addresses("z")) == 0 {
 			err = errors.New("it is empty")
 		}
@@ -204,17 +198,18 @@ func TestIsFirst(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := &Membership{
-				View:  &view.View{Data: &storage.DataPath{ID: "me"}, Members: gossip.NewMembers()},
-				Meta:  func() gossip.Meta { return c.me },
-				Seeds: new(fakes),
+				data:    &storage.DataPath{ID: "me"},
+				members: gossip.NewMembers(),
+				meta:    func() gossip.Meta { return c.me },
+				seeds:   new(fakes),
 			}
 			if c.other {
-				m.View.Members.Put(gossip.Member{Meta: gossip.Meta{ID: "z"}, Alive: true})
+				m.members.Put(gossip.Member{Meta: gossip.Meta{ID: "z"}, Alive: true})
 			}
 			if m.isFirst(t.Context()) {
 				t.Error("without a way to find any")
 			}
-			m.Predecessors = nsqlookupds{running: c.found, all: c.found == c.me.Expect-1}
+			m.predecessors = nsqlookupds{running: c.found, all: c.found == c.me.Expect-1}
 			if got := m.isFirst(t.Context()); got != c.want {
 				t.Errorf("first: %v", got)
 			}

@@ -21,11 +21,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
@@ -37,8 +38,9 @@ import (
 type replica struct {
 	*Membership
 	*fakes
-	expect int                                 // -bootstrap-expect
-	learns atomic.Pointer[func(gossip.Member)] // is called when this replica hears of another one; nil for nothing
+	clusterPort *port.Port
+	expect      int                                 // -bootstrap-expect
+	learns      atomic.Pointer[func(gossip.Member)] // is called when this replica hears of another one; nil for nothing
 }
 
 // own stands for the replica itself in the voters of newReplica.
@@ -63,50 +65,71 @@ func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *r
 		}
 	}
 	log, f := slog.New(slog.DiscardHandler), &fakes{answers: make(map[string]any)}
-	r := &replica{
-		fakes: f,
-		Membership: &Membership{
-			Left:     new(atomic.Bool),
-			Restarts: make(chan struct{}),
-			Journal:  journal.New(data.ID, 1),
-			Leader:   f,
-			Seeds:    f,
-		},
+	r := &replica{fakes: f}
+	table, err := peers.LoadTable(data, data.Cluster(), peers.TableConfig{})
+	if err != nil {
+		t.Fatal(err)
 	}
-	r.Waiting.Store(new(WaitReason))
 	listener, gossipAt := ports.Pair()
-	port := wire.NewPort(listener, local{r}, log)
-	port.TLS, port.Keys.Changed = settings, func() { r.View.Gossip.Rekey() }
-	close(port.Begun)
-	t.Cleanup(func() { port.HangUp(); port.Wait() })
-	r.View = &view.View{
-		Log:        log,
-		Data:       data,
-		Raft:       raftleader.Follower(t, raft.ServerID(data.ID), voters...),
-		Registry:   fsm.New(),
-		Port:       port,
-		Caller:     wire.NewClient(port),
-		Stores:     &storage.Stores{Space: storage.NewSpace()},
-		Leadership: servers.NewLeadership(data.ID, f),
-	}
-	r.View.Caller.HTTP.Transport = f
-	r.View.Configuration = servers.NewConfiguration(data.ID, r.View.Raft, r.View.Caller)
-	r.Meta = func() gossip.Meta {
+	left, store := new(atomic.Bool), new(keys.Store)
+	meta := func() gossip.Meta {
 		return gossip.Meta{
 			ID:          data.ID,
 			Name:        data.Name,
 			Cluster:     data.Cluster(),
 			Expect:      r.expect,
-			Left:        r.Left.Load(),
+			Left:        left.Load(),
 			Host:        "127.0.0.1",
 			ClusterHost: "127.0.0.1",
 			ClusterPort: listener.Addr().(*net.TCPAddr).Port,
 			TLS:         settings.Use(),
 		}
 	}
-	r.View.Gossip, r.View.Members = startGossip(t, gossipAt,
-		gossip.Callbacks{Describe: r.Meta, Learn: r.learn, Keys: port.Keys})
+	g, members := startGossip(t, gossipAt, gossip.Callbacks{Describe: meta, Learn: r.learn, Keys: store})
+	r.clusterPort = port.New(port.Config{
+		Listener: listener,
+		Local:    local{meta, g.Address, store},
+		Peers:    table,
+		Keys:     store,
+		TLS:      settings,
+		Log:      log,
+	})
+	background := new(await.Group)
+	t.Cleanup(func() { r.clusterPort.Close(); r.clusterPort.Wait(); background.Wait() })
+	node := raftleader.Follower(t, raft.ServerID(data.ID), voters...)
+	calls := client{rpc.NewClientWithTransport(f, table), rpc.NewClient(r.clusterPort, table)}
+	r.Membership = New(Config{
+		Meta:       meta,
+		Left:       left,
+		Data:       data,
+		Space:      storage.NewSpace(),
+		Keys:       store,
+		TLS:        settings,
+		Peers:      table,
+		Port:       r.clusterPort,
+		Client:     calls,
+		Raft:       node,
+		Servers:    servers.NewConfiguration(data.ID, node, calls),
+		Leadership: servers.NewLeadership(data.ID, f),
+		Registry:   fsm.New(),
+		Journal:    journal.New(data.ID, 1),
+		Members:    members,
+		Gossip:     g,
+		Seeds:      f,
+		Background: background,
+		Log:        log,
+	})
 	return r
+}
+
+// client fetches keys over the real cluster port, and sends all other RPCs to the fakes.
+type client struct {
+	*rpc.Client
+	overPort *rpc.Client
+}
+
+func (c client) AskKeys(ctx context.Context, address string) (keys.Keys, peers.Hello, error) {
+	return c.overPort.AskKeys(ctx, address)
 }
 
 func (r *replica) learn(m gossip.Member) {
@@ -129,23 +152,20 @@ func startGossip(t *testing.T, at string, c gossip.Callbacks) (*gossip.Gossip, *
 
 // sees makes gossip report another replica, which is alive.
 func (r *replica) sees(m gossip.Meta) {
-	r.View.Members.Put(gossip.Member{Meta: m, Node: m.ID, Gossip: m.ID + ":4163", Alive: true})
+	r.members.Put(gossip.Member{Meta: m, Node: m.ID, Gossip: m.ID + ":4163", Alive: true})
 }
 
-// local implements wire.Local.
-type local struct{ *replica }
+// local implements port.Local.
+type local struct {
+	meta   func() gossip.Meta
+	gossip string
+	keys   *keys.Store
+}
 
-func (l local) Self() wire.Peer { return wire.Peer{ID: l.View.Data.ID, Cluster: l.View.Data.Cluster()} }
-
-func (local) IsServer(string) bool { return true }
-
-func (l local) Invited(cluster string) error { return l.Membership.Invited(cluster) }
+func (l local) Self() port.Peer { return port.Peer{ID: l.meta().ID, Cluster: l.meta().Cluster} }
 
 func (l local) Hello() peers.Hello {
-	return peers.Hello{
-		Replica:   peers.Announced(l.Meta(), l.View.Gossip.Address),
-		GossipKey: l.View.Port.Keys.Gossip().Used(),
-	}
+	return peers.Hello{Replica: peers.Announced(l.meta(), l.gossip), GossipKey: l.keys.Gossip().Used()}
 }
 
 func (local) DataRefused(string) {}
@@ -232,7 +252,7 @@ func (f *fakes) RoundTrip(req *http.Request) (*http.Response, error) {
 func (r *replica) awaitOwn(t *testing.T, what string, wanted func(gossip.Meta) bool) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "gossip tells that "+what, func() error {
-		if m, _ := r.View.Members.Get(r.View.Data.ID); !wanted(m.Meta) {
+		if m, _ := r.members.Get(r.data.ID); !wanted(m.Meta) {
 			return fmt.Errorf("%+v", m)
 		}
 		return nil
@@ -244,7 +264,7 @@ func (r *replica) hasTopic(t *testing.T) {
 	t.Helper()
 	h := fsm.Header{Replica: "id", Incarnation: 1, First: 1}
 	changes := fsm.AppendChange(fsm.AppendChange(nil, new(fsm.OpenReplica("r1"))), new(fsm.CreateTopic("topic")))
-	if o, err := r.View.Registry.Apply(1, h.AppendEntry(nil, 2, changes)); err != nil || o.Err != nil {
+	if o, err := r.registry.Apply(1, h.AppendEntry(nil, 2, changes)); err != nil || o.Err != nil {
 		t.Fatal(err, o)
 	}
 }
@@ -252,7 +272,7 @@ func (r *replica) hasTopic(t *testing.T) {
 // gets gives the replica the keys of a cluster.
 func (r *replica) gets(t *testing.T, k keys.Keys) {
 	t.Helper()
-	if err := r.View.Port.Keys.Update(func(keys.Keys) (keys.Keys, error) { return k, nil }); err != nil {
+	if err := r.keys.Update(func(keys.Keys) (keys.Keys, error) { return k, nil }); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -260,12 +280,10 @@ func (r *replica) gets(t *testing.T, k keys.Keys) {
 // serve makes the replica answer at its cluster port, and give its keys.
 func (r *replica) serve(t *testing.T) {
 	t.Helper()
-	s := wire.NewServer(r.View.Port, wire.ServeKeys(r.View.Port, func() string {
-		return r.leader
-	}, r.MayJoin), r.View.Log)
-	go func() { _ = s.HTTP.Serve(s) }()
-	t.Cleanup(func() { _ = s.HTTP.Close() })
-	r.View.Port.Serve()
+	leader := func() string { return r.leader }
+	s := rpc.NewServer(rpc.ServeKeys(r.clusterPort, r.keys, leader, r.MayJoin), r.peers, r.log)
+	t.Cleanup(s.Close)
+	r.clusterPort.Serve(port.Handlers{Call: s.ServeConn, Invited: r.Invited})
 }
 
 // restarts reports whether the replica is to be closed and opened again.

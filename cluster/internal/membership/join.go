@@ -27,7 +27,7 @@ func (m *Membership) Join(ctx context.Context, address string) (member bool, err
 		return true, nil
 	}
 	m.deciding.Lock()
-	if m.View.Data.Cluster() == "" {
+	if m.data.Cluster() == "" {
 		defer m.deciding.Unlock()
 		return false, m.joinFromNone(ctx, address)
 	}
@@ -40,18 +40,18 @@ func (m *Membership) Join(ctx context.Context, address string) (member bool, err
 
 // joinFromNone joins as a replica that is part of no cluster. The leader at the address then adds it.
 func (m *Membership) joinFromNone(ctx context.Context, address string) error {
-	contacts := m.View.Gossip.Peek(ctx, address, m.View.Port.Keys.Gossip())
+	contacts := m.gossip.Peek(ctx, address, m.keys.Gossip())
 	if isLocked(contacts) && clusterAt(contacts) == "" {
 		if k, found := m.keysAt(ctx, address); found {
 			m.acceptKeys(k)
-			contacts = m.View.Gossip.Peek(ctx, address, m.View.Port.Keys.Gossip())
+			contacts = m.gossip.Peek(ctx, address, m.keys.Gossip())
 		}
 	}
 	err := m.checkContacts(ctx, address, contacts)
 	if err != nil {
 		return err
 	}
-	err = m.View.Data.Enter(storage.Joining, func(me *storage.Identity) {
+	err = m.data.Enter(storage.Joining, func(me *storage.Identity) {
 		me.Cluster = "" // it may have one if this replica was about to form a cluster
 		if !slices.Contains(me.Given, address) {
 			me.Given = append(slices.Clone(me.Given), address)
@@ -60,11 +60,11 @@ func (m *Membership) joinFromNone(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	m.Left.Store(false)
-	m.View.Gossip.Update()
-	m.View.Gossip.AddGiven(address)
-	m.View.Gossip.JoinSoon()
-	m.View.Log.Info("told to join", "address", address)
+	m.left.Store(false)
+	m.gossip.Update()
+	m.gossip.AddGiven(address)
+	m.gossip.JoinSoon()
+	m.log.Info("told to join", "address", address)
 	return nil
 }
 
@@ -73,35 +73,35 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	if err := m.canRestartBlank(); err != nil {
 		return err
 	}
-	contacts := m.View.Gossip.Peek(ctx, address, m.View.Port.Keys.Gossip())
+	contacts := m.gossip.Peek(ctx, address, m.keys.Gossip())
 	cluster := clusterAt(contacts)
-	found := cluster != "" && cluster != m.View.Data.Cluster()
+	found := cluster != "" && cluster != m.data.Cluster()
 	if !found && !(isLocked(contacts) && m.canFetchKeysAt(ctx, address)) {
 		return cmp.Or(m.checkContacts(ctx, address, contacts), api.Errorf(api.ErrRefused,
 			"the replica at %s is not part of a cluster: start one there first, or name another", address))
 	}
-	m.Left.Store(true) // from here on it accepts no nsqds and no new replicas
-	m.View.Gossip.Update()
+	m.left.Store(true) // from here on it accepts no nsqds and no new replicas
+	m.gossip.Update()
 	if err := m.canRestartBlank(); err != nil { // one may have arrived in the meantime
-		m.Left.Store(false)
-		m.View.Gossip.Update()
+		m.left.Store(false)
+		m.gossip.Update()
 		return err
 	}
-	m.View.Log.Info("told to join: restarting as a blank replica", "address", address)
+	m.log.Info("told to join: restarting as a blank replica", "address", address)
 	return m.RestartBlank([]string{address})
 }
 
 // canRestartBlank returns a refusal if this replica would lose something by a restart without its data.
 func (m *Membership) canRestartBlank() error {
-	c := m.View.Registry.Head().Counts()
+	c := m.registry.Head().Counts()
 	return holdings{
-		name:      m.View.Data.Name,
-		cluster:   m.View.Data.Cluster(),
-		servers:   len(m.View.Servers()),
+		name:      m.data.Name,
+		cluster:   m.data.Cluster(),
+		servers:   len(m.servers.All()),
 		topics:    c.Topics,
 		producers: c.Producers,
 		sessions:  c.Sessions,
-		unapplied: m.Journal.Acked.Load() > m.Journal.Applied.Load(),
+		unapplied: m.journal.Acked.Load() > m.journal.Applied.Load(),
 	}.check()
 }
 
@@ -160,7 +160,7 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 		return api.Errorf(api.ErrRefused, "only this replica is at %s: name another replica's gossip address", address)
 	}
 	ctx = context.WithoutCancel(ctx)
-	if wrong := cmp.Or(m.View.Port.WrongPort(ctx, address), m.lockedOutAt(ctx, address)); wrong != "" {
+	if wrong := cmp.Or(m.port.WrongPort(ctx, address), m.lockedOutAt(ctx, address)); wrong != "" {
 		return api.Errorf(api.ErrNoAnswer, "%s", wrong)
 	}
 	return api.Errorf(api.ErrNoAnswer,
@@ -171,7 +171,7 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 
 // isServerAddress reports whether another server of this replica's cluster has the gossip address. It may ask DNS.
 func (m *Membership) isServerAddress(ctx context.Context, address string) bool {
-	return slices.ContainsFunc(m.gossipAddresses(), isAt(ctx, m.View.Host, address))
+	return slices.ContainsFunc(m.gossipAddresses(), isAt(ctx, m.host, address))
 }
 
 // isAt returns a function that reports whether the gossip address of a replica is the given one. isAt may ask DNS.

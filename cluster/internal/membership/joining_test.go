@@ -23,18 +23,18 @@ import (
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	r, there := newReplica(t, nil), newReplica(t, nil)
-	r.Left.Store(true)
+	r.left.Store(true)
 	for range 2 {
-		if member, err := r.Join(t.Context(), there.View.Gossip.Address); member || err != nil {
+		if member, err := r.Join(t.Context(), there.gossip.Address); member || err != nil {
 			t.Fatalf("member %v, error %v", member, err)
 		}
 	}
-	want := []string{there.View.Gossip.Address}
-	if is := r.View.Data.Identity(); is.Phase != storage.Joining || !slices.Equal(is.Given, want) ||
-		!slices.Equal(r.View.Gossip.Addresses(), want) {
-		t.Errorf("%+v, looks at %v", is, r.View.Gossip.Addresses())
+	want := []string{there.gossip.Address}
+	if is := r.data.Identity(); is.Phase != storage.Joining || !slices.Equal(is.Given, want) ||
+		!slices.Equal(r.gossip.Addresses(), want) {
+		t.Errorf("%+v, looks at %v", is, r.gossip.Addresses())
 	}
-	if r.Left.Load() {
+	if r.left.Load() {
 		t.Error("no leader may add it")
 	}
 }
@@ -58,7 +58,7 @@ func TestJoinRefusals(t *testing.T) {
 		},
 		"only itself": {kind: api.ErrRefused, want: "only this replica is at"},
 		"the cluster port": {
-			address: there.View.Port.Listener.Addr().String(),
+			address: there.port.Addr().String(),
 			kind:    api.ErrNoAnswer,
 			want:    "the cluster port of a replica, no gossip port",
 		},
@@ -70,20 +70,20 @@ func TestJoinRefusals(t *testing.T) {
 		},
 		"from its own cluster, one of none": {
 			voters:  []raft.ServerID{own},
-			address: there.View.Gossip.Address,
+			address: there.gossip.Address,
 			kind:    api.ErrRefused,
 			want:    "is not part of a cluster",
 		},
 		"from its own cluster, with a topic": {
 			voters:  []raft.ServerID{own},
 			topic:   true,
-			address: there.View.Gossip.Address,
+			address: there.gossip.Address,
 			kind:    api.ErrRefused,
 			want:    "has a registry of its own, with 1 topics",
 		},
 		"from a cluster with others": {
 			voters:  []raft.ServerID{own, "z"},
-			address: there.View.Gossip.Address,
+			address: there.gossip.Address,
 			kind:    api.ErrRefused,
 			want:    "of 2 replicas: let it leave first",
 		},
@@ -94,15 +94,15 @@ func TestJoinRefusals(t *testing.T) {
 				r.hasTopic(t)
 			}
 			if c.address == "" {
-				c.address = r.View.Gossip.Address
+				c.address = r.gossip.Address
 			}
-			before := r.View.Data.Identity()
+			before := r.data.Identity()
 			if member, err := r.Join(t.Context(), c.address); member || !errors.Is(err, c.kind) ||
 				!strings.Contains(err.Error(), c.want) {
 				t.Errorf("member %v, error %v; want %q", member, err, c.want)
 			}
-			if is := r.View.Data.Identity(); is.Phase != before.Phase || len(is.Given) > 0 || r.Left.Load() {
-				t.Errorf("it is %+v, and was %+v; has left %v", is, before, r.Left.Load())
+			if is := r.data.Identity(); is.Phase != before.Phase || len(is.Given) > 0 || r.left.Load() {
+				t.Errorf("it is %+v, and was %+v; has left %v", is, before, r.left.Load())
 			}
 			r.awaitOwn(t, "it stays", func(m gossip.Meta) bool { return !m.Left })
 		})
@@ -160,8 +160,8 @@ func TestAcceptKeys(t *testing.T) {
 		if c.want {
 			want = c.given
 		}
-		if got := r.acceptKeys(c.given); got != c.want || !r.View.Port.Keys.Get(want.Cluster).Equal(want) {
-			t.Errorf("%s: %v, has %+v", name, got, r.View.Port.Keys.Get(want.Cluster))
+		if got := r.acceptKeys(c.given); got != c.want || !r.keys.Get(want.Cluster).Equal(want) {
+			t.Errorf("%s: %v, has %+v", name, got, r.keys.Get(want.Cluster))
 		}
 	}
 }
@@ -174,15 +174,15 @@ func TestFetchKeys(t *testing.T) {
 	k.Gossip = k.Gossip.With(keys.New())
 	member.gets(t, k)
 	member.serve(t)
-	at := []string{member.View.Gossip.Address}
+	at := []string{member.gossip.Address}
 	r := newReplica(t, ca.Peers(t, true))
 	for _, want := range []bool{true, false} { // the second time they are not newer
 		if found, why := r.FetchKeys(t.Context(), at); found != want || why != "" {
 			t.Errorf("found %v, %q", found, why)
 		}
 	}
-	if !r.View.Port.Keys.Get("mine").Equal(k) || len(r.View.Gossip.Addresses()) > 0 {
-		t.Errorf("it has %+v, and looks for others at %v", r.View.Port.Keys.Get("mine"), r.View.Gossip.Addresses())
+	if !r.keys.Get("mine").Equal(k) || len(r.gossip.Addresses()) > 0 {
+		t.Errorf("it has %+v, and looks for others at %v", r.keys.Get("mine"), r.gossip.Addresses())
 	}
 	for want, settings := range map[string]*certs.Peers{
 		"this one has no certificate": nil,
@@ -203,9 +203,9 @@ func TestFetchKeysIgnoresUnrelatedCluster(t *testing.T) {
 	unrelated.gets(t, k)
 	unrelated.serve(t)
 	r, seed := newReplica(t, ca.Peers(t, true)), newReplica(t, nil)
-	r.View.Port.Book.AddAddress("seeker", unrelated.View.Port.Listener.Addr().String())
-	if found, _ := r.FetchKeys(t.Context(), []string{seed.View.Gossip.Address}); found {
-		t.Errorf("it took %+v", r.View.Port.Keys.Get("mine"))
+	r.peers.AddAddress("seeker", unrelated.port.Addr().String())
+	if found, _ := r.FetchKeys(t.Context(), []string{seed.gossip.Address}); found {
+		t.Errorf("it took %+v", r.keys.Get("mine"))
 	}
 }
 
@@ -224,17 +224,17 @@ func TestJoinWithAnotherKey(t *testing.T) {
 	member := encrypted("mine", own)
 	member.serve(t)
 	newcomer := encrypted("left")
-	if _, err := newcomer.Join(t.Context(), member.View.Gossip.Address); err != nil {
+	if _, err := newcomer.Join(t.Context(), member.gossip.Address); err != nil {
 		t.Error(err)
 	}
-	if got, want := newcomer.View.Port.Keys.Gossip().Used(), member.View.Port.Keys.Gossip().Used(); got != want {
+	if got, want := newcomer.keys.Gossip().Used(), member.keys.Gossip().Used(); got != want {
 		t.Errorf("it has the key %s, want %s", got, want)
 	}
 	alone := encrypted("mine", own)
-	if err := alone.View.Data.Update(func(me *storage.Identity) { me.Cluster = "its own" }); err != nil {
+	if err := alone.data.Update(func(me *storage.Identity) { me.Cluster = "its own" }); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := alone.Join(t.Context(), member.View.Gossip.Address); err != nil {
+	if _, err := alone.Join(t.Context(), member.gossip.Address); err != nil {
 		t.Fatal(err)
 	}
 	<-alone.Restart()
@@ -244,19 +244,19 @@ func TestJoinWithAnotherKey(t *testing.T) {
 func TestJoinWithAnotherKeyFile(t *testing.T) {
 	member, r := newReplica(t, nil, own), newReplica(t, nil)
 	key := keys.New()
-	member.View.Port.Keys.SetFile(keys.Ring{}.With(key))
-	member.View.Gossip.Rekey()
+	member.keys.SetFile(keys.Ring{}.With(key))
+	member.gossip.Rekey()
 	member.serve(t)
 	want := "has the key " + key.Fingerprint() + ", and this replica has no key"
-	if _, err := r.Join(t.Context(), member.View.Gossip.Address); err == nil || !strings.Contains(err.Error(), want) {
+	if _, err := r.Join(t.Context(), member.gossip.Address); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("error %v, want %q", err, want)
 	}
-	if found, why := r.FetchKeys(t.Context(), []string{member.View.Gossip.Address}); found ||
+	if found, why := r.FetchKeys(t.Context(), []string{member.gossip.Address}); found ||
 		!strings.Contains(why, want) {
 		t.Errorf("found %v, %q", found, why)
 	}
-	r.View.Port.Keys.SetFile(keys.Ring{}.With(key))
-	if found, why := r.FetchKeys(t.Context(), []string{member.View.Gossip.Address}); found || why != "" {
+	r.keys.SetFile(keys.Ring{}.With(key))
+	if found, why := r.FetchKeys(t.Context(), []string{member.gossip.Address}); found || why != "" {
 		t.Errorf("with the same key: found %v, %q", found, why)
 	}
 }
@@ -265,7 +265,7 @@ func TestJoinWithAnotherKeyFile(t *testing.T) {
 // default, and at the port used here.
 func TestClusterPorts(t *testing.T) {
 	r := newReplica(t, nil)
-	mine := r.Meta().ClusterPort
+	mine := r.meta().ClusterPort
 	got := r.clusterPorts([]string{"10.0.0.2:5000", "127.0.0.1:5000", "no port"},
 		[]peers.Record{{Addresses: []string{"10.0.0.3:7", "10.0.0.2:4999"}}})
 	want := []string{fmt.Sprintf("10.0.0.2:%d", mine), "10.0.0.2:4162", "10.0.0.2:4999",
@@ -277,7 +277,7 @@ func TestClusterPorts(t *testing.T) {
 
 // A cluster port belongs to a gossip address if that has the same host, and gossip listens there.
 func TestHasGossip(t *testing.T) {
-	there := newReplica(t, nil).View.Gossip.Address
+	there := newReplica(t, nil).gossip.Address
 	for name, c := range map[string]struct {
 		port, gossip string
 		want         bool

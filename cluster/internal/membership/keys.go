@@ -14,7 +14,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 )
 
 // fetchWait bounds FetchKeys.
@@ -25,15 +24,15 @@ const fetchWait = 3 * time.Second
 // which certificate or key is missing or wrong, and what to do, or "". addresses are those of
 // gossip. FetchKeys may block for three seconds.
 func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found bool, why string) {
-	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.ScaleTimeout(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchWait))
 	defer cancel()
-	ports := m.clusterPorts(addresses, m.View.Port.Book.All())
+	ports := m.clusterPorts(addresses, m.peers.All())
 	newer, reasons := make([]bool, len(ports)), make([]string, len(ports))
 	var wg sync.WaitGroup
 	for i, address := range ports {
 		wg.Go(func() {
 			var other peers.Hello
-			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] && hasGossip(ctx, m.View.Host, address, addresses) {
+			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] && hasGossip(ctx, m.host, address, addresses) {
 				reasons[i] = m.lockedOut(ctx, address, other)
 			}
 		})
@@ -51,23 +50,23 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 // A cluster port is only a guess, and may belong to another cluster with the same CA. So a blank replica
 // keeps the keys only if they get it further at the given gossip addresses.
 func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []string) (newer bool, other peers.Hello) {
-	if m.View.Port.TLS == nil { // keys travel only over TLS
-		other, _ = m.View.Port.Probe(ctx, "", port)
+	if m.tls == nil { // keys travel only over TLS
+		other, _ = m.port.Probe(ctx, "", port)
 		return false, other
 	}
-	k, other, err := wire.AskKeys(ctx, m.View.Port, port)
+	k, other, err := m.client.AskKeys(ctx, port)
 	if err != nil {
 		return false, peers.Hello{}
 	}
-	blank := m.View.Data.Cluster() == ""
-	if blank && m.countOpened(ctx, k, addresses) <= m.Seeds.Survey().MostReached() {
+	blank := m.data.Cluster() == ""
+	if blank && m.countOpened(ctx, k, addresses) <= m.seeds.Survey().MostReached() {
 		return false, other
 	}
 	if newer = m.acceptKeys(k); newer {
 		if !blank {
-			m.View.Gossip.Remember(other.Gossip) // the addresses of -join may be old
+			m.gossip.Remember(other.Gossip) // the addresses of -join may be old
 		}
-		m.View.Log.Info("got the keys of the cluster", "cluster", k.Cluster, "from", port)
+		m.log.Info("got the keys of the cluster", "cluster", k.Cluster, "from", port)
 	}
 	return newer, other
 }
@@ -78,7 +77,7 @@ func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []s
 	var wg sync.WaitGroup
 	for _, address := range addresses {
 		wg.Go(func() {
-			for _, c := range m.View.Gossip.Peek(ctx, address, k.Gossip) {
+			for _, c := range m.gossip.Peek(ctx, address, k.Gossip) {
 				if c.Cluster == k.Cluster {
 					opened.Add(1)
 				}
@@ -92,13 +91,13 @@ func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []s
 // keysAt fetches the keys of the cluster at a gossip address, without storing them. That needs TLS. It may
 // block for three seconds.
 func (m *Membership) keysAt(ctx context.Context, address string) (k keys.Keys, found bool) {
-	if m.View.Port.TLS == nil {
+	if m.tls == nil {
 		return keys.Keys{}, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.ScaleTimeout(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchWait))
 	defer cancel()
 	for _, port := range m.clusterPorts([]string{address}, nil) {
-		k, _, err := wire.AskKeys(ctx, m.View.Port, port)
+		k, _, err := m.client.AskKeys(ctx, port)
 		if err == nil && m.countOpened(ctx, k, []string{address}) > 0 {
 			return k, true
 		}
@@ -110,14 +109,14 @@ func (m *Membership) keysAt(ctx context.Context, address string) (k keys.Keys, f
 // replica's certificate. A member cannot fetch the keys of another cluster, but it can find out that it
 // will get them once it is blank. It may block for three seconds.
 func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
-	if m.View.Port.TLS == nil {
+	if m.tls == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.ScaleTimeout(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchWait))
 	defer cancel()
 	_, wanted, _ := net.SplitHostPort(address)
 	return slices.ContainsFunc(m.clusterPorts([]string{address}, nil), func(port string) bool {
-		other, err := m.View.Port.Probe(ctx, "", port)
+		other, err := m.port.Probe(ctx, "", port)
 		_, at, _ := net.SplitHostPort(other.Gossip) // another replica may run on the same host
 		return err == nil && at == wanted && other.GossipKey != ""
 	})
@@ -126,8 +125,8 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 // acceptKeys stores the keys of this replica's cluster, or of the one that it may join, and reports
 // whether they are newer.
 func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
-	own := m.View.Data.Cluster()
-	err := m.View.Port.Keys.Update(func(now keys.Keys) (keys.Keys, error) {
+	own := m.data.Cluster()
+	err := m.keys.Update(func(now keys.Keys) (keys.Keys, error) {
 		newer = (own == "" || own == k.Cluster) && (now.Cluster != k.Cluster || k.Step > now.Step)
 		if !newer {
 			return now, nil
@@ -147,7 +146,7 @@ func (m *Membership) clusterPorts(addresses []string, known []peers.Record) []st
 			all[a] = true
 		}
 	}
-	_, own, _ := net.SplitHostPort(m.View.Port.Listener.Addr().String())
+	_, own, _ := net.SplitHostPort(m.port.Addr().String())
 	for _, address := range addresses {
 		host, port, err := gossip.SplitHostPort(address)
 		if err != nil {
@@ -157,6 +156,6 @@ func (m *Membership) clusterPorts(addresses []string, known []peers.Record) []st
 			all[net.JoinHostPort(host, p)] = true
 		}
 	}
-	delete(all, m.Meta().ClusterAddress())
+	delete(all, m.meta().ClusterAddress())
 	return slices.Sorted(maps.Keys(all))
 }

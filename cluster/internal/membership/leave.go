@@ -19,15 +19,15 @@ import (
 //
 // Leave may block for seconds and ignores the end of ctx, because a replica must not stay half removed. If its error is
 // a refusal (api.AsPermanent), nothing was changed.
-func (m *Membership) Leave(ctx context.Context, force bool) error {
+func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error {
 	ctx = context.WithoutCancel(ctx)
-	_, in := m.View.Servers()[m.View.Data.ID]
-	voters := m.View.Voters()
+	_, in := m.servers.All()[m.data.ID]
+	voters := m.servers.Voters()
 	d := departure{
-		name:     m.View.Data.Name,
+		name:     m.data.Name,
 		in:       in,
-		hasState: m.View.Data.Cluster() != "",
-		votes:    voters[m.View.Data.ID],
+		hasState: m.data.Cluster() != "",
+		votes:    voters[m.data.ID],
 		voters:   len(voters),
 	}
 	if err := d.check(); err != nil {
@@ -35,20 +35,20 @@ func (m *Membership) Leave(ctx context.Context, force bool) error {
 	}
 	// This replica's log may lag behind, or be empty, so only a leader can confirm that it is out. A
 	// replica that has seen its own removal and has lost touch with the cluster since needs no confirmation.
-	if m.View.Removed() && !m.View.Term().HasLeader() {
+	if m.servers.Removed() && !m.leadership.Term().HasLeader() {
 		return m.RestartBlank(nil)
 	}
-	if m.Left.Swap(true) {
-		return api.Errorf(api.ErrRefused, "replica %s is leaving already", m.View.Data.Name)
+	if m.left.Swap(true) {
+		return api.Errorf(api.ErrRefused, "replica %s is leaving already", m.data.Name)
 	}
-	m.View.Gossip.Update()
-	m.Journal.Flush(m.View.Log)
-	if err := m.removeSelf(ctx, force); err != nil {
-		m.Left.Store(false)
-		m.View.Gossip.Update()
+	m.gossip.Update()
+	m.journal.Flush(m.log)
+	if err := m.removeSelf(ctx, leader, force); err != nil {
+		m.left.Store(false)
+		m.gossip.Update()
 		return err
 	}
-	m.View.Log.Warn(
+	m.log.Warn(
 		"this replica has left its cluster: restarting as a blank one, which waits to be told to join a cluster")
 	return m.RestartBlank(nil)
 }
@@ -75,24 +75,24 @@ func (d departure) check() error {
 	return nil
 }
 
-func (m *Membership) removeSelf(ctx context.Context, force bool) error {
-	if m.View.Term().Own {
+func (m *Membership) removeSelf(ctx context.Context, leader Leader, force bool) error {
+	if m.leadership.Term().Own {
 		// Check first, so that a rejected request does not move leadership.
-		if err := m.Leader.CheckLeave(ctx, force); err != nil {
+		if err := leader.CheckLeave(ctx, force); err != nil {
 			return err
 		}
-		if err := m.Leader.TransferAway(ctx); err != nil {
+		if err := leader.TransferAway(ctx); err != nil {
 			return err
 		}
 	}
-	return m.Leader.RemoveSelf(ctx, force)
+	return leader.RemoveSelf(ctx, force)
 }
 
 // RestartBlank requests a restart of this replica without its data; see Restart. It then looks for other replicas at
 // the given gossip addresses, and waits to be told to join if there are none.
 func (m *Membership) RestartBlank(addresses []string) error {
-	m.Left.Store(true)
-	err := m.View.Data.Enter(storage.Leaving, func(me *storage.Identity) { me.Given, me.Peers = addresses, nil })
+	m.left.Store(true)
+	err := m.data.Enter(storage.Leaving, func(me *storage.Identity) { me.Given, me.Peers = addresses, nil })
 	if err != nil {
 		return err
 	}
@@ -102,11 +102,11 @@ func (m *Membership) RestartBlank(addresses []string) error {
 
 // Restart returns a channel that is closed when this replica has to be closed and opened again. It has then left its
 // cluster, or is to join another one as a blank replica.
-func (m *Membership) Restart() <-chan struct{} { return m.Restarts }
+func (m *Membership) Restart() <-chan struct{} { return m.restart }
 
 // HasLeft reports whether this replica has left its cluster and was not told to join another. Whatever opens it again
 // has to say so in its Config.
-func (m *Membership) HasLeft() bool { return m.Left.Load() && len(m.View.Data.Identity().Given) == 0 }
+func (m *Membership) HasLeft() bool { return m.left.Load() && len(m.data.Identity().Given) == 0 }
 
 // rememberEvery is how often Remember looks for changes.
 const rememberEvery = 5 * time.Second
@@ -125,15 +125,15 @@ func (m *Membership) Remember(ctx context.Context) error {
 // RememberPeers writes the gossip addresses of the other servers to the data path if they have changed.
 func (m *Membership) RememberPeers() {
 	addresses := m.gossipAddresses()
-	if len(addresses) == 0 || slices.Equal(addresses, m.View.Data.Identity().Peers) {
+	if len(addresses) == 0 || slices.Equal(addresses, m.data.Identity().Peers) {
 		return
 	}
-	err := m.View.Data.Update(func(me *storage.Identity) {
+	err := m.data.Update(func(me *storage.Identity) {
 		if me.Phase != storage.Leaving {
 			me.Peers = addresses
 		}
 	})
 	if err != nil {
-		m.View.Stores.Space.WarnOfWrite(m.View.Log, "cannot store the addresses of the other replicas", err)
+		m.space.WarnOfWrite(m.log, "cannot store the addresses of the other replicas", err)
 	}
 }

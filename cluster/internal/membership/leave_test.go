@@ -62,34 +62,34 @@ func TestLeave(t *testing.T) {
 			}
 			switch {
 			case c.leads:
-				r.leader = r.View.Data.ID
+				r.leader = r.data.ID
 			case !c.leaderless:
 				r.leader = "z"
 			}
 			r.check = c.check
 			r.transfer = c.transfer
-			r.Left.Store(c.left)
-			number, err := r.Journal.Append(fsm.OpenReplica("r1"), nil)
+			r.left.Store(c.left)
+			number, err := r.journal.Append(fsm.OpenReplica("r1"), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			r.Journal.Ack(number)
-			time.AfterFunc(10*time.Millisecond, func() { r.Journal.Observe(number, func(uint64) error { return nil }) })
+			r.journal.Ack(number)
+			time.AfterFunc(10*time.Millisecond, func() { r.journal.Observe(number, func(uint64) error { return nil }) })
 			r.removal = func() error {
 				r.awaitOwn(t, "it leaves", func(m gossip.Meta) bool { return m.Left })
-				if r.Journal.Applied.Load() < number {
+				if r.journal.Applied.Load() < number {
 					t.Error("a change that was answered OK is not applied")
 				}
 				return c.removal
 			}
-			err = r.Leave(t.Context(), c.force)
+			err = r.Leave(t.Context(), r.fakes, c.force)
 			if did := r.done(); (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) ||
 				did != c.did {
 				t.Errorf("error %v, want %q; did %q, want %q", err, c.err, did, c.did)
 			}
 			if leaves := c.err == ""; r.restarts() != leaves || r.HasLeft() != (leaves || c.left) ||
-				(r.View.Data.Identity().Phase == storage.Leaving) != leaves {
-				t.Errorf("restarts %v, has left %v, %+v", r.restarts(), r.HasLeft(), r.View.Data.Identity())
+				(r.data.Identity().Phase == storage.Leaving) != leaves {
+				t.Errorf("restarts %v, has left %v, %+v", r.restarts(), r.HasLeft(), r.data.Identity())
 			}
 			r.awaitOwn(t, "it stays", func(m gossip.Meta) bool { return m.Left == r.HasLeft() || c.did == "" })
 		})
@@ -105,10 +105,10 @@ func TestRemember(t *testing.T) {
 	r.sees(gossip.Meta{ID: "y"})
 	r.sees(gossip.Meta{ID: "stranger"})
 	r.RememberPeers()
-	if is := r.View.Data.Identity(); !slices.Equal(is.Peers, []string{"y:4163", "z:4163"}) {
+	if is := r.data.Identity(); !slices.Equal(is.Peers, []string{"y:4163", "z:4163"}) {
 		t.Errorf("%v", is.Peers)
 	}
-	file := r.View.Data.Path(storage.IdentityFile)
+	file := r.data.Path(storage.IdentityFile)
 	before, err := os.Stat(file)
 	r.RememberPeers()
 	if after, failed := os.Stat(file); err != nil || failed != nil || !os.SameFile(before, after) {
@@ -118,7 +118,7 @@ func TestRemember(t *testing.T) {
 		t.Errorf("error %v; it was told to join, and has left: %v", err, r.HasLeft())
 	}
 	r.RememberPeers()
-	if is := r.View.Data.Identity(); len(is.Peers) > 0 || !slices.Equal(is.Given, []string{"10.0.0.9:4163"}) {
+	if is := r.data.Identity(); len(is.Peers) > 0 || !slices.Equal(is.Given, []string{"10.0.0.9:4163"}) {
 		t.Errorf("it has left, and would look for others at %v and %v", is.Peers, is.Given)
 	}
 }

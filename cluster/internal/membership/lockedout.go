@@ -15,13 +15,13 @@ import (
 // "". address is the cluster port of that one, and other is the result of fetchFrom.
 func (m *Membership) lockedOut(ctx context.Context, address string, other peers.Hello) string {
 	if other.Name == "" || other.TLS != certs.NoTLS {
-		if o := m.View.Port.TLS.Obstacle(ctx, m.View.Host, address); o.What != "" {
+		if o := m.tls.Obstacle(ctx, m.host, address); o.What != "" {
 			return o.String()
 		}
 	}
-	mine := m.View.Port.Keys.Gossip().Used()
+	mine := m.keys.Gossip().Used()
 	// the cluster replaces its own keys
-	if other.Gossip == "" || other.GossipKey == mine || mine != m.View.Port.Keys.File().Used() {
+	if other.Gossip == "" || other.GossipKey == mine || mine != m.keys.File().Used() {
 		return ""
 	}
 	return fmt.Sprintf(
@@ -39,13 +39,13 @@ func nameKey(fingerprint string) string {
 // lockedOutAt returns the first result of lockedOut for the replicas on the host of a gossip
 // address. It may block for three seconds.
 func (m *Membership) lockedOutAt(ctx context.Context, address string) string {
-	ctx, cancel := context.WithTimeout(ctx, m.View.Port.Book.ScaleTimeout(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchWait))
 	defer cancel()
-	for _, port := range m.clusterPorts([]string{address}, m.View.Port.Book.All()) {
-		if !hasGossip(ctx, m.View.Host, port, []string{address}) {
+	for _, port := range m.clusterPorts([]string{address}, m.peers.All()) {
+		if !hasGossip(ctx, m.host, port, []string{address}) {
 			continue
 		}
-		other, _ := m.View.Port.Probe(ctx, "", port)
+		other, _ := m.port.Probe(ctx, "", port)
 		if why := m.lockedOut(ctx, port, other); why != "" {
 			return why
 		}

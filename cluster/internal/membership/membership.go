@@ -2,13 +2,23 @@ package membership
 
 import (
 	"context"
+	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // Leader carries out what takes this replica out of its cluster. Its methods may block for seconds.
@@ -27,22 +37,126 @@ type Surveyor interface {
 	Survey() gossip.Survey
 }
 
-// Membership forms, joins and leaves clusters on behalf of this replica. Package cluster sets the exported fields
-// before it starts anything.
-type Membership struct {
-	View          *view.View
-	JoinAddresses []string           // from -join
-	Meta          func() gossip.Meta // what gossip tells others about this replica
-	Journal       *journal.Journal
-	Leader        Leader
-	Seeds         Surveyor
-	Predecessors  Predecessors
+// Port is the part of the cluster port that Membership uses. *port.Port implements it.
+type Port interface {
+	Addr() net.Addr
+	Probe(ctx context.Context, id, address string) (peers.Hello, error)
+	WrongPort(ctx context.Context, address string) string
+	KeysDiffer() bool
+	DropUnauthenticated()
+}
 
-	Left        *atomic.Bool               // it is leaving or has left its cluster: no leader may add it
-	Waiting     atomic.Pointer[WaitReason] // why it is not part of a cluster; never nil
-	Restarts    chan struct{}              // see Restart
+// Client sends RPCs to other replicas. *rpc.Client implements it.
+type Client interface {
+	Get(ctx context.Context, id, path string) ([]byte, error)
+	Stats(ctx context.Context, id string, about ...string) (peers.Stats, error)
+	AskKeys(ctx context.Context, address string) (keys.Keys, peers.Hello, error)
+}
+
+// Raft is the part of *raft.Raft that Membership uses.
+type Raft interface {
+	LastIndex() uint64
+	BootstrapCluster(raft.Configuration) raft.Future
+}
+
+// Config holds the settings and dependencies of a Membership.
+type Config struct {
+	Host host.Host
+	// JoinAddresses holds the value of -join.
+	JoinAddresses []string
+	// Meta returns what gossip advertises about this replica.
+	Meta func() gossip.Meta
+	// Left is the flag that Meta advertises as Meta.Left. Membership sets it while this replica is
+	// leaving or has left its cluster, so that no leader adds it again.
+	Left *atomic.Bool
+
+	Data       *storage.DataPath
+	Space      *storage.Space
+	Keys       *keys.Store
+	TLS        *certs.Peers // nil without TLS
+	Peers      *peers.Table
+	Port       Port
+	Client     Client
+	Raft       Raft
+	Servers    *servers.Configuration
+	Leadership *servers.Leadership
+	Registry   *fsm.Registry
+	Journal    *journal.Journal
+	Members    *gossip.Members
+	Gossip     *gossip.Gossip
+	Seeds      Surveyor
+	// Predecessors may be nil if the cluster replaces no nsqlookupds.
+	Predecessors Predecessors
+	// Background runs work that a handshake must not wait for.
+	Background *await.Group
+	Log        *slog.Logger
+}
+
+// Membership forms, joins and leaves clusters on behalf of this replica. It is safe for concurrent use.
+type Membership struct {
+	host          host.Host
+	joinAddresses []string
+	meta          func() gossip.Meta
+	left          *atomic.Bool
+
+	data         *storage.DataPath
+	space        *storage.Space
+	keys         *keys.Store
+	tls          *certs.Peers
+	peers        *peers.Table
+	port         Port
+	client       Client
+	raft         Raft
+	servers      *servers.Configuration
+	leadership   *servers.Leadership
+	registry     *fsm.Registry
+	journal      *journal.Journal
+	members      *gossip.Members
+	gossip       *gossip.Gossip
+	seeds        Surveyor
+	predecessors Predecessors
+	background   *await.Group
+	log          *slog.Logger
+
+	// waiting explains why this replica is not in a cluster. It is never nil.
+	waiting atomic.Pointer[waitReason]
+	// restart is closed when the replica must be reopened.
+	restart     chan struct{}
 	restartOnce sync.Once
 
-	deciding await.Mutex // held by Join, and by Form while it may form a cluster, so that only one of the two happens
-	forming  await.Mutex // held while this replica gets its cluster: by forming it, or by the invitation of a leader
+	// deciding is held by Join, and by Form while it may bootstrap, so that only one of them succeeds.
+	deciding await.Mutex
+	// forming is held while this replica acquires a cluster ID, by bootstrapping or by invitation.
+	forming await.Mutex
+}
+
+// New returns a Membership. The caller must run Form and Remember.
+func New(cfg Config) *Membership {
+	m := &Membership{
+		host:          cfg.Host,
+		joinAddresses: cfg.JoinAddresses,
+		meta:          cfg.Meta,
+		left:          cfg.Left,
+		data:          cfg.Data,
+		space:         cfg.Space,
+		keys:          cfg.Keys,
+		tls:           cfg.TLS,
+		peers:         cfg.Peers,
+		port:          cfg.Port,
+		client:        cfg.Client,
+		raft:          cfg.Raft,
+		servers:       cfg.Servers,
+		leadership:    cfg.Leadership,
+		registry:      cfg.Registry,
+		journal:       cfg.Journal,
+		members:       cfg.Members,
+		gossip:        cfg.Gossip,
+		seeds:         cfg.Seeds,
+		predecessors:  cfg.Predecessors,
+		background:    cfg.Background,
+		log:           cfg.Log,
+		restart:       make(chan struct{}),
+	}
+	m.waiting.Store(new(waitReason))
+	return m
 }

@@ -10,19 +10,19 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// WaitReason says why a replica is not part of a cluster.
-type WaitReason struct {
+// waitReason says why a replica is not part of a cluster.
+type waitReason struct {
 	reason  string
 	refused bool // a leader refuses it, so waiting does not help
 }
 
 // level returns the level at which the reason is logged.
-func (w WaitReason) level() slog.Level {
+func (w waitReason) level() slog.Level {
 	if w.refused {
 		return slog.LevelError
 	}
@@ -30,7 +30,7 @@ func (w WaitReason) level() slog.Level {
 }
 
 // logEvery returns how often the log repeats the reason.
-func (w WaitReason) logEvery() time.Duration {
+func (w waitReason) logEvery() time.Duration {
 	if w.refused {
 		return logging.RepeatEvery
 	}
@@ -43,16 +43,16 @@ const askEvery = time.Second
 // newcomer limits how often a replica asks a cluster why it is not part of it.
 type newcomer struct {
 	asked time.Time
-	last  WaitReason
+	last  waitReason
 }
 
 // ask returns the cluster's answer, which may be askEvery old. seen is what this replica knows without asking.
-func (n *newcomer) ask(ctx context.Context, m *Membership, seen string) WaitReason {
+func (n *newcomer) ask(ctx context.Context, m *Membership, seen string) waitReason {
 	if time.Since(n.asked) < askEvery {
 		return n.last
 	}
 	of := slices.DeleteFunc(m.reachedMembers(), func(m gossip.Member) bool { return !m.Alive || m.Cluster == "" })
-	n.last = WaitReason{reason: seen}
+	n.last = waitReason{reason: seen}
 	if len(of) > 0 {
 		n.last = m.askAdmission(ctx, of, seen)
 	}
@@ -65,7 +65,7 @@ const maxAsked = 3
 
 // askAdmission asks members of a cluster, one at least, for its leader, and the leader why it does
 // not add this replica.
-func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen string) WaitReason {
+func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen string) waitReason {
 	var failed error
 	for _, member := range of[:min(len(of), maxAsked)] {
 		a, err := m.admissionAt(ctx, member.ID)
@@ -77,33 +77,33 @@ func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen 
 		}
 		failed = err
 	}
-	return WaitReason{
+	return waitReason{
 		reason: fmt.Sprintf("%s; but its cluster port does not answer this replica: %s", seen, api.OneLine(failed)),
 	}
 }
 
 // admissionReason turns the answer of a cluster's leader into a reason. seen is the reason if the leader has no
 // objection.
-func admissionReason(a wire.AdmissionAnswer, cluster, seen string) WaitReason {
+func admissionReason(a rpc.AdmissionAnswer, cluster, seen string) waitReason {
 	switch {
 	case a.Leader == "":
-		return WaitReason{
+		return waitReason{
 			reason: fmt.Sprintf(
 				"cluster %.8s… exists, but has no leader that could take this replica in: see its members (lookupctl members)", cluster),
 		}
 	case a.Refused != "":
-		return WaitReason{fmt.Sprintf("%s, the leader of cluster %.8s…, refuses this replica: %s",
+		return waitReason{fmt.Sprintf("%s, the leader of cluster %.8s…, refuses this replica: %s",
 			a.Name, cluster, a.Refused), true}
 	case a.Delayed != "":
-		return WaitReason{reason: fmt.Sprintf("%s, the leader of cluster %.8s…, says: %s", a.Name, cluster, a.Delayed)}
+		return waitReason{reason: fmt.Sprintf("%s, the leader of cluster %.8s…, says: %s", a.Name, cluster, a.Delayed)}
 	}
-	return WaitReason{reason: seen}
+	return waitReason{reason: seen}
 }
 
 // admissionAt asks the replica with the given id whether this one is being added to its cluster.
-func (m *Membership) admissionAt(ctx context.Context, id string) (wire.AdmissionAnswer, error) {
-	var a wire.AdmissionAnswer
-	body, err := m.View.Caller.Get(ctx, id, wire.AdmissionPath+"?id="+url.QueryEscape(m.View.Data.ID))
+func (m *Membership) admissionAt(ctx context.Context, id string) (rpc.AdmissionAnswer, error) {
+	var a rpc.AdmissionAnswer
+	body, err := m.client.Get(ctx, id, rpc.AdmissionPath+"?id="+url.QueryEscape(m.data.ID))
 	if err != nil {
 		return a, err
 	}

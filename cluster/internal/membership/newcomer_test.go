@@ -15,10 +15,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
@@ -27,25 +26,25 @@ import (
 // A newcomer asks members of a cluster for its leader, and that one for the reason, up to maxAsked
 // of them and once in askEvery.
 func TestAskAdmission(t *testing.T) {
-	at := func(id string) string { return id + wire.AdmissionPath }
-	refuses := wire.AdmissionAnswer{Leader: "b", Name: "rb", Refused: "its name is taken"}
+	at := func(id string) string { return id + rpc.AdmissionPath }
+	refuses := rpc.AdmissionAnswer{Leader: "b", Name: "rb", Refused: "its name is taken"}
 	for name, c := range map[string]struct {
 		answers map[string]any
 		did     []string
 		want    string
 	}{
 		"the leader itself": {map[string]any{
-			at("a"): wire.AdmissionAnswer{Leader: "a", Name: "ra", Delayed: "a disk hangs"},
+			at("a"): rpc.AdmissionAnswer{Leader: "a", Name: "ra", Delayed: "a disk hangs"},
 		}, []string{at("a")}, "ra, the leader of cluster theirs…, says: a disk hangs"},
 		"one that names the leader": {map[string]any{
-			at("a"): wire.AdmissionAnswer{Leader: "b"},
+			at("a"): rpc.AdmissionAnswer{Leader: "b"},
 			at("b"): refuses,
 		}, []string{at("a"), at("b")}, "rb, the leader of cluster theirs…, refuses this replica: its name is taken"},
 		"the leader does not answer": {map[string]any{
-			at("a"): wire.AdmissionAnswer{Leader: "d"},
+			at("a"): rpc.AdmissionAnswer{Leader: "d"},
 			at("b"): refuses,
 		}, []string{at("a"), at("d"), at("b")}, "rb, the leader of cluster theirs…, refuses"},
-		"one that knows no leader": {map[string]any{at("a"): wire.AdmissionAnswer{}},
+		"one that knows no leader": {map[string]any{at("a"): rpc.AdmissionAnswer{}},
 			[]string{at("a")}, "has no leader"},
 		"an answer that is no answer": {map[string]any{at("a"): "?", at("b"): refuses},
 			[]string{at("a"), at("b")}, "rb, the leader"},
@@ -83,20 +82,20 @@ func TestAskAdmission(t *testing.T) {
 // A replica that is alone despite -join says how it gets into the other cluster, and what it would lose.
 func TestAloneDespiteJoin(t *testing.T) {
 	r := newReplica(t, nil, own)
-	r.leader = r.View.Data.ID
+	r.leader = r.data.ID
 	check := func(when, want string) {
 		t.Helper()
 		if got := r.WaitingFor(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s: %q, want %q", when, got, want)
 		}
 	}
-	r.JoinAddresses = []string{"10.0.0.9:4163"}
+	r.joinAddresses = []string{"10.0.0.9:4163"}
 	check("no other cluster is seen", "")
 	r.sees(gossip.Meta{ID: "z", Cluster: "theirs"})
 	check("another cluster is seen", "to join that one: lookupctl join ADDRESS")
 	r.hasTopic(t)
 	check("it has a topic", "save it with lookupctl snapshot save")
-	r.JoinAddresses = nil
+	r.joinAddresses = nil
 	check("without -join", "")
 	if with := newReplica(t, nil, own, "z"); with.JoinsOtherCluster() != "" {
 		t.Error("it is not alone")
@@ -106,7 +105,7 @@ func TestAloneDespiteJoin(t *testing.T) {
 // After a write that fails, a replica is what it was, and does not say that it is more.
 func TestIdentityThatCannotBeWritten(t *testing.T) {
 	t.Parallel()
-	there := newReplica(t, nil).View.Gossip.Address
+	there := newReplica(t, nil).gossip.Address
 	for name, c := range map[string]struct {
 		voters []raft.ServerID
 		do     func(*replica) error
@@ -115,7 +114,7 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 		"bootstrap": {nil, func(r *replica) error { return r.Bootstrap([]raft.Server{{ID: "me", Address: "me"}}) }},
 		"form": {nil, func(r *replica) error {
 			r.expect = 1
-			r.View.Gossip.Update()
+			r.gossip.Update()
 			return errors.New(r.tryForming(t.Context()))
 		}},
 		"join": {nil, func(r *replica) error {
@@ -125,16 +124,16 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 		"restart": {[]raft.ServerID{own}, func(r *replica) error { return r.RestartBlank(nil) }},
 	} {
 		r := newReplica(t, nil, c.voters...)
-		before := r.View.Data.Identity()
+		before := r.data.Identity()
 		// in the way of each write
-		if err := os.Mkdir(r.View.Data.Path(storage.IdentityFile)+".tmp", 0o755); err != nil {
+		if err := os.Mkdir(r.data.Path(storage.IdentityFile)+".tmp", 0o755); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.do(r); err == nil || !strings.Contains(err.Error(), "cannot write "+storage.IdentityFile) {
 			t.Errorf("%s: error %v", name, err)
 		}
-		if is := r.View.Data.Identity(); is.Phase != before.Phase || is.Cluster != before.Cluster ||
-			len(c.voters) == 0 && r.View.Raft.LastIndex() > 0 {
+		if is := r.data.Identity(); is.Phase != before.Phase || is.Cluster != before.Cluster ||
+			len(c.voters) == 0 && r.raft.LastIndex() > 0 {
 			t.Errorf("%s: it is %+v, and was %+v", name, is, before)
 		}
 		if r.restarts() {
@@ -148,9 +147,9 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 func TestLoopbackAddressIsWarnedOf(t *testing.T) {
 	r := newReplica(t, nil)
 	var log bytes.Buffer
-	r.View.Log = slog.New(slog.NewTextHandler(&log, nil))
+	r.log = slog.New(slog.NewTextHandler(&log, nil))
 	put := func(address string) {
-		r.View.Members.Put(gossip.Member{
+		r.members.Put(gossip.Member{
 			Meta:   gossip.Meta{ID: "2", Name: "r2"},
 			Node:   "2",
 			Gossip: address,
@@ -175,9 +174,9 @@ func TestLoopbackAddressIsWarnedOf(t *testing.T) {
 			"set -broadcast-address, -cluster-advertise-address, -gossip-advertise-address") {
 		t.Errorf("no warning, or another one: %s", log.String())
 	}
-	me := r.Meta()
-	me.Host, me.ClusterHost, r.View.Gossip.Address = "10.0.0.1", "10.0.0.1", "10.0.0.1:4163"
-	if r.Meta = func() gossip.Meta { return me }; r.WarnOfAddress(t.Context()) {
+	me := r.meta()
+	me.Host, me.ClusterHost, r.gossip.Address = "10.0.0.1", "10.0.0.1", "10.0.0.1:4163"
+	if r.meta = func() gossip.Meta { return me }; r.WarnOfAddress(t.Context()) {
 		t.Error("warned of addresses that others reach")
 	}
 }
@@ -190,14 +189,18 @@ func TestAddressesAreKept(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer data.Close()
-		m := &Membership{Meta: func() gossip.Meta { return gossip.Meta{Host: "10.0.0.1", ClusterHost: "10.0.0.1"} }}
-		m.View = &view.View{Data: data, Members: gossip.NewMembers(), Gossip: &gossip.Gossip{Address: "10.0.0.1:4163"}}
-		m.View.Configuration = servers.NewConfiguration(data.ID,
-			raftleader.Follower(t, raft.ServerID(data.ID), raft.ServerID(data.ID), "y", "z"), nil)
+		node := raftleader.Follower(t, raft.ServerID(data.ID), raft.ServerID(data.ID), "y", "z")
+		m := New(Config{
+			Meta:    func() gossip.Meta { return gossip.Meta{Host: "10.0.0.1", ClusterHost: "10.0.0.1"} },
+			Data:    data,
+			Servers: servers.NewConfiguration(data.ID, node, nil),
+			Members: gossip.NewMembers(),
+			Gossip:  &gossip.Gossip{Address: "10.0.0.1:4163"},
+		})
 		go func() { _ = m.Remember(t.Context()) }()
 		var want []string
 		for _, id := range []string{"y", "z"} {
-			m.View.Members.Put(gossip.Member{Meta: gossip.Meta{ID: id}, Node: id, Gossip: id + ":4163", Alive: true})
+			m.members.Put(gossip.Member{Meta: gossip.Meta{ID: id}, Node: id, Gossip: id + ":4163", Alive: true})
 			want = append(want, id+":4163")
 			time.Sleep(rememberEvery)
 			synctest.Wait()

@@ -15,13 +15,13 @@ func livingExcept(id string, members []gossip.Member) []gossip.Member {
 
 // livingOthers returns the other replicas that gossip reports as alive, of whatever cluster they are.
 func (m *Membership) livingOthers() []gossip.Member {
-	return livingExcept(m.View.Data.ID, m.View.Members.All())
+	return livingExcept(m.data.ID, m.members.All())
 }
 
 // SeesOtherCluster reports whether gossip reports a living replica of another cluster. If this replica has no cluster
 // yet, that is any cluster.
 func (m *Membership) SeesOtherCluster() bool {
-	return seesOtherCluster(m.View.Members.All(), m.View.Data.Cluster())
+	return seesOtherCluster(m.members.All(), m.data.Cluster())
 }
 
 func seesOtherCluster(members []gossip.Member, own string) bool {
@@ -36,7 +36,7 @@ const maxAddresses = 16
 // gossipAddresses returns the sorted gossip addresses (host:port) of the other servers, 16 at most. It returns none if
 // this replica is not a server.
 func (m *Membership) gossipAddresses() []string {
-	return gossipAddresses(m.View.Data.ID, m.View.Servers(), m.View.Members.All())
+	return gossipAddresses(m.data.ID, m.servers.All(), m.members.All())
 }
 
 func gossipAddresses(own string, servers map[string]raft.Server, members []gossip.Member) []string {

@@ -14,8 +14,8 @@ import (
 // WarnOfAddress logs a warning if this replica gives others a loopback address, although one of them is on another
 // machine. It returns true if it has logged it.
 func (m *Membership) WarnOfAddress(ctx context.Context) (warned bool) {
-	me := m.Meta()
-	wrong := loopbackFlags(map[string]string{"-gossip-advertise-address": m.View.Gossip.Address,
+	me := m.meta()
+	wrong := loopbackFlags(map[string]string{"-gossip-advertise-address": m.gossip.Address,
 		"-cluster-advertise-address": me.ClusterAddress(), "-broadcast-address": gossip.JoinHostPort(me.Host, 1)})
 	if len(wrong) == 0 {
 		return false
@@ -25,11 +25,11 @@ func (m *Membership) WarnOfAddress(ctx context.Context) (warned bool) {
 		if err != nil || !hostaddr.Reachable(theirs.Addr()) {
 			continue
 		}
-		mine := hostaddr.SourceFor(ctx, m.View.Host, "udp", other.Gossip)
+		mine := hostaddr.SourceFor(ctx, m.host, "udp", other.Gossip)
 		if !mine.IsValid() || mine == theirs.Addr() { // it is on this machine
 			continue
 		}
-		m.View.Log.Warn("this replica gives the others a loopback address, where each of them finds only itself: set "+
+		m.log.Warn("this replica gives the others a loopback address, where each of them finds only itself: set "+
 			strings.Join(wrong, ", ")+
 			" to an address of this machine", "such_as", mine, "seen_by", other.Name)
 		return true

@@ -18,31 +18,31 @@ type Predecessors interface {
 // forms the cluster alone, and the others join it. Package predecessor explains why no two replicas
 // can be the first.
 func (m *Membership) isFirst(ctx context.Context) bool {
-	me := m.Meta()
-	if m.Predecessors == nil || me.Expect < 2 || me.Reader || me.Left || len(m.livingOthers()) > 0 {
+	me := m.meta()
+	if m.predecessors == nil || me.Expect < 2 || me.Reader || me.Left || len(m.livingOthers()) > 0 {
 		return false
 	}
-	_, all := m.Predecessors.Nsqlookupds(ctx)
+	_, all := m.predecessors.Nsqlookupds(ctx)
 	return all
 }
 
 // explainMigration returns why, which says what this blank replica is waiting for, corrected for the
 // nsqlookupds that run where replicas are expected.
 func (m *Membership) explainMigration(ctx context.Context, why string) string {
-	me := m.Meta()
-	if m.Predecessors == nil || me.Expect < 2 || me.Reader || me.Left || m.SeesOtherCluster() {
+	me := m.meta()
+	if m.predecessors == nil || me.Expect < 2 || me.Reader || me.Left || m.SeesOtherCluster() {
 		return why
 	}
-	if survey := m.Seeds.Survey(); !survey.Current || len(survey.Clusters()) > 0 {
+	if survey := m.seeds.Survey(); !survey.Current || len(survey.Clusters()) > 0 {
 		return clusterMayExist(survey) // It is too early to count the missing replicas.
 	}
-	n, all := m.Predecessors.Nsqlookupds(ctx)
+	n, all := m.predecessors.Nsqlookupds(ctx)
 	switch {
 	case n == 0:
 		return why
 	case all:
 		return "nsqlookupd runs on all other machines: checking that no cluster exists before forming one alone"
-	case m.Predecessors.Replicas() > len(m.livingOthers()):
+	case m.predecessors.Replicas() > len(m.livingOthers()):
 		return "another machine of -join runs a replica, but gossip has not reached it: if this lasts, let the " +
 			"machines reach each other's cluster and gossip ports (by default ports 4162 and 4163)"
 	case n+len(m.livingOthers())+1 >= me.Expect:
@@ -55,4 +55,4 @@ func (m *Membership) explainMigration(ctx context.Context, why string) string {
 }
 
 // RequestRestart asks for this replica to be closed and opened again. See Restart.
-func (m *Membership) RequestRestart() { m.restartOnce.Do(func() { close(m.Restarts) }) }
+func (m *Membership) RequestRestart() { m.restartOnce.Do(func() { close(m.restart) }) }

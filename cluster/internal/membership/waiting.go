@@ -12,17 +12,17 @@ import (
 // WaitingFor returns why this replica is not part of a cluster, or not of the one that it was told to join. It returns
 // "" if nothing is missing. It does not block.
 func (m *Membership) WaitingFor() string {
-	if m.View.Data.Cluster() == "" || m.View.Data.Identity().Phase == storage.Forming {
-		return m.Waiting.Load().reason
+	if m.data.Cluster() == "" || m.data.Identity().Phase == storage.Forming {
+		return m.waiting.Load().reason
 	}
 	s := situation{
-		cluster:   m.View.Data.Cluster(),
-		removed:   m.View.Removed(),
-		hasLeader: m.View.Term().HasLeader(),
+		cluster:   m.data.Cluster(),
+		removed:   m.servers.Removed(),
+		hasLeader: m.leadership.Term().HasLeader(),
 		seesOther: m.SeesOtherCluster(),
-		otherKeys: m.View.Port.Keys.Differ.Load(),
+		otherKeys: m.port.KeysDiffer(),
 	}
-	s.catchingUp = s.removed && s.hasLeader && m.Journal.Applied.Load() == 0
+	s.catchingUp = s.removed && s.hasLeader && m.journal.Applied.Load() == 0
 	if s.seesOther {
 		s.joinsOther = m.JoinsOtherCluster()
 	}
@@ -63,14 +63,14 @@ func (s situation) waitsFor() string {
 // JoinsOtherCluster returns a sentence for people if this replica has formed a cluster by itself despite -join, and ""
 // if not. It does not check whether a replica answers at those addresses.
 func (m *Membership) JoinsOtherCluster() string {
-	if m.View.SoleServer() && len(m.JoinAddresses) > 0 {
+	if m.servers.SoleServer() && len(m.joinAddresses) > 0 {
 		return m.wrongCluster()
 	}
 	return ""
 }
 
 // Refused reports whether the leader of the cluster that this replica is to join refuses to add it.
-func (m *Membership) Refused() bool { return m.View.Data.Cluster() == "" && m.Waiting.Load().refused }
+func (m *Membership) Refused() bool { return m.data.Cluster() == "" && m.waiting.Load().refused }
 
 // wrongCluster says that this replica is not part of the cluster at its -join addresses, and what to do about it.
 func (m *Membership) wrongCluster() string {
@@ -80,7 +80,7 @@ func (m *Membership) wrongCluster() string {
 	}
 	return fmt.Sprintf(
 		"it is the only replica of its own cluster, %.8s…, and those at its -join addresses are of another: %s",
-		m.View.Data.Cluster(), how)
+		m.data.Cluster(), how)
 }
 
 // joinMissing is added for a replica that is to form a cluster with others but has no address to look for them.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 )
 
 // A replica that waits to be part of a cluster says what is missing, and what to do.
@@ -43,16 +43,16 @@ func TestReasons(t *testing.T) {
 
 func TestAdmissionReason(t *testing.T) {
 	for name, c := range map[string]struct {
-		answer  wire.AdmissionAnswer
+		answer  rpc.AdmissionAnswer
 		want    string
 		refused bool
 	}{
-		"no leader": {wire.AdmissionAnswer{}, "no leader that could take this replica in", false},
-		"refused": {wire.AdmissionAnswer{Leader: "1", Name: "r1", Refused: "its name is taken"},
+		"no leader": {rpc.AdmissionAnswer{}, "no leader that could take this replica in", false},
+		"refused": {rpc.AdmissionAnswer{Leader: "1", Name: "r1", Refused: "its name is taken"},
 			"r1, the leader of cluster c…, refuses this replica: its name is taken", true},
-		"not yet": {wire.AdmissionAnswer{Leader: "1", Name: "r1", Delayed: "a disk hangs"},
+		"not yet": {rpc.AdmissionAnswer{Leader: "1", Name: "r1", Delayed: "a disk hangs"},
 			"r1, the leader of cluster c…, says: a disk hangs", false},
-		"nothing is wrong": {wire.AdmissionAnswer{Leader: "1", Name: "r1"}, "as seen", false},
+		"nothing is wrong": {rpc.AdmissionAnswer{Leader: "1", Name: "r1"}, "as seen", false},
 	} {
 		if got := admissionReason(c.answer, "c", "as seen"); !strings.Contains(got.reason, c.want) ||
 			got.refused != c.refused {
@@ -93,7 +93,7 @@ func TestWaitsFor(t *testing.T) {
 
 // A refusal is logged as an error, and less often than a reason to wait.
 func TestWaitReasonInTheLog(t *testing.T) {
-	waits, refused := WaitReason{reason: "x"}, WaitReason{reason: "x", refused: true}
+	waits, refused := waitReason{reason: "x"}, waitReason{reason: "x", refused: true}
 	if waits.level() >= refused.level() || waits.logEvery() >= refused.logEvery() {
 		t.Errorf("levels %s and %s, every %s and %s",
 			waits.level(), refused.level(), waits.logEvery(), refused.logEvery())

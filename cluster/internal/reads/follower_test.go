@@ -17,10 +17,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
@@ -56,29 +55,25 @@ func (l *fakeLeader) RoundTrip(req *http.Request) (*http.Response, error) {
 	l.levels.Store(&level)
 	return &http.Response{
 		StatusCode: http.StatusOK,
-		Header:     http.Header{wire.AgeHeader: {strconv.FormatInt(l.age.Microseconds(), 10)}},
+		Header:     http.Header{rpc.AgeHeader: {strconv.FormatInt(l.age.Microseconds(), 10)}},
 		Body:       io.NopCloser(strings.NewReader(strconv.FormatUint(l.index.Load(), 10))),
 	}, nil
 }
 
-// newFollower returns the Reads of a follower whose registry and journal are empty. The overlay is off.
+// newFollower returns the Reads of a follower whose registry and journal are empty.
 func newFollower(cfg Config) (*Reads, *fakeLeader) {
-	leader, port := new(fakeLeader), &wire.Port{Book: peers.NewTable()}
-	log, j := slog.New(slog.DiscardHandler), journal.New("me", 1)
-	v := &view.View{
-		Log:        log,
-		Registry:   fsm.New(),
-		Port:       port,
-		Caller:     wire.NewClient(port),
-		Stores:     &storage.Stores{Space: storage.NewSpace()},
-		Data:       &storage.DataPath{ID: "me"},
-		Applied:    new(await.Progress),
-		Leadership: servers.NewLeadership("me", leader),
-	}
-	v.Caller.HTTP.Transport = leader
-	sessions := journal.NewSessions(journal.Config{RegisterWindow: 1, InactiveTimeout: time.Hour},
-		j, nil, func() fsm.Kind { return fsm.KindDetach })
-	return New(v, cfg, time.Now(), j, sessions, &overlay.Overlay{Log: log, Journal: j, Registry: v.Registry}), leader
+	leader := new(fakeLeader)
+	cfg.ID = "me"
+	cfg.Started = time.Now()
+	cfg.Leadership = servers.NewLeadership("me", leader)
+	cfg.Registry = fsm.New()
+	cfg.Applied = new(await.Progress)
+	cfg.Journal = journal.New("me", 1)
+	cfg.Space = storage.NewSpace()
+	cfg.Peers = peers.NewTable()
+	cfg.Client = rpc.NewClientWithTransport(leader, cfg.Peers)
+	cfg.Log = slog.New(slog.DiscardHandler)
+	return New(cfg), leader
 }
 
 func ok(uint64) error { return nil }
@@ -115,7 +110,7 @@ func TestRead(t *testing.T) {
 				r.journal.Observe(1, ok)
 				time.AfterFunc(100*time.Millisecond, func() { r.journal.Observe(2, ok) })
 				if c.full {
-					r.View.Stores.Space.Fill(storage.ErrDiskFull)
+					r.space.Fill(storage.ErrDiskFull)
 				}
 				began := time.Now()
 				s, err := r.Read(t.Context(), c.topic)
@@ -193,7 +188,7 @@ func TestReadFreshAtAFollower(t *testing.T) {
 				leader.index.Store(index)
 				leader.silent.Store(c.silent)
 				leader.gone.Store(c.gone)
-				time.AfterFunc(50*time.Millisecond, func() { r.View.Applied.Set(c.applied) })
+				time.AfterFunc(50*time.Millisecond, func() { r.applied.Set(c.applied) })
 				began := time.Now()
 				s, err := r.ReadFresh(t.Context(), c.level, "")
 				if took := time.Since(began); !errors.Is(err, c.err) || (s == nil) != (c.err != nil) || took != c.took {
@@ -234,17 +229,17 @@ func TestKeepFresh(t *testing.T) {
 		go func() { _ = r.KeepFresh(t.Context()) }()
 		time.Sleep(freshPeriod + freshPeriod/2)
 		check("9 is not applied", 0)
-		r.View.Applied.Set(9)
+		r.applied.Set(9)
 		check("9 is applied during the request's turn", freshPeriod-leader.age)
 		leader.index.Store(20)
 		time.Sleep(freshPeriod)
 		leader.index.Store(1000)
 		time.Sleep(freshPeriod)
 		check("20 is not applied", freshPeriod-leader.age)
-		r.View.Applied.Set(20)
+		r.applied.Set(20)
 		time.Sleep(freshPeriod)
 		check("20 is applied later", 2*freshPeriod-leader.age)
-		r.View.Applied.Set(1000)
+		r.applied.Set(1000)
 		time.Sleep(3 * freshPeriod)
 		check("all is applied", 7*freshPeriod-leader.age)
 		if !r.ConnectedToLeader() {
@@ -262,9 +257,9 @@ func TestKeepFresh(t *testing.T) {
 // fill makes the disk full, or gives it room again.
 func (r *Reads) fill(full bool) {
 	if full {
-		r.View.Stores.Space.Fill(storage.ErrDiskFull)
+		r.space.Fill(storage.ErrDiskFull)
 	} else {
-		r.View.Stores.Space.Clear()
+		r.space.Clear()
 	}
 }
 
@@ -286,24 +281,27 @@ func TestWatchIsolation(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r, leader := newFollower(Config{IsolationTimeout: timeout})
 				var evicted atomic.Int32
-				if _, err := r.sessions.Open(fsm.ProducerInfo{BroadcastAddress: "nsqd"}, func() {
+				sessions := journal.NewSessions(journal.Config{RegisterWindow: 1, InactiveTimeout: time.Hour},
+					r.journal, nil, func() fsm.Kind { return fsm.KindDetach })
+				pending := &overlay.Overlay{Log: r.log, Journal: r.journal, Registry: r.registry}
+				if _, err := sessions.Open(fsm.ProducerInfo{BroadcastAddress: "nsqd"}, func() {
 					evicted.Add(1)
 				}); err != nil {
 					t.Fatal(err)
 				}
 				r.journal.Observe(1, ok)
 				if c.overlay {
-					r.overlay.Start()
+					pending.Start()
 				}
 				go func() { _ = r.KeepFresh(t.Context()) }()
-				go func() { _ = r.WatchIsolation(t.Context()) }()
+				go func() { _ = r.WatchIsolation(t.Context(), sessions, pending) }()
 				lose := leader.gone.Store
 				if c.full {
 					lose = r.fill
 				}
 				check := func(when string, isolated, sent bool) {
 					t.Helper()
-					if got := r.View.Isolated.Load(); got != isolated || evicted.Swap(0) > 0 != sent {
+					if got := r.Isolated.Load(); got != isolated || evicted.Swap(0) > 0 != sent {
 						t.Errorf("%s: isolated %v, want %v; want evictions: %v", when, got, isolated, sent)
 					}
 				}

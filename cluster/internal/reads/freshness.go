@@ -8,7 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/await"
@@ -98,7 +99,7 @@ func (r *Reads) refresh(ctx context.Context) {
 	c.target = a.target()
 	ctx, cancel := context.WithTimeout(ctx, freshPeriod)
 	defer cancel()
-	_ = r.View.Applied.Wait(ctx, c.target.index) // if it fails, the next call looks again
+	_ = r.applied.Wait(ctx, c.target.index) // if it fails, the next call looks again
 	r.reachTarget()
 }
 
@@ -128,13 +129,13 @@ func (a leaderAnswer) target() freshTarget { return freshTarget{a.index, a.asked
 // isNextTarget reports whether a replica that waits for the given target should wait for this answer's instead. It
 // should not while the present one is pending, because an earlier index is reached sooner.
 func (a leaderAnswer) isNextTarget(present freshTarget) bool {
-	return !present.pending(a.asked) && a.err == nil && a.age <= wire.MaxAge
+	return !present.pending(a.asked) && a.err == nil && a.age <= rpc.MaxAge
 }
 
 // reachTarget advances the freshness if the target is applied.
 func (r *Reads) reachTarget() {
 	c := &r.Freshness
-	if c.target.index != 0 && r.View.Applied.Load() >= c.target.index {
+	if c.target.index != 0 && r.applied.Load() >= c.target.index {
 		c.advance(c.target.asOf)
 		c.target = freshTarget{}
 	}
@@ -144,31 +145,31 @@ func (r *Reads) reachTarget() {
 // with a majority. answered is true if the leader has answered at all, even with an error. askLeader blocks for half a
 // second at most.
 func (r *Reads) askLeader(ctx context.Context) (index uint64, age time.Duration, answered bool, err error) {
-	switch term := r.View.Term(); {
+	switch term := r.leadership.Term(); {
 	case !term.HasLeader():
 		return 0, 0, false, api.ErrNoLeader
 	case term.Own:
-		ctx, cancel := context.WithTimeout(ctx, r.View.Port.Book.ScaleTimeout(roundWait))
+		ctx, cancel := context.WithTimeout(ctx, r.peers.ScaleTimeout(roundWait))
 		defer cancel()
 		age = time.Since(r.lastMajority(time.Now()))
 		index, err = r.readIndex(ctx, consistency.Leader)
 		return index, age, true, err
 	default:
-		return r.View.Caller.FreshIndex(ctx, term.Leader)
+		return r.client.FreshIndex(ctx, term.Leader)
 	}
 }
 
 // lastMajority returns the newest time at which a majority of the voters was in the current term. This replica must be
 // the leader. The result may be up to majorityMaxAge old.
 func (r *Reads) lastMajority(now time.Time) time.Time {
-	term := r.View.Raft.CurrentTerm()
+	term := r.raft.CurrentTerm()
 	if m := r.majority.Load(); m != nil && m.holds(term, now) {
 		return m.contact
 	}
-	voters := r.View.Voters()
-	votes := voters[r.View.Data.ID]
-	delete(voters, r.View.Data.ID)
-	last := wire.MajorityContact(now, votes, r.View.Transport.Contacts.In(term, slices.Collect(maps.Keys(voters))))
+	voters := r.servers.Voters()
+	votes := voters[r.id]
+	delete(voters, r.id)
+	last := raftnet.MajorityContact(now, votes, r.contacts.LastContacts(term, slices.Collect(maps.Keys(voters))))
 	r.majority.Store(&majorityContact{term, now, last})
 	return last
 }
@@ -184,13 +185,13 @@ func (m majorityContact) holds(term uint64, now time.Time) bool {
 func (r *Reads) FreshAsOf() time.Time { return r.freshAsOf(time.Now()) }
 
 func (r *Reads) freshAsOf(now time.Time) time.Time {
-	f := freshFacts{asOf: loadTime(&r.asOf), lease: r.Cfg.RaftTimeout}
+	f := freshFacts{asOf: loadTime(&r.asOf), lease: r.raftTimeout}
 	if f.asOf.IsZero() && r.journal.Applied.Load() > 0 {
 		f.asOf = r.Started
 	}
-	if _, established := r.View.Term().Established(); established {
+	if _, established := r.leadership.Term().Established(); established {
 		f.leads, f.majority = true, r.lastMajority(now)
-		f.applied = r.appliedAsOf(now, r.View.Raft.CommitIndex(), r.View.Applied.Load())
+		f.applied = r.appliedAsOf(now, r.raft.CommitIndex(), r.applied.Load())
 	}
 	return freshAsOf(now, f)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 )
 
 func TestFreshAsOf(t *testing.T) {
@@ -83,7 +83,7 @@ func TestNextTarget(t *testing.T) {
 		t.Errorf("target %+v, want %+v", got, want)
 	}
 	failed, old, oldest := good, good, good
-	failed.err, old.age, oldest.age = errors.New("no"), wire.MaxAge+1, wire.MaxAge
+	failed.err, old.age, oldest.age = errors.New("no"), rpc.MaxAge+1, rpc.MaxAge
 	for name, c := range map[string]struct {
 		answer  leaderAnswer
 		present freshTarget

@@ -4,35 +4,37 @@ import (
 	"context"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // WatchIsolation marks this replica as isolated when it has been without a leader for the isolation
 // timeout. It then closes the connections of its nsqds, so that they register at another replica,
 // unless reads include their changes without a majority. It runs until the context ends.
-func (r *Reads) WatchIsolation(ctx context.Context) error {
-	period := await.Period(r.Cfg.IsolationTimeout)
+func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, o *overlay.Overlay) error {
+	period := await.Period(r.isolationTimeout)
 	await.Tick(ctx, period, func(step time.Duration) {
 		if r.ConnectedToLeader() {
 			// Below zero, because a tick may have begun just before the leader was lost.
 			r.Leaderless.Store(int64(-2 * period))
-			if r.View.Isolated.Swap(false) {
-				r.View.Log.Info("a leader is known again: accepting nsqds")
+			if r.Isolated.Swap(false) {
+				r.log.Info("a leader is known again: accepting nsqds")
 			}
 			return
 		}
-		if !isolated(time.Duration(r.Leaderless.Add(int64(step))), r.Cfg.IsolationTimeout) {
+		if !isolated(time.Duration(r.Leaderless.Add(int64(step))), r.isolationTimeout) {
 			return
 		}
-		first := !r.View.Isolated.Swap(true)
-		if r.overlay.On() && r.View.Stores.Space.Full() == nil {
+		first := !r.Isolated.Swap(true)
+		if o.On() && r.space.Full() == nil {
 			return
 		}
 		if first {
-			r.View.Log.Error("no leader, or no room on the disk, for the isolation timeout: sending nsqds elsewhere",
-				"timeout", r.Cfg.IsolationTimeout)
+			r.log.Error("no leader, or no room on the disk, for the isolation timeout: sending nsqds elsewhere",
+				"timeout", r.isolationTimeout)
 		}
-		r.sessions.EvictAll()
+		sessions.EvictAll()
 	})
 	return nil
 }
@@ -43,12 +45,12 @@ func isolated(leaderless, timeout time.Duration) bool { return leaderless >= tim
 // ConnectedToLeader reports whether this replica is connected to a leader, or is the leader, and
 // has room on its disk. It does not block.
 func (r *Reads) ConnectedToLeader() bool {
-	term := r.View.Term()
-	if !term.Own && r.View.Port.LosesBatches() && r.journal.Length() > 0 {
+	term := r.leadership.Term()
+	if !term.Own && r.client.LosesBatches() && r.journal.Length() > 0 {
 		return false // Small requests pass, but the changes of nsqds do not.
 	}
-	return r.View.Stores.Space.Full() == nil &&
-		isConnected(term.HasLeader(), term.Own, ageOf(time.Now(), loadTime(&r.answered)), r.Cfg.IsolationTimeout)
+	return r.space.Full() == nil &&
+		isConnected(term.HasLeader(), term.Own, ageOf(time.Now(), loadTime(&r.answered)), r.isolationTimeout)
 }
 
 // maxUnanswered is how long a leader may leave this replica's requests unanswered before the replica counts as

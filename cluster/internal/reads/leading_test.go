@@ -17,10 +17,9 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
@@ -54,33 +53,36 @@ func (o *otherVoter) RoundTrip(req *http.Request) (*http.Response, error) {
 // only voter, so it needs the answer of that one, which is in its term.
 func newLeader(t *testing.T) (*Reads, *otherVoter) {
 	t.Helper()
-	other, port := new(otherVoter), &wire.Port{Book: peers.NewTable()}
-	v := &view.View{
-		Raft:      raftleader.Start(t, "other"),
-		Registry:  fsm.New(),
-		Port:      port,
-		Caller:    wire.NewClient(port),
-		Transport: new(wire.Transport),
-		Stores:    &storage.Stores{Log: raft.NewInmemStore()},
-		Data:      &storage.DataPath{ID: "me"},
-	}
-	v.Caller.HTTP.Transport = other
-	if err := v.Raft.Barrier(eventually.Soon).Error(); err != nil {
+	other, table := new(otherVoter), peers.NewTable()
+	node := raftleader.Start(t, "other")
+	if err := node.Barrier(eventually.Soon).Error(); err != nil {
 		t.Fatal(err)
 	}
-	v.Applied = new(await.Progress)
-	v.Applied.Set(v.Raft.CommitIndex())
-	v.Configuration = servers.NewConfiguration("me", v.Raft, nil)
-	v.Leadership = servers.NewLeadership("other", v.Raft)
-	v.Term().Establish()
-	other.Store(v.Raft.CurrentTerm())
-	return &Reads{View: v, Cfg: Config{RaftTimeout: time.Second}}, other
+	transport := raftnet.New(raftnet.Config{Peers: table})
+	t.Cleanup(func() { _ = transport.Close() })
+	r := New(Config{
+		ID:          "me",
+		RaftTimeout: time.Second,
+		Raft:        node,
+		Contacts:    transport,
+		Servers:     servers.NewConfiguration("me", node, nil),
+		Leadership:  servers.NewLeadership("other", node),
+		Registry:    fsm.New(),
+		Applied:     new(await.Progress),
+		Peers:       table,
+		Client:      rpc.NewClientWithTransport(other, table),
+		Background:  new(await.Group),
+	})
+	r.applied.Set(node.CommitIndex())
+	r.leadership.Term().Establish()
+	other.Store(node.CurrentTerm())
+	return r, other
 }
 
 // A leader is confirmed only by voters that are in its term.
 func TestConfirmLeadership(t *testing.T) {
 	r, other := newLeader(t)
-	term := r.View.Raft.CurrentTerm()
+	term := r.raft.CurrentTerm()
 	for theirs, want := range map[uint64]bool{term: true, term - 1: false, term + 1: false, 0: false} {
 		other.Store(theirs)
 		if err := r.confirmLeadership(t.Context(), term); (err == nil) != want {
@@ -104,18 +106,18 @@ func TestLeaderWithoutContactIsConfirmed(t *testing.T) {
 // A read index covers what is committed, so the leader waits until its registry has applied that much.
 func TestReadIndexIsApplied(t *testing.T) {
 	r, _ := newLeader(t)
-	applied := r.View.Applied.Load()
-	r.View.Applied.Set(0)
+	applied := r.applied.Load()
+	r.applied.Set(0)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := r.readIndex(ctx, consistency.Leader); !errors.Is(err, api.ErrNotReached) {
 		t.Errorf("nothing is applied: error %v", err)
 	}
-	r.View.Applied.Set(applied)
+	r.applied.Set(applied)
 	if _, err := r.readIndex(t.Context(), consistency.Leader); err != nil {
 		t.Errorf("everything is applied: %v", err)
 	}
-	r.View.Term().Suspend()
+	r.leadership.Term().Suspend()
 	if _, err := r.readIndex(t.Context(), consistency.Leader); !errors.Is(err, errNotLeading) {
 		t.Errorf("nothing is committed in its term: error %v", err)
 	}
@@ -146,13 +148,13 @@ func askedBy(t *testing.T, r *Reads, level consistency.Level) *http.Response {
 	mux := http.NewServeMux()
 	r.RegisterHandlers(mux)
 	w := httptest.NewRecorder()
-	mux.ServeHTTP(w, httptest.NewRequest(http.MethodGet, wire.ReadIndexPath+"?level="+level.String(), nil))
+	mux.ServeHTTP(w, httptest.NewRequest(http.MethodGet, rpc.ReadIndexPath+"?level="+level.String(), nil))
 	return w.Result()
 }
 
 // lastContact sets the leader's last contact with a majority.
 func (r *Reads) lastContact(at time.Time) {
-	r.majority.Store(&majorityContact{r.View.Raft.CurrentTerm(), time.Now().Add(time.Hour), at})
+	r.majority.Store(&majorityContact{r.raft.CurrentTerm(), time.Now().Add(time.Hour), at})
 }
 
 // indexFor returns readIndex for one consistency.
@@ -194,7 +196,7 @@ func TestReadIndexForAFollower(t *testing.T) {
 	other.Store(0)
 	check("the voter does not answer", consistency.Linearizable, http.StatusServiceUnavailable)
 	check("the voter does not answer", consistency.Leader, http.StatusOK)
-	if err := r.View.Raft.Shutdown().Error(); err != nil {
+	if err := r.raft.(*raft.Raft).Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
 	check("it is not the leader", consistency.Leader, http.StatusServiceUnavailable)
@@ -228,7 +230,7 @@ func TestAgeOfAReadIndex(t *testing.T) {
 // ageOfAnswer returns the age that r tells a follower with a read index.
 func ageOfAnswer(t *testing.T, r *Reads) time.Duration {
 	t.Helper()
-	us, err := strconv.ParseInt(askedBy(t, r, consistency.Leader).Header.Get(wire.AgeHeader), 10, 64)
+	us, err := strconv.ParseInt(askedBy(t, r, consistency.Leader).Header.Get(rpc.AgeHeader), 10, 64)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -252,10 +254,10 @@ func TestAgeOfTheLastContact(t *testing.T) {
 // A leader does not count itself twice, as a voter and as one that confirms it.
 func TestLeaderDoesNotConfirmItself(t *testing.T) {
 	r, other := newLeader(t)
-	term := r.View.Raft.CurrentTerm()
-	r.View.Raft.AddVoter("me", "me", 0, 0)
+	term := r.raft.CurrentTerm()
+	r.raft.(*raft.Raft).AddVoter("me", "me", 0, 0)
 	eventually.True(t, eventually.Soon, "two voters", func() error {
-		if n := len(r.View.Voters()); n != 2 {
+		if n := len(r.servers.Voters()); n != 2 {
 			return fmt.Errorf("%d voters", n)
 		}
 		return nil
@@ -276,7 +278,7 @@ func TestLeaderDoesNotConfirmItself(t *testing.T) {
 func TestReadIndexOfALostTerm(t *testing.T) {
 	r, other := newLeader(t)
 	other.asked = func() {
-		if err := r.View.Raft.Shutdown().Error(); err != nil {
+		if err := r.raft.(*raft.Raft).Shutdown().Error(); err != nil {
 			t.Error(err)
 		}
 	}
@@ -295,13 +297,13 @@ func TestFreshnessOfALeader(t *testing.T) {
 	if asOf := r.FreshAsOf(); asOf.Before(before) {
 		t.Errorf("fresh as of %s ago", time.Since(asOf))
 	}
-	applied := r.View.Applied.Load()
-	r.View.Applied.Set(0)
+	applied := r.applied.Load()
+	r.applied.Set(0)
 	if asOf := r.FreshAsOf(); !asOf.IsZero() {
 		t.Errorf("nothing is applied, and it is fresh as of %s ago", time.Since(asOf))
 	}
-	r.View.Applied.Set(applied)
-	r.View.Term().Suspend()
+	r.applied.Set(applied)
+	r.leadership.Term().Suspend()
 	if asOf := r.FreshAsOf(); !asOf.IsZero() {
 		t.Errorf("it answers no reads, and is fresh as of %s ago", time.Since(asOf))
 	}
@@ -314,7 +316,7 @@ func TestTermForOthers(t *testing.T) {
 	r.RegisterHandlers(mux)
 	w := httptest.NewRecorder()
 	mux.ServeHTTP(w, httptest.NewRequest(http.MethodGet, termPath, nil))
-	if got, want := w.Body.String(), strconv.FormatUint(r.View.Raft.CurrentTerm(), 10); got != want {
+	if got, want := w.Body.String(), strconv.FormatUint(r.raft.CurrentTerm(), 10); got != want {
 		t.Errorf("%q, want %s", got, want)
 	}
 }

@@ -1,20 +1,14 @@
 package reads
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/wire"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
@@ -27,50 +21,12 @@ const (
 	// roundWait limits one request for a read index.
 	roundWait  = 500 * time.Millisecond
 	roundRetry = 10 * time.Millisecond
-	// slowAnswer is when a leader that has no index yet answers with an error. It is less than wire.CallTimeout,
+	// slowAnswer is when a leader that has no index yet answers with an error. It is less than rpc.CallTimeout,
 	// because followers must get an answer: they take a leader that does not answer for lost.
-	slowAnswer = wire.CallTimeout * 4 / 5
+	slowAnswer = rpc.CallTimeout * 4 / 5
 
 	termPath = "/term"
 )
-
-// Reads answers reads at a chosen consistency, and measures how fresh this replica is. Use New.
-type Reads struct {
-	View *view.View
-	Cfg  Config
-	Freshness
-
-	// LeaderIndex and LinearizableIndex combine the concurrent requests for a read index.
-	LeaderIndex, LinearizableIndex *await.Batcher[uint64]
-	unanswered                     sync.Map // ids of the voters that have not answered the last request for their term
-
-	journal  *journal.Journal
-	sessions *journal.Sessions
-	overlay  *overlay.Overlay // nil for none
-
-	Leaderless atomic.Int64 // nanoseconds without a leader
-}
-
-// Config has the fields of a replica's Config that matter to reads.
-type Config struct {
-	RaftTimeout, IsolationTimeout time.Duration
-	ReadWait                      time.Duration // replaces ReadWait if it is positive
-}
-
-// New returns the Reads of a replica that has queued its first change after the time started.
-func New(
-	v *view.View,
-	cfg Config,
-	started time.Time,
-	j *journal.Journal,
-	sessions *journal.Sessions,
-	o *overlay.Overlay,
-) *Reads {
-	r := &Reads{View: v, Cfg: cfg, Freshness: Freshness{Started: started}, journal: j, sessions: sessions, overlay: o}
-	r.LeaderIndex, r.LinearizableIndex = await.NewBatcher(r.askIndex(consistency.Leader)),
-		await.NewBatcher(r.askIndex(consistency.Linearizable))
-	return r
-}
 
 // ReadWait is how long Read waits for changes that were answered OK.
 const ReadWait = 250 * time.Millisecond
@@ -83,12 +39,12 @@ func (r *Reads) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	if r.journal.Applied.Load() == 0 {
 		return nil, api.ErrNotReady
 	}
-	if acked := r.journal.AckedFor(topic); acked > r.journal.Applied.Load() && r.View.Stores.Space.Full() == nil {
-		ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.Cfg.ReadWait, ReadWait))
+	if acked := r.journal.AckedFor(topic); acked > r.journal.Applied.Load() && r.space.Full() == nil {
+		ctx, cancel := context.WithTimeout(ctx, r.readWait)
 		defer cancel()
 		_ = r.journal.Wait(ctx, acked) // after a timeout the state is returned as it is
 	}
-	return r.View.Registry.State(), nil
+	return r.registry.State(), nil
 }
 
 // ReadFresh waits until this replica has applied what a read of the given consistency must see, and returns the newest
@@ -106,13 +62,13 @@ func (r *Reads) ReadFresh(ctx context.Context, level consistency.Level, topic st
 	for {
 		index, err := rounds.Do(ctx)
 		if err == nil {
-			err = r.View.Applied.Wait(ctx, index)
+			err = r.applied.Wait(ctx, index)
 		}
 		if err == nil {
 			return r.Read(ctx, topic)
 		}
 		if !await.Sleep(ctx, roundRetry) {
-			if !r.View.Term().HasLeader() {
+			if !r.leadership.Term().HasLeader() {
 				return nil, api.ErrNoLeader
 			}
 			return nil, fmt.Errorf("%w: %w", api.ErrNotConfirmed, err)
@@ -124,15 +80,15 @@ func (r *Reads) ReadFresh(ctx context.Context, level consistency.Level, topic st
 // second.
 func (r *Reads) askIndex(level consistency.Level) func(context.Context) (uint64, error) {
 	return func(ctx context.Context) (uint64, error) {
-		ctx, cancel := context.WithTimeout(ctx, r.View.Port.Book.ScaleTimeout(roundWait))
+		ctx, cancel := context.WithTimeout(ctx, r.peers.ScaleTimeout(roundWait))
 		defer cancel()
-		switch term := r.View.Term(); {
+		switch term := r.leadership.Term(); {
 		case !term.HasLeader():
 			return 0, api.ErrNoLeader
 		case term.Own:
 			return r.readIndex(ctx, level)
 		default:
-			return r.View.Caller.Number(ctx, term.Leader, wire.ReadIndexPath+"?level="+level.String())
+			return r.client.Number(ctx, term.Leader, rpc.ReadIndexPath+"?level="+level.String())
 		}
 	}
 }
@@ -147,24 +103,24 @@ var errNotLeading = errors.New("this replica is not the leader, or has not commi
 // This is Raft's readIndex (Ongaro's thesis, 6.4) with one change. The library's VerifyLeader also counts answers to
 // heartbeats that were sent before the call, so readIndex asks the voters for their terms instead.
 func (r *Reads) readIndex(ctx context.Context, level consistency.Level) (uint64, error) {
-	term := r.View.Term()
+	term := r.leadership.Term()
 	if _, established := term.Established(); !established {
 		return 0, errNotLeading
 	}
-	committed := r.View.Raft.CommitIndex()
-	if mustConfirm(level, time.Since(r.lastMajority(time.Now())), r.Cfg.RaftTimeout) {
+	committed := r.raft.CommitIndex()
+	if mustConfirm(level, time.Since(r.lastMajority(time.Now())), r.raftTimeout) {
 		if err := r.confirmLeadership(ctx, term.Number); err != nil {
 			return 0, err
 		}
 	}
-	if r.View.Term() != term {
+	if r.leadership.Term() != term {
 		return 0, errNotLeading
 	}
 	// an established leader commits no entry that the registry does not get
-	if r.View.Applied.Wait(ctx, committed) != nil {
+	if r.applied.Wait(ctx, committed) != nil {
 		return 0, api.ErrNotReached
 	}
-	return r.View.Registry.Head().Index(), nil
+	return r.registry.Head().Index(), nil
 }
 
 // mustConfirm reports whether a leader has to ask the voters before it answers a read. It heard from a majority contact
@@ -178,11 +134,11 @@ func mustConfirm(level consistency.Level, contact, lease time.Duration) bool {
 // given term, in which this replica is the leader. A voter in that term has not voted in a later one, so no later
 // leader can have committed anything when the requests were sent.
 func (r *Reads) confirmLeadership(ctx context.Context, term uint64) error {
-	voters := r.View.Voters()
+	voters := r.servers.Voters()
 	agreed := make(chan bool, len(voters))
-	count := tally{needed: answersNeeded(voters, r.View.Data.ID)}
+	count := tally{needed: answersNeeded(voters, r.id)}
 	for id := range voters {
-		if id == r.View.Data.ID {
+		if id == r.id {
 			continue
 		}
 		if r.askTerm(id, func(theirs uint64, err error) { agreed <- err == nil && theirs == term }) {
@@ -234,15 +190,15 @@ func answersNeeded(voters map[string]bool, leader string) int {
 	return need
 }
 
-// askTerm asks a voter for its term and calls answered with the result, within wire.CallTimeout and on another
+// askTerm asks a voter for its term and calls answered with the result, within rpc.CallTimeout and on another
 // goroutine. It returns false and does nothing if that voter has not answered the last request yet. The request goes on
 // when its caller no longer needs it, because a cancelled one would cost the connection.
 func (r *Reads) askTerm(id string, answered func(term uint64, err error)) bool {
 	if _, busy := r.unanswered.LoadOrStore(id, true); busy {
 		return false
 	}
-	r.View.Port.Go(func() {
-		term, err := r.View.Caller.Number(context.Background(), id, termPath)
+	r.background.Go(func() {
+		term, err := r.client.Number(context.Background(), id, termPath)
 		r.unanswered.Delete(id)
 		answered(term, err)
 	})
@@ -254,26 +210,26 @@ func (r *Reads) askTerm(id string, answered func(term uint64, err error)) bool {
 func (r *Reads) RegisterHandlers(mux *http.ServeMux) {
 	write := func(w http.ResponseWriter, n uint64) { _, _ = w.Write(strconv.AppendUint(nil, n, 10)) }
 	mux.HandleFunc("GET "+termPath, func(w http.ResponseWriter, _ *http.Request) {
-		write(w, r.View.Raft.CurrentTerm())
+		write(w, r.raft.CurrentTerm())
 	})
-	mux.HandleFunc("GET "+wire.ReadIndexPath, func(w http.ResponseWriter, req *http.Request) {
+	mux.HandleFunc("GET "+rpc.ReadIndexPath, func(w http.ResponseWriter, req *http.Request) {
 		rounds := r.LinearizableIndex
 		if req.URL.Query().Get("level") == consistency.Leader.String() {
 			rounds = r.LeaderIndex
 		}
-		if !r.View.Term().Own { // it must not pass the request on, because two replicas might do so for ever
+		if !r.leadership.Term().Own { // it must not pass the request on, because two replicas might do so for ever
 			http.Error(w, errNotLeading.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		majority := r.lastMajority(time.Now()) // before the index, so that the index covers what was committed by then
-		ctx, cancel := context.WithTimeout(req.Context(), r.View.Port.Book.ScaleTimeout(slowAnswer))
+		ctx, cancel := context.WithTimeout(req.Context(), r.peers.ScaleTimeout(slowAnswer))
 		defer cancel()
 		index, err := rounds.Do(ctx)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
-		w.Header().Set(wire.AgeHeader, strconv.FormatInt(time.Since(majority).Microseconds(), 10))
+		w.Header().Set(rpc.AgeHeader, strconv.FormatInt(time.Since(majority).Microseconds(), 10))
 		write(w, index)
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/await"
@@ -21,7 +20,7 @@ func TestReadEndsBeforeItsClientGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		silent := await.NewBatcher[uint64](nil) // it never runs, as if no leader answered
 		r := &Reads{
-			View:              &view.View{Leadership: servers.NewLeadership("me", &raft.Raft{})},
+			leadership:        servers.NewLeadership("me", &raft.Raft{}),
 			LeaderIndex:       silent,
 			LinearizableIndex: silent,
 		}

@@ -10,7 +10,10 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/platform"
@@ -19,18 +22,75 @@ import (
 // nameWait is how long name servers may take before they count as silent.
 const nameWait = 2 * time.Second
 
-// Reporter finds out what this replica tells others about itself, besides its peers.Stats. Set the
-// exported fields before any call. Its methods may be called from any goroutine.
-type Reporter struct {
-	View      *view.View
+// Prober asks the replica at a cluster address to describe itself. *port.Port implements it.
+type Prober interface {
+	Probe(ctx context.Context, id, address string) (peers.Hello, error)
+}
+
+// ReporterConfig holds the settings and dependencies of a Reporter.
+type ReporterConfig struct {
+	// Started is when this replica started.
+	Started time.Time
+	// Temporary is true if the data path is deleted when the process exits.
+	Temporary bool
+	// Needs lists the hosts, with or without a port, that this replica must be able to resolve.
+	Needs []string
+	// Describe, if set, adds what only the client ports know to a report.
+	Describe func(*findings.Report)
+
+	Data      *storage.DataPath
+	Registry  *fsm.Registry
 	Journal   *journal.Journal
 	Sessions  *journal.Sessions
-	Started   time.Time
-	Temporary bool                   // the data path ends with this process
-	Needs     []string               // hosts, with or without a port, of which a replica needs the addresses
-	Overlay   *overlay.Overlay       // nil for none
-	Describe  func(*findings.Report) // adds what only the ports for clients know; nil for nothing
-	Errors    *findings.ErrorLog
+	Overlay   *overlay.Overlay // may be nil
+	Servers   *servers.Configuration
+	Directory *servers.Directory
+	Peers     *peers.Table
+	Detector  *peers.FailureDetector
+	Prober    Prober
+	Errors    *findings.ErrorLog // may be nil
+}
+
+// NewReporter returns a Reporter. The caller must call Look periodically.
+func NewReporter(cfg ReporterConfig) *Reporter {
+	return &Reporter{
+		started:   cfg.Started,
+		temporary: cfg.Temporary,
+		needs:     cfg.Needs,
+		describe:  cfg.Describe,
+		data:      cfg.Data,
+		registry:  cfg.Registry,
+		journal:   cfg.Journal,
+		sessions:  cfg.Sessions,
+		overlay:   cfg.Overlay,
+		servers:   cfg.Servers,
+		directory: cfg.Directory,
+		peers:     cfg.Peers,
+		detector:  cfg.Detector,
+		prober:    cfg.Prober,
+		errorLog:  cfg.Errors,
+	}
+}
+
+// Reporter builds the findings.Report that this replica sends to the other replicas. It is safe for
+// concurrent use.
+type Reporter struct {
+	started   time.Time
+	temporary bool
+	needs     []string
+	describe  func(*findings.Report)
+
+	data      *storage.DataPath
+	registry  *fsm.Registry
+	journal   *journal.Journal
+	sessions  *journal.Sessions
+	overlay   *overlay.Overlay
+	servers   *servers.Configuration
+	directory *servers.Directory
+	peers     *peers.Table
+	detector  *peers.FailureDetector
+	prober    Prober
+	errorLog  *findings.ErrorLog
 
 	// restarts is only used by Look.
 	restarts restartTracker
@@ -48,16 +108,16 @@ type Reporter struct {
 func (p *Reporter) Report() findings.Report {
 	now := time.Now()
 	s := findings.Report{
-		UptimeMS:  now.Sub(p.Started).Milliseconds(),
-		DataPath:  absolute(p.View.Data.Dir),
-		Temporary: p.Temporary,
+		UptimeMS:  now.Sub(p.started).Milliseconds(),
+		DataPath:  absolute(p.data.Dir),
+		Temporary: p.temporary,
 		ClockMS:   now.UnixMilli(), // wall clock: others compare it with theirs
-		Overlay:   p.Overlay.On(),
+		Overlay:   p.overlay.On(),
 		Refused:   make(map[string]string),
 	}
 	s.OpenFiles, s.MaxFiles = platform.FilesInUse()
-	for id := range p.View.Servers() {
-		if why := p.View.Refusal(id); why != "" {
+	for id := range p.servers.All() {
+		if why := p.detector.Refusal(id); why != "" {
 			s.Refused[id] = why
 		}
 	}
@@ -66,8 +126,8 @@ func (p *Reporter) Report() findings.Report {
 	s.RestartLoops = p.loops
 	s.Strays = p.strays
 	p.mu.Unlock()
-	if p.Describe != nil {
-		p.Describe(&s)
+	if p.describe != nil {
+		p.describe(&s)
 	}
 	return s
 }
@@ -94,12 +154,12 @@ func (p *Reporter) Look(ctx context.Context) {
 	silent := p.namesAreSilent(ctx)
 	strays := p.findStrays(ctx)
 	loops := p.findRestartLoops(time.Now())
-	applied, pending := p.Journal.Applied.Load(), p.Journal.Length() > 0
+	applied, pending := p.journal.Applied.Load(), p.journal.Length() > 0
 	now := time.Now()
 	p.mu.Lock()
 	deleted := p.deleted
 	p.mu.Unlock()
-	deleted.look(p.View.Registry.State(), p.Sessions, now) // without the lock, because it reads all sessions
+	deleted.look(p.registry.State(), p.sessions, now) // without the lock, because it reads all sessions
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.silent = sinceWhen(p.silent, now, silent)
@@ -124,7 +184,7 @@ func sinceWhen(was, now time.Time, holds bool) time.Time {
 // namesAreSilent asks name servers for a name that this replica needs, and reports whether they do
 // not answer. A replica that knows only addresses needs none.
 func (p *Reporter) namesAreSilent(ctx context.Context) bool {
-	for _, address := range p.Needs {
+	for _, address := range p.needs {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
 			host = address
@@ -134,7 +194,7 @@ func (p *Reporter) namesAreSilent(ctx context.Context) bool {
 		}
 		ctx, cancel := context.WithTimeout(ctx, nameWait)
 		defer cancel()
-		_, err = p.View.Port.Book.Resolver.LookUp(ctx, host)
+		_, err = p.peers.Resolver.LookUp(ctx, host)
 		var answered *net.DNSError
 		return err != nil && (!errors.As(err, &answered) || !answered.IsNotFound)
 	}

@@ -24,7 +24,7 @@ func TestSince(t *testing.T) {
 // A replica that knows only addresses, or names of its own machine, needs no name servers.
 func TestNamesThatAreNotNeeded(t *testing.T) {
 	// without a View it can ask nobody
-	p := &Reporter{Needs: []string{"", "10.0.0.1", "10.0.0.1:5163", "[::1]:5163", "localhost:5163", "fe80::1"}}
+	p := &Reporter{needs: []string{"", "10.0.0.1", "10.0.0.1:5163", "[::1]:5163", "localhost:5163", "fe80::1"}}
 	if p.namesAreSilent(context.Background()) {
 		t.Error("name servers are silent")
 	}

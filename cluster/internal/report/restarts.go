@@ -83,16 +83,15 @@ func ownRestarts(state *fsm.State, name string, now time.Time) []restart {
 
 // findRestartLoops returns the replicas that keep restarting, by id. It also reports restarts to Errors.
 func (p *Reporter) findRestartLoops(now time.Time) map[string]findings.RestartLoop {
-	v := p.View
 	numbers := make(map[string]uint64)
-	for id := range v.ServerIDs() {
-		numbers[id] = v.Port.Book.Get(id).Start.Number
+	for id := range p.servers.ServerIDs() {
+		numbers[id] = p.peers.Get(id).Start.Number
 	}
-	p.Errors.ObserveStarts(numbers)
+	p.errorLog.ObserveStarts(numbers)
 	loops := p.restarts.observe(now, numbers)
-	if v.SoleServer() {
-		if loop, ok := restartLoop(ownRestarts(v.Registry.State(), v.Data.Name, now), now); ok {
-			loops[v.Data.ID] = loop
+	if p.servers.SoleServer() {
+		if loop, ok := restartLoop(ownRestarts(p.registry.State(), p.data.Name, now), now); ok {
+			loops[p.data.ID] = loop
 		}
 	}
 	return loops

@@ -35,23 +35,22 @@ const (
 // respond, and returns the ones that run in another cluster. It forgets a former peer once its
 // addresses belong to other replicas.
 func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
-	v := p.View
-	if v.Data.Cluster() == "" {
+	if p.data.Cluster() == "" {
 		return nil
 	}
-	candidates := slices.Clone(v.Data.Identity().Former)
+	candidates := slices.Clone(p.data.Identity().Former)
 	former := len(candidates)
-	for id := range v.ServerIDs() {
-		if v.LivenessOf(id).State != peers.Alive {
+	for id := range p.servers.ServerIDs() {
+		if p.detector.LivenessOf(id).State != peers.Alive {
 			candidates = append(candidates, storage.FormerPeer{
 				ID:        id,
-				Name:      v.NameOf(id),
-				Addresses: v.Port.Book.Addresses(id),
+				Name:      p.directory.NameOf(id),
+				Addresses: p.peers.Addresses(id),
 			})
 		}
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, v.Port.Book.ScaleTimeout(strayProbeWait))
+	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(strayProbeWait))
 	defer cancel()
 	results := make([]whereabouts, len(candidates))
 	var probes sync.WaitGroup
@@ -72,7 +71,7 @@ func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 	}
 	if len(remaining) < former {
 		// After an error, the next round tries again.
-		_ = v.Data.Update(func(me *storage.Identity) { me.Former = remaining })
+		_ = p.data.Update(func(me *storage.Identity) { me.Former = remaining })
 	}
 	return strays
 }
@@ -83,7 +82,7 @@ func (p *Reporter) locate(ctx context.Context, peer storage.FormerPeer) whereabo
 	var probes sync.WaitGroup
 	for _, address := range peer.Addresses {
 		probes.Go(func() {
-			if _, err := p.View.Port.Probe(ctx, peer.ID, address); err != nil {
+			if _, err := p.prober.Probe(ctx, peer.ID, address); err != nil {
 				rejections <- err.Error()
 			}
 		})

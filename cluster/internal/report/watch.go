@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/view"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
@@ -27,11 +27,19 @@ const (
 	leaderSilence = 3 * time.Second
 )
 
-// Watcher looks for what is wrong in the cluster. Set the exported fields before any call. Its
-// methods may be called from any goroutine.
+// NewWatcher returns the Watcher of the replica with the given name. closed explains why other
+// replicas cannot connect to this one, and is empty if they can.
+func NewWatcher(name, closed string, c *servers.Configuration, l *servers.Leadership, d *servers.Directory) *Watcher {
+	return &Watcher{name: name, closed: closed, servers: c, leadership: l, directory: d}
+}
+
+// Watcher computes the findings for the whole cluster. It is safe for concurrent use.
 type Watcher struct {
-	View   *view.View
-	Closed string // why other replicas cannot connect to this one, "" if they can
+	name       string
+	closed     string
+	servers    *servers.Configuration
+	leadership *servers.Leadership
+	directory  *servers.Directory
 
 	tracker findings.Tracker
 
@@ -52,7 +60,7 @@ func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.S
 		Reports:   make(map[string]findings.Report),
 		SlowWrite: storage.SlowWrite,
 		Links:     w.links(seen),
-		Closed:    w.Closed,
+		Closed:    w.closed,
 		Registry:  w.registryOf(state),
 	}
 	f.HasLeader = make(map[string]bool)
@@ -130,7 +138,7 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 // knows since when. look must call Judge. Run logs what concerns this replica, and all of it on the
 // leader. It then returns nil.
 func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog.Logger) error {
-	concerns := func(f api.Finding) bool { return w.View.Term().Own || slices.Contains(f.Where, w.View.Data.Name) }
+	concerns := func(f api.Finding) bool { return w.leadership.Term().Own || slices.Contains(f.Where, w.name) }
 	await.Tick(ctx, period, func(time.Duration) {
 		look(ctx)
 		due, over := w.tracker.Due(time.Now(), concerns)
@@ -146,10 +154,9 @@ func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog
 
 // links returns the links between voters. Before a replica knows them, all that do not only read count.
 func (w *Watcher) links(seen map[string]peers.Seen) (links []findings.Link) {
-	v := w.View
-	voters := v.Voters()
+	voters := w.servers.Voters()
 	for id := range seen {
-		if len(v.Servers()) == 0 && !v.IsReader(id) {
+		if len(w.servers.All()) == 0 && !w.directory.IsReader(id) {
 			voters[id] = true
 		}
 	}
@@ -158,8 +165,8 @@ func (w *Watcher) links(seen map[string]peers.Seen) (links []findings.Link) {
 		for to, ms := range said.RoundTripsMS {
 			if roundTrip := time.Duration(ms) * time.Millisecond; voters[to] {
 				links = append(links, findings.Link{
-					From:      v.NameOf(from),
-					To:        v.NameOf(to),
+					From:      w.directory.NameOf(from),
+					To:        w.directory.NameOf(to),
 					RoundTrip: roundTrip,
 					Timeout:   time.Duration(said.RaftTimeoutMS) * time.Millisecond,
 					Needed:    peers.NeededRaftTimeout(roundTrip),

@@ -13,17 +13,22 @@ import (
 // not be committed yet. Only methods that take a context block.
 type Configuration struct {
 	own   string // id of this replica
-	raft  *raft.Raft
+	raft  ConfigurationSource
 	asker peers.Asker // asks other replicas whether they answer
 }
 
+// ConfigurationSource supplies Raft's latest configuration. *raft.Raft implements it.
+type ConfigurationSource interface {
+	GetConfiguration() raft.ConfigurationFuture
+}
+
 // NewConfiguration returns the Configuration that r has. own is the id of this replica, and a asks the others.
-func NewConfiguration(own string, r *raft.Raft, a peers.Asker) *Configuration {
+func NewConfiguration(own string, r ConfigurationSource, a peers.Asker) *Configuration {
 	return &Configuration{own, r, a}
 }
 
-// Servers returns all servers, by id.
-func (c *Configuration) Servers() map[string]raft.Server {
+// All returns all servers, by id.
+func (c *Configuration) All() map[string]raft.Server {
 	servers := make(map[string]raft.Server)
 	for _, s := range c.raft.GetConfiguration().Configuration().Servers {
 		servers[string(s.ID)] = s
@@ -34,7 +39,7 @@ func (c *Configuration) Servers() map[string]raft.Server {
 // ServerIDs returns the set of the ids of all servers, this replica included.
 func (c *Configuration) ServerIDs() map[string]bool {
 	ids := make(map[string]bool)
-	for id := range c.Servers() {
+	for id := range c.All() {
 		ids[id] = true
 	}
 	return ids
@@ -42,13 +47,13 @@ func (c *Configuration) ServerIDs() map[string]bool {
 
 // OtherServers returns the sorted ids of all servers, except this replica.
 func (c *Configuration) OtherServers() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Servers())), func(id string) bool { return id == c.own })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.All())), func(id string) bool { return id == c.own })
 }
 
 // Voters returns the set of the ids of all servers that vote, this replica included.
 func (c *Configuration) Voters() map[string]bool {
 	voters := make(map[string]bool)
-	for id, server := range c.Servers() {
+	for id, server := range c.All() {
 		if server.Suffrage == raft.Voter {
 			voters[id] = true
 		}
@@ -68,7 +73,7 @@ func (c *Configuration) OtherVoters() []string {
 }
 
 // Removed reports whether this replica was removed from its cluster, as far as it knows.
-func (c *Configuration) Removed() bool { return isRemoved(c.own, c.Servers()) }
+func (c *Configuration) Removed() bool { return isRemoved(c.own, c.All()) }
 
 // isRemoved reports whether the servers are those of a cluster without the given replica. A replica that is part of no
 // cluster yet knows no servers.
@@ -79,6 +84,6 @@ func isRemoved(id string, servers map[string]raft.Server) bool {
 
 // SoleServer reports whether this replica is the only server of its cluster.
 func (c *Configuration) SoleServer() bool {
-	servers := c.Servers()
+	servers := c.All()
 	return len(servers) == 1 && !isRemoved(c.own, servers)
 }

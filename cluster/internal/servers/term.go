@@ -101,7 +101,7 @@ type Leadership struct {
 func NewLeadership(own string, r Raft) *Leadership {
 	l := &Leadership{raft: r, own: own}
 	l.now.Store(l.begin("", 0))
-	l.Now()
+	l.Term()
 	return l
 }
 
@@ -117,8 +117,8 @@ func (l *Leadership) begin(leader string, number uint64) *Term {
 	}
 }
 
-// Now returns the present Term. It asks Raft, so the result is never older than the call. It does not block.
-func (l *Leadership) Now() *Term {
+// Term returns the present Term. It asks Raft, so the result is never older than the call. It does not block.
+func (l *Leadership) Term() *Term {
 	if now := l.now.Load(); l.isPresent(now) {
 		return now
 	}
@@ -157,7 +157,7 @@ func (l *Leadership) ask() (leader string, number uint64) {
 // Await blocks until a Term is as wanted, and returns it. ok is false if the context ends before that.
 func (l *Leadership) Await(ctx context.Context, wanted func(*Term) bool) (t *Term, ok bool) {
 	for {
-		t := l.Now()
+		t := l.Term()
 		if ctx.Err() != nil {
 			return t, false
 		}
@@ -186,7 +186,7 @@ func (l *Leadership) Follow(ctx context.Context, r *raft.Raft) error {
 	r.RegisterObserver(observer)
 	defer r.DeregisterObserver(observer)
 	for {
-		l.Now()
+		l.Term()
 		select {
 		case <-ctx.Done():
 			return nil

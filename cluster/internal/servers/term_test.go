@@ -50,7 +50,7 @@ func isOver(t *Term) bool {
 func TestTermsFollowEachOther(t *testing.T) {
 	r := new(fakeRaft)
 	l := NewLeadership("me", r)
-	last := l.Now()
+	last := l.Term()
 	if last.HasLeader() || last.Own || last.Led() != 0 {
 		t.Errorf("before an election: %+v", last)
 	}
@@ -65,7 +65,7 @@ func TestTermsFollowEachOther(t *testing.T) {
 		{"", 6, 0, true}, {"me", 7, 7, false}, {"me", 8, 8, false},
 	} {
 		r.elect(c.leader, c.term)
-		now := l.Now()
+		now := l.Term()
 		if same := now == last; same != c.same || isOver(last) == c.same || isOver(now) {
 			t.Errorf("%q leads in term %d: the same as before: %v, the last is over: %v",
 				c.leader, c.term, same, isOver(last))
@@ -85,12 +85,12 @@ func TestEstablished(t *testing.T) {
 	l := NewLeadership("me", r)
 	is := func(when string, want bool) {
 		t.Helper()
-		if _, got := l.Now().Established(); got != want {
+		if _, got := l.Term().Established(); got != want {
 			t.Errorf("%s: %v", when, got)
 		}
 	}
 	is("elected", false)
-	first := l.Now()
+	first := l.Term()
 	first.Establish()
 	is("after a commit", true)
 	resume := first.Suspend()
@@ -111,7 +111,7 @@ func TestAwait(t *testing.T) {
 			for i, leader := range []string{"other", "", "me"} {
 				time.Sleep(time.Second)
 				r.elect(leader, uint64(i+1))
-				l.Now()
+				l.Term()
 			}
 		}()
 		begun := time.Now()
@@ -125,7 +125,7 @@ func TestAwait(t *testing.T) {
 		ctx, cancel := own.Context(t.Context())
 		defer cancel()
 		r.elect("", 4)
-		l.Now()
+		l.Term()
 		if own.Lasts(t.Context(), time.Hour) {
 			t.Error("it lasts though it is over")
 		}

@@ -1,0 +1,63 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+// snapshotWait is how long a compaction waits for its snapshot.
+const snapshotWait = time.Minute
+
+// compactor bounds the size of the log in bytes, because hashicorp/raft bounds only the number of entries: see
+// storage.CountedLog.
+type compactor struct {
+	stores *storage.Stores
+	raft   *raft.Raft
+	log    *slog.Logger
+}
+
+// run compacts the log whenever it has grown too large, until the context ends.
+func (c *compactor) run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-c.stores.Counted.Grown:
+		}
+		if err := c.compact(ctx); err != nil && ctx.Err() == nil {
+			c.log.Warn("cannot compact the log yet", "error", err)
+			await.Sleep(ctx, snapshotInterval)
+		}
+	}
+}
+
+// lazySnapshot requests a snapshot only when its Error is called. The request itself may block, because the library
+// accepts it once the previous snapshot is done.
+type lazySnapshot func() raft.SnapshotFuture
+
+// Error implements raft.Future.
+func (s lazySnapshot) Error() error { return s().Error() }
+
+// compact takes a snapshot if one is due, and removes the entries that the newest one covers, except for the last few.
+func (c *compactor) compact(ctx context.Context) error {
+	log, snapshots := c.stores.Counted, c.stores.Snapshots
+	if due, _ := log.Excess(snapshots.Newest().Index); due {
+		ctx, cancel := context.WithTimeout(ctx, snapshotWait)
+		defer cancel()
+		if err := await.Future(ctx, lazySnapshot(c.raft.Snapshot)); err != nil &&
+			!errors.Is(err, raft.ErrNothingNewToSnapshot) {
+			return err
+		}
+	}
+	if _, upTo := log.Excess(snapshots.Newest().Index); upTo > 0 {
+		return storage.DeleteTo(c.stores.RaftLog, upTo)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+// GossipConfig holds the gossip addresses of a replica, and the addresses at which it looks for others.
+type GossipConfig = gossip.Config
+
+// startGossip starts gossip and gives it the addresses at which to look for other replicas. It may
+// block on a DNS lookup.
+func startGossip(
+	cfg Config,
+	data *storage.DataPath,
+	callbacks gossip.Callbacks,
+	members *gossip.Members,
+) (*gossip.Gossip, error) {
+	cfg.Gossip.Host = cfg.Host
+	cfg.Gossip.Deaf = cfg.hooks.deaf
+	g, err := gossip.Start(cfg.Gossip, callbacks, members, cfg.Logger)
+	if err != nil {
+		return nil, err
+	}
+	if !cfg.Left {
+		stored := data.Identity()
+		g.AddSeeds(gossip.WithPorts(cfg.Gossip.Join)...)
+		g.AddGiven(stored.Given...)
+		g.Remember(stored.Peers...)
+	}
+	return g, nil
+}
+
+// seeds returns the gossip addresses at which this replica looks for others: the -join addresses, and
+// the addresses stored in the data path.
+func seeds(cfg Config, data *storage.DataPath) []string {
+	if cfg.Left {
+		return nil
+	}
+	known := data.Identity()
+	return slices.Concat(gossip.WithPorts(cfg.Gossip.Join), known.Given, known.Peers)
+}
+
+// GossipPort returns the port on which gossip listens.
+func (r *Replica) GossipPort() int { return r.gossip.Port }
+
+// joinIfMissing makes gossip rejoin if a replica has a connection to this one but gossip does not
+// report it as a live member of this cluster.
+func (r *Replica) joinIfMissing(id string) {
+	m, known := r.members.Get(id)
+	if !known || !m.Alive || (m.Cluster != "" && m.Cluster != r.data.Cluster()) {
+		r.gossip.JoinSoon()
+	}
+}
+
+// announceFormat updates this replica's gossip metadata whenever a new log entry format takes effect.
+// It runs until ctx is canceled.
+func (r *Replica) announceFormat(ctx context.Context) error {
+	var announced uint64
+	await.Tick(ctx, duties.RaiseEvery, func(time.Duration) {
+		if inForce := r.registry.Head().Format(); inForce != announced {
+			announced = inForce
+			r.gossip.Update()
+		}
+	})
+	return nil
+}

@@ -1,0 +1,97 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// errDataRefused means that the data path does not hold the newest history of this replica's id.
+var errDataRefused = errors.New("this replica's data path is refused by its cluster")
+
+// identity describes this replica to the others, in handshakes and in gossip. It implements port.Local.
+type identity struct {
+	cfg      Config
+	start    start
+	data     *storage.DataPath
+	log      raft.LogStore
+	keys     *keys.Store
+	registry *fsm.Registry
+	journal  *journal.Journal
+	fail     func(error)
+
+	// gossipAddress is nil until gossip has bound its port. Earlier handshakes omit the address.
+	gossipAddress atomic.Pointer[string]
+	// left is true while this replica is leaving or has left its cluster, so that no leader adds it.
+	left atomic.Bool
+}
+
+// Self implements port.Local.
+func (i *identity) Self() port.Peer { return port.Peer{ID: i.data.ID, Cluster: i.data.Cluster()} }
+
+// meta returns what gossip tells others about this replica.
+func (i *identity) meta() gossip.Meta {
+	host, port, err := gossip.SplitHostPort(i.cfg.ClusterAdvertise)
+	if err != nil {
+		host, port = i.cfg.ClusterAdvertise, i.cfg.Listener.Addr().(*net.TCPAddr).Port
+	}
+	newest := i.start.starts.NewestStart()
+	return gossip.Meta{
+		ID:          i.data.ID,
+		Incarnation: i.journal.Incarnation(),
+		Name:        i.data.Name,
+		Cluster:     i.data.Cluster(),
+		Version:     i.cfg.Version,
+		Expect:      i.data.Identity().Expects(i.cfg.BootstrapExpect),
+		Reader:      i.cfg.Reader,
+		Left:        i.left.Load(),
+		Host:        i.cfg.Clients.Host,
+		TCP:         i.cfg.Clients.TCP,
+		HTTP:        i.cfg.Clients.HTTP,
+		ClusterHost: host,
+		ClusterPort: port,
+		Format:      i.cfg.knownFormat(),
+		InForce:     i.registry.Head().Format(),
+		Start:       newest.Number,
+		Nonce:       newest.Nonce,
+		TLS:         i.cfg.TLS.Use(),
+	}
+}
+
+// Hello implements port.Local.
+func (i *identity) Hello() peers.Hello {
+	me, address := i.meta(), ""
+	if bound := i.gossipAddress.Load(); bound != nil {
+		address = *bound
+	}
+	h := peers.Hello{
+		Replica:   peers.Announced(me, address),
+		Starts:    i.start.starts,
+		Last:      i.start.lastIndex,
+		Address:   me.ClusterAddress(),
+		Reader:    &me.Reader,
+		GossipKey: i.keys.Gossip().Used(),
+	}
+	// Raft may have acknowledged new entries already, and a shorter log than that looks like an older copy.
+	if last, err := i.log.LastIndex(); err == nil {
+		h.Last = max(h.Last, last)
+	}
+	return h
+}
+
+// DataRefused implements port.Local. It closes all connections at once, because a vote of this replica might elect a
+// leader that lacks an acknowledged change.
+func (i *identity) DataRefused(reason string) {
+	i.fail(fmt.Errorf("%w: %s", errDataRefused, reason))
+}

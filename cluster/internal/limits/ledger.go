@@ -1,0 +1,170 @@
+package limits
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+const (
+	// grantLifetime is how long the leader holds a name for another replica. It matters only if the
+	// change never commits, because a grant is dropped as soon as the name is in the registry.
+	grantLifetime = 10 * time.Second
+	// recountInterval bounds how long an expired grant is still counted while the log is idle.
+	recountInterval = time.Second
+)
+
+// registryName is a topic, or one of its channels if Channel is not empty.
+type registryName struct {
+	Topic   string `json:"topic"`
+	Channel string `json:"channel,omitempty"`
+}
+
+// in reports whether the name exists in s.
+func (n registryName) in(s *fsm.State) bool {
+	topic, channel, _ := s.Size(n.Topic, n.Channel)
+	return topic && (n.Channel == "" || channel)
+}
+
+// reservation holds a name from the check of the limits until its change is applied.
+type reservation struct {
+	name registryName
+	// number is the change's number in the local journal, or 0 until the change is queued.
+	number uint64
+	// expires is set only for a grant, which is a reservation that the leader holds for a follower.
+	expires time.Time
+}
+
+// ledgerSource returns the number of the last applied change of the local journal, and a state that
+// includes at least that change.
+type ledgerSource func() (applied uint64, state *fsm.State)
+
+// ledger counts the topics and channels that are in the registry or on their way into it, so that
+// concurrent requests cannot all take the last free slot. The zero value is empty. It is safe for
+// concurrent use.
+type ledger struct {
+	mu           sync.Mutex
+	reservations []*reservation
+	grants       int // how many of the reservations are grants
+
+	// The following fields hold the reserved names that the registry lacks. They are computed for
+	// one state and one journal position, and again when either has moved.
+	newTopics   map[string]bool
+	newChannels map[string]map[string]bool
+	index       uint64
+	applied     uint64
+	validUntil  time.Time
+}
+
+// reserve holds a name for a change of this replica, and reports whether the registry lacks it. The
+// caller must pass the reservation to finish unless a limit is exceeded.
+//
+// A name that exists is reserved too, because a deletion may be queued ahead of the change.
+func (l *ledger) reserve(source ledgerSource, limits Max, name registryName) (*reservation, bool, limitFlag) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	state := l.refresh(source)
+	r := &reservation{name: name}
+	return r, !name.in(state), l.add(state, limits, r)
+}
+
+// finish records the number under which the reserved change was queued, or releases the name if the
+// number is 0.
+func (l *ledger) finish(r *reservation, number uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r.number = number
+	if number == 0 {
+		l.reservations = slices.DeleteFunc(l.reservations, func(other *reservation) bool { return other == r })
+	}
+	if number <= l.applied {
+		l.validUntil = time.Time{}
+	}
+}
+
+// grant holds a name for a change of another replica.
+func (l *ledger) grant(source ledgerSource, limits Max, name registryName) limitFlag {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	state := l.refresh(source)
+	if name.in(state) {
+		return withinLimits
+	}
+	exceeded := l.add(state, limits, &reservation{name: name, expires: time.Now().Add(grantLifetime)})
+	if exceeded == withinLimits {
+		l.grants++
+	}
+	return exceeded
+}
+
+// observe drops the grants that the last entry has fulfilled. It must be called for every entry,
+// because a grant would keep its slot if the name were deleted before the ledger had seen it.
+func (l *ledger) observe(source ledgerSource) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.grants > 0 {
+		l.refresh(source)
+	}
+}
+
+// add stores a reservation unless it would exceed a limit. The caller holds the lock.
+func (l *ledger) add(state *fsm.State, limits Max, r *reservation) limitFlag {
+	topic, channel := r.name.Topic, r.name.Channel
+	hasTopic, hasChannel, channels := state.Size(topic, channel)
+	addsTopic := !hasTopic && !l.newTopics[topic]
+	addsChannel := channel != "" && !hasChannel && !l.newChannels[topic][channel]
+	switch {
+	case addsTopic && exceeds(state.Counts().Topics+len(l.newTopics)+1, limits.Topics):
+		return maxTopics
+	case addsChannel && exceeds(channels+len(l.newChannels[topic])+1, limits.ChannelsPerTopic):
+		return maxChannelsPerTopic
+	}
+	l.reservations = append(l.reservations, r)
+	l.count(state, r.name)
+	return withinLimits
+}
+
+// refresh returns the current state, after dropping the reservations that are over and counting the
+// rest against that state. The caller holds the lock.
+func (l *ledger) refresh(source ledgerSource) *fsm.State {
+	applied, state := source()
+	now := time.Now()
+	if state.Index() == l.index && applied == l.applied && now.Before(l.validUntil) {
+		return state
+	}
+	l.index = state.Index()
+	l.applied = applied
+	l.validUntil = now.Add(recountInterval)
+	l.reservations = slices.DeleteFunc(l.reservations, func(r *reservation) bool {
+		if r.expires.IsZero() {
+			return r.number != 0 && r.number <= applied
+		}
+		over := r.name.in(state) || now.After(r.expires)
+		if over {
+			l.grants--
+		}
+		return over
+	})
+	l.newTopics = make(map[string]bool)
+	l.newChannels = make(map[string]map[string]bool)
+	for _, r := range l.reservations {
+		l.count(state, r.name)
+	}
+	return state
+}
+
+// count records the parts of a reserved name that state lacks. The caller holds the lock.
+func (l *ledger) count(state *fsm.State, name registryName) {
+	hasTopic, hasChannel, _ := state.Size(name.Topic, name.Channel)
+	if !hasTopic {
+		l.newTopics[name.Topic] = true
+	}
+	if name.Channel != "" && !hasChannel {
+		if l.newChannels[name.Topic] == nil {
+			l.newChannels[name.Topic] = make(map[string]bool)
+		}
+		l.newChannels[name.Topic][name.Channel] = true
+	}
+}

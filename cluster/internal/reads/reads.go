@@ -1,0 +1,120 @@
+package reads
+
+import (
+	"cmp"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+// Raft is the part of *raft.Raft that Reads uses.
+type Raft interface {
+	CurrentTerm() uint64
+	CommitIndex() uint64
+}
+
+// Contacts reports when each of the given voters last acknowledged this replica as the leader of a
+// term. *raftnet.Transport implements it.
+type Contacts interface {
+	LastContacts(term uint64, ids []string) []time.Time
+}
+
+// Config holds the settings and dependencies of Reads.
+type Config struct {
+	// ID is this replica's ID.
+	ID               string
+	RaftTimeout      time.Duration
+	IsolationTimeout time.Duration
+	// ReadWait overrides the constant of the same name if it is positive.
+	ReadWait time.Duration
+	// Started is a time before this replica queued its first change.
+	Started time.Time
+
+	Raft       Raft
+	Contacts   Contacts
+	Servers    *servers.Configuration
+	Leadership *servers.Leadership
+	Registry   *fsm.Registry
+	// Applied is the index of the last entry that the registry has applied.
+	Applied *await.Progress
+	Journal *journal.Journal
+	Space   *storage.Space
+	Peers   *peers.Table
+	Client  *rpc.Client
+	// Background runs the RPCs that outlive the read that started them.
+	Background *await.Group
+	Log        *slog.Logger
+}
+
+// Reads serves reads at a chosen consistency level, and tracks how fresh this replica is.
+type Reads struct {
+	id               string
+	raftTimeout      time.Duration
+	isolationTimeout time.Duration
+	readWait         time.Duration
+
+	raft       Raft
+	contacts   Contacts
+	servers    *servers.Configuration
+	leadership *servers.Leadership
+	registry   *fsm.Registry
+	applied    *await.Progress
+	journal    *journal.Journal
+	space      *storage.Space
+	peers      *peers.Table
+	client     *rpc.Client
+	background *await.Group
+	log        *slog.Logger
+
+	Freshness
+
+	// LeaderIndex and LinearizableIndex batch concurrent requests for a read index.
+	LeaderIndex       *await.Batcher[uint64]
+	LinearizableIndex *await.Batcher[uint64]
+	// unanswered holds the IDs of the voters for which a request for their term is in flight.
+	unanswered sync.Map
+
+	// Leaderless is how long this replica has been without a leader, in nanoseconds.
+	Leaderless atomic.Int64
+	// Isolated is true once Leaderless has reached the isolation timeout.
+	Isolated atomic.Bool
+}
+
+// New returns a Reads. The caller must run KeepFresh, WatchIsolation and both batchers.
+func New(cfg Config) *Reads {
+	r := &Reads{
+		id:               cfg.ID,
+		raftTimeout:      cfg.RaftTimeout,
+		isolationTimeout: cfg.IsolationTimeout,
+		readWait:         cmp.Or(cfg.ReadWait, ReadWait),
+		raft:             cfg.Raft,
+		contacts:         cfg.Contacts,
+		servers:          cfg.Servers,
+		leadership:       cfg.Leadership,
+		registry:         cfg.Registry,
+		applied:          cfg.Applied,
+		journal:          cfg.Journal,
+		space:            cfg.Space,
+		peers:            cfg.Peers,
+		client:           cfg.Client,
+		background:       cfg.Background,
+		log:              cfg.Log,
+		Freshness:        Freshness{Started: cfg.Started},
+	}
+	r.LeaderIndex = await.NewBatcher(r.askIndex(consistency.Leader))
+	r.LinearizableIndex = await.NewBatcher(r.askIndex(consistency.Linearizable))
+	return r
+}
+
+// IsIsolated reports whether this replica has been without a leader for the isolation timeout.
+func (r *Reads) IsIsolated() bool { return r.Isolated.Load() }

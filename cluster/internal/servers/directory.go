@@ -1,0 +1,116 @@
+package servers
+
+import (
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// Directory resolves the names and roles of replicas. It combines Raft's configuration with what the
+// registry, gossip and the peer table know. Its methods do not block and are safe for concurrent use.
+type Directory struct {
+	id         string
+	reader     bool
+	servers    *Configuration
+	leadership *Leadership
+	registry   *fsm.Registry
+	members    *gossip.Members
+	peers      *peers.Table
+}
+
+// DirectoryConfig holds the dependencies of a Directory.
+type DirectoryConfig struct {
+	// ID is this replica's ID.
+	ID string
+	// Reader is true if this replica was started as a reader.
+	Reader     bool
+	Servers    *Configuration
+	Leadership *Leadership
+	Registry   *fsm.Registry
+	Members    *gossip.Members
+	Peers      *peers.Table
+}
+
+// NewDirectory returns a Directory.
+func NewDirectory(cfg DirectoryConfig) *Directory {
+	return &Directory{
+		id:         cfg.ID,
+		reader:     cfg.Reader,
+		servers:    cfg.Servers,
+		leadership: cfg.Leadership,
+		registry:   cfg.Registry,
+		members:    cfg.Members,
+		peers:      cfg.Peers,
+	}
+}
+
+// NameOf returns the name of a current or former replica, or "" if the ID is unknown.
+func (d *Directory) NameOf(id string) string {
+	if known, ok := d.registry.Head().Replica(id); ok {
+		return known.Name
+	}
+	if m, ok := d.members.Get(id); ok {
+		return m.Name
+	}
+	return d.peers.Name(id)
+}
+
+// IDOf returns the ID of the Raft server with the given name. It returns an error from package api
+// unless exactly one server has that name.
+func (d *Directory) IDOf(name string) (string, error) {
+	var found []string
+	for id := range d.servers.All() {
+		if d.NameOf(id) == name {
+			found = append(found, id)
+		}
+	}
+	return onlyID(name, found)
+}
+
+// onlyID returns the one id in found, the ids of all servers with the given name.
+func onlyID(name string, found []string) (string, error) {
+	switch len(found) {
+	case 1:
+		return found[0], nil
+	case 0:
+		return "", api.Errorf(api.ErrNoSuchReplica,
+			"no replica of this cluster is called %s: lookupctl members lists them", name)
+	}
+	return "", api.Errorf(api.ErrRefused, "%d replicas have the name %s (ids %s): give the id instead",
+		len(found), name, strings.Join(found, ", "))
+}
+
+// Role returns the role of a replica in this cluster.
+func (d *Directory) Role(id string) api.Role {
+	server, in := d.servers.All()[id]
+	return roleOf(server, in, d.leadership.Term().Leader, d.IsReader(id))
+}
+
+// roleOf returns the role of a server, or "none" if in is false.
+func roleOf(server raft.Server, in bool, leader string, reader bool) api.Role {
+	switch {
+	case !in:
+		return api.RoleNone
+	case string(server.ID) == leader:
+		return api.RoleLeader
+	case server.Suffrage == raft.Voter:
+		return api.RoleVoter
+	case reader:
+		return api.RoleReader
+	}
+	return api.RoleJoining
+}
+
+// IsReader reports whether a replica was started as a reader, which never votes. It consults the
+// peer table, so it also works for a replica that gossip cannot reach.
+func (d *Directory) IsReader(id string) bool {
+	if id == d.id {
+		return d.reader
+	}
+	return d.peers.Get(id).Reader
+}

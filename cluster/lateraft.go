@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// lateRaft is the one late binding in a replica. raft.NewRaft takes the transport, the stores and the
+// FSM as arguments, yet those components and the FSM's observers need to query Raft. They get a
+// lateRaft, which Open fills as soon as Raft has started. Until then it behaves like a Raft without
+// servers, a leader or a log.
+type lateRaft struct{ atomic.Pointer[raft.Raft] }
+
+func (l *lateRaft) CurrentTerm() uint64 {
+	if r := l.Load(); r != nil {
+		return r.CurrentTerm()
+	}
+	return 0
+}
+
+func (l *lateRaft) CommitIndex() uint64 {
+	if r := l.Load(); r != nil {
+		return r.CommitIndex()
+	}
+	return 0
+}
+
+func (l *lateRaft) LastContact() time.Time {
+	if r := l.Load(); r != nil {
+		return r.LastContact()
+	}
+	return time.Time{}
+}
+
+func (l *lateRaft) LeaderWithID() (raft.ServerAddress, raft.ServerID) {
+	if r := l.Load(); r != nil {
+		return r.LeaderWithID()
+	}
+	return "", ""
+}
+
+func (l *lateRaft) GetConfiguration() raft.ConfigurationFuture {
+	if r := l.Load(); r != nil {
+		return r.GetConfiguration()
+	}
+	return emptyConfiguration{}
+}
+
+// emptyConfiguration is a raft.ConfigurationFuture without servers.
+type emptyConfiguration struct{}
+
+func (emptyConfiguration) Error() error                      { return nil }
+func (emptyConfiguration) Index() uint64                     { return 0 }
+func (emptyConfiguration) Configuration() raft.Configuration { return raft.Configuration{} }

@@ -1,0 +1,131 @@
+package cluster
+
+import (
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+// own says how this replica does. It implements peers.Own.
+type localStats struct {
+	*servers.Configuration
+	data        *storage.DataPath
+	log         raft.LogStore
+	raft        *raft.Raft
+	leadership  *servers.Leadership
+	applied     *await.Progress
+	divergences *atomic.Int64
+	reads       *reads.Reads
+	port        *port.Port
+	disk        *storage.DiskWatch
+	keys        *keys.Store
+}
+
+// ClusterID implements peers.Own.
+func (l *localStats) ClusterID() string { return l.data.Cluster() }
+
+// Stats implements peers.Own.
+func (l *localStats) Stats() peers.Stats {
+	term, cluster := l.leadership.Term(), l.data.Cluster()
+	led, _ := term.Established()
+	lastTerm, _ := strconv.ParseUint(l.raft.Stats()["last_log_term"], 10, 64)
+	return peers.Stats{
+		ID:            l.data.ID,
+		Cluster:       cluster,
+		HasState:      cluster != "",
+		LastIndex:     l.raft.LastIndex(),
+		LastTerm:      lastTerm,
+		AppliedIndex:  l.appliedIndex(),
+		LastContactMS: l.lastContactMS(),
+		Leader:        term.Own,
+		LedMS:         led.Milliseconds(),
+		Divergences:   l.divergences.Load(),
+		WriteMS:       l.disk.WriteTime().Milliseconds(),
+		TLS:           l.port.DescribeTLS(),
+		Key:           l.keys.Get(cluster).Members.Used(),
+	}
+}
+
+// lastContactMS returns how many milliseconds ago this replica was last known to have applied all that was committed.
+// It returns -1 if that has not happened since its start.
+func (l *localStats) lastContactMS() int64 {
+	if age := l.reads.Age(); age >= 0 {
+		return age.Milliseconds()
+	}
+	return -1
+}
+
+// appliedIndex returns the index of the last log entry that the registry has applied. Raft's own AppliedIndex may be
+// ahead of it, because Raft counts an entry as soon as it has queued it for the state machine.
+func (l *localStats) appliedIndex() uint64 {
+	return appliedIndex(l.raft.AppliedIndex(), l.applied.Load(), l.log.GetLog)
+}
+
+// appliedIndex returns queued, the index up to which Raft has queued entries for the state machine,
+// if all of them are applied. Those after applied, the last that the state machine got, are Raft's
+// own then. Otherwise it returns applied.
+func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Log) error) uint64 {
+	for i := queued; i > applied; i-- {
+		var entry raft.Log
+		if err := read(i, &entry); err != nil || entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
+			return applied
+		}
+	}
+	return max(queued, applied)
+}
+
+// statsOf returns what a replica tells others about itself.
+func statsOf(r *Replica) peers.Stats {
+	s := r.local.Stats()
+	ready, fault, reason := readinessOf(r)
+	if !ready {
+		s.Unready = reason
+	}
+	s.Report = r.reporter.Report()
+	s.Report.Fault = fault
+	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)
+	s.Report.WithoutQuorum = api.WithoutQuorumServe
+	if r.cfg.Limits.Overlay {
+		s.Report.WithoutQuorum = api.WithoutQuorumOverlay
+	}
+	s.Report.LookupsFail = lookupsFail(r)
+	if r.cfg.TLS != nil {
+		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore
+	}
+	s.RaftTimeoutMS, s.RoundTripsMS = r.cfg.RaftTimeout.Milliseconds(), make(map[string]int64)
+	if time.Since(r.reads.Started) < busyStart {
+		return s
+	}
+	for _, id := range r.detector.Listed() {
+		if ms := roundedUp(r.peers.RoundTrip(id)); ms > 0 {
+			s.RoundTripsMS[id] = ms
+		}
+	}
+	return s
+}
+
+// lookupsFail reports whether the replica rejects lookups at its default consistency level.
+func lookupsFail(r *Replica) bool {
+	if r.cfg.ReadsNeedLeader {
+		return !r.leadership.Term().HasLeader()
+	}
+	return r.journal.Applied.Load() == 0
+}
+
+// busyStart is how long a replica tells no round trips after its start. A process that starts takes
+// longer to answer than its links.
+const busyStart = 10 * time.Second
+
+// roundedUp returns a duration in milliseconds, which is 0 only for 0.
+func roundedUp(d time.Duration) int64 { return int64((d + time.Millisecond - 1) / time.Millisecond) }

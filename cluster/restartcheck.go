@@ -1,0 +1,24 @@
+package cluster
+
+import (
+	"fmt"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/platform"
+)
+
+// CheckKeyFile returns the error that Open would return for this Config.GossipKeyFile.
+func CheckKeyFile(path string) error { return keys.CheckFile(path) }
+
+// CheckDataPath returns an error if the replica could not start again from its data path. It blocks
+// as long as the disk does.
+func (r *Replica) CheckDataPath() error {
+	if err := platform.CheckWritable(r.data.Dir); err != nil {
+		return fmt.Errorf("its data path is not writable: %w", err)
+	}
+	if err := platform.CheckWritable(r.data.Path(storage.SnapshotDir)); err != nil {
+		return fmt.Errorf("its snapshot directory is not writable: %w", err)
+	}
+	return r.stores.CheckRestart()
+}

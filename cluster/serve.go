@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"encoding/json"
+	"net"
+	"net/http"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/elections"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// serve starts handling the Raft, journal and RPC connections of other replicas.
+func (r *Replica) serve() {
+	r.rpcServer = rpc.NewServer(r.rpcHandler(), r.peers, r.log)
+	r.port.Serve(port.Handlers{
+		Raft: func(c net.Conn, from port.Peer) {
+			r.transport.ServeConn(c, from)
+			r.succession.Ended(from.ID)
+		},
+		Journal:   r.leader.ServeJournal,
+		Call:      r.rpcServer.ServeConn,
+		IsServer:  r.transport.IsServer,
+		Invited:   r.membership.Invited,
+		Connected: r.joinIfMissing,
+	})
+}
+
+// rpcHandler routes the RPCs that other replicas send over the cluster port. A replica that has not
+// joined yet may only ask for stats, its admission and the keys.
+func (r *Replica) rpcHandler() http.Handler {
+	members := http.NewServeMux()
+	members.HandleFunc("POST "+duties.RequestsPath, r.leader.ServeRequest)
+	members.HandleFunc("GET "+duties.ReachPath, r.leader.ServeReach)
+	members.HandleFunc("GET "+elections.EndedPath, r.succession.Serve)
+	members.HandleFunc("GET "+elections.AccessPath, r.access.Serve)
+	members.HandleFunc("POST "+rpc.ProbePath, rpc.ServeProbe)
+	members.HandleFunc("POST "+limits.GrantsPath, r.limiter.ServeGrants)
+	r.reads.RegisterHandlers(members)
+
+	leader := func() string { return r.leadership.Term().Leader }
+	all := http.NewServeMux()
+	all.HandleFunc("GET "+rpc.StatsPath, r.serveStats)
+	all.HandleFunc("GET "+rpc.AdmissionPath, r.leader.ServeAdmission)
+	all.Handle(rpc.KeysPath, rpc.ServeKeys(r.port, r.keys, leader, r.membership.MayJoin))
+	all.HandleFunc("/", rpc.MembersOnly(r.port, members.ServeHTTP))
+	return all
+}
+
+// serveStats responds with this replica's peers.Stats. An unauthenticated caller gets neither the
+// report nor the stats of other replicas.
+func (r *Replica) serveStats(w http.ResponseWriter, req *http.Request) {
+	s := statsOf(r)
+	if s.Cluster == "" {
+		s.Objection = r.membership.Objection()
+	}
+	if !rpc.Trusts(req.Context(), r.port) {
+		s.Report = findings.Report{}
+	} else if about := req.URL.Query().Get("about"); about != "" {
+		s.About = r.detector.About(strings.Split(about, ","))
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(s)
+}
