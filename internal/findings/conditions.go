@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Replica stands for the name of the reporting replica in the text of a Condition.
+// Replica is a placeholder for the name of the reporting replica in the text of a Condition.
 const Replica = "{replica}"
 
 const (
@@ -25,7 +25,7 @@ const (
 
 // Condition is a fault that only one replica can observe. It travels in that replica's Report and
 // becomes a finding on every replica. It carries its own text, so a replica can show a kind that
-// its version does not know. Every client that may read the status sees the text, so it must not
+// its version does not know. Every client with access to the status sees the text, so it must not
 // contain secrets or topic names.
 type Condition struct {
 	Kind     string       `json:"kind"`
@@ -93,7 +93,8 @@ func (c *Conditions) Clear(kind, subject string) {
 	delete(c.active, conditionKey{kind, subject})
 }
 
-// Active returns the active conditions, the most severe first, as far as they fit in a Report.
+// Active returns the active conditions, the most severe first, omitting any that do not fit
+// in a Report.
 func (c *Conditions) Active() []Condition {
 	if c == nil {
 		return nil
@@ -131,33 +132,25 @@ func (c *Conditions) unexpired(now time.Time) []Condition {
 	return all
 }
 
-// truncate shortens text to about limit bytes without splitting a character.
-func truncate(text string, limit int) string {
-	if len(text) <= limit {
-		return text
-	}
-	return strings.ToValidUTF8(text[:limit], "") + "…"
-}
-
 // checkConditions turns the conditions that replicas report into findings.
-func (j *judge) checkConditions() {
-	for _, m := range j.Status.Members {
+func (c *checker) checkConditions() {
+	for _, m := range c.Status.Members {
 		if m.Health == api.HealthOtherCluster {
 			continue
 		}
-		explained := j.known[m.ID]
-		for _, c := range j.Reports[m.ID].Conditions {
-			if explained && (c.Kind == RestartBlocked || c.Kind == RepeatedErrors) {
+		explained := c.explained[m.ID]
+		for _, condition := range c.Reports[m.ID].Conditions {
+			if explained && (condition.Kind == RestartBlocked || condition.Kind == RepeatedErrors) {
 				continue // An expired certificate or a full disk also causes these.
 			}
-			j.known[m.ID] = j.known[m.ID] || c.RootCause
-			j.add(api.Finding{
-				Severity: c.Severity,
-				Kind:     c.Kind,
+			c.explained[m.ID] = c.explained[m.ID] || condition.RootCause
+			c.add(api.Finding{
+				Severity: condition.Severity,
+				Kind:     condition.Kind,
 				Where:    []string{m.Name},
-				What:     strings.ReplaceAll(c.What, Replica, m.Name),
-				Why:      strings.ReplaceAll(c.Why, Replica, m.Name),
-				Do:       strings.ReplaceAll(c.Do, Replica, Quote(m.Name)),
+				What:     condition.What,
+				Why:      strings.ReplaceAll(condition.Why, Replica, m.Name),
+				Do:       strings.ReplaceAll(condition.Do, Replica, Quote(m.Name)),
 			})
 		}
 	}

@@ -21,9 +21,9 @@ func TestConditionBecomesAFinding(t *testing.T) {
 		Do:        "on " + Replica + ": `true`",
 		RootCause: true,
 	})
-	f := three()
+	f := threeVoters()
 	f.fail(1, NotReady, "is stopping")
-	f.say(1, func(r *Report) { r.Conditions = conditions.Active() })
+	f.report(1, func(r *Report) { r.Conditions = conditions.Active() })
 	found := Of(f)
 	if len(found) != 1 || found[0].What != "r2 is on fire" || found[0].Do != "on r2: `true`" {
 		t.Errorf("findings: %+v", found)
@@ -61,9 +61,9 @@ func TestConditionsFitInAReport(t *testing.T) {
 	}
 }
 
-func TestNoteColorsNothing(t *testing.T) {
-	f := three()
-	f.say(0, func(r *Report) { r.Conditions = []Condition{{Kind: "a", Severity: api.Note}} })
+func TestNoteDoesNotAffectTheSummary(t *testing.T) {
+	f := threeVoters()
+	f.report(0, func(r *Report) { r.Conditions = []Condition{{Kind: "a", Severity: api.Note}} })
 	f.Status.Findings, f.Status.Voting = Of(f), VotingOf(f)
 	if sum := Summarize(&f.Status); len(f.Status.Findings) != 1 || sum.Severity != "" || sum.Title != "All is well" {
 		t.Errorf("summary %+v of %+v", sum, f.Status.Findings)

@@ -2,89 +2,108 @@ package findings
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// fewFiles is the number of files that a replica should be able to open.
-const fewFiles = 4096
+// MinOpenFiles is the lowest limit on open files that is not reported.
+const MinOpenFiles = 4096
 
-func (j *judge) fullDisks() {
-	for _, m := range j.members {
-		r := j.Reports[m.ID]
+func (c *checker) checkFullDisks() {
+	for _, m := range c.members {
+		r := c.Reports[m.ID]
 		if r.Fault != DiskFull {
 			continue
 		}
-		j.known[m.ID] = true
-		at := ""
+		c.explained[m.ID] = true
+		command := "df -h"
 		if r.DataPath != "" {
-			at = " " + Quote(r.DataPath)
+			command += " " + Quote(r.DataPath)
 		}
-		j.add(api.Finding{
+		c.add(api.Finding{
 			Severity: api.Problem,
 			Kind:     DiskFull,
 			Where:    []string{m.Name},
-			What:     "the disk of " + m.Name + " is full",
-			Why:      fmt.Sprintf("%s takes no nsqds and stores no changes; %s", m.Name, j.effect()),
-			Do:       fmt.Sprintf("make room, and it goes on by itself; on %s: `df -h%s`", m.Name, at),
+			What:     "the disk on " + Replica + " is full",
+			Why:      fmt.Sprintf("%s cannot store changes and rejects nsqds; %s", m.Name, c.impact()),
+			Do:       fmt.Sprintf("free some space, and the replica recovers on its own; on %s: `%s`", m.Name, command),
 		})
 	}
 }
 
-func (j *judge) slowDisks() {
-	for _, m := range j.members {
-		write := time.Duration(m.WriteMS) * time.Millisecond
-		if !m.Alive || write < j.SlowWrite || j.SlowWrite == 0 || j.known[m.ID] {
+func (c *checker) checkSlowDisks() {
+	for _, m := range c.members {
+		latency := millis(m.WriteMS)
+		if !m.Alive || latency < c.SlowWrite || c.SlowWrite == 0 || c.explained[m.ID] {
 			continue
 		}
-		slow := api.Finding{
+		f := api.Finding{
 			Severity: api.Warning,
 			Kind:     SlowDisk,
 			Where:    []string{m.Name},
-			What:     fmt.Sprintf("the disk of %s is slow: a write takes %s", m.Name, write),
-			Do: fmt.Sprintf(
-				"find what else uses that disk, or move the data path to a faster one; on %s: `iostat -x 5`", m.Name),
+			What:     fmt.Sprintf("the disk on %s is slow: a write takes %s", Replica, latency),
+			Do: "find out what else uses the disk, or move the data path to a faster one; " +
+				"on " + m.Name + ": `iostat -x 5`",
 		}
 		switch {
 		case m.Role == api.RoleLeader:
-			slow.Why = m.Name + " leads, so each change takes at least that long"
+			f.Why = m.Name + " is the leader, so every change takes at least that long"
 		case m.Role != api.RoleVoter:
-			slow.Why = "lookups there are older by that time"
-		case write >= HangingWrite:
-			slow.Why = m.Name + " could not win an election in time; " + j.effect()
+			f.Why = "lookups on this replica are stale by that much"
+		case latency >= HangingWrite:
+			f.Why = m.Name + " is too slow to win an election; " + c.impact()
 		default:
-			slow.Why = "when another voter fails, changes and elections wait for this disk"
+			f.Why = "if another voter fails, commits and elections will wait for this disk"
 		}
-		if write >= HangingWrite {
-			slow.Severity = api.Problem
+		if latency >= HangingWrite {
+			f.Severity = api.Problem
 		}
-		j.add(slow)
+		c.add(f)
 	}
 }
 
-// files is about replicas that may open few files.
-func (j *judge) files() {
-	for _, m := range j.members {
-		r := j.Reports[m.ID]
-		full := r.OpenFiles*10 >= r.MaxFiles*9
-		if r.MaxFiles == 0 || r.MaxFiles >= fewFiles && !full {
+// checkOpenFiles reports replicas that have a low limit on open files or have used 90% of it.
+func (c *checker) checkOpenFiles() {
+	for _, m := range c.members {
+		r := c.Reports[m.ID]
+		nearLimit := r.OpenFiles*10 >= r.MaxFiles*9
+		if r.MaxFiles == 0 || (r.MaxFiles >= MinOpenFiles && !nearLimit) {
 			continue
 		}
 		f := api.Finding{
 			Severity: api.Warning,
 			Kind:     FewFiles,
 			Where:    []string{m.Name},
-			What:     fmt.Sprintf("%s may open only %d files", m.Name, r.MaxFiles),
-			Why:      "each nsqd, each HTTP client and each replica needs one",
-			Do: fmt.Sprintf(
-				"for good, set LimitNOFILE=65536 in its unit; at once, on %s: `sudo prlimit --nofile=65536:65536 --pid $(pidof raftlookupd)`", m.Name),
+			What:     fmt.Sprintf("%s is limited to %d open files", Replica, r.MaxFiles),
+			Why:      "every connection from an nsqd, an HTTP client or another replica needs a file descriptor",
+			Do: "set LimitNOFILE=65536 in the systemd unit; to raise the limit without a restart, on " + m.Name +
+				": `sudo prlimit --nofile=65536:65536 --pid $(pidof raftlookupd)`",
 		}
-		if full {
-			f.Severity, f.What = api.Problem,
-				fmt.Sprintf("%s has %d files open, and may open only %d", m.Name, r.OpenFiles, r.MaxFiles)
-			f.Why = "it refuses connections of nsqds, clients and other replicas; each needs one"
+		if nearLimit {
+			f.Severity = api.Problem
+			f.What = fmt.Sprintf("%s is running out of file descriptors: %d of %d are in use",
+				Replica, r.OpenFiles, r.MaxFiles)
+			f.Why = "at the limit, it cannot accept connections from nsqds, clients or other replicas"
 		}
-		j.add(f)
+		c.add(f)
+	}
+}
+
+// checkTempDataPath reports replicas that fell back to a temporary directory for their data.
+func (c *checker) checkTempDataPath() {
+	for _, m := range c.Status.Members {
+		if !c.Reports[m.ID].Temporary {
+			continue
+		}
+		c.add(api.Finding{
+			Severity: api.Warning,
+			Kind:     TempDataPath,
+			Where:    []string{m.Name},
+			What: Replica + " stores its data in a temporary directory: " +
+				"-data-path is not set, and no default location is writable",
+			Why: "a restart loses everything that nsqds do not register again, " +
+				"such as tombstones and the topics and channels created over HTTP",
+			Do: "restart " + m.Name + " with a directory that its user can write to: `-data-path /var/lib/raftlookupd`",
+		})
 	}
 }

@@ -1,13 +1,21 @@
-// Package findings decides what is wrong in a cluster, what that costs, and what to do.
+// Package findings diagnoses a cluster. Each finding states what is wrong, what the impact is and how
+// to fix it.
 //
-// Every replica publishes a Report about itself, and passes all reports to Of, so all replicas show
-// the same findings in /cluster/status. The status page, lookupctl, the metrics and the log present
-// them in the same words, and judge nothing themselves. One cause gives one finding: a replica that
-// is down because of its certificate is not also reported as down.
+// Every replica publishes a Report about itself and passes all the reports it has to Of, so all
+// replicas show the same findings in /cluster/status. The status page, lookupctl, the metrics and
+// the log only present these findings and make no diagnosis of their own. One root cause produces
+// one finding: a replica that is unreachable because its certificate has expired is not also
+// reported as down.
 //
-// A new kind of finding is a constant in Kinds, and either a check that Of calls or a Condition that
-// a component raises. ErrorLog reports the repeated errors that neither of them covers. Tracker
-// remembers since when each finding has lasted.
+// To add a kind of finding, list it in Kinds and either write a check for Of to run or have a
+// component raise a Condition. ErrorLog reports repeated errors that neither of them covers, and
+// Tracker records when each finding first appeared.
 //
-// Of contacts no replica and reads no clock. The package starts no goroutine.
+// # Wording
+//
+// What is a headline, optionally followed by a colon and details; see Headline. Why and Do consist
+// of lowercase clauses separated by semicolons, which the status page turns into sentences. In Do,
+// a command is enclosed in backticks and follows the clause that says where or why to run it.
+//
+// Of contacts no replica and reads no clock. The package starts no goroutines.
 package findings

@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// An error is repeated once it was logged minErrorCount times over at least minErrorSpan.
+	// An error counts as repeating once it has been logged minErrorCount times over at least
+	// minErrorSpan.
 	minErrorCount = 3
 	minErrorSpan  = 10 * time.Second
 	// maxErrorGap is the longest pause within one series of errors. Rate-limited messages are
 	// logged once a minute, and Raft retries a snapshot every two to four minutes.
 	maxErrorGap = 5 * time.Minute
-	// minErrorLinger is how long a series is reported at least after its last error.
+	// minErrorLinger is the minimum time for which a series is reported after its last error.
 	minErrorLinger = 15 * time.Second
 	// maxErrorSeries bounds the number of distinct messages that are tracked.
 	maxErrorSeries = 64
@@ -52,7 +53,7 @@ type errorSeries struct {
 	longestGap  time.Duration
 }
 
-// repeating reports whether the error has repeated, and is still due to be logged again.
+// repeating reports whether the error has repeated and may still recur, judging by its past gaps.
 func (s *errorSeries) repeating(now time.Time) bool {
 	linger := min(max(minErrorLinger, 2*s.longestGap), maxErrorGap)
 	return s.count >= minErrorCount && s.last.Sub(s.first) >= minErrorSpan && now.Sub(s.last) < linger
@@ -62,7 +63,7 @@ func (s *errorSeries) outranks(other *errorSeries) bool {
 	return cmp.Or(cmp.Compare(s.severity.Level(), other.severity.Level()), cmp.Compare(s.count, other.count)) > 0
 }
 
-// Watch returns a logger that writes to log and records its errors, whatever its level is.
+// Watch returns a logger that writes to log and records its errors, whatever the log level is.
 func (l *ErrorLog) Watch(log *slog.Logger) *slog.Logger {
 	return slog.New(errorHandler{next: log.Handler(), errors: l})
 }
@@ -93,8 +94,8 @@ func (l *ErrorLog) record(now time.Time, severity api.Severity, message, cause s
 	s.last = now
 }
 
-// Discount forgets the errors so far if one of the findings explains them. A replica that is down,
-// for example, makes the others log every failed call.
+// Discount discards the recorded errors if one of the findings explains them. When a replica is down,
+// for example, its peers log every failed call.
 func (l *ErrorLog) Discount(found []api.Finding) {
 	if l == nil || !slices.ContainsFunc(found, causesErrors) {
 		return
@@ -104,9 +105,9 @@ func (l *ErrorLog) Discount(found []api.Finding) {
 	clear(l.series)
 }
 
-// ObserveStarts takes the start number of each member by id, and forgets the errors so far if a
-// replica has restarted, joined or left. Calls to it fail during a restart, which may be over before
-// any finding reports it.
+// ObserveStarts takes the incarnation of each member by ID, and discards the recorded errors if a
+// replica has restarted, joined or left. Calls to a replica fail while it restarts, and the restart
+// may be over before any finding reports it.
 func (l *ErrorLog) ObserveStarts(starts map[string]uint64) {
 	if l == nil {
 		return
@@ -148,16 +149,20 @@ func (l *ErrorLog) Repeated() []Condition {
 	if worst == nil {
 		return nil
 	}
-	return []Condition{{
-		Kind:     RepeatedErrors,
-		Severity: worst.severity,
-		What:     Replica + " keeps logging an error: " + worst.text,
-		Why:      fmt.Sprintf("it was logged %d times in %s", worst.count, lasting(worst.last.Sub(worst.first))),
-		Do:       "read the details on " + Replica + ": `journalctl -u raftlookupd -g ERROR -n 20`",
-	}}
+	return []Condition{repeatedErrors(worst)}
 }
 
-// errorHandler passes records on, and records errors in an ErrorLog.
+func repeatedErrors(s *errorSeries) Condition {
+	return Condition{
+		Kind:     RepeatedErrors,
+		Severity: s.severity,
+		What:     Replica + " keeps logging an error: " + s.text,
+		Why:      fmt.Sprintf("it was logged %d times in %s", s.count, formatDuration(s.last.Sub(s.first))),
+		Do:       "read the log on " + Replica + ": `journalctl -u raftlookupd -g ERROR -n 20`",
+	}
+}
+
+// errorHandler forwards all records to the next handler and counts the errors in an ErrorLog.
 type errorHandler struct {
 	next   slog.Handler
 	errors *ErrorLog

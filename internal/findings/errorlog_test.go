@@ -59,7 +59,7 @@ func TestRepeatedErrors(t *testing.T) {
 	}
 }
 
-func TestErrorsOfAClientAreOnlyANote(t *testing.T) {
+func TestClientErrorsAreOnlyANote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var errorLog ErrorLog
 		log := errorLog.Watch(slog.New(slog.DiscardHandler))

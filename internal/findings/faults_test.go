@@ -35,18 +35,18 @@ func wantFindings(t *testing.T, f Facts, want ...string) api.Status {
 }
 
 func TestSplitBrainIsReportedByEveryReplica(t *testing.T) {
-	f := three()
-	f.say(2, func(r *Report) { r.Strays = []Stray{{ID: "9", Name: "r9"}} })
-	s := wantFindings(t, f, "problem split_brain r9|to keep this side, reset r9: |on r9: ")
+	f := threeVoters()
+	f.report(2, func(r *Report) { r.Strays = []Stray{{ID: "9", Name: "r9"}} })
+	s := wantFindings(t, f, "problem split_brain r9|to keep this side, reset r9; |on r9: ")
 	if !strings.HasPrefix(s.Summary.Title, "Split brain") {
 		t.Errorf("summary %+v", s.Summary)
 	}
 }
 
 func TestRecoveredMemberIsNotJustDown(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	f.lose(2, "gone")
-	f.say(0, func(r *Report) { r.Strays = []Stray{{ID: "3", Name: "r3"}} })
+	f.report(0, func(r *Report) { r.Strays = []Stray{{ID: "3", Name: "r3"}} })
 	sighting := f.join("r4", "none")
 	sighting.Name = "r3"
 	sighting.Health = api.HealthOtherCluster
@@ -54,9 +54,9 @@ func TestRecoveredMemberIsNotJustDown(t *testing.T) {
 }
 
 func TestRestartLoopIsNotExcusedAsAStart(t *testing.T) {
-	f := three()
-	f.say(2, func(r *Report) { r.UptimeMS = 900 })
-	f.say(1, func(r *Report) { r.RestartLoops = map[string]RestartLoop{"3": {Starts: 50, WithinMS: 60_000}} })
+	f := threeVoters()
+	f.report(2, func(r *Report) { r.UptimeMS = 900 })
+	f.report(1, func(r *Report) { r.RestartLoops = map[string]RestartLoop{"3": {Starts: 50, WithinMS: 60_000}} })
 	s := wantFindings(t, f, "problem restart_loop r3|50 starts in 1m0s")
 	if s.Voting.MayFail != 0 {
 		t.Errorf("voting %+v", s.Voting)
@@ -64,23 +64,23 @@ func TestRestartLoopIsNotExcusedAsAStart(t *testing.T) {
 }
 
 func TestEmptyVolumes(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	f.leaderless(time.Minute)
 	f.fail(0, NoLeader, "has heard no leader for 20s")
 	f.lose(1, "gone")
 	f.lose(2, "gone")
 	f.join("r4", "none").Name = "r2"
-	wantFindings(t, f, "r2 came back without its data|bring back the other voters", "r3 is down")
+	wantFindings(t, f, "r2 restarted without its data|bring back the other voters", "r3 is down")
 
 	f.join("r5", "none").Name = "r3"
-	s := wantFindings(t, f, "problem replica_down r2,r3|waiting does not help|`raftlookupd recover -help`")
+	s := wantFindings(t, f, "problem replica_down r2,r3|waiting will not help|`raftlookupd recover -help`")
 	if do := s.Findings[0].Do; strings.Contains(do, "systemctl") {
 		t.Errorf("it advises a restart: %s", do)
 	}
 }
 
-func TestSummarySaysWhereLookupsFail(t *testing.T) {
-	f := three()
+func TestSummaryStatesWhereLookupsFail(t *testing.T) {
+	f := threeVoters()
 	f.leaderless(time.Minute)
 	f.fail(0, NoLeader, "has not caught up since its start")
 	f.Status.Members[0].LookupsFail = true
@@ -91,13 +91,13 @@ func TestSummarySaysWhereLookupsFail(t *testing.T) {
 			t.Errorf("title %q, want %q", s.Summary.Title, want)
 		}
 	}
-	wantTitle("Changes are stopped, lookups fail at r1", "r3 is down", "no_leader|lookups fail at r1")
+	wantTitle("No leader: lookups fail on r1", "r3 is down", "no_leader|lookups fail on r1")
 	f.lose(1, "gone")
-	wantTitle("Changes are stopped, lookups fail", "r2 and r3 are down|lookups fail")
+	wantTitle("No quorum: lookups fail", "r2 and r3 are down|lookups fail")
 }
 
 func TestFailedHandshakesAreSummedOverReplicas(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	failed := []api.FailedHandshakes{{Address: "10.0.0.9", Cause: "distrusted", Count: 1}}
 	f.Status.Members[0].ClientTLS.Failed = failed
 	f.Status.Members[1].ClientTLS.Failed = failed
@@ -107,8 +107,8 @@ func TestFailedHandshakesAreSummedOverReplicas(t *testing.T) {
 }
 
 func TestRedirectedNsqds(t *testing.T) {
-	f := three()
-	f.say(1, func(r *Report) { r.Lacking = 2 })
+	f := threeVoters()
+	f.report(1, func(r *Report) { r.Lacking = 2 })
 	f.Status.Members[1].ClientTLS = api.ClientTLS{Enabled: true, Required: true, CertificateRequired: true}
 	wantFindings(t, f, "problem nsqd_without_channels r2|redirected to HTTPS|`-tls-required=false`")
 }
@@ -126,12 +126,12 @@ func TestCertificateWarningLeavesTimeForAutomaticRenewal(t *testing.T) {
 		{lifetime: 365 * day, left: 29 * day, want: []string{"warning certificate r1"}},
 	} {
 		until := now.Add(c.left)
-		forClients, forReplicas := three(), three()
-		forClients.say(0, func(r *Report) {
+		forClients, forReplicas := threeVoters(), threeVoters()
+		forClients.report(0, func(r *Report) {
 			r.HTTPFrom = until.Add(-c.lifetime)
 			r.HTTPUntil = until
 		})
-		forReplicas.say(0, func(r *Report) { r.ClusterFrom = until.Add(-c.lifetime) })
+		forReplicas.report(0, func(r *Report) { r.ClusterFrom = until.Add(-c.lifetime) })
 		forReplicas.Status.Members[0].ClusterTLS.Until = until
 		wantFindings(t, forClients, c.want...)
 		wantFindings(t, forReplicas, c.want...)

@@ -1,140 +1,129 @@
 package findings
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// The kinds of findings.
-const (
-	Down          = "replica_down"
-	NotReady      = "not_ready"
-	NoLeader      = "no_leader"
-	NoCluster     = "no_cluster"
-	Partition     = "cut_link"
-	ClockSkew     = "wrong_clock"
-	Certificate   = "certificate"
-	KeyMismatch   = "other_keys"
-	DiskFull      = "disk_full"
-	SlowDisk      = "slow_disk"
-	Diverged      = "registry_differs"
-	Behind        = "behind"
-	FewFiles      = "few_open_files"
-	DNSFailure    = "silent_name_servers"
-	Stuck         = "stuck_changes"
-	Overlay       = "uncommitted_lookups"
-	Voters        = "number_of_voters"
-	Versions      = "different_versions"
-	Address       = "wrong_address"
-	ShortTimeout  = "short_raft_timeout"
-	TempDataPath  = "temporary_data_path"
-	ClosedPorts   = "closed_cluster_ports"
-	NsqdGone      = "nsqd_gone"
-	NsqdAddress   = "nsqd_address"
-	NsqdChannels  = "nsqd_without_channels"
-	NotEnrolled   = "not_enrolled"
-	TopicIdle     = "topic_without_nsqd"
-	TopicDeleted  = "deleted_topic"
-	ChannelUnheld = "channel_without_nsqd"
-	SplitBrain    = "split_brain"
-	Restarting    = "restart_loop"
-	TLSHandshakes = "tls_handshakes_failing"
-
-	// Components raise these kinds as a Condition.
-	ReplicationStalled = "replication_stalled"
-	CopyFailed         = "copy_failed"
-	RestartBlocked     = "restart_blocked"
-	RepeatedErrors     = "repeated_errors"
-)
-
-// Kinds returns all kinds.
-func Kinds() []string {
-	return []string{
-		Down, NotReady, NoLeader, NoCluster, Partition, ClockSkew, Certificate, KeyMismatch, DiskFull, SlowDisk,
-		Diverged, Behind, FewFiles, DNSFailure, Stuck, Overlay, Voters, Versions, Address, ShortTimeout, TempDataPath,
-		ClosedPorts, NsqdGone, NsqdAddress, NsqdChannels, NotEnrolled, TopicIdle, TopicDeleted,
-		ChannelUnheld, SplitBrain, Restarting, TLSHandshakes, ReplicationStalled, CopyFailed, RestartBlocked,
-		RepeatedErrors,
-	}
-}
-
-// Facts are what a replica knows of its cluster. Only Status and Now are required.
+// Facts is everything that a replica knows about its cluster. Only Status and Now are required.
 type Facts struct {
-	Status    api.Status        // as the replica shows it, without findings
-	Now       time.Time         // by the clock of the replica
-	Reports   map[string]Report // by id; of replicas that have ever answered
-	SlowWrite time.Duration     // what a write takes on a slow disk
-	Links     []Link            // between voters
-	Closed    string            // why no other replica can connect to this one, "" if they can
-	Registry  Registry
-	// HasLeader holds, by id, whether a replica that belongs to a cluster knows its leader.
+	// Status is the replica's status, without its Verdict.
+	Status api.Status
+	// Now is the time on the replica's own clock.
+	Now time.Time
+	// Reports holds, by replica ID, the latest report of each replica that has ever responded.
+	Reports map[string]Report
+	// SlowWrite is the write latency at which a disk is reported as slow. Zero disables the check.
+	SlowWrite time.Duration
+	// Links holds the round-trip times that were measured between voters.
+	Links []Link
+	// Closed is the reason why this replica could not open its cluster or gossip port, if any.
+	Closed string
+	// Registry lists the nsqds, topics and channels that may need attention.
+	Registry Registry
+	// HasLeader records, by replica ID, whether each replica that belongs to a cluster has a leader.
 	HasLeader map[string]bool
 }
 
-// judge collects findings.
-type judge struct {
+// checker runs the checks on one set of facts and collects their findings.
+type checker struct {
 	Facts
-	members []api.Member // of the cluster
-	leader  string       // see leaderOf
-	voting  api.Voting
-	found   []api.Finding
-	shutOut bool // others refuse this replica, so it cannot know how they are
-	// ids of replicas with a finding that says why they are down, refuse others, or are not ready
-	known map[string]bool
+	// members holds the replicas that are in the Raft configuration.
+	members []api.Member
+	// leader is the name of the leader, or empty if there is none.
+	leader string
+	voting api.Voting
+	found  []api.Finding
+	// lockedOut is set if the other replicas reject this one, which therefore cannot tell their health.
+	lockedOut bool
+	// explained holds the IDs of the replicas whose trouble already has a finding. Later checks skip
+	// them, so that the symptoms of a known cause are not reported as well.
+	explained map[string]bool
 }
 
-// Of returns all findings, problems first. Since is only set if the facts tell it, see Tracker.
-//
-// Do has what to type between backticks, and before it where or why.
+// Of returns all findings, the most severe first. A finding's Since is set only if the facts reveal
+// when it began; Tracker fills in the others.
 func Of(f Facts) []api.Finding {
 	f.Status.Voting = VotingOf(f)
-	j := &judge{
-		Facts:   f,
-		members: membersOf(&f.Status),
-		leader:  leaderOf(&f.Status),
-		voting:  f.Status.Voting,
-		known:   make(map[string]bool),
-		found:   []api.Finding{},
-	}
-	// A cause is checked before the symptoms that it explains.
-	checks := []func(){
-		j.clocks, j.certificates, j.strangers, j.keys, j.fullDisks, j.registries, j.files, j.checkConditions,
-		j.checkSplitBrain, j.checkLostData, j.checkRestartLoops, j.down, j.links, j.unready, j.leaderless, j.stuck,
-		j.slowDisks, j.behind, j.voters, j.versions, j.addresses, j.shortTimeout, j.outsiders,
+	c := &checker{
+		Facts:     f,
+		members:   membersOf(&f.Status),
+		leader:    leaderOf(&f.Status),
+		voting:    f.Status.Voting,
+		explained: make(map[string]bool),
+		found:     []api.Finding{},
 	}
 	if f.Status.Role == api.RoleNone {
-		checks = []func(){j.noCluster, j.shortTimeout, j.checkConditions}
+		c.checkNoCluster()
+		c.checkRaftTimeout()
+		c.checkConditions()
+	} else {
+		c.checkCluster()
 	}
-	checks = append(checks,
-		j.names, j.forgetful, j.closedPorts, j.goneNsqds, j.checkIdleTopics, j.checkDeletedTopics,
-		j.checkUnheldChannels, j.nsqdAddresses, j.channels, j.notEnrolled, j.checkHandshakes,
-	)
-	for _, check := range checks {
-		check()
-	}
-	Sort(j.found)
-	return j.found
+	c.checkDNS()
+	c.checkTempDataPath()
+	c.checkClosedPorts()
+	c.checkOfflineNsqds()
+	c.checkIdleTopics()
+	c.checkDeletedTopics()
+	c.checkUnheldChannels()
+	c.checkNsqdAddresses()
+	c.checkMissedChannels()
+	c.checkEnrollment()
+	c.checkHandshakes()
+	Sort(c.found)
+	return c.found
 }
 
-// add adds a finding.
-func (j *judge) add(f api.Finding) {
-	// The lists are never nil, which would be null in JSON. Topics holds only what the text names.
+// checkCluster runs the checks that apply only to a member of a cluster. The order matters: a cause
+// is checked before the symptoms that it explains.
+func (c *checker) checkCluster() {
+	c.checkClocks()
+	c.checkCertificateExpiry()
+	c.checkMemberKeys()
+	c.checkRejections()
+	// The checks above cover every reason for which the other replicas may reject this one.
+	c.lockedOut = c.explained[c.Status.ID]
+
+	c.checkFullDisks()
+	c.checkDivergence()
+	c.checkOpenFiles()
+	c.checkConditions()
+	c.checkSplitBrain()
+	c.checkLostData()
+	c.checkRestartLoops()
+	c.checkDown()
+	c.checkPartitions()
+	c.checkReadiness()
+	c.checkLeader()
+	c.checkUncommitted()
+	c.checkSlowDisks()
+	c.checkLag()
+	c.checkVoterCount()
+	c.checkVersions()
+	c.checkAddresses()
+	c.checkRaftTimeout()
+	c.checkUnknownReplicas()
+}
+
+// add records a finding. Replica in its What stands for the replicas in its Where.
+func (c *checker) add(f api.Finding) {
+	f.What = nameReplicas(f.What, f.Where)
+	// A nil list would be null in JSON. Topics is cut to the topics that the text names.
 	f.Where = append([]string{}, f.Where...)
-	f.Topics = append([]string{}, f.Topics[:min(len(f.Topics), mostTopics)]...)
-	j.found = append(j.found, f)
+	f.Topics = append([]string{}, f.Topics[:min(len(f.Topics), maxTopics)]...)
+	c.found = append(c.found, f)
 }
 
-// membersOf returns the members that belong to the cluster.
+// membersOf returns the replicas that are in the Raft configuration.
 func membersOf(s *api.Status) []api.Member {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(m api.Member) bool { return m.Role == api.RoleNone })
 }
 
-// leaderOf returns the name of the leader, "" for none. A replica that hears no leader may know
-// from others that there is one.
+// leaderOf returns the name of the leader, or "" if there is none. A replica that receives no
+// heartbeats may still learn from the reports of the other replicas that one of them is the leader.
 func leaderOf(s *api.Status) string {
 	for _, m := range s.Members {
 		if s.Leader == "" && m.Alive && m.LedMS > 0 {
@@ -144,48 +133,4 @@ func leaderOf(s *api.Status) string {
 	return s.Leader
 }
 
-// votes reports whether a replica votes.
-func votes(m api.Member) bool { return m.Role.Votes() }
-
-// listed joins names, as in "r1, r2 and r3". Of many it returns the first, and how many more there are.
-func listed(names []string) string {
-	const most = 5
-	switch n := len(names); {
-	case n == 0:
-		return "none"
-	case n == 1:
-		return names[0]
-	case n > most:
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), n-most)
-	default:
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-}
-
-// Count formats a number of things.
-func Count(n int, thing string) string {
-	if n != 1 {
-		thing += "s"
-	}
-	return fmt.Sprintf("%d %s", n, thing)
-}
-
-// are returns a verb after a number of things.
-func are(n int) string {
-	if n == 1 {
-		return "is"
-	}
-	return "are"
-}
-
-// lasting formats a duration for people.
-func lasting(d time.Duration) string {
-	d = d.Abs().Round(time.Second)
-	switch {
-	case d >= 48*time.Hour:
-		return Count(int(d.Hours()/24), "day")
-	case d >= time.Hour:
-		return d.Truncate(time.Minute).String()[:strings.Index(d.Truncate(time.Minute).String(), "m")+1]
-	}
-	return d.String()
-}
+func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

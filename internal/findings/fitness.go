@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	// HangingWrite is what a write takes on a disk that hangs: two writes take that long, or one
-	// takes three times as long. A vote and the first entry of a leader are such writes, so an
-	// election takes seconds there, or fails.
+	// HangingWrite is the write latency at which a disk counts as hanging. A replica reports it after
+	// two writes this slow, or after one that is three times as slow. Votes and a new leader's first
+	// entry must be written to disk, so such a replica needs seconds to win an election, if it can.
 	HangingWrite = time.Second
-	// FarBehind is the number of missing log entries from which on a voter is no replacement for another.
+	// FarBehind is the lag, in log entries, at which a voter cannot stand in for another one.
 	FarBehind = 1000
 )
 
-// CannotLead returns why a voter could not win an election in time, "" if it could. Such a voter
-// does not count when another one is to be stopped.
+// CannotLead returns why a voter could not win an election in time, or "" if it could. Such a
+// voter does not count toward the quorum that must remain when another voter is stopped.
 func CannotLead(m api.Member) string {
 	switch {
 	case m.Health != "" && m.Health != api.HealthHealthy:
@@ -26,8 +26,8 @@ func CannotLead(m api.Member) string {
 		return "does not answer"
 	case m.Lag >= FarBehind:
 		return fmt.Sprintf("lacks %d log entries", m.Lag)
-	case time.Duration(m.WriteMS)*time.Millisecond >= HangingWrite:
-		return fmt.Sprintf("a write to its disk takes %s", time.Duration(m.WriteMS)*time.Millisecond)
+	case millis(m.WriteMS) >= HangingWrite:
+		return fmt.Sprintf("a write to its disk takes %s", millis(m.WriteMS))
 	}
 	return ""
 }

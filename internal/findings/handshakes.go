@@ -7,14 +7,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// minFailedHandshakes is how often a client must fail, at all replicas together, to be reported.
+// minFailedHandshakes is the number of failures, summed over all replicas, at which a client is reported.
 const minFailedHandshakes = 3
 
 // handshakeCauses explains the causes in api.FailedHandshakes.
 var handshakeCauses = map[string]struct{ what, do string }{
 	"distrusted": {
 		what: "they do not trust the replica's certificate",
-		do:   "give them the CA (SSL_CERT_FILE for NSQ's programs) and an address that the certificate lists",
+		do:   "give them the CA (SSL_CERT_FILE for the NSQ tools), and use an address that is in the certificate",
 	},
 	"no_certificate": {
 		what: "they present no client certificate",
@@ -30,22 +30,22 @@ var handshakeCauses = map[string]struct{ what, do string }{
 	},
 	"no_tls": {
 		what: "they connect to the TCP port without TLS",
-		do:   "run a TLS proxy beside each nsqd, or set -tls-required=true instead of all",
+		do:   "run a TLS proxy next to each nsqd, or set -tls-required=true instead of all",
 	},
 }
 
 // checkHandshakes reports clients whose TLS handshakes keep failing, with one finding per cause.
-func (j *judge) checkHandshakes() {
+func (c *checker) checkHandshakes() {
 	type client struct{ cause, address string }
 	counts := make(map[client]int)
-	for _, m := range j.members {
+	for _, m := range c.members {
 		for _, failed := range m.ClientTLS.Failed {
 			counts[client{failed.Cause, failed.Address}] += failed.Count
 		}
 	}
 	addresses := make(map[string][]string)
 	replicas := make(map[string][]string)
-	for _, m := range j.members {
+	for _, m := range c.members {
 		for _, failed := range m.ClientTLS.Failed {
 			if counts[client{failed.Cause, failed.Address}] >= minFailedHandshakes {
 				addresses[failed.Cause] = append(addresses[failed.Cause], failed.Address)
@@ -58,20 +58,14 @@ func (j *judge) checkHandshakes() {
 			Severity: api.Warning,
 			Kind:     TLSHandshakes,
 			Where:    distinct(replicas[cause]),
-			What:     "TLS handshakes keep failing: from " + listed(distinct(addresses[cause])),
+			What:     "client TLS handshakes keep failing: from " + joinNames(distinct(addresses[cause])),
 			Why:      "these clients cannot look up topics or register",
-			Do:       "the log has details: `journalctl -u raftlookupd | grep 'refused a connection'`",
+			Do:       "the log has details: `journalctl -u raftlookupd | grep 'a connection'`",
 		}
 		if explained, ok := handshakeCauses[cause]; ok {
 			f.What += ", because " + explained.what
 			f.Do = explained.do + "; " + f.Do
 		}
-		j.add(f)
+		c.add(f)
 	}
-}
-
-// distinct sorts names in place and removes duplicates.
-func distinct(names []string) []string {
-	slices.Sort(names)
-	return slices.Compact(names)
 }

@@ -2,310 +2,223 @@ package findings
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 const (
-	// electing is how long a cluster may be without a leader before that is a finding.
-	electing = 3 * time.Second
-	// joining is how long a new replica may take to become part of a cluster.
-	joining = 5 * time.Second
-	// starting is how long a replica may take to catch up after its start.
-	starting = 15 * time.Second
-	// stuckFor is how long changes may wait for a majority.
-	stuckFor = 10 * time.Second
+	// electionGrace is how long a cluster may have no leader before that is reported.
+	electionGrace = 3 * time.Second
+	// startupGrace is how long a replica may take to catch up after it starts.
+	startupGrace = 15 * time.Second
+	// commitGrace is how long changes may wait for their commit before that is reported.
+	commitGrace = 10 * time.Second
 )
 
-// noCluster is about a replica that is part of no cluster, or has got nothing of its log.
-func (j *judge) noCluster() {
-	s := &j.Status
-	if up := j.Reports[s.ID].UptimeMS; up > 0 && up < joining.Milliseconds() {
-		return
-	}
-	f := api.Finding{
-		Severity: api.Problem,
-		Kind:     NoCluster,
-		Where:    []string{s.Name},
-		What:     s.Name + " is part of no cluster",
-		Why:      "it answers no lookups, and takes no nsqds",
-		Do:       "once it has what it waits for, it goes on by itself; to make it join a cluster that exists, with the address of one of its replicas: `lookupctl join ADDRESS`",
-	}
-	if s.WaitingFor != "" {
-		f.What += ": " + s.WaitingFor
-		if j.Reports[s.ID].Fault == NoCluster {
-			f.Do = "waiting does not help: correct what its cluster names, and start it again; there, if systemd runs it: `sudo systemctl restart raftlookupd`"
-		}
-	} else if s.ClusterID != "" {
-		f.What, f.Do = unheard(s.Name),
-			"once a leader reaches it, it goes on by itself; on another replica, this says what keeps it: `lookupctl doctor`"
-	} else if s.Reason != "" {
-		f.What += ": it " + s.Reason
-	}
-	if others := j.leaderlessCluster(); s.ClusterID == "" && len(others) > 0 {
-		f.Why += fmt.Sprintf("; the cluster of %s has no leader that could admit it", listed(others))
-		f.Do = "start that cluster's other voters; if a majority of them lost their data, " + recoverAdvice
-	}
-	j.add(f)
-}
-
-// outsiders is about replicas that this cluster refuses, and about those of another cluster that gossip reports.
-func (j *judge) outsiders() {
-	var foreign []string
-	strays := j.strays()
-	for _, m := range j.Status.Members {
+// checkDown reports unreachable replicas, with one finding for voters and one for non-voters.
+func (c *checker) checkDown() {
+	var voters, nonVoters []api.Member
+	for _, m := range c.members {
+		rejectsUs := c.lockedOut && c.Reports[c.Status.ID].Refused[m.ID] != ""
 		switch {
-		case m.Role != api.RoleNone || slices.ContainsFunc(strays, func(s Stray) bool { return s.Name == m.Name }):
-		case m.Health == api.HealthOtherCluster:
-			foreign = append(foreign, m.Name)
-		case m.Alive && j.Reports[m.ID].Fault == NoCluster:
-			j.add(api.Finding{
-				Severity: api.Warning,
-				Kind:     NoCluster,
-				Where:    []string{m.Name},
-				What:     fmt.Sprintf("%s at %s is to join, but is refused", m.Name, m.Addresses.HTTP),
-				Why:      "it answers no lookups, and takes no nsqds",
-				Do:       "correct what its own status page and its log name, and start it again",
-			})
-		}
-	}
-	switch s := &j.Status; {
-	case len(foreign) == 0 || j.leader == "": // See checkSplitBrain.
-	case s.WaitingFor != "" && s.Leader == s.Name: // it is alone, though -join names others
-		do := "here, with the address of the replica that has your topics: `lookupctl join ADDRESS`"
-		if s.Registry.Topics+s.Registry.Producers > 0 { // it does not join another one then
-			do = "if it has your topics, have the others join it; otherwise " +
-				j.anew(api.Member{ID: s.ID, Name: s.Name})
-		}
-		j.add(api.Finding{
-			Severity: api.Problem,
-			Kind:     NoCluster,
-			Where:    []string{s.Name},
-			What:     fmt.Sprintf("%s is a cluster of its own, without %s", s.Name, listed(foreign)),
-			Why:      "each cluster lists only its own nsqds and topics; perhaps they were started before they had -join",
-			Do:       do,
-		})
-	default:
-		// An unrelated cluster may simply have inherited the IP address of a replica that is gone.
-		n := len(foreign)
-		j.add(api.Finding{
-			Severity: api.Note,
-			Kind:     NoCluster,
-			Where:    foreign,
-			What:     fmt.Sprintf("%s %s part of another cluster: -join leads there", listed(foreign), are(n)),
-			Why:      "the clusters stay separate, but a new replica with the same -join may join the wrong one",
-			Do: fmt.Sprintf("if %s to join this one, %s status page says how; otherwise remove %s from -join",
-				verb(n, "it is", "they are"), verb(n, "its", "their"), verb(n, "it", "them")),
-		})
-	}
-}
-
-// unheard says that a replica knows its cluster, but has got nothing of its log.
-func unheard(name string) string { return name + " has heard no leader of its cluster yet" }
-
-// down is about replicas that no other one reaches.
-func (j *judge) down() {
-	var voters, others []api.Member
-	for _, m := range j.members {
-		switch {
-		case m.Alive || j.known[m.ID] || j.shutOut && j.Reports[j.Status.ID].Refused[m.ID] != "":
-		case votes(m):
+		case m.Alive || c.explained[m.ID] || rejectsUs:
+		case m.Role.Votes():
 			voters = append(voters, m)
 		default:
-			others = append(others, m)
+			nonVoters = append(nonVoters, m)
 		}
 	}
-	j.addDown(api.Problem, voters)
-	j.addDown(api.Warning, others)
+	c.addDown(api.Problem, voters)
+	c.addDown(api.Warning, nonVoters)
 }
 
-func (j *judge) addDown(severity api.Severity, down []api.Member) {
-	if len(down) == 0 {
+func (c *checker) addDown(severity api.Severity, down []api.Member) {
+	n := len(down)
+	if n == 0 {
 		return
-	}
-	var names, do []string
-	longest := int64(0)
-	silent := false
-	for _, m := range down {
-		j.known[m.ID] = true
-		names, longest, silent = append(names, m.Name), max(longest, m.GoneMS), silent ||
-			m.Health != api.HealthGone || j.Reports[j.Status.ID].Refused[m.ID] != ""
 	}
 	f := api.Finding{
 		Severity: severity,
 		Kind:     Down,
-		Where:    names,
-		What:     fmt.Sprintf("%s %s down", listed(names), are(len(names))),
-		Why:      j.effect(),
+		What:     Replica + " " + isOrAre(n) + " down",
+		Why:      c.impact(),
 	}
-	if silent {
-		f.What = listed(names) + " " + verb(len(names), "does", "do") + " not answer"
-		f.Why = verb(len(names), "it", "they") + " may be down, paused, or cut off; " + f.Why
+	var longest time.Duration
+	mayBeRunning := false
+	for _, m := range down {
+		c.explained[m.ID] = true
+		f.Where = append(f.Where, m.Name)
+		longest = max(longest, millis(m.GoneMS))
+		if m.Health != api.HealthGone || c.Reports[c.Status.ID].Refused[m.ID] != "" {
+			mayBeRunning = true
+		}
+	}
+	if mayBeRunning {
+		f.What = Replica + " " + isOrAre(n) + " not responding"
+		f.Why = plural(n, "it", "they") + " may be down, paused or partitioned; " + f.Why
 	}
 	if severity == api.Warning {
-		f.Why = verb(len(names), "it does", "they do") + " not vote, so changes go on"
+		f.Why = plural(n, "it does", "they do") + " not vote, so quorum is not affected"
 	}
 	if longest > 0 {
-		f.Since = j.Now.Add(-time.Duration(longest) * time.Millisecond).Truncate(time.Second)
+		f.Since = c.Now.Add(-longest).Truncate(time.Second)
 	}
-	do = append(do, fmt.Sprintf("on %s, if systemd runs it there: `sudo systemctl restart raftlookupd`", listed(names)))
-	if j.leader != "" { // otherwise nothing can be removed
+	f.Do = fmt.Sprintf("restart %s; with systemd: `sudo systemctl restart raftlookupd`", joinNames(f.Where))
+	switch {
+	case c.leader != "": // Only a leader can remove a replica.
 		for _, m := range down {
-			do = append(do, fmt.Sprintf("only if %s never comes back: `lookupctl remove %s`", m.Name, Quote(m.Name)))
+			f.Do += fmt.Sprintf("; only if %s is gone for good: `lookupctl remove %s`", m.Name, Quote(m.Name))
 		}
-	} else if j.voting.Able < j.voting.Needed {
-		do = append(do, "if too many disks are lost or came back empty, restarting does not help, "+
-			"and you must recover one surviving replica: `raftlookupd recover -help`")
+	case c.voting.Able < c.voting.Needed:
+		f.Do += "; if a majority of the voters lost their data, restarting will not help, " +
+			"and you must recover from one surviving replica: `raftlookupd recover -help`"
 	}
-	f.Do = strings.Join(do, "; ")
-	j.add(f)
+	c.add(f)
 }
 
-func verb(n int, one, several string) string {
-	if n == 1 {
-		return one
-	}
-	return several
-}
-
-// unready is about living replicas that give no current answers, for a reason that no other finding tells.
-func (j *judge) unready() {
-	for _, m := range j.members {
-		r := j.Reports[m.ID]
-		noLeader := r.Fault == NoLeader && j.leader == "" // the finding about the cluster says so
-		unheard := m.Health == api.HealthNotInGossip && j.shutOut
-		if !m.Alive || m.Health == api.HealthHealthy || m.Health == "" || j.known[m.ID] || noLeader || j.isYoung(m) || unheard {
+// checkReadiness reports live replicas that are not ready for a reason that no other finding covers.
+func (c *checker) checkReadiness() {
+	for _, m := range c.members {
+		switch {
+		case !m.Alive || m.Health == api.HealthHealthy || m.Health == "":
+			continue
+		case c.explained[m.ID] || c.startedWithin(m.ID, startupGrace):
+			continue
+		case c.Reports[m.ID].Fault == NoLeader && c.leader == "":
+			continue // The missing leader is reported once for the whole cluster.
+		case m.Health == api.HealthNotInGossip && c.lockedOut:
 			continue
 		}
-		j.known[m.ID] = true
+		c.explained[m.ID] = true
 		f := api.Finding{
 			Severity: api.Problem,
 			Kind:     NotReady,
 			Where:    []string{m.Name},
-			What:     fmt.Sprintf("%s is not ready: it %s", m.Name, m.Health),
-			Why:      "it gives no current answers; " + j.effect(),
-			Do:       fmt.Sprintf("on %s, its log says more: `journalctl -u raftlookupd -n 50`", m.Name),
+			What:     fmt.Sprintf("%s is not ready: it %s", Replica, m.Health),
+			Why:      "its responses may be stale; " + c.impact(),
+			Do:       readLogAdvice(m.Name),
 		}
 		if m.LookupsFail {
-			f.Why = "it rejects every lookup; " + j.effect()
+			f.Why = "it rejects every lookup; " + c.impact()
 		}
 		if m.Health == api.HealthNotInGossip {
-			f.Kind, f.What = Partition, "gossip does not reach "+m.Name+", though calls do"
-			f.Why = "the others learn late of its faults and of its new addresses"
-			f.Do = fmt.Sprintf(
-				"let replicas reach port %s by TCP and UDP; on %s, to see what is closed: `sudo nft list ruleset`",
-				portOf(m.Addresses.Gossip, "4163"), m.Name)
+			f.Kind = Partition
+			f.What = "gossip cannot reach " + Replica + ": only its cluster port responds"
+			f.Why = "the other replicas will be slow to notice if it fails or changes its address"
+			f.Do = fmt.Sprintf("allow TCP and UDP traffic to port %s between all replicas; "+
+				"to check the firewall, on %s: `sudo nft list ruleset`", portOf(m.Addresses.Gossip, "4163"), m.Name)
 		}
-		j.add(f)
+		c.add(f)
 	}
 }
 
-// isYoung reports whether a replica may still catch up after its start. One of release 0.2.0 does
-// not tell its start, and counts as old.
-func (j *judge) isYoung(m api.Member) bool { return j.isYounger(m, starting) }
-
-func (j *judge) isYounger(m api.Member, than time.Duration) bool {
-	up := j.Reports[m.ID].UptimeMS
-	return up > 0 && up < than.Milliseconds()
+// startedWithin reports whether a replica's uptime is below d. Release 0.2.0 does not report its
+// uptime, so the result is false for such a replica.
+func (c *checker) startedWithin(id string, d time.Duration) bool {
+	uptime := millis(c.Reports[id].UptimeMS)
+	return uptime > 0 && uptime < d
 }
 
-// leaderless is about a cluster that elects no leader, though enough voters seem to work.
-func (j *judge) leaderless() {
-	s := &j.Status
-	if j.leader != "" || j.shutOut || time.Duration(s.LeaderlessMS)*time.Millisecond < electing ||
-		j.voting.Able < j.voting.Needed && len(j.known) > 0 {
+// checkLeader reports a cluster without a leader, unless other findings explain the loss of quorum.
+func (c *checker) checkLeader() {
+	s := &c.Status
+	explained := c.lockedOut || (c.voting.Able < c.voting.Needed && len(c.explained) > 0)
+	if c.leader != "" || explained || millis(s.LeaderlessMS) < electionGrace {
 		return
 	}
 	f := api.Finding{
 		Severity: api.Problem,
 		Kind:     NoLeader,
-		Where:    []string{},
-		What:     "no leader is elected",
-		Since:    j.Now.Add(-time.Duration(s.LeaderlessMS) * time.Millisecond).Truncate(time.Second),
-		Why: "changes are stopped, " + lookupState(s) +
-			"; perhaps the replicas do not reach each other's cluster ports",
-		Do: "to see what each replica says: `lookupctl members`; on each of them: `journalctl -u raftlookupd -n 50`",
+		What:     "the cluster cannot elect a leader",
+		Since:    c.Now.Add(-millis(s.LeaderlessMS)).Truncate(time.Second),
+		Why: "no changes can be committed; " + lookupState(s) +
+			"; the replicas may be unable to reach each other's cluster ports",
+		Do: "check the state of each replica: `lookupctl members`; " +
+			"then read the log on each of them: `journalctl -u raftlookupd -n 50`",
 	}
 	if s.WaitingFor != "" {
 		f.What += ": " + s.WaitingFor
 	}
-	j.add(f)
+	c.add(f)
 }
 
-// stuck is about replicas whose changes are not committed though there is a leader, and about
-// lookups that include them.
-func (j *judge) stuck() {
-	for _, m := range j.members {
-		r := j.Reports[m.ID]
-		if r.Overlay {
-			j.add(api.Finding{
+// checkUncommitted reports replicas that serve uncommitted changes, and replicas whose changes are
+// not being committed although the cluster has a leader.
+func (c *checker) checkUncommitted() {
+	for _, m := range c.members {
+		switch r := c.Reports[m.ID]; {
+		case r.Overlay:
+			c.add(api.Finding{
 				Severity: api.Warning,
 				Kind:     Overlay,
 				Where:    []string{m.Name},
-				What:     "lookups at " + m.Name + " include what no majority has committed",
-				Why:      "with -without-quorum=overlay it goes on accepting nsqds, so other replicas may answer differently until a majority is back",
-				Do:       "bring back the replicas that are down: `lookupctl members`",
+				What:     "lookups on " + Replica + " include uncommitted changes",
+				Why: "with -without-quorum=overlay, it keeps accepting nsqds, " +
+					"so replicas may return different results until quorum is restored",
+				Do: "bring back the replicas that are down; to list them: `lookupctl members`",
 			})
-		}
-		if time.Duration(r.PendingMS)*time.Millisecond >= stuckFor && !r.Overlay && j.leader != "" && !j.known[m.ID] {
-			j.add(api.Finding{
+		case millis(r.PendingMS) >= commitGrace && c.leader != "" && !c.explained[m.ID]:
+			c.add(api.Finding{
 				Severity: api.Warning,
 				Kind:     Stuck,
 				Where:    []string{m.Name},
-				What:     "changes of " + m.Name + " are not committed",
-				Why:      "what nsqds register there is not listed",
-				Do:       fmt.Sprintf("on %s, its log says why: `journalctl -u raftlookupd -n 50`", m.Name),
+				What:     "changes from " + Replica + " are not being committed",
+				Why:      "topics and channels that nsqds register there do not appear in lookups",
+				Do:       readLogAdvice(m.Name),
 			})
 		}
 	}
 }
 
-// behind is about replicas that lack many log entries.
-func (j *judge) behind() {
-	for _, m := range j.members {
-		if m.Alive && m.Lag >= FarBehind && !j.known[m.ID] && !j.isYoung(m) {
-			j.add(api.Finding{
-				Severity: api.Warning,
-				Kind:     Behind,
-				Where:    []string{m.Name},
-				What:     m.Name + " lacks many log entries",
-				Why:      "its answers are old, and it cannot replace a lost voter yet",
-				Do: fmt.Sprintf(
-					"if it does not catch up, its machine, its disk or its network is too slow; on %s: `iostat -x 5`",
-					m.Name),
-			})
-		}
-	}
-}
-
-// registries is about registries that differ from the leader's.
-func (j *judge) registries() {
-	for _, m := range j.members {
-		if m.Divergences == 0 && j.Reports[m.ID].Fault != Diverged {
+// checkLag reports replicas that are at least FarBehind log entries behind.
+func (c *checker) checkLag() {
+	for _, m := range c.members {
+		if !m.Alive || m.Lag < FarBehind || c.explained[m.ID] || c.startedWithin(m.ID, startupGrace) {
 			continue
 		}
-		j.known[m.ID] = true
-		j.add(api.Finding{
-			Severity: api.Problem,
-			Kind:     Diverged,
+		c.add(api.Finding{
+			Severity: api.Warning,
+			Kind:     Behind,
 			Where:    []string{m.Name},
-			What:     "the registry of " + m.Name + " differs from the leader's",
-			Why:      "its answers are wrong, after an error of its memory or disk, or because of a bug in raftlookupd",
-			Do:       j.anew(m),
+			What:     Replica + " is lagging far behind the leader",
+			Why:      "its responses are stale, and it cannot stand in for a failed voter until it catches up",
+			Do: "if it does not catch up, its CPU, disk or network is too slow; " +
+				"on " + m.Name + ": `iostat -x 5`",
 		})
 	}
 }
 
-// anew says how a replica throws its data away, and gets it from the others.
-func (j *judge) anew(m api.Member) string {
-	path := j.Reports[m.ID].DataPath
+// checkDivergence reports replicas whose registry fingerprint did not match the leader's.
+func (c *checker) checkDivergence() {
+	for _, m := range c.members {
+		if m.Divergences == 0 && c.Reports[m.ID].Fault != Diverged {
+			continue
+		}
+		c.explained[m.ID] = true
+		c.add(api.Finding{
+			Severity: api.Problem,
+			Kind:     Diverged,
+			Where:    []string{m.Name},
+			What:     "the registry on " + Replica + " differs from the leader's",
+			Why:      "its responses are wrong; the cause is a memory or disk error, or a bug in raftlookupd",
+			Do:       c.resetAdvice(m),
+		})
+	}
+}
+
+func readLogAdvice(name string) string {
+	return "read the log on " + name + ": `journalctl -u raftlookupd -n 50`"
+}
+
+// resetAdvice explains how to make a replica discard its data and fetch it again from the cluster.
+func (c *checker) resetAdvice(m api.Member) string {
+	path := c.Reports[m.ID].DataPath
 	if path == "" {
 		path = "/var/lib/raftlookupd"
 	}
-	return fmt.Sprintf(
-		"move its data away, and start it again, so that it gets all data from the others; on %s: `sudo sh -c %s`",
-		m.Name, Quote(fmt.Sprintf("systemctl stop raftlookupd; mv %s %s; systemctl start raftlookupd", Quote(path), Quote(path+".old"))))
+	script := fmt.Sprintf("systemctl stop raftlookupd; mv %s %s; systemctl start raftlookupd",
+		Quote(path), Quote(path+".old"))
+	return fmt.Sprintf("move its data aside and restart it, so that it resyncs from the other replicas; "+
+		"on %s: `sudo sh -c %s`", m.Name, Quote(script))
 }

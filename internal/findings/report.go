@@ -6,37 +6,46 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Report is what a replica says of itself, besides what api.Member has. Other replicas get it, so
-// fields are only added.
+// Report is what a replica publishes about itself in addition to its api.Member. Replicas of
+// different releases exchange reports, so fields may be added but never changed or removed.
 type Report struct {
-	// kind of finding that says why it is not ready; "" if it is, or for another reason
-	Fault     string `json:"fault,omitempty"`
-	UptimeMS  int64  `json:"uptime_ms"` // since its start
-	ClockMS   int64  `json:"clock_ms"`  // its wall clock, since 1970
-	DataPath  string `json:"data_path,omitempty"`
-	Temporary bool   `json:"temporary"` // its data path ends with its process
+	// Fault is the kind of finding that explains why the replica is not ready. It is empty if the
+	// replica is ready, or if no kind fits.
+	Fault    string `json:"fault,omitempty"`
+	UptimeMS int64  `json:"uptime_ms"`
+	// ClockMS is the replica's wall clock as Unix time in milliseconds.
+	ClockMS  int64  `json:"clock_ms"`
+	DataPath string `json:"data_path,omitempty"`
+	// Temporary reports that the data path is deleted when the process exits.
+	Temporary bool `json:"temporary"`
 
-	HTTPUntil time.Time `json:"http_until,omitzero"` // end of its certificate for clients
+	// HTTPUntil is when the replica's certificate for clients expires.
+	HTTPUntil time.Time `json:"http_until,omitzero"`
 	OpenFiles uint64    `json:"open_files,omitempty"`
-	MaxFiles  uint64    `json:"max_files,omitempty"`       // that it may open; 0 if not known
-	SilentFor int64     `json:"names_silent_ms,omitempty"` // since name servers do not answer, in milliseconds
-	// since none of its changes has been committed, though some wait
+	// MaxFiles is the limit on open files, or zero if it is unknown.
+	MaxFiles uint64 `json:"max_files,omitempty"`
+	// SilentFor is how long DNS has been unresponsive, in milliseconds.
+	SilentFor int64 `json:"names_silent_ms,omitempty"`
+	// PendingMS is how long the replica has had pending changes without any of them being committed.
 	PendingMS int64 `json:"pending_ms,omitempty"`
-	Overlay   bool  `json:"overlay,omitempty"` // lookups there include what no majority has committed
-	Lacking   int   `json:"lacking,omitempty"` // nsqds that did not get the channels of a new topic from it
+	// Overlay reports that the replica's lookups include uncommitted changes.
+	Overlay bool `json:"overlay,omitempty"`
+	// Lacking counts the nsqds that failed to fetch the channels of a new topic from the replica.
+	Lacking int `json:"lacking,omitempty"`
 
-	// by id: why it cannot connect to other replicas; a kind of finding, or one of the reasons below
+	// Refused holds, by replica ID, why connections to another replica fail. The reason is a kind of
+	// finding, or one of Silent, Expired and SeenExpired.
 	Refused map[string]string `json:"refused,omitempty"`
 	Deleted []Deleted         `json:"deleted,omitempty"`
 
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
-	// WithoutQuorum is its -without-quorum. It is empty before release 0.4.0.
+	// WithoutQuorum is the replica's -without-quorum. It is empty before release 0.4.0.
 	WithoutQuorum api.WithoutQuorum `json:"without_quorum,omitempty"`
-	// RestartLoops holds the replicas that this one sees restarting, by id.
+	// RestartLoops holds, by replica ID, the replicas that this one sees restarting.
 	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
 	Strays       []Stray                `json:"strays,omitempty"`
-	// HTTPFrom and ClusterFrom are when its certificates for clients and replicas became valid.
+	// HTTPFrom and ClusterFrom are when the certificates for clients and for replicas became valid.
 	HTTPFrom    time.Time `json:"http_from,omitzero"`
 	ClusterFrom time.Time `json:"cluster_from,omitzero"`
 
@@ -44,17 +53,22 @@ type Report struct {
 	Conditions []Condition   `json:"conditions,omitempty"`
 }
 
-// Reasons in Report.Refused that are no kinds of findings, because more than one replica must tell what is wrong.
+// These reasons in Report.Refused are not kinds of findings, because finding their cause takes the
+// reports of several replicas.
 const (
-	Silent = "silent" // nothing tells whether the other replica lives
-	// the certificate of the other one has expired or is not valid yet, by the clock of this one
-	Expired     = "expired"
-	SeenExpired = "seen_expired" // the same the other way round
+	// Silent means that the peer does not respond, and nothing shows whether it is still running.
+	Silent = "silent"
+	// Expired means that the peer's certificate is expired or not yet valid by the reporter's clock.
+	Expired = "expired"
+	// SeenExpired means that the reporter's certificate is expired or not yet valid by the peer's clock.
+	SeenExpired = "seen_expired"
 )
 
-// Deleted is a topic that was deleted in the registry, but not at an nsqd, which does not register it again.
+// Deleted is a topic that was deleted from the registry while an nsqd still holds it. The nsqd does
+// not register the topic again on its own.
 type Deleted struct {
 	Topic string `json:"topic"`
-	Nsqd  string `json:"nsqd"`           // broadcast_address:http_port
-	More  bool   `json:"more,omitempty"` // other nsqds have it too, and the replica does not name them
+	Nsqd  string `json:"nsqd"` // broadcast_address:http_port
+	// More reports that further nsqds hold the topic, but are not listed.
+	More bool `json:"more,omitempty"`
 }

@@ -2,7 +2,6 @@ package findings
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -13,7 +12,7 @@ type RestartLoop struct {
 	WithinMS int64  `json:"within_ms"`
 }
 
-// restartLoopOf returns the longest restart loop that any replica reports about the one with id.
+// restartLoopOf returns the longest restart loop that any replica reports about the given replica.
 func restartLoopOf(f Facts, id string) (loop RestartLoop, found bool) {
 	for _, report := range f.Reports {
 		if seen := report.RestartLoops[id]; seen.Starts > loop.Starts {
@@ -23,22 +22,22 @@ func restartLoopOf(f Facts, id string) (loop RestartLoop, found bool) {
 	return loop, loop.Starts > 0
 }
 
-// checkRestartLoops reports replicas that keep restarting. Each single start is excused while the
-// replica catches up, so no other check notices them.
-func (j *judge) checkRestartLoops() {
-	for _, m := range j.members {
-		loop, found := restartLoopOf(j.Facts, m.ID)
-		if !found || j.known[m.ID] {
+// checkRestartLoops reports replicas that keep restarting. The other checks miss them, because they
+// allow a grace period after every start.
+func (c *checker) checkRestartLoops() {
+	for _, m := range c.members {
+		loop, found := restartLoopOf(c.Facts, m.ID)
+		if !found || c.explained[m.ID] {
 			continue
 		}
-		j.known[m.ID] = true
-		within := lasting(time.Duration(loop.WithinMS) * time.Millisecond)
-		j.add(api.Finding{
+		c.explained[m.ID] = true
+		within := formatDuration(millis(loop.WithinMS))
+		c.add(api.Finding{
 			Severity: api.Problem,
 			Kind:     Restarting,
 			Where:    []string{m.Name},
-			What:     fmt.Sprintf("%s keeps restarting: %d starts in %s", m.Name, loop.Starts, within),
-			Why:      "it may be running out of memory, crashing or failing a health check; " + j.effect(),
+			What:     fmt.Sprintf("%s keeps restarting: %d starts in %s", Replica, loop.Starts, within),
+			Why:      "it may be running out of memory, crashing or failing a health check; " + c.impact(),
 			Do: fmt.Sprintf("find out why it exits, and raise its memory limit if it is OOM-killed; on %s: "+
 				"`journalctl -u raftlookupd -n 50`; in Kubernetes: `kubectl describe pod %s`", m.Name, Quote(m.Name)),
 		})

@@ -7,28 +7,28 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Stray is a replica that used to be in the same cluster as the reporting one, and now runs under
-// the same id in another cluster. Only raftlookupd recover keeps an id and changes its cluster, so
-// an unrelated cluster that reuses an address is never a stray.
+// Stray is a former member of the reporting replica's cluster that now runs under the same ID in
+// another cluster. Only "raftlookupd recover" moves an ID to another cluster, so an unrelated cluster
+// that merely reuses an address is never mistaken for a stray.
 type Stray struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 }
 
 // strays returns the strays that any member reports.
-func (j *judge) strays() []Stray {
+func (c *checker) strays() []Stray {
 	var all []Stray
-	for _, m := range j.members {
-		for _, stray := range j.Reports[m.ID].Strays {
+	for _, m := range c.members {
+		for _, stray := range c.Reports[m.ID].Strays {
 			if !slices.Contains(all, stray) {
 				all = append(all, stray)
 			}
 		}
-		inGossip := slices.ContainsFunc(j.Status.Members, func(other api.Member) bool {
+		inGossip := slices.ContainsFunc(c.Status.Members, func(other api.Member) bool {
 			return other.Health == api.HealthOtherCluster && other.Name == m.Name
 		})
 		stray := Stray{ID: m.ID, Name: m.Name}
-		if j.leader == "" && !m.Alive && inGossip && !slices.Contains(all, stray) {
+		if c.leader == "" && !m.Alive && inGossip && !slices.Contains(all, stray) {
 			all = append(all, stray)
 		}
 	}
@@ -36,37 +36,38 @@ func (j *judge) strays() []Stray {
 }
 
 // checkSplitBrain reports replicas that raftlookupd recover has separated from this cluster.
-func (j *judge) checkSplitBrain() {
+func (c *checker) checkSplitBrain() {
 	var names []string
-	for _, stray := range j.strays() {
-		j.known[stray.ID] = true
+	for _, stray := range c.strays() {
+		c.explained[stray.ID] = true
 		names = append(names, stray.Name)
 	}
 	if len(names) == 0 {
 		return
 	}
 	slices.Sort(names)
-	self := api.Member{ID: j.Status.ID, Name: j.Status.Name}
-	if j.leader == "" {
-		j.add(api.Finding{
+	self := api.Member{ID: c.Status.ID, Name: c.Status.Name}
+	if c.leader == "" {
+		c.add(api.Finding{
 			Severity: api.Problem,
 			Kind:     NoCluster,
 			Where:    []string{self.Name},
-			What: fmt.Sprintf("%s %s part of another cluster now, without %s",
-				listed(names), are(len(names)), self.Name),
-			Why: j.effect(),
-			Do:  "if it was recovered after the loss of a majority, " + j.anew(self),
+			What: fmt.Sprintf("%s was left behind: %s %s now in another cluster",
+				Replica, joinNames(names), isOrAre(len(names))),
+			Why: c.impact(),
+			Do: "if that cluster was recovered after losing its majority, this replica must rejoin it; " +
+				c.resetAdvice(self),
 		})
 		return
 	}
-	j.add(api.Finding{
+	c.add(api.Finding{
 		Severity: api.Problem,
 		Kind:     SplitBrain,
 		Where:    names,
-		What:     fmt.Sprintf("split brain with %s: one cluster became two after raftlookupd recover", listed(names)),
+		What:     "split brain with " + Replica + ": one cluster became two after raftlookupd recover",
 		Why:      "the two sides do not share changes, so a lookup may miss nsqds and topics",
-		Do: "keep the side with the better registry, and do not run recover again; to compare, on each side: " +
-			"`lookupctl topics`; to keep this side, reset " + listed(names) + ": " +
-			j.anew(api.Member{Name: listed(names)}),
+		Do: "keep the side with the better registry, and do not run recover again; to compare them, on each side: " +
+			"`lookupctl topics`; to keep this side, reset " + joinNames(names) + "; " +
+			c.resetAdvice(api.Member{Name: joinNames(names)}),
 	})
 }

@@ -4,102 +4,122 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Summarize says in two sentences how the cluster is. The status must have everything else.
+// Summarize returns the banner for a status, whose Findings and Voting must already be set.
 func Summarize(s *api.Status) api.Summary {
 	v, leader := s.Voting, leaderOf(s)
-	sum := api.Summary{
-		Title: "All is well",
-		Text:  fmt.Sprintf("%d of %d voters %s healthy", v.Able, v.Voters, are(v.Able)),
-	}
+	sum := api.Summary{Title: "All is well", Text: quorumText(s)}
+	var worst api.Finding
 	if len(s.Findings) > 0 && s.Findings[0].Severity != api.Note {
-		sum.Severity = s.Findings[0].Severity
+		worst = s.Findings[0]
+		sum.Severity = worst.Severity
 	}
+	headline, _ := Headline(worst.What)
 	switch {
 	case s.Role == api.RoleNone:
-		sum.Title, sum.Text = s.Name+" is part of no cluster", "It is not ready to serve."
+		sum.Title = s.Name + notInCluster
+		sum.Text = "It is not ready to serve."
 		if s.WaitingFor != "" {
 			sum.Text = Sentence(s.WaitingFor)
 		} else if s.ClusterID != "" {
-			sum.Title = unheard(s.Name)
+			sum.Title = s.Name + noLeaderContact
 		}
-		return sum
-	case leader == "" && v.Able >= v.Needed && time.Duration(s.LeaderlessMS)*time.Millisecond < electing:
-		return api.Summary{
-			Severity: api.Warning,
-			Title:    "A new leader is being elected",
-			Text:     "Changes wait for it, " + lookupState(s) + ". That takes about a second.",
-		}
-	case leader == "" && isShutOut(s): // the others may have one
-		return api.Summary{
-			Severity: sum.Severity,
-			Title:    s.Name + " is cut off: " + s.Findings[0].What,
-			Text:     s.Name + " makes no changes, and " + lookupState(s) + ". The others may go on without it.",
-		}
+	case leader == "" && v.Able >= v.Needed && millis(s.LeaderlessMS) < electionGrace:
+		sum.Severity = api.Warning
+		sum.Title = "Electing a new leader"
+		sum.Text = "Changes wait for the election, which takes about a second. " + Sentence(lookupState(s))
+	case leader == "" && isLockedOut(s, worst):
+		sum.Title = s.Name + " is isolated: " + headline
+		sum.Text = s.Name + " cannot commit changes. " + Sentence(lookupState(s)) +
+			" The other replicas may still have a quorum."
 	case leader == "":
-		sum.Severity, sum.Title = api.Problem, "Changes are stopped, "+lookupState(s)
-	case len(s.Findings) > 0 && s.Findings[0].Kind == SplitBrain:
+		sum.Severity = api.Problem
+		sum.Title = leaderlessTitle(s)
+	case worst.Kind == SplitBrain:
 		sum.Title = "Split brain: this cluster has become two"
 	case sum.Severity == api.Problem:
-		what, _, _ := strings.Cut(s.Findings[0].What, ": ")
-		sum.Title = "It works, but " + what
+		sum.Title = headline
+		if !startsWithName(s, headline) {
+			sum.Title = capitalize(headline)
+		}
 	case sum.Severity == api.Warning:
-		sum.Title = "It works, but look at this soon"
-	case v.Voters > 2 && v.MayFail == 0: // and no finding says why
+		sum.Title = "Operational, with " + Count(len(WithoutNotes(s.Findings)), "warning")
+	case v.Voters > 2 && v.MayFail == 0:
+		// Only a replica within its startup grace is unable to lead without causing a finding.
 		sum.Title = "A replica is starting"
-	}
-	switch {
-	case v.Voters == 1 && v.Able == 1 && len(membersOf(s)) == 1:
-		sum.Text = "One replica runs alone, so lookups end when it does"
-	case v.Able < v.Needed:
-		sum.Text += fmt.Sprintf(", and changes need %d", v.Needed)
-	case v.MayFail == 0:
-		sum.Text += ", and no other may fail"
-	default:
-		sum.Text += fmt.Sprintf(", and %d more may fail", v.MayFail)
-	}
-	if leader == "" {
-		sum.Text += ". There is no leader."
-	} else {
-		sum.Text += ". " + leader + " leads."
 	}
 	return sum
 }
 
-// isShutOut reports whether the worst finding says why others refuse this replica, and it alone.
-func isShutOut(s *api.Status) bool {
-	return len(s.Findings) > 0 && slices.Contains([]string{ClockSkew, Certificate, KeyMismatch}, s.Findings[0].Kind) &&
-		slices.Equal(s.Findings[0].Where, []string{s.Name})
-}
-
-// Sentence makes a sentence of a text that is written as a part of one.
-func Sentence(text string) string {
-	first, size := utf8.DecodeRuneInString(text)
-	return string(unicode.ToUpper(first)) + strings.TrimSuffix(text[size:], ".") + "."
-}
-
-// Quote returns a text as one word of a shell. Names come from the network, and people copy these commands.
-func Quote(text string) string {
-	text = strings.Map(func(r rune) rune {
-		if r == '`' || !unicode.IsPrint(r) { // a backtick ends a command in Do
-			return '?'
-		}
-		return r
-	}, text)
-	if text != "" && strings.IndexFunc(text, func(r rune) bool {
-		return r >= utf8.RuneSelf ||
-			!unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_.:,@%+/[]-", r)
-	}) < 0 {
-		if strings.HasPrefix(text, "-") {
-			return "-- " + text // no flag
-		}
-		return text
+// quorumText states how many voters are healthy, how many more may fail and who the leader is.
+func quorumText(s *api.Status) string {
+	v := s.Voting
+	text := fmt.Sprintf("%d of %d voters %s healthy. ", v.Able, v.Voters, isOrAre(v.Able))
+	switch {
+	case v.Voters == 1 && v.Able == 1 && len(membersOf(s)) == 1:
+		text = "This is the only replica, so lookups fail whenever it is down."
+	case v.Able < v.Needed:
+		text += fmt.Sprintf("Quorum needs %d.", v.Needed)
+	case v.MayFail == 0:
+		text += "One more failure loses quorum."
+	default:
+		text += "The cluster tolerates " + Count(v.MayFail, "failure") + "."
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	if leader := leaderOf(s); leader != "" {
+		return text + " The leader is " + leader + "."
+	}
+	return text + " There is no leader."
+}
+
+func leaderlessTitle(s *api.Status) string {
+	title := "No leader: "
+	if s.Voting.Able < s.Voting.Needed {
+		title = "No quorum: "
+	}
+	if state := lookupState(s); state != lookupsWork {
+		return title + state
+	}
+	return title + "read-only"
+}
+
+// isLockedOut reports whether a finding explains why the other replicas reject this one, and only
+// this one.
+func isLockedOut(s *api.Status, f api.Finding) bool {
+	return slices.Contains([]string{ClockSkew, Certificate, KeyMismatch}, f.Kind) &&
+		slices.Equal(f.Where, []string{s.Name})
+}
+
+// startsWithName reports whether text begins with a name whose case must be preserved.
+func startsWithName(s *api.Status, text string) bool {
+	first, _, _ := strings.Cut(text, " ")
+	first = strings.TrimSuffix(first, ",")
+	return strings.HasPrefix(first, "nsqd") ||
+		slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == first })
+}
+
+const lookupsWork = "lookups still work"
+
+// lookupState returns a clause that states on which replicas lookups fail, if on any.
+func lookupState(s *api.Status) string {
+	var failing []string
+	serving := false
+	for _, m := range s.Members {
+		switch {
+		case !m.Alive:
+		case m.LookupsFail:
+			failing = append(failing, m.Name)
+		default:
+			serving = true
+		}
+	}
+	switch {
+	case len(failing) == 0:
+		return lookupsWork
+	case !serving:
+		return "lookups fail"
+	}
+	return "lookups fail on " + joinNames(failing)
 }

@@ -26,16 +26,16 @@ func TestQuote(t *testing.T) {
 	}
 }
 
-// A replica with the data of a cluster that was recovered without it does not say that the others are down.
+// A replica whose cluster was recovered without it must not just report its former peers as down.
 func TestLeftBehind(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	f.lose(1, "gone")
 	f.lose(2, "gone")
 	f.leaderless(time.Minute)
 	f.join("r4", "none").Health = api.HealthOtherCluster
 	f.Status.Members[3].Name = "r2"
 	found := Of(f)
-	if len(found) != 2 || !strings.Contains(found[0].What, "r2 is part of another cluster now, without r1") ||
+	if len(found) != 2 || !strings.Contains(found[0].What, "r1 was left behind: r2 is now in another cluster") ||
 		!strings.Contains(found[0].Do, "on r1: `sudo sh -c") || found[1].What != "r3 is down" {
 		t.Errorf("%+v", found)
 	}

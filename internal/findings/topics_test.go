@@ -9,7 +9,7 @@ import (
 )
 
 func TestFindingsStaySmall(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	gone := GoneNsqd{Name: "n1:4150", At: now.Add(-time.Minute)}
 	for i := range 20_000 {
 		f.Registry.Idle = append(f.Registry.Idle, fmt.Sprint("idle", i))
@@ -24,7 +24,7 @@ func TestFindingsStaySmall(t *testing.T) {
 }
 
 func TestDeclaredTopicsRaiseNoAlarm(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	f.Registry.Idle = []string{"orders"}
 	s := wantFindings(t, f, "note topic_without_nsqd")
 	if s.Summary.Severity != "" || strings.Contains(s.Findings[0].Do, "delete") {
@@ -33,7 +33,7 @@ func TestDeclaredTopicsRaiseNoAlarm(t *testing.T) {
 }
 
 func TestUnheldChannels(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	f.Registry.Unheld = []UnheldChannel{
 		{Topic: "orders", Channel: "-new"},
 		{Topic: "orders", Channel: "old", Deleted: true},
@@ -43,19 +43,19 @@ func TestUnheldChannels(t *testing.T) {
 		"note channel_without_nsqd|`lookupctl channel delete -- orders -new`")
 }
 
-func TestDeletedTopicOffersTheWayBackFirst(t *testing.T) {
-	f := three()
+func TestDeletedTopicAdvisesRestoringFirst(t *testing.T) {
+	f := threeVoters()
 	for _, nsqd := range []string{"n1:4151", "n2:4151", "n3:4151"} {
-		f.say(0, func(r *Report) { r.Deleted = append(r.Deleted, Deleted{Topic: "orders", Nsqd: nsqd}) })
+		f.report(0, func(r *Report) { r.Deleted = append(r.Deleted, Deleted{Topic: "orders", Nsqd: nsqd}) })
 	}
 	do := wantFindings(t, f, "warning deleted_topic|snapshot restore").Findings[0].Do
-	if !strings.HasPrefix(do, "to get it back") || strings.Count(do, "/topic/delete") != 1 {
+	if !strings.HasPrefix(do, "to restore it") || strings.Count(do, "/topic/delete") != 1 {
 		t.Errorf("advice: %s", do)
 	}
 }
 
 func TestSharedNameRaisesNoFinding(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	for i := range f.Status.Members {
 		f.Status.Members[i].Addresses.HTTP = "lookup:4161"
 		wantFindings(t, f)
@@ -66,7 +66,7 @@ func TestSharedNameRaisesNoFinding(t *testing.T) {
 }
 
 func TestMigrationIsANote(t *testing.T) {
-	f := three()
+	f := threeVoters()
 	f.Status.Members = f.Status.Members[:2]
 	f.Status.Replaces = []string{"10.0.0.3:4161"}
 	wantFindings(t, f, "note number_of_voters|1 nsqlookupd left to replace")

@@ -9,82 +9,91 @@ import (
 )
 
 const (
-	// gap is how long a finding may be away and still be the same one, because figures vary around their limits.
-	gap = 10 * time.Second
-	// repeat is the time between two lines in the log about the same finding.
-	repeat = time.Minute
+	// flapWindow is how long a finding may disappear and still count as the same one when it returns.
+	// Measurements tend to hover around their thresholds.
+	flapWindow = 10 * time.Second
+	// logInterval is the time between two log messages about the same finding.
+	logInterval = time.Minute
 )
 
-// Tracker remembers since when each finding lasts. The zero value is ready. Its methods may be called from any goroutine.
+// Tracker records when each finding first appeared and when it was last logged. The zero value is
+// ready to use, and it is safe for concurrent use.
 type Tracker struct {
-	mu    sync.Mutex
-	pages map[string]*entry // by kind and replicas, or kind and topic
+	mu      sync.Mutex
+	entries map[string]*trackedFinding
 }
 
-type entry struct {
-	finding api.Finding
-	seen    time.Time // last time that it was found
-	logged  time.Time // last time that Due has returned it; zero for never
+type trackedFinding struct {
+	finding  api.Finding
+	lastSeen time.Time
+	// lastLogged is when Due last returned the finding, or zero if it never has.
+	lastLogged time.Time
 }
 
-// Date notes the findings of now, and sets since when each lasts. What a finding tells of that
-// counts, unless it varies by less than gap.
-func (d *Tracker) Date(now time.Time, found []api.Finding) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.pages == nil {
-		d.pages = make(map[string]*entry)
+// trackingKey identifies a finding across calls of Of, during which its text may change.
+func trackingKey(f api.Finding) string {
+	parts := append([]string{f.Kind}, f.Where...)
+	if f.Severity == api.Note { // A note must not displace a warning of the same kind.
+		parts = append(parts, string(api.Note))
+	}
+	if f.Kind == TopicDeleted { // Each deleted topic has its own finding.
+		parts = append(parts, f.Topics...)
+	}
+	return strings.Join(parts, "\n")
+}
+
+// Date records the current findings and sets the Since of each. A Since that is already set is kept,
+// unless it is within flapWindow of the recorded one, so that rounding does not make it jitter.
+func (t *Tracker) Date(now time.Time, found []api.Finding) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.entries == nil {
+		t.entries = make(map[string]*trackedFinding)
 	}
 	for i := range found {
 		f := &found[i]
-		about := append([]string{f.Kind}, f.Where...)
-		if f.Severity == api.Note { // A note must not displace a warning of the same kind.
-			about = append(about, string(api.Note))
-		}
-		if f.Kind == TopicDeleted { // each topic has its own
-			about = append(about, f.Topics...)
-		}
-		key := strings.Join(about, "\n")
-		known := d.pages[key]
-		if known == nil {
-			known = &entry{}
-			d.pages[key] = known
+		key := trackingKey(*f)
+		e := t.entries[key]
+		if e == nil {
+			e = &trackedFinding{}
+			t.entries[key] = e
 			if f.Since.IsZero() {
 				f.Since = now
 			}
 		}
-		if f.Since.IsZero() || f.Since.Sub(known.finding.Since).Abs() < gap {
-			f.Since = known.finding.Since
+		if f.Since.IsZero() || f.Since.Sub(e.finding.Since).Abs() < flapWindow {
+			f.Since = e.finding.Since
 		}
-		known.finding, known.seen = *f, now
+		e.finding = *f
+		e.lastSeen = now
 	}
 }
 
-// Due returns the findings that the log should name now, and those that are over and that it has
-// named. concerns reports whether a finding concerns the log.
-func (d *Tracker) Due(now time.Time, concerns func(api.Finding) bool) (due, over []api.Finding) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for key, e := range d.pages {
+// Due returns the active findings that should be logged now, and the previously logged findings that
+// have been resolved. Notes, and findings for which shouldLog returns false, are never due.
+func (t *Tracker) Due(now time.Time, shouldLog func(api.Finding) bool) (due, resolved []api.Finding) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for key, e := range t.entries {
 		switch {
-		case now.Sub(e.seen) >= gap:
-			delete(d.pages, key)
-			if !e.logged.IsZero() {
-				over = append(over, e.finding)
+		case now.Sub(e.lastSeen) >= flapWindow:
+			delete(t.entries, key)
+			if !e.lastLogged.IsZero() {
+				resolved = append(resolved, e.finding)
 			}
-		case e.finding.Severity != api.Note && now.Sub(e.logged) >= repeat && concerns(e.finding):
-			e.logged = now
+		case e.finding.Severity != api.Note && now.Sub(e.lastLogged) >= logInterval && shouldLog(e.finding):
+			e.lastLogged = now
 			due = append(due, e.finding)
 		}
 	}
-	return due, over
+	return due, resolved
 }
 
-// Current returns the findings that last.
-func (d *Tracker) Current() (found []api.Finding) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, e := range d.pages {
+// Current returns the findings that Due has not yet found to be resolved, in no particular order.
+func (t *Tracker) Current() (found []api.Finding) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range t.entries {
 		found = append(found, e.finding)
 	}
 	return found

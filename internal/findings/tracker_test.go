@@ -8,8 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// The log names a finding once a minute while it lasts, and once when it is over. A figure may fall
-// below its limit in between.
+// A finding is logged once a minute while it lasts and once when it is resolved, even if it briefly
+// disappears in between.
 func TestTracker(t *testing.T) {
 	var d Tracker
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -41,8 +41,8 @@ func TestTracker(t *testing.T) {
 	}
 }
 
-// A finding may tell since when it lasts. Each deleted topic has a time of its own.
-func TestSince(t *testing.T) {
+// A finding may bring its own start time, and each deleted topic is tracked separately.
+func TestTrackerSince(t *testing.T) {
 	var d Tracker
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for second, step := range []struct {
@@ -50,7 +50,7 @@ func TestSince(t *testing.T) {
 		want    time.Duration // after start
 	}{
 		{api.Finding{Kind: Down, Since: start.Add(-time.Minute)}, -time.Minute},
-		{api.Finding{Kind: Down, Since: start.Add(time.Second - time.Minute)}, -time.Minute}, // rounded otherwise
+		{api.Finding{Kind: Down, Since: start.Add(time.Second - time.Minute)}, -time.Minute}, // rounded differently
 		{api.Finding{Kind: Down, Since: start}, 0},
 		{api.Finding{Kind: TopicDeleted, Topics: []string{"a"}}, 3 * time.Second},
 		{api.Finding{Kind: TopicDeleted, Topics: []string{"b"}}, 4 * time.Second},

@@ -6,58 +6,63 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// mostTried is the number of voters up to which all ways to lose some are tried.
-const mostTried = 12
+// maxExhaustiveVoters is the largest number of voters for which VotingOf tries every combination of
+// failures. In larger clusters it ignores partitions.
+const maxExhaustiveVoters = 12
 
-// VotingOf counts the voters, and those that may fail.
+// VotingOf computes the quorum and the fault tolerance of the cluster.
 //
-// Changes go on while one voter reaches a majority, itself included, and all of these are able. So
-// a cut link counts too.
+// A quorum exists while some healthy voter can reach a majority of healthy voters, counting itself.
+// A partition between two voters can therefore lower the fault tolerance although both are healthy.
 func VotingOf(f Facts) api.Voting {
-	v, leader := api.Voting{Critical: []string{}}, leaderOf(&f.Status)
+	v := api.Voting{Critical: []string{}}
+	leaderless := leaderOf(&f.Status) == ""
 	var able []api.Member
-	for _, m := range membersOf(&f.Status) {
-		if !votes(m) {
+	for _, m := range f.Status.Members {
+		if !m.Role.Votes() {
 			continue
 		}
 		v.Voters++
-		waits := leader == "" && f.Reports[m.ID].Fault == NoLeader // it could lead as well as others
+		// A voter that is unready only because there is no leader could still win the election.
+		awaitsLeader := leaderless && f.Reports[m.ID].Fault == NoLeader
 		_, restarting := restartLoopOf(f, m.ID)
-		if (CannotLead(m) == "" || waits) && !restarting {
+		if (CannotLead(m) == "" || awaitsLeader) && !restarting {
 			able = append(able, m)
 		}
 	}
-	v.Able, v.Needed = len(able), v.Voters/2+1
 	if v.Voters == 0 {
-		return api.Voting{Critical: []string{}}
+		return v
 	}
-	if len(able) > mostTried {
+	v.Able = len(able)
+	v.Needed = v.Voters/2 + 1
+	if len(able) > maxExhaustiveVoters {
 		v.MayFail = max(0, v.Able-v.Needed)
 		return v
 	}
-	reach := reachOf(f, able)
+	reach := reachability(f, able)
 	all := uint(1)<<len(able) - 1
 	for i, m := range able {
-		if !works(reach, all&^(1<<i), v.Needed) {
+		if !hasQuorum(reach, all&^(1<<i), v.Needed) {
 			v.Critical = append(v.Critical, m.Name)
 		}
 	}
-	for lost := 1; lost <= len(able) && survives(reach, len(able), lost, v.Needed); lost++ {
-		v.MayFail = lost
+	for v.MayFail < len(able) && tolerates(reach, v.MayFail+1, v.Needed) {
+		v.MayFail++
 	}
 	return v
 }
 
-// reachOf returns for each voter the set of those that it reaches, itself included.
-func reachOf(f Facts, able []api.Member) []uint {
-	cut := func(a, b api.Member) bool {
-		why := f.Reports[a.ID].Refused[b.ID]
-		return why != "" && why != Silent // a replica that hangs is not able for long
+// reachability returns, for each voter, a bit set of the voters that it can reach, including itself.
+func reachability(f Facts, voters []api.Member) []uint {
+	blocked := func(a, b api.Member) bool {
+		// Silence is not counted as a partition, because a replica that hangs soon becomes unhealthy.
+		reason := f.Reports[a.ID].Refused[b.ID]
+		return reason != "" && reason != Silent
 	}
-	reach := make([]uint, len(able))
-	for i, a := range able {
-		for k, b := range able {
-			if !cut(a, b) && !cut(b, a) {
+	reach := make([]uint, len(voters))
+	for i, a := range voters {
+		for k, b := range voters {
+			if !blocked(a, b) && !blocked(b, a) {
 				reach[i] |= 1 << k
 			}
 		}
@@ -65,48 +70,51 @@ func reachOf(f Facts, able []api.Member) []uint {
 	return reach
 }
 
-// works reports whether one of the voters in a set reaches as many of them as are needed.
-func works(reach []uint, set uint, needed int) bool {
+// hasQuorum reports whether some voter in the bit set alive can reach quorum voters of that set.
+func hasQuorum(reach []uint, alive uint, quorum int) bool {
 	for i, reached := range reach {
-		if set&(1<<i) != 0 && bits.OnesCount(reached&set) >= needed {
+		if alive&(1<<i) != 0 && bits.OnesCount(reached&alive) >= quorum {
 			return true
 		}
 	}
 	return false
 }
 
-// survives reports whether n voters still work after the loss of any so many.
-func survives(reach []uint, n, lost, needed int) bool {
-	for set := range uint(1) << n {
-		if bits.OnesCount(set) == n-lost && !works(reach, set, needed) {
+// tolerates reports whether a quorum remains whichever k of the voters fail.
+func tolerates(reach []uint, k, quorum int) bool {
+	for alive := range uint(1) << len(reach) {
+		if bits.OnesCount(alive) == len(reach)-k && !hasQuorum(reach, alive, quorum) {
 			return false
 		}
 	}
 	return true
 }
 
-// effect says what the cluster can do now, as a part of a sentence.
-func (j *judge) effect() string {
-	v := j.voting
+// impact describes the state of the quorum, for the Why of a finding.
+func (c *checker) impact() string {
+	v := c.voting
+	noQuorum := c.leader == "" && v.Able < v.Needed
 	switch {
-	case j.leader == "" && v.Able < v.Needed && j.mayBeCutOff():
-		return "no changes can be made at " + j.Status.Name + ", " + lookupState(&j.Status) +
-			"; the others may go on without it"
-	case j.leader == "" && v.Able < v.Needed:
-		return "changes are stopped, because they need " + Count(v.Needed, "voter") + "; " + lookupState(&j.Status)
+	case noQuorum && c.mayBePartitioned():
+		return c.Status.Name + " cannot commit changes; " + lookupState(&c.Status) +
+			"; the other replicas may still have a quorum"
+	case noQuorum:
+		return "no changes can be committed without a quorum of " + Count(v.Needed, "voter") + "; " +
+			lookupState(&c.Status)
 	case v.MayFail == 0:
-		return "the cluster goes on, but changes stop when one more voter fails"
+		return "the cluster still works, but one more failure loses quorum"
 	}
-	return "the cluster goes on, and " + Count(v.MayFail, "more voter") + " may fail"
+	return "the cluster still works and tolerates " + Count(v.MayFail, "more failure")
 }
 
-// mayBeCutOff reports whether enough other voters may live that do not answer this replica.
-func (j *judge) mayBeCutOff() bool {
-	silent := 0
-	for _, m := range j.members {
-		if votes(m) && j.Reports[j.Status.ID].Refused[m.ID] != "" {
-			silent++
+// mayBePartitioned reports whether the voters that this replica cannot connect to, but that may be
+// running, are enough to form a quorum without it.
+func (c *checker) mayBePartitioned() bool {
+	unreachable := 0
+	for _, m := range c.members {
+		if m.Role.Votes() && c.Reports[c.Status.ID].Refused[m.ID] != "" {
+			unreachable++
 		}
 	}
-	return silent >= j.voting.Needed
+	return unreachable >= c.voting.Needed
 }

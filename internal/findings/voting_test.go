@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Changes go on as long as one voter reaches a majority.
+// A quorum exists as long as some voter can reach a majority.
 func TestVotingOf(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Facts)
@@ -24,22 +24,26 @@ func TestVotingOf(t *testing.T) {
 			f.lose(1, "gone")
 			f.lose(2, "gone")
 		}, api.Voting{Voters: 3, Able: 1, Needed: 2, Critical: []string{"r1"}}},
-		"a cut link": {func(f *Facts) {
-			f.cut(Partition, 0, 1)
+		"a partition": {func(f *Facts) {
+			f.rejectBoth(Partition, 0, 1)
 		}, api.Voting{Voters: 3, Able: 3, Needed: 2, Critical: []string{"r3"}}},
 		"one is late": {func(f *Facts) {
-			f.refuse(0, Silent, 2)
+			f.reject(0, Silent, 2)
 		}, api.Voting{Voters: 3, Able: 3, Needed: 2, MayFail: 1, Critical: []string{}}},
 		"five": {func(f *Facts) {
 			f.join("r4", "voter")
 			f.join("r5", "voter")
 			f.join("r6", "reader")
 		}, api.Voting{Voters: 5, Able: 5, Needed: 3, MayFail: 2, Critical: []string{}}},
-		"a ring of four": {func(f *Facts) { f.join("r4", "voter"); f.cut(Partition, 0, 2); f.cut(Partition, 1, 3) },
+		"a ring of four": {func(f *Facts) {
+			f.join("r4", "voter")
+			f.rejectBoth(Partition, 0, 2)
+			f.rejectBoth(Partition, 1, 3)
+		},
 			api.Voting{Voters: 4, Able: 4, Needed: 3, MayFail: 1, Critical: []string{}}},
 		"none": {func(f *Facts) { f.Status.Members = nil }, api.Voting{Critical: []string{}}},
 	} {
-		f := three()
+		f := threeVoters()
 		c.change(&f)
 		if got := VotingOf(f); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)

@@ -1,0 +1,110 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// checkMemberKeys reports replicas that still respond but fail to authenticate each other, because
+// their member keys differ. The most common key is taken to be correct, and the leader breaks ties.
+func (c *checker) checkMemberKeys() {
+	holders := make(map[string]int)
+	ownKey := ""
+	for _, m := range c.members {
+		holders[m.Key]++
+		if m.ID == c.Status.ID {
+			ownKey = m.Key
+		}
+	}
+	// A replica sends its full report, which always has a clock, only to peers that it trusts.
+	distrustsUs := func(m api.Member) bool {
+		r, responded := c.Reports[m.ID]
+		return responded && r.ClockMS == 0 && m.Key != ownKey && m.Key != ""
+	}
+	if ownKey == "" || !slices.ContainsFunc(c.members, distrustsUs) {
+		return
+	}
+	correct := ""
+	for _, m := range c.members {
+		n := holders[m.Key]
+		if m.Key != "" && (correct == "" || n > holders[correct] || (n == holders[correct] && m.Name == c.leader)) {
+			correct = m.Key
+		}
+	}
+	var culprits []api.Member
+	for _, m := range c.members {
+		if m.Key != "" && m.Key != correct {
+			culprits = append(culprits, m)
+		}
+	}
+	c.addRejected(KeyMismatch, culprits)
+}
+
+// checkRejections reports replicas that reject each other's keys or certificates. It blames the
+// replica that is involved in the most rejections, or all of them in a tie.
+func (c *checker) checkRejections() {
+	for _, kind := range []string{KeyMismatch, Certificate} {
+		rejections := make(map[string]int)
+		most := 0
+		for _, m := range c.members {
+			for id, reason := range c.Reports[m.ID].Refused {
+				if reason == kind && !c.explained[id] && !c.explained[m.ID] {
+					rejections[id]++
+					rejections[m.ID]++
+					most = max(most, rejections[id], rejections[m.ID])
+				}
+			}
+		}
+		var culprits []api.Member
+		for _, m := range c.members {
+			if most > 0 && rejections[m.ID] == most {
+				culprits = append(culprits, m)
+			}
+		}
+		if isolated := slices.DeleteFunc(slices.Clone(culprits), c.hasWorkingPeer); len(isolated) > 0 {
+			culprits = isolated
+		}
+		if len(culprits) > 0 {
+			c.addRejected(kind, culprits)
+		}
+	}
+}
+
+// hasWorkingPeer reports whether m and at least one other live replica accept each other.
+func (c *checker) hasWorkingPeer(m api.Member) bool {
+	own, responded := c.Reports[m.ID]
+	return responded && slices.ContainsFunc(c.members, func(other api.Member) bool {
+		r, responded := c.Reports[other.ID]
+		return other.ID != m.ID && responded && other.Alive && own.Refused[other.ID] == "" && r.Refused[m.ID] == ""
+	})
+}
+
+// addRejected adds a KeyMismatch or Certificate finding about replicas that their peers reject.
+func (c *checker) addRejected(kind string, culprits []api.Member) {
+	f := api.Finding{Severity: api.Problem, Kind: kind}
+	// Do not advise resetting the leader if there is a choice, because it has the latest data.
+	toReset := culprits[0]
+	for _, m := range culprits {
+		c.explained[m.ID] = true
+		f.Where = append(f.Where, m.Name)
+		if toReset.Role == api.RoleLeader {
+			toReset = m
+		}
+	}
+	n := len(culprits)
+	f.Why = plural(n, "the other replicas reject its connections; ", "they reject each other's connections; ") +
+		c.impact()
+	if kind == Certificate {
+		f.What = plural(n,
+			Replica+" and its peers do not trust each other's certificates",
+			Replica+" do not trust each other's certificates")
+		f.Do = fmt.Sprintf("issue the certificate from the cluster's CA, or add its CA to -cluster-tls-ca on the "+
+			"other replicas; for the exact error, on %s: `journalctl -u raftlookupd | grep TLS`", joinNames(f.Where))
+	} else {
+		f.What = Replica + plural(n, " has different cluster keys than its peers", " have different cluster keys")
+		f.Do = c.resetAdvice(toReset)
+	}
+	c.add(f)
+}

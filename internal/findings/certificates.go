@@ -1,0 +1,115 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+const (
+	// RenewBefore is how long before its expiry a long-lived certificate is due for renewal.
+	RenewBefore = 30 * 24 * time.Hour
+	// renewFraction limits RenewBefore to an eighth of a certificate's lifetime, so that cert-manager,
+	// which by default renews when a third is left, acts first. deploy/monitoring/rules.yaml uses
+	// the same numbers.
+	renewFraction = 8
+)
+
+// The uses of a certificate, as the details of a Certificate finding name them. lookupctl doctor
+// searches for these phrases, also in the findings of other releases, so they must not change.
+const (
+	ForClients  = "for clients"
+	ForReplicas = "for other replicas"
+)
+
+// RenewalDue reports whether a certificate should have been renewed by now. from is the start of
+// its validity, or zero if that is not known.
+func RenewalDue(now, from, until time.Time) bool {
+	margin := RenewBefore
+	if !from.IsZero() {
+		margin = min(margin, until.Sub(from)/renewFraction)
+	}
+	return until.Sub(now) <= max(margin, 0)
+}
+
+// certificate is the validity period of one of a replica's certificates.
+type certificate struct {
+	owner       api.Member
+	use         string
+	from, until time.Time
+}
+
+// checkCertificateExpiry reports certificates that have expired or are due for renewal.
+func (c *checker) checkCertificateExpiry() {
+	wrongClocks, seenExpired := c.blameExpiries()
+	if wrongClocks[c.Status.ID] {
+		return // This replica does not know the correct time.
+	}
+	var expired, expiring []certificate
+	for _, cert := range c.certificates(seenExpired) {
+		switch {
+		case cert.until.IsZero() || !RenewalDue(c.Now, cert.from, cert.until):
+		case cert.until.After(c.Now):
+			expiring = append(expiring, cert)
+		default:
+			expired = append(expired, cert)
+			c.explained[cert.owner.ID] = c.explained[cert.owner.ID] || cert.use == ForReplicas
+		}
+	}
+	if n := len(expired); n > 0 {
+		f := renewalFinding(expired, plural(n, "has", "have")+" expired")
+		f.Severity = api.Problem
+		f.Why = "new TLS connections are rejected; " + c.impact()
+		c.add(f)
+	}
+	if n := len(expiring); n > 0 {
+		left := formatDuration(expiring[0].until.Sub(c.Now))
+		f := renewalFinding(expiring, plural(n, "expires in ", "expire, the first in ")+left)
+		f.Severity = api.Warning
+		f.Why = "new TLS connections will be rejected after that"
+		c.add(f)
+	}
+}
+
+// certificates returns the certificates of all members, ordered by expiry. seenExpired holds the IDs
+// of the members whose certificate another replica has rejected as expired.
+func (c *checker) certificates(seenExpired map[string]bool) []certificate {
+	var all []certificate
+	for _, m := range c.members {
+		until := m.ClusterTLS.Until
+		if seenExpired[m.ID] && (until.IsZero() || until.After(c.Now)) {
+			until = c.Now // The replica has changed its certificate since it last reported.
+		}
+		report, responds := c.Reports[m.ID]
+		if !responds && !m.Alive && until.After(c.Now) {
+			continue // The certificate's lifetime is unknown, and it may have been renewed since.
+		}
+		all = append(all, certificate{m, ForReplicas, report.ClusterFrom, until})
+		if !report.HTTPUntil.Equal(m.ClusterTLS.Until) {
+			all = append(all, certificate{m, ForClients, report.HTTPFrom, report.HTTPUntil})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b certificate) int { return a.until.Compare(b.until) })
+	return all
+}
+
+// renewalFinding returns a finding that asks to renew certs. predicate completes its headline.
+func renewalFinding(certs []certificate, predicate string) api.Finding {
+	var details, owners []string
+	for _, cert := range certs {
+		details = append(details, fmt.Sprintf("%s (%s)", cert.owner.Name, cert.use))
+		if !slices.Contains(owners, cert.owner.Name) {
+			owners = append(owners, cert.owner.Name)
+		}
+	}
+	return api.Finding{
+		Kind:  Certificate,
+		Where: owners,
+		What:  fmt.Sprintf("%s %s: %s", Count(len(certs), "TLS certificate"), predicate, joinNames(details)),
+		Do: fmt.Sprintf("issue new certificates and copy them to %s, which %s them without a restart; "+
+			"on the machine that holds the CA's key: `lookupctl tls renew`",
+			joinNames(owners), plural(len(owners), "loads", "load")),
+	}
+}

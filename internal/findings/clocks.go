@@ -1,0 +1,111 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// MaxClockSkew is the largest difference between two clocks that is not reported. Raft does not
+// depend on the wall clock, but certificates, tokens and log timestamps do.
+const MaxClockSkew = 5 * time.Second
+
+// checkClocks reports clocks that differ from the cluster's median, or that are so far off that
+// certificates fail to validate. It also corrects c.Now to the median for the checks that follow.
+func (c *checker) checkClocks() {
+	wrongClocks, _ := c.blameExpiries()
+	// offsets holds, by ID, how far each replica's clock is ahead of ours.
+	offsets := make(map[string]time.Duration)
+	// The median ignores the clocks that are already known to be wrong.
+	var plausible []time.Duration
+	var plausibleNames []string
+	for _, m := range c.members {
+		if r := c.Reports[m.ID]; r.ClockMS > 0 {
+			offsets[m.ID] = time.UnixMilli(r.ClockMS).Sub(c.Now) //nolint:forbidigo // This check compares wall clocks.
+			if !wrongClocks[m.ID] {
+				plausible = append(plausible, offsets[m.ID])
+				plausibleNames = append(plausibleNames, m.Name)
+			}
+		}
+	}
+	slices.Sort(plausible)
+	var median time.Duration
+	if len(plausible) > 0 {
+		median = plausible[(len(plausible)-1)/2]
+	}
+
+	f := api.Finding{
+		Severity: api.Warning,
+		Kind:     ClockSkew,
+		Why:      "certificates and tokens expire at the wrong time there, and log timestamps do not line up",
+	}
+	var states, details []string
+	for _, m := range c.members {
+		offset, known := offsets[m.ID]
+		offset -= median
+		state := "wrong"
+		switch {
+		case known && offset > MaxClockSkew:
+			state = formatDuration(offset) + " ahead"
+		case known && offset < -MaxClockSkew:
+			state = formatDuration(offset) + " behind"
+		case !wrongClocks[m.ID]:
+			continue
+		}
+		f.Where = append(f.Where, m.Name)
+		states = append(states, state)
+		details = append(details, m.Name+" is "+state)
+		if wrongClocks[m.ID] || !m.Alive || m.Health != api.HealthHealthy {
+			f.Severity = api.Problem
+			f.Why = "valid certificates appear expired or not yet valid, so connections are rejected; " + c.impact()
+			c.explained[m.ID] = true
+		}
+	}
+	switch len(f.Where) {
+	case 0:
+		return
+	case 1:
+		f.What = "the clock on " + Replica + " is " + states[0]
+	default:
+		f.What = "the clocks on " + Replica + " are wrong: " + strings.Join(details, "; ")
+	}
+	if len(plausible) == 2 && len(wrongClocks) == 0 {
+		// With only two clocks, there is no telling which one is right.
+		f.Where = plausibleNames
+		f.What = "the clocks on " + Replica + " differ by " + formatDuration(plausible[1]-plausible[0])
+	} else {
+		c.Now = c.Now.Add(median)
+	}
+	f.Do = fmt.Sprintf("enable NTP on %s: `sudo timedatectl set-ntp true`", joinNames(f.Where))
+	c.add(f)
+}
+
+// blameExpiries attributes the connections that were rejected for an expired certificate either to
+// a wrong clock or to a certificate that really has expired. Both results are sets of replica IDs.
+func (c *checker) blameExpiries() (wrongClocks, expiredCertificates map[string]bool) {
+	wrongClocks = make(map[string]bool)
+	expiredCertificates = make(map[string]bool)
+	for _, m := range c.members {
+		var rejected []string
+		for id, reason := range c.Reports[m.ID].Refused {
+			switch {
+			case reason == Expired:
+				rejected = append(rejected, id)
+			case reason == SeenExpired && m.ClusterTLS.Until.After(c.Now):
+				wrongClocks[id] = true
+			}
+		}
+		// A replica to which most other certificates look expired probably has the wrong time itself.
+		if len(rejected) > 1 && 2*len(rejected) >= len(c.members) {
+			wrongClocks[m.ID] = true
+			continue
+		}
+		for _, id := range rejected {
+			expiredCertificates[id] = true
+		}
+	}
+	return wrongClocks, expiredCertificates
+}

@@ -1,0 +1,185 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+const (
+	// GoneFor is how long an offline nsqd is reported if it was the last one to hold some topic.
+	GoneFor = 24 * time.Hour
+	// GoneBriefly is how long any other offline nsqd is reported.
+	GoneBriefly = time.Hour
+
+	// nsqdRestartGrace is how long an nsqd may be offline before that is reported. A restart takes a
+	// second or two.
+	nsqdRestartGrace = 3 * time.Second
+	// maxNsqdFindings limits how many nsqds get a separate finding for the same fault.
+	maxNsqdFindings = 10
+)
+
+// Registry lists the nsqds, topics and channels in the registry that may need attention.
+type Registry struct {
+	// Gone lists the offline nsqds, the most recently disconnected first.
+	Gone []GoneNsqd
+	// MoreGone reports that Gone may be incomplete, because the history has overflowed.
+	MoreGone bool
+	// Idle lists, in sorted order, the topics that have channels but no nsqd.
+	Idle      []string
+	Unheld    []UnheldChannel
+	Addresses []WrongNsqd
+	// Unused names the replicas that have had no nsqd for a while, although nsqds are connected to
+	// several other replicas.
+	Unused []string
+}
+
+// GoneNsqd is an nsqd that disconnected without being drained first, and has not reconnected.
+type GoneNsqd struct {
+	Name string // broadcast_address:tcp_port
+	At   time.Time
+	// Topics lists the topics with channels that no nsqd has held since this one disconnected.
+	Topics []string
+}
+
+// WrongNsqd is an nsqd whose broadcast address consumers cannot connect to.
+type WrongNsqd struct {
+	Name string // broadcast_address:tcp_port
+	// Host is the hostname of the nsqd's machine.
+	Host string
+	// Fault explains what is wrong with the address.
+	Fault string
+}
+
+// MentionsNsqds reports whether a finding may name nsqds, clients or files. A client with access to
+// only some topics sees such a finding only if it is about those topics.
+func MentionsNsqds(f api.Finding) bool {
+	return slices.Contains([]string{NsqdGone, NsqdAddress, TLSHandshakes, RepeatedErrors, RestartBlocked}, f.Kind)
+}
+
+// checkOfflineNsqds reports all offline nsqds in one finding, which is a problem if they have left a
+// topic without any nsqd.
+func (c *checker) checkOfflineNsqds() {
+	f := api.Finding{Severity: api.Warning, Kind: NsqdGone}
+	var lastHolders, others, drainCommands []string
+	for _, nsqd := range c.Registry.Gone {
+		if c.Now.Sub(nsqd.At) < nsqdRestartGrace {
+			continue
+		}
+		f.Since = nsqd.At
+		f.Topics = append(f.Topics, nsqd.Topics...)
+		text := fmt.Sprintf("%s since %s", nsqd.Name, nsqd.At.UTC().Format("15:04:05 UTC"))
+		if len(nsqd.Topics) > 0 {
+			lastHolders = append(lastHolders, text)
+		} else {
+			others = append(others, text)
+		}
+		if len(drainCommands) < maxCommands {
+			drainCommands = append(drainCommands, "`lookupctl drain "+Quote(nsqd.Name)+"`")
+		}
+	}
+	// A long list is cut short, so the nsqds that took a topic with them come first.
+	offline := slices.Concat(lastHolders, others)
+	n := len(offline)
+	if n == 0 {
+		return
+	}
+	subject := Count(n, "nsqd")
+	if c.Registry.MoreGone {
+		subject = "at least " + subject
+	} else if online := c.Status.Registry.Producers; online > 0 {
+		subject = fmt.Sprintf("%d of %d nsqds", n, online+len(c.Registry.Gone))
+	}
+	f.What = fmt.Sprintf("%s %s offline: %s", subject, isOrAre(n), joinNames(offline))
+	f.Why = "messages queued on an offline nsqd are not delivered until it is back, " +
+		"and raftlookupd cannot tell how many there are"
+	f.Do = fmt.Sprintf("start %[1]s again; with systemd: `sudo systemctl start nsqd`; "+
+		"if you stopped %[1]s on purpose, mark %[1]s as drained: %[2]s",
+		plural(n, "it", "them"), strings.Join(drainCommands, "; "))
+	if len(f.Topics) > 0 {
+		f.Severity = api.Problem
+		f.Topics = distinct(f.Topics)
+		f.Why = fmt.Sprintf("no nsqd is left for the %s %s; %s",
+			plural(len(f.Topics), "topic", "topics"), joinTopics(f.Topics), f.Why)
+	}
+	c.add(f)
+}
+
+// checkNsqdAddresses reports nsqds whose broadcast address is unusable or shared with another nsqd.
+func (c *checker) checkNsqdAddresses() {
+	for _, nsqd := range c.Registry.Addresses[:min(len(c.Registry.Addresses), maxNsqdFindings)] {
+		c.add(api.Finding{
+			Severity: api.Problem,
+			Kind:     NsqdAddress,
+			What: fmt.Sprintf("an nsqd advertises an unreachable address: %s on %s (%s)",
+				nsqd.Name, nsqd.Host, nsqd.Fault),
+			Why: "consumers cannot connect to it, so its messages are not delivered",
+			Do:  "restart it with a hostname or IP address that consumers can reach: `nsqd -broadcast-address NAME …`",
+		})
+	}
+	conflicts := c.Status.Registry.Conflicts
+	for _, conflict := range conflicts[:min(len(conflicts), maxNsqdFindings)] {
+		var hosts, replicas []string
+		for _, claim := range conflict.Claims {
+			replicas = append(replicas, claim.Replica)
+			hosts = append(hosts, fmt.Sprintf("%s (from %s to %s)", claim.Hostname, claim.RemoteAddress, claim.Replica))
+		}
+		c.add(api.Finding{
+			Severity: api.Warning,
+			Kind:     NsqdAddress,
+			Where:    distinct(replicas),
+			What: fmt.Sprintf("nsqds on different machines advertise the same address: %s is claimed by %s",
+				conflict.Producer, joinNames(hosts)),
+			Why: "consumers reach only one of them, so messages on the others are not delivered",
+			Do: "if an nsqd has just moved, wait a minute; " +
+				"otherwise give each nsqd its own address: `nsqd -broadcast-address NAME …`",
+		})
+	}
+}
+
+// checkMissedChannels reports nsqds that created a topic but failed to fetch its channels.
+func (c *checker) checkMissedChannels() {
+	for _, m := range c.members {
+		n := c.Reports[m.ID].Lacking
+		if n == 0 {
+			continue
+		}
+		f := api.Finding{
+			Severity: api.Problem,
+			Kind:     NsqdChannels,
+			Where:    []string{m.Name},
+			What:     fmt.Sprintf("%s could not fetch a new topic's channels from %s", Count(n, "nsqd"), Replica),
+			Why:      "consumers of those channels may miss messages",
+			Do: "the log on " + m.Name + " names the nsqds and the reason: " +
+				"`journalctl -u raftlookupd | grep channels`",
+		}
+		if m.ClientTLS.Required && m.ClientTLS.CertificateRequired {
+			f.What += fmt.Sprintf(": %s redirected to HTTPS", plural(n, "it was", "they were"))
+			f.Do = "nsqd cannot present the client certificate that -tls-client-auth-policy requires; " +
+				"use -auth-file instead of the policy, or restart " + m.Name + " with: `-tls-required=false`"
+		}
+		c.add(f)
+	}
+}
+
+// checkEnrollment reports healthy replicas that are missing from the nsqds' lists of lookupds.
+func (c *checker) checkEnrollment() {
+	for _, name := range c.Registry.Unused {
+		i := slices.IndexFunc(c.members, func(m api.Member) bool { return m.Name == name })
+		if i < 0 || !c.members[i].Alive || c.explained[c.members[i].ID] {
+			continue
+		}
+		c.add(api.Finding{
+			Severity: api.Warning,
+			Kind:     NotEnrolled,
+			Where:    []string{name},
+			What:     "no nsqd is connected to " + Replica + ": they connect only to other replicas",
+			Why: "the nsqds' lists of lookupds do not include it, and may still name removed replicas; " +
+				"if the replicas that they do use fail, the nsqds disappear from lookups",
+			Do: "give every nsqd the current list of replicas: `lookupctl enroll --all`",
+		})
+	}
+}

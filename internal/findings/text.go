@@ -1,0 +1,155 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	// MaxHeadline is the maximum width of a headline. It leaves room for a label such as "WARNING" on
+	// a line of 80 columns.
+	MaxHeadline = 70
+
+	// maxNames is the number of replicas or addresses that one list in a finding names.
+	maxNames = 5
+	// maxTopics is the number of topics that a finding names.
+	maxTopics = 10
+	// maxCommands is the number of similar commands that a finding suggests.
+	maxCommands = 3
+)
+
+// Headline splits the What of a finding into the headline, which names the problem, and the details,
+// which may be empty.
+func Headline(what string) (headline, details string) {
+	headline, details, _ = strings.Cut(what, ": ")
+	return headline, details
+}
+
+// nameReplicas replaces Replica in the What of a finding with the given names. If they would make
+// the headline too long, the headline only counts the replicas and the details name them.
+func nameReplicas(what string, names []string) string {
+	list := joinNames(names)
+	headline, details := Headline(what)
+	named, _ := Headline(strings.ReplaceAll(what, Replica, list))
+	if len(named) <= MaxHeadline || !strings.Contains(headline, Replica) {
+		return strings.ReplaceAll(what, Replica, list)
+	}
+	subject := plural(len(names), "a replica", Count(len(names), "replica"))
+	what = strings.ReplaceAll(headline, Replica, subject) + ": " + list
+	if details != "" {
+		what += "; " + strings.ReplaceAll(details, Replica, list)
+	}
+	return what
+}
+
+// joinNames formats a list such as "r1, r2 and r3". A long list ends in "and 4 more".
+func joinNames(names []string) string {
+	switch n := len(names); {
+	case n == 0:
+		return "none"
+	case n == 1:
+		return names[0]
+	case n > maxNames:
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), n-maxNames)
+	default:
+		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
+	}
+}
+
+// joinTopics is like joinNames, but names up to maxTopics topics of a long list.
+func joinTopics(topics []string) string {
+	if len(topics) > maxTopics {
+		return fmt.Sprintf("%s and %d more", strings.Join(topics[:maxTopics], ", "), len(topics)-maxTopics)
+	}
+	return joinNames(topics)
+}
+
+// distinct sorts names in place and removes duplicates.
+func distinct(names []string) []string {
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Count formats a number with a regular noun, as in "1 voter" or "3 voters".
+func Count(n int, noun string) string {
+	return fmt.Sprintf("%d %s", n, plural(n, noun, noun+"s"))
+}
+
+// plural returns one if n is 1, and several otherwise.
+func plural(n int, one, several string) string {
+	if n == 1 {
+		return one
+	}
+	return several
+}
+
+func isOrAre(n int) string { return plural(n, "is", "are") }
+
+// formatDuration formats the magnitude of d with less precision the longer it is: "6s", "1h5m", "3 days".
+func formatDuration(d time.Duration) string {
+	d = d.Abs().Round(time.Second)
+	switch {
+	case d >= 48*time.Hour:
+		return Count(int(d.Hours()/24), "day")
+	case d >= time.Hour:
+		return strings.TrimSuffix(d.Truncate(time.Minute).String(), "0s")
+	}
+	return d.String()
+}
+
+// Sentence capitalizes a clause and ends it with a period.
+func Sentence(clause string) string { return capitalize(strings.TrimSuffix(clause, ".")) + "." }
+
+func capitalize(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	return string(unicode.ToUpper(first)) + text[size:]
+}
+
+// Quote returns text as a single shell word. Names arrive over the network, and operators paste the
+// commands that contain them. A word that looks like a flag is preceded by "--".
+func Quote(text string) string {
+	text = strings.Map(func(r rune) rune {
+		// A backtick would end the command in a finding's Do.
+		if r == '`' || !unicode.IsPrint(r) {
+			return '?'
+		}
+		return r
+	}, text)
+	switch {
+	case text == "" || strings.ContainsFunc(text, needsQuotes):
+		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	case strings.HasPrefix(text, "-"):
+		return "-- " + text
+	}
+	return text
+}
+
+func needsQuotes(r rune) bool {
+	safe := unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("_.:,@%+/[]-", r)
+	return r >= utf8.RuneSelf || !safe
+}
+
+// quoteArgs quotes several arguments for a shell, with one "--" before them if any looks like a flag.
+func quoteArgs(args ...string) string {
+	words := make([]string, len(args))
+	prefix := ""
+	for i, arg := range args {
+		var flagLike bool
+		if words[i], flagLike = strings.CutPrefix(Quote(arg), "-- "); flagLike || strings.HasPrefix(arg, "-") {
+			prefix = "-- "
+		}
+	}
+	return prefix + strings.Join(words, " ")
+}
+
+// truncate shortens text to about limit bytes without splitting a character.
+func truncate(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit], "") + "…"
+}

@@ -1,0 +1,103 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// rename gives every replica a name of the given form, in which %s stands for its number.
+func (f *Facts) rename(form string) {
+	rename := func(name *string) {
+		if *name != "" {
+			*name = fmt.Sprintf(form, strings.TrimPrefix(*name, "r"))
+		}
+	}
+	rename(&f.Status.Name)
+	rename(&f.Status.Leader)
+	for i := range f.Status.Members {
+		rename(&f.Status.Members[i].Name)
+	}
+	for i := range f.Links {
+		rename(&f.Links[i].From)
+		rename(&f.Links[i].To)
+	}
+	for i := range f.Registry.Unused {
+		rename(&f.Registry.Unused[i])
+	}
+}
+
+func TestHeadlinesFitOnOneLine(t *testing.T) {
+	// The packages that raise these kinds own their text; TestLongNamesMoveToTheDetails covers the names.
+	seen := []string{ReplicationStalled, CopyFailed, RestartBlocked}
+	faults := []func(*Facts){
+		func(f *Facts) {
+			f.report(0, func(r *Report) {
+				r.Strays = []Stray{{ID: "9", Name: "lookup-9.messaging.eu-west-1.prod.example.com"}}
+				r.RestartLoops = map[string]RestartLoop{"3": {Starts: 50, WithinMS: 60_000}}
+				r.Conditions = []Condition{repeatedErrors(&errorSeries{text: "failed to take snapshot"})}
+			})
+			f.Status.Members[0].ClientTLS.Failed = []api.FailedHandshakes{{Address: "2001:db8::7", Count: 9}}
+			for range 1200 {
+				f.Registry.Unheld = append(f.Registry.Unheld, UnheldChannel{Deleted: true}, UnheldChannel{})
+			}
+		},
+	}
+	for _, c := range causes {
+		faults = append(faults, c.change)
+	}
+	for _, form := range []string{"raftlookupd-%s", "ip-10-120-130-14%s.eu-west-1.compute.internal"} {
+		for _, fault := range faults {
+			f := threeVoters()
+			fault(&f)
+			f.rename(form)
+			for _, found := range Of(f) {
+				seen = append(seen, found.Kind)
+				if headline, _ := Headline(found.What); len(headline) > MaxHeadline {
+					t.Errorf("%s: headline has %d columns: %s", found.Kind, len(headline), headline)
+				}
+				if strings.Contains(found.What+found.Why+found.Do, Replica) {
+					t.Errorf("%s: placeholder was not replaced: %+v", found.Kind, found)
+				}
+			}
+		}
+	}
+	for _, kind := range Kinds() {
+		if !slices.Contains(seen, kind) {
+			t.Errorf("no case produces the kind %s", kind)
+		}
+	}
+}
+
+func TestLongNamesMoveToTheDetails(t *testing.T) {
+	long := strings.Repeat("x", 64)
+	for _, c := range []struct {
+		what  string
+		names []string
+		want  string
+	}{
+		{Replica + " are down", []string{"r2", "r3"}, "r2 and r3 are down"},
+		{Replica + " are down", []string{long, "r3"}, "2 replicas are down: " + long + " and r3"},
+		{Replica + " is not ready: it is stopping", []string{long},
+			"a replica is not ready: " + long + "; it is stopping"},
+		{"packets are lost: to " + Replica, []string{long}, "packets are lost: to " + long},
+	} {
+		if got := nameReplicas(c.what, c.names); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestOfflineNsqdsAreComparedWithTheTotal(t *testing.T) {
+	f := threeVoters()
+	f.Status.Registry.Producers = 3
+	for range 97 {
+		f.Registry.Gone = append(f.Registry.Gone, GoneNsqd{Name: "n1:4150", Topics: []string{"orders"}})
+	}
+	if got := wantFindings(t, f, "problem nsqd_gone").Summary.Title; got != "97 of 100 nsqds are offline" {
+		t.Errorf("title %q", got)
+	}
+}
