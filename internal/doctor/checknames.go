@@ -7,7 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// The steps of Cluster.Examine. A finding that only doctor makes has its step as its kind.
+// The steps of Cluster.Examine. A finding that does not come from a replica has its step as its kind,
+// so these strings are part of the JSON output.
 const (
 	stepReplicas = "the cluster, as its replicas see it"
 	stepReach    = "how this machine reaches them"
@@ -49,7 +50,7 @@ func checkOf(f Finding) string {
 		return checkAddresses
 	case findings.Certificate:
 		// One kind covers both uses of certificates, and a replica sends only the text.
-		if strings.Contains(f.What, "for clients") && !strings.Contains(f.What, "for other replicas") {
+		if strings.Contains(f.What, findings.ForClients) && !strings.Contains(f.What, findings.ForReplicas) {
 			return checkHTTP
 		}
 		return checkCertificates

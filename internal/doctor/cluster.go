@@ -15,40 +15,43 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-const atOnce = 16 // names that are resolved at the same time
+const maxConcurrentLookups = 16
 
-// Cluster is what is known of a running cluster.
+// Cluster holds what lookupctl has fetched from a running cluster, and the means to probe it.
 type Cluster struct {
 	Status api.Status
 	Nsqds  []api.Nsqd
 	// Reconnecting reports that nsqds lost a replica so recently that they may not be back yet.
 	Reconnecting bool
 	Now          time.Time
-	// Answer asks a member over HTTP from this machine. It may block until the context ends.
+	// Answer probes a member over HTTP from this machine. It may block until ctx is canceled.
 	Answer func(ctx context.Context, m api.Member) Answer
-	// Resolve returns an error if a host name has no address, as net.Resolver.LookupHost does.
+	// Resolve looks up a hostname, like net.Resolver.LookupHost.
 	Resolve func(ctx context.Context, host string) ([]string, error)
 }
 
-// Answer is what a replica says of itself in the header of an answer, whatever that is.
+// Answer is what an HTTP response of any status reveals about a replica.
 type Answer struct {
-	Err   error         // nothing came back; the others are 0 then
-	Ahead time.Duration // of this machine's clock, in whole seconds
-	From  time.Time     // when its certificate for HTTP became valid
-	Until time.Time     // when its certificate for HTTP ends; zero without TLS
+	// Err is set if there was no response. The other fields are then zero.
+	Err error
+	// Ahead is how far the replica's clock is ahead of this machine's, in whole seconds.
+	Ahead time.Duration
+	// From and Until are the validity period of the replica's certificate. They are zero without TLS.
+	From, Until time.Time
 }
 
-// Examine returns what the replicas find, and what can only be seen from this machine.
+// Examine returns the cluster's own findings, plus those that can only be made from this machine.
 func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
-	known := slices.Concat(c.Status.Findings, c.deployment())
-	checks := []Check{{stepReplicas, always(func() []Finding { return known })}}
+	known := slices.Concat(c.Status.Findings, c.checkDeployment())
+	checks := []Check{{stepReplicas, nonBlocking(func() []Finding { return known })}}
 	look, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var outside string
 	if c.isOutside(look) {
-		outside = "the addresses and names that the replicas announce, because none of them leads anywhere here: this machine is outside of their network, as that of containers"
+		outside = "the replicas' advertised addresses, because none is reachable from here: " +
+			"this machine seems to be outside their network (a container network, for example)"
 	} else {
-		checks = append(checks, Check{stepReach, c.answers}, Check{stepNames, c.names})
+		checks = append(checks, Check{stepReach, c.checkReachability}, Check{stepNames, c.checkDNS})
 	}
 	r := Examine(ctx, limit, checks)
 	r.classify()
@@ -58,9 +61,10 @@ func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
 	return r
 }
 
-// isOutside reports whether several replicas live, and none can be reached from here at the address that it announces.
+// isOutside reports whether this machine appears to be outside the cluster's network: several
+// replicas are alive, but none is reachable at its advertised address.
 func (c *Cluster) isOutside(ctx context.Context) bool {
-	members := c.living()
+	members := c.liveMembers()
 	lost := make([]bool, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
@@ -70,14 +74,14 @@ func (c *Cluster) isOutside(ctx context.Context) bool {
 	return len(members) > 1 && !slices.Contains(lost, false)
 }
 
-func isAddress(host string) bool {
+func isIP(host string) bool {
 	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	return err == nil
 }
 
-// living returns the members that answer, and that no finding calls a problem. A known cause needs
-// no guesses about what follows.
-func (c *Cluster) living() []api.Member {
+// liveMembers returns the members that are alive and not already the subject of a problem. Probing
+// the others would only report symptoms of a known cause.
+func (c *Cluster) liveMembers() []api.Member {
 	return slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
 		return m.Role == api.RoleNone || !m.Alive || m.Addresses.HTTP == "" ||
 			slices.ContainsFunc(c.Status.Findings, func(f Finding) bool {
@@ -86,89 +90,96 @@ func (c *Cluster) living() []api.Member {
 	})
 }
 
-// answers asks each living member.
-func (c *Cluster) answers(ctx context.Context) []Finding {
-	members := c.living()
+// checkReachability probes the HTTP port of every live member.
+func (c *Cluster) checkReachability(ctx context.Context) []Finding {
+	members := c.liveMembers()
 	found := make([][]Finding, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
-		wg.Go(func() { found[i] = c.judge(m, c.Answer(ctx, m)) })
+		wg.Go(func() { found[i] = c.checkAnswer(m, c.Answer(ctx, m)) })
 	}
 	wg.Wait()
 	return slices.Concat(found...)
 }
 
-func (c *Cluster) judge(m api.Member, a Answer) []Finding {
+func (c *Cluster) checkAnswer(m api.Member, a Answer) []Finding {
 	if a.Err != nil {
 		return []Finding{{
 			Severity: api.Warning,
 			Where:    []string{m.Name},
-			What: fmt.Sprintf("this machine cannot reach the HTTP port of %s at %s: %v",
+			What: fmt.Sprintf("this machine cannot reach a replica's HTTP port: %s at %s: %v",
 				m.Name, m.Addresses.HTTP, a.Err),
-			Why: "other clients and nsqds may have the same trouble; its own cluster reaches it",
-			Do:  "look for a firewall, or give the replica another -broadcast-address",
+			Why: "the other replicas can reach it, but nsqds and clients may have the same problem",
+			Do:  "check the firewall, or give the replica a different -broadcast-address",
 		}}
 	}
 	var found []Finding
-	if !c.found(m, findings.ClockSkew) {
-		found = skew(m.Name, a.Ahead)
+	if !c.hasFinding(m, findings.ClockSkew) {
+		found = checkClock(m.Name, a.Ahead)
 	}
-	if !c.found(m, findings.Certificate) {
-		found = append(found, expiry(c.Now, a.From, a.Until, m.Name+"'s certificate for clients")...)
+	if !c.hasFinding(m, findings.Certificate) {
+		found = append(found, checkExpiry(c.Now, a.From, a.Until, m.Name+" ("+findings.ForClients+")")...)
 	}
 	return found
 }
 
-// found reports whether the replicas have found a kind about a member.
-func (c *Cluster) found(m api.Member, kind string) bool {
+// hasFinding reports whether the cluster itself reports a finding of this kind about m.
+func (c *Cluster) hasFinding(m api.Member, kind string) bool {
 	return slices.ContainsFunc(c.Status.Findings, func(f Finding) bool {
 		return f.Kind == kind && slices.Contains(f.Where, m.Name)
 	})
 }
 
-// expiry returns a finding if a certificate ends soon or has ended. The zero time is no certificate.
-func expiry(now, from, until time.Time, what string) []Finding {
-	const do = "renew it, for example with 'lookupctl tls renew'; replicas load it by themselves"
+// checkExpiry returns a finding if the certificate named by what has expired or is due for renewal.
+// A zero until means that there is no certificate.
+func checkExpiry(now, from, until time.Time, what string) []Finding {
+	const do = "renew it, and the replica loads it without a restart; for example: `lookupctl tls renew`"
 	left := until.Sub(now)
 	switch {
 	case until.IsZero() || !findings.RenewalDue(now, from, until):
 		return nil
 	case left <= 0:
-		return []Finding{{Severity: api.Problem, What: what + " has expired", Why: "others refuse it", Do: do}}
+		return []Finding{{
+			Severity: api.Problem,
+			What:     "a TLS certificate has expired: " + what,
+			Why:      "new TLS connections are rejected",
+			Do:       do,
+		}}
 	}
 	return []Finding{{
 		Severity: api.Warning,
-		What:     fmt.Sprintf("%s expires in %s", what, findings.Count(int(left.Hours()/24), "day")),
-		Why:      "others will refuse it then",
+		What:     fmt.Sprintf("a TLS certificate expires in %s: %s", findings.Count(int(left.Hours()/24), "day"), what),
+		Why:      "new TLS connections will be rejected after that",
 		Do:       do,
 	}}
 }
 
-// names resolves the names of the replicas and of the nsqds here.
-func (c *Cluster) names(ctx context.Context) []Finding {
-	users := map[string]string{} // by host
+// checkDNS checks that this machine can resolve the hostnames that replicas and nsqds advertise.
+func (c *Cluster) checkDNS(ctx context.Context) []Finding {
+	users := map[string]string{}
 	for _, n := range c.Nsqds {
 		users[n.BroadcastAddress] = "an nsqd"
 	}
-	for _, m := range c.living() {
+	for _, m := range c.liveMembers() {
 		if host, _, err := net.SplitHostPort(m.Addresses.HTTP); err == nil {
 			users[host] = m.Name
 		}
 	}
-	return unresolved(ctx, c.Resolve, users)
+	return checkResolvable(ctx, c.Resolve, users)
 }
 
-// unresolved returns a finding for each host name without an address. users has the programs that announce it.
-func unresolved(
+// checkResolvable returns a finding for each hostname that does not resolve. users maps each
+// hostname to the program that advertises it.
+func checkResolvable(
 	ctx context.Context,
 	resolve func(context.Context, string) ([]string, error),
 	users map[string]string,
 ) (found []Finding) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	slots := make(chan struct{}, atOnce)
+	slots := make(chan struct{}, maxConcurrentLookups)
 	for host, user := range users {
-		if isAddress(host) || hostaddr.Fault(host) != "" {
+		if isIP(host) || hostaddr.Fault(host) != "" {
 			continue
 		}
 		wg.Go(func() {
@@ -179,10 +190,10 @@ func unresolved(
 				defer mu.Unlock()
 				found = append(found, Finding{
 					Severity: api.Warning,
-					What: fmt.Sprintf("the name %s, which %s announces, has no address on this machine",
+					What: fmt.Sprintf("an advertised hostname does not resolve on this machine: %s, used by %s",
 						host, user),
-					Why: "consumers and nsqds must resolve it, or they cannot connect",
-					Do:  "add it to DNS, or start the program with another -broadcast-address",
+					Why: "consumers and nsqds cannot connect unless they can resolve it",
+					Do:  "add it to DNS, or restart the program with a different -broadcast-address",
 				})
 			}
 		})

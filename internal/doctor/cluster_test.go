@@ -9,16 +9,17 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 var now = time.Date(2026, 2, 28, 12, 0, 0, 0, time.UTC)
 
 const day = 24 * time.Hour
 
-// clusters differ from a healthy one, which has no findings.
+// clusters lists deviations from a healthy cluster, and the findings that they must produce.
 var clusters = map[string]struct {
 	change func(*Cluster)
-	want   []string // beginning of each severity and text, in order
+	want   []string // prefixes of "severity text", in order
 }{
 	"healthy": {change: func(*Cluster) {}},
 	"what the replicas find": {func(c *Cluster) {
@@ -26,14 +27,14 @@ var clusters = map[string]struct {
 			Severity: api.Warning,
 			Kind:     "slow_disk",
 			Where:    []string{"r3"},
-			What:     "the disk of r3 is slow",
+			What:     "the disk on r3 is slow",
 			Why:      "w",
 			Do:       "d",
 		}}
-	}, []string{"warning the disk of r3 is slow"}},
-	"a firewall before one": {func(c *Cluster) {
+	}, []string{"warning the disk on r3 is slow"}},
+	"one replica is firewalled": {func(c *Cluster) {
 		c.unreachable("r2")
-	}, []string{"warning this machine cannot reach the HTTP port of r2 at r2:4161: refused"}},
+	}, []string{"warning this machine cannot reach a replica's HTTP port: r2 at r2:4161: refused"}},
 	"a known cause": {func(c *Cluster) {
 		c.unreachable("r2")
 		c.Status.Findings = []api.Finding{{
@@ -53,18 +54,19 @@ var clusters = map[string]struct {
 		c.Answer = func(_ context.Context, m api.Member) Answer {
 			return map[string]Answer{"r1": {Ahead: -time.Hour}, "r2": {Until: now.Add(-day)}}[m.Name]
 		}
-	}, []string{"problem r2's certificate for clients has expired",
-		"warning the clock of r1 is 1h0m0s behind that of this machine"}},
+	}, []string{"problem a TLS certificate has expired: r2 (for clients)",
+		"warning a replica's clock differs from this machine's: r1 is 1h0m0s behind"}},
 	"names": {func(c *Cluster) {
 		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3"), nsqd("10.0.0.7", "r1", "r2", "r3")}
 		c.Status.Members[1].Addresses.HTTP = "unknown2:4161"
-	}, []string{"warning the name unknown, which an nsqd announces", "warning the name unknown2, which r2 announces"}},
+	}, []string{"warning an advertised hostname does not resolve on this machine: unknown, used by an nsqd",
+		"warning an advertised hostname does not resolve on this machine: unknown2, used by r2"}},
 }
 
 func TestCluster(t *testing.T) {
 	for name, c := range clusters {
 		cluster := &Cluster{
-			Status: three(),
+			Status: threeVoters(),
 			Now:    now,
 			Answer: func(context.Context, api.Member) Answer { return Answer{} },
 			Resolve: func(_ context.Context, host string) ([]string, error) {
@@ -93,7 +95,8 @@ func (c *Cluster) unreachable(names ...string) {
 	}
 }
 
-// expect compares the severities and the beginnings of the texts. Each finding must say why it matters and what to do.
+// expect compares the severity and the beginning of the text of each finding. Every finding must
+// also have an impact, advice and a headline that fits on one line.
 func expect(t *testing.T, name string, r Report, want []string) {
 	t.Helper()
 	var got []string
@@ -103,7 +106,8 @@ func expect(t *testing.T, name string, r Report, want []string) {
 		if f.Severity == api.Problem {
 			problems++
 		}
-		if f.Why == "" || f.Do == "" || !slices.Contains(r.Checks, f.Check) {
+		headline, _ := findings.Headline(f.What)
+		if len(headline) > findings.MaxHeadline || f.Why == "" || f.Do == "" || !slices.Contains(r.Checks, f.Check) {
 			t.Errorf("%s: incomplete: %+v", name, f)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // The kinds of notes about the deployment.
@@ -17,9 +16,9 @@ const (
 	kindSingleReplica = "nsqd_single_replica"
 )
 
-// deployment notes where the nsqds' lists of lookupds and the replicas' settings do not fit
-// together. It infers the lists from the sessions, so it needs a cluster that has settled.
-func (c *Cluster) deployment() []Finding {
+// checkDeployment notes mismatches between the nsqds' lists of lookupds and the replicas' settings.
+// It infers those lists from the sessions, so it runs only when the cluster is stable.
+func (c *Cluster) checkDeployment() []Finding {
 	voters := slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
 		return !m.Role.Votes()
 	})
@@ -44,7 +43,7 @@ func (c *Cluster) deployment() []Finding {
 			Severity: api.Note,
 			Kind:     kindOverlayOff,
 			Where:    without,
-			What:     "every nsqd lists all replicas, but overlay is off: on " + list(without),
+			What:     "every nsqd lists all replicas, but overlay is off: see " + joinNames(without),
 			Why:      "without a quorum, lookups miss new topics and nsqds, which independent nsqlookupds would list",
 			Do:       "restart the replicas one at a time with: `-without-quorum=overlay`",
 		})
@@ -54,8 +53,8 @@ func (c *Cluster) deployment() []Finding {
 			Severity: api.Note,
 			Kind:     kindOverlayUnsafe,
 			Where:    with,
-			What:     "overlay is on, but not every nsqd lists all replicas: " + list(partial),
-			Why:      "a replica that is cut off keeps its nsqds, so the other replicas stop listing them",
+			What:     "overlay is on, but not every nsqd lists all replicas: " + joinNames(partial),
+			Why:      "a partitioned replica keeps its nsqds, so the other replicas stop listing them",
 			Do: "give every nsqd all replicas: `lookupctl enroll --all`; " +
 				"behind a load balancer, restart the replicas with: `-without-quorum=serve`",
 		})
@@ -64,12 +63,12 @@ func (c *Cluster) deployment() []Finding {
 		notes = append(notes, Finding{
 			Severity: api.Note,
 			Kind:     kindSingleReplica,
-			What: fmt.Sprintf("only one replica is connected to %s: %s",
-				findings.Count(len(single), "nsqd"), list(single)),
-			Why: "an nsqd that knows one replica is unlisted after that replica fails, " +
+			What: fmt.Sprintf("%s connected to only one replica: %s",
+				countIs(len(single), "nsqd"), joinNames(single)),
+			Why: "an nsqd that knows only one replica disappears from lookups when that replica fails, " +
 				"and cannot fetch a new topic's channels",
 			Do: "give every nsqd all replicas: `lookupctl enroll --all`; " +
-				"behind a load balancer or Service, start all replicas with its name: `-broadcast-address NAME`",
+				"behind a load balancer or Service, start all replicas with that name: `-broadcast-address NAME`",
 		})
 	}
 	return notes

@@ -12,7 +12,7 @@ import (
 // reachable returns a healthy cluster in which this machine reaches and resolves everything.
 func reachable() *Cluster {
 	return &Cluster{
-		Status:  three(),
+		Status:  threeVoters(),
 		Now:     now,
 		Answer:  func(context.Context, api.Member) Answer { return Answer{} },
 		Resolve: func(context.Context, string) ([]string, error) { return []string{"10.0.0.1"}, nil },

@@ -1,8 +1,3 @@
-// Package doctor finds problems on a machine before a replica starts there (Machine), and in a cluster that runs
-// (Cluster). It changes nothing, except that it writes a file into the data path for a moment.
-//
-// Each check is a small function that returns what it has found. Checks may block for name servers,
-// disks and other machines.
 package doctor
 
 import (
@@ -17,30 +12,33 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Finding describes a problem, and what to do about it.
+// Finding describes a problem and how to fix it.
 type Finding = api.Finding
 
 // Report is the result of all checks.
 type Report struct {
-	Problems int       `json:"problems"`
-	Warnings int       `json:"warnings"`
-	Notes    int       `json:"notes,omitempty"`
-	Findings []Finding `json:"findings"` // problems first
-	Checks   []string  `json:"checks"`   // that were made
+	Problems int `json:"problems"`
+	Warnings int `json:"warnings"`
+	Notes    int `json:"notes,omitempty"`
+	// Findings is sorted by severity, the most severe first.
+	Findings []Finding `json:"findings"`
+	// Checks lists the possible values of Finding.Check, for scripts.
+	Checks []string `json:"checks"`
+	// NotChecked describes the checks that were skipped, and why.
+	NotChecked []string `json:"not_checked"`
 
-	NotChecked []string `json:"not_checked"` // with the reason
-
-	// Steps names the checks that ran, for people. Checks may also list the areas that they cover.
+	// Steps lists the checks that ran, for display. It is a subset of Checks.
 	Steps []string `json:"-"`
 }
 
-// Check is one of the things that are looked at.
+// Check is one named diagnostic.
 type Check struct {
 	Name string
-	Run  func(context.Context) []Finding // must return when the context ends
+	// Run must return when its context is canceled.
+	Run func(context.Context) []Finding
 }
 
-// Examine makes all checks at the same time, and returns when the last one is done. A check may take as long as limit.
+// Examine runs all checks concurrently, each for at most limit, and collects their findings.
 func Examine(ctx context.Context, limit time.Duration, checks []Check) Report {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -55,7 +53,9 @@ func Examine(ctx context.Context, limit time.Duration, checks []Check) Report {
 		r.Checks = append(r.Checks, c.Name)
 		r.Steps = append(r.Steps, c.Name)
 		for _, f := range found[i] {
-			f.Check, f.Kind, f.Where = c.Name, cmp.Or(f.Kind, c.Name), append([]string{}, f.Where...)
+			f.Check = c.Name
+			f.Kind = cmp.Or(f.Kind, c.Name)
+			f.Where = append([]string{}, f.Where...)
 			f.Topics = append([]string{}, f.Topics...)
 			r.Findings = append(r.Findings, f)
 			switch f.Severity {
@@ -72,13 +72,13 @@ func Examine(ctx context.Context, limit time.Duration, checks []Check) Report {
 	return r
 }
 
-// always returns a check that blocks for nothing.
-func always(f func() []Finding) func(context.Context) []Finding {
+// nonBlocking adapts a check that needs no context.
+func nonBlocking(f func() []Finding) func(context.Context) []Finding {
 	return func(context.Context) []Finding { return f() }
 }
 
-// list returns the first names, and how many more there are.
-func list(names []string) string {
+// joinNames formats a list of names, abbreviating it if it is long.
+func joinNames(names []string) string {
 	const most = 5
 	if len(names) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // free returns a loopback address where no server listens.
@@ -28,6 +30,7 @@ func free(t *testing.T) string {
 }
 
 func TestMachine(t *testing.T) {
+	const unusable = "problem a configured file is unusable: "
 	used, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -41,25 +44,27 @@ func TestMachine(t *testing.T) {
 		args []string
 		want string // the beginning of a finding
 	}{
-		"wrong configuration": {[]string{"-raft-timeout", "1h"}, "problem -raft-timeout: must be"},
+		"wrong configuration": {[]string{"-raft-timeout", "1h"},
+			"problem the configuration is invalid: -raft-timeout: must be"},
 		"port in use": {[]string{"-tcp-address", used.Addr().String()},
-			"problem -tcp-address " + used.Addr().String() + " cannot be used"},
-		"data path is a file": {[]string{"-data-path", file}, "problem the data path " + file + " cannot be written"},
+			"problem cannot listen on -tcp-address: " + used.Addr().String()},
+		"data path is a file": {[]string{"-data-path", file}, "problem the data path is not writable: " + file},
 		"below a file": {[]string{"-data-path", file + "/data"},
-			"problem the data path " + file + "/data cannot be written"},
-		"certificate":   {[]string{"-tls-cert", file, "-tls-key", file}, "problem use certificate " + file},
+			"problem the data path is not writable: " + file + "/data"},
+		"certificate":   {[]string{"-tls-cert", file, "-tls-key", file}, unusable + "use certificate " + file},
 		"auth file":     {[]string{"-auth-file", file}, "problem "},
-		"networks file": {[]string{"-networks-file", file}, "problem networks file " + file},
+		"networks file": {[]string{"-networks-file", file}, unusable + "networks file " + file},
 		"gossip keys": {[]string{"-gossip-key-file", file},
-			"problem " + file + ", line 1: not a key for gossip"},
+			unusable + file + ", line 1: not a gossip key"},
 		"no gossip keys": {[]string{"-gossip-key-file", os.DevNull},
-			"problem " + os.DevNull + " has no key for gossip"},
+			unusable + os.DevNull + " contains no gossip key"},
 		"an ignored word": {[]string{"run"},
-			`warning ignored on the command line, because they are neither flags nor values: ["run"]`},
-		"even number":     {[]string{"-join", free(t), "-bootstrap-expect", "4"}, "warning 4 replicas vote"},
-		"nobody at -join": {[]string{"-join", free(t)}, "warning nothing answers at 127.0.0.1:"},
+			`warning a setting looks wrong: ignored on the command line`},
+		"even number": {[]string{"-join", free(t), "-bootstrap-expect", "4"},
+			"warning the cluster has an even number"},
+		"nobody at -join": {[]string{"-join", free(t)}, "warning a -join address does not respond: 127.0.0.1:"},
 		"announces loopback": {[]string{"-join", "192.0.2.1:1", "-broadcast-address", "localhost"},
-			"problem the broadcast address localhost leads nowhere"},
+			"problem the broadcast address is unreachable: localhost"},
 		"nothing wrong":        {nil, ""},
 		"a data path to come":  {[]string{"-data-path", filepath.Join(t.TempDir(), "a", "b")}, ""},
 		"it finds only itself": {[]string{"-gossip-address", "127.0.0.1:59999", "-join", "127.0.0.1:59999"}, ""},
@@ -68,12 +73,15 @@ func TestMachine(t *testing.T) {
 			free(t), "-cluster-address", free(t), "-gossip-address", free(t)}, c.args...)
 		ctx, cancel := context.WithCancel(t.Context())
 		var got []string
-		for _, check := range Machine(args, nil) {
+		for _, check := range Machine(host.Host{}, args, nil) {
 			if name == "announces loopback" && check.Name == "replicas of -join" {
-				continue // it would wait for an answer
+				continue // It would wait for a response.
 			}
 			for _, f := range check.Run(ctx) {
-				if !strings.Contains(f.What, "the disk of ") { // the test machine may have a slow disk
+				if headline, _ := findings.Headline(f.What); len(headline) > findings.MaxHeadline {
+					t.Errorf("%s: headline is too long: %s", name, headline)
+				}
+				if !strings.Contains(f.What, "the disk is ") { // The test machine's disk may be slow.
 					got = append(got, string(f.Severity)+" "+f.What)
 				}
 			}
@@ -92,21 +100,21 @@ func TestSlowDisk(t *testing.T) {
 		"warning": {ms, 30 * ms, 30 * ms},
 		"problem": {ms, ms, 400 * ms},
 	} {
-		if got := slow("/data", times, 700*ms); want == "" && got != nil ||
+		if got := checkSyncTimes("/data", times, 700*ms); want == "" && got != nil ||
 			want != "" && (len(got) != 1 || string(got[0].Severity) != want) {
 			t.Errorf("%v: %+v, want %q", times, got, want)
 		}
 	}
-	if got := fewFiles(1024); len(got) != 1 || fewFiles(4096) != nil {
+	if got := checkFileLimit(1024); len(got) != 1 || checkFileLimit(4096) != nil {
 		t.Errorf("open files: %+v", got)
 	}
-	if got := lowOnSpace("/data", 7<<20); len(got) != 1 ||
-		!strings.Contains(got[0].What, "/data has only 7 MiB left") || lowOnSpace("/data", 200<<20) != nil {
+	if got := checkFreeSpace("/data", 7<<20); len(got) != 1 ||
+		!strings.Contains(got[0].What, "/data has only 7 MiB left") || checkFreeSpace("/data", 200<<20) != nil {
 		t.Errorf("free space: %+v", got)
 	}
 }
 
-func TestAnnounced(t *testing.T) {
+func TestBroadcastAddress(t *testing.T) {
 	resolve := func(_ context.Context, host string) ([]string, error) {
 		ips := map[string][]string{"debian": {"127.0.1.1"}, "lookup1": {"127.0.1.1", "10.0.0.1"}}[host]
 		if ips == nil {
@@ -117,17 +125,17 @@ func TestAnnounced(t *testing.T) {
 	for host, want := range map[string]string{
 		"lookup1": "",
 		"debian":  "is 127.0.1.1 on this machine",
-		"typo":    "has no IP address",
-		"0.0.0.0": "leads nowhere",
+		"typo":    "does not resolve",
+		"0.0.0.0": "is unreachable",
 	} {
-		if got := announced(t.Context(), resolve, host); want == "" && got != nil ||
+		if got := checkBroadcastAddress(t.Context(), resolve, host); want == "" && got != nil ||
 			want != "" && (len(got) != 1 || !strings.Contains(got[0].What, want)) {
 			t.Errorf("%s: %+v, want %q", host, got, want)
 		}
 	}
 }
 
-// One replica of -join answers by TCP, but its packets are lost, and its clock is wrong.
+// The peer in -join responds over TCP, but drops UDP packets and has a wrong clock.
 func TestSeed(t *testing.T) {
 	t.Parallel()
 	cluster, gossip, _ := ports(t)
@@ -136,26 +144,26 @@ func TestSeed(t *testing.T) {
 		w.Header().Set("Date", time.Now().Add(time.Hour).UTC().Format(http.TimeFormat))
 	}))
 	defer s.Close()
-	m := machine{config.Default("r1")}
+	m := machine{Config: config.Default("r1")}
 	m.HTTPAddress, m.ClusterAddress = s.Listener.Addr().String(), cluster.Addr().String()
-	found := m.seed(t.Context(), gossip.Addr().String())
-	if len(found) != 2 || !strings.Contains(found[0].What, "answers by TCP, but not by UDP") ||
-		!strings.Contains(found[1].What, "ahead of") {
+	found := m.checkSeed(t.Context(), gossip.Addr().String())
+	if len(found) != 2 || !strings.Contains(found[0].What, "over TCP but not over UDP") ||
+		!strings.Contains(found[1].What, " ahead") {
 		t.Errorf("%+v", found)
 	}
-	m.ClusterTLS.Mode = "require" // then only those with the key get an answer
-	if found = m.seed(t.Context(), gossip.Addr().String()); len(found) != 1 {
+	m.ClusterTLS.Mode = "require" // Such a cluster ignores pings without its gossip key.
+	if found = m.checkSeed(t.Context(), gossip.Addr().String()); len(found) != 1 {
 		t.Errorf("encrypted: %+v", found)
 	}
 	ended, cancel := context.WithCancel(t.Context())
-	cancel() // so that no name server is asked
-	if found = m.seed(ended, "no-such-name.invalid"); len(found) != 1 || found[0].Severity != api.Problem {
+	cancel() // This keeps the test from querying DNS.
+	if found = m.checkSeed(ended, "no-such-name.invalid"); len(found) != 1 || found[0].Severity != api.Problem {
 		t.Errorf("unknown name: %+v", found)
 	}
 }
 
 func TestIsOwn(t *testing.T) {
-	m := machine{config.Default("r1")}
+	m := machine{Config: config.Default("r1")}
 	all, err := net.InterfaceAddrs()
 	if err != nil {
 		t.Skip(err)
@@ -163,15 +171,14 @@ func TestIsOwn(t *testing.T) {
 	for _, a := range all {
 		ip := a.(*net.IPNet).IP.String()
 		if !m.isOwn(net.JoinHostPort(ip, "4163")) || m.isOwn(net.JoinHostPort(ip, "4173")) {
-			t.Errorf("%s: only port 4163 is that of this replica", ip)
+			t.Errorf("%s: only port 4163 belongs to this replica", ip)
 		}
 	}
 	if m.isOwn("192.0.2.1:4163") {
-		t.Error("another machine is taken for this one")
+		t.Error("another machine was mistaken for this one")
 	}
 }
 
-// A replica answers pings by TCP and UDP; a firewall may drop the packets.
 func TestAnswersPing(t *testing.T) {
 	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -180,8 +187,8 @@ func TestAnswersPing(t *testing.T) {
 	defer func() { _ = packets.Close() }()
 	silent, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if answersPing(silent, packets.LocalAddr().String(), []byte(ping)) {
-		t.Error("nobody has answered")
+	if (machine{}).answersPing(silent, packets.LocalAddr().String(), []byte(ping)) {
+		t.Error("got a response although nothing responds")
 	}
 	go func() {
 		for b := make([]byte, 1500); ; {
@@ -192,8 +199,8 @@ func TestAnswersPing(t *testing.T) {
 			_, _ = packets.WriteTo([]byte{2}, from)
 		}
 	}()
-	if !answersPing(t.Context(), packets.LocalAddr().String(), []byte(ping)) {
-		t.Error("the answer is not seen")
+	if !(machine{}).answersPing(t.Context(), packets.LocalAddr().String(), []byte(ping)) {
+		t.Error("the response was missed")
 	}
 }
 

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	dialWait = 2 * time.Second
-	// pings is how many packets are sent, because the network may lose some.
-	pings    = 4
-	pingWait = 500 * time.Millisecond
+	dialTimeout = 2 * time.Second
+	// pings is the number of UDP pings to try, because some may be lost.
+	pings       = 4
+	pingTimeout = 500 * time.Millisecond
 )
 
-// Ask sends a replica, at a base URL, an HTTP request that needs no permission.
+// Ask probes the replica at a base URL with a request that needs no authentication.
 func Ask(ctx context.Context, client *http.Client, base string) Answer {
-	ctx, cancel := context.WithTimeout(ctx, dialWait)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/ping", nil)
 	if err != nil {
@@ -45,29 +45,29 @@ func Ask(ctx context.Context, client *http.Client, base string) Answer {
 	return a
 }
 
-// join looks for the replicas of -join.
-func (m machine) join(ctx context.Context) []Finding {
+// checkJoin probes every address in -join.
+func (m machine) checkJoin(ctx context.Context) []Finding {
 	found := make([][]Finding, len(m.Join))
 	var wg sync.WaitGroup
 	for i, seed := range m.Join {
-		wg.Go(func() { found[i] = m.seed(ctx, seed) })
+		wg.Go(func() { found[i] = m.checkSeed(ctx, seed) })
 	}
 	wg.Wait()
 	return slices.Concat(found...)
 }
 
-// seed looks for the replicas of one address of -join. A name may have the addresses of several.
-func (m machine) seed(ctx context.Context, seed string) (found []Finding) {
+// checkSeed probes one -join entry, which may resolve to several replicas.
+func (m machine) checkSeed(ctx context.Context, seed string) (found []Finding) {
 	host, port, err := net.SplitHostPort(seed)
 	if err != nil {
-		host, port = strings.Trim(seed, "[]"), "4163" // as the replica does
+		host, port = strings.Trim(seed, "[]"), "4163" // The daemon has the same default.
 	}
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	ips, err := m.host.LookupHost(ctx, host)
 	if err != nil {
 		return []Finding{{
 			Severity: api.Problem,
-			What:     fmt.Sprintf("the name %s in -join has no IP address on this machine", host),
-			Why:      "the replica does not find its cluster there",
+			What:     "a -join hostname does not resolve on this machine: " + host,
+			Why:      "the replica cannot find its cluster through that name",
 			Do:       "correct the name, or add it to DNS",
 		}}
 	}
@@ -76,53 +76,54 @@ func (m machine) seed(ctx context.Context, seed string) (found []Finding) {
 		if m.isOwn(address) {
 			continue
 		}
-		if err := dial(ctx, address); err != nil {
+		conn, err := m.dial(ctx, address)
+		if err != nil {
 			found = append(found, Finding{
 				Severity: api.Warning,
-				What:     fmt.Sprintf("nothing answers at %s of -join (%s): %v", address, seed, err),
+				What:     fmt.Sprintf("a -join address does not respond: %s (%s): %v", address, seed, err),
 				Why:      "if a replica runs there, this one cannot join it",
-				Do:       "start that replica, or let this machine reach its ports 4162 (TCP) and 4163 (TCP and UDP)",
+				Do: "start that replica, or allow traffic from this machine to its ports 4162 (TCP) and 4163 " +
+					"(TCP and UDP)",
 			})
 			continue
 		}
-		found = append(found, m.lockedOut(ctx, ip, address, seed)...)
+		_ = conn.Close()
+		found = append(found, m.checkAdmission(ctx, ip, address, seed)...)
 		_, httpPort, _ := net.SplitHostPort(m.HTTPAddress)
-		if a := Ask(ctx, plainClient(), "http://"+net.JoinHostPort(ip, httpPort)); a.Err == nil {
-			found = append(found, skew(seed, a.Ahead)...)
+		if a := Ask(ctx, m.plainClient(), "http://"+net.JoinHostPort(ip, httpPort)); a.Err == nil {
+			found = append(found, checkClock(seed, a.Ahead)...)
 		}
 	}
 	return found
 }
 
-// plainClient returns a client that keeps no connection, and follows no redirect.
-func plainClient() *http.Client {
+// plainClient returns an HTTP client that neither reuses connections nor follows redirects.
+func (m machine) plainClient() *http.Client {
 	return &http.Client{
-		Transport:     &http.Transport{DisableKeepAlives: true},
+		Transport:     &http.Transport{DialContext: m.host.DialContext, DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-func dial(ctx context.Context, address string) error {
-	c, err := (&net.Dialer{Timeout: dialWait}).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return err
-	}
-	return c.Close()
+func (m machine) dial(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return m.host.DialContext(ctx, "tcp", address)
 }
 
-// ping is a message of gossip for any node (hashicorp/memberlist, net.go): the type 0, and in
-// MessagePack {"SeqNo": 1, "Node": ""}.
+// ping is a gossip ping addressed to any node (hashicorp/memberlist, net.go): the message type 0,
+// followed by {"SeqNo": 1, "Node": ""} in MessagePack.
 const ping = "\x00\x82\xa5SeqNo\x01\xa4Node\xa0"
 
-// answersPing reports whether the gossip at an address answers a packet with a ping by UDP.
-func answersPing(ctx context.Context, address string, packet []byte) bool {
-	c, err := new(net.Dialer).DialContext(ctx, "udp", address)
+// answersPing reports whether the gossip port at address responds to a UDP ping packet.
+func (m machine) answersPing(ctx context.Context, address string, packet []byte) bool {
+	c, err := m.host.DialContext(ctx, "udp", address)
 	if err != nil {
 		return false
 	}
 	defer func() { _ = c.Close() }()
 	for i := 0; i < pings && ctx.Err() == nil; i++ {
-		until := time.Now().Add(pingWait)
+		until := time.Now().Add(pingTimeout)
 		if end, limited := ctx.Deadline(); limited && end.Before(until) {
 			until = end
 		}
@@ -135,20 +136,20 @@ func answersPing(ctx context.Context, address string, packet []byte) bool {
 	return false
 }
 
-// skew returns a warning if another clock differs from that of this machine.
-func skew(name string, ahead time.Duration) []Finding {
+// checkClock returns a warning if the named replica's clock is too far from this machine's.
+func checkClock(name string, ahead time.Duration) []Finding {
 	if ahead.Abs() <= findings.MaxClockSkew {
 		return nil
 	}
-	word := "ahead of"
+	word := "ahead"
 	if ahead < 0 {
 		word = "behind"
 	}
 	return []Finding{{
 		Severity: api.Warning,
-		What: fmt.Sprintf("the clock of %s is %s %s that of this machine",
+		What: fmt.Sprintf("a replica's clock differs from this machine's: %s is %s %s",
 			name, ahead.Abs().Round(time.Second), word),
-		Why: "certificates and tokens begin and end at the wrong time, and logs cannot be compared",
+		Why: "certificates and tokens expire at the wrong time, and log timestamps do not line up",
 		Do:  "synchronize the clocks of both machines, for example with chrony",
 	}}
 }

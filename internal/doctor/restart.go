@@ -11,20 +11,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// votes reports whether a replica votes.
-func votes(m api.Member) bool { return m.Role.Votes() }
-
-// Restart says whether a replica may be stopped now.
+// Restart is the verdict on whether a replica can safely be stopped now.
 type Restart struct {
-	Name    string   `json:"name"`
-	Can     bool     `json:"can"`
-	Leads   bool     `json:"leads"`   // transfer leadership first: that avoids an election
-	Reasons []string `json:"reasons"` // why it must not be stopped
+	Name string `json:"name"`
+	Can  bool   `json:"can"`
+	// Leads reports that the replica is the leader. Transferring leadership first avoids an election.
+	Leads bool `json:"leads"`
+	// Reasons explains why the replica must not be stopped.
+	Reasons []string `json:"reasons"`
 }
 
-// CanRestart looks at what is left without a replica: a majority of voters that could win an
-// election in time, and a connection of each nsqd to another replica. With single it is enough that
-// each nsqd is connected, because the nsqds know only one address.
+// CanRestart checks whether the named replica can be stopped. The remaining voters must form a
+// quorum that could elect a leader in time, and every nsqd must be connected to another replica.
+// With single, which is for nsqds that know only one shared address, a connection to any replica is
+// enough.
 func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Restart, error) {
 	r := Restart{Name: name, Leads: s.Leader == name, Reasons: []string{}}
 	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Role != api.RoleNone })
@@ -33,57 +33,57 @@ func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Rest
 		for _, m := range s.Members {
 			names = append(names, m.Name)
 		}
-		return r, fmt.Errorf("no replica is called %s; members: %s", name, list(names))
+		return r, fmt.Errorf("no replica is named %s; members: %s", name, joinNames(names))
 	}
 	if s.Leader == "" {
 		r.Reasons = append(r.Reasons, "no leader is known")
 	}
 	voters, healthy, alive := 0, 0, map[string]bool{}
-	var others []string // why they do not count
+	var unfit []string
 	for j, m := range s.Members {
-		if votes(m) {
+		if m.Role.Votes() {
 			voters++
 		}
 		if j != i && m.Alive {
 			alive[m.Name] = true
 		}
-		if why := findings.CannotLead(m); j != i && votes(m) && why == "" {
+		if why := findings.CannotLead(m); j != i && m.Role.Votes() && why == "" {
 			healthy++
-		} else if j != i && votes(m) {
-			others = append(others, m.Name+": "+why)
+		} else if j != i && m.Role.Votes() {
+			unfit = append(unfit, m.Name+": "+why)
 		}
 	}
-	if needed := voters/2 + 1; votes(s.Members[i]) && healthy < needed {
+	if needed := voters/2 + 1; s.Members[i].Role.Votes() && healthy < needed {
 		r.Reasons = append(r.Reasons,
-			fmt.Sprintf("without it %s healthy, and changes need %d (%s)",
-				are(healthy, "voter"), needed, cmp.Or(list(others), "no other votes")))
+			fmt.Sprintf("without it %s healthy, but quorum needs %d (%s)",
+				countIs(healthy, "voter"), needed, cmp.Or(joinNames(unfit), "it is the only voter")))
 	}
-	if len(r.Reasons) == 0 && slices.Contains(s.Voting.Critical, name) { // the others do not all reach each other
-		r.Reasons = append(r.Reasons, "without it changes stop, because other voters do not reach each other")
+	if len(r.Reasons) == 0 && slices.Contains(s.Voting.Critical, name) {
+		r.Reasons = append(r.Reasons, "quorum would be lost, because the other voters cannot reach each other")
 	}
 	if single {
 		alive[name] = true
 	}
-	if lost := cutOff(nsqds, alive); len(lost) > 0 && single {
+	if lost := disconnected(nsqds, alive); len(lost) > 0 && single {
 		r.Reasons = append(r.Reasons,
-			fmt.Sprintf("%s not connected to any replica: %s", are(len(lost), "nsqd"), list(lost)))
+			fmt.Sprintf("%s not connected to any replica: %s", countIs(len(lost), "nsqd"), joinNames(lost)))
 	} else if len(lost) > 0 {
 		r.Reasons = append(r.Reasons,
-			fmt.Sprintf("%s not connected to another replica: %s", are(len(lost), "nsqd"), list(lost)))
+			fmt.Sprintf("%s not connected to another replica: %s", countIs(len(lost), "nsqd"), joinNames(lost)))
 	}
 	r.Can = len(r.Reasons) == 0
 	return r, nil
 }
 
-func are(n int, thing string) string {
+func countIs(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing + " is"
 	}
 	return findings.Count(n, thing) + " are"
 }
 
-// cutOff returns the nsqds without a connection to one of the replicas.
-func cutOff(nsqds []api.Nsqd, replicas map[string]bool) (lost []string) {
+// disconnected returns the nsqds that have no live session with any of the given replicas.
+func disconnected(nsqds []api.Nsqd, replicas map[string]bool) (lost []string) {
 	for _, n := range nsqds {
 		if !slices.ContainsFunc(n.Sessions, func(s api.Session) bool { return !s.Orphan && replicas[s.Replica] }) {
 			lost = append(lost, net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.TCPPort)))
@@ -92,10 +92,11 @@ func cutOff(nsqds []api.Nsqd, replicas map[string]bool) (lost []string) {
 	return lost
 }
 
-// StillJoining returns a reason for each living replica that is to vote and does not yet.
+// StillJoining returns a reason for each live replica that is waiting to become a voter.
 func StillJoining(s *api.Status) (reasons []string) {
 	for _, m := range s.Members {
-		if m.Alive && !m.Leaving && m.Health != api.HealthOtherCluster && (m.Role == api.RoleJoining || m.Role == api.RoleNone) {
+		if m.Alive && !m.Leaving && m.Health != api.HealthOtherCluster &&
+			(m.Role == api.RoleJoining || m.Role == api.RoleNone) {
 			reasons = append(reasons, m.Name+" does not vote yet")
 		}
 	}
@@ -113,7 +114,7 @@ func Unsettled(s *api.Status) []string {
 	}
 	reasons := StillJoining(s)
 	for _, m := range s.Members {
-		if why := findings.CannotLead(m); m.Alive && votes(m) && why != "" {
+		if why := findings.CannotLead(m); m.Alive && m.Role.Votes() && why != "" {
 			reasons = append(reasons, m.Name+": "+why)
 		}
 	}
@@ -131,5 +132,6 @@ func NotConnected(listed []string, nsqds []api.Nsqd) []string {
 	if len(missing) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s not connected to any replica: %s", are(len(missing), "nsqd"), list(missing))}
+	return []string{fmt.Sprintf("%s not connected to any replica: %s",
+		countIs(len(missing), "nsqd"), joinNames(missing))}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// three returns the status of three healthy voters, led by r1.
-func three() api.Status {
+// threeVoters returns the status of three healthy voters, led by r1.
+func threeVoters() api.Status {
 	s := api.Status{Name: "r1", Leader: "r1"}
 	for _, name := range []string{"r1", "r2", "r3"} {
 		s.Members = append(s.Members, api.Member{
@@ -29,7 +29,7 @@ func three() api.Status {
 	return s
 }
 
-// nsqd returns one on the machine of that name, which is connected to the replicas.
+// nsqd returns an nsqd on the named host that is connected to the given replicas.
 func nsqd(name string, replicas ...string) api.Nsqd {
 	n := api.Nsqd{BroadcastAddress: name, TCPPort: 4150, HTTPPort: 4151}
 	for _, r := range replicas {
@@ -49,13 +49,13 @@ func TestCanRestart(t *testing.T) {
 		change func(*api.Status)
 		nsqds  []api.Nsqd
 		single bool
-		want   string // of the reasons; "" if it can
+		want   string // a substring of the reasons, or "" if the restart is safe
 	}{
 		"all healthy": {nsqds: []api.Nsqd{nsqd("a", "r1", "r2"), nsqd("b", "r2", "r3")}},
 		"no leader":   {change: func(s *api.Status) { s.Leader = "" }, want: "no leader is known"},
 		"another is dead": {
 			change: func(s *api.Status) { s.Members[2].Alive = false },
-			want:   "without it 1 voter is healthy, and changes need 2",
+			want:   "without it 1 voter is healthy, but quorum needs 2",
 		},
 		"another is not ready": {
 			change: func(s *api.Status) { s.Members[2].Health = "its disk is full" },
@@ -67,18 +67,18 @@ func TestCanRestart(t *testing.T) {
 		},
 		"another's disk hangs": {
 			change: func(s *api.Status) { s.Members[2].WriteMS = 1200 },
-			want:   "without it 1 voter is healthy, and changes need 2 (r3: a write to its disk takes 1.2s)",
+			want:   "without it 1 voter is healthy, but quorum needs 2 (r3: a write to its disk takes 1.2s)",
 		},
 		"another's disk is slow": {change: func(s *api.Status) { s.Members[2].WriteMS = 600 }},
 		"a cut link": {
 			change: func(s *api.Status) { s.Voting.Critical = []string{"r2"} },
-			want:   "other voters do not reach each other",
+			want:   "other voters cannot reach each other",
 		},
 		"it is dead itself": {change: func(s *api.Status) { s.Members[1].Alive = false }},
 		"a reader":          {change: func(s *api.Status) { s.Members[1].Role = "reader" }},
 		"only voter": {
 			change: func(s *api.Status) { s.Members[0].Role, s.Members[2].Role = "reader", "reader" },
-			want:   "0 voters are healthy, and changes need 1",
+			want:   "0 voters are healthy, but quorum needs 1",
 		},
 		"an nsqd only there": {
 			nsqds: []api.Nsqd{nsqd("a", "r2"), nsqd("b", "r1")},
@@ -101,7 +101,7 @@ func TestCanRestart(t *testing.T) {
 		},
 		"connected to a dead name": {nsqds: []api.Nsqd{nsqd("a", "r7", "r2")}, want: "a:4150"},
 	} {
-		s := three()
+		s := threeVoters()
 		if c.change != nil {
 			c.change(&s)
 		}
@@ -111,7 +111,7 @@ func TestCanRestart(t *testing.T) {
 			t.Errorf("%s: %+v, %v; want %q", name, got, err, c.want)
 		}
 	}
-	s := three()
+	s := threeVoters()
 	if _, err := CanRestart(&s, nil, "r9", false); err == nil || !strings.Contains(err.Error(), "r1, r2, r3") {
 		t.Errorf("unknown replica: %v", err)
 	}

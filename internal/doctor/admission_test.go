@@ -19,14 +19,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 )
 
-// replica is what a new replica meets at another one: gossip on TCP and UDP, and the cluster port before it.
+// replica is a fake peer, with a gossip port (TCP and UDP) and a cluster port.
 type replica struct {
 	gossip, cluster string
-	key             []byte // of gossip, nil for none
+	key             []byte // the gossip key, if any
 }
 
-// ports listens for a replica. The cluster port is the one before that of gossip, so that the
-// doctor asks no other program.
+// ports opens the listeners of a fake peer. Its cluster port is just below its gossip port, so that
+// the doctor, which guesses that port, does not probe an unrelated program.
 func ports(t *testing.T) (cluster, streams net.Listener, packets net.PacketConn) {
 	t.Helper()
 	for {
@@ -42,11 +42,11 @@ func ports(t *testing.T) (cluster, streams net.Listener, packets net.PacketConn)
 			}
 			_ = streams.Close()
 		}
-		_ = cluster.Close() // another program has the next port
+		_ = cluster.Close() // The next port is taken, so try again.
 	}
 }
 
-// listen starts a replica with a key of gossip, and a certificate unless peers is nil.
+// listen starts a fake peer with the given gossip key, and with TLS unless peers is nil.
 func listen(t *testing.T, key []byte, peers *certs.Peers) replica {
 	t.Helper()
 	cluster, streams, packets := ports(t)
@@ -64,7 +64,7 @@ func listen(t *testing.T, key []byte, peers *certs.Peers) replica {
 	return r
 }
 
-// answerStreams answers the first byte of each connection, and closes it.
+// answerStreams reads one byte from each connection, writes answer and closes it.
 func answerStreams(l net.Listener, answer string) {
 	for {
 		c, err := l.Accept()
@@ -79,7 +79,7 @@ func answerStreams(l net.Listener, answer string) {
 	}
 }
 
-// answerPackets answers the pings that a replica with this key can read.
+// answerPackets responds to the pings that the peer's key can decrypt.
 func (r replica) answerPackets(c net.PacketConn) {
 	for b := make([]byte, 1500); ; {
 		n, from, err := c.ReadFrom(b)
@@ -108,8 +108,8 @@ func (r replica) reads(packet []byte) bool {
 	return err == nil && string(plain) == ping
 }
 
-// The doctor names the certificate or the key that a new replica lacks.
-func TestLockedOut(t *testing.T) {
+// The doctor must name the certificate or the key that a new replica is missing.
+func TestAdmission(t *testing.T) {
 	t.Parallel()
 	ours, other := certstest.New(t, "ours"), certstest.New(t, "other")
 	right, wrong := []byte("0123456789abcdef"), []byte("fedcba9876543210")
@@ -134,17 +134,18 @@ func TestLockedOut(t *testing.T) {
 		"no certificate":    {secured, config.ClusterTLS{Mode: "off"}, "this one has no certificate"},
 		"another CA":        {secured, with(other), "is of another CA"},
 		"right key":         {keyed, config.ClusterTLS{Mode: "off", GossipKeys: file(right)}, ""},
-		"wrong key":         {keyed, config.ClusterTLS{Mode: "off", GossipKeys: file(wrong)}, "has another key than "},
-		"no key":            {keyed, config.ClusterTLS{Mode: "off"}, "is encrypted, and this replica has no key"},
-		"plain":             {plain, config.ClusterTLS{Mode: "off"}, ""},
+		"wrong key": {keyed, config.ClusterTLS{Mode: "off", GossipKeys: file(wrong)},
+			"the gossip key is wrong"},
+		"no key": {keyed, config.ClusterTLS{Mode: "off"}, "is encrypted, but this replica has no key"},
+		"plain":  {plain, config.ClusterTLS{Mode: "off"}, ""},
 		"a key too many": {plain, config.ClusterTLS{Mode: "off", GossipKeys: file(right)},
-			"is not encrypted, and that of this replica is"},
+			"but its peer does not"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := machine{config.Default("r4")}
+			m := machine{Config: config.Default("r4")}
 			m.ClusterTLS, m.ClusterAddress = c.with, c.at.cluster
-			found := m.lockedOut(t.Context(), "127.0.0.1", c.at.gossip, "lookup1")
+			found := m.checkAdmission(t.Context(), "127.0.0.1", c.at.gossip, "lookup1")
 			if c.want == "" && found != nil ||
 				c.want != "" && (len(found) != 1 || !strings.Contains(found[0].What, c.want) || found[0].Do == "") {
 				t.Errorf("%+v, want %q", found, c.want)

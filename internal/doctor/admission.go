@@ -1,0 +1,130 @@
+package doctor
+
+import (
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+)
+
+// checkAdmission looks for a certificate, a gossip key or a firewall that would keep this replica
+// from joining a peer. The peer accepts connections at the gossip address (ip:port) to which the
+// -join entry seed resolves.
+func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) []Finding {
+	const why = "this replica cannot join its cluster"
+	secured := m.ClusterTLS.Mode != api.TLSOff
+	if secured {
+		if o := m.tlsProblem(ctx, ip, address); o.What != "" {
+			return []Finding{{
+				Severity: api.Problem,
+				What:     "the TLS handshake with a peer fails: " + o.What,
+				Why:      why,
+				Do:       o.Do,
+			}}
+		}
+		return nil // A replica with a valid certificate gets the gossip key from the cluster.
+	}
+	packet, err := m.ping()
+	if err != nil || m.answersPing(ctx, address, packet) { // checkFiles reports the error.
+		return nil
+	}
+	if o := m.tlsProblem(ctx, ip, address); o.What != "" {
+		return []Finding{{
+			Severity: api.Problem,
+			What:     "the TLS handshake with a peer fails: " + o.What,
+			Why:      why,
+			Do:       o.Do,
+		}}
+	}
+	f := Finding{
+		Severity: api.Problem,
+		Why:      why,
+		Do:       "start both replicas with the same -gossip-key-file, or with -cluster-tls",
+	}
+	switch kind, answered := m.pingByTCP(ctx, address); {
+	case answered && kind == encrypted && m.ClusterTLS.GossipKeys == "":
+		f.What = fmt.Sprintf("gossip is encrypted, but this replica has no key: at %s (-join %s)", address, seed)
+	case answered && kind == encrypted:
+		f.What = fmt.Sprintf("the gossip key is wrong, or UDP is blocked: %s (-join %s) ignores the key in %s",
+			address, seed, m.ClusterTLS.GossipKeys)
+	case answered && m.ClusterTLS.GossipKeys != "":
+		f.What = fmt.Sprintf("this replica encrypts gossip, but its peer does not: %s (-join %s)", address, seed)
+	default:
+		f.What = fmt.Sprintf("a peer responds over TCP but not over UDP: %s (-join %s)", address, seed)
+		f.Why = "replicas detect failures late, and may declare live replicas dead"
+		f.Do = "allow UDP traffic to the gossip port in both directions"
+	}
+	return []Finding{f}
+}
+
+// tlsProblem attempts a TLS handshake with a peer's cluster port. The port is not known, so it
+// tries our own cluster port number and the port just below the peer's gossip port.
+func (m machine) tlsProblem(ctx context.Context, ip, address string) certs.Obstacle {
+	var own *certs.Peers
+	if c := m.ClusterTLS; c.Mode != api.TLSOff {
+		var err error
+		if own, err = certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name); err != nil {
+			return certs.Obstacle{} // checkFiles reports the error.
+		}
+	}
+	_, gossip, _ := net.SplitHostPort(address)
+	_, port, _ := net.SplitHostPort(m.ClusterAddress)
+	before, _ := strconv.Atoi(gossip)
+	for _, port := range []string{port, strconv.Itoa(before - 1)} {
+		if o := own.Obstacle(ctx, m.host, net.JoinHostPort(ip, port)); o.What != "" {
+			return o
+		}
+	}
+	return certs.Obstacle{}
+}
+
+// ping returns a gossip ping, encrypted with the first key of -gossip-key-file if that is set. The
+// format is that of hashicorp/memberlist's security.go: the version byte 1, a nonce and the AES-GCM
+// ciphertext.
+func (m machine) ping() ([]byte, error) {
+	if m.ClusterTLS.GossipKeys == "" {
+		return []byte(ping), nil
+	}
+	keys, err := readGossipKeys(m.ClusterTLS.GossipKeys)
+	if err != nil {
+		return nil, err
+	}
+	block, err := aes.NewCipher(keys[0])
+	if err != nil {
+		return nil, err
+	}
+	gcm, err := cipher.NewGCM(block)
+	if err != nil {
+		return nil, err
+	}
+	packet := make([]byte, 1+gcm.NonceSize())
+	packet[0] = 1
+	_, _ = rand.Read(packet[1:]) // It never fails.
+	return gcm.Seal(packet, packet[1:], []byte(ping), nil), nil
+}
+
+// encrypted is memberlist's message type for encrypted messages.
+const encrypted = 10
+
+// pingByTCP sends a plaintext ping over TCP and returns the message type of the response. A peer
+// that encrypts gossip responds with an encrypted error.
+func (m machine) pingByTCP(ctx context.Context, address string) (kind byte, answered bool) {
+	c, err := m.dial(ctx, address)
+	if err != nil {
+		return 0, false
+	}
+	defer func() { _ = c.Close() }()
+	_ = c.SetDeadline(time.Now().Add(dialTimeout))
+	_, _ = io.WriteString(c, ping)
+	answer := make([]byte, 1)
+	_, err = io.ReadFull(c, answer)
+	return answer[0], err == nil
+}
