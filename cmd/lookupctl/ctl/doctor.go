@@ -54,7 +54,7 @@ func (p *program) checkMachine(ctx context.Context, args []string) error {
 	if !strings.HasPrefix(args[0], "-") {
 		args = append([]string{"-config"}, args...)
 	}
-	return p.showReport(doctor.Examine(ctx, doctorLimit, doctor.Machine(args, p.env)))
+	return p.showReport(doctor.Examine(ctx, doctorLimit, doctor.Machine(p.host, args, p.env)))
 }
 
 func (p *program) checkCluster(ctx context.Context, _ []string) error {
