@@ -89,7 +89,7 @@ func TestStatus(t *testing.T) {
 			Voting:   api.Voting{Voters: 1, Able: 1, Needed: 1, Critical: []string{"r1"}},
 			Summary: api.Summary{
 				Title: "All is well",
-				Text:  "One replica runs alone, so lookups end when it does. r1 leads.",
+				Text:  "This is the only replica, so lookups fail whenever it is down. The leader is r1.",
 			},
 		},
 	}
@@ -222,10 +222,10 @@ func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
 				return f.Kind == findings.SlowDisk && slices.Equal(f.Where, []string{name}) && !f.Since.IsZero()
 			})
 	})
-	logs[sick].AwaitLine(t, "the disk of "+name+" is slow")
+	logs[sick].AwaitLine(t, "the disk on "+name+" is slow")
 	eventually.True(t, eventually.Soon, "the log of the leader has it", func() error {
 		for i, r := range c.replicas {
-			if r.leadership.Term().Own && strings.Contains(logs[i].String(), "the disk of "+name+" is slow") {
+			if r.leadership.Term().Own && strings.Contains(logs[i].String(), "the disk on "+name+" is slow") {
 				return nil
 			}
 		}

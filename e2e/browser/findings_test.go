@@ -40,26 +40,26 @@ var faults = map[string]struct {
 }{
 	"down": {func(r *replica) {
 		lose(&r.status.Members[2])
-	}, "problem", "It works, but lookup3 is down\n\n2 of 3 voters are healthy, and no other may fail. lookup2 leads.",
+	}, "problem", "lookup3 is down\n\n2 of 3 voters are healthy. One more failure loses quorum. The leader is lookup2.",
 		[]string{"lookup3 is down\n",
-			"The cluster goes on, but changes stop when one more voter fails. This was first seen at ",
-			"On lookup3, if systemd runs it there:\n\nsudo systemctl restart raftlookupd\nCopy",
-			"Only if lookup3 never comes back:\n\nlookupctl --addr http://127.0.0.1:", " remove lookup3\n"},
+			"The cluster still works, but one more failure loses quorum. This was first seen at ",
+			"Restart lookup3. With systemd:\n\nsudo systemctl restart raftlookupd\nCopy",
+			"Only if lookup3 is gone for good:\n\nlookupctl --addr http://127.0.0.1:", " remove lookup3\n"},
 		"gone (3 min)"},
 	"two-down": {func(r *replica) {
 		lose(&r.status.Members[1])
 		lose(&r.status.Members[2])
 		r.leaderless(200_000)
-	}, "problem", "Changes are stopped, lookups go on",
-		[]string{"lookup2 and lookup3 are down", "Changes are stopped, because they need 2 voters. Lookups go on."},
+	}, "problem", "No quorum: read-only",
+		[]string{"lookup2 and lookup3 are down", "without a quorum of 2 voters. Lookups still work."},
 		"gone (3 min)"},
-	"disk-full": {(*replica).fillDisk, "problem", "It works, but the disk of lookup3 is full",
-		[]string{"The disk of lookup3 is full\n",
-			"Make room, and it goes on by itself. On lookup3:\n\ndf -h /var/lib/raftlookupd"}, "its disk is full"},
-	"slow-disk": {func(r *replica) { r.status.Members[2].WriteMS = 412 }, "warning", "It works, but look at this soon",
-		[]string{"The disk of lookup3 is slow: a write takes 412ms", "When another voter fails", "iostat -x 5"},
+	"disk-full": {(*replica).fillDisk, "problem", "The disk on lookup3 is full",
+		[]string{"The disk on lookup3 is full\n",
+			"Free some space, and the replica recovers on its own. On lookup3:\n\ndf -h /var/lib/raftlookupd"}, "its disk is full"},
+	"slow-disk": {func(r *replica) { r.status.Members[2].WriteMS = 412 }, "warning", "Operational, with 1 warning",
+		[]string{"The disk on lookup3 is slow: a write takes 412ms", "If another voter fails", "iostat -x 5"},
 		"healthy, but see above"},
-	"election": {func(r *replica) { r.leaderless(900) }, "warning", "A new leader is being elected", nil, "healthy"},
+	"election": {func(r *replica) { r.leaderless(900) }, "warning", "Electing a new leader", nil, "healthy"},
 	"one-address": {func(r *replica) {
 		r.status.Registry.Conflicts = []api.Conflict{{
 			Producer: "queue1:4150",
@@ -69,12 +69,12 @@ var faults = map[string]struct {
 				Replica:       "lookup1",
 			}, {Hostname: "web2", RemoteAddress: "10.0.0.6:9", Replica: "lookup1"}},
 		}}
-	}, "warning", "soon", []string{"web1 (10.0.0.5:9, at lookup1) and web2"}, "healthy"},
+	}, "warning", "Operational", []string{"web1 (from 10.0.0.5:9 to lookup1) and web2"}, "healthy"},
 	"no-cluster": {func(r *replica) {
 		r.status.Role, r.status.Leader, r.status.WaitingFor, r.status.Members = "none", "",
 			"2 of 3 replicas are there", r.status.Members[:1]
 		r.status.Members[0].Role = "none"
-	}, "problem", "lookup1 is part of no cluster", []string{"2 of 3 replicas are there", " join ADDRESS"}, ""},
+	}, "problem", "lookup1 has not joined a cluster", []string{"2 of 3 replicas are there", " join ADDRESS"}, ""},
 }
 
 func TestPageShowsFindings(t *testing.T) {
@@ -121,9 +121,9 @@ func TestCommandsReachASecuredReplica(t *testing.T) {
 	p := Open(t, secured.URL, 1060, 800)
 	p.Type("#token", "rl_secret\n")
 	p.Shows("#findings", "export LOOKUPCTL_TOKEN_FILE=FILE",
-		"Only if lookup3 never comes back, on lookup1:\n\nlookupctl --addr "+secured.URL+
+		"Only if lookup3 is gone for good, on lookup1:\n\nlookupctl --addr "+secured.URL+
 			" --cacert '/etc/raftlookupd/my ca.pem' remove lookup3\n",
-		"here the CA's key is:\n\nlookupctl tls renew\n")
+		"holds the CA's key:\n\nlookupctl tls renew\n")
 	p.Click("#findings article:last-child button")
 	if got := p.Eval("getSelection().toString()"); got != "lookupctl tls renew" {
 		t.Errorf("copied %q", got)

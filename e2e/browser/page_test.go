@@ -157,7 +157,7 @@ func (r *replica) change(f func()) {
 func TestPageOfAHealthyCluster(t *testing.T) {
 	r := healthy(t)
 	p := Open(t, r.URL, 1280, 900)
-	p.Shows("#summary", "All is well", "3 of 3 voters are healthy, and 1 more may fail. lookup2 leads.")
+	p.Shows("#summary", "All is well", "3 of 3 voters are healthy. The cluster tolerates 1 failure. The leader is lookup2.")
 	p.Shows("#members", "leader for 2 days")
 	p.Shows("#topics", "clicks", "orders")
 	p.Shows("#nsqds", "queue1:4150")

@@ -54,9 +54,9 @@ func TestDoctor(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	says("nsqds on several machines announce the same address twice:4150: web1 (", "doctor")
+	says("nsqds on different machines advertise the same address: twice:4150 is claimed by web1 (", "doctor")
 
 	_ = others[1].Cmd.Process.Signal(syscall.SIGKILL)
 	says(others[1].Name+" is down", "doctor")
-	says("without it 1 voter is healthy, and changes need 2", "can-restart", others[0].Name)
+	says("without it 1 voter is healthy, but quorum needs 2", "can-restart", others[0].Name)
 }

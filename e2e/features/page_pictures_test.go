@@ -44,12 +44,12 @@ func TestStatusPagePictures(t *testing.T) {
 	desk.Picture(pictures + ".png")
 
 	c.Replicas[2].Stop(t, syscall.SIGKILL)
-	desk.Shows("#summary", "It works, but lookup3 is down", "leads")
+	desk.Shows("#summary", "lookup3 is down", "leads")
 	desk.Shows("#findings", "remove lookup3")
 	desk.Picture(pictures + "-down.png")
 	phone := browser.Open(t, page, 390, 800)
 	phone.Dark()
-	phone.Shows("#summary", "It works, but lookup3 is down")
+	phone.Shows("#summary", "lookup3 is down")
 	phone.Picture(pictures + "-phone.png")
 }
 

@@ -17,7 +17,7 @@ func TestStatusPage(t *testing.T) {
 	r := c.Replicas[0]
 	harness.MustConnect(t, r.Lookupd, "first", "orders billing")
 	p := browser.Open(t, "http://"+r.HTTP+"/", 1280, 900)
-	p.Shows("#summary", "All is well", "3 of 3 voters are healthy, and 1 more may fail")
+	p.Shows("#summary", "All is well", "3 of 3 voters are healthy. The cluster tolerates 1 failure")
 	p.Shows("#members", "r1", "r2", "r3", "leader")
 	p.Shows("#topics", "orders")
 	r.Lookupctl(t, "channel", "create", "declared", "ahead")
@@ -44,18 +44,18 @@ func TestStatusPage(t *testing.T) {
 		t.Errorf("console: %q", console)
 	}
 	c.Replicas[2].Stop(t, syscall.SIGKILL)
-	p.Shows("#summary", "It works, but r3 ", "2 of 3 voters are healthy, and no other may fail")
+	p.Shows("#summary", "r3 ", "2 of 3 voters are healthy. One more failure loses quorum")
 	p.Shows("#findings", "r3 ", "sudo systemctl restart raftlookupd", "lookupctl --addr http://"+r.HTTP+" remove r3")
 	c.Replicas[1].Stop(t, syscall.SIGKILL)
-	p.Shows("#summary", "Changes are stopped, lookups go on",
-		"1 of 3 voters is healthy, and changes need 2. There is no leader.")
+	p.Shows("#summary", "No quorum: read-only",
+		"1 of 3 voters is healthy. Quorum needs 2. There is no leader.")
 	p.Shows("#topics", "orders")
 	if got := p.Eval("document.body.dataset.level"); got != "problem" {
 		t.Errorf("the page has the level %s", got)
 	}
 	late := browser.Open(t, "http://"+r.HTTP+"/", 1280, 900)
 	late.Hides("#summary", "Asking")
-	if first := late.Text("#summary"); !strings.Contains(first, "Changes are stopped, lookups go on") {
+	if first := late.Text("#summary"); !strings.Contains(first, "No quorum: read-only") {
 		t.Errorf("a page that is opened later first shows %q", first)
 	}
 	r.Stop(t, syscall.SIGKILL)

@@ -44,7 +44,7 @@ func configErrors(err error) (found []Finding) {
 			Severity: api.Problem,
 			What:     "the configuration is invalid: " + line,
 			Why:      "the replica cannot start",
-			Do:       "correct the setting; to list all flags: `raftlookupd -help=all`",
+			Do:       "correct the setting; to list all flags: `raftlookupd -help`",
 		})
 	}
 	return found

@@ -167,10 +167,11 @@ func TestRefusalsAreExplained(t *testing.T) {
 		message, status, want string
 	}{
 		"majority lost": {"NO_LEADER", `"role":"voter"` + members,
-			"r2 and r3 do not answer: they may be down, paused, or cut off; changes are stopped, because they need 2 voters; lookups go on; " +
-				"on r2 and r3, if systemd runs it there: `sudo systemctl restart raftlookupd`; " +
-				"if too many disks are lost or came back empty, restarting does not help, " +
-				"and you must recover one surviving replica: `raftlookupd recover -help`\n"},
+			"r2 and r3 are not responding: they may be down, paused or partitioned; " +
+				"no changes can be committed without a quorum of 2 voters; lookups still work; " +
+				"restart r2 and r3; with systemd: `sudo systemctl restart raftlookupd`; " +
+				"if a majority of the voters lost their data, restarting will not help, " +
+				"and you must recover from one surviving replica: `raftlookupd recover -help`\n"},
 		"left": {"NOT_READY", `"role":"none","waiting_for":"it has left its cluster"`,
 			"r1 is not in a cluster: it has left its cluster\n"},
 	} {

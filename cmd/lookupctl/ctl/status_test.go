@@ -13,11 +13,11 @@ r2    voter   healthy  100      23      0.1.0    h2:4160  h2:4161  -
 r3    voter   gone     -        -       0.1.0    -        -        3m12s
 
 PROBLEM      r3 is down
-  Impact     the cluster goes on, but changes stop when one more voter fails
-  Fix        on r3, if systemd runs it there: ` + "`" + `sudo systemctl restart raftlookupd` +
-		"`" + `; only if r3 never comes back: ` + "`" + `lookupctl --addr http://a remove r3` + "`" + `
+  Impact     the cluster still works, but one more failure loses quorum
+  Fix        restart r3; with systemd: ` + "`" + `sudo systemctl restart raftlookupd` +
+		"`" + `; only if r3 is gone for good: ` + "`" + `lookupctl --addr http://a remove r3` + "`" + `
 
-It works, but r3 is down. 2 of 3 voters are healthy, and no other may fail. r1 leads.
+r3 is down. 2 of 3 voters are healthy. One more failure loses quorum. The leader is r1.
 `
 	lookupctl(t, a, "members").want(t, 0, table, "")
 	lookupctl(t, a, "status").want(t, 0, `Name         r1 (id 1, version 0.1.0)
@@ -83,10 +83,10 @@ func TestStatusWithoutLeader(t *testing.T) {
 		lost: {"r1    voter  gone                                  -        -       -        -    -     1d01h\n" +
 			"r2    voter  has heard no leader for 30s, leaving  -        -       -        -    -     -\n\nPROBLEM      r1 is down\n",
 			"`raftlookupd recover -help`",
-			"\nChanges are stopped, lookups go on. 0 of 2 voters are healthy, and changes need 2. There is no leader.\n"},
+			"\nNo quorum: read-only. 0 of 2 voters are healthy. Quorum needs 2. There is no leader.\n"},
 		`{"name":"r9","id":"9","role":"none","waiting_for":"3 replicas, 1 is there","members":[]}`: {
-			"PROBLEM      r9 is part of no cluster: 3 replicas, 1 is there\n",
-			"\nr9 is part of no cluster. 3 replicas, 1 is there.\n"},
+			"PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there\n",
+			"\nr9 has not joined a cluster. 3 replicas, 1 is there.\n"},
 	} {
 		r := lookupctl(t, serve(t, routes{"GET /cluster/status": ok(status)}), "members")
 		for _, part := range want {
@@ -114,10 +114,10 @@ Addresses    nsqd -, HTTP -
 
 NAME  ROLE  HEALTH  APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR
 
-PROBLEM      r9 is part of no cluster: 3 replicas, 1 is there
+PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there
   Impact     it answers no lookups, and takes no nsqds
   Fix        once it has what it waits for, it goes on by itself; to make it join a cluster that exists, with the address of one of its replicas: `+"`lookupctl --addr http://a join ADDRESS`"+`
 
-r9 is part of no cluster. 3 replicas, 1 is there.
+r9 has not joined a cluster. 3 replicas, 1 is there.
 `, "")
 }

@@ -113,7 +113,7 @@ func TestTwoEmptyVolumes(t *testing.T) {
 	for _, cfg := range configs {
 		replicas = append(replicas, launch(t, New(cfg, discard)))
 	}
-	replicas[0].reports("lookups fail", "r2 and r3 came back without their data", "raftlookupd recover")
+	replicas[0].reports("lookups fail", "r2 and r3 restarted without their data", "raftlookupd recover")
 	replicas[1].reports("the cluster of r1 has no leader", "raftlookupd recover")
 }
 
