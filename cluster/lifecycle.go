@@ -12,8 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -117,7 +115,7 @@ func (r *Replica) startTasks() {
 		r.compactor.run,
 		r.fullDisk.run,
 		func(ctx context.Context) error {
-			return r.watcher.Run(ctx, func(ctx context.Context) { r.reporter.Look(ctx); r.Status(ctx) }, r.log)
+			return r.watcher.Run(ctx, func(ctx context.Context) { r.reporter.Refresh(ctx); r.Status(ctx) }, r.log)
 		},
 		func(ctx context.Context) error { return r.leader.ForgetUnused(ctx, r.journal) },
 		r.leader.WatchOrphans,       // measures their ages, on every replica
@@ -182,35 +180,4 @@ func (r *Replica) shutdown() error {
 		return nil
 	})
 	return errors.Join(late, r.lifecycle.release())
-}
-
-// replaceIncarnation begins a new incarnation if the registry knows a greater one than this replica's. That happens if
-// the identity in the data path is older than the log, as after a restore of the files. It returns an error if another
-// process uses this replica's id.
-func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
-	now := r.data.Identity().Incarnation
-	if known.Known <= now {
-		return nil // the batch was sent before the present incarnation began
-	}
-	if here, _ := r.registry.Head().Replica(r.data.ID); here.Incarnation < known.Known &&
-		!storage.CanFollow(now, known.Known) {
-		r.log.Warn("the leader answered with an incarnation that this replica cannot have: sending the changes again",
-			"answer", known.Known, "incarnation", now)
-		return nil
-	}
-	// The incarnation is durable before any message has it.
-	next, err := storage.LaterIncarnation(known.Known, 1)
-	if err != nil {
-		return fmt.Errorf("data path %s: %w", r.data.Dir, err)
-	}
-	if err := r.data.Update(func(me *storage.Identity) { me.Incarnation = next }); err != nil {
-		return err
-	}
-	if !r.journal.Reopen(next) {
-		return fmt.Errorf("another process runs under this replica's id %s (%w): stop one of the two, "+
-			"and never copy a data path to a second replica", r.data.ID, known)
-	}
-	r.log.Warn("the registry knows a greater incarnation of this replica: taking the next", "incarnation", next)
-	r.gossip.UpdateSoon()
-	return nil
 }

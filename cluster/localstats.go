@@ -86,9 +86,9 @@ func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Lo
 }
 
 // statsOf returns what a replica tells others about itself.
-func statsOf(r *Replica) peers.Stats {
+func (r *Replica) stats() peers.Stats {
 	s := r.local.Stats()
-	ready, fault, reason := readinessOf(r)
+	ready, fault, reason := r.readiness()
 	if !ready {
 		s.Unready = reason
 	}
@@ -99,7 +99,7 @@ func statsOf(r *Replica) peers.Stats {
 	if r.cfg.Limits.Overlay {
 		s.Report.WithoutQuorum = api.WithoutQuorumOverlay
 	}
-	s.Report.LookupsFail = lookupsFail(r)
+	s.Report.LookupsFail = r.lookupsFail()
 	if r.cfg.TLS != nil {
 		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore
 	}
@@ -116,7 +116,7 @@ func statsOf(r *Replica) peers.Stats {
 }
 
 // lookupsFail reports whether the replica rejects lookups at its default consistency level.
-func lookupsFail(r *Replica) bool {
+func (r *Replica) lookupsFail() bool {
 	if r.cfg.ReadsNeedLeader {
 		return !r.leadership.Term().HasLeader()
 	}

@@ -72,7 +72,7 @@ func (c migratingCluster) Create(ctx context.Context, topic, channel string) err
 		(channel == "" || channelExists) {
 		return nil
 	}
-	return create(ctx, c.r, topic, channel)
+	return c.r.createIfValid(ctx, topic, channel)
 }
 
 // gossipIP returns the IP address of a gossip address, or the zero address if that is not known.
@@ -82,7 +82,7 @@ func gossipIP(address string) netip.Addr {
 }
 
 // create creates a topic, or a channel unless that is "". It ignores names that an nsqlookupd takes and nsqds do not.
-func create(ctx context.Context, r *Replica, topic, channel string) error {
+func (r *Replica) createIfValid(ctx context.Context, topic, channel string) error {
 	switch {
 	case !fsm.ValidName(topic) || channel != "" && !fsm.ValidName(channel):
 		return nil

@@ -1,41 +1,14 @@
 package cluster
 
 import (
-	"bytes"
-	"errors"
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
-
-func TestRaftLogsNames(t *testing.T) {
-	const id, other = "96bb37980d5298778125299782d21262", "1d9ec334c7922e2dc98e45730089ff10"
-	var out bytes.Buffer
-	l := namingLogger{hclog.New(&hclog.LoggerOptions{Output: &out, DisableTime: true}), func() []string {
-		return []string{id, "r2", id[:8] + "…", "r2"}
-	}}
-	server := raft.Server{ID: id, Address: id}
-	for want, log := range map[string]func(){
-		`peer=r2`: func() { l.Error("failed to heartbeat to", "peer", id) },
-		`peer=r2 error="dial replica r2: no"`: func() {
-			l.Warn("failed to", "peer", server, "error", errors.New("dial replica 96bb3798…: no"))
-		},
-		`follower="Node at r2 [Follower]"`: func() {
-			l.Info("entering follower state", "follower", "Node at "+id+" [Follower]")
-		},
-		`servers="[{Suffrage:Voter ID:r2 Address:r2}]"`: func() {
-			l.Info("initial configuration", "servers", hclog.Fmt("%+v", []raft.Server{server}))
-		},
-		`peer=` + other + ` term=4`: func() { l.Info("vote granted", "peer", other, "term", 4) },
-	} {
-		out.Reset()
-		if log(); !strings.Contains(out.String(), want) {
-			t.Errorf("%s, want %s", out.String(), want)
-		}
-	}
-}
 
 // Raft's log lines have the name of a replica that is gone, and not its id.
 func TestNoLineOfRaftHasAnID(t *testing.T) {
@@ -48,5 +21,25 @@ func TestNoLineOfRaftHasAnID(t *testing.T) {
 			strings.Contains(line, "failed to ") {
 			t.Errorf("a line has an id: %s", line)
 		}
+	}
+}
+
+// A replica logs refused connections of another one at most once a minute.
+func TestRefusedConnectionsDoNotFillTheLog(t *testing.T) {
+	said := &output.Text{}
+	cfg := testConfig(t.TempDir())
+	cfg.Logger = said.Logger()
+	r := openReady(t, cfg)
+	stranger := openPort(t, fixedPeer(port.Peer{ID: "stranger", Cluster: "another cluster"}), new(keys.Store), peers.NewTable())
+	for range 20 {
+		if c, err := stranger.DialAddress(t.Context(), port.KindRaft, r.data.ID,
+			r.port.Addr().String()); err == nil {
+			_ = c.Close()
+			t.Fatal("it was let in")
+		}
+	}
+	mustClose(t, r)
+	if n := strings.Count(said.String(), "refused a connection"); n != 1 {
+		t.Errorf("%d lines: %s", n, said.String())
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftlog"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/report"
@@ -153,7 +154,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Snapshots: stores.Snapshots,
 		Dir:       data.Dir,
 		Log:       log,
-		RaftLog:   newRaftLogger(log, data, table),
+		RaftLog:   raftlog.New(log, data, table),
 		Fault:     cfg.hooks.fault,
 	})
 	life.atRelease(func() error { _ = transport.Close(); return nil })
@@ -217,7 +218,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	measures := measure.New()
 	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout, cfg.hooks)
 	node, err := startRaft(raftParts{
-		config:    raftConfig(cfg, data.ID, newRaftLogger(log, data, table)),
+		config:    raftConfig(cfg, data.ID, raftlog.New(log, data, table)),
 		fsm:       newRaftFSM(registry, applied, dispatcher),
 		log:       transport.Retaining(logStore),
 		stable:    stableStore,

@@ -14,13 +14,13 @@ import (
 // Ready reports whether this replica should get traffic. If not, or if it should although it has no majority, reason
 // completes a sentence that begins with its name. Ready does not block.
 func (r *Replica) Ready() (ok bool, reason string) {
-	ok, _, reason = readinessOf(r)
+	ok, _, reason = r.readiness()
 	return ok, reason
 }
 
 // readinessOf returns the results of Ready, and the kind of finding that says why the replica is
 // not ready, "" for none.
-func readinessOf(r *Replica) (ok bool, fault, reason string) {
+func (r *Replica) readiness() (ok bool, fault, reason string) {
 	f := readiness{
 		caughtUp:  r.journal.Applied.Load() > 0,
 		left:      r.self.left.Load() && r.data.Cluster() == "",

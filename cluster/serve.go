@@ -54,7 +54,7 @@ func (r *Replica) rpcHandler() http.Handler {
 // serveStats responds with this replica's peers.Stats. An unauthenticated caller gets neither the
 // report nor the stats of other replicas.
 func (r *Replica) serveStats(w http.ResponseWriter, req *http.Request) {
-	s := statsOf(r)
+	s := r.stats()
 	if s.Cluster == "" {
 		s.Objection = r.membership.Objection()
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -48,4 +49,35 @@ func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal,
 	j.LateClose = journal.LateClose{After: cmp.Or(cfg.hooks.closeAge, journal.CloseAge), Paused: cfg.paused}
 	_, err := j.Append(fsm.OpenReplica(data.Name), nil)
 	return j, err
+}
+
+// replaceIncarnation begins a new incarnation if the registry knows a greater one than this replica's. That happens if
+// the identity in the data path is older than the log, as after a restore of the files. It returns an error if another
+// process uses this replica's id.
+func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
+	now := r.data.Identity().Incarnation
+	if known.Known <= now {
+		return nil // the batch was sent before the present incarnation began
+	}
+	if here, _ := r.registry.Head().Replica(r.data.ID); here.Incarnation < known.Known &&
+		!storage.CanFollow(now, known.Known) {
+		r.log.Warn("the leader answered with an incarnation that this replica cannot have: sending the changes again",
+			"answer", known.Known, "incarnation", now)
+		return nil
+	}
+	// The incarnation is durable before any message has it.
+	next, err := storage.LaterIncarnation(known.Known, 1)
+	if err != nil {
+		return fmt.Errorf("data path %s: %w", r.data.Dir, err)
+	}
+	if err := r.data.Update(func(me *storage.Identity) { me.Incarnation = next }); err != nil {
+		return err
+	}
+	if !r.journal.Reopen(next) {
+		return fmt.Errorf("another process runs under this replica's id %s (%w): stop one of the two, "+
+			"and never copy a data path to a second replica", r.data.ID, known)
+	}
+	r.log.Warn("the registry knows a greater incarnation of this replica: taking the next", "incarnation", next)
+	r.gossip.UpdateSoon()
+	return nil
 }

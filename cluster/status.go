@@ -7,9 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -52,7 +49,7 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 	}
 	seen := r.detector.Survey(ctx)
 	if own, listed := seen[s.ID]; listed {
-		own.Stats = statsOf(r)
+		own.Stats = r.stats()
 		seen[s.ID] = own
 	}
 	s.Members = r.memberStatus(seen)
@@ -67,31 +64,6 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 	r.watcher.Judge(&s, state, seen)
 	r.cfg.Errors.Discount(s.Findings)
 	return s
-}
-
-// RegisterMetrics adds the metrics of a replica to a registry.
-func RegisterMetrics(to prometheus.Registerer, r *Replica) {
-	r.measures.Register(to, measure.Replica{
-		ID:         r.data.ID,
-		Name:       r.data.Name,
-		Started:    r.reads.Started,
-		Ready:      func() bool { ok, _ := r.Ready(); return ok },
-		Raft:       r.raft,
-		Log:        r.stores.Counted,
-		Servers:    r.servers,
-		Leadership: r.leadership,
-		Directory:  r.directory,
-		Peers:      r.peers,
-		Detector:   r.detector,
-		Members:    r.members,
-		Gossip:     r.gossip,
-		Registry:   r.registry,
-		Journal:    r.journal,
-		Overlay:    r.overlay,
-		Local:      r.local,
-		Reads:      r.reads,
-		Watcher:    r.watcher,
-	})
 }
 
 // Addresses returns the addresses of this replica for other replicas and for clients.

@@ -11,6 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftlog"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
@@ -26,7 +27,7 @@ type raftStores struct {
 
 // openStores opens Raft's stores, and repairs whatever a crash may have left in them.
 func openStores(data *storage.DataPath, log *slog.Logger) (*raftStores, error) {
-	opened, err := storage.OpenStores(data, newHCLog(log))
+	opened, err := storage.OpenStores(data, raftlog.Plain(log))
 	if err != nil {
 		return nil, err
 	}

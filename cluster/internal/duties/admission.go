@@ -66,7 +66,7 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 		return Admission{Delayed: "it does not take the keys of the cluster: " + err.Error()}
 	}
 	if err := l.reconfigure(func() error { return l.prepareAdmission(ctx, m, namesakes) }, func() raft.IndexFuture {
-		return l.raft.AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, configWait)
+		return l.raft.AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, configTimeout)
 	}); err != nil {
 		return Admission{Delayed: err.Error()}
 	}

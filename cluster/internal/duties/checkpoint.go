@@ -8,16 +8,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// checkpointEvery is how many log entries lie between two checkpoints. The registry remembers its fingerprints for
+// checkpointInterval is how many log entries lie between two checkpoints. The registry remembers its fingerprints for
 // longer than that, so that it can compare them.
-const checkpointEvery = 1024
+const checkpointInterval = 1024
 
 // idleCheckpoint is how long the log may go without an entry. The checkpoint that ends that time is
 // a write on every replica, so that a disk that has become slow is known before it matters, and one
 // that has recovered too.
 const idleCheckpoint = 30 * time.Second
 
-// checkpoints commits the registry's fingerprint every checkpointEvery entries, and every
+// checkpoints commits the registry's fingerprint every checkpointInterval entries, and every
 // idleCheckpoint without an entry, until the context ends.
 func (l *Leader) checkpoints(ctx context.Context) {
 	newest := l.registry.Head().Index()
@@ -42,7 +42,7 @@ func (c *checkpointClock) due(index uint64, step time.Duration) bool {
 	if c.idle += step; index != c.newest {
 		c.newest, c.idle = index, 0
 	}
-	if index < c.last+checkpointEvery && c.idle < idleCheckpoint {
+	if index < c.last+checkpointInterval && c.idle < idleCheckpoint {
 		return false
 	}
 	c.last, c.idle = index, 0

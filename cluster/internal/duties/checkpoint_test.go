@@ -14,12 +14,12 @@ func TestCheckpointIsDue(t *testing.T) {
 		step  time.Duration
 		want  bool
 	}{
-		{0, 0, false}, {checkpointEvery - 1, 0, false}, {checkpointEvery + 5, 0, true}, {checkpointEvery + 6, 0, false},
-		{2*checkpointEvery + 4, 0, false}, {2*checkpointEvery + 5, 0, true}, {9 * checkpointEvery, 0, true},
-		{9*checkpointEvery + 1, time.Hour, false},
-		{9*checkpointEvery + 1, idleCheckpoint - 1, false}, {9*checkpointEvery + 2, 1, false},
-		{9*checkpointEvery + 2, idleCheckpoint, true}, {9*checkpointEvery + 3, 1, false},
-		{9*checkpointEvery + 3, idleCheckpoint, true},
+		{0, 0, false}, {checkpointInterval - 1, 0, false}, {checkpointInterval + 5, 0, true}, {checkpointInterval + 6, 0, false},
+		{2*checkpointInterval + 4, 0, false}, {2*checkpointInterval + 5, 0, true}, {9 * checkpointInterval, 0, true},
+		{9*checkpointInterval + 1, time.Hour, false},
+		{9*checkpointInterval + 1, idleCheckpoint - 1, false}, {9*checkpointInterval + 2, 1, false},
+		{9*checkpointInterval + 2, idleCheckpoint, true}, {9*checkpointInterval + 3, 1, false},
+		{9*checkpointInterval + 3, idleCheckpoint, true},
 	} {
 		if got := clock.due(c.index, c.step); got != c.want {
 			t.Errorf("at index %d after %s: %v", c.index, c.step, got)

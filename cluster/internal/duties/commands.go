@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -112,3 +114,9 @@ type RefusedEntry struct{ Err error }
 // EnqueueWait is how long Propose waits for Raft's main loop to accept an entry. That loop may be
 // writing to a slow disk.
 const EnqueueWait = 3 * time.Second
+
+// ServeJournal proposes the batches that another replica forwards, until the connection closes.
+func (l *Leader) ServeJournal(c net.Conn, from port.Peer) {
+	l.progress.noteReconnect()
+	rpc.ServeJournal(c, from, l.ProposeFor)
+}

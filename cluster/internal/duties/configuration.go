@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// configWait is how long a change of Raft's configuration may take to be committed, on slow disks too.
-const configWait = requestTimeout
+// configTimeout is how long a change of Raft's configuration may take to be committed, on slow disks too.
+const configTimeout = requestTimeout
 
 // reconfigure changes Raft's configuration, unless check returns an error. check may be nil. Changes are made one at a
 // time, so that what check has seen still holds. (The library can tie a change to the index of a configuration, but
@@ -31,7 +31,7 @@ func (l *Leader) reconfigure(check func() error, change func() raft.IndexFuture)
 
 // awaitCommit waits for a configuration change to be committed.
 func awaitCommit(change raft.IndexFuture) error {
-	ctx, cancel := context.WithTimeout(context.Background(), configWait)
+	ctx, cancel := context.WithTimeout(context.Background(), configTimeout)
 	defer cancel()
 	return await.Future(ctx, change)
 }
@@ -39,13 +39,13 @@ func awaitCommit(change raft.IndexFuture) error {
 // removeServer removes a server from Raft's configuration, unless check returns an error.
 func (l *Leader) removeServer(id string, check func() error) error {
 	return l.reconfigure(check, func() raft.IndexFuture {
-		return l.raft.RemoveServer(raft.ServerID(id), 0, configWait)
+		return l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout)
 	})
 }
 
 // removeLocked removes a server as one step of a larger change. The caller holds l.reconfiguring.
 func (l *Leader) removeLocked(id string) error {
-	return awaitCommit(l.raft.RemoveServer(raft.ServerID(id), 0, configWait))
+	return awaitCommit(l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout))
 }
 
 // pilotRaft checks autopilot's decisions again, because they rest on a state that is up to a second old. Promoting a

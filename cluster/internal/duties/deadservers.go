@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -23,8 +22,6 @@ const (
 	nonvoterDeadAfter = time.Hour
 	// minVoters is the smallest cluster that tolerates a failure.
 	minVoters = 3
-	// resignTimeout bounds how long GiveUpSurplusVote delays a shutdown.
-	resignTimeout = 2 * time.Second
 )
 
 // deadAges holds, by id, how long each dead voter has been dead, as this replica has seen it. Every replica measures
@@ -33,7 +30,7 @@ type deadAges map[string]time.Duration
 
 // older returns the ages after a step, for the voters that are dead now. hasLeader says that a leader was known during
 // the step. Otherwise the ages do not grow, because a replica that is cut off takes all others for dead.
-func (a deadAges) older(step time.Duration, hasLeader bool, dead []string) deadAges {
+func (a deadAges) advance(step time.Duration, hasLeader bool, dead []string) deadAges {
 	next := make(deadAges, len(dead))
 	for _, id := range dead {
 		age, known := a[id]
@@ -66,7 +63,7 @@ type deadServerCleanup struct {
 // voter may be removed. dead has the ids of the voters that are dead now. It returns "" at the first step after an
 // election, because the new leader may not have applied everything yet.
 func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader bool, dead []string) (oldest string) {
-	c.ages = c.ages.older(step, c.hadLeader && hasLeader, dead)
+	c.ages = c.ages.advance(step, c.hadLeader && hasLeader, dead)
 	if c.wasLeader && isLeader {
 		oldest = c.ages.oldest(limit)
 	}
@@ -182,36 +179,4 @@ func (l *Leader) makeRoomFor(ctx context.Context, id string, answering map[strin
 	l.log.Warn("replaced an unresponsive voter; it rejoins if it comes back",
 		"name", l.directory.NameOf(oldest), "id", oldest, "replacement", l.directory.NameOf(id))
 	return nil
-}
-
-// GiveUpSurplusVote asks the leader to remove this replica before it shuts down, if it is one of an
-// even number of voters. The leader would remove it within a second anyway, but a second machine
-// that stops during that second would cost the quorum.
-func (l *Leader) GiveUpSurplusVote() {
-	if !l.isSurplusVoter(l.data.ID) || l.leadership.Term().Own {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), resignTimeout)
-	defer cancel()
-	if _, err := l.forwardToLeader(ctx, Request{Verb: verbResign, ID: l.data.ID}); err != nil {
-		l.log.Debug("stopping without giving up the vote", "error", err)
-		return
-	}
-	l.log.Info("gave up a surplus vote before stopping; this replica rejoins at its next start")
-}
-
-// resign carries out GiveUpSurplusVote on the leader.
-func (l *Leader) resign(ctx context.Context, id string) error {
-	return l.removeDeparting(id, func() error {
-		if !l.isSurplusVoter(id) {
-			return api.Errorf(api.ErrRefused, "replica %s keeps its vote", l.directory.NameOf(id))
-		}
-		return l.servers.CheckQuorumWithout(ctx, id)
-	})
-}
-
-// isSurplusVoter reports whether id votes, and the cluster tolerates as many failures without it.
-func (l *Leader) isSurplusVoter(id string) bool {
-	voters := l.servers.Voters()
-	return l.cfg.DeadAfter == 0 && voters[id] && len(voters)%2 == 0 && len(voters) > minVoters
 }

@@ -20,7 +20,7 @@ func TestDeadAges(t *testing.T) {
 		"another":        {true, []string{"a", "c"}, deadAges{"a": 6 * s, "c": 0}},
 		"none":           {true, nil, deadAges{}},
 	} {
-		if got := was.older(s, tc.heard, tc.dead); fmt.Sprint(got) != fmt.Sprint(tc.want) {
+		if got := was.advance(s, tc.heard, tc.dead); fmt.Sprint(got) != fmt.Sprint(tc.want) {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)
 		}
 	}

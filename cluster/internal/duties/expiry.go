@@ -30,7 +30,7 @@ type orphanTick struct {
 }
 
 // older returns the ages after a step, for the groups that exist now. A group that is new to this replica has age 0.
-func (a orphanAges) older(tick orphanTick) orphanAges {
+func (a orphanAges) advance(tick orphanTick) orphanAges {
 	next := make(orphanAges, len(tick.groups))
 	for _, g := range tick.groups {
 		age, known := a[g]
@@ -101,7 +101,7 @@ type orphanExpiry struct {
 // leader, or 0. step sets hasLeader and isLeader of the tick from these values and those of the last step.
 func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, term uint64) {
 	tick.hasLeader, tick.isLeader = e.hadLeader && hasLeader, term != 0 && term == e.term
-	e.ages = e.ages.older(tick)
+	e.ages = e.ages.advance(tick)
 	e.hadLeader, e.term = hasLeader, term
 }
 

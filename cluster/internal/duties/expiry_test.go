@@ -53,7 +53,7 @@ func TestOrphanAges(t *testing.T) {
 			orphanTick{step: s, groups: groups(a, a2), hasLeader: true}, orphanAges{a: 0, a2: 5 * s}},
 		"none": {was, orphanTick{step: s, hasLeader: true, isLeader: true}, orphanAges{}},
 	} {
-		if got := tc.before.older(tc.tick); fmt.Sprint(got) != fmt.Sprint(tc.want) {
+		if got := tc.before.advance(tc.tick); fmt.Sprint(got) != fmt.Sprint(tc.want) {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)
 		}
 	}

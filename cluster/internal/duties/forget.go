@@ -16,9 +16,9 @@ const (
 	// topics, so it is much less frequent than the check for orphans.
 	scansPerGrace = 20
 
-	// drainKept is how long a drain outlives its nsqd. It covers maintenance, and is no shorter than
+	// drainRetention is how long a drain outlives its nsqd. It covers maintenance, and is no shorter than
 	// the time for which an undrained nsqd would be reported as gone.
-	drainKept = 24 * time.Hour
+	drainRetention = 24 * time.Hour
 )
 
 // expiryRequester is what the history shows as the origin of the changes in this file.
@@ -107,7 +107,7 @@ func (a *vacancyAges) due(grace time.Duration) []fsm.Change {
 }
 
 // abandonedDrains returns the changes that end the drains of nsqds that are not connected and have
-// no record in the history from the last drainKept. Unlike a timer, the history survives the restart
+// no record in the history from the last drainRetention. Unlike a timer, the history survives the restart
 // and replacement of replicas. It is also bounded, which bounds the drains of a fleet that replaces
 // its nsqds quickly.
 func abandonedDrains(state *fsm.State, now time.Time) []fsm.Change {
@@ -117,7 +117,7 @@ func abandonedDrains(state *fsm.State, now time.Time) []fsm.Change {
 	recent := make(map[fsm.ProducerKey]bool)
 	for _, kind := range []history.Kind{history.NsqdDrained, history.NsqdDisconnected, history.NsqdExpired} {
 		for _, r := range state.History(history.Filter{Kind: kind}) {
-			if now.Sub(r.Time) < drainKept {
+			if now.Sub(r.Time) < drainRetention {
 				recent[fsm.ProducerKey(r.Producer)] = true
 			}
 		}

@@ -93,11 +93,11 @@ func TestDrainsOfAbsentNsqdsExpire(t *testing.T) {
 	r.connect("moved", 5150)
 	r.connect("stays", 4150)
 	r.send(fsm.Drain("gone:4151", ""), fsm.Drain("moved:4151", ""), fsm.Drain("stays:4151", ""))
-	after(10 * drainKept)
+	after(10 * drainRetention)
 	r.send(fsm.CloseSession(gone), fsm.CloseSession(moved))
-	after(drainKept - time.Second)
+	after(drainRetention - time.Second)
 	after(time.Second, fsm.Undrain("gone:4151"))
-	after(10 * drainKept)
+	after(10 * drainRetention)
 	if drained := r.Head().Drained(); len(drained) != 3 {
 		t.Errorf("drained: %+v, want moved (twice) and stays", drained)
 	}

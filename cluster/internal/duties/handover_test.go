@@ -132,7 +132,7 @@ func TestBetterPlaced(t *testing.T) {
 					(why == "") != (c.want == "") {
 					t.Errorf("%q, %s; want %q", got, why, c.want)
 				}
-				during(t, l.watchPlace, func() { time.Sleep(20 * time.Second) })
+				during(t, l.watchPlacement, func() { time.Sleep(20 * time.Second) })
 				if moved := l.leadership.Term().Leader == "y"; moved != (c.want == "y") {
 					t.Errorf("%q leads", l.leadership.Term().Leader)
 				}
@@ -181,8 +181,8 @@ func TestSlowLeaderMakesWay(t *testing.T) {
 				TripsMS:   map[string]int64{"me": 1, other: 1},
 			}
 		}
-		during(t, l.watchPlace, func() {
-			time.Sleep(2 * slowCheck)
+		during(t, l.watchPlacement, func() {
+			time.Sleep(2 * slowDiskPoll)
 			l.disk.Limit = time.Hour
 			log := storage.WatchedLog{LogStore: slowLog{}, DiskWatch: l.disk}
 			for range 2 {
@@ -193,7 +193,7 @@ func TestSlowLeaderMakesWay(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			time.Sleep(3 * slowCheck)
+			time.Sleep(3 * slowDiskPoll)
 			if len(dialed) != 1 || <-dialed != "y" {
 				t.Error("y is not asked")
 			}

@@ -113,7 +113,7 @@ type Leader struct {
 	transfers *transferWatch
 	progress  *progressWatch
 	newcomers newcomers
-	// limiter is used only by watchPlace.
+	// limiter is used only by watchPlacement.
 	limiter transferLimiter
 
 	// admissions explains why each waiting replica has not been added. It is never nil.

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -20,14 +19,14 @@ import (
 const (
 	// linkCheck is how often the leader decides which links to probe.
 	linkCheck = 500 * time.Millisecond
-	// probeEvery is how often a link without symptoms is probed, so that a fault is found before a large
+	// probeInterval is how often a link without symptoms is probed, so that a fault is found before a large
 	// change needs the link.
-	probeEvery = time.Minute
-	// probeAgain is the pause after a probe that passed although replication has timed out. The link may
+	probeInterval = time.Minute
+	// probeRetry is the pause after a probe that passed although replication has timed out. The link may
 	// be narrow, and probes would compete with the entries.
-	probeAgain = 5 * time.Second
-	// probeWait is how long a probe may take. It grows with -raft-timeout.
-	probeWait = 2 * time.Second
+	probeRetry = 5 * time.Second
+	// probeTimeout is how long a probe may take. It grows with -raft-timeout.
+	probeTimeout = 2 * time.Second
 	// lostProbesReported is how many consecutive probes must be lost for a finding, unless
 	// replication is failing too.
 	lostProbesReported = 3
@@ -53,9 +52,9 @@ func (s *linkState) due(now time.Time, failing, busy bool) bool {
 	case s.suspect || s.lost > 0:
 		return true
 	case failing:
-		return age >= probeAgain
+		return age >= probeRetry
 	}
-	return !busy && age >= probeEvery
+	return !busy && age >= probeInterval
 }
 
 // watchLinks probes the links to the other replicas until the context is canceled.
@@ -121,7 +120,7 @@ func (w *progressWatch) beginProbe(id string) bool {
 // losesProbe reports whether a probe of a replica times out while its heartbeats get through.
 func (w *progressWatch) losesProbe(ctx context.Context, term uint64, id string) bool {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, w.peers.ScaleTimeout(probeWait))
+	ctx, cancel := context.WithTimeout(ctx, w.peers.ScaleTimeout(probeTimeout))
 	defer cancel()
 	var failure net.Error
 	timedOut := errors.As(w.client.Probe(ctx, id, rpc.MinProbe), &failure) && failure.Timeout()
@@ -155,12 +154,6 @@ func (w *progressWatch) dropsLargePackets(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.links[id] != nil && w.links[id].lost > 0
-}
-
-// ServeJournal proposes the batches that another replica forwards, until the connection closes.
-func (l *Leader) ServeJournal(c net.Conn, from port.Peer) {
-	l.progress.noteReconnect()
-	rpc.ServeJournal(c, from, l.ProposeFor)
 }
 
 // suspectLinks makes the leader probe all links soon. A symptom on one link may be a fault at the

@@ -15,7 +15,7 @@ func TestProbeIsDue(t *testing.T) {
 		"probed recently":      {link: linkState{probed: now}},
 		"busy with a transfer": {busy: true},
 		"replication fails": {
-			link:    linkState{probed: now.Add(-probeAgain)},
+			link:    linkState{probed: now.Add(-probeRetry)},
 			failing: true,
 			busy:    true,
 			want:    true,

@@ -9,7 +9,7 @@ import (
 	autopilot "github.com/hashicorp/raft-autopilot"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/internal/logging"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftlog"
 )
 
 const (
@@ -33,7 +33,7 @@ type pilot struct {
 
 func (l *Leader) newPilot() *autopilot.Autopilot {
 	p := pilot{leader: l}
-	return autopilot.New(l.PilotRaft(), p, autopilot.WithLogger(logging.HCLog(l.log, "raft").Named("autopilot")), autopilot.WithPromoter(p),
+	return autopilot.New(l.PilotRaft(), p, autopilot.WithLogger(raftlog.Plain(l.log).Named("autopilot")), autopilot.WithPromoter(p),
 		autopilot.WithUpdateInterval(pilotInterval), autopilot.WithReconcileInterval(pilotReconcile))
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// muchQuicker is how many times as fast another voter has to commit to be worth an election.
-const muchQuicker = 3
+// minSpeedup is how many times as fast another voter has to commit to be worth an election.
+const minSpeedup = 3
 
 // never is the time of a commit that is not possible.
 const never time.Duration = math.MaxInt64
@@ -43,7 +43,7 @@ func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer)
 // own answer, and others has the ids of all other voters. ok is false if there is no such voter.
 func quickest(mine reachAnswer, others []string, answers map[string]reachAnswer, last uint64) (best string, ok bool) {
 	now := mine.commits(others, answers)
-	least := now / muchQuicker
+	least := now / minSpeedup
 	if now < storage.SlowWrite {
 		return "", false
 	}

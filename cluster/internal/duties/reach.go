@@ -21,9 +21,9 @@ import (
 const (
 	// ReachPath is the path of ServeReach.
 	ReachPath = "/reach"
-	// reachAskWait limits the requests that ServeReach makes. It is shorter than rpc.CallTimeout, so
+	// reachTimeout limits the requests that ServeReach makes. It is shorter than rpc.CallTimeout, so
 	// that the response comes in time.
-	reachAskWait = 300 * time.Millisecond
+	reachTimeout = 300 * time.Millisecond
 )
 
 // reachAnswer lists the voters that a replica reaches, out of those that a leader has asked about. It
@@ -82,7 +82,7 @@ func (l *Leader) AskReach(ctx context.Context, ids, voters []string) map[string]
 	return askReach(ctx, l.client, ids, voters, 0)
 }
 
-// ServeReach responds to askReach. It blocks for reachAskWait at most.
+// ServeReach responds to askReach. It blocks for reachTimeout at most.
 func (l *Leader) ServeReach(w http.ResponseWriter, req *http.Request) {
 	query := req.URL.Query()
 	probe, err := strconv.Atoi(cmp.Or(query.Get("probe"), "0"))
@@ -90,7 +90,7 @@ func (l *Leader) ServeReach(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "invalid probe size", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(req.Context(), l.peers.ScaleTimeout(reachAskWait))
+	ctx, cancel := context.WithTimeout(req.Context(), l.peers.ScaleTimeout(reachTimeout))
 	defer cancel()
 	servers := l.servers.All()
 	var ids []string

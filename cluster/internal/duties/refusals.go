@@ -88,13 +88,6 @@ func (l *Leader) unreachable(ctx context.Context, id string) string {
 		"it is added to the cluster, but the leader cannot connect to its cluster port (%s): open that port, or set -cluster-advertise-address", api.OneLine(err))
 }
 
-// nameTaken says that a new replica has the name of a living one, and what to do about it.
-func nameTaken(name, holder string, at api.Addresses) string {
-	return fmt.Sprintf(
-		"the name %s is taken: replica %.8s… of that name is alive, at %s; start the new one with another -name",
-		name, holder, at.Cluster)
-}
-
 // foreign returns why a replica of another cluster is refused. If this replica was started with -join but has formed a
 // cluster by itself, the advice is to change this one.
 func (l *Leader) foreign(m gossip.Member) string {

@@ -123,7 +123,7 @@ func (w *progressWatch) measureRate(s *stall) int {
 // findSuccessor returns the voter that should replace this stalled leader, or "". It also reports
 // whether a voter's disk is full.
 //
-// A successor has reachAskWait to deliver what this leader delivers in a second. Leadership therefore
+// A successor has reachTimeout to deliver what this leader delivers in a second. Leadership therefore
 // stays put when all links are equally narrow or broken, or when all replicas are overloaded.
 func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
 	if rate > rpc.MaxProbe {
@@ -137,7 +137,7 @@ func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time
 	if rate > rpc.MinProbe { // Release 0.3.0 cannot show that it is faster than a leader that is moving.
 		maps.DeleteFunc(answers, func(_ string, a reachAnswer) bool { return !a.Probed })
 	}
-	if able := ableToLead(others, answers, lasted/muchQuicker); len(able) > 0 {
+	if able := ableToLead(others, answers, lasted/minSpeedup); len(able) > 0 {
 		return able[0], diskFull
 	}
 	return "", diskFull

@@ -19,7 +19,7 @@ func TestJudgeNameHolder(t *testing.T) {
 		"may be restarting":  {peers.Dead, takeoverAfter - 1, false, false},
 		"dead for some time": {peers.Dead, takeoverAfter, true, false},
 	} {
-		given, refused := judgeNameHolder(peers.Liveness{State: c.state, Since: now.Add(-c.since)}, now)
+		given, refused := decideTakeover(peers.Liveness{State: c.state, Since: now.Add(-c.since)}, now)
 		if given != c.given || refused != c.refused {
 			t.Errorf("%s: given %v, refused %v", name, given, refused)
 		}

@@ -60,7 +60,7 @@ func (l *Leader) Run(ctx context.Context) error {
 		l.keys.Distribute,  // gives every server the cluster's keys
 		l.checkpoints,      // commits fingerprints
 		l.clearTombstones,  // ends old tombstones
-		l.watchPlace,       // transfers leadership to a voter with better links or a faster disk
+		l.watchPlacement,   // transfers leadership to a voter with better links or a faster disk
 		func(ctx context.Context) { // gives votes to new replicas
 			pilot.Start(ctx)
 			<-ctx.Done()

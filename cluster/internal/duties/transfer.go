@@ -135,3 +135,27 @@ func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 	}
 	return best, ok
 }
+
+// standAside tells a voter to stand for election at once. A transfer of hashicorp/raft would wait
+// for the main loop, which writes to the slow disk. Raft allows an election at any time, and the
+// voters compare logs. The vote requests depose this leader in any case.
+//
+// It blocks until this replica is deposed, or the context ends. Meanwhile this replica answers no
+// reads as the leader. Afterwards it does, because the voter may have failed before it asked for
+// votes.
+func standAside(ctx context.Context, transport *raftnet.Transport, term *servers.Term, from, to string) error {
+	me := []byte(from) // A replica's ID is also its Raft address.
+	request := raft.TimeoutNowRequest{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: me, Addr: me},
+	}
+	defer term.Suspend()()
+	if err := transport.TimeoutNow(raft.ServerID(to), raft.ServerAddress(to), &request,
+		new(raft.TimeoutNowResponse)); err != nil {
+		return err
+	}
+	select {
+	case <-term.Over:
+	case <-ctx.Done():
+	}
+	return nil
+}

@@ -19,8 +19,8 @@ import (
 const (
 	// AccessPath is the path of Access.Serve.
 	AccessPath = "/access"
-	// accessEvery is the time between two attempts to connect to the leader.
-	accessEvery = 2 * time.Second
+	// accessInterval is the time between two attempts to connect to the leader.
+	accessInterval = 2 * time.Second
 	// accessLimit is how long the attempts fail before the leader counts as closed. It is longer
 	// than one attempt takes.
 	accessLimit = 3 * time.Second
@@ -58,7 +58,7 @@ func NewAccess(cfg Config, dialer Dialer, paused func(since time.Time) bool) *Ac
 
 // Run connects to the leader again and again until the context ends. It then returns nil.
 func (a *Access) Run(ctx context.Context) error {
-	await.Tick(ctx, accessEvery, func(time.Duration) {
+	await.Tick(ctx, accessInterval, func(time.Duration) {
 		a.check(ctx)
 		if leader, err := a.Closed(); err != nil {
 			a.replace(ctx, leader)
@@ -149,13 +149,13 @@ func nextLeader(voters int, answers map[string]accessAnswer) string {
 	return id
 }
 
-// answer returns what this replica knows of a leader. If it hears no leader, it tries to connect, for askWait at most.
+// answer returns what this replica knows of a leader. If it hears no leader, it tries to connect, for probeTimeout at most.
 func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 	closed, _ := a.Closed()
 	known := a.leadership.Term().Leader
 	ended := closed != "" && closed == leader
 	if known == "" && a.servers.Voters()[leader] {
-		ctx, cancel := context.WithTimeout(ctx, a.peers.ScaleTimeout(askWait))
+		ctx, cancel := context.WithTimeout(ctx, a.peers.ScaleTimeout(probeTimeout))
 		defer cancel()
 		ended = a.connect(ctx, leader) != nil
 	}

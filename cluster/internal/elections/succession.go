@@ -17,10 +17,10 @@ const (
 	// EndedPath is the path of Succession.Serve.
 	EndedPath = "/ended"
 	// The sockets of a process end one after another, so a replica looks several times.
-	looks    = 5
-	lookWait = 5 * time.Millisecond
-	// askWait bounds one look, and is shorter than rpc.CallTimeout.
-	askWait = 200 * time.Millisecond
+	probeAttempts = 5
+	probeRetry    = 5 * time.Millisecond
+	// probeTimeout bounds one look, and is shorter than rpc.CallTimeout.
+	probeTimeout = 200 * time.Millisecond
 )
 
 // Succession elects a new leader when the process of the leader has ended.
@@ -61,9 +61,9 @@ func (w *Succession) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case id := <-w.ended:
-			for w.leadership.Term().Leader == id && w.servers.Voters()[w.id] && w.look(ctx, id).Ended {
+			for w.leadership.Term().Leader == id && w.servers.Voters()[w.id] && w.probe(ctx, id).Ended {
 				w.succeed(ctx, id)
-				await.Sleep(ctx, lookWait) // a voter may not have answered in time
+				await.Sleep(ctx, probeRetry) // a voter may not have answered in time
 			}
 		}
 	}
@@ -114,14 +114,14 @@ func successor(voters int, answers map[string]answer) (best string, ok bool) {
 	return best, agree > voters/2
 }
 
-// look asks a replica whether it leads. It blocks for askWait at most.
-func (w *Succession) look(ctx context.Context, id string) answer {
-	ctx, cancel := context.WithTimeout(ctx, w.peers.ScaleTimeout(askWait))
+// look asks a replica whether it leads. It blocks for probeTimeout at most.
+func (w *Succession) probe(ctx context.Context, id string) answer {
+	ctx, cancel := context.WithTimeout(ctx, w.peers.ScaleTimeout(probeTimeout))
 	defer cancel()
 	ended := false
-	for range looks {
+	for range probeAttempts {
 		is, err := w.client.Stats(ctx, id)
-		if ended = port.IsAbsent(err) || err == nil && !is.Leader; ended || err == nil || !await.Sleep(ctx, lookWait) {
+		if ended = port.IsAbsent(err) || err == nil && !is.Leader; ended || err == nil || !await.Sleep(ctx, probeRetry) {
 			break
 		}
 	}
@@ -130,7 +130,7 @@ func (w *Succession) look(ctx context.Context, id string) answer {
 
 // ask lets all voters look, this replica too. The result has those that have answered.
 func (w *Succession) ask(ctx context.Context, leader string) map[string]answer {
-	mine := w.look(ctx, leader)
+	mine := w.probe(ctx, leader)
 	others := slices.DeleteFunc(w.servers.OtherVoters(), func(id string) bool { return id == leader })
 	answers := rpc.GetEach[answer](ctx, w.client, others, EndedPath+"?id="+url.QueryEscape(leader))
 	answers[w.id] = mine
@@ -141,7 +141,7 @@ func (w *Succession) ask(ctx context.Context, leader string) map[string]answer {
 func (w *Succession) Serve(rw http.ResponseWriter, req *http.Request) {
 	var a answer
 	if id := req.URL.Query().Get("id"); id != w.id && w.servers.Voters()[id] {
-		a = w.look(req.Context(), id)
+		a = w.probe(req.Context(), id)
 		if a.Ended {
 			w.Ended(id) // when this replica looked itself, the process may still have answered
 		}

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// writesInTime is how many writes of a vote fit into an election timeout: the candidate's own,
+	// writesPerTimeout is how many writes of a vote fit into an election timeout: the candidate's own,
 	// those of the others at the same time, and as much again for disks that are slower.
-	writesInTime = 4
+	writesPerTimeout = 4
 	// maxTimeout bounds the election timeout.
 	maxTimeout = 10 * time.Second
-	// calmAfter is how long a leader must last until the timeout is the configured one again.
-	calmAfter = 3 * time.Second
+	// resetAfter is how long a leader must last until the timeout is the configured one again.
+	resetAfter = 3 * time.Second
 )
 
 // Timeout lengthens Raft's election timeout while elections fail. Raft would use the same one each
@@ -57,7 +57,7 @@ func (t *Timeout) Voted(candidate string, took time.Duration) {
 // electionTimeout returns the timeout after a number of elections that have failed one after
 // another. A vote takes the time write.
 func electionTimeout(configured, write time.Duration, tries int) time.Duration {
-	timeout := max(configured, writesInTime*write)
+	timeout := max(configured, writesPerTimeout*write)
 	for ; tries > 0 && timeout < maxTimeout; tries-- {
 		timeout *= 2
 	}
@@ -84,8 +84,8 @@ func (t *Timeout) Run(ctx context.Context, of *servers.Leadership) error {
 		if !ok {
 			return nil
 		}
-		if term.Lasts(ctx, calmAfter) {
-			t.calm()
+		if term.Lasts(ctx, resetAfter) {
+			t.reset()
 		}
 		select {
 		case <-term.Over:
@@ -95,7 +95,7 @@ func (t *Timeout) Run(ctx context.Context, of *servers.Leadership) error {
 }
 
 // calm brings the timeout back.
-func (t *Timeout) calm() {
+func (t *Timeout) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.tries > 0 {

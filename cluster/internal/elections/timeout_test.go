@@ -53,7 +53,7 @@ func TestTimeoutFollowsElections(t *testing.T) {
 	}
 	ctx, end := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	leadership.Term().Since = time.Now().Add(100*time.Millisecond - calmAfter)
+	leadership.Term().Since = time.Now().Add(100*time.Millisecond - resetAfter)
 	go func() { done <- watched.Run(ctx, leadership) }()
 	if timeout() != 4*configured {
 		t.Errorf("with a new leader: %s", timeout())

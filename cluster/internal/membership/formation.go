@@ -28,7 +28,7 @@ const (
 func (m *Membership) Form(ctx context.Context) error {
 	var logged string
 	var since time.Time
-	var asks newcomer
+	var asks admissionPoller
 	defer m.waiting.Store(new(waitReason))
 	for m.data.Cluster() == "" || m.data.Identity().Phase == storage.Forming {
 		why := m.tryForming(ctx)

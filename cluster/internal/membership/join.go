@@ -160,7 +160,7 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 		return api.Errorf(api.ErrRefused, "only this replica is at %s: name another replica's gossip address", address)
 	}
 	ctx = context.WithoutCancel(ctx)
-	if wrong := cmp.Or(m.port.WrongPort(ctx, address), m.lockedOutAt(ctx, address)); wrong != "" {
+	if wrong := cmp.Or(m.port.WrongPort(ctx, address), m.diagnoseLockoutAt(ctx, address)); wrong != "" {
 		return api.Errorf(api.ErrNoAnswer, "%s", wrong)
 	}
 	return api.Errorf(api.ErrNoAnswer,

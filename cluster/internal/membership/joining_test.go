@@ -286,7 +286,7 @@ func TestHasGossip(t *testing.T) {
 		"another host":    {"127.0.0.2:9", there, false},
 		"nobody is there": {"127.0.0.1:9", "127.0.0.1:1", false},
 	} {
-		if got := hasGossip(t.Context(), host.Host{}, c.port, []string{c.gossip}); got != c.want {
+		if got := gossipListensOnHost(t.Context(), host.Host{}, c.port, []string{c.gossip}); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

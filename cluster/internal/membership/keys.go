@@ -16,15 +16,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// fetchWait bounds FetchKeys.
-const fetchWait = 3 * time.Second
+// fetchTimeout bounds FetchKeys.
+const fetchTimeout = 3 * time.Second
 
 // FetchKeys asks for the keys of the cluster at the cluster ports of other replicas, because
 // encrypted gossip fails without them. It reports whether it got newer ones. Otherwise it returns
 // which certificate or key is missing or wrong, and what to do, or "". addresses are those of
 // gossip. FetchKeys may block for three seconds.
 func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found bool, why string) {
-	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
 	ports := m.clusterPorts(addresses, m.peers.All())
 	newer, reasons := make([]bool, len(ports)), make([]string, len(ports))
@@ -32,8 +32,8 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	for i, address := range ports {
 		wg.Go(func() {
 			var other peers.Hello
-			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] && hasGossip(ctx, m.host, address, addresses) {
-				reasons[i] = m.lockedOut(ctx, address, other)
+			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] && gossipListensOnHost(ctx, m.host, address, addresses) {
+				reasons[i] = m.diagnoseLockout(ctx, address, other)
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func (m *Membership) keysAt(ctx context.Context, address string) (k keys.Keys, f
 	if m.tls == nil {
 		return keys.Keys{}, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
 	for _, port := range m.clusterPorts([]string{address}, nil) {
 		k, _, err := m.client.AskKeys(ctx, port)
@@ -112,7 +112,7 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	if m.tls == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchWait))
+	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
 	_, wanted, _ := net.SplitHostPort(address)
 	return slices.ContainsFunc(m.clusterPorts([]string{address}, nil), func(port string) bool {

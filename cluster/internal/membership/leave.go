@@ -2,12 +2,8 @@ package membership
 
 import (
 	"context"
-	"slices"
-	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // Leave takes this replica out of its cluster. From then on it accepts no nsqds. It transfers leadership if it is the
@@ -86,54 +82,4 @@ func (m *Membership) removeSelf(ctx context.Context, leader Leader, force bool) 
 		}
 	}
 	return leader.RemoveSelf(ctx, force)
-}
-
-// RestartBlank requests a restart of this replica without its data; see Restart. It then looks for other replicas at
-// the given gossip addresses, and waits to be told to join if there are none.
-func (m *Membership) RestartBlank(addresses []string) error {
-	m.left.Store(true)
-	err := m.data.Enter(storage.Leaving, func(me *storage.Identity) { me.Given, me.Peers = addresses, nil })
-	if err != nil {
-		return err
-	}
-	m.RequestRestart()
-	return nil
-}
-
-// Restart returns a channel that is closed when this replica has to be closed and opened again. It has then left its
-// cluster, or is to join another one as a blank replica.
-func (m *Membership) Restart() <-chan struct{} { return m.restart }
-
-// HasLeft reports whether this replica has left its cluster and was not told to join another. Whatever opens it again
-// has to say so in its Config.
-func (m *Membership) HasLeft() bool { return m.left.Load() && len(m.data.Identity().Given) == 0 }
-
-// rememberEvery is how often Remember looks for changes.
-const rememberEvery = 5 * time.Second
-
-// Remember keeps the gossip addresses of the other servers in the data path. With them a replica that was told to join
-// by lookupctl, not by its configuration, finds its cluster after a restart. Remember runs until the context ends.
-func (m *Membership) Remember(ctx context.Context) error {
-	warned := false
-	await.Tick(ctx, rememberEvery, func(time.Duration) {
-		m.RememberPeers()
-		warned = warned || m.WarnOfAddress(ctx)
-	})
-	return nil
-}
-
-// RememberPeers writes the gossip addresses of the other servers to the data path if they have changed.
-func (m *Membership) RememberPeers() {
-	addresses := m.gossipAddresses()
-	if len(addresses) == 0 || slices.Equal(addresses, m.data.Identity().Peers) {
-		return
-	}
-	err := m.data.Update(func(me *storage.Identity) {
-		if me.Phase != storage.Leaving {
-			me.Peers = addresses
-		}
-	})
-	if err != nil {
-		m.space.WarnOfWrite(m.log, "cannot store the addresses of the other replicas", err)
-	}
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// lockedOut returns which certificate or key keeps this replica from another, and what to do, or
+// diagnoseLockout returns which certificate or key keeps this replica from another, and what to do, or
 // "". address is the cluster port of that one, and other is the result of fetchFrom.
-func (m *Membership) lockedOut(ctx context.Context, address string, other peers.Hello) string {
+func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello) string {
 	if other.Name == "" || other.TLS != certs.NoTLS {
 		if o := m.tls.Obstacle(ctx, m.host, address); o.What != "" {
 			return o.String()
@@ -36,26 +36,26 @@ func nameKey(fingerprint string) string {
 	return "the key " + fingerprint
 }
 
-// lockedOutAt returns the first result of lockedOut for the replicas on the host of a gossip
+// diagnoseLockoutAt returns the first result of diagnoseLockout for the replicas on the host of a gossip
 // address. It may block for three seconds.
-func (m *Membership) lockedOutAt(ctx context.Context, address string) string {
-	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchWait))
+func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) string {
+	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
 	for _, port := range m.clusterPorts([]string{address}, m.peers.All()) {
-		if !hasGossip(ctx, m.host, port, []string{address}) {
+		if !gossipListensOnHost(ctx, m.host, port, []string{address}) {
 			continue
 		}
 		other, _ := m.port.Probe(ctx, "", port)
-		if why := m.lockedOut(ctx, port, other); why != "" {
+		if why := m.diagnoseLockout(ctx, port, other); why != "" {
 			return why
 		}
 	}
 	return ""
 }
 
-// hasGossip reports whether one of the gossip addresses has the host of another address, and
+// gossipListensOnHost reports whether one of the gossip addresses has the host of another address, and
 // accepts connections. Otherwise a cluster port there may be of another cluster.
-func hasGossip(ctx context.Context, h host.Host, other string, addresses []string) bool {
+func gossipListensOnHost(ctx context.Context, h host.Host, other string, addresses []string) bool {
 	host, _, _ := net.SplitHostPort(other)
 	return slices.ContainsFunc(addresses, func(address string) bool {
 		if at, _, _ := net.SplitHostPort(address); at != host {

@@ -37,18 +37,18 @@ func (w waitReason) logEvery() time.Duration {
 	return formationLog
 }
 
-// askEvery is how often a replica asks the cluster that it sees why it is not part of it.
-const askEvery = time.Second
+// admissionPollInterval is how often a replica asks the cluster that it sees why it is not part of it.
+const admissionPollInterval = time.Second
 
 // newcomer limits how often a replica asks a cluster why it is not part of it.
-type newcomer struct {
+type admissionPoller struct {
 	asked time.Time
 	last  waitReason
 }
 
-// ask returns the cluster's answer, which may be askEvery old. seen is what this replica knows without asking.
-func (n *newcomer) ask(ctx context.Context, m *Membership, seen string) waitReason {
-	if time.Since(n.asked) < askEvery {
+// ask returns the cluster's answer, which may be admissionPollInterval old. seen is what this replica knows without asking.
+func (n *admissionPoller) ask(ctx context.Context, m *Membership, seen string) waitReason {
+	if time.Since(n.asked) < admissionPollInterval {
 		return n.last
 	}
 	of := slices.DeleteFunc(m.reachedMembers(), func(m gossip.Member) bool { return !m.Alive || m.Cluster == "" })

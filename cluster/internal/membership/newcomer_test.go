@@ -24,7 +24,7 @@ import (
 )
 
 // A newcomer asks members of a cluster for its leader, and that one for the reason, up to maxAsked
-// of them and once in askEvery.
+// of them and once in admissionPollInterval.
 func TestAskAdmission(t *testing.T) {
 	at := func(id string) string { return id + rpc.AdmissionPath }
 	refuses := rpc.AdmissionAnswer{Leader: "b", Name: "rb", Refused: "its name is taken"}
@@ -51,7 +51,7 @@ func TestAskAdmission(t *testing.T) {
 		"none answers": {nil, []string{at("a"), at("b"), at("c")},
 			"as seen; but its cluster port does not answer this replica: "},
 	} {
-		r, asks := newReplica(t, nil), newcomer{}
+		r, asks := newReplica(t, nil), admissionPoller{}
 		for id, cluster := range map[string]string{
 			"a": "theirs",
 			"b": "theirs",
@@ -69,12 +69,12 @@ func TestAskAdmission(t *testing.T) {
 				t.Errorf("%s: %q after asking %q; want %q, %q", name, got.reason, asked, c.want, did)
 			}
 		}
-		asks.asked = asks.asked.Add(-askEvery)
+		asks.asked = asks.asked.Add(-admissionPollInterval)
 		if asks.ask(t.Context(), r.Membership, "as seen"); r.done() == "" {
 			t.Errorf("%s: not asked again", name)
 		}
 	}
-	if got := new(newcomer).ask(t.Context(), newReplica(t, nil).Membership, "as seen"); got.reason != "as seen" {
+	if got := new(admissionPoller).ask(t.Context(), newReplica(t, nil).Membership, "as seen"); got.reason != "as seen" {
 		t.Errorf("without a cluster: %q", got.reason)
 	}
 }
@@ -158,7 +158,7 @@ func TestLoopbackAddressIsWarnedOf(t *testing.T) {
 	}
 	const far = "203.0.113.7:4163"
 	for _, near := range []string{"127.0.0.1:4163", "r2:4163"} {
-		if put(near); r.WarnOfAddress(t.Context()) {
+		if put(near); r.warnOfLoopback(t.Context()) {
 			t.Errorf("warned of %s", near)
 		}
 	}
@@ -166,17 +166,17 @@ func TestLoopbackAddressIsWarnedOf(t *testing.T) {
 	if !mine.IsValid() {
 		t.Skip("this machine has no route to another one")
 	}
-	if put(netip.AddrPortFrom(mine, 4163).String()); r.WarnOfAddress(t.Context()) {
+	if put(netip.AddrPortFrom(mine, 4163).String()); r.warnOfLoopback(t.Context()) {
 		t.Error("warned of a replica on this machine")
 	}
-	if put(far); !r.WarnOfAddress(t.Context()) ||
+	if put(far); !r.warnOfLoopback(t.Context()) ||
 		!strings.Contains(log.String(),
 			"set -broadcast-address, -cluster-advertise-address, -gossip-advertise-address") {
 		t.Errorf("no warning, or another one: %s", log.String())
 	}
 	me := r.meta()
 	me.Host, me.ClusterHost, r.gossip.Address = "10.0.0.1", "10.0.0.1", "10.0.0.1:4163"
-	if r.meta = func() gossip.Meta { return me }; r.WarnOfAddress(t.Context()) {
+	if r.meta = func() gossip.Meta { return me }; r.warnOfLoopback(t.Context()) {
 		t.Error("warned of addresses that others reach")
 	}
 }
@@ -202,7 +202,7 @@ func TestAddressesAreKept(t *testing.T) {
 		for _, id := range []string{"y", "z"} {
 			m.members.Put(gossip.Member{Meta: gossip.Meta{ID: id}, Node: id, Gossip: id + ":4163", Alive: true})
 			want = append(want, id+":4163")
-			time.Sleep(rememberEvery)
+			time.Sleep(rememberInterval)
 			synctest.Wait()
 			if is := data.Identity(); !slices.Equal(is.Peers, want) {
 				t.Errorf("%v, want %v", is.Peers, want)

@@ -53,6 +53,3 @@ func (m *Membership) explainMigration(ctx context.Context, why string) string {
 		"it is the first: start the lookupds on the rest, and make sure that their HTTP port is reachable",
 		n, me.Expect-1)
 }
-
-// RequestRestart asks for this replica to be closed and opened again. See Restart.
-func (m *Membership) RequestRestart() { m.restartOnce.Do(func() { close(m.restart) }) }

@@ -38,7 +38,7 @@ func (t *Table) Heartbeat(id string, err error) {
 	switch {
 	case !ok:
 	case err == nil:
-		known.calls.heartbeats = failure{}
+		known.calls.heartbeats = failureStreak{}
 	default:
 		known.calls.heartbeats = known.calls.heartbeats.and(time.Now(), t.ScaleTimeout(stillFailing))
 	}
@@ -49,7 +49,7 @@ func (t *Table) ResetHeartbeats() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, known := range t.records {
-		known.calls.heartbeats = failure{}
+		known.calls.heartbeats = failureStreak{}
 	}
 }
 

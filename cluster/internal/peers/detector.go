@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// probeWait is how long Probe waits for a replica's answer, see Table.ScaleTimeout. Gossip's own ping takes about as long.
-const probeWait = 400 * time.Millisecond
+// probeTimeout is how long Probe waits for a replica's answer, see Table.ScaleTimeout. Gossip's own ping takes about as long.
+const probeTimeout = 400 * time.Millisecond
 
 // pingInterval is for how long Probe does not ask gossip again about a replica that did not answer gossip's last ping.
 const pingInterval = 5 * time.Second
@@ -86,7 +86,7 @@ func (d *FailureDetector) Probe(ctx context.Context, id string) Seen {
 	if id == d.ID {
 		return Seen{Liveness: d.LivenessOf(id), Stats: d.Local.Stats()}
 	}
-	ctx, cancel := context.WithTimeout(ctx, d.Table.ScaleTimeout(probeWait))
+	ctx, cancel := context.WithTimeout(ctx, d.Table.ScaleTimeout(probeTimeout))
 	defer cancel()
 	about := d.unanswered()
 	s, err := d.Asker.Stats(ctx, id, about...) // the book has the error
@@ -116,7 +116,7 @@ func (d *FailureDetector) unanswered() (ids []string) {
 func (d *FailureDetector) Refusal(id string) string {
 	calls := d.Table.results(id)
 	why := calls.refused(time.Now())
-	if why == findings.Silent && d.heard.livesSince(id, calls.since) {
+	if why == findings.Silent && d.heard.heardByOthersSince(id, calls.since) {
 		return findings.Partition
 	}
 	return why
@@ -129,7 +129,7 @@ func (d *FailureDetector) LivenessOf(id string) Liveness {
 	}
 	calls, word := d.Table.results(id), d.gossipState(id)
 	word.hears = word.hears && calls.pingFailed.IsZero()
-	return judgeLiveness(time.Now(), calls, word)
+	return decideLiveness(time.Now(), calls, word)
 }
 
 // gossipState returns what gossip reports about the replica with the given id.

@@ -15,8 +15,8 @@ import (
 
 const (
 	fileFormat = 1
-	// saveEvery is how often acknowledged indexes are saved.
-	saveEvery = 3 * time.Second
+	// saveInterval is how often acknowledged indexes are saved.
+	saveInterval = 3 * time.Second
 )
 
 // fileContent is the content of storage.BookFile.
@@ -70,9 +70,9 @@ func (t *Table) content(me string) fileContent {
 }
 
 // Keep saves the book until the context ends: at once after a greeting or gossip has changed it,
-// and every saveEvery for acknowledged indexes.
+// and every saveInterval for acknowledged indexes.
 func (t *Table) SaveLoop(ctx context.Context) error {
-	ticker := time.NewTicker(saveEvery)
+	ticker := time.NewTicker(saveInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -82,7 +82,7 @@ func (t *Table) SaveLoop(ctx context.Context) error {
 		case <-ticker.C:
 		}
 		if t.Save() != nil {
-			await.Sleep(ctx, saveEvery)
+			await.Sleep(ctx, saveInterval)
 		}
 	}
 }

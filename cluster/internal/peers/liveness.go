@@ -11,18 +11,18 @@ import (
 // has answered within that time counts as alive.
 const deadAfterSilence = 10 * time.Second
 
-// gossipReturns is how long gossip may miss a replica that answers calls.
-const gossipReturns = 5 * time.Second
+// gossipRejoinGrace is how long gossip may miss a replica that answers calls.
+const gossipRejoinGrace = 5 * time.Second
 
 // callResults holds the results of calls to another replica.
 type callResults struct {
-	heard      time.Time // last answer on the cluster port; zero for none
-	since      time.Time // first failed call after heard; zero if none has failed
-	absent     bool      // at the newest failure, no process listened for the replica at any of its addresses
-	why        string    // of the newest failure, as in findings.Report
-	pingFailed time.Time // last ping by gossip that failed since heard; zero for none
-	lost       time.Time // when the leader counted it as lost; zero unless it does
-	heartbeats failure   // of Raft's heartbeats
+	heard      time.Time     // last answer on the cluster port; zero for none
+	since      time.Time     // first failed call after heard; zero if none has failed
+	absent     bool          // at the newest failure, no process listened for the replica at any of its addresses
+	why        string        // of the newest failure, as in findings.Report
+	pingFailed time.Time     // last ping by gossip that failed since heard; zero for none
+	lost       time.Time     // when the leader counted it as lost; zero unless it does
+	heartbeats failureStreak // of Raft's heartbeats
 	trips      roundTrips
 }
 
@@ -105,19 +105,19 @@ type gossipState struct {
 	gone  time.Time // when it stopped to answer gossip; zero if it never has
 }
 
-// judgeLiveness decides whether a replica is alive. Members, status, remove, dead-server cleanup,
+// decideLiveness decides whether a replica is alive. Members, status, remove, dead-server cleanup,
 // the choice of voters and the formats of log entries all go by it.
 //
 // A replica is dead if gossip does not hear it and its calls fail too. Calls fail when no process listens at its
 // addresses, or when it has not answered for 10 s. A killed process refuses connections at once. One that is paused or
 // isolated is silent, and may return at any moment. Gossip alone does not decide, because it notices a death only after
 // 5 to 15 s.
-func judgeLiveness(now time.Time, v callResults, gossip gossipState) Liveness {
+func decideLiveness(now time.Time, v callResults, gossip gossipState) Liveness {
 	if v.since.IsZero() {
 		switch lately := !v.heard.IsZero() && now.Sub(v.heard) < deadAfterSilence; {
 		case gossip.hears:
 			return Liveness{State: Alive, Health: api.HealthHealthy}
-		case lately && !gossip.gone.IsZero() && now.Sub(gossip.gone) < gossipReturns: // after a pause of either replica
+		case lately && !gossip.gone.IsZero() && now.Sub(gossip.gone) < gossipRejoinGrace: // after a pause of either replica
 			return Liveness{State: Alive, Health: api.HealthHealthy}
 		case lately:
 			return Liveness{State: Alive, Health: api.HealthNotInGossip}
@@ -139,7 +139,7 @@ func judgeLiveness(now time.Time, v callResults, gossip gossipState) Liveness {
 }
 
 // failure holds the times of the first and the last of consecutive failed heartbeats.
-type failure struct{ first, last time.Time }
+type failureStreak struct{ first, last time.Time }
 
 // HeartbeatTimeout bounds each heartbeat of Raft.
 const HeartbeatTimeout = time.Second
@@ -148,7 +148,7 @@ const HeartbeatTimeout = time.Second
 const stillFailing = 2 * HeartbeatTimeout
 
 // and returns the failure after another failed heartbeat. still is stillFailing for this replica.
-func (f failure) and(now time.Time, still time.Duration) failure {
+func (f failureStreak) and(now time.Time, still time.Duration) failureStreak {
 	if now.Sub(f.last) > still { // or it is the first failure
 		f.first = now
 	}
@@ -159,6 +159,6 @@ func (f failure) and(now time.Time, still time.Duration) failure {
 // lasts reports whether heartbeats have failed for the duration d. It compares the failures and not
 // only the clock, because after a single failure the next heartbeat may be late, when this replica
 // is slow.
-func (f failure) lasts(d time.Duration, now time.Time, still time.Duration) bool {
+func (f failureStreak) lasts(d time.Duration, now time.Time, still time.Duration) bool {
 	return f.last.Sub(f.first) >= d && now.Sub(f.last) < still
 }

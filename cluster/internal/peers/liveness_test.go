@@ -59,7 +59,7 @@ func TestJudgeLiveness(t *testing.T) {
 			lost:   ago(40),
 		}, never, Liveness{Dead, "gone", ago(1)}},
 	} {
-		if got := judgeLiveness(now, c.v, c.gossip); got != c.want {
+		if got := decideLiveness(now, c.v, c.gossip); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
@@ -103,7 +103,7 @@ func TestFailuresAcrossAPause(t *testing.T) {
 	b.SetLost("silent", true)
 	began = time.Now()
 	v := b.results("silent")
-	if l := judgeLiveness(time.Now().Add(deadAfterSilence/2), v, gossipState{gone: began}); !l.Since.After(began) {
+	if l := decideLiveness(time.Now().Add(deadAfterSilence/2), v, gossipState{gone: began}); !l.Since.After(began) {
 		t.Error("the silence is as old as before")
 	}
 	if v := b.results("absent"); v.since.After(began) {

@@ -78,7 +78,7 @@ func (h *statsCache) last(id string) Stats {
 }
 
 // lately returns what a replica has told this one or others lately, with its clock as it is now; zero for nothing.
-func (h *statsCache) lately(id string) Stats {
+func (h *statsCache) recent(id string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.directly[id]
@@ -95,8 +95,8 @@ func (h *statsCache) lately(id string) Stats {
 	return s.Stats
 }
 
-// livesSince reports whether others have heard a replica after a time, and not long ago.
-func (h *statsCache) livesSince(id string, since time.Time) bool {
+// heardByOthersSince reports whether others have heard a replica after a time, and not long ago.
+func (h *statsCache) heardByOthersSince(id string, since time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	at := h.through[id].at

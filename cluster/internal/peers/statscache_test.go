@@ -18,7 +18,7 @@ func TestHeard(t *testing.T) {
 		var a, b statsCache
 		lately := func(want int64) {
 			t.Helper()
-			if got := a.lately("c").Report.ClockMS; got != want {
+			if got := a.recent("c").Report.ClockMS; got != want {
 				t.Errorf("the clock is %d, want %d", got, want)
 			}
 		}
@@ -30,7 +30,7 @@ func TestHeard(t *testing.T) {
 		time.Sleep(time.Second)
 		lately(3000)
 		a.note("b", Stats{ID: "b", About: b.about([]string{"c", "d"})}, []string{"c", "d"})
-		if a.livesSince("c", cut) || !a.livesSince("c", cut.Add(-1)) {
+		if a.heardByOthersSince("c", cut) || !a.heardByOthersSince("c", cut.Add(-1)) {
 			t.Error("b has heard c when the link was cut, and not later")
 		}
 		time.Sleep(statsMaxAge - time.Second - time.Millisecond)
@@ -48,7 +48,7 @@ func TestHeard(t *testing.T) {
 func TestHeardOnlyWhatWasAsked(t *testing.T) {
 	var h statsCache
 	h.note("b", Stats{ID: "b", About: map[string]Stats{"c": {ID: "c"}, "x": {ID: "x"}}}, []string{"c"})
-	if h.lately("c").ID != "c" || h.lately("x").ID != "" {
+	if h.recent("c").ID != "c" || h.recent("x").ID != "" {
 		t.Errorf("%+v", h.through)
 	}
 }

@@ -5,10 +5,12 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// surveyWait bounds the wait for a survey. It is longer than probeWait, so that a survey is complete by then.
-const surveyWait = 500 * time.Millisecond
+// surveyTimeout bounds the wait for a survey. It is longer than probeTimeout, so that a survey is complete by then.
+const surveyTimeout = 500 * time.Millisecond
 
 // surveys lets requests share the survey in progress. However many there are, each replica is probed once at a time.
 type surveys struct {
@@ -84,10 +86,10 @@ func (d *FailureDetector) Run(ctx context.Context) error {
 	return nil
 }
 
-// Survey probes all servers, and all other replicas that gossip hears. It blocks for surveyWait at most. What is known
+// Survey probes all servers, and all other replicas that gossip hears. It blocks for surveyTimeout at most. What is known
 // without a probe stands for the replicas that have not answered by then, or by the end of the context.
 func (d *FailureDetector) Survey(ctx context.Context) map[string]Seen {
-	ctx, cancel := context.WithTimeout(ctx, d.Table.ScaleTimeout(surveyWait))
+	ctx, cancel := context.WithTimeout(ctx, d.Table.ScaleTimeout(surveyTimeout))
 	defer cancel()
 	all := d.surveys.do(ctx)
 	listed := d.Listed()
@@ -100,10 +102,21 @@ func (d *FailureDetector) Survey(ctx context.Context) map[string]Seen {
 		if seen.Stats.ID == "" {
 			seen.Last = d.heard.last(id)
 			if !d.Table.results(id).isAbsent() {
-				seen.Stats = d.heard.lately(id)
+				seen.Stats = d.heard.recent(id)
 			}
 		}
 		all[id] = seen
 	}
 	return all
+}
+
+// StatsOf asks the replicas with the given ids for their Stats, all at the same time. The result has the ids of those
+// that answered. StatsOf blocks until the last one has answered or failed to, at most for as long as one call takes.
+func (d *FailureDetector) StatsOf(ctx context.Context, ids []string) map[string]Stats {
+	return await.AnswersOf(ids, func(id string) (Stats, error) {
+		if id == d.ID {
+			return d.Local.Stats(), nil
+		}
+		return d.Asker.Stats(ctx, id)
+	})
 }

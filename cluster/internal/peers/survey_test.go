@@ -32,11 +32,11 @@ func startSurveys(t *testing.T, slow time.Duration) (s *surveys, probes *atomic.
 
 func TestAThousandRequestsShareASurvey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, probes := startSurveys(t, probeWait)
+		s, probes := startSurveys(t, probeTimeout)
 		var requests sync.WaitGroup
 		for i := range 1000 {
 			requests.Go(func() {
-				time.Sleep(time.Duration(i) * probeWait / 1001) // all come before the first survey is complete
+				time.Sleep(time.Duration(i) * probeTimeout / 1001) // all come before the first survey is complete
 				if seen := s.do(t.Context()); len(seen) != 3 || seen["c"].Stats.ID != "c" {
 					t.Errorf("the survey has %v", seen)
 				}
@@ -44,8 +44,8 @@ func TestAThousandRequestsShareASurvey(t *testing.T) {
 		}
 		began := time.Now()
 		requests.Wait()
-		if took := time.Since(began); probes.Load() != 3 || took != probeWait {
-			t.Errorf("%d probes in %s, want one for each of 3 replicas in %s", probes.Load(), took, probeWait)
+		if took := time.Since(began); probes.Load() != 3 || took != probeTimeout {
+			t.Errorf("%d probes in %s, want one for each of 3 replicas in %s", probes.Load(), took, probeTimeout)
 		}
 		s.do(t.Context())
 		if probes.Load() != 6 {

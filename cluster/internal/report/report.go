@@ -19,8 +19,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// nameWait is how long name servers may take before they count as silent.
-const nameWait = 2 * time.Second
+// dnsTimeout is how long name servers may take before they count as silent.
+const dnsTimeout = 2 * time.Second
 
 // Prober asks the replica at a cluster address to describe itself. *port.Port implements it.
 type Prober interface {
@@ -150,8 +150,8 @@ func lasted(now, since time.Time) int64 {
 
 // Look finds out what takes a while, or needs two looks. It blocks for a few seconds at most,
 // and must not be called concurrently.
-func (p *Reporter) Look(ctx context.Context) {
-	silent := p.namesAreSilent(ctx)
+func (p *Reporter) Refresh(ctx context.Context) {
+	silent := p.dnsIsDown(ctx)
 	strays := p.findStrays(ctx)
 	loops := p.findRestartLoops(time.Now())
 	applied, pending := p.journal.Applied.Load(), p.journal.Length() > 0
@@ -181,9 +181,9 @@ func sinceWhen(was, now time.Time, holds bool) time.Time {
 	return was
 }
 
-// namesAreSilent asks name servers for a name that this replica needs, and reports whether they do
+// dnsIsDown asks name servers for a name that this replica needs, and reports whether they do
 // not answer. A replica that knows only addresses needs none.
-func (p *Reporter) namesAreSilent(ctx context.Context) bool {
+func (p *Reporter) dnsIsDown(ctx context.Context) bool {
 	for _, address := range p.needs {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
@@ -192,7 +192,7 @@ func (p *Reporter) namesAreSilent(ctx context.Context) bool {
 		if host == "" || hostaddr.IsLiteral(host) || hostaddr.IsLoopback(host) {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(ctx, nameWait)
+		ctx, cancel := context.WithTimeout(ctx, dnsTimeout)
 		defer cancel()
 		_, err = p.peers.Resolver.LookUp(ctx, host)
 		var answered *net.DNSError

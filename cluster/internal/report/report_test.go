@@ -25,7 +25,7 @@ func TestSince(t *testing.T) {
 func TestNamesThatAreNotNeeded(t *testing.T) {
 	// without a View it can ask nobody
 	p := &Reporter{needs: []string{"", "10.0.0.1", "10.0.0.1:5163", "[::1]:5163", "localhost:5163", "fe80::1"}}
-	if p.namesAreSilent(context.Background()) {
+	if p.dnsIsDown(context.Background()) {
 		t.Error("name servers are silent")
 	}
 }

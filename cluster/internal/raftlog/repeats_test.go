@@ -1,18 +1,12 @@
-package cluster
+package raftlog
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-
-	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
 
 func TestRepeatLogger(t *testing.T) {
@@ -70,42 +64,5 @@ func TestRepeatLoggerLimitsCampaigns(t *testing.T) {
 	q.Info("election won", "term", 7)
 	if s := out.String(); strings.Count(s, "\n") != 3*3+2 || strings.Count(s, "left_out=19") != 6 {
 		t.Error(s)
-	}
-}
-
-// A replica logs refused connections of another one at most once a minute.
-func TestRefusedConnectionsDoNotFillTheLog(t *testing.T) {
-	said := &output.Text{}
-	cfg := testConfig(t.TempDir())
-	cfg.Logger = said.Logger()
-	r := openReady(t, cfg)
-	stranger := openPort(t, fixedPeer(port.Peer{ID: "stranger", Cluster: "another cluster"}), new(keys.Store), peers.NewTable())
-	for range 20 {
-		if c, err := stranger.DialAddress(t.Context(), port.KindRaft, r.data.ID,
-			r.port.Addr().String()); err == nil {
-			_ = c.Close()
-			t.Fatal("it was let in")
-		}
-	}
-	mustClose(t, r)
-	if n := strings.Count(said.String(), "refused a connection"); n != 1 {
-		t.Errorf("%d lines: %s", n, said.String())
-	}
-}
-
-func TestAppendNames(t *testing.T) {
-	for name, c := range map[string]struct {
-		id, name string
-		want     []string
-	}{
-		"known":             {"0123456789", "r1", []string{"0123456789", "r1", "01234567…", "r1"}},
-		"shortest id":       {"01234567", "r1", []string{"01234567", "r1", "01234567…", "r1"}},
-		"id is too short":   {"0123456", "r1", nil},
-		"name is not known": {"0123456789", "", nil},
-	} {
-		if got := appendNames([]string{"x", "y"}, c.id, c.name); !slices.Equal(got,
-			append([]string{"x", "y"}, c.want...)) {
-			t.Errorf("%s: %q", name, got)
-		}
 	}
 }

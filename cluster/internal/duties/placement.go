@@ -8,11 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
@@ -20,9 +17,9 @@ import (
 const (
 	// SilentTimeouts is after how many Raft timeouts without an answer a voter counts as unreachable.
 	SilentTimeouts = 10
-	// slowCheck is how often the leader looks whether its disk has become slow.
-	slowCheck = 100 * time.Millisecond
-	// transferPauseMin and transferPauseMax limit the time between two transfers by watchPlace. It doubles with
+	// slowDiskPoll is how often the leader looks whether its disk has become slow.
+	slowDiskPoll = 100 * time.Millisecond
+	// transferPauseMin and transferPauseMax limit the time between two transfers by watchPlacement. It doubles with
 	// each, so that links that come and go do not move leadership for ever.
 	transferPauseMin = 10 * time.Second
 	transferPauseMax = 10 * time.Minute
@@ -62,7 +59,7 @@ func countReached(id string, reached, voters []string) (n int) {
 	return n
 }
 
-// transferLimiter decides when watchPlace may transfer leadership.
+// transferLimiter decides when watchPlacement may transfer leadership.
 type transferLimiter struct {
 	minTerm time.Duration // how long this replica has to have been the leader
 
@@ -94,8 +91,8 @@ func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	return true
 }
 
-// placeClock decides when watchPlace looks for a better place.
-type placeClock struct {
+// placementClock decides when watchPlacement looks for a better place.
+type placementClock struct {
 	looked  time.Time // the last time
 	wasSlow bool      // at that time this replica's disk was slow
 }
@@ -105,7 +102,7 @@ type placeClock struct {
 //
 // With a slow disk the leader looks at once, to see whether there is a choice, and again, to see
 // whether that stays the same.
-func (c *placeClock) due(now time.Time, silent time.Duration, slow, found bool) bool {
+func (c *placementClock) due(now time.Time, silent time.Duration, slow, found bool) bool {
 	soon := slow && (!c.wasSlow || found)
 	if !soon && now.Sub(c.looked) < silent/3 {
 		return false
@@ -114,13 +111,13 @@ func (c *placeClock) due(now time.Time, silent time.Duration, slow, found bool) 
 	return true
 }
 
-// watchPlace transfers leadership to a voter in a better place, until the context ends: see BetterPlaced.
-func (l *Leader) watchPlace(ctx context.Context) {
+// watchPlacement transfers leadership to a voter in a better place, until the context ends: see BetterPlaced.
+func (l *Leader) watchPlacement(ctx context.Context) {
 	silent := min(SilentTimeouts*l.cfg.RaftTimeout, l.cfg.IsolationTimeout/3)
 	limiter := &l.limiter // it remembers the transfers of earlier terms
 	limiter.step(time.Now(), l.leadership.Term().Led(), "")
-	var clock placeClock
-	await.Tick(ctx, slowCheck, func(time.Duration) {
+	var clock placementClock
+	await.Tick(ctx, slowDiskPoll, func(time.Duration) {
 		slow := l.disk.WriteTime() >= storage.SlowWrite
 		if !clock.due(time.Now(), silent, slow, limiter.choice != "") {
 			return
@@ -149,30 +146,6 @@ func (l *Leader) watchPlace(ctx context.Context) {
 			l.log.Warn("leadership was not transferred", "error", err)
 		}
 	})
-}
-
-// standAside tells a voter to stand for election at once. A transfer of hashicorp/raft would wait
-// for the main loop, which writes to the slow disk. Raft allows an election at any time, and the
-// voters compare logs. The vote requests depose this leader in any case.
-//
-// It blocks until this replica is deposed, or the context ends. Meanwhile this replica answers no
-// reads as the leader. Afterwards it does, because the voter may have failed before it asked for
-// votes.
-func standAside(ctx context.Context, transport *raftnet.Transport, term *servers.Term, from, to string) error {
-	me := []byte(from) // A replica's ID is also its Raft address.
-	request := raft.TimeoutNowRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: me, Addr: me},
-	}
-	defer term.Suspend()()
-	if err := transport.TimeoutNow(raft.ServerID(to), raft.ServerAddress(to), &request,
-		new(raft.TimeoutNowResponse)); err != nil {
-		return err
-	}
-	select {
-	case <-term.Over:
-	case <-ctx.Done():
-	}
-	return nil
 }
 
 // BetterPlaced returns the id of the voter that should lead instead of this replica, and why, or "".

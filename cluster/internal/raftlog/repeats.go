@@ -1,81 +1,16 @@
-package cluster
+package raftlog
 
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
-
-// newHCLog returns a logger for the stores of Raft and for autopilot.
-func newHCLog(log *slog.Logger) hclog.Logger { return logging.HCLog(log, "raft") }
-
-// newRaftLogger returns a logger for Raft itself or its transport. It writes names instead of ids, and leaves out
-// repeated failures.
-func newRaftLogger(log *slog.Logger, own *storage.DataPath, others *peers.Table) hclog.Logger {
-	return newRepeatLogger(namingLogger{newHCLog(log), func() []string { return namePairs(own, others) }})
-}
-
-// namePairs returns what strings.NewReplacer needs to replace ids by names in log lines. Each known id, in full and as
-// errors shorten it, is followed by the replica's name.
-func namePairs(own *storage.DataPath, others *peers.Table) []string {
-	pairs := appendNames(nil, own.ID, own.Name)
-	for _, known := range others.All() {
-		pairs = appendNames(pairs, known.ID, known.Name)
-	}
-	return pairs
-}
-
-// appendNames appends the pairs of one replica, as namePairs describes them. It appends nothing if the id has fewer
-// than 8 characters or the name is "".
-func appendNames(pairs []string, id, name string) []string {
-	if len(id) < 8 || name == "" {
-		return pairs
-	}
-	return append(pairs, id, name, id[:8]+"…", name)
-}
-
-// namingLogger writes the names of replicas instead of their ids.
-type namingLogger struct {
-	hclog.Logger
-	names func() []string // see namePairs
-}
-
-// Warn implements hclog.Logger.
-func (n namingLogger) Warn(msg string, args ...any) { n.Logger.Warn(msg, n.rename(args)...) }
-
-// Info implements hclog.Logger.
-func (n namingLogger) Info(msg string, args ...any) { n.Logger.Info(msg, n.rename(args)...) }
-
-// Error implements hclog.Logger.
-func (n namingLogger) Error(msg string, args ...any) { n.Logger.Error(msg, n.rename(args)...) }
-
-// rename returns a copy of args, keys and values in turn, with names instead of ids in the values.
-func (n namingLogger) rename(args []any) []any {
-	names := strings.NewReplacer(n.names()...)
-	renamed := make([]any, len(args))
-	for i, arg := range args {
-		renamed[i] = arg
-		if f, is := arg.(hclog.Format); is && len(f) > 0 {
-			arg = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
-		}
-		if server, is := arg.(raft.Server); is {
-			arg = server.ID
-		}
-		if text := fmt.Sprint(arg); i%2 == 1 && names.Replace(text) != text {
-			renamed[i] = names.Replace(text)
-		}
-	}
-	return renamed
-}
 
 // repeatPeriod is the time in which a repeatLogger writes one line for each kind of failure.
 const repeatPeriod = 10 * time.Second

@@ -99,7 +99,7 @@ func TestTransferLimiter(t *testing.T) {
 func TestPlaceClock(t *testing.T) {
 	const silent = 30 * time.Second
 	start := time.Now()
-	var clock placeClock
+	var clock placementClock
 	for i, c := range []struct {
 		at          time.Duration // seconds
 		slow, found bool

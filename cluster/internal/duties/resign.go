@@ -1,0 +1,43 @@
+package duties
+
+import (
+	"context"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// resignTimeout bounds how long GiveUpSurplusVote delays a shutdown.
+const resignTimeout = 2 * time.Second
+
+// GiveUpSurplusVote asks the leader to remove this replica before it shuts down, if it is one of an
+// even number of voters. The leader would remove it within a second anyway, but a second machine
+// that stops during that second would cost the quorum.
+func (l *Leader) GiveUpSurplusVote() {
+	if !l.isSurplusVoter(l.data.ID) || l.leadership.Term().Own {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), resignTimeout)
+	defer cancel()
+	if _, err := l.forwardToLeader(ctx, Request{Verb: verbResign, ID: l.data.ID}); err != nil {
+		l.log.Debug("stopping without giving up the vote", "error", err)
+		return
+	}
+	l.log.Info("gave up a surplus vote before stopping; this replica rejoins at its next start")
+}
+
+// resign carries out GiveUpSurplusVote on the leader.
+func (l *Leader) resign(ctx context.Context, id string) error {
+	return l.removeDeparting(id, func() error {
+		if !l.isSurplusVoter(id) {
+			return api.Errorf(api.ErrRefused, "replica %s keeps its vote", l.directory.NameOf(id))
+		}
+		return l.servers.CheckQuorumWithout(ctx, id)
+	})
+}
+
+// isSurplusVoter reports whether id votes, and the cluster tolerates as many failures without it.
+func (l *Leader) isSurplusVoter(id string) bool {
+	voters := l.servers.Voters()
+	return l.cfg.DeadAfter == 0 && voters[id] && len(voters)%2 == 0 && len(voters) > minVoters
+}

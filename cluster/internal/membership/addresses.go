@@ -1,0 +1,108 @@
+package membership
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
+)
+
+// rememberInterval is how often Remember looks for changes.
+const rememberInterval = 5 * time.Second
+
+// Remember keeps the gossip addresses of the other servers in the data path. With them a replica that was told to join
+// by lookupctl, not by its configuration, finds its cluster after a restart. Remember runs until the context ends.
+func (m *Membership) Remember(ctx context.Context) error {
+	warned := false
+	await.Tick(ctx, rememberInterval, func(time.Duration) {
+		m.RememberPeers()
+		warned = warned || m.warnOfLoopback(ctx)
+	})
+	return nil
+}
+
+// RememberPeers writes the gossip addresses of the other servers to the data path if they have changed.
+func (m *Membership) RememberPeers() {
+	addresses := m.gossipAddresses()
+	if len(addresses) == 0 || slices.Equal(addresses, m.data.Identity().Peers) {
+		return
+	}
+	err := m.data.Update(func(me *storage.Identity) {
+		if me.Phase != storage.Leaving {
+			me.Peers = addresses
+		}
+	})
+	if err != nil {
+		m.space.WarnOfWrite(m.log, "cannot store the addresses of the other replicas", err)
+	}
+}
+
+// maxAddresses is the largest number of addresses that gossipAddresses returns.
+const maxAddresses = 16
+
+// gossipAddresses returns the sorted gossip addresses (host:port) of the other servers, 16 at most. It returns none if
+// this replica is not a server.
+func (m *Membership) gossipAddresses() []string {
+	return gossipAddresses(m.data.ID, m.servers.All(), m.members.All())
+}
+
+func gossipAddresses(own string, servers map[string]raft.Server, members []gossip.Member) []string {
+	var addresses []string
+	if _, in := servers[own]; !in {
+		return nil
+	}
+	for _, m := range members {
+		if _, in := servers[m.ID]; in && m.ID != own && len(addresses) < maxAddresses {
+			addresses = append(addresses, m.Gossip)
+		}
+	}
+	slices.Sort(addresses)
+	return addresses
+}
+
+// warnOfLoopback logs a warning if this replica gives others a loopback address, although one of them is on another
+// machine. It returns true if it has logged it.
+func (m *Membership) warnOfLoopback(ctx context.Context) (warned bool) {
+	me := m.meta()
+	wrong := loopbackFlags(map[string]string{"-gossip-advertise-address": m.gossip.Address,
+		"-cluster-advertise-address": me.ClusterAddress(), "-broadcast-address": gossip.JoinHostPort(me.Host, 1)})
+	if len(wrong) == 0 {
+		return false
+	}
+	for _, other := range m.livingOthers() {
+		theirs, err := netip.ParseAddrPort(other.Gossip)
+		if err != nil || !hostaddr.Reachable(theirs.Addr()) {
+			continue
+		}
+		mine := hostaddr.SourceFor(ctx, m.host, "udp", other.Gossip)
+		if !mine.IsValid() || mine == theirs.Addr() { // it is on this machine
+			continue
+		}
+		m.log.Warn("this replica gives the others a loopback address, where each of them finds only itself: set "+
+			strings.Join(wrong, ", ")+
+			" to an address of this machine", "such_as", mine, "seen_by", other.Name)
+		return true
+	}
+	return false
+}
+
+// loopbackFlags returns the flags, sorted, whose address (host:port) is a loopback address.
+func loopbackFlags(addresses map[string]string) []string {
+	var flags []string
+	for flag, address := range addresses {
+		if host, _, err := net.SplitHostPort(address); err == nil && hostaddr.IsLoopback(host) {
+			flags = append(flags, flag)
+		}
+	}
+	slices.Sort(flags)
+	return flags
+}
