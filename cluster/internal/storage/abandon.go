@@ -9,8 +9,9 @@ import (
 	"path/filepath"
 )
 
-// Abandon makes the replica of a closed data path blank at its next start. It first copies the data
-// to a subdirectory, which is a data path itself, and returns that.
+// Abandon marks a closed data path so that its next start begins with an empty replica. It first
+// copies the data to a subdirectory, which is itself a valid data path, and returns that
+// subdirectory.
 func Abandon(dir string) (kept string, err error) {
 	d, err := OpenDataPath(dir, "", false)
 	if err != nil {

@@ -8,39 +8,42 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// AnchoredLog keeps a log without holes, and answers for the entry that the log follows: the last one of a
-// snapshot.
+// AnchoredLog keeps the log free of holes, and serves a placeholder (the anchor) for the last entry
+// of the newest snapshot.
 //
-// It works around issue 697 of hashicorp/raft, which keeps no entry at the end of an installed snapshot. When
-// the log has entries behind the snapshot that a new leader lacks, the leader asks for the snapshot's last
-// entry. The library knows that entry's term only while nothing follows it (raft.go, appendEntries). So it
-// refuses the leader, gets the snapshot once more, and refuses the leader again, for ever.
-// TestPlainFollowerLoopsOnSnapshots in package librarybugs shows the issue.
+// It works around issue 697 of hashicorp/raft, which keeps no entry for the end of an installed
+// snapshot. If a follower has entries after the snapshot that a new leader lacks, the leader probes
+// the snapshot's last entry. The library knows that entry's term only while no entry follows it
+// (raft.go, appendEntries), so the follower rejects the probe, receives the snapshot again, and
+// repeats this forever. TestPlainFollowerLoopsOnSnapshots in package librarybugs reproduces the
+// bug.
 type AnchoredLog struct {
 	raft.LogStore
-	// Newest returns the last entry of the newest snapshot that is whole and on disk.
+	// Newest returns the last entry of the newest complete, durable snapshot.
 	Newest func() Entry
 }
 
-// anchorMark marks, in its Extensions, an entry that stands for the last one of a snapshot.
+// anchorMark is the Extensions value that identifies an anchor.
 const anchorMark = "anchor"
 
-// HasAnchor reports whether one of the entries only stands for the last one of a snapshot. Such an entry has no
-// content, and must not be sent to another replica.
+// HasAnchor reports whether any of the entries is an anchor. An anchor has no content and must
+// never be replicated.
 func HasAnchor(entries []*raft.Log) bool {
 	return slices.ContainsFunc(entries, func(l *raft.Log) bool { return string(l.Extensions) == anchorMark })
 }
 
-// GetLog implements raft.LogStore. For the last entry of the newest snapshot it returns an anchor, which has a
-// term but no content. A leader reads an entry only after the one before it, which is not there. But a
-// compaction may remove that one in between, so the transport checks with HasAnchor.
+// GetLog implements raft.LogStore. For the last entry of the newest snapshot it returns an anchor,
+// which has a term but no content. A leader normally cannot send an anchor, because it first reads
+// the preceding entry, which is missing. A compaction between the two reads can defeat that, so the
+// transport also checks HasAnchor.
 func (l *AnchoredLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if !errors.Is(err, raft.ErrLogNotFound) {
 		return err
 	}
 	anchor := l.Newest()
-	if anchor.Index != index || index <= 1 { // the first entry is sent without one before it
+	// Entry 1 never gets an anchor, because a leader sends it without reading a predecessor.
+	if anchor.Index != index || index <= 1 {
 		return err
 	}
 	if first, e := l.FirstIndex(); e != nil || first > 0 && first <= index {
@@ -50,22 +53,23 @@ func (l *AnchoredLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// LastIndex implements raft.LogStore. It returns the end of the newest snapshot while the log is empty, because
-// the library subtracts the snapshot's end from it (snapshot.go, shouldSnapshot). Below 0 the library would take
-// a snapshot at each interval.
+// LastIndex implements raft.LogStore. While the log is empty it returns the last index of the
+// newest snapshot. The library subtracts the snapshot's index from this value (snapshot.go,
+// shouldSnapshot), and an underflow would make it take a snapshot at every interval.
 func (l *AnchoredLog) LastIndex() (uint64, error) {
 	last, err := l.LogStore.LastIndex()
 	if err != nil || last > 0 {
 		return last, err
 	}
-	if end := l.Newest().Index; end > 1 { // GetLog answers for it
+	if end := l.Newest().Index; end > 1 {
 		return end, nil
 	}
 	return 0, nil
 }
 
-// StoreLogs implements raft.LogStore. Entries that would leave a hole replace the whole log if a snapshot covers
-// the hole, and are refused otherwise. A crash in between leaves an empty log and the snapshot.
+// StoreLogs implements raft.LogStore. If the entries would leave a hole that the snapshot covers,
+// they replace the whole log; any other hole is an error. A crash during the replacement leaves the
+// snapshot and an empty log.
 func (l *AnchoredLog) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil

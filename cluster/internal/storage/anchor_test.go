@@ -18,12 +18,12 @@ func newAnchored(t *testing.T, newest Entry, entries ...*raft.Log) *AnchoredLog 
 	return &AnchoredLog{LogStore: below, Newest: func() Entry { return newest }}
 }
 
-// GetLog returns an anchor only for the last entry of the newest snapshot, and only if the log does
-// not reach back to it.
-func TestAnchorAnswersForTheSnapshotsEnd(t *testing.T) {
+// GetLog returns an anchor only for the snapshot's last entry, and only if the log does not contain
+// that entry.
+func TestAnchorStandsInForLastSnapshotEntry(t *testing.T) {
 	for name, c := range map[string]struct {
 		newest   Entry
-		first    uint64 // of the log, which has three entries of term 3; 0: empty
+		first    uint64 // first index of a log with three entries of term 3; 0 for an empty log
 		ask      uint64
 		wantTerm uint64 // 0: not found
 	}{
@@ -59,9 +59,9 @@ func TestAnchorAnswersForTheSnapshotsEnd(t *testing.T) {
 func TestNoWriteLeavesAHole(t *testing.T) {
 	for name, c := range map[string]struct {
 		newest    uint64
-		has       uint64 // the log is 1 to here
+		has       uint64 // last index of the existing log
 		write     uint64
-		wantFirst uint64 // 0: refused
+		wantFirst uint64 // 0 if the write is rejected
 	}{
 		"the next":                {0, 3, 4, 1},
 		"the first":               {0, 0, 1, 1},
@@ -88,8 +88,8 @@ func TestNoWriteLeavesAHole(t *testing.T) {
 	}
 }
 
-// WatchedLog deletes the entries that a failed write has left. If a snapshot covers them, the next write begins after a
-// hole.
+// WatchedLog deletes the entries left by a failed write. If a snapshot covers them, the next write
+// must not leave a hole.
 func TestNoHoleAfterAFailedWriteUnderASnapshot(t *testing.T) {
 	fails := &failsAfterWriting{newAnchored(t, Entry{12, 1}, entriesOf(1, 1, 10)...), true}
 	l := &WatchedLog{LogStore: fails, DiskWatch: &DiskWatch{Limit: eventually.Soon, Failed: func(error) {}}}

@@ -6,42 +6,45 @@ import (
 	"hash/crc32"
 )
 
-// ballot is what a replica must remember of elections.
+// ballot is the persistent election state of a replica.
 type ballot struct {
-	term      uint64 // the current term
-	votedIn   uint64 // the term of the last vote, 0 for none
-	candidate string // that got the vote, an address of Raft
-	ceiling   uint64 // see VoteStore
+	// term is the current term.
+	term uint64
+	// votedIn is the term of the last vote, or 0 if the replica has never voted.
+	votedIn uint64
+	// candidate is the Raft address of the replica that received the last vote.
+	candidate string
+	// ceiling is the term stored in LogFile. See VoteStore.
+	ceiling uint64
 }
 
 const (
-	// slotSize is the size of each of the two records of VotesFile. They are written in turn, so
-	// that a write which is cut short damages one at most.
+	// slotSize is the size of each of the two records in VotesFile. They are written alternately,
+	// so a torn write damages at most one.
 	slotSize = 4096
-	// ballotFormat is the format of a record. All numbers are big endian:
+	// ballotFormat is the format version of a record. All numbers are big endian:
 	//
 	//	4 bytes  CRC-32 (Castagnoli) of all that follows
 	//	2 bytes  ballotFormat
 	//	2 bytes  length of the candidate
-	//	8 bytes  sequence number: the record with the greater one is valid
+	//	8 bytes  sequence number: the record with the higher number is current
 	//	8 bytes  term
 	//	8 bytes  votedIn
 	//	8 bytes  ceiling
 	//	         candidate
 	ballotFormat = 1
 	ballotHeader = 40
-	// maxCandidate keeps a record within 512 bytes, which disks write as a whole.
+	// maxCandidate keeps a record within one 512-byte sector, which disks write atomically.
 	maxCandidate = 512 - ballotHeader
 )
 
 var (
-	errBallot    = errors.New("the record of a vote is damaged")
-	errCandidate = errors.New("the address of the candidate is too long")
+	errBallot    = errors.New("corrupt vote record")
+	errCandidate = errors.New("candidate address is too long")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// encode returns the record of a ballot.
 func (b ballot) encode(sequence uint64) ([]byte, error) {
 	if len(b.candidate) > maxCandidate {
 		return nil, errCandidate
@@ -57,7 +60,7 @@ func (b ballot) encode(sequence uint64) ([]byte, error) {
 	return raw, nil
 }
 
-// decodeBallot returns the ballot and the sequence number of a record. More bytes may follow it.
+// decodeBallot decodes the record at the start of raw, and ignores any bytes after it.
 func decodeBallot(raw []byte) (b ballot, sequence uint64, err error) {
 	if len(raw) < ballotHeader {
 		return b, 0, errBallot
@@ -76,8 +79,8 @@ func decodeBallot(raw []byte) (b ballot, sequence uint64, err error) {
 	}, number(8), nil
 }
 
-// newestBallot returns the newer of the two records of VotesFile. It returns an error unless both
-// are whole, because the damaged one may be the newer.
+// newestBallot returns the newer of the two records in VotesFile. Both must be intact, because a
+// damaged record could be the newer one.
 func newestBallot(raw []byte) (ballot, uint64, error) {
 	if len(raw) != 2*slotSize {
 		return ballot{}, 0, errBallot

@@ -54,8 +54,9 @@ func inspect(dir string) (found inspection, err error) {
 	return found, err
 }
 
-// flipBits flips bits of a file, one at a time. Each flip must be reported as corruption in one
-// line, or change nothing that the replica reads. Then it calls harmless, if that is not nil.
+// flipBits flips the given bits of a file, one at a time. Each flip must either be reported as
+// corruption in a one-line error, or change nothing that the replica reads. In the second case
+// flipBits calls harmless, if it is not nil.
 func flipBits(t *testing.T, dir, path string, bits []int, harmless func()) {
 	t.Helper()
 	want, err := inspect(dir)
@@ -129,7 +130,7 @@ func TestFlippedBitsInPages(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	appendEntry(t, dir) // for a clean stop
+	appendEntry(t, dir) // This leaves the log as after a clean shutdown.
 	path := filepath.Join(dir, storage.LogFile)
 	whole, err := os.ReadFile(path)
 	if err != nil {
@@ -201,7 +202,7 @@ func usedPages(t *testing.T, path string) (ids []int) {
 	return ids
 }
 
-// The page check must accept whatever bbolt writes, also with a stored freelist.
+// The page check must accept everything that bbolt writes, including a stored freelist.
 func TestPagesOfABusyLogAreAccepted(t *testing.T) {
 	t.Parallel()
 	for _, noFreelist := range []bool{true, false} {
@@ -294,8 +295,8 @@ func TestFlippedBitInTheStarts(t *testing.T) {
 	}
 }
 
-// Earlier releases use raft-boltdb and encoding/json directly. They must read what this one writes,
-// and this one must accept what they write back.
+// Earlier releases use raft-boltdb and encoding/json directly. They must be able to read what this
+// release writes, and it must accept what they write back.
 func TestEarlierReleasesIgnoreChecksums(t *testing.T) {
 	dir := storagetest.New(t)
 	want, err := inspect(dir)

@@ -63,9 +63,9 @@ func parseMeta(raw []byte) (boltMeta, bool) {
 
 // readMeta returns the meta page that bbolt will use.
 //
-// bbolt takes an invalid meta page for a write that a power failure cut short, and falls back to
-// the previous transaction. If a single flipped bit explains the damage instead, the write was
-// complete, and the fallback would forget entries that this replica has acknowledged.
+// bbolt treats an invalid meta page as a torn write and falls back to the previous transaction. If
+// a single flipped bit explains the damage, the write did complete, and the fallback would lose
+// entries that this replica has acknowledged. readMeta returns an error in that case.
 func readMeta(file io.ReaderAt, size int64) (boltMeta, error) {
 	read := func(offset int64) ([]byte, error) {
 		raw := make([]byte, metaSize)
@@ -99,7 +99,8 @@ func readMeta(file io.ReaderAt, size int64) (boltMeta, error) {
 	return boltMeta{}, errors.New("no valid meta page")
 }
 
-// checkFallback returns an error if invalid is a newer meta page than valid, with one bit flipped.
+// checkFallback returns an error if flipping one bit turns invalid into a meta page that is newer
+// than valid.
 func checkFallback(valid boltMeta, invalid []byte) error {
 	for bit := range 8 * metaSize {
 		invalid[bit/8] ^= 1 << (bit % 8)
@@ -120,7 +121,7 @@ func checkFallback(valid boltMeta, invalid []byte) error {
 type boltFile struct {
 	file io.ReaderAt
 	meta boltMeta
-	used []bool // by page id
+	used []bool // indexed by page ID
 }
 
 // walkBoltFile verifies every page that is in use. It calls visit for each key of each bucket, in
@@ -178,9 +179,10 @@ func (f *boltFile) walkBucket(bucket boltElement, visit func(boltElement) error)
 	return nil
 }
 
-// keyRange is what a branch page states about the keys of a child. Nil means no constraint.
+// keyRange holds the constraints that a branch page puts on the keys of a child. A nil bound is no
+// constraint.
 type keyRange struct {
-	// first is the child's first key. When bbolt writes a child, it finds its place by that key.
+	// first is the child's first key, which bbolt uses to locate the child in its parent.
 	first []byte
 	// limit is greater than all of the child's keys.
 	limit []byte
@@ -256,8 +258,8 @@ func (f *boltFile) claim(first, n uint64) error {
 	return nil
 }
 
-// checkFreelist verifies that no free page is in use. A replica stores no freelist, but a new file
-// has one, and so has a file that another tool wrote to.
+// checkFreelist verifies that no page in the freelist is in use. Replicas do not store a freelist,
+// but a new file has one, as does a file that another tool has written to.
 func (f *boltFile) checkFreelist() error {
 	if f.meta.freelist == noFreelist {
 		return nil

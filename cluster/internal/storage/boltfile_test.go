@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// The walk neither panics nor visits more keys than the file has room for.
+// For any input, the walk neither panics nor visits more keys than could fit in the file.
 func FuzzWalkBoltFile(f *testing.F) {
 	path := filepath.Join(f.TempDir(), LogFile)
 	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{PageSize: minPageSize}})

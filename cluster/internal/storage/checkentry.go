@@ -18,13 +18,13 @@ func CheckEntry(entry *raft.Log) error {
 		_, err := DecodeConfiguration(entry.Data)
 		return err
 	case len(entry.Data) > 0:
-		return fmt.Errorf("%d bytes in an entry of type %s, which has none", len(entry.Data), entry.Type)
+		return fmt.Errorf("%d bytes of unexpected data in an entry of type %s", len(entry.Data), entry.Type)
 	}
 	return nil
 }
 
-// DecodeConfiguration decodes the servers of a cluster. It returns an error for those that
-// hashicorp/raft panics on or never writes.
+// DecodeConfiguration decodes a Raft configuration. It returns an error for any configuration that
+// hashicorp/raft would panic on or would never write.
 func DecodeConfiguration(data []byte) (c raft.Configuration, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -40,7 +40,7 @@ func DecodeConfiguration(data []byte) (c raft.Configuration, err error) {
 		case s.ID == "" || s.Address == "":
 			return c, errors.New("configuration: a server has no id or no address")
 		case seen[id] || seen[address]:
-			return c, fmt.Errorf("configuration: server %s is there twice", s.ID)
+			return c, fmt.Errorf("configuration: duplicate server %s", s.ID)
 		case s.Suffrage != raft.Voter && s.Suffrage != raft.Nonvoter && s.Suffrage != raft.Staging:
 			return c, fmt.Errorf("configuration: server %s has suffrage %d", s.ID, s.Suffrage)
 		}

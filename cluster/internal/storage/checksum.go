@@ -15,14 +15,13 @@ import (
 // Each checksum in this file is stored where earlier releases ignore it, and is optional when read,
 // because those releases write none. DESIGN.md has the table.
 
-// errChecksum means that data differs from what was written.
 var errChecksum = errors.New("checksum mismatch")
 
 // jsonChecksum matches the last member of a compact JSON object, if that is its checksum.
 var jsonChecksum = regexp.MustCompile(`,"checksum":"([^"]*)"}$`)
 
-// addJSONChecksum appends the member "checksum" to a compact JSON object that is not empty. The
-// checksum covers the other members, and stays valid if the result is indented.
+// addJSONChecksum appends a "checksum" member to a compact, non-empty JSON object. The checksum
+// covers the other members, and stays valid if the result is indented.
 func addJSONChecksum(object []byte) []byte {
 	members := bytes.TrimSuffix(bytes.TrimSpace(object), []byte("}"))
 	return fmt.Appendf(nil, `%s,"checksum":%q}`+"\n", members, hexChecksum(members))
@@ -54,8 +53,8 @@ func hexChecksum(data []byte) string { return fmt.Sprintf("%08x", crc32.Checksum
 // replica, because they cover only the fields that Raft keeps identical.
 type checksummedLog struct{ raft.LogStore }
 
-// entryChecksum covers what nothing else protects. The index is also the entry's key, and the data
-// of a command ends with its own checksum.
+// entryChecksum covers the fields that nothing else protects. It omits the index, which is checked
+// against the entry's key, and the data of a command, which carries its own checksum.
 func entryChecksum(entry *raft.Log) []byte {
 	covered := append(binary.BigEndian.AppendUint64(nil, entry.Term), byte(entry.Type))
 	if entry.Type != raft.LogCommand {
@@ -66,7 +65,8 @@ func entryChecksum(entry *raft.Log) []byte {
 
 // GetLog implements raft.LogStore.
 func (l checksummedLog) GetLog(index uint64, entry *raft.Log) error {
-	*entry = raft.Log{} // The decoder keeps the fields that the stored entry lacks.
+	// The decoder would keep the old values of fields that the stored entry omits.
+	*entry = raft.Log{}
 	if err := l.LogStore.GetLog(index, entry); err != nil {
 		return err
 	}

@@ -17,7 +17,8 @@ type Contents struct {
 	snapshot *snapshotFiles // nil if there is none
 }
 
-// Replay passes the newest snapshot, if there is one, to restore, and each entry after it to apply.
+// Replay calls restore with the newest snapshot, if there is one, and then apply with each later
+// entry.
 func (c *Contents) Replay(restore func(raft.SnapshotMeta, io.Reader) error, apply func(*raft.Log) error) (err error) {
 	if s := c.snapshot; s != nil {
 		if err := s.readState(func(state io.Reader) error { return restore(s.SnapshotMeta, state) }); err != nil {

@@ -14,60 +14,63 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// The files of a data path.
+// The files in a data path.
 const (
 	LockFile     = "lock"         // locked while a process uses the data path
-	IdentityFile = "replica.json" // the Identity
-	StartsFile   = "lives.json"   // the numbers and nonces of the newest starts
-	BookFile     = "peers.json"   // what package peers knows of the other replicas
-	KeysFile     = "keys.json"    // the secrets of the cluster, see package keys
-	LogFile      = "raft.db"      // the log
-	VotesFile    = "votes"        // the current term and the last vote, see VoteStore
-	SnapshotDir  = "snapshots"    // a folder; the name is hashicorp/raft's
-	// IncomingPattern matches the files of snapshots that are being received. RemoveLeftovers removes those that a
-	// crash has left.
+	IdentityFile = "replica.json" // the replica's Identity
+	StartsFile   = "lives.json"   // the numbers and nonces of recent starts
+	BookFile     = "peers.json"   // the peer table; see package peers
+	KeysFile     = "keys.json"    // the cluster's keys; see package keys
+	LogFile      = "raft.db"      // the Raft log
+	VotesFile    = "votes"        // the current term and the last vote; see VoteStore
+	SnapshotDir  = "snapshots"    // a directory whose name hashicorp/raft chooses
+	// IncomingPattern matches the files of snapshots that are still being received. RemoveLeftovers
+	// deletes any that remain after a crash.
 	IncomingPattern = "incoming-*.tmp"
 )
 
-// moveAway tells the operator what to do about data that cannot be trusted. It ends error messages.
-const moveAway = "move the data path away and start again: a replica of a cluster gets everything back " +
-	"from the others, a lone one starts empty and its nsqds register again"
+// moveAway is the advice that ends an error about corrupt data.
+const moveAway = "move the data path away and restart; a cluster member recovers its data from the other " +
+	"replicas, and a standalone replica starts empty until its nsqds register again"
 
-// CheckDisk tells the operator what to do when the data cannot be reached but may be sound. It ends error messages.
-const CheckDisk = "check the disk and this user's rights there, or choose another -data-path"
+// CheckDisk is the advice that ends an error about data that is inaccessible but may be intact.
+const CheckDisk = "check the disk and the file permissions, or choose another -data-path"
 
-// DataPath is the folder of one replica, locked against a second process. Its methods may be called from any
-// goroutine, apart from Reset, CountStart and Close.
+// DataPath is a replica's data directory, locked against other processes. It is safe for concurrent
+// use, except for CountStart and Close.
 type DataPath struct {
-	Dir  string // the folder, as it was configured
+	// Dir is the directory as it was configured.
+	Dir  string
 	lock *os.File
-	// ID (32 hexadecimal digits) and Name are those of the Identity. They do not change while the data path is open.
+	// ID and Name are copies of the Identity's fields. They do not change while the data path is
+	// open.
 	ID, Name string
 
 	// Host is the machine that the directory is on. Every sync goes through it.
 	Host host.Host
 
 	mu      sync.Mutex  // guards current
-	writing await.Mutex // held during an Update, so that one change is written at a time
+	writing await.Mutex // serializes updates of the identity
 	current Identity
 	formed  bool // see Formed
 
-	// fsync makes a file or folder durable. It is host.Sync, which tests replace.
+	// fsync makes a file or directory durable. It is host.Sync, except in tests.
 	fsync func(*os.File) error
 }
 
-// ErrData is wrapped by each error about the content of a data path or about the access to it.
+// ErrData is wrapped by every error about the content or the accessibility of a data path.
 var ErrData = errors.New("data path")
 
-// DataError returns an error that wraps ErrData and names the folder dir. The format should end with advice, like
-// moveAway or CheckDisk.
+// DataError returns an error that wraps ErrData and names the directory. The format should end with
+// advice, such as CheckDisk.
 func DataError(dir, format string, args ...any) error {
 	return fmt.Errorf("%w %s: %w", ErrData, dir, fmt.Errorf(format, args...))
 }
 
-// OpenDataPath locks the folder dir and reads its Identity. It creates a missing folder, with a random id and the
-// given name. If nameGiven, a folder of another name is refused, unless its replica has been part of no cluster:
-// then the replica is renamed. It also carries out the Reset of a replica that is Leaving. Errors wrap ErrData.
+// OpenDataPath locks dir and reads its Identity. If dir does not exist, it is created with a random
+// ID and the given name. If nameGiven is set and the stored name differs, a replica that belongs to
+// no cluster is renamed, and any other is rejected. A replica in the Leaving phase is reset. Errors
+// wrap ErrData.
 func OpenDataPath(dir, name string, nameGiven bool) (*DataPath, error) {
 	return OpenDataPathOn(host.Host{}, dir, name, nameGiven)
 }
@@ -75,13 +78,13 @@ func OpenDataPath(dir, name string, nameGiven bool) (*DataPath, error) {
 // OpenDataPathOn is like OpenDataPath, but every sync of the data path and of its Stores goes through h.
 func OpenDataPathOn(h host.Host, dir, name string, nameGiven bool) (*DataPath, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, DataError(dir, "cannot be made: %w: choose another -data-path", err)
+		return nil, DataError(dir, "cannot be created: %w: choose another -data-path", err)
 	}
 	d := &DataPath{Dir: dir, Host: h, fsync: h.Sync}
 	lock, err := os.OpenFile(d.Path(LockFile), os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, DataError(dir,
-			"is not writable: %w: give this user the right to write, or choose another -data-path",
+			"is not writable: %w: grant this user write permission, or choose another -data-path",
 			err)
 	}
 	d.adopt(d.Path(LockFile))
@@ -135,13 +138,14 @@ func (d *DataPath) takeLock(f *os.File) error {
 	}
 	_ = f.Close()
 	if errors.Is(err, platform.ErrLocked) {
-		return DataError(d.Dir, "is in use by another process: stop that one, or choose another -data-path")
+		return DataError(d.Dir, "is in use by another process: stop that process, or choose another -data-path")
 	}
 	return DataError(d.Dir, "cannot be locked: %w: choose a -data-path on a local file system", err)
 }
 
-// RemoveLeftovers deletes unfinished snapshots and the remains of removed ones, because hashicorp/raft never does.
-// It must run after OpenStores, which makes sure that none of them is the newest.
+// RemoveLeftovers deletes incomplete and partly deleted snapshots, which hashicorp/raft never
+// cleans up. It must run after OpenStores, which verifies that the newest snapshot is not among
+// them.
 func (d *DataPath) RemoveLeftovers() error {
 	incoming, _ := filepath.Glob(d.Path(IncomingPattern))
 	for _, path := range incoming {
@@ -149,14 +153,14 @@ func (d *DataPath) RemoveLeftovers() error {
 			return DataError(d.Dir, "cannot remove an unfinished snapshot: %w: %s", err, CheckDisk)
 		}
 	}
-	folders, err := d.snapshotFolders()
+	dirs, err := d.snapshotDirs()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	for _, name := range folders {
+	for _, name := range dirs {
 		path := filepath.Join(d.Path(SnapshotDir), name)
 		if strings.HasSuffix(name, tempSuffix) || isRemains(path) {
 			if err := os.RemoveAll(path); err != nil {
@@ -167,7 +171,7 @@ func (d *DataPath) RemoveLeftovers() error {
 	return nil
 }
 
-// Path returns the path of a file of the data path, such as IdentityFile.
+// Path returns the full path of a file in the data path, such as IdentityFile.
 func (d *DataPath) Path(name string) string { return filepath.Join(d.Dir, name) }
 
 // Close releases the lock, so that another process may open the data path.

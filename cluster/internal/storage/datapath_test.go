@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// Data that cannot be read may be sound, so the advice is not to move it away.
+// Unreadable data may be intact, so the error must not advise moving it away.
 func TestAdviceAboutDamage(t *testing.T) {
 	d := &DataPath{Dir: "/data"}
 	cases := map[error]string{

@@ -5,15 +5,15 @@ import "slices"
 // EntrySizes holds the size in bytes of each entry of a log without holes.
 type EntrySizes struct {
 	first uint64   // index of the first entry
-	bytes []uint32 // size of each entry, from the first on
-	Total int      // bytes of all entries together
+	bytes []uint32 // size of each entry, starting at first
+	Total int      // sum of all sizes
 }
 
 // Last returns the index of the last entry. Without entries it returns the index before the next one.
 func (s *EntrySizes) Last() uint64 { return s.first + uint64(len(s.bytes)) - 1 }
 
-// add appends the size of an entry. The entry replaces those from its index on. If it leaves a hole, it replaces
-// all of them.
+// add records the size of an entry, which replaces all entries at or after its index. An entry that
+// would leave a hole replaces the whole log.
 func (s *EntrySizes) add(index uint64, size int) {
 	if index < s.first || index > s.Last()+1 {
 		*s = EntrySizes{bytes: s.bytes[:0]}
@@ -26,7 +26,7 @@ func (s *EntrySizes) add(index uint64, size int) {
 	s.Total += size
 }
 
-// remove removes the entries from first to last, which must be at the beginning or at the end of the log.
+// remove drops the range from first to last, which must be a prefix or a suffix of the log.
 func (s *EntrySizes) remove(first, last uint64) {
 	first, last = max(first, s.first), min(last, s.Last())
 	if len(s.bytes) == 0 || first > last {
@@ -42,7 +42,7 @@ func (s *EntrySizes) remove(first, last uint64) {
 	}
 }
 
-// after returns the bytes of all entries behind an index.
+// after returns the total size of the entries after index.
 func (s *EntrySizes) after(index uint64) int {
 	sum := 0
 	for i := len(s.bytes) - 1; i >= 0 && s.first+uint64(i) > index; i-- {
@@ -51,8 +51,8 @@ func (s *EntrySizes) after(index uint64) int {
 	return sum
 }
 
-// beyond returns the index up to which entries can be removed so that at most the given bytes remain; 0 for none.
-// The last entry always remains.
+// beyond returns the index up to which the log must be trimmed to fit in the given size, or 0 if it
+// fits already. The last entry is always kept.
 func (s *EntrySizes) beyond(bytes int) uint64 {
 	sum := 0
 	for i := len(s.bytes) - 1; i >= 0; i-- {

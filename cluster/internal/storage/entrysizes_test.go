@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The sizes agree with a map of them, whatever is written and removed.
+// EntrySizes agrees with a simple map after any sequence of writes and deletions.
 func TestEntrySizesAgreeWithAMap(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -18,19 +18,19 @@ func TestEntrySizesAgreeWithAMap(t *testing.T) {
 		}
 		for range 60 {
 			switch random.IntN(6) {
-			case 0: // the end is replaced
+			case 0: // truncation
 				if len(model) > 0 {
 					from := first + random.Uint64N(last-first+1)
 					s.remove(from, last)
 					forget(from, last)
 					last = from - 1
 				}
-			case 1: // a compaction, also of more than there is
+			case 1: // compaction, possibly past the end
 				to := first + random.Uint64N(6)
 				s.remove(1, to)
 				forget(first, to)
 				first = min(to, last) + 1
-			case 2: // entries behind a hole
+			case 2: // entries after a hole
 				first = last + 5
 				clear(model)
 				last = first - 1
@@ -72,7 +72,7 @@ func checkSizes(t *testing.T, seed uint64, s *EntrySizes, model map[uint64]int, 
 	}
 }
 
-func TestBeyondTheLastBytes(t *testing.T) {
+func TestEntrySizesBeyond(t *testing.T) {
 	s := EntrySizes{}
 	for i, size := range []int{100, 100, 10, 200} {
 		s.add(uint64(i)+7, size)

@@ -14,7 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// maxJSONSize bounds the JSON files that are read. The largest, BookFile, has some kilobytes.
+// maxJSONSize bounds the size of the JSON files that are read. The largest, BookFile, is a few
+// kilobytes.
 const maxJSONSize = 1 << 20
 
 // ReadJSON verifies a file that WriteJSON or an earlier release wrote, and decodes it into value.
@@ -45,14 +46,15 @@ func (d *DataPath) unusable(file string, err error) error {
 		return DataError(d.Dir, "cannot read %s: %w: %s", file, err, CheckDisk)
 	}
 	if file == BookFile {
-		return DataError(d.Dir, "%s is corrupt (%w): its content is learned again", file, err)
+		return DataError(d.Dir, "%s is corrupt (%w): it will be rebuilt", file, err)
 	}
 	return DataError(d.Dir, "%s is corrupt (%w): %s", file, err, moveAway)
 }
 
-// tooNew returns the error for a file that states an unknown format. err is from readJSON.
+// tooNew returns the error for a file with an unknown format version. err is the result of
+// readJSON.
 func (d *DataPath) tooNew(file string, err error) error {
-	const newer = "was written by a newer version of raftlookupd: upgrade this one"
+	const newer = "was written by a newer version of raftlookupd: upgrade this replica"
 	if errors.Is(err, errChecksum) {
 		return DataError(d.Dir, "%s is corrupt (%w), or %s; if no newer version has run here, %s",
 			file, err, newer, moveAway)
@@ -68,7 +70,7 @@ func readSmallFile(path string) ([]byte, error) {
 	defer func() { _ = f.Close() }()
 	raw, err := io.ReadAll(io.LimitReader(f, maxJSONSize+1))
 	if err == nil && len(raw) > maxJSONSize {
-		return nil, fmt.Errorf("it has more than %d bytes", maxJSONSize)
+		return nil, fmt.Errorf("file is larger than %d bytes", maxJSONSize)
 	}
 	return raw, err
 }
@@ -86,8 +88,8 @@ func (d *DataPath) WriteJSON(file string, value any) error {
 	return d.Replace(file, indented.Bytes())
 }
 
-// Replace writes a file of the data path durably. After a crash the file has its old or its new
-// content, whole. It keeps its owner and permissions, and a symbolic link keeps its target.
+// Replace writes a file atomically and durably: after a crash it has either the old or the new
+// content. The file keeps its owner and permissions, and a symbolic link keeps its target.
 func (d *DataPath) Replace(file string, content []byte) error {
 	path, err := platform.FollowLinks(d.Path(file))
 	if err == nil {
@@ -121,7 +123,8 @@ func (d *DataPath) writeReplacement(path string, content []byte) error {
 // because some files hold secrets.
 func (d *DataPath) createReplacement(path string) (*os.File, error) {
 	temp := path + tempSuffix
-	// What a crash left there may belong to another user, or be a link, so it is never reused.
+	// A temporary file left by a crash may belong to another user or be a link, so it is never
+	// reused.
 	if info, err := os.Lstat(temp); err == nil && !info.IsDir() {
 		if err := os.Remove(temp); err != nil {
 			return nil, err
@@ -140,7 +143,7 @@ func (d *DataPath) writeSynced(f *os.File, content []byte) error {
 	return errors.Join(err, d.fsync(f), f.Close())
 }
 
-// sync makes the names of the files in a directory durable.
+// sync makes the entries of a directory durable.
 func (d *DataPath) sync(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
@@ -152,9 +155,10 @@ func (d *DataPath) sync(dir string) error {
 	return nil
 }
 
-// adopt gives files that root has created to the owner of IdentityFile, so that the service can
-// still start after root has recovered or run its replica. It does not follow symbolic links. A
-// failure is ignored, because root lacks that right on some file systems and in some containers.
+// adopt transfers files created by root to the owner of IdentityFile, so that the service user can
+// still start the replica after root has run or recovered it. It does not follow symbolic links.
+// Failures are ignored, because root may not change owners on some file systems and in some
+// containers.
 func (d *DataPath) adopt(paths ...string) {
 	if os.Geteuid() != 0 {
 		return
@@ -171,8 +175,8 @@ func (d *DataPath) adopt(paths ...string) {
 	}
 }
 
-// erase deletes a file or a directory of the data path. A symbolic link stays, and only the data
-// behind it is deleted, so that new data goes to the same place.
+// erase deletes a file or directory in the data path. For a symbolic link it deletes the data and
+// keeps the link, so that new data is written to the same place.
 func (d *DataPath) erase(file string) error {
 	path, err := platform.FollowLinks(d.Path(file))
 	if err != nil {
@@ -191,9 +195,9 @@ func (d *DataPath) erase(file string) error {
 	if !info.IsDir() {
 		return errors.Join(os.Remove(path), d.sync(filepath.Dir(path)))
 	}
-	// The directory is not ours alone, so only snapshots are deleted from it.
-	folders, err := d.snapshotFolders()
-	for _, name := range folders {
+	// The linked directory may hold other files, so delete only the snapshots in it.
+	dirs, err := d.snapshotDirs()
+	for _, name := range dirs {
 		if _, ok := parseSnapshotName(name); ok {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(path, name)))
 		}

@@ -6,16 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// CloseGap removes the entries that the newest snapshot makes obsolete. It must run before Raft starts. It returns
-// the index up to which entries were removed, 0 for none.
+// CloseGap deletes the entries that the newest snapshot makes obsolete, and returns the last
+// deleted index, or 0. It must run before Raft starts.
 //
-// hashicorp/raft removes covered entries only from a long log (snapshot.go, compactLogs). After a snapshot from the
-// leader the log can then consist of old entries, a hole, and new entries. That is legal, but the entries below the
-// hole are of no use. DropObsolete removes them before the first entry behind the snapshot is appended, and CloseGap
-// at the start, for data paths that have a hole already.
+// hashicorp/raft only compacts a log that is long (snapshot.go, compactLogs). After a snapshot from
+// the leader is installed, the log can therefore consist of old entries, a hole, and new entries.
+// That is legal, but the entries before the hole are useless. DropObsolete deletes them before the
+// first new entry is appended, and CloseGap handles data paths that already have a hole.
 //
-// The stores do not implement raft.MonotonicLogStore, for which the library would do the same. It would also remove
-// entries above the snapshot, which this replica has acknowledged, when a snapshot arrives late.
+// The stores deliberately do not implement raft.MonotonicLogStore. With it the library would clear
+// the whole log, which loses acknowledged entries if a snapshot arrives late.
 func (s *Stores) CloseGap() (upTo uint64, err error) {
 	upTo = s.Found.Obsolete()
 	if upTo == 0 {
@@ -30,9 +30,9 @@ func (s *Stores) CloseGap() (upTo uint64, err error) {
 	return upTo, nil
 }
 
-// DropObsolete removes the entries that an installed snapshot makes obsolete, while Raft runs. The snapshot must be
-// restored before. Entries above the snapshot stay, because the library has their last index in memory. It removes
-// them itself when the leader sends others in their place.
+// DropObsolete deletes the entries that an installed snapshot makes obsolete. It runs while Raft
+// does, after the snapshot has been restored. Entries after the snapshot are kept, because the
+// library caches their last index and truncates them itself if the leader sends conflicting ones.
 func (s *Stores) DropObsolete() error {
 	if s.RaftLog == nil {
 		return nil
@@ -45,8 +45,8 @@ func (s *Stores) DropObsolete() error {
 	return DeleteTo(s.RaftLog, min(state.Obsolete(), state.Snapshot.Index))
 }
 
-// aroundSnapshot returns what LogState.Obsolete needs of a log without holes: its first and last index, and the term of
-// the entry at the index at.
+// aroundSnapshot summarizes a log without holes for LogState.Obsolete, as a single span with the
+// term of the entry at index at.
 func aroundSnapshot(log raft.LogStore, at uint64) ([]span, error) {
 	first, err := log.FirstIndex()
 	if err != nil {

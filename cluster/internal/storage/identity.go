@@ -8,26 +8,31 @@ import (
 	"os"
 )
 
-// identityFormat is the newest format of IdentityFile that this version reads, and the one that it writes.
+// identityFormat is the format of IdentityFile that this version writes, and the newest that it
+// reads.
 const identityFormat = 1
 
-// Identity is the content of IdentityFile: the replica that a data path belongs to, and its cluster.
+// Identity is the content of IdentityFile. It records which replica and which cluster a data path
+// belongs to.
 type Identity struct {
-	Format      int    `json:"format"`      // identityFormat
-	ID          string `json:"id"`          // 32 hexadecimal digits, see RandomID
-	Name        string `json:"name"`        // of the replica, as its operator chose it
-	Incarnation uint64 `json:"incarnation"` // of the newest start, see NextIncarnation
-	// Cluster is the id of the cluster that the log belongs to, "" for none.
+	Format int `json:"format"`
+	// ID is 32 hexadecimal digits. See RandomID.
+	ID string `json:"id"`
+	// Name is the replica's name, as chosen by the operator.
+	Name string `json:"name"`
+	// Incarnation identifies the latest start. See NextIncarnation.
+	Incarnation uint64 `json:"incarnation"`
+	// Cluster is the ID of the cluster that the log belongs to, or empty.
 	Cluster string `json:"cluster_id"`
 	// Given holds the gossip addresses (host:port) that this replica was told to join.
 	Given []string `json:"given,omitempty"`
-	// Peers holds the gossip addresses (host:port) of the replicas of its cluster. After a restart the replica looks
-	// for others there and at Given, besides -join.
+	// Peers holds the gossip addresses (host:port) of the cluster's replicas. After a restart, the
+	// replica contacts these addresses and Given, in addition to -join.
 	Peers []string `json:"peers,omitempty"`
 	// Former lists the other replicas of the cluster that this one was recovered from. The replica
 	// probes them, and reports a split brain if one of them still runs with its old data.
 	Former []FormerPeer `json:"former,omitempty"`
-	// Phase is where the replica is in its life. Only DataPath.Enter changes it.
+	// Phase is the replica's membership state. Only DataPath.Enter changes it.
 	Phase Phase `json:"-"`
 }
 
@@ -39,17 +44,19 @@ type FormerPeer struct {
 	Addresses []string `json:"addresses"`
 }
 
-// isBlank reports whether the replica belongs to no cluster, or is about to forget its cluster.
+// isBlank reports whether the replica belongs to no cluster, or will be reset at its next start.
 func (i Identity) isBlank() bool { return i.Phase == New || i.Phase == Joining || i.Phase == Leaving }
 
 // HasLeft reports whether the replica has left its cluster and was not told to join another.
 func (i Identity) HasLeft() bool { return i.Phase == Joining && len(i.Given) == 0 }
 
-// Expects returns the number of replicas that form a new cluster, this one included, or 0 when this replica only
-// joins one. expect is the configured number.
+// Expects returns how many replicas, including this one, are needed to bootstrap a cluster, or 0 if
+// this replica may only join one. expect is the configured number.
 func (i Identity) Expects(expect int) int {
 	if i.Phase == Joining && expect == 1 {
-		return 0 // it is not to be alone again
+		// A replica that has left a cluster, or was told to join one, must not bootstrap on its
+		// own.
+		return 0
 	}
 	return expect
 }
@@ -58,7 +65,8 @@ func (i Identity) Expects(expect int) int {
 func (d *DataPath) readIdentity() (Identity, error) {
 	var is Identity
 	_, err := readJSON(d.Path(IdentityFile), &is)
-	if is.Format > identityFormat { // whatever else has changed in it
+	// A newer format takes precedence over other errors, since any field may have changed.
+	if is.Format > identityFormat {
 		return is, d.tooNew(IdentityFile, err)
 	}
 	if err == nil && (is.Format < 1 || is.ID == "" || is.Name == "") {
@@ -76,7 +84,8 @@ func (d *DataPath) load(name string, nameGiven bool) (err error) {
 	if err != nil {
 		return err
 	}
-	if nameGiven && d.current.Name != name && d.current.isBlank() { // as after a refusal because the name was taken
+	// Renaming lets the operator retry after a cluster has rejected the name as taken.
+	if nameGiven && d.current.Name != name && d.current.isBlank() {
 		d.current.Name = name
 		if err := d.save(d.current); err != nil {
 			return err
@@ -86,31 +95,34 @@ func (d *DataPath) load(name string, nameGiven bool) (err error) {
 		return DataError(d.Dir, "belongs to replica %q, not to %q: start with -name %s, or choose another -data-path",
 			d.current.Name, name, d.current.Name)
 	}
-	d.ID, d.Name = d.current.ID, d.current.Name
+	d.ID = d.current.ID
+	d.Name = d.current.Name
 	return nil
 }
 
-// create writes the identity of a new data path. It refuses a folder with a log but no identity.
+// create writes the identity of a new data path. It rejects a directory that holds Raft data but no
+// identity.
 func (d *DataPath) create(name string) error {
 	for _, file := range []string{LogFile, SnapshotDir} {
 		if _, err := os.Stat(d.Path(file)); err == nil {
-			return DataError(d.Dir, "holds %s but no %s, so the id of its replica is unknown: %s",
+			return DataError(d.Dir, "contains %s but no %s, so the replica's ID is unknown: %s",
 				file, IdentityFile, moveAway)
 		}
 	}
 	return d.assign(Identity{Format: identityFormat, ID: RandomID(), Name: name})
 }
 
-// reset ends the phase Leaving. It deletes everything but the replica's name and the addresses
-// where it looks for others, and gives the data path a new id. After a crash the next OpenDataPath
-// does it again.
+// reset completes the Leaving phase. It deletes everything except the replica's name and its join
+// addresses, and assigns a new ID. If it is interrupted by a crash, the next OpenDataPath repeats
+// it.
 func (d *DataPath) reset() error {
 	for _, file := range []string{LogFile, VotesFile, SnapshotDir, BookFile, StartsFile, KeysFile} {
 		if err := d.erase(file); err != nil {
-			return DataError(d.Dir, "cannot be made blank: %w: %s", err, CheckDisk)
+			return DataError(d.Dir, "cannot be reset: %w: %s", err, CheckDisk)
 		}
 	}
-	if err := d.sync(d.Dir); err != nil { // the new id must never be seen beside the old log
+	// The deletions must be durable first, so that the new ID is never paired with the old log.
+	if err := d.sync(d.Dir); err != nil {
 		return err
 	}
 	return d.assign(Identity{
@@ -123,29 +135,31 @@ func (d *DataPath) reset() error {
 	})
 }
 
-// assign makes an identity that of the data path, and writes it.
+// assign sets and saves the identity.
 func (d *DataPath) assign(is Identity) error {
-	d.current, d.ID, d.Name = is, is.ID, is.Name
+	d.current = is
+	d.ID = is.ID
+	d.Name = is.Name
 	return d.save(is)
 }
 
-// RandomID returns 16 random bytes as 32 hexadecimal digits, the id of a replica or of a cluster.
+// RandomID returns a new replica or cluster ID: 16 random bytes as 32 hexadecimal digits.
 func RandomID() string {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id) // never fails
 	return hex.EncodeToString(id)
 }
 
-// Identity returns the identity as it is now. It does not wait for the disk.
+// Identity returns the current identity. It does not block on the disk.
 func (d *DataPath) Identity() Identity {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.current
 }
 
-// Cluster returns the id of the cluster that the log belongs to. It is "" for a replica that has
-// none, or has not written the first entry of the one that it forms. Cluster does not wait for the
-// disk.
+// Cluster returns the ID of the cluster that the log belongs to. It is empty if there is none, or
+// if this replica is bootstrapping and has not yet written the first entry. It does not block on
+// the disk.
 func (d *DataPath) Cluster() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -155,15 +169,16 @@ func (d *DataPath) Cluster() string {
 	return d.current.Cluster
 }
 
-// Formed records that this replica has written the first entry of the cluster that it forms.
+// Formed records that this replica has written the first entry of the cluster that it is
+// bootstrapping.
 func (d *DataPath) Formed() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.formed = true
 }
 
-// Update changes the identity on disk and then in memory. After an error neither has changed. It blocks until the disk
-// has the new identity. One Update runs at a time.
+// Update applies change to the identity, first on disk and then in memory, and returns once the
+// change is durable. On error the identity is unchanged. Updates are serialized.
 func (d *DataPath) Update(change func(*Identity)) error {
 	return d.update(func(me *Identity) error {
 		change(me)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestWhatAnIdentitySays(t *testing.T) {
+func TestIdentityPredicates(t *testing.T) {
 	for name, c := range map[string]struct {
 		is          Identity
 		blank, left bool
@@ -41,7 +41,7 @@ func TestExpects(t *testing.T) {
 	}
 }
 
-// A replica that has been part of no cluster takes another name, for good.
+// A replica that has never joined a cluster can be renamed, and the new name persists.
 func TestBlankReplicaIsRenamed(t *testing.T) {
 	dir := t.TempDir()
 	for _, c := range []struct {
@@ -69,7 +69,7 @@ func readIdentity(t *testing.T, dir string) (id Identity) {
 	return id
 }
 
-// An identity that cannot be written stays as it was in memory too.
+// A failed write leaves the identity in memory unchanged too.
 func TestIdentityThatCannotBeWritten(t *testing.T) {
 	d, err := OpenDataPath(t.TempDir(), "r1", false)
 	if err != nil {

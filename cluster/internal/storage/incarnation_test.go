@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// No step leads beyond the greatest incarnation, nor back to 0.
-func TestIncarnationsEnd(t *testing.T) {
+// An incarnation never exceeds the maximum or wraps around.
+func TestIncarnationsAreBounded(t *testing.T) {
 	for _, c := range []struct{ now, step, want uint64 }{
 		{0, 1, 1}, {7, 1 << 32, 7 + 1<<32}, {maxIncarnation - 1, 1, maxIncarnation},
 		{maxIncarnation - 1, 2, 0}, {maxIncarnation, 1, 0},

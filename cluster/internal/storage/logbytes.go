@@ -10,38 +10,43 @@ const (
 	// snapshotBytes and trailingBytes are the defaults of LogLimits.
 	snapshotBytes = 32 << 20
 	trailingBytes = 32 << 20
-	// recentBytes bounds the newest entries that are kept in memory. Followers that are up to date, and the state
-	// machine, read theirs from there.
+	// recentBytes bounds the in-memory cache of the newest entries, which serves the state machine
+	// and followers that are up to date.
 	recentBytes = 8 << 20
-	// maxRecent bounds the number of those entries: four times what one AppendEntries may carry.
+	// maxRecent bounds the number of cached entries, at four times the maximum of one AppendEntries
+	// request.
 	maxRecent = 1024
-	// entryOverhead is what an entry takes besides its data, in bytes.
+	// entryOverhead approximates the bytes that an entry occupies in addition to its data.
 	entryOverhead = 64
 )
 
 // LogLimits bound the size of the log, in bytes.
 type LogLimits struct {
-	Snapshot int // a snapshot is due when the entries behind the newest one have more bytes than this
-	Trailing int // bytes of the newest entries that remain when a snapshot covers them
+	// Snapshot is how many bytes may follow the newest snapshot before the next one is due.
+	Snapshot int
+	// Trailing is how many bytes of entries are kept although a snapshot covers them.
+	Trailing int
 }
 
-// CountedLog counts the bytes of a log, and keeps the newest entries in memory.
+// CountedLog tracks the size of a log in bytes, and caches its newest entries.
 //
-// hashicorp/raft counts entries only, to decide when a snapshot is due and how many entries stay behind it
-// (snapshot.go). An entry may have half a MiB, so the log could grow to 10 GiB. The owner of the log receives from
-// Grown instead, and takes a snapshot or removes covered entries before the library does.
+// hashicorp/raft decides when to snapshot and how much to keep by counting entries (snapshot.go).
+// Since an entry can be half a MiB, the log could grow to 10 GiB. The owner of the log therefore
+// watches Grown, and takes a snapshot or compacts the log before the library would.
 type CountedLog struct {
 	raft.LogStore
-	Limits LogLimits     // may be changed before Raft starts
-	Grown  chan struct{} // receives a value when the log has more bytes than both limits together
+	// Limits may be changed before Raft starts.
+	Limits LogLimits
+	// Grown is signaled when the log exceeds the sum of both limits.
+	Grown chan struct{}
 
 	mu     sync.RWMutex
 	sizes  EntrySizes
-	recent []*raft.Log // the newest entries, in order
-	held   int         // bytes of recent
+	recent []*raft.Log // cache of the newest entries, in order
+	held   int         // total size of recent
 }
 
-// newCountedLog returns a CountedLog over the log below, whose entries have the given sizes.
+// newCountedLog wraps the log below, whose existing entries have the given sizes.
 func newCountedLog(below raft.LogStore, sizes EntrySizes) *CountedLog {
 	return &CountedLog{
 		LogStore: below,
@@ -51,10 +56,11 @@ func newCountedLog(below raft.LogStore, sizes EntrySizes) *CountedLog {
 	}
 }
 
-// EntrySize returns the bytes that an entry counts for.
+// EntrySize returns the size with which an entry is accounted for.
 func EntrySize(l *raft.Log) int { return len(l.Data) + len(l.Extensions) + entryOverhead }
 
-// Sizes returns the sizes of the entries. They must not be read while the log is written to.
+// Sizes returns the sizes of the entries. The result must not be used while the log is being
+// written.
 func (c *CountedLog) Sizes() EntrySizes {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -121,11 +127,14 @@ func (c *CountedLog) DeleteRange(first, last uint64) error {
 	return nil
 }
 
-// forget drops the entries in memory. The caller holds the lock.
-func (c *CountedLog) forget() { c.recent, c.held = nil, 0 }
+// forget empties the cache. The caller must hold the lock.
+func (c *CountedLog) forget() {
+	c.recent = nil
+	c.held = 0
+}
 
-// Excess compares the log with its limits. snapshot is the index at which the newest snapshot ends. due reports whether
-// the next one is due. upTo is the index up to which covered entries should be removed, 0 for none.
+// Excess compares the log with its limits, given the last index of the newest snapshot. It reports
+// whether another snapshot is due, and the index up to which the log should be compacted, or 0.
 func (c *CountedLog) Excess(snapshot uint64) (due bool, upTo uint64) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

@@ -6,7 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The newest entries are in memory: as many as fit, and only what the log has.
+// The cache holds as many of the newest entries as fit, and never an entry that was deleted from
+// the log.
 func TestRecentEntriesAreBoundedInBytes(t *testing.T) {
 	below := raft.NewInmemStore()
 	log := newCountedLog(below, EntrySizes{})

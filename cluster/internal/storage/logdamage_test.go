@@ -26,7 +26,7 @@ func TestMissingLog(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, storage.LogFile)); err != nil {
 		t.Fatal(err)
 	}
-	refuses(t, dir, storage.LogFile, "move the data path away")
+	checkRejected(t, dir, storage.LogFile, "move the data path away")
 }
 
 func TestEmptyLogThatHadEntries(t *testing.T) {
@@ -35,7 +35,7 @@ func TestEmptyLogThatHadEntries(t *testing.T) {
 		t.Fatal(err)
 	}
 	storagetest.WithLog(t, dir, func(*raftboltdb.BoltStore) {})
-	refuses(t, dir, "lost all entries", "move the data path away")
+	checkRejected(t, dir, "lost all entries", "move the data path away")
 }
 
 func TestLogThatLostEntries(t *testing.T) {
@@ -58,7 +58,7 @@ func TestLogThatLostEntries(t *testing.T) {
 					t.Fatal(err)
 				}
 			})
-			refuses(t, dir, "move the data path away")
+			checkRejected(t, dir, "move the data path away")
 		})
 	}
 }
@@ -75,14 +75,14 @@ func TestTruncatedLog(t *testing.T) {
 		t.Run(fmt.Sprint(length), func(t *testing.T) {
 			dir := trees.Copy(t, base)
 			storagetest.RewriteLog(t, dir, func(raw []byte) []byte { return raw[:length] })
-			refuses(t, dir, storage.LogFile, "move the data path away")
+			checkRejected(t, dir, storage.LogFile, "move the data path away")
 		})
 	}
 }
 
-// The file may be longer than the part in use. But if one byte is missing, it is too short, even if its last page is
-// free.
-func TestLogShorterThanItSays(t *testing.T) {
+// The file may be longer than the pages in use, but it is truncated if it lacks even one byte of
+// them, including a free last page.
+func TestLogShorterThanItsMetaPage(t *testing.T) {
 	dir := storagetest.New(t)
 	db, err := bbolt.Open(filepath.Join(dir, storage.LogFile), 0o600, &bbolt.Options{ReadOnly: true})
 	if err != nil {
@@ -96,7 +96,7 @@ func TestLogShorterThanItSays(t *testing.T) {
 	for _, missing := range []int64{1, int64(os.Getpagesize())} {
 		dir := trees.Copy(t, dir)
 		storagetest.RewriteLog(t, dir, func(raw []byte) []byte { return raw[:size-missing] })
-		refuses(t, dir, "move the data path away")
+		checkRejected(t, dir, "move the data path away")
 	}
 	storagetest.RewriteLog(t, dir, func(raw []byte) []byte { return raw[:size] })
 	if _, refused := survivors(t, dir); refused {
@@ -104,7 +104,8 @@ func TestLogShorterThanItSays(t *testing.T) {
 	}
 }
 
-// Two entries have the same key. bbolt would notice that in a goroutine of its own, where the panic ends the process.
+// Two entries have the same key. bbolt would detect that in its own goroutine, where a panic cannot
+// be recovered.
 func TestKeysOutOfOrder(t *testing.T) {
 	dir := storagetest.New(t)
 	var value []byte
@@ -123,7 +124,7 @@ func TestKeysOutOfOrder(t *testing.T) {
 	storagetest.RewriteLog(t, dir, func(raw []byte) []byte {
 		return bytes.ReplaceAll(raw, append(key(5), value...), append(key(4), value...))
 	})
-	refuses(t, dir, "out of order", "move the data path away")
+	checkRejected(t, dir, "out of order", "move the data path away")
 }
 
 func TestGarbageInPlaceOfTheLog(t *testing.T) {
@@ -146,14 +147,14 @@ func TestGarbageInPlaceOfTheLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := trees.Copy(t, base)
 			storagetest.RewriteLog(t, dir, change)
-			refuses(t, dir, storage.LogFile, "move the data path away")
+			checkRejected(t, dir, storage.LogFile, "move the data path away")
 		})
 	}
 }
 
-// Each page in turn is overwritten with zeros or noise. The loss of a page in use must be noticed. The first two pages
-// are meta pages, of which bbolt uses the newer valid one. So the last transaction may be lost with one of them, as in
-// a power failure.
+// Each page in turn is overwritten with zeros or noise, and the loss of any page in use must be
+// detected. The first two pages are an exception: they are meta pages, and losing one loses the
+// last transaction, just as a power failure does.
 func TestLostPages(t *testing.T) {
 	base := storagetest.New(t)
 	want := storagetest.Entries(t, base)
@@ -181,17 +182,17 @@ func TestLostPages(t *testing.T) {
 			}
 		}
 	}
-	if missed < 2*3 { // the root of the buckets, the entries
+	if missed < 2*3 { // at least the root page and the entries
 		t.Errorf("%d losses were noticed", missed)
 	}
 }
 
-// survivors returns the log entries of a data path, or that a start refuses it as it should.
+// survivors returns the log entries of a data path, or reports that startup correctly rejects it.
 func survivors(t testing.TB, dir string) (all []raft.Log, refused bool) {
 	t.Helper()
 	before := trees.Read(t, dir, storage.LockFile)
 	if err := start(dir); err != nil {
-		checkRefusal(t, err, before, dir, "move the data path away")
+		checkRejection(t, err, before, dir, "move the data path away")
 		return nil, true
 	}
 	return storagetest.Entries(t, dir), false
@@ -210,7 +211,8 @@ func equalEntries(a, b []raft.Log) bool {
 	return true
 }
 
-// One bit of each byte is damaged in turn, in the first entries: those that open a replica and sessions, and register.
+// One bit of each byte is flipped in turn, in the entries that open a replica, open sessions and
+// register topics.
 func TestFlippedBytesInChanges(t *testing.T) {
 	dir := storagetest.New(t)
 	var whole []byte
@@ -221,7 +223,7 @@ func TestFlippedBytesInChanges(t *testing.T) {
 			continue
 		}
 		found := 0
-		for at := 0; ; { // bbolt's older pages hold copies, which are not in use
+		for at := 0; ; { // bbolt's stale pages hold unused copies.
 			i := bytes.Index(whole[at:], entry.Data)
 			if i < 0 {
 				break
@@ -244,7 +246,7 @@ func TestFlippedBytesInChanges(t *testing.T) {
 	t.Logf("%d bytes turned over", flips)
 }
 
-// The fields around the changes have no checksum, but must not contradict each other.
+// Even without a checksum, the fields of the entries must be consistent with each other.
 func TestContradictionsInTheLog(t *testing.T) {
 	base := storagetest.New(t)
 	middle := storagetest.Entries(t, base)[4]
@@ -265,7 +267,7 @@ func TestContradictionsInTheLog(t *testing.T) {
 			entry := middle
 			alter(&entry)
 			storagetest.Store(t, dir, entry)
-			refuses(t, dir, "entry", "move the data path away")
+			checkRejected(t, dir, "entry", "move the data path away")
 		})
 	}
 }
@@ -283,7 +285,7 @@ func TestEntryInThePlaceOfAnother(t *testing.T) {
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	refuses(t, dir, "entry 4", "move the data path away")
+	checkRejected(t, dir, "entry 4", "move the data path away")
 }
 
 func TestEntryOfANewerVersion(t *testing.T) {
@@ -296,12 +298,12 @@ func TestEntryOfANewerVersion(t *testing.T) {
 			all := storagetest.Entries(t, dir)
 			last := all[len(all)-1]
 			storagetest.Store(t, dir, raft.Log{Index: last.Index + 1, Term: last.Term, Data: newer})
-			refuses(t, dir, "newer version", "upgrade")
+			checkRejected(t, dir, "newer version", "upgrade")
 		})
 	}
 }
 
-// reseal returns an entry that was altered before its checksum was computed.
+// reseal returns a modified entry with a valid checksum.
 func reseal(t testing.TB, alter func([]byte)) []byte {
 	t.Helper()
 	whole := fsm.EncodeCommands()

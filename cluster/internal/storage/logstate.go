@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Entry identifies an entry of the log by its index and term. The zero value stands for none.
+// Entry identifies a log entry by its index and term. The zero value means no entry.
 type Entry struct{ Index, Term uint64 }
 
 // span describes consecutive entries of one term. First and Last are their indexes, inclusive.
@@ -20,21 +20,28 @@ func appendEntry(spans []span, next Entry) []span {
 	return append(spans, span{next.Index, next.Index, next.Term})
 }
 
-// LogState describes the log, the term and the newest snapshot of a data path in plain values. Which of them is damaged
-// or obsolete is decided on these values alone.
+// LogState summarizes the log, the term and the newest snapshot of a data path. All decisions about
+// what is corrupt or obsolete are made from this summary, without I/O.
 type LogState struct {
-	Spans        []span     // the entries of the log, by index
-	Snapshot     Entry      // the last entry that the newest snapshot covers
-	term         uint64     // the current term
-	bootstrapped bool       // the log has had entries, see Phase
-	recordedEnd  uint64     // the last index at a clean stop, 0 if not known; see logEndKey
-	Sizes        EntrySizes // of the entries behind the last hole
+	// Spans lists the entries of the log in index order.
+	Spans []span
+	// Snapshot is the last entry that the newest snapshot covers.
+	Snapshot Entry
+	// term is the current term.
+	term uint64
+	// bootstrapped is set if the log has ever held an entry. See Phase.
+	bootstrapped bool
+	// recordedEnd is the last index at the last clean shutdown, or 0 if unknown. See logEndKey.
+	recordedEnd uint64
+	// Sizes holds the sizes of the entries after the last hole.
+	Sizes EntrySizes
 }
 
-// check returns an error that names what is damaged. It accepts each state that Raft or a crash may leave. These are in
-// the table "States of a data path" in DESIGN.md.
+// check returns an error that describes any corruption. It accepts every state that Raft or a crash
+// can leave behind, as listed under "States of a data path" in DESIGN.md.
 func (s LogState) check() error {
-	last := uint64(0) // everything up to here is in the log or in the snapshot
+	// Every entry up to last is in the log or in the snapshot.
+	last := uint64(0)
 	if s.Snapshot.Index > 0 {
 		last = s.Snapshot.Index
 	}
@@ -63,7 +70,8 @@ func (s LogState) check() error {
 // Empty reports whether neither the log nor a snapshot has an entry.
 func (s LogState) Empty() bool { return len(s.Spans) == 0 && s.Snapshot.Index == 0 }
 
-// newestTerm returns the greatest term of an entry. Raft writes the current term before the first entry of that term.
+// newestTerm returns the highest term of any entry. It never exceeds the current term, which Raft
+// stores before the first entry of that term.
 func (s LogState) newestTerm() uint64 {
 	newest := s.Snapshot.Term
 	for _, p := range s.Spans {
@@ -72,9 +80,9 @@ func (s LogState) newestTerm() uint64 {
 	return newest
 }
 
-// Obsolete returns the index up to which the newest snapshot makes entries of the log useless, 0 for none. s must have
-// passed check. Entries above the snapshot are kept if they follow it (Raft paper, figure 13), because this replica may
-// have acknowledged them.
+// Obsolete returns the index up to which the newest snapshot makes the log useless, or 0. s must
+// have passed check. Entries after the snapshot are kept if they are consistent with it (Raft
+// paper, figure 13), because this replica may have acknowledged them.
 func (s LogState) Obsolete() uint64 {
 	if len(s.Spans) == 0 || s.Snapshot.Index == 0 {
 		return 0
@@ -86,14 +94,17 @@ func (s LogState) Obsolete() uint64 {
 	return s.Gap()
 }
 
-// contradicts reports whether the log was written by a deposed leader and does not belong to the newest snapshot, whose
-// entries are committed. No entry of such a log was committed at or above the end of the snapshot.
+// contradicts reports whether the log conflicts with the newest snapshot, which means that a
+// deposed leader wrote it. None of such a log's entries at or after the snapshot's index were
+// committed.
 func (s LogState) contradicts() bool {
 	for _, p := range s.Spans {
 		switch at := s.Snapshot.Index; {
 		case p.First <= at && at <= p.Last:
 			return p.Term != s.Snapshot.Term
-		case p.First > at: // the entry at the end of the snapshot is deleted
+		// The entry at the snapshot's index has been compacted, so only the order of terms can be
+		// checked.
+		case p.First > at:
 			return p.Term < s.Snapshot.Term
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Each legal state of DESIGN.md's table is taken, and each damage is refused.
+// Every legal state in DESIGN.md's table is accepted, and every kind of corruption is rejected.
 func TestLogState(t *testing.T) {
 	spans := func(s ...span) []span { return s }
 	snapshot := func(index, term uint64) Entry { return Entry{index, term} }
@@ -198,8 +198,8 @@ func TestLogState(t *testing.T) {
 	}
 }
 
-// Removing obsolete entries keeps a legal state legal, without a hole. The removed entries are in the snapshot, unless
-// the log contradicts it.
+// Deleting obsolete entries from a legal state leaves a legal state without holes. The snapshot
+// covers every deleted entry, unless the log conflicts with it.
 func TestObsoleteLeavesALegalState(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	legal := 0

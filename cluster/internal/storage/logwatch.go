@@ -14,45 +14,58 @@ import (
 )
 
 const (
-	// WriteLimit is the default of DiskWatch.Limit. Time in which the process is paused does not count.
+	// WriteLimit is the default for DiskWatch.Limit. Time during which the process is paused does
+	// not count.
 	WriteLimit = 10 * time.Second
 	// stallLimit is how long a write of entries may take before a leader stops sending heartbeats.
 	stallLimit = 3 * time.Second
-	// FailureLimit is the number of failed writes within failureSpan that ends the replica. Successful writes in
-	// between do not reset the count, because the small entry of an election often fits where larger ones do not.
+	// FailureLimit is the number of failed writes within failureSpan that shuts the replica down. A
+	// successful write does not reset the count, because the small entry written after an election
+	// often fits when larger ones do not.
 	FailureLimit = 3
 	failureSpan  = time.Minute
 )
 
-// DiskWatch ends the replica when its disk hangs or keeps failing.
+// DiskWatch shuts the replica down when its disk hangs or keeps failing.
 //
-// It works around issues 503, 614 and 666 of hashicorp/raft. A leader whose disk hangs goes on sending heartbeats from
-// other goroutines, so that no other replica is elected. A leader whose disk fails steps down and is elected again. A
-// write that hangs is not turned into an error, because it might still reach the disk in a later term.
-// TestPlainLeaderWithAHungLogGoesOnLeading and TestPlainLogFailsInSilence in package librarybugs show the issues.
+// It works around issues 503, 614 and 666 of hashicorp/raft. A leader with a hung disk keeps
+// sending heartbeats from other goroutines, so no other replica takes over, and a leader with a
+// failing disk steps down only to be reelected. A hung write cannot be turned into an error,
+// because it might still reach the disk in a later term. TestPlainLeaderWithAHungLogGoesOnLeading
+// and TestPlainLogFailsInSilence in package librarybugs reproduce the bugs.
 //
-// After stallLimit the transport sends no heartbeats, see Stalled. The others then elect a leader, as if this
-// process were paused. When the write ends, this replica hears of the newer term and steps down.
+// Once a write has taken stallLimit, the transport stops sending heartbeats (see Stalled), and the
+// other replicas elect a new leader. When the write completes, this replica sees the newer term and
+// steps down.
 type DiskWatch struct {
-	Dir       string        // the data path, for messages
-	Failed    func(error)   // is called once, with the reason why the replica must end; must not block
-	Limit     time.Duration // longest duration of one write
-	Space     *Space        // is filled by a write that does not fit; nil counts it as any other failure
-	SoleVoter func() bool   // reports whether this replica is the only voter; nil means that it is not
+	// Dir is the data path, which appears in error messages.
+	Dir string
+	// Failed is called once with the reason for shutting down. It must not block.
+	Failed func(error)
+	// Limit is the longest that a single write may take.
+	Limit time.Duration
+	// Space is told when a write fails because the disk is full. If it is nil, such a write counts
+	// like any other failure.
+	Space *Space
+	// SoleVoter reports whether this replica is the only voter. It may be nil.
+	SoleVoter func() bool
 
-	began atomic.Pointer[time.Time] // start of the current change of the log's end; nil for none
-	took  [2]atomic.Int64           // duration of the newest two changes, the newest first
+	// began is when the current append or truncation started, or nil if none is in progress.
+	began atomic.Pointer[time.Time]
+	// took holds the durations of the last two appends or truncations, newest first.
+	took [2]atomic.Int64
 
 	mu       sync.Mutex
-	failures []time.Time // times of the failed writes within failureSpan
-	fatal    error       // what Failed was called with
+	failures []time.Time // when each write in the last failureSpan failed
+	fatal    error       // the error passed to Failed
 }
 
-// watch runs a write and judges its duration and its error, which it returns. what completes "cannot …".
+// watch runs write, monitors its duration and returns its error. what is a verb phrase for error
+// messages, such as "write entries".
 func (w *DiskWatch) watch(what string, write func() error) error {
 	finished := pauses.AfterFunc(w.Limit, func() {
-		w.fail(fmt.Errorf("to %s takes longer than %s: the disk hangs; this replica ends so that others can lead: "+
-			"check or replace the disk, then start again", what, w.Limit))
+		w.fail(fmt.Errorf("cannot %s within %s because the disk hangs; shutting down so that another replica "+
+			"can lead: check or replace the disk, then restart", what, w.Limit))
 	})
 	defer finished()
 	err := write()
@@ -61,12 +74,12 @@ func (w *DiskWatch) watch(what string, write func() error) error {
 		return err
 	}
 	if n := w.count(err); n >= FailureLimit {
-		w.fail(fmt.Errorf("cannot %s, the failure number %d within %s (%w): %s", what, n, failureSpan, err, makeRoom))
+		w.fail(fmt.Errorf("cannot %s, %d failures within %s (%w): %s", what, n, failureSpan, err, makeRoom))
 	}
 	return err
 }
 
-// SaveTerm calls votes.SaveTerm as a watched write. A nil DiskWatch does not watch it.
+// SaveTerm calls votes.SaveTerm as a monitored write. A nil DiskWatch only makes the call.
 func (w *DiskWatch) SaveTerm(votes *VoteStore, term uint64) error {
 	if w == nil {
 		return votes.SaveTerm(term)
@@ -74,10 +87,11 @@ func (w *DiskWatch) SaveTerm(votes *VoteStore, term uint64) error {
 	return w.watch("write the term", func() error { return votes.SaveTerm(term) })
 }
 
-// errStalled is returned by Stalled, so that heartbeats fail with it.
-var errStalled = errors.New("not sent: a write of this replica's log hangs, so another is to lead")
+// errStalled is the error with which heartbeats fail while a write is stalled.
+var errStalled = errors.New("heartbeat withheld because a log write is stalled")
 
-// Stalled returns an error while a write of entries takes longer than 3 s. It does not block.
+// Stalled returns an error while a log write has been running for longer than stallLimit. It does
+// not block.
 func (w *DiskWatch) Stalled() error {
 	if w == nil {
 		return nil
@@ -88,8 +102,9 @@ func (w *DiskWatch) Stalled() error {
 	return nil
 }
 
-// Writing identifies the change of the log's end for which Raft's main loop waits. It returns nil
-// if there is none, or if it takes longer than stallLimit. It does not block.
+// Writing returns the start time of the append or truncation that Raft's main loop is waiting for;
+// the pointer identifies that write. It returns nil if there is none or if the write has stalled.
+// It does not block.
 func (w *DiskWatch) Writing() *time.Time {
 	if w == nil || w.Stalled() != nil {
 		return nil
@@ -97,7 +112,8 @@ func (w *DiskWatch) Writing() *time.Time {
 	return w.began.Load()
 }
 
-// DiskFull returns the error of the disk while it is full. It does not block.
+// DiskFull returns the error of the failed write while the disk is full, and nil otherwise. It does
+// not block.
 func (w *DiskWatch) DiskFull() error {
 	if w == nil {
 		return nil
@@ -105,8 +121,8 @@ func (w *DiskWatch) DiskFull() error {
 	return w.Space.Full()
 }
 
-// makeRoom tells the operator what to do when a write has failed. It ends error messages.
-const makeRoom = "make room or replace the disk, then start again"
+// makeRoom is the advice that ends an error about a failed write.
+const makeRoom = "free up space or replace the disk, then restart"
 
 // count records the error of a write, and returns the number of failures within failureSpan. It returns 0 for nil.
 func (w *DiskWatch) count(err error) int {
@@ -121,7 +137,7 @@ func (w *DiskWatch) count(err error) int {
 	return len(w.failures)
 }
 
-// fail ends the replica. Only the first call has an effect.
+// fail shuts the replica down. Only the first call has an effect.
 func (w *DiskWatch) fail(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -131,19 +147,19 @@ func (w *DiskWatch) fail(err error) {
 	}
 }
 
-// failure returns the error that has ended the replica, nil for none.
+// failure returns the error passed to Failed, or nil.
 func (w *DiskWatch) failure() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.fatal
 }
 
-// WatchedLog passes the writes of a log through a DiskWatch.
+// WatchedLog is a log whose writes are monitored by a DiskWatch.
 type WatchedLog struct {
 	raft.LogStore
 	*DiskWatch
-	// failedAt is the first index of a write that has failed, 0 for none. Its entries may be on disk all the same. Raft
-	// does not know of them, and may write fewer entries in their place.
+	// failedAt is the first index of a failed write, or 0. That write's entries may have reached
+	// the disk without Raft knowing, and Raft may later overwrite only some of them.
 	failedAt uint64
 }
 
@@ -166,13 +182,14 @@ func (w *WatchedLog) StoreLogs(logs []*raft.Log) error {
 		w.failedAt = logs[0].Index
 	}
 	if err != nil && logs[0].Index == 1 {
-		// The bootstrap has written its term before, so a second attempt would take it for done.
+		// Bootstrapping has already stored its term, so a retry would wrongly consider the cluster
+		// bootstrapped.
 		w.fail(fmt.Errorf("cannot write the first entry (%w): %s", err, makeRoom))
 	}
 	return err
 }
 
-// begin notes that Raft's main loop waits for a write, until end is called.
+// begin records that Raft's main loop is waiting for a write, until end is called.
 func (w *DiskWatch) begin() (end func()) {
 	now := time.Now()
 	w.began.Store(&now)
@@ -184,15 +201,15 @@ func (w *DiskWatch) begin() (end func()) {
 }
 
 const (
-	// SlowWrite is the WriteTime from which on a disk counts as slow.
+	// SlowWrite is the WriteTime at which a disk is considered slow.
 	SlowWrite = 200 * time.Millisecond
-	// loneWrites is how much longer than others one write must take to count.
+	// loneWrites is the factor by which WriteTime discounts a single slow write.
 	loneWrites = 3
 )
 
-// WriteTime returns how long a write of entries takes, 0 before the first one. That is the shorter
-// of the newest two. A single longer one, which may not have ended, counts a third. It does not
-// block.
+// WriteTime estimates how long a log write takes, and is 0 before the first write. It is the
+// shorter of the last two writes, or a third of the longest recent or ongoing write if that is
+// more. It does not block.
 func (w *DiskWatch) WriteTime() time.Duration {
 	if w == nil {
 		return 0
@@ -205,7 +222,7 @@ func (w *DiskWatch) WriteTime() time.Duration {
 	return max(min(newest, before), lone/loneWrites)
 }
 
-// removeLanded deletes the entries that a failed write has left on disk.
+// removeLanded deletes any entries that a failed write left on disk.
 func (w *WatchedLog) removeLanded() error {
 	if w.failedAt == 0 {
 		return nil
@@ -220,8 +237,8 @@ func (w *WatchedLog) removeLanded() error {
 	return err
 }
 
-// DeleteRange implements raft.LogStore. Raft removes the end of the log in its main loop, and
-// compacts it in another goroutine.
+// DeleteRange implements raft.LogStore. Only a truncation blocks Raft's main loop; compaction runs
+// in another goroutine.
 func (w *WatchedLog) DeleteRange(first, last uint64) error {
 	if end, err := w.LastIndex(); err == nil && last >= end {
 		defer w.begin()()
@@ -229,12 +246,12 @@ func (w *WatchedLog) DeleteRange(first, last uint64) error {
 	return w.watch("delete entries", func() error { return w.LogStore.DeleteRange(first, last) })
 }
 
-// WatchedStable passes the votes through a DiskWatch.
+// WatchedStable is a stable store whose votes are monitored by a DiskWatch.
 type WatchedStable struct {
 	raft.StableStore
 	*DiskWatch
-	// Voted is called after each vote, with the candidate and the time that the write took. It must
-	// not block. nil for none.
+	// Voted, if not nil, is called after each vote with the candidate and the duration of the
+	// write. It must not block.
 	Voted func(candidate string, took time.Duration)
 }
 
@@ -248,8 +265,8 @@ func (w *WatchedStable) Set(key, value []byte) error {
 	return err
 }
 
-// GetUint64 implements raft.StableStore. It fails once the replica is ending. So such a replica neither votes nor
-// repeats a bootstrap, because the library reads first for both.
+// GetUint64 implements raft.StableStore. It fails once the replica is shutting down. That prevents
+// both voting and another bootstrap attempt, because each begins with a read.
 func (w *WatchedStable) GetUint64(key []byte) (uint64, error) {
 	if err := w.failure(); err != nil {
 		return 0, err
@@ -257,14 +274,16 @@ func (w *WatchedStable) GetUint64(key []byte) (uint64, error) {
 	return w.StableStore.GetUint64(key)
 }
 
-// bootstrapTerm is the term that only a bootstrap sets. A bootstrap returns the error of the store.
+// bootstrapTerm is the term that only bootstrapping stores. Unlike other callers, bootstrapping
+// handles an error from the store.
 const bootstrapTerm = 1
 
 // SetUint64 implements raft.StableStore.
 //
-// While the disk is full it refuses a bootstrap: the first entry would fail, and there is no second
-// attempt. It blocks before any other new term if this replica is the only voter. Otherwise it
-// would be elected, fail as leader because entries do not fit, and be elected again, for ever.
+// While the disk is full it rejects bootstrapping, because the first entry would fail and cannot be
+// retried. If this replica is the only voter, it also blocks any other new term until there is
+// space. Otherwise the replica would win an election, step down because its first entry does not
+// fit, and repeat that forever.
 func (w *WatchedStable) SetUint64(key []byte, n uint64) error {
 	if known, _ := w.StableStore.GetUint64(key); string(key) == termKey && n != known && w.Space.Full() != nil {
 		if n == bootstrapTerm {

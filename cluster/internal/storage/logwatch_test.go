@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// watched returns a watched log, and the errors with which it has ended the replica.
+// watched returns a monitored log, and the fatal errors that it has reported.
 func watched(b *brokenLog) (*WatchedLog, *[]string) {
 	b.InmemStore = raft.NewInmemStore()
 	var said []string
@@ -27,7 +27,7 @@ func watched(b *brokenLog) (*WatchedLog, *[]string) {
 	return &WatchedLog{LogStore: b, DiskWatch: disk}, &said
 }
 
-func TestLogThatHangsEndsTheReplica(t *testing.T) {
+func TestHungLogIsFatal(t *testing.T) {
 	for takes, want := range map[time.Duration]int{WriteLimit - time.Second: 0, WriteLimit + time.Second: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			w, said := watched(&brokenLog{takes: takes})
@@ -42,8 +42,9 @@ func TestLogThatHangsEndsTheReplica(t *testing.T) {
 	}
 }
 
-// A hanging write of entries silences the leader. A hanging deletion does not, because only other writes wait for it.
-func TestLogThatHangsSilencesTheLeader(t *testing.T) {
+// A hung append stops the leader's heartbeats. A hung compaction does not, because it only blocks
+// later writes.
+func TestHungLogStopsHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, said := watched(&brokenLog{takes: WriteLimit - time.Second})
 		if err := (*DiskWatch)(nil).Stalled(); err != nil {
@@ -74,8 +75,9 @@ func TestLogThatHangsSilencesTheLeader(t *testing.T) {
 	})
 }
 
-// A success in between does not count, because the disk may accept the small entry of an election and no others.
-func TestLogThatKeepsFailingEndsTheReplica(t *testing.T) {
+// A successful write does not reset the count, because the disk may accept only the small entry
+// written after an election.
+func TestRepeatedLogFailuresAreFatal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &brokenLog{}
 		w, said := watched(b)
@@ -104,7 +106,7 @@ func TestLogThatKeepsFailingEndsTheReplica(t *testing.T) {
 	})
 }
 
-func TestVotesThatCannotBeWrittenEndTheReplica(t *testing.T) {
+func TestRepeatedVoteFailuresAreFatal(t *testing.T) {
 	b, said := &brokenStable{InmemStore: raft.NewInmemStore(), fails: FailureLimit}, 0
 	voted := 0
 	w := &WatchedStable{b, &DiskWatch{
@@ -129,7 +131,7 @@ func TestVotesThatCannotBeWrittenEndTheReplica(t *testing.T) {
 	}
 }
 
-// The library refuses a second bootstrap when the first has left a term.
+// The library would reject a second bootstrap attempt if the first had stored a term.
 func TestNoBootstrapOnAFullDisk(t *testing.T) {
 	w := &WatchedStable{StableStore: raft.NewInmemStore(), DiskWatch: &DiskWatch{Space: NewSpace()}}
 	w.Space.Fill(ErrDiskFull)
@@ -144,8 +146,8 @@ func TestNoBootstrapOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A failed write may have reached the disk, for example when only its last sync has failed. If fewer entries replace
-// it, none of the old ones may remain after them.
+// A failed write may have reached the disk, for example if only its final sync failed. If fewer
+// entries replace it, none of the old ones may remain after them.
 func TestNothingIsLeftOfAFailedWrite(t *testing.T) {
 	store := raft.NewInmemStore()
 	fails := &failsAfterWriting{LogStore: store}
@@ -181,7 +183,7 @@ func TestNothingIsLeftOfAFailedWrite(t *testing.T) {
 	}
 }
 
-// brokenLog is a log whose writes take that long, and fail while fails is positive.
+// brokenLog is a log with slow writes, which fail while fails is positive.
 type brokenLog struct {
 	*raft.InmemStore
 	takes time.Duration
@@ -230,7 +232,7 @@ func (f *failsAfterWriting) StoreLogs(logs []*raft.Log) error {
 	return err
 }
 
-// One write that takes long may have a reason that is over.
+// A single slow write is discounted, because its cause may be transient.
 func TestWriteTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &brokenLog{}

@@ -6,31 +6,27 @@ import (
 	"slices"
 )
 
-// Phase says where a replica is between its first start and its departure. It is durable. Only
-// DataPath.Enter changes it:
-//
-//	phase     meaning                                                                   may become
-//	New       it belongs to no cluster                                                  Joining, Forming, Admitted
-//	Joining   as New, but it was told to join a cluster or has left one: it never       Joining, Forming, Admitted
-//	          forms a cluster alone
-//	Forming   it may have written the first entry of a new cluster                      Joining, Forming, Admitted, Member, Leaving
-//	Admitted  it belongs to a cluster, and its log is still empty                       Admitted, Member, Leaving
-//	Member    it belongs to a cluster, and its log has had entries: an empty log is     Member, Leaving
-//	          a damaged one
-//	Leaving   its next start deletes the log, and takes a new id                        Leaving, Joining
+// Phase is the durable membership state of a replica. Only DataPath.Enter changes it.
 type Phase uint8
 
-// The phases of a replica.
 const (
+	// New means that the replica belongs to no cluster.
 	New Phase = iota
+	// Joining is like New, but the replica has left a cluster or was told to join one, so it never
+	// bootstraps a cluster on its own.
 	Joining
+	// Forming means that the replica may have written the first entry of a new cluster.
 	Forming
+	// Admitted means that the replica belongs to a cluster, but its log is still empty.
 	Admitted
+	// Member means that the replica belongs to a cluster and has stored entries. From then on, an
+	// empty log is a sign of corruption.
 	Member
+	// Leaving means that the next start deletes the replica's data and gives it a new ID.
 	Leaving
 )
 
-// next holds for each phase those that may follow it.
+// next lists the phases that may follow each phase.
 var next = [...][]Phase{
 	New:      {Joining, Forming, Admitted},
 	Joining:  {Joining, Forming, Admitted},
@@ -48,8 +44,8 @@ func (p Phase) String() string {
 	return fmt.Sprintf("Phase(%d)", uint8(p))
 }
 
-// Enter changes the phase, and with it what change changes. Both become durable, or neither does.
-// It returns an error when the phase may not follow the present one. It waits for the disk.
+// Enter moves the replica to phase p and applies change, in one durable write. It returns an error
+// if p may not follow the current phase.
 func (d *DataPath) Enter(p Phase, change func(*Identity)) error {
 	return d.update(func(me *Identity) error {
 		if !slices.Contains(next[me.Phase], p) {
@@ -61,17 +57,17 @@ func (d *DataPath) Enter(p Phase, change func(*Identity)) error {
 	})
 }
 
-// The words for phases in IdentityFile are those of release 0.1.0, because that release may have to
-// read the file again.
-type phaseWords struct {
+// phaseFlags encodes a Phase in IdentityFile. It uses the fields of release 0.1.0, so that the file
+// can still be read after a rollback.
+type phaseFlags struct {
 	Forming      bool `json:"forming,omitempty"`
 	Bootstrapped bool `json:"bootstrapped"`
 	Joins        bool `json:"joins,omitempty"`
 	Reset        bool `json:"reset,omitempty"`
 }
 
-func (p Phase) words() phaseWords {
-	return phaseWords{
+func (p Phase) flags() phaseFlags {
+	return phaseFlags{
 		Forming:      p == Forming,
 		Bootstrapped: p == Member || p == Leaving,
 		Joins:        p == Joining || p == Leaving,
@@ -79,18 +75,18 @@ func (p Phase) words() phaseWords {
 	}
 }
 
-// phase returns the phase of a replica of that cluster.
-func (w phaseWords) phase(cluster string) Phase {
+// phase decodes the flags, given the stored cluster ID.
+func (f phaseFlags) phase(cluster string) Phase {
 	switch {
-	case w.Reset:
+	case f.Reset:
 		return Leaving
-	case w.Bootstrapped:
+	case f.Bootstrapped:
 		return Member
-	case w.Forming:
+	case f.Forming:
 		return Forming
 	case cluster != "":
 		return Admitted
-	case w.Joins:
+	case f.Joins:
 		return Joining
 	}
 	return New
@@ -101,8 +97,8 @@ func (i Identity) MarshalJSON() ([]byte, error) {
 	type plain Identity
 	return json.Marshal(struct {
 		plain
-		phaseWords
-	}{plain(i), i.Phase.words()})
+		phaseFlags
+	}{plain(i), i.Phase.flags()})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -110,7 +106,7 @@ func (i *Identity) UnmarshalJSON(b []byte) error {
 	type plain Identity
 	var is struct {
 		plain
-		phaseWords
+		phaseFlags
 	}
 	err := json.Unmarshal(b, &is)
 	*i = Identity(is.plain)

@@ -7,7 +7,6 @@ import (
 	"testing"
 )
 
-// The table is the one in the comment of Phase.
 func TestPhases(t *testing.T) {
 	may := map[Phase]string{
 		New:      "joining forming admitted",

@@ -14,14 +14,15 @@ import (
 	"testing"
 )
 
-// powerLoss computes what a power loss may leave of a data path. Each file is as it was last synced, under the names
-// that the folder had when that was last synced. Any of the later changes of names may be there too.
+// powerLoss computes the states in which a power failure could leave a data path. Each file has its
+// last synced content, and the directory has its last synced entries plus any of the later changes
+// to them.
 type powerLoss struct {
 	t      *testing.T
 	dir    string
-	synced map[uint64]string            // what files held, by inode
-	names  map[string]uint64            // inodes
-	check  func(left map[string]string) // by name; called for each state that might be left
+	synced map[uint64]string            // synced content, by inode
+	names  map[string]uint64            // synced directory entries, as inodes by name
+	check  func(left map[string]string) // called with each possible state, as content by name
 }
 
 // watchSyncs returns a powerLoss for which all present files are synced.
@@ -30,7 +31,7 @@ func watchSyncs(t *testing.T, d *DataPath, check func(left map[string]string)) *
 	p := &powerLoss{t: t, dir: d.Dir, synced: make(map[uint64]string), check: check}
 	p.names = p.listed()
 	for name, inode := range p.names {
-		raw, _ := os.ReadFile(filepath.Join(p.dir, name)) // a folder has no content
+		raw, _ := os.ReadFile(filepath.Join(p.dir, name)) // A directory has no content.
 		p.synced[inode] = string(raw)
 	}
 	d.fsync = p.sync
@@ -76,7 +77,7 @@ func (p *powerLoss) sync(f *os.File) error {
 	}
 	now := p.listed()
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(now)), slices.Collect(maps.Keys(p.names))) {
-		one := maps.Clone(p.names) // with one change only
+		one := maps.Clone(p.names) // Apply a single unsynced change.
 		if delete(one, name); now[name] != 0 {
 			one[name] = now[name]
 		}
@@ -95,7 +96,7 @@ func identityIn(t *testing.T, left map[string]string) Identity {
 	return is
 }
 
-// Update returns after the identity is on disk, because no incarnation may be used twice.
+// Update returns only after the identity is durable, because an incarnation must never be reused.
 func TestIdentityOutlivesAPowerLoss(t *testing.T) {
 	d, err := OpenDataPath(t.TempDir(), "r1", false)
 	if err != nil {
@@ -113,8 +114,9 @@ func TestIdentityOutlivesAPowerLoss(t *testing.T) {
 	}
 }
 
-// A data path that is reset never has its new id beside the old log, because the votes there belong to the old id.
-func TestPowerLossWhileADataPathIsMadeBlank(t *testing.T) {
+// A data path that is being reset never pairs its new ID with the old log, whose votes belong to
+// the old ID.
+func TestPowerLossDuringReset(t *testing.T) {
 	d, err := OpenDataPath(t.TempDir(), "r1", false)
 	if err != nil {
 		t.Fatal(err)
@@ -150,7 +152,7 @@ func TestPowerLossWhileADataPathIsMadeBlank(t *testing.T) {
 	if is := identityIn(t, left); is.ID == old.ID || !reflect.DeepEqual(is, want) {
 		t.Errorf("it is %+v, want %+v", is, want)
 	}
-	if delete(left, IdentityFile); len(left) != 1 { // the lock
+	if delete(left, IdentityFile); len(left) != 1 { // Only the lock file remains.
 		t.Errorf("left are %v", slices.Collect(maps.Keys(left)))
 	}
 }

@@ -10,15 +10,16 @@ import (
 	"sync"
 )
 
-// restartCheck looks for what has happened to the files of a running replica that would make its
-// next start fail. The replica itself does not notice, because it holds them open or in memory.
+// restartCheck detects changes to the files of a running replica that would make its next start
+// fail. The replica would not otherwise notice, because it keeps the files open or their content in
+// memory.
 type restartCheck struct {
 	data *DataPath
-	log  fs.FileInfo // LogFile as it was opened
+	log  fs.FileInfo // LogFile at the time it was opened
 
 	mu       sync.Mutex
-	seen     map[string]bool // the JSON files that have existed since the start
-	verified fs.FileInfo     // the state file of the last snapshot that was found sound
+	seen     map[string]bool // JSON files that have existed since startup
+	verified fs.FileInfo     // state file of the last snapshot that passed verification
 }
 
 func newRestartCheck(d *DataPath) *restartCheck {
@@ -63,7 +64,7 @@ func (c *restartCheck) checkJSON(file string) error {
 		c.seen[file] = true
 		return err
 	}
-	// The other replicas reject one that has lost its starts or its keys.
+	// The other replicas would reject a replica that has lost its start history or its keys.
 	if c.seen[file] || file == IdentityFile {
 		return err
 	}
@@ -86,14 +87,14 @@ func (c *restartCheck) checkSnapshot(newest Entry) error {
 	if newest.Index == 0 {
 		return nil
 	}
-	folders, err := c.data.snapshotFolders()
+	dirs, err := c.data.snapshotDirs()
 	if err != nil {
 		return err
 	}
 	var found string
-	for _, folder := range folders {
-		if name, ok := parseSnapshotName(folder); ok && name.term == newest.Term && name.index == newest.Index {
-			found = filepath.Join(c.data.Path(SnapshotDir), folder)
+	for _, dir := range dirs {
+		if name, ok := parseSnapshotName(dir); ok && name.term == newest.Term && name.index == newest.Index {
+			found = filepath.Join(c.data.Path(SnapshotDir), dir)
 		}
 	}
 	if found == "" {
@@ -131,7 +132,7 @@ func statWritable(path string) (fs.FileInfo, error) {
 	return f.Stat()
 }
 
-// describeFault words an error about a file without its path, which not every client may see.
+// describeFault describes a file error without the file's path, which not every client may see.
 func describeFault(file string, err error) error {
 	var system *fs.PathError
 	switch {

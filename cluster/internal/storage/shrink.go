@@ -11,12 +11,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// isLoose reports whether LogFile has so many free pages that a start writes it anew.
+// isLoose reports whether LogFile has enough free pages to be worth compacting at startup.
 func isLoose(size int64, entries int) bool { return size >= 32<<20 && size >= 4*int64(entries) }
 
-// shrink compacts LogFile if most of it is free pages, because bbolt reuses these but never gives
-// them back. entries is the size of its entries in bytes. The file keeps its owner, permissions and
-// location, or stays as it is. After an error or a crash the old file is still there.
+// shrink compacts LogFile if it consists mostly of free pages, which bbolt reuses but never
+// releases. entries is the total size of the log's entries in bytes. The file keeps its owner,
+// permissions and location. An error or a crash leaves the old file in place.
 func (d *DataPath) shrink(entries int) error {
 	path, err := platform.FollowLinks(d.Path(LogFile))
 	if err != nil {
@@ -47,7 +47,7 @@ func (d *DataPath) shrink(entries int) error {
 	return d.sync(filepath.Dir(path))
 }
 
-// copyLog writes what the log at one path has to a new file.
+// copyLog copies the content of a bbolt file to a new, compact file.
 func copyLog(from, to string) (err error) {
 	old, err := bbolt.Open(from, 0o600, readOnly())
 	if err != nil {
@@ -63,8 +63,8 @@ func copyLog(from, to string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, smaller.Close()) }()
-	const atOnce = 1 << 20 // bytes in a transaction
-	if err := bbolt.Compact(smaller, old, atOnce); err != nil {
+	const maxTxSize = 1 << 20 // bytes per transaction
+	if err := bbolt.Compact(smaller, old, maxTxSize); err != nil {
 		return fmt.Errorf("copy the log: %w", err)
 	}
 	return smaller.Sync()

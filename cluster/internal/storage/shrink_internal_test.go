@@ -24,7 +24,7 @@ func TestIsLoose(t *testing.T) {
 	}
 }
 
-// A file that cannot be copied stays, with nothing beside it.
+// If the file cannot be copied, it stays in place and no temporary file is left.
 func TestShrinkFails(t *testing.T) {
 	d := &DataPath{Dir: t.TempDir()}
 	if err := os.WriteFile(d.Path(LogFile), make([]byte, 32<<20), 0o600); err != nil { // bbolt cannot read it

@@ -26,7 +26,7 @@ func compacted(t testing.TB) string {
 	return dir
 }
 
-// onlySnapshot returns the folder of the only snapshot.
+// onlySnapshot returns the directory of the only snapshot.
 func onlySnapshot(t testing.TB, dir string) string {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(dir, storage.SnapshotDir, "*"))
@@ -70,12 +70,12 @@ func TestDamagedSnapshot(t *testing.T) {
 		},
 		"meta missing":     func(dir string) { _ = os.Remove(filepath.Join(onlySnapshot(t, dir), "meta.json")) },
 		"snapshot missing": func(dir string) { _ = os.RemoveAll(onlySnapshot(t, dir)) },
-		"folder missing":   func(dir string) { _ = os.RemoveAll(filepath.Join(dir, storage.SnapshotDir)) },
+		"dir missing":      func(dir string) { _ = os.RemoveAll(filepath.Join(dir, storage.SnapshotDir)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := trees.Copy(t, base)
 			damage(dir)
-			refuses(t, dir, "move the data path away")
+			checkRejected(t, dir, "move the data path away")
 		})
 	}
 }
@@ -84,7 +84,7 @@ func TestDamagedSnapshot(t *testing.T) {
 func TestDamagedNewestOfTwoSnapshots(t *testing.T) {
 	dir := compacted(t)
 	storagetest.Append(t, dir, fsm.CreateTopic("later"))
-	storagetest.Snapshot(t, dir, 9) // without compaction: nothing is lost
+	storagetest.Snapshot(t, dir, 9) // The log is not compacted, so nothing is lost.
 	found, err := filepath.Glob(filepath.Join(dir, storage.SnapshotDir, "*", "state.bin"))
 	if err != nil || len(found) != 2 {
 		t.Fatalf("snapshots %v, error %v", found, err)
@@ -96,12 +96,12 @@ func TestDamagedNewestOfTwoSnapshots(t *testing.T) {
 		t.Run(damage.file, func(t *testing.T) {
 			dir := trees.Copy(t, dir)
 			storagetest.Overwrite(t, filepath.Join(newestSnapshot(t, dir), damage.file), damage.content)
-			refuses(t, dir, "snapshot", "move the data path away")
+			checkRejected(t, dir, "snapshot", "move the data path away")
 		})
 	}
 }
 
-// newestSnapshot returns the folder of the snapshot with the greatest index.
+// newestSnapshot returns the directory of the snapshot with the highest index.
 func newestSnapshot(t testing.TB, dir string) string {
 	t.Helper()
 	store, err := raft.NewFileSnapshotStoreWithLogger(dir, storage.RetainSnapshots, hclog.NewNullLogger())
@@ -130,7 +130,7 @@ func TestFlippedBytesInASnapshot(t *testing.T) {
 	}
 }
 
-// A start refuses a file in place of the folder with the snapshots.
+// Startup rejects a regular file in place of the snapshot directory.
 func TestFileInPlaceOfTheSnapshots(t *testing.T) {
 	dir := storagetest.New(t)
 	if err := os.RemoveAll(filepath.Join(dir, storage.SnapshotDir)); err != nil {
@@ -139,7 +139,7 @@ func TestFileInPlaceOfTheSnapshots(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, storage.SnapshotDir), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	refuses(t, dir, "check the disk")
+	checkRejected(t, dir, "check the disk")
 }
 
 func TestSnapshotOfANewerVersion(t *testing.T) {
@@ -148,14 +148,14 @@ func TestSnapshotOfANewerVersion(t *testing.T) {
 		state[4] = 200 // the version, after RLKS
 		return state
 	})
-	refuses(t, dir, "newer version", "upgrade")
+	checkRejected(t, dir, "newer version", "upgrade")
 }
 
 // The checksum of the snapshot is right, but its fingerprint is not.
 func TestSnapshotThatContradictsItself(t *testing.T) {
 	dir := compacted(t)
 	replaceState(t, dir, func(state []byte) []byte { return bytes.Replace(state, []byte("1.3.0"), []byte("1.3.1"), 1) })
-	refuses(t, dir, "move the data path away")
+	checkRejected(t, dir, "move the data path away")
 }
 
 // replaceState changes the state in a snapshot, and updates the checksum.
@@ -179,22 +179,23 @@ func replaceState(t testing.TB, dir string, change func([]byte) []byte) {
 	})
 }
 
-// twoSnapshots returns a data path with two snapshots, whose log begins after the newer one, and the folders of both.
-func twoSnapshots(t testing.TB) (dir string, folders []string) {
+// twoSnapshots returns a data path with two snapshots and a log that begins after the newer one,
+// and the directories of both snapshots.
+func twoSnapshots(t testing.TB) (dir string, dirs []string) {
 	t.Helper()
 	dir = storagetest.New(t)
 	for n := range 2 {
 		storagetest.Append(t, dir, fsm.CreateTopic(string(rune('a'+n))))
 		storagetest.Snapshot(t, dir, 0)
-		folders = append(folders, newestSnapshot(t, dir))
+		dirs = append(dirs, newestSnapshot(t, dir))
 	}
 	storagetest.Append(t, dir, fsm.CreateTopic("c"))
-	return dir, folders
+	return dir, dirs
 }
 
 // List returns an error if the newest snapshot has vanished.
 func TestListMissesTheNewestSnapshot(t *testing.T) {
-	dir, folders := twoSnapshots(t)
+	dir, dirs := twoSnapshots(t)
 	d, err := storage.OpenDataPath(dir, "r1", false)
 	if err != nil {
 		t.Fatal(err)
@@ -205,11 +206,11 @@ func TestListMissesTheNewestSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
-	if list, err := s.Snapshots.List(); err != nil || len(list) != 1 || list[0].ID != filepath.Base(folders[1]) {
+	if list, err := s.Snapshots.List(); err != nil || len(list) != 1 || list[0].ID != filepath.Base(dirs[1]) {
 		t.Errorf("it lists %v, error %v", list, err)
 	}
-	for i := range folders {
-		if err := os.RemoveAll(folders[len(folders)-1-i]); err != nil {
+	for i := range dirs {
+		if err := os.RemoveAll(dirs[len(dirs)-1-i]); err != nil {
 			t.Fatal(err)
 		}
 		if list, err := s.Snapshots.List(); err == nil {
@@ -221,7 +222,7 @@ func TestListMissesTheNewestSnapshot(t *testing.T) {
 // The index in meta.json decides which entries are obsolete, and earlier releases give that file no
 // checksum. So it must match the name of the snapshot.
 func TestSnapshotWhoseMetaIsAltered(t *testing.T) {
-	base, folders := twoSnapshots(t)
+	base, dirs := twoSnapshots(t)
 	for name, change := range map[string][2]string{
 		"index":      {`"Index":11`, `"Index":90`},
 		"older":      {`"Index":11`, `"Index":10`},
@@ -230,7 +231,7 @@ func TestSnapshotWhoseMetaIsAltered(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := trees.Copy(t, base)
-			path := filepath.Join(dir, storage.SnapshotDir, filepath.Base(folders[1]), "meta.json")
+			path := filepath.Join(dir, storage.SnapshotDir, filepath.Base(dirs[1]), "meta.json")
 			raw, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)
@@ -240,7 +241,7 @@ func TestSnapshotWhoseMetaIsAltered(t *testing.T) {
 				t.Fatalf("%s is not in %s", change[0], raw)
 			}
 			storagetest.Overwrite(t, path, []byte(altered))
-			refuses(t, dir, "does not fit its name", "move the data path away")
+			checkRejected(t, dir, "does not match its name", "move the data path away")
 		})
 	}
 }

@@ -78,7 +78,7 @@ func (s *snapshotFiles) readState(read func(io.Reader) error) error {
 	return read(bufio.NewReader(io.NewSectionReader(f, 0, size)))
 }
 
-// finishSnapshot adds a checksum to the metadata that the library has written, and gives the
+// finishSnapshot adds a checksum to the metadata that the library has written, and transfers the
 // snapshot to the owner of the data path.
 func (d *DataPath) finishSnapshot(id string) error {
 	dir := filepath.Join(d.Path(SnapshotDir), id)

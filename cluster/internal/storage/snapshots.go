@@ -15,26 +15,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// SnapshotStore shows Raft only the newest snapshot of a data path. hashicorp/raft silently restores an older one when
-// the newest cannot be read (api.go, restoreSnapshot). With a log that begins behind the newest snapshot it would then
-// panic, or lose acknowledged entries. TestRaftTakesNoOlderSnapshot in package cluster tests the workaround.
+// SnapshotStore exposes only the newest snapshot to Raft. hashicorp/raft silently falls back to an
+// older snapshot if it cannot read the newest (api.go, restoreSnapshot). If the log has been
+// compacted past the older one, the library then panics or loses acknowledged entries.
 type SnapshotStore struct {
 	raft.SnapshotStore
 	host   host.Host
-	dir    string                  // the folder of the snapshots
-	cover  func(term uint64) error // VoteStore.cover, nil for none
-	finish func(id string) error   // DataPath.finishSnapshot, nil for none
+	dir    string
+	cover  func(term uint64) error // VoteStore.cover; may be nil
+	finish func(id string) error   // DataPath.finishSnapshot; may be nil
 
 	mu   sync.Mutex
-	last Entry // the last entry of the newest whole snapshot
+	last Entry // last entry of the newest complete snapshot
 }
 
-// newSnapshotStore returns a SnapshotStore over the store below, whose newest snapshot ends at the entry newest.
+// newSnapshotStore wraps the store below, whose newest snapshot ends at the entry newest.
 func newSnapshotStore(below raft.SnapshotStore, dir string, newest Entry) *SnapshotStore {
 	return &SnapshotStore{SnapshotStore: below, dir: dir, last: newest}
 }
 
-// Newest returns the last entry that the newest snapshot covers, the zero Entry without one.
+// Newest returns the last entry that the newest snapshot covers, or the zero Entry if there is no
+// snapshot.
 func (s *SnapshotStore) Newest() Entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,7 +64,8 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 // Open implements raft.SnapshotStore. The library verifies only the state, but a leader also sends
 // the configuration in the metadata to its followers.
 func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	if files, err := readSnapshotMeta(filepath.Join(s.dir, id)); err == nil { // Otherwise the library fails.
+	// If the metadata is unreadable, the library's Open reports the error.
+	if files, err := readSnapshotMeta(filepath.Join(s.dir, id)); err == nil {
 		if err := files.verifyMeta(); err != nil {
 			return nil, nil, fmt.Errorf("snapshot %s: %w", id, err)
 		}
@@ -71,9 +73,10 @@ func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	return s.SnapshotStore.Open(id)
 }
 
-// Create implements raft.SnapshotStore. It refuses a snapshot that is older than the newest one, because it would take
-// the registry back behind the beginning of the log. Such a snapshot was delayed. The leader finds the last entry of
-// the newest snapshot here, and goes on from there.
+// Create implements raft.SnapshotStore. It rejects a snapshot that is older than the newest one, as
+// can happen when a transfer is delayed, because restoring it would roll the registry back to
+// before the start of the log. The leader then probes this replica's log and continues after the
+// newest snapshot.
 func (s *SnapshotStore) Create(
 	version raft.SnapshotVersion,
 	index, term uint64,
@@ -102,11 +105,12 @@ type snapshotSink struct {
 	store  *SnapshotStore
 	end    Entry // the last entry that the snapshot covers
 	closed bool
-	err    error // result of the first Close, because the library returns nil from the second one
+	err    error // result of the first Close; the library returns nil from later calls
 }
 
-// Close implements raft.SnapshotSink. When it returns nil, the snapshot survives a power loss, because entries are
-// deleted afterwards. The library syncs the folder above, but not the folder of the snapshot itself.
+// Close implements raft.SnapshotSink. When it returns nil the snapshot survives a power failure,
+// which matters because the log is compacted next. The library syncs the parent directory, but not
+// the snapshot's own.
 func (s *snapshotSink) Close() error {
 	if !s.closed {
 		s.closed = true
@@ -117,12 +121,13 @@ func (s *snapshotSink) Close() error {
 
 // finish closes and syncs the snapshot, and makes it the newest one.
 func (s *snapshotSink) finish() error {
-	// The library also deletes older snapshots. On Windows that fails while one of them is sent to another replica.
+	// The library's Close also deletes older snapshots, which fails on Windows while one is being
+	// sent to another replica.
 	deleted := s.SnapshotSink.Close()
 	if deleted != nil && !platform.IsInUse(deleted) {
 		return deleted
 	}
-	if err := s.store.syncFolder(filepath.Join(s.store.dir, s.ID())); err != nil {
+	if err := s.store.syncDir(filepath.Join(s.store.dir, s.ID())); err != nil {
 		return errors.Join(deleted, fmt.Errorf("sync snapshot: %w", err))
 	}
 	if s.store.finish != nil {
@@ -139,18 +144,18 @@ func (s *snapshotSink) finish() error {
 	return nil
 }
 
-// removeRemains deletes the folders that are left of older snapshots. Those that cannot be deleted
-// yet stay until the next time.
+// removeRemains deletes the directories of partly deleted snapshots. Any that are still in use are
+// retried after the next snapshot.
 func (s *SnapshotStore) removeRemains() {
-	folders, _ := filepath.Glob(filepath.Join(s.dir, "*"))
-	for _, path := range folders {
+	dirs, _ := filepath.Glob(filepath.Join(s.dir, "*"))
+	for _, path := range dirs {
 		if isRemains(path) {
 			_ = os.RemoveAll(path)
 		}
 	}
 }
 
-// isRemains reports whether a folder is what is left of a snapshot that was deleted in part.
+// isRemains reports whether path is the directory of a partly deleted snapshot.
 func isRemains(path string) bool {
 	_, finished := parseSnapshotName(filepath.Base(path))
 	_, err := os.Stat(filepath.Join(path, snapshotMeta))
@@ -163,8 +168,8 @@ func (s *snapshotSink) Cancel() error {
 	return s.SnapshotSink.Cancel()
 }
 
-// syncFolder makes the names of the files in a folder durable.
-func (s *SnapshotStore) syncFolder(path string) error {
+// syncDir makes the entries of a directory durable.
+func (s *SnapshotStore) syncDir(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
@@ -172,16 +177,16 @@ func (s *SnapshotStore) syncFolder(path string) error {
 	return errors.Join(s.host.Sync(f), f.Close())
 }
 
-// sync makes the newest snapshot durable, because an older version may have written it without that.
+// sync makes the newest snapshot durable, since an earlier release may not have synced it.
 func (s *SnapshotStore) sync() error {
 	list, err := s.List()
 	if err != nil {
 		return err
 	}
 	for _, meta := range list {
-		if err := s.syncFolder(filepath.Join(s.dir, meta.ID)); err != nil {
+		if err := s.syncDir(filepath.Join(s.dir, meta.ID)); err != nil {
 			return err
 		}
 	}
-	return s.syncFolder(s.dir)
+	return s.syncDir(s.dir)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The newest snapshot is one that is whole and on disk.
+// A snapshot counts as the newest only once it is complete and durable.
 func TestNewestSnapshotIsWhole(t *testing.T) {
 	dir := t.TempDir()
 	store := newSnapshotStore(raft.NewInmemSnapshotStore(), dir, Entry{})
@@ -36,7 +36,7 @@ func TestNewestSnapshotIsWhole(t *testing.T) {
 	newest("while it is written", Entry{})
 	for range 2 {
 		if err := failing.Close(); err == nil {
-			t.Error("closed, though its folder is not there")
+			t.Error("closed, though its dir is not there")
 		}
 	}
 	newest("after one that failed", Entry{})
@@ -53,7 +53,7 @@ func TestNewestSnapshotIsWhole(t *testing.T) {
 	newest("after one that was cancelled", Entry{7, 3})
 }
 
-// A leader goes on taking snapshots while it sends an older one to another replica.
+// A leader can take new snapshots while it is sending an older one to a follower.
 func TestSnapshotWhileAnOlderOneIsRead(t *testing.T) {
 	dir := t.TempDir()
 	files, err := raft.NewFileSnapshotStoreWithLogger(dir, 1, hclog.NewNullLogger())
@@ -88,21 +88,21 @@ func TestSnapshotWhileAnOlderOneIsRead(t *testing.T) {
 
 func TestHiddenSnapshot(t *testing.T) {
 	for name, c := range map[string]struct {
-		folders, known []string
-		want           string
+		dirs, known []string
+		want        string
 	}{
-		"none":               {},
-		"all known":          {[]string{"2-9-5", "2-7-4"}, []string{"2-9-5", "2-7-4"}, ""},
-		"the only one":       {[]string{"2-9-5"}, nil, "2-9-5"},
-		"the newest":         {[]string{"2-9-5", "2-10-6"}, []string{"2-9-5"}, "2-10-6"},
-		"of a newer term":    {[]string{"2-9-5", "10-8-6"}, []string{"2-9-5"}, "10-8-6"},
-		"made later":         {[]string{"2-9-5", "2-9-11"}, []string{"2-9-5"}, "2-9-11"},
-		"newest of three":    {[]string{"2-9-5", "2-7-4", "2-11-6"}, []string{"2-9-5", "2-7-4"}, "2-11-6"},
-		"left of a removal":  {[]string{"2-9-5", "2-7-4"}, []string{"2-9-5"}, ""},
-		"unfinished":         {[]string{"2-9-5", "2-10-6.tmp"}, []string{"2-9-5"}, ""},
-		"somebody's folders": {[]string{"lost+found", "old", "a-b-c", "3-4", "3-4-5-6"}, nil, ""},
+		"none":              {},
+		"all known":         {[]string{"2-9-5", "2-7-4"}, []string{"2-9-5", "2-7-4"}, ""},
+		"the only one":      {[]string{"2-9-5"}, nil, "2-9-5"},
+		"the newest":        {[]string{"2-9-5", "2-10-6"}, []string{"2-9-5"}, "2-10-6"},
+		"of a newer term":   {[]string{"2-9-5", "10-8-6"}, []string{"2-9-5"}, "10-8-6"},
+		"made later":        {[]string{"2-9-5", "2-9-11"}, []string{"2-9-5"}, "2-9-11"},
+		"newest of three":   {[]string{"2-9-5", "2-7-4", "2-11-6"}, []string{"2-9-5", "2-7-4"}, "2-11-6"},
+		"left of a removal": {[]string{"2-9-5", "2-7-4"}, []string{"2-9-5"}, ""},
+		"unfinished":        {[]string{"2-9-5", "2-10-6.tmp"}, []string{"2-9-5"}, ""},
+		"somebody's dirs":   {[]string{"lost+found", "old", "a-b-c", "3-4", "3-4-5-6"}, nil, ""},
 	} {
-		if got := hiddenSnapshot(c.folders, c.known); got != c.want {
+		if got := hiddenSnapshot(c.dirs, c.known); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

@@ -11,19 +11,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// SpaceNeeded is how many bytes the disk must take before a replica with a full disk goes on. The largest entry is
-// smaller.
+// SpaceNeeded is how many bytes must fit on a full disk before the replica resumes writing. It
+// exceeds the largest entry.
 //
-// A replica with a full disk stays up, because it can still answer lookups, and because all replicas may run out
-// of space at once. Until its log takes SpaceNeeded bytes again, it is not ready, takes no changes, and does not
-// campaign. A small write proves nothing: the entry of an election often fits where larger ones do not.
+// A replica with a full disk keeps running, because it can still serve lookups and because all
+// replicas may run out of space together. Until a write of this size succeeds, it is not ready,
+// accepts no changes and does not campaign. A smaller write would prove nothing, since the entry
+// written after an election often fits when larger ones do not.
 const SpaceNeeded = 1 << 20
 
 // ErrDiskFull is returned by writes of the log while the disk is full.
 var ErrDiskFull = errors.New("the disk is full")
 
-// IsDiskFull reports whether a write failed because the disk is full or a quota is used up. It also looks at the
-// text of the error, because bbolt passes some errors of the system on as text.
+// IsDiskFull reports whether err means that the disk is full or a quota is exhausted. It also
+// checks the error's text, because bbolt does not wrap every system error.
 func IsDiskFull(err error) bool {
 	if err == nil {
 		return false
@@ -36,21 +37,23 @@ func IsDiskFull(err error) bool {
 	return false
 }
 
-// Space tells whether the disk is full. The first write that does not fit calls Fill. The owner then tries the disk,
-// and calls Clear when there is space. A nil *Space is never full.
+// Space tracks whether the disk is full. The first write that does not fit calls Fill. The owner
+// then probes the disk and calls Clear once there is space. A nil *Space is never full.
 type Space struct {
-	Filled chan struct{} // receives a value each time the disk becomes full
-	// Blocked can be received from while Raft's main loop waits for space, as often as wanted.
+	// Filled is signaled each time the disk becomes full.
+	Filled chan struct{}
+	// Blocked is ready to receive from for as long as Raft's main loop is waiting for space.
 	Blocked chan struct{}
 
 	mu     sync.Mutex
-	err    error         // of the write that did not fit; nil while there is space
-	freed  chan struct{} // closed by Clear; nil until the disk was full once
-	closed bool          // await returns at once
+	err    error         // why the disk is full; nil while there is space
+	freed  chan struct{} // closed by Clear; nil until the first Fill
+	closed bool          // makes await return immediately
 }
 
-// WarnOfWrite logs that a write to the data path has failed. It does not while the disk is full,
-// because such writes are repeated every few seconds, and another line says that the disk is full.
+// WarnOfWrite logs a failed write to the data path. It stays silent if the cause is a disk that is
+// known to be full, because that is logged once elsewhere and such writes are retried every few
+// seconds.
 func (s *Space) WarnOfWrite(log *slog.Logger, what string, err error) {
 	if s.Full() == nil || !IsDiskFull(err) {
 		log.Warn(what, "error", err)
@@ -62,7 +65,7 @@ func NewSpace() *Space {
 	return &Space{Filled: make(chan struct{}, 1), Blocked: make(chan struct{})}
 }
 
-// Full returns the error of the write that did not fit, nil while there is space.
+// Full returns the error of the write that did not fit, or nil while there is space.
 func (s *Space) Full() error {
 	if s == nil {
 		return nil
@@ -79,7 +82,8 @@ func (s *Space) Fill(err error) {
 	if s.err != nil || s.closed {
 		return
 	}
-	s.err, s.freed = err, make(chan struct{})
+	s.err = err
+	s.freed = make(chan struct{})
 	select {
 	case s.Filled <- struct{}{}:
 	default:
@@ -96,7 +100,7 @@ func (s *Space) Clear() {
 	}
 }
 
-// Close ends all waiting for space, now and later, because the replica closes.
+// Close releases all current and future waiters, so that the replica can shut down.
 func (s *Space) Close() {
 	s.mu.Lock()
 	s.closed = true
@@ -104,8 +108,8 @@ func (s *Space) Close() {
 	s.Clear()
 }
 
-// await blocks until there is space, and returns false when the replica closes. Only Raft's main loop calls it. That
-// loop stands still meanwhile, as if the process were paused.
+// await blocks until there is space, and returns false if the replica is shutting down. Only Raft's
+// main loop calls it, so to the other replicas this one looks paused meanwhile.
 func (s *Space) await() bool {
 	if s == nil {
 		return false
@@ -126,7 +130,7 @@ func (s *Space) await() bool {
 	return !s.closed
 }
 
-// SpaceGuard refuses to write entries while the disk is full. It returns ErrDiskFull then.
+// SpaceGuard rejects log writes with ErrDiskFull while the disk is full.
 type SpaceGuard struct {
 	raft.LogStore
 	Space *Space
@@ -143,8 +147,8 @@ func (l *SpaceGuard) StoreLogs(entries []*raft.Log) error {
 	return l.LogStore.StoreLogs(entries)
 }
 
-// DeleteRange implements raft.LogStore. While the disk is full it keeps the end of the log, because the entries that
-// are to replace it would not fit.
+// DeleteRange implements raft.LogStore. It rejects truncation while the disk is full, because the
+// replacement entries would not fit.
 func (l *SpaceGuard) DeleteRange(first, last uint64) error {
 	if l.Space.Full() != nil {
 		if end, err := l.LastIndex(); err != nil || last >= end {
@@ -154,11 +158,11 @@ func (l *SpaceGuard) DeleteRange(first, last uint64) error {
 	return l.LogStore.DeleteRange(first, last)
 }
 
-// spaceKey is the key under which TrySpace writes, beside the term and the vote.
+// spaceKey is the key in the stable store that TrySpace writes to.
 var spaceKey = []byte("room")
 
-// TrySpace writes SpaceNeeded bytes into the file of the log and removes them again. It returns the error of the disk,
-// and blocks as long as the disk does.
+// TrySpace probes the disk by writing SpaceNeeded bytes to LogFile and deleting them again. It
+// blocks if the disk hangs.
 func (s *Stores) TrySpace() error {
 	return errors.Join(s.synced.Set(spaceKey, make([]byte, SpaceNeeded)), s.synced.Set(spaceKey, nil))
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// A write that waits for space continues when there is some, and returns when the replica closes.
+// A write that waits for space resumes when there is some, and returns when the replica shuts down.
 func TestWaitingForSpace(t *testing.T) {
 	d := NewSpace()
 	if !d.await() {
@@ -19,7 +19,7 @@ func TestWaitingForSpace(t *testing.T) {
 		d.Fill(syscall.ENOSPC)
 		done := make(chan bool)
 		go func() { done <- d.await() }()
-		<-d.Blocked // it waits
+		<-d.Blocked
 		if ends {
 			d.Close()
 		} else {
@@ -35,7 +35,7 @@ func TestWaitingForSpace(t *testing.T) {
 	}
 }
 
-func TestWhatIsAFullDisk(t *testing.T) {
+func TestIsDiskFull(t *testing.T) {
 	cases := map[error]bool{ErrDiskFull: true, &fs.PathError{Op: "write", Err: syscall.EIO}: false}
 	for _, err := range platform.FullErrors() {
 		cases[&fs.PathError{Op: "write", Err: err}], cases[fmt.Errorf("file resize error: %s", err)] = true, true

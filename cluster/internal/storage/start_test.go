@@ -26,7 +26,8 @@ func TestNewDataPathIsMadeWithItsParents(t *testing.T) {
 	}
 }
 
-// A data path that belongs to a cluster keeps its name. A new hostname changes nothing, and another -name is refused.
+// A member of a cluster keeps its name: a new hostname is ignored, and a different -name is
+// rejected.
 func TestNameIsRemembered(t *testing.T) {
 	dir := storagetest.New(t)
 	d, err := storage.OpenDataPath(dir, "other", false)
@@ -44,25 +45,25 @@ func TestNameIsRemembered(t *testing.T) {
 	if err == nil {
 		t.Fatal("the replica was renamed")
 	}
-	checkRefusal(t, err, before, dir, `"r1"`, `"other"`, "-name r1", "-data-path")
+	checkRejection(t, err, before, dir, `"r1"`, `"other"`, "-name r1", "-data-path")
 }
 
-func TestDataPathInUseIsRefused(t *testing.T) {
+func TestDataPathInUseIsRejected(t *testing.T) {
 	dir := storagetest.New(t)
 	d, err := storage.OpenDataPath(dir, "r1", false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// flock belongs to an open file, so that a second one in this process is refused as well.
-	refuses(t, dir, "in use", "stop that one", "-data-path")
+	// flock locks belong to the open file, so a second open within this process is rejected too.
+	checkRejected(t, dir, "in use", "stop that process", "-data-path")
 	d.Close()
 	if err := start(dir); err != nil {
 		t.Error(err)
 	}
 }
 
-// A file in place of the folder cannot be written to, not even by root.
-func TestDataPathThatIsNoFolder(t *testing.T) {
+// A regular file in place of the directory makes writes fail even for root.
+func TestDataPathIsNotADirectory(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, []byte("precious"), 0o644); err != nil {
 		t.Fatal(err)
@@ -74,7 +75,7 @@ func TestDataPathThatIsNoFolder(t *testing.T) {
 			if err == nil {
 				t.Fatal("it was taken")
 			}
-			if text := err.Error(); !strings.Contains(text, path) || !strings.Contains(text, "cannot be made") ||
+			if text := err.Error(); !strings.Contains(text, path) || !strings.Contains(text, "cannot be created") ||
 				!strings.Contains(text, "choose another -data-path") {
 				t.Error(text)
 			}
@@ -85,7 +86,7 @@ func TestDataPathThatIsNoFolder(t *testing.T) {
 	}
 }
 
-// A folder in place of a file cannot be written to, not even by root.
+// A directory in place of a file makes writes fail even for root.
 func TestDataPathThatIsNotWritable(t *testing.T) {
 	for _, name := range []string{storage.LockFile, storage.IdentityFile + ".tmp"} {
 		t.Run(name, func(t *testing.T) {
@@ -93,13 +94,12 @@ func TestDataPathThatIsNotWritable(t *testing.T) {
 			if err := os.Mkdir(filepath.Join(dir, name), 0o755); err != nil {
 				t.Fatal(err)
 			}
-			refuses(t, dir, "choose another -data-path")
+			checkRejected(t, dir, "choose another -data-path")
 		})
 	}
 }
 
-// A user other than root may lack the right to write to the folder.
-func TestDataPathWithoutRightToWrite(t *testing.T) {
+func TestDataPathWithoutWritePermission(t *testing.T) {
 	if os.Geteuid() == 0 {
 		t.Log("root may write anywhere: TestDataPathThatIsNotWritable stands in")
 		return
@@ -109,7 +109,7 @@ func TestDataPathWithoutRightToWrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.Chmod(dir, 0o755) })
-	refuses(t, dir, "not writable", "-data-path")
+	checkRejected(t, dir, "not writable", "-data-path")
 }
 
 func TestDamagedIdentity(t *testing.T) {
@@ -136,7 +136,7 @@ func TestDamagedIdentity(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, storage.IdentityFile), []byte(c.content), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			refuses(t, dir, c.advice)
+			checkRejected(t, dir, c.advice)
 		})
 	}
 }
@@ -152,7 +152,7 @@ func TestMissingIdentityBesideALog(t *testing.T) {
 					}
 				}
 			}
-			refuses(t, dir, kept, storage.IdentityFile, "move the data path away")
+			checkRejected(t, dir, kept, storage.IdentityFile, "move the data path away")
 		})
 	}
 }
@@ -168,7 +168,7 @@ func TestHalfWrittenIdentityIsIgnored(t *testing.T) {
 	}
 }
 
-// An unfinished snapshot is removed by a start. A start that is refused leaves it.
+// A successful start deletes an incomplete snapshot, but a rejected start leaves it.
 func TestLeftoversOfSnapshotsAreRemoved(t *testing.T) {
 	dir := storagetest.New(t)
 	left := filepath.Join(dir, storage.SnapshotDir, "2-9-1234.tmp")
@@ -180,7 +180,7 @@ func TestLeftoversOfSnapshotsAreRemoved(t *testing.T) {
 	}
 	damaged := trees.Copy(t, dir)
 	storagetest.RewriteLog(t, damaged, func(raw []byte) []byte { return raw[:100] })
-	refuses(t, damaged)
+	checkRejected(t, damaged)
 	d, err := storage.OpenDataPath(dir, "r1", false)
 	if err != nil {
 		t.Fatal(err)

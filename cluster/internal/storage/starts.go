@@ -9,26 +9,30 @@ import (
 )
 
 const (
-	startsFormat = 1 // of StartsFile
+	// startsFormat is the format version of StartsFile.
+	startsFormat = 1
 	// MaxStarts is the number of starts whose nonces a data path keeps.
 	MaxStarts = 32
 )
 
-// Start identifies one start of a replica. The nonce distinguishes it from a start of a copy of the data path, which
-// has the same number. Release 0.1.0 does not count its starts; it has the zero Start.
+// Start identifies one start of a replica. The nonce distinguishes it from the start of a copy of
+// the data path, which has the same number. Replicas of release 0.1.0 do not count their starts and
+// report the zero Start.
 type Start struct {
 	Number uint64 `json:"start"` // 1 for the first start
-	Nonce  uint32 `json:"nonce"` // random
+	Nonce  uint32 `json:"nonce"`
 }
 
-// Starts holds the newest Start of a replica, and those that it descends from. A copy of a data
-// path goes on counting, but it does not descend from later starts of the original.
+// Starts is the recent start history of a data path. A copy of the data path keeps counting, but
+// its history lacks the later starts of the original.
 type Starts struct {
-	Count  uint64   `json:"start"`  // number of the newest one
-	Nonces []uint32 `json:"nonces"` // of the newest starts, at most MaxStarts; the last one is that of the newest
+	// Count is the number of the newest start.
+	Count uint64 `json:"start"`
+	// Nonces holds the nonces of the last MaxStarts starts, oldest first.
+	Nonces []uint32 `json:"nonces"`
 }
 
-// NewestStart returns the newest one, or the zero Start.
+// NewestStart returns the newest start, or the zero Start if there is none.
 func (s Starts) NewestStart() Start {
 	if s.Count == 0 || len(s.Nonces) == 0 {
 		return Start{}
@@ -36,7 +40,7 @@ func (s Starts) NewestStart() Start {
 	return Start{s.Count, s.Nonces[len(s.Nonces)-1]}
 }
 
-// Nonce returns the nonce of a start, or false when it is not among those kept.
+// Nonce returns the nonce of a start, or false if that start is not in the history.
 func (s Starts) Nonce(start uint64) (uint32, bool) {
 	if start > s.Count || s.Count-start >= uint64(len(s.Nonces)) {
 		return 0, false
@@ -44,13 +48,13 @@ func (s Starts) Nonce(start uint64) (uint32, bool) {
 	return s.Nonces[uint64(len(s.Nonces))-1-(s.Count-start)], true
 }
 
-// Includes reports whether other is the newest start or an earlier one that is kept.
+// Includes reports whether other is in the history.
 func (s Starts) Includes(other Start) bool {
 	nonce, kept := s.Nonce(other.Number)
 	return kept && nonce == other.Nonce
 }
 
-// Next returns the starts as of the next one, which has a new nonce.
+// Next returns the history with one more start, which has a new nonce.
 func (s Starts) Next() Starts {
 	var nonce [4]byte
 	_, _ = rand.Read(nonce[:]) // never fails
@@ -58,22 +62,22 @@ func (s Starts) Next() Starts {
 	return Starts{s.Count + 1, all[max(0, len(all)-MaxStarts):]}
 }
 
-// startsContent is the content of StartsFile. It is not part of IdentityFile, because release 0.1.0
-// drops unknown fields when it writes that file. After a downgrade and an upgrade the count would
-// begin again.
+// startsContent is the content of StartsFile. It is separate from IdentityFile because release
+// 0.1.0 drops unknown fields when it rewrites that file, so a rollback would reset the count.
 type startsContent struct {
 	Format int    `json:"format"`
 	ID     string `json:"id"`
 	Starts
 }
 
-// CountStart counts this start, writes that to disk, and returns the Starts. It must be called before anything is sent
-// to another replica.
+// CountStart durably records this start and returns the history. It must be called before anything
+// is sent to another replica.
 func (d *DataPath) CountStart() (Starts, error) {
 	var known startsContent
 	_, err := readJSON(d.Path(StartsFile), &known)
 	switch {
-	case errors.Is(err, fs.ErrNotExist): // new, or of release 0.1.0
+	// The data path is new, or was last used by release 0.1.0.
+	case errors.Is(err, fs.ErrNotExist):
 	case known.Format > startsFormat:
 		return Starts{}, d.tooNew(StartsFile, err)
 	case err != nil:
@@ -81,7 +85,8 @@ func (d *DataPath) CountStart() (Starts, error) {
 	case known.Format < 1 || len(known.Nonces) == 0:
 		return Starts{}, d.unusable(StartsFile, errors.New("a field is missing"))
 	}
-	if known.ID != d.ID { // written before a Reset gave the data path a new id
+	// The file predates a reset, which gave the data path a new ID.
+	if known.ID != d.ID {
 		known = startsContent{}
 	}
 	now := startsContent{Format: startsFormat, ID: d.ID, Starts: known.Next()}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Each start counts on. The count begins again when the data path has got a new id.
+// Each start increments the count, which restarts when the data path gets a new ID.
 func TestStartsAreCounted(t *testing.T) {
 	dir := t.TempDir()
 	begin := func() Starts {

@@ -11,28 +11,37 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// RetainSnapshots is the number of snapshots that stay on disk. Raft only uses the newest; the other is for operators.
+// RetainSnapshots is the number of snapshots kept on disk. Raft uses only the newest; the other is
+// for operators.
 const RetainSnapshots = 2
 
 // Stores holds the log, the term, the votes and the snapshots of an open data path.
 type Stores struct {
-	Bolt      *raftboltdb.BoltStore // LogFile
-	Counted   *CountedLog           // the entries of Bolt
-	Log       raft.LogStore         // an AnchoredLog over Counted
-	Stable    *VoteStore            // the term and the last vote
+	// Bolt is the database in LogFile.
+	Bolt *raftboltdb.BoltStore
+	// Counted tracks the size of the entries in Bolt.
+	Counted *CountedLog
+	// Log is an AnchoredLog on top of Counted.
+	Log raft.LogStore
+	// Stable holds the term and the last vote.
+	Stable    *VoteStore
 	Snapshots *SnapshotStore
-	Space     *Space        // tells whether the disk is full
-	Found     LogState      // state of the data path when it was opened
-	RaftLog   raft.LogStore // Log with the DiskWatch that Raft writes through; the owner sets it when it starts Raft
+	// Space tracks whether the disk is full.
+	Space *Space
+	// Found is the state of the data path when it was opened.
+	Found LogState
+	// RaftLog is the monitored view of Log that Raft writes to. The owner sets it when it starts
+	// Raft.
+	RaftLog raft.LogStore
 
 	synced  *syncedBolt
 	logPath string
 	restart *restartCheck
 }
 
-// OpenStores verifies the log and the newest snapshot of a data path, and opens them. It reads all
-// of both, so it may take seconds. Before both are found sound it changes nothing. The caller must
-// call Close. Errors about the content wrap ErrData and end with advice.
+// OpenStores verifies the log and the newest snapshot of a data path, and opens them. It reads both
+// in full, which can take seconds, and writes nothing until both have passed. The caller must call
+// Close. Errors about the content wrap ErrData and end with advice for the operator.
 func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 	contents, err := d.Verify()
 	if err != nil {
@@ -41,7 +50,7 @@ func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 	found := contents.LogState
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(d.Dir, RetainSnapshots, logger)
 	if err != nil {
-		return nil, DataError(d.Dir, "cannot keep snapshots: %w: %s", err, CheckDisk)
+		return nil, DataError(d.Dir, "cannot open the snapshot store: %w: %s", err, CheckDisk)
 	}
 	s := &Stores{
 		logPath:   d.Path(LogFile),
@@ -68,7 +77,7 @@ func (s *Stores) Close() error {
 	return errors.Join(s.Stable.close(), s.Bolt.Close())
 }
 
-// openLog opens LogFile, and the stores over it.
+// openLog opens LogFile and builds the stores on top of it.
 func (s *Stores) openLog(d *DataPath) (err error) {
 	defer func() {
 		if p := recover(); p != nil { // bbolt panics when its free list is corrupt
@@ -79,8 +88,8 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 		Path: d.Path(LogFile),
 		BoltOptions: &bbolt.Options{
 			Timeout: lockTimeout,
-			// The free list is rebuilt at each start instead of written with each commit, because it is long after
-			// a burst of entries was compacted.
+			// Rebuild the freelist at startup instead of writing it with every commit, because it
+			// is long after a burst of entries has been compacted.
 			NoFreelistSync: true,
 			FreelistType:   bbolt.FreelistMapType,
 		},
@@ -88,7 +97,7 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 	if err != nil {
 		advice := moveAway
 		if errno := syscall.Errno(0); errors.As(err, &errno) {
-			advice = CheckDisk // the file may be sound
+			advice = CheckDisk // The file may be intact.
 		}
 		return DataError(d.Dir, "cannot open %s: %w: %s", LogFile, err, advice)
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// A replica that has no entry and has never voted may form a cluster, whatever term a crash has
-// left. Else it has to remember its term.
-func TestWhatIsLeftOfABootstrap(t *testing.T) {
+// A replica that has no entries and has never voted may bootstrap, whatever term a crash left
+// behind. Any other replica must remember its term.
+func TestInterruptedBootstrap(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(t *testing.T, s *Stores) error
-		want   uint64 // the term
+		want   uint64 // expected term
 	}{
 		"nothing": {func(*testing.T, *Stores) error { return nil }, 0},
 		"a term": {func(_ *testing.T, s *Stores) error {
@@ -68,7 +68,7 @@ func openStores(t testing.TB, d *DataPath) *Stores {
 	return s
 }
 
-// writeSnapshot writes a snapshot of the first entry, which is of the term given.
+// writeSnapshot writes a snapshot that ends at entry 1 with the given term.
 func writeSnapshot(to *SnapshotStore, term uint64) error {
 	registry := fsm.New()
 	if _, err := registry.Apply(1, fsm.EncodeCommands()); err != nil {

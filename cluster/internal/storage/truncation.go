@@ -7,25 +7,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TruncationWatch ends the replica when the end of its log was removed for entries of a newer leader, but these cannot
-// be written.
+// TruncationWatch shuts the replica down if its log was truncated to make way for a new leader's
+// entries and those entries cannot be written.
 //
-// hashicorp/raft still counts the removed entries then (raft.go, appendEntries, has a TODO about it). As a follower it
-// refuses every leader from then on. As leader it would leave a hole in the log, after which the replica could never
-// start again. A restart corrects what the library has in memory. TestWriteFailsAfterATruncation in package cluster
-// shows the fault.
+// hashicorp/raft keeps counting the truncated entries in that case (raft.go, appendEntries). As a
+// follower, the replica would reject every leader from then on. As a leader, it would leave a hole
+// in its log and could never start again. A restart reloads the library's state from disk.
 type TruncationWatch struct {
 	raft.LogStore
-	Dir       string      // the data path, for messages
-	Failed    func(error) // is called with the reason why the replica must end; must not block
-	Space     *Space      // is waited for when the disk is full; nil ends the replica at once
-	truncated atomic.Bool // the end of the log was removed, and nothing was written since
+	// Dir is the data path, which appears in error messages.
+	Dir string
+	// Failed is called with the reason for shutting down. It must not block.
+	Failed func(error)
+	// Space is waited on when the disk is full. If it is nil, a full disk is fatal too.
+	Space *Space
+	// truncated is set from a truncation until the next successful append.
+	truncated atomic.Bool
 }
 
-// DeleteRange implements raft.LogStore. A deletion that returns an error may have happened all the same.
+// DeleteRange implements raft.LogStore. A deletion that returns an error may still have taken
+// effect.
 func (w *TruncationWatch) DeleteRange(first, last uint64) error {
 	if end, err := w.LastIndex(); err == nil && last < end {
-		return w.LogStore.DeleteRange(first, last) // a compaction
+		return w.LogStore.DeleteRange(first, last) // This is a compaction.
 	}
 	w.truncated.Store(true)
 	return w.check(w.retry(func() error { return w.LogStore.DeleteRange(first, last) }))
@@ -43,8 +47,7 @@ func (w *TruncationWatch) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// retry repeats a write each time that there is space again, if the end of the log was removed before. It blocks while
-// the disk is full.
+// retry runs write. After a truncation, it waits out a full disk and tries again.
 func (w *TruncationWatch) retry(write func() error) error {
 	for {
 		err := write()
@@ -54,13 +57,13 @@ func (w *TruncationWatch) retry(write func() error) error {
 	}
 }
 
-// check returns the error of a write, and ends the replica if the end of the log was removed before.
+// check returns err, and shuts the replica down if the failed write followed a truncation.
 func (w *TruncationWatch) check(err error) error {
 	if err != nil && w.truncated.Load() {
 		w.Failed(
 			fmt.Errorf(
-				"data path %s: log store: cannot replace entries that were overruled (%w); this replica ends, because "+
-					"only a start reads what its log has now: %s", w.Dir, err, makeRoom))
+				"data path %s: log store: cannot replace truncated entries (%w); shutting down because "+
+					"the log must be reloaded: %s", w.Dir, err, makeRoom))
 	}
 	return err
 }

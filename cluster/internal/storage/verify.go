@@ -19,9 +19,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// Verify reads the whole log and the newest snapshot. It writes nothing. It runs before anything is
-// opened for writing, because the libraries would panic on damaged files or continue without a part
-// of them. Errors wrap ErrData.
+// Verify reads and checks the whole log and the newest snapshot, without writing. It runs before
+// anything is opened for writing, because the libraries would panic on a corrupt file or silently
+// skip part of it. Errors wrap ErrData.
 func (d *DataPath) Verify() (*Contents, error) {
 	snapshot, err := d.verifySnapshots()
 	if err != nil {
@@ -56,7 +56,7 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 		return LogState{}, err
 	}
 	if info.Size() == 0 && d.current.Phase != Member {
-		return LogState{}, nil // the first start was cut short
+		return LogState{}, nil // The first start was interrupted.
 	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -65,11 +65,12 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 		}
 	}()
 	pages, err := verifyPages(path, info.Size())
-	if err != nil || (len(pages.buckets) == 0 && d.current.Phase != Member) { // the first start was cut short
+	// A file without buckets is left by a first start that was interrupted.
+	if err != nil || (len(pages.buckets) == 0 && d.current.Phase != Member) {
 		return LogState{}, err
 	}
 	if !slices.Equal(pages.buckets, []string{confBucket, logsBucket}) {
-		return LogState{}, fmt.Errorf("it has the buckets %.20q", pages.buckets[:min(len(pages.buckets), 3)])
+		return LogState{}, fmt.Errorf("unexpected buckets %.20q", pages.buckets[:min(len(pages.buckets), 3)])
 	}
 	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: readOnly()})
 	if err != nil {
@@ -91,8 +92,8 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 	return state, err
 }
 
-// Damaged returns an error that wraps ErrData and says that a part of the data path is damaged or cannot be read. what
-// names the part. The advice depends on err.
+// Damaged returns an error that wraps ErrData and reports that the part of the data path named by
+// what is corrupt or unreadable. The advice depends on err.
 func (d *DataPath) Damaged(what string, err error) error {
 	if unreachable(err) {
 		return DataError(d.Dir, "%s cannot be read (%w): %s", what, err, CheckDisk)
@@ -100,7 +101,7 @@ func (d *DataPath) Damaged(what string, err error) error {
 	return DataError(d.Dir, "%s is truncated or corrupt (%w): %s", what, err, moveAway)
 }
 
-// unreachable reports whether err means that the data could not be read, although it may be sound.
+// unreachable reports whether err means that the data is inaccessible, but possibly intact.
 func unreachable(err error) bool {
 	for _, reason := range append(platform.AccessErrors(), bolterrors.ErrTimeout) {
 		if errors.Is(err, reason) {
@@ -113,11 +114,11 @@ func unreachable(err error) bool {
 // readOnly returns the options with which Verify opens LogFile.
 func readOnly() *bbolt.Options { return &bbolt.Options{ReadOnly: true, Timeout: lockTimeout} }
 
-// lockTimeout bounds the wait for bbolt's own file lock. No other process of ours holds it, because the data path is
-// locked.
+// lockTimeout bounds the wait for bbolt's own file lock. No other replica can hold that lock,
+// because the data path is locked.
 const lockTimeout = time.Second
 
-// verifyPages verifies the structure of the file, before bbolt gets to see it.
+// verifyPages verifies the structure of the file before bbolt opens it.
 func verifyPages(path string, size int64) (found pages, err error) {
 	if size == 0 {
 		return found, errors.New("it is empty")
@@ -146,7 +147,7 @@ const (
 // pages is the result of verifyPages.
 type pages struct {
 	buckets []string
-	entries []span // indexes of the entries, without terms
+	entries []span // the index ranges of the entries, without terms
 }
 
 // add adds the key of the next entry.

@@ -34,7 +34,7 @@ func (d *DataPath) verifySnapshots() (*snapshotFiles, error) {
 // newestSnapshot returns the snapshot that the library will restore, or nil if there is none. It
 // returns an error if damaged metadata would make the library choose the wrong one.
 func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
-	folders, err := d.snapshotFolders()
+	dirs, err := d.snapshotDirs()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -44,14 +44,14 @@ func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
 	var newest *snapshotFiles
 	var newestName snapshotName
 	var known []string
-	for _, folder := range folders {
-		s, err := readSnapshotMeta(filepath.Join(d.Path(SnapshotDir), folder))
-		if err != nil || strings.HasSuffix(folder, tempSuffix) {
+	for _, dir := range dirs {
+		s, err := readSnapshotMeta(filepath.Join(d.Path(SnapshotDir), dir))
+		if err != nil || strings.HasSuffix(dir, tempSuffix) {
 			continue // The library skips it too.
 		}
 		name, ok := parseSnapshotName(s.ID)
 		if !ok || name.term != s.Term || name.index != s.Index {
-			return nil, d.Damaged("snapshot "+folder, errors.New("its meta.json does not fit its name"))
+			return nil, d.Damaged("snapshot "+dir, errors.New("its meta.json does not match its name"))
 		}
 		known = append(known, s.ID)
 		if newest == nil || name.compare(newestName) > 0 {
@@ -59,7 +59,7 @@ func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
 			s.dir = filepath.Join(d.Path(SnapshotDir), s.ID) // The library opens a snapshot by its ID.
 		}
 	}
-	if hidden := hiddenSnapshot(folders, known); hidden != "" {
+	if hidden := hiddenSnapshot(dirs, known); hidden != "" {
 		if _, err = readSnapshotMeta(filepath.Join(d.Path(SnapshotDir), hidden)); !unreachable(err) {
 			err = errors.New("its meta.json cannot be read")
 		}
@@ -81,8 +81,8 @@ func CheckSnapshot(from io.Reader, end uint64) error {
 	return nil
 }
 
-// snapshotFolders returns the names of the folders in SnapshotDir, finished snapshots or not.
-func (d *DataPath) snapshotFolders() ([]string, error) {
+// snapshotDirs returns the names of the directories in SnapshotDir, including incomplete snapshots.
+func (d *DataPath) snapshotDirs() ([]string, error) {
 	entries, err := os.ReadDir(d.Path(SnapshotDir))
 	if err != nil {
 		return nil, DataError(d.Dir, "cannot read %s: %w: %s", SnapshotDir, err, CheckDisk)
@@ -96,12 +96,12 @@ func (d *DataPath) snapshotFolders() ([]string, error) {
 	return names, nil
 }
 
-// snapshotName is the parsed name of a snapshot's folder. The library orders the snapshots by it.
+// snapshotName is the parsed name of a snapshot's directory, by which the library orders snapshots.
 type snapshotName struct{ term, index, made uint64 }
 
-// parseSnapshotName parses the name of a folder. It returns false unless the folder is a finished snapshot.
-func parseSnapshotName(folder string) (n snapshotName, ok bool) {
-	parts := strings.Split(folder, "-")
+// parseSnapshotName parses a directory name, and returns false unless it names a complete snapshot.
+func parseSnapshotName(dir string) (n snapshotName, ok bool) {
+	parts := strings.Split(dir, "-")
 	if len(parts) != 3 {
 		return n, false
 	}
@@ -119,10 +119,10 @@ func (n snapshotName) compare(o snapshotName) int {
 	return cmp.Or(cmp.Compare(n.term, o.term), cmp.Compare(n.index, o.index), cmp.Compare(n.made, o.made))
 }
 
-// hiddenSnapshot returns a folder that is newer than all known snapshots, "" for none. The library
-// passes over it, because its meta.json cannot be read. Older such folders are the remains of
-// removed snapshots.
-func hiddenSnapshot(folders, known []string) string {
+// hiddenSnapshot returns a directory that is newer than all known snapshots, or "". The library
+// would skip it because its meta.json is unreadable. Older unreadable directories are just partly
+// deleted snapshots.
+func hiddenSnapshot(dirs, known []string) string {
 	newest, all := snapshotName{}, make(map[string]bool)
 	for _, k := range known {
 		all[k] = true
@@ -130,7 +130,7 @@ func hiddenSnapshot(folders, known []string) string {
 			newest = n
 		}
 	}
-	for _, f := range folders {
+	for _, f := range dirs {
 		if n, ok := parseSnapshotName(f); ok && !all[f] && n.compare(newest) > 0 {
 			return f
 		}

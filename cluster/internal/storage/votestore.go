@@ -14,37 +14,37 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// termsAhead is how far the ceiling is above the term when it is set.
+// termsAhead is how far above the current term a new ceiling is set.
 const termsAhead = 1024
 
-// VoteStore keeps the current term and the last vote in VotesFile. A vote costs one write and one
-// sync, because each of them delays an election.
+// VoteStore keeps the current term and the last vote in VotesFile. A vote takes one write and one
+// sync, because every sync delays an election.
 //
-// hashicorp/raft writes the term, the term of the vote and the candidate one after another.
-// VoteStore keeps the first two in memory and writes all three with the candidate. So no crash
-// combines the new term with the old candidate (issue 661 of the library, see
-// TestPlainVoteGoesToAStaleCandidate in package librarybugs). A term without a vote is written only
-// by SaveTerm. DESIGN.md explains why that is safe.
+// hashicorp/raft stores the term, the term of the vote and the candidate in separate calls.
+// VoteStore buffers the first two and writes all three together, so a crash cannot pair the new
+// term with the old candidate (issue 661 of the library; see TestPlainVoteGoesToAStaleCandidate in
+// package librarybugs). Only SaveTerm writes a term without a vote. DESIGN.md explains why that is
+// safe.
 //
-// LogFile has a term too, the ceiling. It is greater than each term in VotesFile. If that file is
-// missing, damaged or older than LogFile, the ceiling becomes the current term: this replica has
-// voted in no term from there on. So an older program, which knows only LogFile, may also run on
-// this data path at any time. A stop replaces the ceiling by the term, see Retire.
+// LogFile also stores a term, the ceiling, which is higher than any term in VotesFile. If VotesFile
+// is missing, corrupt or older than LogFile, the replica resumes at the ceiling, a term in which it
+// cannot have voted. An earlier release, which reads only LogFile, is therefore always safe to run
+// on this data path. A clean shutdown replaces the ceiling with the real term; see Retire.
 type VoteStore struct {
 	data  *DataPath
-	below raft.StableStore     // LogFile, with the ceiling and with the votes of older programs
-	sync  func(*os.File) error // host.SyncData, which tests replace
+	below raft.StableStore     // LogFile, which holds the ceiling and the votes of earlier releases
+	sync  func(*os.File) error // host.SyncData, except in tests
 
-	writing  await.Mutex // held during a write, and guards the next two
+	writing  await.Mutex // serializes writes; guards file and sequence
 	file     *os.File    // nil until the first write
-	sequence uint64      // of the newest record on disk, 0 unless the file is there and valid
+	sequence uint64      // sequence number of the newest record; 0 without a valid file
 
-	mu      sync.Mutex    // guards what follows
-	now     ballot        // what Raft has stored
+	mu      sync.Mutex    // guards the fields below
+	now     ballot        // the state as Raft sees it
 	saved   uint64        // term of the newest record on disk
-	next    uint64        // term of the vote whose candidate comes next, 0 for none
+	next    uint64        // term of the vote in progress, or 0
 	failed  uint64        // term of the newest vote that could not be written
-	settled chan struct{} // closed when a vote was written, or could not be
+	settled chan struct{} // closed when the write of a vote completes or fails
 }
 
 // The keys that hashicorp/raft uses (raft.go).
@@ -56,12 +56,12 @@ var (
 // termKey is the key of the current term. The name is hashicorp/raft's (raft.go).
 const termKey = "CurrentTerm"
 
-// voteKey is where programs that write votes to LogFile keep theirs: the term as 8 bytes, big
-// endian, then the candidate.
+// voteKey is where earlier releases store their vote in LogFile: the term as 8 big-endian bytes,
+// followed by the candidate.
 var voteKey = []byte("LastVote")
 
-// openVotes reads the term and the last vote of a data path, and writes nothing. below is its
-// LogFile, and log what was found there.
+// openVotes reads the term and the last vote of a data path, without writing. below is the stable
+// store in LogFile, and log is the verified state of that file.
 func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, error) {
 	v := &VoteStore{data: d, below: below, sync: d.Host.SyncData, settled: make(chan struct{})}
 	older, err := readOlderBallot(below)
@@ -74,22 +74,29 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 	}
 	b, sequence, damaged := newestBallot(raw)
 	switch v.now = older; {
-	case err != nil || older.votedIn > b.votedIn: // an older program has voted last
-	case damaged != nil: // the vote that is lost was in a term below the ceiling
-		v.now.votedIn, v.now.candidate = max(older.ceiling, 1)-1, ""
+	// The last vote, if any, was cast by an earlier release.
+	case err != nil || older.votedIn > b.votedIn:
+	// The lost vote was in some term below the ceiling.
+	case damaged != nil:
+		v.now.votedIn = max(older.ceiling, 1) - 1
+		v.now.candidate = ""
 	case b.ceiling == older.ceiling:
-		v.now, v.sequence = b, sequence
+		v.now = b
+		v.sequence = sequence
 		v.saved = b.term
 		v.now.term = max(b.term, log.newestTerm())
 	case b.votedIn <= older.term:
-		// LogFile has the term, but only VotesFile protects the vote with a checksum. A vote in a later
-		// term belongs to a cluster that an older program has left, without deleting VotesFile.
+		// LogFile has the current term, but prefer the vote in VotesFile because it has a checksum.
+		// A vote in a later term would be left over from a former cluster, since earlier releases
+		// do not delete VotesFile when they leave one.
 		v.now.votedIn = b.votedIn
 		v.now.candidate = b.candidate
 	}
 	if d.current.Phase != Member && log.Empty() && v.now.votedIn == 0 {
 		v.saved = 0
-		v.now.term = 0 // a crash may have ended a bootstrap before the first entry, and with a term there is no other
+		// A crash may have interrupted bootstrapping before the first entry. The library only
+		// bootstraps again if there is no term.
+		v.now.term = 0
 	}
 	return v, nil
 }
@@ -110,12 +117,13 @@ func readOlderBallot(below raft.StableStore) (b ballot, err error) {
 	case len(raw) < 8:
 		return b, fmt.Errorf("read the last vote: %d bytes", len(raw))
 	}
-	b.votedIn, b.candidate = binary.BigEndian.Uint64(raw), string(raw[8:])
+	b.votedIn = binary.BigEndian.Uint64(raw)
+	b.candidate = string(raw[8:])
 	return b, nil
 }
 
-// isNotFound reports whether a store has nothing under a key. The library too compares the text,
-// which both of its stores use.
+// isNotFound reports whether err means that a key is missing. Like the library, it compares the
+// error's text.
 func isNotFound(err error) bool {
 	return err != nil && err.Error() == raftboltdb.ErrKeyNotFound.Error()
 }
@@ -134,7 +142,7 @@ func (v *VoteStore) GetUint64(key []byte) (uint64, error) {
 }
 
 // errKey means that the library uses a key that VoteStore does not know.
-var errKey = errors.New("it is no part of a vote")
+var errKey = errors.New("unknown key")
 
 // Get implements raft.StableStore. It returns nil if this replica has never voted.
 func (v *VoteStore) Get(key []byte) ([]byte, error) {
@@ -149,7 +157,7 @@ func (v *VoteStore) Get(key []byte) ([]byte, error) {
 	return []byte(v.now.candidate), nil
 }
 
-// SetUint64 implements raft.StableStore. It writes nothing: see VoteStore.
+// SetUint64 implements raft.StableStore. It only buffers the value; see VoteStore.
 func (v *VoteStore) SetUint64(key []byte, n uint64) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -164,7 +172,8 @@ func (v *VoteStore) SetUint64(key []byte, n uint64) error {
 	return nil
 }
 
-// Set implements raft.StableStore. It writes the term, and the vote whose candidate is given.
+// Set implements raft.StableStore. It durably writes the buffered term together with the vote for
+// the candidate in value.
 func (v *VoteStore) Set(key, value []byte) error {
 	if string(key) != string(voteCandidateKey) {
 		return fmt.Errorf("write %q: %w", key, errKey)
@@ -174,9 +183,12 @@ func (v *VoteStore) Set(key, value []byte) error {
 	v.next = 0
 	v.mu.Unlock()
 	if term == 0 {
-		return errors.New("store vote: the candidate came without a term")
+		return errors.New("store vote: candidate has no term")
 	}
-	err := v.write(func(b *ballot) { b.votedIn, b.candidate = term, string(value) })
+	err := v.write(func(b *ballot) {
+		b.votedIn = term
+		b.candidate = string(value)
+	})
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if err != nil {
@@ -187,8 +199,8 @@ func (v *VoteStore) Set(key, value []byte) error {
 	return err
 }
 
-// Prepare makes VotesFile if it is missing, damaged or older than LogFile, so that the first vote
-// need not. It must run before Raft.
+// Prepare creates VotesFile if it is missing, corrupt or older than LogFile, so that the first vote
+// is not delayed by that. It must run before Raft starts.
 func (v *VoteStore) Prepare() error {
 	if v.sequence > 0 {
 		return nil
@@ -196,7 +208,8 @@ func (v *VoteStore) Prepare() error {
 	return v.write(func(*ballot) {})
 }
 
-// cover raises the ceiling above a term that LogFile or a snapshot is about to have. That is rarely necessary.
+// cover raises the ceiling above a term that is about to be written to the log or to a snapshot. It
+// rarely has to write.
 func (v *VoteStore) cover(term uint64) error {
 	v.mu.Lock()
 	covered := term < v.now.ceiling
@@ -225,9 +238,9 @@ func (v *VoteStore) SaveTerm(term uint64) error {
 // errNoVote means that a candidate could not write its own vote.
 var errNoVote = errors.New("not sent: this replica could not store its own vote")
 
-// AwaitVote blocks until this replica has voted in a term, or in a later one, and the vote is on
-// disk. A candidate asks for the votes of others only then. It returns an error if the vote could
-// not be written, or if ended is closed before.
+// AwaitVote blocks until this replica has durably voted in the given term or a later one. A
+// candidate waits for this before it requests votes. AwaitVote returns an error if the write fails
+// or if ended is closed first.
 func (v *VoteStore) AwaitVote(term uint64, ended <-chan struct{}) error {
 	if v == nil {
 		return nil
@@ -250,7 +263,7 @@ func (v *VoteStore) AwaitVote(term uint64, ended <-chan struct{}) error {
 	}
 }
 
-// write changes the vote, and writes it together with the current term.
+// write applies change to the ballot, and writes the result with the current term.
 func (v *VoteStore) write(change func(*ballot)) error {
 	v.writing.Lock()
 	defer v.writing.Unlock()
@@ -262,7 +275,7 @@ func (v *VoteStore) write(change func(*ballot)) error {
 	if next.term >= next.ceiling {
 		next.ceiling = next.term + termsAhead
 		if err := v.below.SetUint64([]byte(termKey), next.ceiling); err != nil {
-			return fmt.Errorf("write the ceiling of the term: %w", err)
+			return fmt.Errorf("write the term ceiling: %w", err)
 		}
 	}
 	if err := v.save(next); err != nil {
@@ -276,7 +289,7 @@ func (v *VoteStore) write(change func(*ballot)) error {
 	return nil
 }
 
-// save writes a record in place of the older one. Without a valid file it makes a new one.
+// save overwrites the older of the two records, or creates the file if there is no valid one.
 func (v *VoteStore) save(b ballot) error {
 	sequence := v.sequence + 1
 	record, err := b.encode(sequence)
@@ -306,8 +319,8 @@ func (v *VoteStore) save(b ballot) error {
 	return nil
 }
 
-// Retire writes the vote and the term to LogFile in place of the ceiling. So an older program goes
-// on in the same term, and causes no election. Raft must not use v afterwards.
+// Retire writes the vote and the real term to LogFile, replacing the ceiling, so that an earlier
+// release can resume in the same term without forcing an election. Raft must not use v afterwards.
 func (v *VoteStore) Retire() error {
 	v.writing.Lock()
 	defer v.writing.Unlock()
@@ -317,7 +330,8 @@ func (v *VoteStore) Retire() error {
 	if last.ceiling == 0 {
 		return nil
 	}
-	if last.votedIn > 0 { // before the term, from which on the vote counts
+	// Write the vote first, because lowering the term would otherwise allow a second vote.
+	if last.votedIn > 0 {
 		if err := v.below.Set(voteKey,
 			append(binary.BigEndian.AppendUint64(nil, last.votedIn), last.candidate...)); err != nil {
 			return fmt.Errorf("write the last vote: %w", err)
@@ -329,7 +343,6 @@ func (v *VoteStore) Retire() error {
 	return v.below.SetUint64([]byte(termKey), last.term)
 }
 
-// close closes the file.
 func (v *VoteStore) close() error {
 	v.writing.Lock()
 	defer v.writing.Unlock()
@@ -339,7 +352,8 @@ func (v *VoteStore) close() error {
 	return v.file.Close()
 }
 
-// coveredLog keeps the ceiling above the terms of a log.
+// coveredLog raises the ceiling before it stores entries, so that the ceiling stays above every
+// term in the log.
 type coveredLog struct {
 	raft.LogStore
 	votes *VoteStore

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// vote writes as the library's setCurrentTerm and persistVote do.
+// vote makes the same calls as the library's setCurrentTerm and persistVote.
 func vote(t testing.TB, s raft.StableStore, term uint64, candidate string) {
 	t.Helper()
 	if err := errors.Join(s.SetUint64([]byte(termKey), term), s.SetUint64(voteTermKey, term),
@@ -21,7 +21,7 @@ func vote(t testing.TB, s raft.StableStore, term uint64, candidate string) {
 	}
 }
 
-// olderVote writes a vote to LogFile, as programs without VotesFile do.
+// olderVote writes a vote to LogFile, as releases without VotesFile do.
 func olderVote(t testing.TB, s *Stores, term uint64, candidate string) {
 	t.Helper()
 	record := append(binary.BigEndian.AppendUint64(nil, term), candidate...)
@@ -57,7 +57,7 @@ func voting(t testing.TB, dir string, use func(s *Stores)) {
 	}
 }
 
-// An election waits for each sync of a vote, so there is one.
+// A vote takes exactly one sync, because every sync delays the election.
 func TestVoteIsOneSync(t *testing.T) {
 	voting(t, t.TempDir(), func(s *Stores) {
 		vote(t, s.Stable, 1, "r1")
@@ -121,15 +121,15 @@ func TestTermOfTheLog(t *testing.T) {
 	}
 }
 
-// keepsPromise reports whether a replica that remembers b cannot vote for another candidate than it
-// did in the vote given.
+// keepsPromise reports whether a replica that remembers b is unable to vote for a different
+// candidate in the term of the given vote.
 func (b ballot) keepsPromise(given ballot) bool {
 	return b.term > given.votedIn ||
 		b.term == given.votedIn && b.votedIn == given.votedIn && b.candidate == given.candidate
 }
 
-// A crash at any byte of a write, or the loss of the whole file, makes no replica vote twice in a
-// term. Neither does an older program that runs in between.
+// No replica votes twice in a term after a torn write, the loss of the whole file, or a run of an
+// earlier release in between.
 func TestNoCrashForgetsAVote(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 7))
 	dir := t.TempDir()
@@ -160,8 +160,8 @@ func TestNoCrashForgetsAVote(t *testing.T) {
 	}
 }
 
-// crash may take away what the last round has written: a part of a record that was not synced, in
-// which case no vote was given, or the whole file.
+// crash may destroy what the last round wrote: either the whole file, or part of an unsynced
+// record, in which case the vote was never granted.
 func crash(t *testing.T, dir string, rng *rand.Rand, was []byte, older bool, given *ballot) {
 	path := dir + "/" + VotesFile
 	is, err := os.ReadFile(path)
@@ -175,7 +175,7 @@ func crash(t *testing.T, dir string, rng *rand.Rand, was []byte, older bool, giv
 		}
 		cut := rng.IntN(len(is))
 		copy(is[cut:], was[cut:])
-		*given = ballot{} // unless the cut is behind the record; the next vote is checked all the same
+		*given = ballot{} // The record may have survived, but the next vote is checked either way.
 	case 1:
 		is = is[:0]
 	default:
@@ -186,8 +186,8 @@ func crash(t *testing.T, dir string, rng *rand.Rand, was []byte, older bool, giv
 	}
 }
 
-// An older program finds no term in which this one may have voted.
-func TestOlderProgramCannotVoteTwice(t *testing.T) {
+// An earlier release resumes in a term in which this release cannot have voted.
+func TestEarlierReleaseCannotVoteTwice(t *testing.T) {
 	dir := t.TempDir()
 	for _, term := range []uint64{1, 2, termsAhead - 1, termsAhead, termsAhead + 1, 5 * termsAhead} {
 		voting(t, dir, func(s *Stores) {
@@ -200,9 +200,9 @@ func TestOlderProgramCannotVoteTwice(t *testing.T) {
 	}
 }
 
-// After a stop an older program finds the term and the last vote. So it causes no election, and can
-// form a cluster if there was none.
-func TestOlderProgramGoesOnAfterAStop(t *testing.T) {
+// After a clean shutdown, an earlier release finds the real term and the last vote. It therefore
+// forces no election, and can still bootstrap if there was no cluster.
+func TestEarlierReleaseResumesAfterCleanShutdown(t *testing.T) {
 	dir := t.TempDir()
 	stopped := func(use func(s *Stores)) (older ballot) {
 		voting(t, dir, func(s *Stores) {
@@ -244,8 +244,8 @@ func TestOlderProgramGoesOnAfterAStop(t *testing.T) {
 	})
 }
 
-// What an older program has stored counts, also after this one has run.
-func TestVoteOfAnOlderProgram(t *testing.T) {
+// A vote stored by an earlier release is honored, even if this release ran before it.
+func TestVoteByEarlierRelease(t *testing.T) {
 	dir := t.TempDir()
 	want := ballot{term: 5, votedIn: 5, candidate: "r2"}
 	voting(t, dir, func(s *Stores) { olderVote(t, s, 5, "r2") })
@@ -261,8 +261,8 @@ func TestVoteOfAnOlderProgram(t *testing.T) {
 	}
 }
 
-// An older program that leaves a cluster deletes LogFile, and not VotesFile. The next cluster may
-// be in any term, such as that of the old ceiling.
+// When an earlier release leaves a cluster, it deletes LogFile but not VotesFile. The next cluster
+// may be in any term, including that of the old ceiling.
 func TestVotesOfAClusterThatWasLeft(t *testing.T) {
 	dir := t.TempDir()
 	var ceiling uint64
@@ -287,8 +287,8 @@ func TestVotesOfAClusterThatWasLeft(t *testing.T) {
 	})
 }
 
-// The library must get an error when a vote is not on disk, so that it does not grant the vote. The next candidate must
-// not get the new term alone either.
+// If a vote is not durable, the library must get an error so that it does not grant it. The next
+// write must not store the new term with the wrong candidate either.
 func TestVoteThatCannotBeWritten(t *testing.T) {
 	dir := t.TempDir()
 	broken := errors.New("broken")
@@ -321,7 +321,7 @@ func TestVoteThatCannotBeWritten(t *testing.T) {
 }
 
 // A candidate's requests wait for its own vote.
-func TestRequestsWaitForTheOwnVote(t *testing.T) {
+func TestVoteRequestsWaitForOwnVote(t *testing.T) {
 	voting(t, t.TempDir(), func(s *Stores) {
 		writing, write := make(chan struct{}), make(chan struct{})
 		vote(t, s.Stable, 1, "r1")
@@ -348,7 +348,7 @@ func TestRequestsWaitForTheOwnVote(t *testing.T) {
 	})
 }
 
-func TestVoteStoreRefusesOtherKeys(t *testing.T) {
+func TestVoteStoreRejectsOtherKeys(t *testing.T) {
 	voting(t, t.TempDir(), func(s *Stores) {
 		_, err := s.Stable.Get([]byte("key"))
 		_, err2 := s.Stable.GetUint64([]byte("key"))
@@ -385,7 +385,7 @@ func TestSavedTermIsWrittenOnceAndKept(t *testing.T) {
 	})
 }
 
-// The copy of the vote that a clean stop leaves in LogFile has no checksum.
+// The copy of the vote that a clean shutdown leaves in LogFile has no checksum.
 func TestDamagedCopyOfTheVoteIsIgnored(t *testing.T) {
 	dir := t.TempDir()
 	voting(t, dir, func(s *Stores) {
@@ -404,7 +404,7 @@ func TestDamagedCopyOfTheVoteIsIgnored(t *testing.T) {
 	})
 }
 
-// The votes file that an older program leaves behind may be in a later term than the next cluster.
+// The votes file left behind by an earlier release may be in a later term than the next cluster.
 func TestVoteInAClusterThatWasLeftIsNotAdopted(t *testing.T) {
 	dir := t.TempDir()
 	voting(t, dir, func(s *Stores) { vote(t, s.Stable, 50, "r1") })

@@ -13,12 +13,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// Term is the term of all entries that this package writes, but for the first one, which is of term 1.
+// Term is the term of every entry that this package writes, except the first entry, which has term
+// 1.
 const Term = 2
 
-// New returns the data path of a closed replica named r1, which is the only one of its cluster.
-// Three nsqds have registered there: nsqd-N has the topic topic-N with the channel "channel". Each
-// change has an entry of its own, and there is no snapshot.
+// New returns the data path of a stopped replica named r1, the only member of its cluster. Three
+// nsqds are registered: nsqd-N has the topic topic-N with the channel "channel". Each change is a
+// separate entry, and there is no snapshot.
 func New(t testing.TB) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "data")
@@ -47,12 +48,11 @@ func New(t testing.TB) (dir string) {
 	return dir
 }
 
-// serversOf returns the configuration of a cluster of one.
+// serversOf returns the configuration of a single-replica cluster.
 func serversOf(d *storage.DataPath) raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(d.ID), Address: raft.ServerAddress(d.ID)}}}
 }
 
-// nsqd returns the info of the n-th nsqd.
 func nsqd(n int) fsm.ProducerInfo {
 	return fsm.ProducerInfo{
 		RemoteAddress:    fmt.Sprintf("10.0.0.1:%d", 50000+n),
@@ -64,7 +64,7 @@ func nsqd(n int) fsm.ProducerInfo {
 	}
 }
 
-// Append adds the next changes of the replica to the log of a data path that New has made, an entry for each.
+// Append appends one entry per change to the log of a data path created by New.
 func Append(t testing.TB, dir string, changes ...fsm.Change) {
 	t.Helper()
 	use(t, dir, func(d *storage.DataPath, s *storage.Stores) error {
@@ -86,8 +86,8 @@ func Append(t testing.TB, dir string, changes ...fsm.Change) {
 	})
 }
 
-// Snapshot takes a snapshot at the end of the log of a data path that New has made. The log keeps
-// its last entries, as many as keep says.
+// Snapshot takes a snapshot at the end of the log of a data path created by New, and compacts the
+// log to its last keep entries.
 func Snapshot(t testing.TB, dir string, keep uint64) {
 	t.Helper()
 	use(t, dir, func(d *storage.DataPath, s *storage.Stores) error {
@@ -108,7 +108,7 @@ func Snapshot(t testing.TB, dir string, keep uint64) {
 	})
 }
 
-// replay returns the registry after the last entry, and the index of that.
+// replay applies the snapshot and the log, and returns the resulting registry and the last index.
 func replay(s *storage.Stores) (registry *fsm.Registry, last uint64, err error) {
 	registry = fsm.New()
 	list, err := s.Snapshots.List()
@@ -142,7 +142,8 @@ func replay(s *storage.Stores) (registry *fsm.Registry, last uint64, err error) 
 	return registry, last, nil
 }
 
-// use opens a data path and its stores as a start does, and closes them when f returns.
+// use opens a data path and its stores as a replica does at startup, and closes them when f
+// returns.
 func use(t testing.TB, dir string, f func(*storage.DataPath, *storage.Stores) error) {
 	t.Helper()
 	d, err := storage.OpenDataPath(dir, "r1", false)

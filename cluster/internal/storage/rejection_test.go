@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
 
-// start opens a data path as the start of a replica named r1 does, and closes it.
+// start opens a data path as the replica r1 does at startup, and closes it again.
 func start(dir string) error { return startAs(dir, "r1", false) }
 
 func startAs(dir, name string, given bool) error {
@@ -27,20 +27,21 @@ func startAs(dir, name string, given bool) error {
 	return s.Close()
 }
 
-// refuses checks that a start refuses a data path and changes nothing in it. The error has one line, which contains the
-// folder and each advice.
-func refuses(t testing.TB, dir string, advice ...string) {
+// checkRejected checks that startup rejects a data path without changing it, with a one-line error that
+// contains the directory and each piece of advice.
+func checkRejected(t testing.TB, dir string, advice ...string) {
 	t.Helper()
 	before := trees.Read(t, dir, storage.LockFile)
 	err := start(dir)
 	if err == nil {
 		t.Fatal("the data path was taken")
 	}
-	checkRefusal(t, err, before, dir, advice...)
+	checkRejection(t, err, before, dir, advice...)
 }
 
-// checkRefusal checks the error of a start as refuses does. before is what the data path was.
-func checkRefusal(t testing.TB, err error, before map[string]string, dir string, advice ...string) {
+// checkRejection checks a startup error as checkRejected does. before is the earlier content of the data
+// path.
+func checkRejection(t testing.TB, err error, before map[string]string, dir string, advice ...string) {
 	t.Helper()
 	if path := trees.Difference(before, trees.Read(t, dir, storage.LockFile)); path != "" {
 		t.Errorf("%s was changed; it said: %v", path, err)

@@ -28,7 +28,7 @@ func (s *Stores) keeps(t *testing.T, name string, first, last uint64) {
 	}
 }
 
-// While Raft runs, what a snapshot has made obsolete is removed, and nothing above it.
+// DropObsolete deletes what a snapshot has made obsolete, and nothing after the snapshot.
 func TestFollowSnapshot(t *testing.T) {
 	at := Entry{7, 3}
 	for name, c := range map[string]struct {
@@ -52,14 +52,14 @@ func TestFollowSnapshot(t *testing.T) {
 		s.keeps(t, name, c.left, c.leftTo)
 	}
 	s := storesWith(t, 1, 5, 2, at, t.TempDir())
-	s.RaftLog = nil // Raft does not run
+	s.RaftLog = nil // as if Raft were not running
 	if err := s.DropObsolete(); err != nil {
 		t.Error(err)
 	}
 	s.keeps(t, "before Raft runs", 1, 5)
 }
 
-// At a start nothing is removed on the strength of a snapshot that may not be on disk.
+// CloseGap deletes nothing until the snapshot that covers it is durable.
 func TestNoGapIsClosedBeforeTheSnapshotIsOnDisk(t *testing.T) {
 	dir := t.TempDir()
 	s := storesWith(t, 1, 5, 2, Entry{7, 3}, dir)
@@ -72,9 +72,9 @@ func TestNoGapIsClosedBeforeTheSnapshotIsOnDisk(t *testing.T) {
 	}
 	s.Found = LogState{Spans: []span{{1, 5, 2}}, Snapshot: Entry{7, 3}}
 	if upTo, err := s.CloseGap(); err == nil || upTo != 0 {
-		t.Errorf("closed up to %d, though the snapshot's folder cannot be synced", upTo)
+		t.Errorf("closed up to %d, though the snapshot's dir cannot be synced", upTo)
 	}
-	s.keeps(t, "the folder cannot be synced", 1, 5)
+	s.keeps(t, "the dir cannot be synced", 1, 5)
 	if err := os.Mkdir(filepath.Join(dir, sink.ID()), 0o755); err != nil {
 		t.Fatal(err)
 	}
