@@ -217,7 +217,8 @@ func diskError(call string, cause syscall.Errno) error {
 // because an ended process sends nothing.
 func TestReplicaWithABadLogEnds(t *testing.T) {
 	c := newFaultyCluster(t, shortWriteLimit)
-	const failed, hung = "make room or replace the disk, then start again", "this replica ends so that others can lead"
+	const failed, hung = "free up space or replace the disk, then restart", "shutting down so that another replica " +
+		"can lead"
 	for _, e := range []struct {
 		role    string
 		outcome func(write func() error) error

@@ -103,7 +103,7 @@ func TestReplicaEndsWhenItsTruncationFails(t *testing.T) {
 	c.heal()
 	select {
 	case err := <-old.Failed():
-		if !strings.Contains(err.Error(), "overruled") {
+		if !strings.Contains(err.Error(), "truncated entries") {
 			t.Errorf("it ends with %v", err)
 		}
 	case <-time.After(eventually.Soon):

@@ -169,7 +169,7 @@ func TestNsqdWithoutTheCA(t *testing.T) {
 	})
 	// The log may lag behind the status.
 	harness.Eventually(t, harness.Timeout, func() error {
-		if log := s.Stderr.String(); strings.Count(log, "does not get the channels") != 1 ||
+		if log := s.Stderr.String(); strings.Count(log, "cannot fetch the channels") != 1 ||
 			!strings.Contains(log, "SSL_CERT_FILE") || !strings.Contains(log, n.HTTP) {
 			return errors.New("the replica has not logged exactly one warning with the fix")
 		}

@@ -2,7 +2,8 @@ package await
 
 import "sync"
 
-// AnswersOf calls ask for each id, all at the same time. The result has the answers that came without an error.
+// AnswersOf calls ask concurrently for every ID, and returns the results of the calls that
+// succeeded.
 func AnswersOf[T any](ids []string, ask func(id string) (T, error)) map[string]T {
 	var mu sync.Mutex
 	var wg sync.WaitGroup

@@ -5,14 +5,15 @@ import (
 	"sync"
 )
 
-// Batcher combines concurrent requests for the same answer into one call of a function. A request gets the answer of a
-// call that begins after the request, never that of a call in progress.
+// Batcher coalesces concurrent requests into one call of a function. Unlike with singleflight, a
+// request never joins a call that is already in progress, so its result is always at least as fresh
+// as the request.
 type Batcher[T any] struct {
 	ask  func(context.Context) (T, error)
-	wake chan struct{} // has a token when next is not nil
+	wake chan struct{} // signaled when next becomes non-nil
 
 	mu   sync.Mutex
-	next *Call[T] // not begun yet; nil if there is no request for it
+	next *Call[T] // the call that has been requested but not started, or nil
 }
 
 // Call is one call of a Batcher's function, which several requests may share.
@@ -22,12 +23,12 @@ type Call[T any] struct {
 	err    error
 }
 
-// NewBatcher returns a Batcher that calls ask while Run is running.
+// NewBatcher returns a Batcher for ask. Requests are only served while Run is running.
 func NewBatcher[T any](ask func(context.Context) (T, error)) *Batcher[T] {
 	return &Batcher[T]{ask: ask, wake: make(chan struct{}, 1)}
 }
 
-// Do waits for the answer of the next call, or for the end of the context.
+// Do waits for the result of the next call, or until ctx is canceled.
 func (b *Batcher[T]) Do(ctx context.Context) (T, error) { return b.NextCall().Wait(ctx) }
 
 // NextCall requests the next call and returns it. It does not block.
@@ -44,7 +45,7 @@ func (b *Batcher[T]) NextCall() *Call[T] {
 	return b.next
 }
 
-// Wait waits for the answer, or for the end of the context.
+// Wait waits for the result, or until ctx is canceled.
 func (c *Call[T]) Wait(ctx context.Context) (answer T, err error) {
 	select {
 	case <-c.done:
@@ -54,7 +55,7 @@ func (c *Call[T]) Wait(ctx context.Context) (answer T, err error) {
 	}
 }
 
-// Run executes the requested calls, one after another, until the context ends.
+// Run executes the requested calls one at a time, until ctx is canceled.
 func (b *Batcher[T]) Run(ctx context.Context) error {
 	for {
 		select {

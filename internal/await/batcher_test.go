@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Callers that come during a run share the next one.
+// Requests that arrive during a call share the next call.
 func TestRunsAreShared(t *testing.T) {
 	began, finish := make(chan int), make(chan struct{})
 	asked := 0

@@ -1,7 +1,6 @@
-// Package await holds helpers for goroutines that wait. Sleep, Tick and Future end with a context. A Group waits for
-// goroutines, a Progress lets them wait for a number, and a Batcher makes one request for several callers.
-// AnswersOf asks several at the same time.
+// Package await provides synchronization primitives that the standard library lacks: cancelable
+// sleeps and futures, a wait group that may grow while it is awaited, a counter that can be waited
+// on, request coalescing, and a mutex that works in virtual time.
 //
-// Future starts one goroutine for each call, and Group.Go one for each function. Everything else runs on its caller's
-// goroutine.
+// Future, AnswersOf and Group.Go start goroutines. Everything else runs on the caller's goroutine.
 package await

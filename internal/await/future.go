@@ -2,11 +2,12 @@ package await
 
 import "context"
 
-// Future waits for the result of a future of hashicorp/raft, or for the end of the context. In the second case it
-// leaves a goroutine, which ends with Raft's own or with the process.
+// Future waits for a hashicorp/raft future, or until ctx is canceled. After a cancellation, one
+// goroutine keeps waiting for the future, possibly forever.
 //
-// It works around issue 498 of hashicorp/raft. The future of an entry never resolves if Raft stops between its commit
-// and its application. TestPlainFutureNeverResolves in package cluster shows the issue.
+// It works around issue 498 of hashicorp/raft: an entry's future never resolves if Raft shuts down
+// after the entry is committed but before it is applied. TestPlainFutureNeverResolves in package
+// librarybugs reproduces the bug.
 func Future(ctx context.Context, future interface{ Error() error }) error {
 	done := make(chan error, 1)
 	go func() { done <- future.Error() }()

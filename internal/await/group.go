@@ -2,15 +2,15 @@ package await
 
 import "sync"
 
-// Group counts goroutines, as sync.WaitGroup does. Unlike with a WaitGroup, a goroutine may begin while Wait waits for
-// the last one to end. The zero value is ready.
+// Group is like sync.WaitGroup, except that Go may be called concurrently with Wait even when the
+// count is zero. The zero value is ready to use.
 type Group struct {
 	mu    sync.Mutex
 	count int
-	none  chan struct{} // closed when the count is 0 again; nil if no Wait is in progress
+	none  chan struct{} // closed when count drops to 0; nil if nobody is waiting
 }
 
-// Go runs f in a goroutine of its own.
+// Go runs f in a new goroutine.
 func (g *Group) Go(f func()) {
 	g.mu.Lock()
 	g.count++

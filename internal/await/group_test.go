@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Goroutines begin during a Wait, also when none is running. The race detector reports that for a sync.WaitGroup.
+// Go may be called during Wait even when the count is zero, which is a data race with
+// sync.WaitGroup.
 func TestRoutinesBeginDuringAWait(t *testing.T) {
 	var all Group
 	var waiting sync.WaitGroup

@@ -6,9 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// Progress is a number that grows, such as the index of the last applied entry. Goroutines can wait
-// for it to reach a value. The zero value is ready. Its methods may be called from any goroutine;
-// only Wait blocks.
+// Progress is an increasing number that goroutines can wait on, such as the index of the last
+// applied entry. The zero value is ready to use, and it is safe for concurrent use.
 type Progress struct {
 	at atomic.Uint64
 
@@ -16,10 +15,10 @@ type Progress struct {
 	grown chan struct{} // closed by the next Set; nil while no goroutine waits
 }
 
-// Load returns the present number.
+// Load returns the current value.
 func (p *Progress) Load() uint64 { return p.at.Load() }
 
-// Set changes the number, and wakes the goroutines that wait for it.
+// Set stores a new value and wakes all waiters.
 func (p *Progress) Set(to uint64) {
 	p.at.Store(to)
 	p.mu.Lock()
@@ -30,7 +29,7 @@ func (p *Progress) Set(to uint64) {
 	}
 }
 
-// Wait blocks until the number is at least the given one. It returns the error of the context if that ends first.
+// Wait blocks until the value reaches at, or returns the context's error if ctx is canceled first.
 func (p *Progress) Wait(ctx context.Context, at uint64) error {
 	for {
 		grown := p.until(at)
@@ -45,8 +44,7 @@ func (p *Progress) Wait(ctx context.Context, at uint64) error {
 	}
 }
 
-// until returns nil if the number is at least the given one. Otherwise it returns a channel that is
-// closed when it changes.
+// until returns nil if the value has reached at, and otherwise a channel that the next Set closes.
 func (p *Progress) until(at uint64) <-chan struct{} {
 	if p.Load() >= at {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Each of many goroutines is woken when its number is reached, however many steps come at once.
+// Every waiter wakes when its value is reached, even if Set skips past it.
 func TestProgressWakesWhoeverWaits(t *testing.T) {
 	const last = 2000
 	var p Progress

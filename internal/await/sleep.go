@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Sleep waits for d. It returns false if the context ends before that.
+// Sleep waits for d. It returns false if ctx is canceled first.
 func Sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// Tick calls f once a period with the time since the last call, until the context ends. A pause of the process or the
-// machine counts as two periods at most. No message could arrive during the pause, so timeouts must not grow by it.
+// Tick calls f every period with the time since the previous call, until ctx is canceled. That time
+// is capped at two periods, so that a pause of the process, during which no message could arrive,
+// does not expire the caller's timeouts.
 func Tick(ctx context.Context, period time.Duration, f func(step time.Duration)) {
 	t := time.NewTicker(period)
 	defer t.Stop()
@@ -23,7 +24,7 @@ func Tick(ctx context.Context, period time.Duration, f func(step time.Duration))
 	}
 }
 
-// Period returns the interval at which to check a timeout of d: a fiftieth of it, from 10 ms to 1 s.
+// Period returns how often to check a timeout of d: a fiftieth of d, but between 10 ms and 1 s.
 func Period(d time.Duration) time.Duration {
 	return min(max(d/50, 10*time.Millisecond), time.Second)
 }

@@ -1,12 +1,12 @@
-// Package channelcheck sees to it that nsqds get the channels of new topics. An nsqd asks for them
-// over plain HTTP. If it is redirected to HTTPS and does not trust the certificate, or if it is
-// refused, it creates the topic without them. It does the same if no lookupd answers, or if it has
-// not connected to one yet. Then the first messages miss the channels.
+// Package channelcheck makes sure that nsqds learn the channels of new topics.
 //
-// The package warns of nsqds that cannot ask. If it is told to, it also creates the channels that
-// an nsqd lacks (create.go).
+// When an nsqd creates a topic, it fetches the topic's channels from a lookupd over plain HTTP. If
+// that request fails (the lookupd is down or not yet connected, rejects the request, or redirects
+// to HTTPS with a certificate that the nsqd does not trust), the nsqd creates the topic without
+// them, and those channels miss the first messages.
 //
-// Check.Run ends with its context, and then ends the goroutines that create channels.
+// The package warns about nsqds whose requests fail, and can optionally create the missing channels
+// on the nsqd.
 package channelcheck
 
 import (
@@ -23,15 +23,18 @@ import (
 )
 
 const (
-	// followTime is how long an nsqd may take to follow a redirect. It is an nsqd's own limit for the whole request.
+	// followTime is how long an nsqd may take to follow a redirect. It equals nsqd's own timeout
+	// for the whole request.
 	followTime = 5 * time.Second
-	// maxAsked bounds the memory that clients can take by asking from many addresses. Further ones are not checked.
+	// maxAsked bounds the number of client addresses that are tracked. Any further clients are not
+	// checked.
 	maxAsked = 10_000
 )
 
-// Config configures a Check. All fields but SharedName, Registry, TLS and Host are required.
+// Config configures a Check. SharedName, Registry, TLS and Host are optional.
 type Config struct {
-	// Nsqds returns the names of the nsqds that have identified, by IP address. It may take some milliseconds.
+	// Nsqds returns the names of the identified nsqds by IP address. It may take a few
+	// milliseconds.
 	Nsqds    func() map[netip.Addr]string
 	Logger   *slog.Logger
 	Counters *counters.Set
@@ -39,22 +42,24 @@ type Config struct {
 	// SharedName reports whether other replicas announce the same address as this one. It may block.
 	SharedName func() bool
 
-	// Registry returns the channels of any topic, as of now or later. nil: no channels are created at nsqds.
+	// Registry returns a function that lists a topic's channels, from a state that is at least as
+	// new as the call. If Registry is nil, no channels are created on nsqds.
 	Registry func(context.Context) (channels func(topic string) []string, err error)
-	TLS      certs.Files // for nsqds that require TLS, as nsqdapi.NewHTTP takes them
-	Host     host.Host
+	// TLS holds the files for connecting to nsqds that require TLS. See nsqdapi.NewHTTP.
+	TLS  certs.Files
+	Host host.Host
 }
 
-// Check notes what happens to requests for channels. It knows clients by their IP address, so nsqds
-// behind one address count as one. A nil Check notes nothing. Its methods may be called from any
-// goroutine.
+// Check tracks the outcome of requests for channels. It identifies clients by IP address, so nsqds
+// that share an address count as one. It is safe for concurrent use, and a nil Check records
+// nothing.
 type Check struct {
 	cfg     Config
 	creator *creator
 
 	mu      sync.Mutex
 	asked   map[netip.Addr]asked // clients whose last request has not succeeded yet
-	lacking map[netip.Addr]bool  // nsqds among them that were warned of
+	lacking map[netip.Addr]bool  // nsqds that a warning was logged for
 }
 
 // asked is a request that has not succeeded yet.
@@ -63,7 +68,7 @@ type asked struct {
 	problem *problem
 }
 
-// problem says why an nsqd gets no channels.
+// problem is the reason why an nsqd cannot fetch channels.
 type problem struct{ counter, text string }
 
 var (
@@ -71,10 +76,10 @@ var (
 		"start it with SSL_CERT_FILE set to the CA of this replica's certificate; " +
 		"if -tls-client-auth-policy requires a certificate, set -tls-required=false, because nsqd cannot present one"}
 	refused = &problem{"permission",
-		"the auth file does not allow it: give its network, or the entry anonymous, the permission read"}
+		"the auth file denies the request: grant the read permission to its network or to the anonymous entry"}
 )
 
-// New returns a Check. Call Run.
+// New returns a Check. The caller must call Run.
 func New(cfg Config) *Check {
 	return &Check{
 		cfg:     cfg,
@@ -84,13 +89,13 @@ func New(cfg Config) *Check {
 	}
 }
 
-// Redirected notes a request that was redirected to HTTPS. client is host:port.
+// Redirected records a request that was redirected to HTTPS. client is host:port.
 func (c *Check) Redirected(client string) { c.note(client, notFollowed) }
 
-// Refused notes a request without the permission.
+// Refused records a request that was denied by the auth file.
 func (c *Check) Refused(client string) { c.note(client, refused) }
 
-// Served notes a request that came through.
+// Served records a successful request.
 func (c *Check) Served(client string) { c.note(client, nil) }
 
 func (c *Check) note(client string, p *problem) {
@@ -113,7 +118,9 @@ func (c *Check) note(client string, p *problem) {
 	}
 }
 
-// Run warns of each nsqd that gets no channels, once until it gets some, until ctx ends.
+// Run logs a warning for each nsqd that cannot fetch channels, and does not repeat it until that
+// nsqd has succeeded. When ctx is canceled, Run stops the goroutines that create channels and
+// returns.
 func (c *Check) Run(ctx context.Context) error {
 	defer c.creator.close()
 	t := time.NewTicker(followTime / 2)
@@ -144,18 +151,18 @@ func (c *Check) check(now time.Time) {
 	for address, a := range due {
 		name := nsqds[address]
 		if name == "" {
-			continue // some other client
+			continue // The client is not an nsqd.
 		}
 		c.cfg.Counters.Add(counters.Channels, a.problem.counter)
 		if !c.lacking[address] {
-			c.cfg.Logger.Warn("an nsqd does not get the channels of new topics, so their first messages may be lost",
+			c.cfg.Logger.Warn("an nsqd cannot fetch the channels of new topics, so their first messages may be lost",
 				"nsqd", name, "address", address, "reason", a.problem.text)
 		}
 		c.lacking[address] = true
 	}
 }
 
-// takeDue removes and returns the clients that have had the time to follow a redirect.
+// takeDue removes and returns the clients that have had enough time to follow a redirect.
 func (c *Check) takeDue(now time.Time) map[netip.Addr]asked {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,7 +20,7 @@ func TestCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		var counted counters.Set
-		var mu sync.Mutex // of nsqds
+		var mu sync.Mutex // guards nsqds
 		nsqds := map[netip.Addr]string{
 			netip.MustParseAddr("10.0.0.1"): "a:4151",
 			netip.MustParseAddr("10.0.0.2"): "b:4151",
@@ -52,12 +52,12 @@ func TestCheck(t *testing.T) {
 		expect(2, 2)
 		c.Redirected("10.0.0.1:3") // once more: counted, and not logged again
 		expect(2, 2)
-		c.Served("10.0.0.1:4") // it was restarted with the CA
+		c.Served("10.0.0.1:4") // The nsqd was restarted with the CA.
 		mu.Lock()
 		delete(nsqds, netip.MustParseAddr("10.0.0.3"))
 		mu.Unlock()
 		expect(0, 2)
-		c.Redirected("10.0.0.1:5") // and without
+		c.Redirected("10.0.0.1:5") // The nsqd was restarted without the CA.
 		expect(1, 3)
 		var got []string
 		for _, v := range counted.List() {

@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	// settleTime is the wait after an nsqd's last REGISTER of a topic. An nsqd registers its channels one after
-	// another, and waits a second at most for each answer. So it has registered all of them by then.
+	// settleTime is how long after an nsqd's last REGISTER for a topic its channels are compared
+	// with the registry. An nsqd registers channels one at a time and waits at most a second for
+	// each response, so it has finished by then.
 	settleTime = time.Second
-	// retryTime is the time between two attempts at an nsqd.
+	// retryTime is the delay before retrying a failed request to an nsqd.
 	retryTime = 15 * time.Second
-	// requestTime limits a request to an nsqd.
+	// requestTime is the timeout of a request to an nsqd.
 	requestTime = 5 * time.Second
 )
 
-// Session is the connection of an nsqd, as package tcpproto has it.
+// Session is an nsqd's connection, with the same methods as in package tcpproto.
 type Session interface {
 	Register(topic, channel string) (pending bool, err error)
 	Unregister(topic, channel string) (pending bool, err error)
@@ -36,9 +37,9 @@ type Session interface {
 	Detach()
 }
 
-// creator has what all sessions share.
+// creator holds the state that all sessions share.
 type creator struct {
-	ctx     context.Context // of the requests, which are made on behalf of no caller
+	ctx     context.Context // for the background requests to nsqds
 	stop    context.CancelFunc
 	running await.Group
 	nsqds   nsqdapi.Client
@@ -56,10 +57,10 @@ func (c *creator) close() {
 	c.nsqds.HTTP.CloseIdleConnections()
 }
 
-// Watch returns the session of an nsqd with that HTTP address. When the nsqd has registered a topic
-// without channels that the registry has, they are created there, once for each topic of a session.
-// An nsqd that is connected to several replicas gets the same requests from each, which have the
-// effect of one. Without Config.Registry, Watch returns s.
+// Watch wraps the session of the nsqd with the given HTTP address. If the nsqd registers a topic
+// without some of the channels that are in the registry, they are created on the nsqd, once per
+// topic and session. The requests are idempotent, so it does no harm that every replica connected
+// to the nsqd sends them. Without Config.Registry, Watch returns s itself.
 func (c *Check) Watch(nsqd string, s Session) Session {
 	if c.cfg.Registry == nil {
 		return s
@@ -73,21 +74,21 @@ func (c *Check) Watch(nsqd string, s Session) Session {
 	}
 }
 
-// session notes what an nsqd registers.
+// session records what an nsqd registers.
 type session struct {
 	Session
 	check *Check
 	nsqd  string
 
 	mu      sync.Mutex
-	done    map[string]bool        // topics that need no further look
-	waiting map[string]*registered // the others
-	active  bool                   // a goroutine runs work
+	done    map[string]bool        // topics that have been checked
+	waiting map[string]*registered // topics that are still to be checked
+	active  bool                   // whether work is running
 	ended   bool
-	warned  bool // since the last success
+	warned  bool // whether a failure was logged since the last success
 }
 
-// registered has the channels of a topic that the nsqd has registered.
+// registered holds the channels that the nsqd has registered for one topic.
 type registered struct {
 	channels map[string]bool
 	due      time.Time // when to compare them with the registry
@@ -120,7 +121,7 @@ func (s *session) note(topic, channel string) {
 	}
 }
 
-// Unregister leaves the channel among those registered, so that a channel that was deleted at the
+// Unregister keeps the channel recorded as registered, so that a channel that was deleted on the
 // nsqd is not created again.
 func (s *session) Unregister(topic, channel string) (pending bool, err error) {
 	if channel == "" {
@@ -149,7 +150,7 @@ func (s *session) end() {
 	clear(s.waiting)
 }
 
-// work looks at topics when they are due, until none waits.
+// work checks each topic when it is due, and returns when none is waiting.
 func (s *session) work() {
 	for await.Sleep(s.check.creator.ctx, settleTime/10) {
 		due, more := s.takeDue(time.Now())
@@ -165,7 +166,8 @@ func (s *session) work() {
 	}
 }
 
-// takeDue removes and returns the topics that are due. It returns false if no topic waits; then work must end.
+// takeDue removes and returns the topics that are due. If no topic is waiting, it returns false and
+// work must return.
 func (s *session) takeDue(now time.Time) (due map[string]*registered, more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -188,7 +190,8 @@ func (s *session) putBack(failed map[string]*registered) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for topic, r := range failed {
-		if s.done[topic] && !s.ended { // else the nsqd has deleted the topic, or is gone
+		// Do not retry if the nsqd has deleted the topic or disconnected meanwhile.
+		if s.done[topic] && !s.ended {
 			delete(s.done, topic)
 			r.due = time.Now().Add(retryTime)
 			s.waiting[topic] = r
@@ -196,14 +199,14 @@ func (s *session) putBack(failed map[string]*registered) {
 	}
 }
 
-// create creates at the nsqd what the topics lack. It returns those for which that must be tried
-// again. After a failure it tries no other topic.
+// create creates the missing channels of the topics on the nsqd. It stops at the first failure, and
+// returns the topics that must be retried.
 func (s *session) create(topics map[string]*registered) (failed map[string]*registered) {
 	ctx, cancel := context.WithTimeout(s.check.creator.ctx, requestTime)
 	defer cancel()
 	channels, err := s.check.cfg.Registry(ctx)
 	if err != nil {
-		return topics // the cluster has no leader for now
+		return topics // The cluster has no leader at the moment.
 	}
 	for topic, r := range topics {
 		lacking := slices.DeleteFunc(channels(topic), func(channel string) bool {
@@ -225,7 +228,7 @@ func (s *session) createAll(topic string, channels []string) error {
 		err := s.check.creator.nsqds.CreateChannel(s.check.creator.ctx, s.nsqd, topic, channel)
 		var refused *nsqdapi.Error
 		if errors.As(err, &refused) && refused.Status == http.StatusNotFound {
-			return nil // the topic was deleted there
+			return nil // The topic was deleted on the nsqd.
 		}
 		if err != nil {
 			return err
@@ -234,29 +237,30 @@ func (s *session) createAll(topic string, channels []string) error {
 	s.mu.Lock()
 	s.warned = false
 	s.mu.Unlock()
-	s.check.cfg.Logger.Info("created the channels that an nsqd lacked",
+	s.check.cfg.Logger.Info("created missing channels on an nsqd",
 		"nsqd", s.nsqd, "topic", topic, "channels", channels)
 	return nil
 }
 
-// warn logs a failure, once until a success.
+// warn logs a failure, unless one has been logged since the last success.
 func (s *session) warn(topic string, channels []string, err error) {
 	s.mu.Lock()
 	warned := s.warned
 	s.warned = true
 	s.mu.Unlock()
 	if !warned && s.check.creator.ctx.Err() == nil {
-		s.check.cfg.Logger.Warn("an nsqd lacks channels, and they cannot be created there, so messages miss them: "+
+		s.check.cfg.Logger.Warn("cannot create missing channels on an nsqd, so they do not receive messages: "+
 			advice(err)+
 			", or create them with nsqadmin", "nsqd", s.nsqd, "topic", topic, "channels", channels, "reason", err)
 	}
 }
 
-// advice returns what to do about an nsqd that could not be asked.
+// advice tells the operator how to fix a failed request to an nsqd.
 func advice(err error) string {
 	switch {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "give this replica the CA that signed the nsqd's certificate, in -tls-root-ca-file, or in SSL_CERT_FILE of its environment"
+		return "give this replica the CA that signed the nsqd's certificate, in -tls-root-ca-file, or in " +
+			"SSL_CERT_FILE of its environment"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return "give the nsqd a certificate that is valid for its -broadcast-address"
 	case certs.IsAlert(err):

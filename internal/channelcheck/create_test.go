@@ -23,7 +23,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-// calm is a session without events.
+// calm is a Session that does nothing.
 type calm struct{}
 
 func (calm) Register(string, string) (bool, error)   { return false, nil }
@@ -32,7 +32,7 @@ func (calm) Ping()                                   {}
 func (calm) Close()                                  {}
 func (calm) Detach()                                 {}
 
-// fixture has an nsqd whose HTTP API answers without a network.
+// fixture provides a fake nsqd with an in-memory HTTP API.
 type fixture struct {
 	Session
 	t    *testing.T
@@ -40,7 +40,7 @@ type fixture struct {
 
 	mu      sync.Mutex
 	status  int
-	lost    bool // the registry cannot be asked
+	lost    bool // makes reads of the registry fail
 	created []string
 	log     bytes.Buffer
 }
@@ -142,7 +142,7 @@ func TestLackingChannelsAreCreated(t *testing.T) {
 	})
 }
 
-// An nsqd with many channels registers one after another, and none is created that is still to come.
+// While an nsqd is still registering its channels one by one, none of them is created on it.
 func TestCreationWaitsForTheLastRegister(t *testing.T) {
 	withNsqd(t, func(f *fixture) {
 		f.registers("orders", "other")

@@ -22,7 +22,7 @@ func TestTextThatIsNoTOML(t *testing.T) {
 		"; x":                                          "line 1: this is no TOML: ",
 		"log_prefix = \"\"\"\ntcp_address = \"x\"\n":   "this is no TOML: ",
 		"a = " + strings.Repeat("[", 50) +
-			strings.Repeat("]", 50): "line 1: too many tables or lists within each other",
+			strings.Repeat("]", 50): "line 1: tables or arrays are nested too deeply",
 	} {
 		path := file(t, text)
 		_, err := Parse([]string{"-config", path}, nil, io.Discard)

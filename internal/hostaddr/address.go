@@ -13,24 +13,35 @@ import (
 )
 
 const (
-	// resolveWait is how long anything waits for name servers. A start then uses the addresses that it knows.
+	// resolveWait bounds every wait for DNS. After that, startup continues with the cached
+	// addresses.
 	resolveWait = 2 * time.Second
-	// standaloneResolveWait applies to a replica that names no others, which must start within a second.
+	// standaloneResolveWait replaces resolveWait for a replica without -join, which must start
+	// within a second.
 	standaloneResolveWait = 400 * time.Millisecond
-	// unusedIPv4 and unusedIPv6 are reserved for documentation (RFC 5737, RFC 3849). A UDP socket that is connected to
-	// them has the local address of the default route. Nothing is sent.
+	// unusedIPv4 and unusedIPv6 are reserved for documentation (RFC 5737, RFC 3849). Connecting a
+	// UDP socket to them reveals the local address of the default route, without sending a packet.
 	unusedIPv4, unusedIPv6 = "192.0.2.1:9", "[2001:db8::1]:9"
 )
 
-// AddressFacts holds the addresses of this machine from which Choose chooses.
+// AddressFacts holds the candidates for this machine's advertised address.
 type AddressFacts struct {
-	ToOthers []netip.Addr // this machine's address on the way to each other replica, in the order of -join
-	OneHost  bool         // every address of -join is written as a loopback address
-	Joined   bool         // an address of -join is one of this machine, and no loopback address
-	Hostname []netip.Addr // addresses of the hostname, as resolved on this machine
-	Outer    []netip.Addr // those of Hostname that this machine does not have, because a NAT translates them
-	Routed   []netip.Addr // this machine's address on the default route, then its other addresses
-	Gateway  bool         // this machine has a default route
+	// ToOthers holds the source address of the route to each -join address, in order.
+	ToOthers []netip.Addr
+	// OneHost is set if every -join address is written as a loopback address.
+	OneHost bool
+	// Joined is set if a -join address is a non-loopback address of this machine.
+	Joined bool
+	// Hostname holds the addresses that the hostname resolves to on this machine.
+	Hostname []netip.Addr
+	// Outer holds the addresses in Hostname that are not on any local interface, as happens behind
+	// a NAT.
+	Outer []netip.Addr
+	// Routed holds the source address of the default route, followed by the other interface
+	// addresses.
+	Routed []netip.Addr
+	// Gateway is set if this machine has a default route.
+	Gateway bool
 }
 
 // Choose returns the first address that other machines can reach. It returns a loopback address if all replicas are on
@@ -55,19 +66,19 @@ func (f AddressFacts) Choose() netip.Addr {
 	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 }
 
-// Translated reports whether other machines reach this one at an address that it does not have.
-// Then they should be told the hostname, which leads to that address.
+// Translated reports whether this machine appears to be behind a NAT. In that case it should
+// advertise its hostname, which resolves to the outer address.
 func (f AddressFacts) Translated() bool { return len(f.Outer) > 0 && !f.OneHost && !f.Joined }
 
-// Reachable reports whether other machines can reach this one at such an address.
+// Reachable reports whether ip is a kind of address that other machines can connect to.
 func Reachable(ip netip.Addr) bool { return ip.IsGlobalUnicast() }
 
-// GatherFacts returns the addresses of this machine at which a listener on bind (host:port) can be
-// reached. seeds are the addresses of -join. lookUp returns the addresses of the hostname, as LookUp
-// does. GatherFacts may wait for DNS, for resolveWait at most.
+// GatherFacts collects the addresses at which a listener on bind (host:port) can be reached. seeds
+// are the -join addresses, and lookUp resolves the hostname as LookUp does. GatherFacts waits at
+// most resolveWait for DNS.
 //
-// Go listens on both IPv4 and IPv6 when it is given 0.0.0.0. That address stands for a preference:
-// IPv6 is used only if it is better connected.
+// Go listens on both IPv4 and IPv6 when it is given 0.0.0.0, so that address only expresses a
+// preference: IPv6 is used if it has better connectivity.
 func GatherFacts(h host.Host, seeds []string, bind string,
 	lookUp func(context.Context, string) []netip.Addr) AddressFacts {
 	limit := resolveWait
@@ -134,7 +145,7 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 	}
 	f.ToOthers = slices.DeleteFunc(from, func(ip netip.Addr) bool { return !ip.IsValid() })
 	if f.OneHost || f.Joined {
-		enough() // the hostname does not matter
+		enough() // The hostname is not needed.
 	}
 	f.Hostname = <-named
 	for _, ip := range f.Hostname {
@@ -149,7 +160,7 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 		f.Routed = append(f.Routed, SourceFor(context.WithoutCancel(ctx), h, family, unused))
 	}
 	f.Gateway = slices.ContainsFunc(f.Routed, Reachable)
-	all, _ := h.InterfaceAddrs() // a service manager may forbid that
+	all, _ := h.InterfaceAddrs() // A service manager's sandbox may forbid this.
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
 			f.Routed = append(f.Routed, prefix.Addr())
@@ -159,19 +170,21 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 	return f
 }
 
-// IsOwn reports whether an IP address is one of this machine's. It asks no name server.
+// IsOwn reports whether ip is an address of this machine. It does not use DNS.
 func IsOwn(h host.Host, ip netip.Addr) bool {
-	return ip.Unmap().IsLoopback() || SourceFor(context.Background(), h, "udp", netip.AddrPortFrom(ip, 9).String()) == ip
+	return ip.Unmap().IsLoopback() ||
+		SourceFor(context.Background(), h, "udp", netip.AddrPortFrom(ip, 9).String()) == ip
 }
 
-// SourceFor returns the local address of a connection to another machine, or the zero address if there is no route. It
-// sends nothing but requests to name servers, and blocks for them until the context ends.
+// SourceFor returns the local address that a connection to address would use, or the zero address
+// if there is no route. It sends no packets other than DNS queries, for which it waits until ctx is
+// canceled.
 func SourceFor(ctx context.Context, h host.Host, family, address string) netip.Addr {
 	from, _ := route(ctx, h, family, address)
 	return from
 }
 
-// route returns the local address and the remote one of such a connection.
+// route returns the local and remote addresses that a connection to address would have.
 func route(ctx context.Context, h host.Host, family, address string) (from, to netip.Addr) {
 	c, err := h.DialContext(ctx, family, address)
 	if err != nil {
@@ -182,15 +195,15 @@ func route(ctx context.Context, h host.Host, family, address string) (from, to n
 		c.RemoteAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
-// ofFamily returns the addresses that belong to a network. It does not change all.
+// ofFamily returns the addresses that belong to the family, without modifying all.
 func ofFamily(family string, all []netip.Addr) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(all), func(ip netip.Addr) bool {
 		return (family == "udp4" && !ip.Is4()) || (family == "udp6" && !ip.Is6())
 	})
 }
 
-// LookUp returns the IP addresses of a host. It returns none if name servers have not answered when
-// the context ends, or after resolveWait.
+// LookUp returns the IP addresses of a host. It returns none if DNS has not responded within
+// resolveWait, or before ctx is canceled.
 func LookUp(ctx context.Context, h host.Host, name string) []netip.Addr {
 	if name == "" {
 		return nil
@@ -216,15 +229,15 @@ func IsLiteral(host string) bool {
 	return err == nil
 }
 
-// IsLoopback reports whether an address is written as a loopback address or as localhost. It does not resolve other
-// names, because they may mean another machine elsewhere.
+// IsLoopback reports whether an address is written as a loopback address or as localhost. It does
+// not resolve other names, because they may resolve differently on other machines.
 func IsLoopback(address string) bool {
 	host := HostOf(address)
 	ip, err := netip.ParseAddr(host)
 	return err == nil && ip.Unmap().IsLoopback() || strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
 }
 
-// IsUnspecified reports whether an address, with or without a port, is one such as 0.0.0.0, which names no machine.
+// IsUnspecified reports whether an address, with or without a port, is a wildcard such as 0.0.0.0.
 func IsUnspecified(address string) bool {
 	ip, err := netip.ParseAddr(HostOf(address))
 	return err == nil && ip.Unmap().IsUnspecified()

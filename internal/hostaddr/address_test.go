@@ -21,7 +21,7 @@ func TestChosenAddress(t *testing.T) {
 		want  string
 	}{
 		"nothing is known": {AddressFacts{}, "127.0.0.1"},
-		// The first of -join is this machine's own name, which it resolves to 127.0.1.1.
+		// The first -join address is this machine's own name, which resolves locally to 127.0.1.1.
 		"on the way to others": {AddressFacts{
 			ToOthers: ips("127.0.0.1", "10.0.0.1"),
 			Hostname: ips("10.9.9.9"),

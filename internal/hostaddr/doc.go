@@ -1,6 +1,6 @@
-// Package hostaddr chooses the address at which other replicas reach this machine, when the
-// operator has set none. Resolver looks up hosts, and goes on without name servers.
+// Package hostaddr chooses the address that a replica advertises when the operator has not set one,
+// and provides a Resolver that keeps working through a DNS outage.
 //
-// GatherFacts and LookUp may block for two seconds, because they ask name servers. All goroutines end before they
-// return, but a request of Resolver.LookUp may go on for five seconds.
+// GatherFacts and LookUp may block on DNS for up to two seconds, and leave no goroutine behind. A
+// query started by Resolver.LookUp may continue in the background for up to five seconds.
 package hostaddr

@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// Fault returns why clients on other machines cannot connect to a host that a server announces, and
-// "" if nothing speaks against it. It resolves no name.
+// Fault returns the reason why clients on other machines cannot connect to an advertised host, or
+// "" if it looks usable. It does not use DNS.
 func Fault(host string) string {
 	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	switch {
 	case host == "":
 		return "it is empty"
 	case err == nil && ip.IsUnspecified():
-		return "it is no address of a particular machine"
+		return "it is a wildcard address"
 	case IsLoopback(host):
-		return "on every other machine it means that machine itself"
+		return "it is a loopback address"
 	case err != nil && strings.ContainsAny(host, ":/ \t[]@?#,"):
-		return "it is no host: give a name or an IP address alone, without scheme, port and path"
+		return "it is not a host: use a name or an IP address without a scheme, port or path"
 	}
 	return ""
 }

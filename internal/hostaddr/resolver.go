@@ -62,21 +62,21 @@ func NewResolver(h host.Host, earlier map[string][]netip.Addr, changed func()) *
 	return r
 }
 
-// All returns all that is remembered.
+// All returns a copy of the cache.
 func (r *Resolver) All() map[string][]netip.Addr {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return maps.Clone(r.good)
 }
 
-// Good returns the addresses to which a host has led last, none if that is not known.
+// Good returns the cached addresses of a host, if there are any.
 func (r *Resolver) Good(host string) []netip.Addr {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.good[host])
 }
 
-// SetGood remembers to which addresses a host has led.
+// SetGood caches the addresses of a host.
 func (r *Resolver) SetGood(host string, ips ...netip.Addr) {
 	r.mu.Lock()
 	same := slices.Equal(r.good[host], ips)
@@ -92,9 +92,9 @@ func (r *Resolver) SetGood(host string, ips ...netip.Addr) {
 	}
 }
 
-// LookUp asks name servers for the addresses of a host. The request goes on for lookupLimit when
-// the context ends, and the next call gets its answer. So a caller need not wait for slow name
-// servers, and silent ones get one request at a time. Its errors are ResolveError.
+// LookUp resolves a host through DNS. If ctx is canceled, the query continues for up to lookupLimit
+// and the next call gets its result. A caller therefore never has to wait for a slow DNS server,
+// and an unresponsive one gets only one query at a time. Errors are of type ResolveError.
 func (r *Resolver) LookUp(ctx context.Context, host string) ([]netip.Addr, error) {
 	r.mu.Lock()
 	l, asked := r.lookups[host]
@@ -108,11 +108,11 @@ func (r *Resolver) LookUp(ctx context.Context, host string) ([]netip.Addr, error
 	case <-l.done:
 		return l.ips, l.err
 	case <-ctx.Done():
-		return nil, ResolveError{fmt.Errorf("look up %s: the name servers have not answered yet: %w", host, ctx.Err())}
+		return nil, ResolveError{fmt.Errorf("look up %s: DNS has not responded yet: %w", host, ctx.Err())}
 	}
 }
 
-// ask sends the request of a lookup.
+// ask runs the query of a lookup.
 func (r *Resolver) ask(host string, l *lookup) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
 	defer cancel()
@@ -131,9 +131,9 @@ func (r *Resolver) ask(host string, l *lookup) {
 	})
 }
 
-// LookUpOwn returns the addresses of a name of this machine, and remembers them. It returns the
-// earlier ones if name servers do not answer, or if they lead to another machine and the earlier
-// ones do not. It may block until the context ends.
+// LookUpOwn resolves and caches a name of this machine. It returns the cached addresses instead if
+// DNS does not respond, or if the name used to resolve to this machine and now points elsewhere. It
+// may block until ctx is canceled.
 func (r *Resolver) LookUpOwn(ctx context.Context, host string) []netip.Addr {
 	earlier := r.Good(host)
 	if len(earlier) > 0 {

@@ -13,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// silence makes name servers silent, and counts the requests. It changes net.DefaultResolver, so
-// tests with it do not run at the same time.
+// silence makes DNS unresponsive and counts the queries. It changes net.DefaultResolver, so its
+// callers must not run in parallel.
 func silence(t *testing.T) (asked chan struct{}) {
 	t.Helper()
 	asked = make(chan struct{}, 1000)
@@ -48,7 +48,8 @@ func TestNamesOutliveNameServers(t *testing.T) {
 	}
 	n.SetGood("lookup2.example", outer...)
 	n.SetGood("lookup2.example", outer...)
-	if again := NewResolver(host.Host{}, n.All(), nil); changes != 1 || !slices.Equal(again.Good("lookup2.example"), outer) {
+	if again := NewResolver(host.Host{}, n.All(), nil); changes != 1 ||
+		!slices.Equal(again.Good("lookup2.example"), outer) {
 		t.Errorf("%d changes, remembers %v", changes, again.All())
 	}
 	for i := range 2 * maxNames {
@@ -59,7 +60,7 @@ func TestNamesOutliveNameServers(t *testing.T) {
 	}
 }
 
-// A name of this machine that suddenly leads to another one is not believed.
+// If this machine's name suddenly resolves to another machine, the cached addresses are kept.
 func TestOwnNameLeadsElsewhere(t *testing.T) {
 	here, elsewhere := ips("127.0.0.1"), "203.0.113.7"
 	n := NewResolver(host.Host{}, map[string][]netip.Addr{elsewhere: here}, nil)

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 )
 
-// SplitName returns the name and the port of an address (host:port), and "" if its host is an IP address.
+// SplitName splits host:port, and returns empty strings if the host is an IP address.
 func SplitName(address string) (host, port string) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || IsLiteral(host) {
@@ -14,7 +14,7 @@ func SplitName(address string) (host, port string) {
 	return host, port
 }
 
-// WithPort returns each address with a port, as host:port.
+// WithPort joins each IP address with the port.
 func WithPort(ips []netip.Addr, port string) (addresses []string) {
 	for _, ip := range ips {
 		addresses = append(addresses, net.JoinHostPort(ip.String(), port))

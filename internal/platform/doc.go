@@ -1,6 +1,6 @@
-// Package platform does for each operating system what Go's standard library does not. It locks and
-// replaces files, syncs folders, and asks for free space and limits. It also tells apart errors of
-// the disk and of connections. Lacks names what cannot be had outside Linux.
+// Package platform wraps the operating system features that the standard library does not make
+// portable: file locks, atomic replacement, directory syncs, free space, resource limits, and the
+// classification of disk and network errors. Lacks describes what is unavailable outside Linux.
 //
-// It starts no goroutine. FreeSpace, Rename and Sync block as long as the disk does.
+// It starts no goroutines. FreeSpace, Rename and Sync block if the disk hangs.
 package platform

@@ -92,7 +92,7 @@ func TestConnectionErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// SetLinger makes Close cut it off
+	// A linger time of 0 makes Close reset the connection.
 	if err := errors.Join(server.(*net.TCPConn).SetLinger(0), server.Close(), l.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -19,32 +19,33 @@ func Lock(f *os.File) error {
 	return err
 }
 
-// Rename renames a file, and replaces another one of that name. That is durable after Sync of the folder.
+// Rename renames a file, replacing any file with the new name. The rename is durable once the
+// directory has been synced.
 func Rename(from, to string) error { return os.Rename(from, to) }
 
 // IsInUse returns false, because open files can be replaced and deleted.
 func IsInUse(error) bool { return false }
 
-// Sync makes a file durable, or the names of the files in a folder.
+// Sync makes a file, or the entries of a directory, durable.
 func Sync(f *os.File) error { return f.Sync() }
 
-// FreeSpace returns the bytes that a user may still write to the file system of a folder.
+// FreeSpace returns the bytes available to unprivileged users on the file system of dir.
 func FreeSpace(dir string) (int64, error) {
 	var s unix.Statfs_t
 	err := unix.Statfs(dir, &s)
 	return int64(s.Bavail) * int64(s.Bsize), err
 }
 
-// OpenFiles returns how many files a process may open. Go's runtime has raised the soft limit to the hard one.
+// OpenFiles returns the limit on open files. The Go runtime has already raised the soft limit to
+// the hard limit.
 func OpenFiles() (uint64, error) {
 	var r syscall.Rlimit
 	err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r)
 	return uint64(r.Cur), err
 }
 
-// FilesInUse returns about how many files this process has open, and how many it may open. A new
-// file gets the smallest free number, which is the number of open files unless some were closed
-// before others.
+// FilesInUse estimates how many files this process has open, and returns the limit. The estimate is
+// the lowest free descriptor, so it is too low if there are gaps.
 func FilesInUse() (open, most uint64) {
 	most, err := OpenFiles()
 	if err != nil {
@@ -58,18 +59,18 @@ func FilesInUse() (open, most uint64) {
 	return uint64(n), most
 }
 
-// FullErrors returns the errors of writes to a disk that is full, or whose quota is used up.
+// FullErrors lists the errors that indicate a full disk or an exhausted quota.
 func FullErrors() []error { return []error{unix.ENOSPC, unix.EDQUOT} }
 
-// AccessErrors returns the errors of reads that say nothing about the data, because it could not be reached.
+// AccessErrors lists the errors that mean data is inaccessible, as opposed to corrupt.
 func AccessErrors() []error {
 	return []error{unix.EACCES, unix.EPERM, unix.EIO, unix.EMFILE, unix.ENFILE, unix.ENOMEM}
 }
 
-// IsRefused reports whether nothing listens at an address that was dialed.
+// IsRefused reports whether err means that a connection was refused.
 func IsRefused(err error) bool { return errors.Is(err, unix.ECONNREFUSED) }
 
-// IsReset reports whether the other side has cut off a connection.
+// IsReset reports whether err means that the peer reset the connection.
 func IsReset(err error) bool { return errors.Is(err, unix.ECONNRESET) || errors.Is(err, unix.EPIPE) }
 
 // IsShortage reports whether the system has no memory for a new connection.

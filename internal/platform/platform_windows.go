@@ -21,9 +21,8 @@ func Lock(f *os.File) error {
 // renamePatience is how long Rename waits until other programs have closed the file that it replaces.
 const renamePatience = 5 * time.Second
 
-// Rename renames a file, and replaces another one of that name. That is durable when it returns.
-// Windows refuses to replace a file that is open, and virus scanners open files for a moment, so
-// Rename tries again for renamePatience.
+// Rename durably renames a file, replacing any file with the new name. Windows cannot replace an
+// open file, and virus scanners open files briefly, so Rename retries for renamePatience.
 func Rename(from, to string) error {
 	old, oldErr := windows.UTF16PtrFromString(from)
 	name, nameErr := windows.UTF16PtrFromString(to)
@@ -43,8 +42,8 @@ func IsInUse(err error) bool {
 	return errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_SHARING_VIOLATION)
 }
 
-// Sync makes a file durable. It does nothing for a folder, because Windows refuses that, and NTFS
-// keeps a journal of the names.
+// Sync makes a file durable. It does nothing for a directory, because Windows does not support that
+// and NTFS journals its metadata.
 func Sync(f *os.File) error {
 	if info, err := f.Stat(); err != nil || info.IsDir() {
 		return err
@@ -52,7 +51,7 @@ func Sync(f *os.File) error {
 	return f.Sync()
 }
 
-// FreeSpace returns the bytes that a user may still write to the file system of a folder.
+// FreeSpace returns the bytes available to this user on the file system of dir.
 func FreeSpace(dir string) (int64, error) {
 	path, err := windows.UTF16PtrFromString(dir)
 	if err != nil {
@@ -69,22 +68,22 @@ func OpenFiles() (uint64, error) { return 0, errors.ErrUnsupported }
 // FilesInUse returns 0, because Windows has no such limit.
 func FilesInUse() (open, most uint64) { return 0, 0 }
 
-// FullErrors returns the errors of writes to a disk that is full, or whose quota is used up.
+// FullErrors lists the errors that indicate a full disk or an exhausted quota.
 func FullErrors() []error {
 	return []error{windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_DISK_QUOTA_EXCEEDED}
 }
 
-// AccessErrors returns the errors of reads that say nothing about the data, because it could not be reached.
+// AccessErrors lists the errors that mean data is inaccessible, as opposed to corrupt.
 func AccessErrors() []error {
 	return []error{windows.ERROR_ACCESS_DENIED, windows.ERROR_SHARING_VIOLATION,
 		windows.ERROR_LOCK_VIOLATION, windows.ERROR_NOT_READY,
 		windows.ERROR_IO_DEVICE, windows.ERROR_TOO_MANY_OPEN_FILES, windows.ERROR_NOT_ENOUGH_MEMORY}
 }
 
-// IsRefused reports whether nothing listens at an address that was dialed.
+// IsRefused reports whether err means that a connection was refused.
 func IsRefused(err error) bool { return errors.Is(err, windows.WSAECONNREFUSED) }
 
-// IsReset reports whether the other side has cut off a connection.
+// IsReset reports whether err means that the peer reset the connection.
 func IsReset(err error) bool {
 	return errors.Is(err, windows.WSAECONNRESET) || errors.Is(err, windows.WSAECONNABORTED)
 }

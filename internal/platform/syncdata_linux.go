@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SyncData makes the content of a file durable whose size has not changed since the last Sync. The
-// time of the last change may be lost, which saves a write.
+// SyncData makes the content of a file durable, provided that its size has not changed since the
+// last Sync. It saves a write by not flushing the modification time.
 func SyncData(f *os.File) error {
 	for {
 		if err := unix.Fdatasync(int(f.Fd())); err != unix.EINTR {

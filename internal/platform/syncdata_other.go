@@ -4,5 +4,5 @@ package platform
 
 import "os"
 
-// SyncData makes the content of a file durable whose size has not changed since the last Sync.
+// SyncData makes the content of a file durable. Outside Linux it is the same as Sync.
 func SyncData(f *os.File) error { return f.Sync() }

@@ -37,15 +37,15 @@ const (
 // errReplaced cancels the reads of a copy.
 var errReplaced = errors.New("the nsqlookupd was replaced before the copy finished")
 
-// copier copies the topics and channels of one nsqlookupd, because nothing else knows those that no
+// copier copies the topics and channels of one nsqlookupd, which is the only record of any that no
 // nsqd holds. It has no deadline: each request is retried until it succeeds.
 //
-// Reads do not wait for writes. So the data is safe in memory even if the cluster gets its quorum
-// only when the last nsqlookupd is replaced.
+// Reads do not wait for writes, so the data is safe in memory even if the cluster only gains a
+// quorum once the last nsqlookupd has been replaced.
 type copier struct {
 	source netip.AddrPort
-	// essential is false if another replica should have copied this source before. It is then no
-	// failure if the source stops.
+	// essential is false if another replica should already have copied this source, in which case
+	// losing the source is not a failure.
 	essential  bool
 	read       func(ctx context.Context, path string, into any) error
 	cluster    Cluster
@@ -53,10 +53,10 @@ type copier struct {
 	conditions *findings.Conditions
 
 	mu       sync.Mutex
-	total    int // topics
+	total    int // number of topics
 	copied   int
 	progress time.Time // when a topic was last read or copied
-	failure  error     // the last one
+	failure  error     // the most recent error
 	rejected error     // the last change that the cluster will never accept
 }
 

@@ -141,8 +141,8 @@ func TestRunCopiesAtEachStart(t *testing.T) {
 	}
 }
 
-// A replica that replaced none of the nsqlookupds, such as a reader, must not continue alone: the first
-// replica of the next attempt would not know it, and form a second cluster.
+// A replica that replaced none of the nsqlookupds, such as a reader, must not continue alone. The
+// first replica of the next attempt would not know about it, and would form a second cluster.
 func TestOnlyTheFirstReplicaRecovers(t *testing.T) {
 	for expect, want := range map[int]bool{2: true, 1: false, 0: false} {
 		other := serve(t, map[string]string{"/info": `{"version":"1.3.0"}`})

@@ -46,8 +46,8 @@ const (
 	// Recover makes the replica the only member of a new cluster with the same registry, because
 	// all other voters were rolled back to nsqlookupd.
 	Recover
-	// Abandon makes the replica blank, because another cluster has been formed or continued while
-	// this machine was rolled back.
+	// Abandon resets the replica, because another cluster was formed or continued while this
+	// machine was rolled back.
 	Abandon
 )
 
@@ -97,9 +97,9 @@ func (m *Migration) Replaces() []string {
 	return addresses
 }
 
-// Nsqlookupds returns how many nsqlookupds responded to the last probe. all reports whether one runs
-// in place of each other expected replica, which makes this replica the first. It waits for the
-// first probe.
+// Nsqlookupds returns how many nsqlookupds responded to the last probe. all reports whether every
+// other expected replica is still an nsqlookupd, which makes this replica the first to be migrated.
+// It waits for the first probe.
 func (m *Migration) Nsqlookupds(ctx context.Context) (n int, all bool) {
 	if m == nil {
 		return 0, false
@@ -135,8 +135,9 @@ func (m *Migration) TakeVerdict() Verdict {
 	return verdict
 }
 
-// Run probes and copies until ctx is canceled. It returns true earlier if the replica's data is from
-// an attempt that was rolled back. The caller must then close the replica and apply TakeVerdict.
+// Run probes the other machines and copies their topics until ctx is canceled. It returns early
+// with true if the replica's data is left over from a migration that was rolled back. The caller
+// must then close the replica and act on TakeVerdict.
 func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 	if m == nil {
 		return false

@@ -100,7 +100,8 @@ func TestRepeatedLogFailuresAreFatal(t *testing.T) {
 			t.Fatalf("after failures that are far apart: %q", *said)
 		}
 		fail(1)
-		if len(*said) != 1 || !strings.Contains((*said)[0], "make room") || !strings.Contains((*said)[0], "/the/data") {
+		if len(*said) != 1 || !strings.Contains((*said)[0], "free up space") ||
+			!strings.Contains((*said)[0], "/the/data") {
 			t.Errorf("says %q", *said)
 		}
 	})

@@ -13,10 +13,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 )
 
-// File is a PEM file that was read.
+// File is the path and the content of a PEM file.
 type File struct{ Path, Text string }
 
-// Read reads a file.
+// Read reads a PEM file.
 func Read(path string) (File, error) {
 	text, err := textfile.Read(path, textfile.Large) // Bundles with revocation lists can be large.
 	return File{path, text}, err
@@ -44,7 +44,7 @@ func ReadPool(path string) (*x509.CertPool, error) {
 	return f.Pool()
 }
 
-// Pair returns the certificates of one file with the private key of another. Both may be the same.
+// Pair combines the certificates in cert with the private key in key. Both may be the same file.
 func Pair(cert, key File) (tls.Certificate, error) {
 	if _, err := Certificates(cert.Text); err != nil {
 		return tls.Certificate{}, fmt.Errorf("use certificate %s: %w", cert.Path, err)
@@ -72,7 +72,7 @@ func normalize(f File) (text []byte, damage []string) {
 	return text, damage
 }
 
-// ReadPair returns the certificates of one file with the private key of another.
+// ReadPair reads a certificate file and a key file, and combines them with Pair.
 func ReadPair(cert, key string) (tls.Certificate, error) {
 	c, errCert := Read(cert)
 	k, errKey := Read(key)
@@ -82,8 +82,8 @@ func ReadPair(cert, key string) (tls.Certificate, error) {
 	return Pair(c, k)
 }
 
-// Certificates returns the usable certificates of a PEM text, which may contain keys too. It fails
-// only if there is none.
+// Certificates returns the usable certificates in PEM data, which may also contain keys. It fails
+// only if there are none.
 func Certificates(text string) ([]*x509.Certificate, error) {
 	all, skipped := parse(text)
 	if len(all) == 0 {
@@ -110,7 +110,8 @@ func Warning(path string) string {
 	return fmt.Sprintf("%s is only partly usable: %s", path, summarize(skipped))
 }
 
-// parse returns the certificates of a text, and describes each block that is neither one nor a key.
+// parse returns the certificates in PEM data, and describes each block that is neither a
+// certificate nor a key.
 func parse(text string) (all []*x509.Certificate, skipped []string) {
 	found, skipped := blocks(text)
 	for _, b := range found {
@@ -141,7 +142,7 @@ func summarize(problems []string) string {
 
 type block struct {
 	*pem.Block
-	name string // for errors, such as: block 2 (CERTIFICATE, line 21)
+	name string // used in errors, such as "block 2 (CERTIFICATE, line 21)"
 }
 
 const (
@@ -150,8 +151,8 @@ const (
 	certificate = "CERTIFICATE"
 )
 
-// blocks returns the intact blocks of a text, and describes the damaged ones. A block may begin on the
-// line where another ends, as in files that were joined without a newline.
+// blocks returns the intact blocks in PEM data, and describes the damaged ones. A block may begin
+// on the line where another ends, as happens when files without a final newline are concatenated.
 func blocks(text string) (all []block, damage []string) {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
@@ -166,7 +167,8 @@ func blocks(text string) (all []block, damage []string) {
 	}
 	for i, part := range parts[1:] {
 		kind, _, _ := strings.Cut(part, "\n")
-		kind, _, _ = strings.Cut(kind, "-") // without a newline, a secret may follow
+		// If the newline is missing, the key itself follows and must not end up in an error.
+		kind, _, _ = strings.Cut(kind, "-")
 		b := block{name: fmt.Sprintf("block %d (%s, line %d)", i+1, strings.TrimSpace(kind), line)}
 		if b.Block, _ = pem.Decode([]byte(begin + part)); b.Block == nil {
 			damage = append(damage, b.name+" is cut off or damaged")

@@ -80,7 +80,7 @@ func warningFor(t *testing.T, text string) string {
 	return pemfile.Warning(path)
 }
 
-// TestEachCut shows that a file that loses its end never loses a certificate in silence.
+// A truncated file never loses a certificate without a warning or an error.
 func TestEachCut(t *testing.T) {
 	a, _ := authority(t)
 	b, _ := authority(t)

@@ -8,9 +8,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 )
 
-// File is a text file that is in use in a parsed form. Its methods may be called from any goroutine.
+// File is a text file whose parsed content can be reloaded while it is in use. It is safe for
+// concurrent use.
 type File[T any] struct {
-	What  string // for errors, such as "auth file"
+	// What describes the file in errors, such as "auth file".
+	What  string
 	Path  string
 	Parse func(text string) (T, error)
 
@@ -19,10 +21,11 @@ type File[T any] struct {
 	current   atomic.Pointer[T]
 }
 
-// Current returns what Reload has read last, or nil before the first time.
+// Current returns the result of the last successful Reload, or nil if there has been none.
 func (f *File[T]) Current() *T { return f.current.Load() }
 
-// Reload reads the file again, and reports whether it has changed. After an error the former contents stay in use.
+// Reload reads the file and reports whether it has changed. After an error, the previous content
+// stays in use.
 func (f *File[T]) Reload() (changed bool, err error) {
 	f.reloading.Lock()
 	defer f.reloading.Unlock()

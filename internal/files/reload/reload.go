@@ -1,4 +1,4 @@
-// Package reload reads the files of a running process again when they change, and on request.
+// Package reload reloads configuration files when they change or on request.
 package reload
 
 import (
@@ -7,20 +7,21 @@ import (
 	"time"
 )
 
-// Every is the time between two looks at the files. Their contents are compared, because tools replace files without
-// changing the time of modification, or through symbolic links.
+// Every is the polling interval. Files are compared by content, because some tools replace them
+// through symbolic links or without changing the modification time.
 const Every = 5 * time.Second
 
-// Source is something that is read from files.
+// Source is configuration that is loaded from files.
 type Source struct {
-	What string // for the log, such as "certificates of clients' ports"
-	// Reload reads the files again, and reports whether they have changed. After an error the
-	// former contents must stay in use.
+	// What describes the source in the log, such as "auth file".
+	What string
+	// Reload reads the files and reports whether they have changed. After an error, the previous
+	// content must stay in use.
 	Reload func() (changed bool, err error)
 }
 
-// Watch reloads the sources every five seconds, and at each value of now, until the context ends.
-// It logs each change, and each error once.
+// Watch reloads the sources periodically and whenever now is signaled, until ctx is canceled. It
+// logs each change, and each distinct error once.
 func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, sources ...Source) error {
 	t := time.NewTicker(Every)
 	defer t.Stop()
@@ -38,7 +39,7 @@ func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, sources .
 			changed, err := source.Reload()
 			switch {
 			case err != nil && (asked || err.Error() != failures[i]):
-				log.Error("cannot reload the "+source.What+": the former ones stay in use", "error", err)
+				log.Error("cannot reload the "+source.What+": keeping the previous version", "error", err)
 			case err == nil && (changed || asked):
 				log.Info("reloaded the "+source.What, "changed", changed)
 			}

@@ -1,3 +1,3 @@
-// Package textfile reads text files that people write, whatever editor they use. It knows no
-// format, imports only the standard library, and starts no goroutine.
+// Package textfile reads hand-written text files, normalizing the encodings and line endings that
+// different editors produce. It imports only the standard library.
 package textfile

@@ -9,25 +9,24 @@ import (
 	"unicode/utf16"
 )
 
-// The sizes for Read.
+// Size limits for Read.
 const (
-	Limit = 1 << 20  // for most files
-	Large = 32 << 20 // for files that may have 100,000 entries
+	Limit = 1 << 20  // suits most files
+	Large = 32 << 20 // suits files with up to 100,000 entries
 )
 
-// Read returns the text of a file of at most limit bytes. A byte order mark does not count, text in
-// UTF-16 with such a mark becomes UTF-8, and each line ends with \n alone. The error names the
-// file.
+// Read returns the content of a file of at most limit bytes. It strips a byte order mark, converts
+// UTF-16 with such a mark to UTF-8, and converts all line endings to \n. Errors include the path.
 func Read(path string, limit int) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = f.Close() }() // nothing was written
+	defer func() { _ = f.Close() }()
 	return ReadFrom(f, path, limit)
 }
 
-// ReadFrom is Read for what has no path, such as standard input. name is for errors.
+// ReadFrom is like Read for a stream, such as standard input. name is used in errors.
 func ReadFrom(r io.Reader, name string, limit int) (string, error) {
 	raw, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
 	if err != nil {

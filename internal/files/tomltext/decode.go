@@ -7,19 +7,20 @@ import (
 )
 
 const (
-	// maxDepth bounds tables and lists within each other. No file of the product needs more than four.
+	// maxDepth bounds the nesting of tables and arrays. None of our file formats needs more than
+	// four levels.
 	maxDepth = 32
-	// perPart is what package toml needs for each part of a key, in bytes, besides its letters.
+	// perPart is the memory overhead in bytes that package toml has for each component of a key.
 	perPart = 40
-	// maxPaths and pathsPerByte bound what the full names of all keys take, in bytes, depending on
-	// the size of the text.
+	// The full paths of all keys may take maxPaths bytes of memory, plus pathsPerByte for each byte
+	// of input.
 	maxPaths, pathsPerByte = 1 << 20, 16
 )
 
-// Decode is toml.Decode for a text whose keys are not nested beyond reason.
+// Decode is like toml.Decode, but rejects input that is nested too deeply.
 func Decode(text string, to any) (toml.MetaData, error) {
 	if line := scan(text).beyond; line > 0 {
-		return toml.MetaData{}, fmt.Errorf("line %d: too many tables or lists within each other", line)
+		return toml.MetaData{}, fmt.Errorf("line %d: tables or arrays are nested too deeply", line)
 	}
 	return toml.Decode(text, to)
 }

@@ -24,7 +24,7 @@ func TestNestedKeys(t *testing.T) {
 		before := allocated()
 		_, err := Decode(c.text, new(map[string]any))
 		if err == nil || !strings.HasPrefix(err.Error(), c.line) ||
-			!strings.Contains(err.Error(), "within each other") {
+			!strings.Contains(err.Error(), "nested too deeply") {
 			t.Errorf("%s: %.100v", name, err)
 		}
 		if took := allocated() - before; took > 1<<20 {
@@ -53,7 +53,8 @@ func TestLargeFiles(t *testing.T) {
 		{"", "[[entry]]\nname = \"client-%d\"\nnetwork = \"10.0.0.0/8\"\nmay = [\"read\"]\n"},
 		{"[\"2001:db8:1111:2222:3333:4444:5555:0/112\".addresses]\n", "\"nsqd-%d\" = \"outside.example.com\"\n"},
 		{"[topics]\n", "t%d = []\n"},
-		{"", "# .............................................\nt%d = \"1.2.3.4.5.6.7.8.9.0.1.2.3.4.5.6.7.8.9.0.1.2.3.4.5.6.7.8.9.0.1.2.ip6.arpa\"\n"},
+		{"", "# .............................................\n" +
+			"t%d = \"1.2.3.4.5.6.7.8.9.0.1.2.3.4.5.6.7.8.9.0.1.2.3.4.5.6.7.8.9.0.1.2.ip6.arpa\"\n"},
 	} {
 		if _, err := Decode(c.head+many(n, c.each), new(map[string]any)); err != nil {
 			t.Errorf("%s%s: %v", c.head, c.each, err)
@@ -63,7 +64,8 @@ func TestLargeFiles(t *testing.T) {
 
 // FuzzScan shows that the scanner misses no key.
 func FuzzScan(f *testing.F) {
-	f.Add("[a.b]\nc.d = {e = 1, 'f' = [{g = \"\"\"x\"\"\"\"}]} # h\n[[i]]\n\"j\\\"\" = '''\n'''\nk = 1979-05-27T07:32:00.9Z")
+	f.Add("[a.b]\nc.d = {e = 1, 'f' = [{g = \"\"\"x\"\"\"\"}]} # h\n[[i]]\n\"j\\\"\" = '''\n'''\n" +
+		"k = 1979-05-27T07:32:00.9Z")
 	f.Fuzz(func(t *testing.T, text string) {
 		read, err := Decode(text, new(map[string]any))
 		if err != nil {

@@ -1,4 +1,4 @@
-// Package tomltext decodes TOML files of the product within bounded memory. Package toml notes for
-// each key the names of all tables around it, so a small file with keys within keys could take
-// gigabytes. This package refuses such a file before.
+// Package tomltext decodes TOML files in bounded memory. Package toml stores the full path of every
+// key, so a small but deeply nested file could take gigabytes. This package rejects such a file
+// before decoding it.
 package tomltext

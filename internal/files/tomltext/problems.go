@@ -8,10 +8,11 @@ import (
 	"strings"
 )
 
-// maxProblems bounds the problems that an error names. Finding each line takes a walk through the text.
+// maxProblems bounds the number of problems in an error, because finding the line of each one takes
+// a scan of the file.
 const maxProblems = 20
 
-// Problems collects what is wrong with a text, and finds the lines.
+// Problems collects the errors in a TOML file, with their line numbers.
 type Problems struct {
 	Text  string
 	found []problem
@@ -19,12 +20,12 @@ type Problems struct {
 }
 
 type problem struct {
-	line int // 0 if it is not known
+	line int // 0 if unknown
 	what string
 }
 
-// Add adds a problem. at has texts that stand in the file one after another, such as the parts of a
-// key. The last one that is found gives the line.
+// Add records a problem. at lists strings that occur in the file in that order, such as the
+// components of a key. The problem is reported at the line of the last one that is found.
 func (p *Problems) Add(at []string, format string, args ...any) {
 	if len(p.found) == maxProblems {
 		p.more++
@@ -33,7 +34,7 @@ func (p *Problems) Add(at []string, format string, args ...any) {
 	p.found = append(p.found, problem{lineOf(p.Text, at), fmt.Sprintf(format, args...)})
 }
 
-// Err returns one line for each problem, in the order of the file, or nil.
+// Err returns an error with one line per problem, in file order, or nil if there are none.
 func (p *Problems) Err() error {
 	slices.SortStableFunc(p.found, func(a, b problem) int {
 		return cmp.Or(a.line-b.line, strings.Compare(a.what, b.what))
@@ -51,8 +52,8 @@ func (p *Problems) Err() error {
 	return errors.Join(errs...)
 }
 
-// lineOf returns the number of a line, or 0. It looks for the parts one after another, because
-// package toml does not tell the lines of keys.
+// lineOf searches for the parts in order, and returns the line of the last one found, or 0. It is
+// needed because package toml does not report the positions of keys.
 func lineOf(text string, parts []string) int {
 	found := 0
 	lines := strings.Split(text, "\n")
@@ -67,7 +68,8 @@ func lineOf(text string, parts []string) int {
 	return found
 }
 
-// mentions reports whether a line has the part in quotes, or begins with it as a key or as the name of a table.
+// mentions reports whether a line contains part in quotes, or begins with it as a key or a table
+// name.
 func mentions(code, part string) bool {
 	rest, begins := strings.CutPrefix(strings.TrimLeft(code, " \t["), part)
 	return begins && part != "" && (rest == "" || strings.ContainsAny(rest[:1], " \t=.]")) ||

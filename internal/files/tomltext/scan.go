@@ -2,21 +2,22 @@ package tomltext
 
 import "strings"
 
-// scanner finds the keys of a TOML text. Up to the first mistake in the text it finds all keys that package toml finds.
+// scanner estimates the memory that package toml would use for the keys in a file. Up to the first
+// syntax error, it finds every key that package toml finds.
 type scanner struct {
 	rest   string
 	line   int
-	beyond int // line where the text goes beyond a limit; 0 for none
-	paths  int // what the full names of all keys take, and those of the tables that dots imply
+	beyond int // line at which a limit was exceeded, or 0
+	paths  int // memory for the paths of all keys, including the tables that dotted keys imply
 
-	table int   // what the name of the last [table] takes
-	open  []int // what the names around the content of each open list and inline table take
+	table int   // memory for the path of the current [table]
+	open  []int // memory for the path of each open array and inline table
 	item
 }
 
-// item is a key, a value or the name of a table while it is read.
+// item is the key, value or table name that is being scanned.
 type item struct {
-	letters, dots   int // of the key
+	letters, dots   int // counted in the key only
 	isTable, valued bool
 }
 
@@ -68,7 +69,7 @@ func (s *scanner) skip(n int) {
 	s.rest = s.rest[n:]
 }
 
-// quoted skips the rest of a text that begins with the quote.
+// quoted skips the rest of a string that was opened by quote.
 func (s *scanner) quoted(quote string) {
 	end := quote
 	if strings.HasPrefix(s.rest, quote+quote) {
@@ -78,7 +79,7 @@ func (s *scanner) quoted(quote string) {
 	n := 0
 	for n < len(s.rest) && !strings.HasPrefix(s.rest[n:], end) {
 		if len(end) == 1 && s.rest[n] == '\n' {
-			break // a mistake
+			break // The string is unterminated.
 		}
 		if quote == `"` && s.rest[n] == '\\' {
 			n++
@@ -87,7 +88,7 @@ func (s *scanner) quoted(quote string) {
 	}
 	n = min(n+len(end), len(s.rest))
 	for len(end) == 3 && strings.HasPrefix(s.rest[n:], quote) {
-		n++ // a text may end with quotes of its own
+		n++ // A multi-line string may end with extra quotes.
 	}
 	s.skip(n)
 	if !s.valued {
@@ -95,7 +96,7 @@ func (s *scanner) quoted(quote string) {
 	}
 }
 
-// around returns what the names around the present item take.
+// around returns the memory for the path that encloses the current item.
 func (s *scanner) around() int {
 	if len(s.open) > 0 {
 		return s.open[len(s.open)-1]
@@ -103,23 +104,25 @@ func (s *scanner) around() int {
 	return s.table
 }
 
-// path returns what the full name of the present key takes.
+// path returns the memory for the full path of the current key.
 func (s *scanner) path() int { return s.around() + s.letters + perPart*(s.dots+1) }
 
-// count adds the present key to paths.
+// count adds the current key to paths.
 func (s *scanner) count() { s.paths += s.path() * (s.dots + 1) }
 
 func (s *scanner) begin(c byte) {
 	switch {
 	case s.isTable: // the second [ of [[table]]
 	case c == '[' && len(s.open) == 0 && s.item == item{}:
-		s.table, s.isTable = 0, true
+		s.table = 0
+		s.isTable = true
 	default:
 		around := s.around()
 		if s.valued {
 			around = s.path()
 		}
-		s.open, s.item = append(s.open, around), item{}
+		s.open = append(s.open, around)
+		s.item = item{}
 	}
 }
 

@@ -7,21 +7,22 @@ import (
 	"sync"
 )
 
-// Member is what a Set holds: a net.Conn, a net.Listener, or a pointer to a type that has one.
+// Member is an element of a Set: a net.Conn, a net.Listener, or a pointer to a type that wraps one.
 type Member interface {
 	comparable
 	io.Closer
 }
 
-// Set holds open connections. The zero value is an empty Set. Its methods may be called from any goroutine.
+// Set holds open connections. The zero value is an empty Set, and it is safe for concurrent use.
 type Set[T Member] struct {
 	mu      sync.Mutex
 	open    map[T]struct{}
-	closed  bool          // once true, stays so, and nothing is added
-	drained chan struct{} // see Drained; made when it is first needed
+	closed  bool          // set permanently by Close and Seal
+	drained chan struct{} // created on first use; see Drained
 }
 
-// Add adds a connection. After Close it returns false and adds nothing: then the caller closes the connection.
+// Add adds a connection. After Close or Seal it returns false, and the caller must close the
+// connection.
 func (s *Set[T]) Add(c T) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -35,7 +36,7 @@ func (s *Set[T]) Add(c T) bool {
 	return true
 }
 
-// Remove removes a connection, does not close it, and reports whether it was in the set.
+// Remove removes a connection without closing it, and reports whether it was in the set.
 func (s *Set[T]) Remove(c T) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,17 +74,17 @@ func (s *Set[T]) CloseIf(match func(T) bool) {
 	}
 	s.mu.Unlock()
 	for _, c := range matching {
-		_ = c.Close() // fails only if it is closed already
+		_ = c.Close()
 	}
 }
 
-// Close closes all connections, and forbids to add more. They stay in the set until Remove.
+// Close seals the set and closes all connections. They stay in the set until they are removed.
 func (s *Set[T]) Close() {
 	s.Seal()
 	s.CloseIf(func(T) bool { return true })
 }
 
-// Seal forbids to add more connections, and closes none.
+// Seal prevents further additions, without closing any connection.
 func (s *Set[T]) Seal() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,7 +94,7 @@ func (s *Set[T]) Seal() {
 	}
 }
 
-// Drained returns a channel that is closed when the set is closed or sealed, and empty.
+// Drained returns a channel that is closed once the set is both sealed and empty.
 func (s *Set[T]) Drained() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,8 +108,8 @@ func (s *Set[T]) drainedLocked() chan struct{} {
 	return s.drained
 }
 
-// checkDrained is called with mu held, after closed became true and after each removal. Nothing is added then, so that
-// drained is closed only once.
+// checkDrained must be called with mu held, after sealing and after each removal. A sealed set
+// becomes empty only once, so drained is closed only once.
 func (s *Set[T]) checkDrained() {
 	if s.closed && len(s.open) == 0 {
 		close(s.drainedLocked())

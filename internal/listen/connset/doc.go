@@ -1,3 +1,3 @@
-// Package connset tracks open connections, or listeners, from accept to the end of their goroutines. So a server can
-// close all of them and wait until they are gone. It starts no goroutine.
+// Package connset tracks open connections or listeners, so that a server can close all of them and
+// wait for their goroutines to finish.
 package connset

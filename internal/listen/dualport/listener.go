@@ -22,36 +22,45 @@ const handshake = 0x16
 
 // Config configures a Listener.
 type Config struct {
-	Name      string          // of the listener in the log, such as "HTTP"
-	TLS       *tls.Config     // nil: all connections are plain
-	Timeout   time.Duration   // for the first byte, and again for the handshake
-	TLSOnly   bool            // plain connections are closed
-	Logger    *slog.Logger    // required
-	FlagNames certs.FlagNames // names the options of the listener in the log
+	// Name identifies the listener in the log, such as "HTTP".
+	Name string
+	// TLS is nil if the listener does not offer TLS.
+	TLS *tls.Config
+	// Timeout bounds the wait for the first byte, and separately the handshake.
+	Timeout time.Duration
+	// TLSOnly rejects plaintext connections.
+	TLSOnly bool
+	// Logger is required.
+	Logger *slog.Logger
+	// FlagNames names the flags that log messages refer the operator to.
+	FlagNames certs.FlagNames
 	Counters  *counters.Set
-	// ProxyFrom has the networks of proxies. A connection from there must begin with a header of
-	// the PROXY protocol, and has the client's address as its remote one.
+	// ProxyFrom lists the networks of trusted proxies. A connection from one of them must begin
+	// with a PROXY header, and reports the client in that header as its remote address.
 	ProxyFrom gate.Networks
 	// OnFailure, if not nil, is called when a client fails the handshake or lacks required TLS. It is
 	// not called for clients that just hang up, as port scans and health checks do.
 	OnFailure func(client net.Addr, cause string)
 }
 
-// Listener returns plain connections, and *tls.Conn after a successful handshake.
+// Listener returns plaintext connections as they are, and TLS connections as *tls.Conn after a
+// successful handshake.
 type Listener struct {
 	net.Listener
 	cfg      Config
 	accepted chan accepted
 	closing  chan struct{}
 	once     sync.Once
-	pending  connset.Set[net.Conn] // not returned by Accept yet
+	pending  connset.Set[net.Conn] // connections that Accept has not returned yet
 	refusals *gate.Refusals
 }
 
-// proxyPolicy implements proxyproto.ConnPolicyFunc. Other clients must not choose their own address.
+// proxyPolicy implements proxyproto.ConnPolicyFunc. Only trusted proxies may claim another address.
 func (c Config) proxyPolicy(o proxyproto.ConnPolicyOptions) (proxyproto.Policy, error) {
 	if c.ProxyFrom.Contains(gate.AddressOf(o.Upstream)) {
-		return proxyproto.USE, nil // prepare refuses clients without a header, but not those that send nothing
+		// REQUIRE would also reject health checks that send nothing, so prepare checks for the
+		// header instead.
+		return proxyproto.USE, nil
 	}
 	return proxyproto.SKIP, nil
 }
@@ -105,7 +114,8 @@ func (l *Listener) run() {
 			return
 		}
 		if err != nil {
-			l.hand(accepted{err: err}) // the server waits after some errors before it accepts again
+			// Pass the error on, so that the server can back off.
+			l.hand(accepted{err: err})
 			continue
 		}
 		if !l.pending.Add(conn) {
@@ -121,7 +131,7 @@ func (l *Listener) run() {
 	}
 }
 
-// hand waits until Accept returns a. It returns false after Close.
+// hand passes a to Accept. It returns false if the listener is closed first.
 func (l *Listener) hand(a accepted) bool {
 	select {
 	case l.accepted <- a:
@@ -131,7 +141,7 @@ func (l *Listener) hand(a accepted) bool {
 	}
 }
 
-// prepare returns the connection for Accept, or closes it and returns nil.
+// prepare returns the connection that Accept should return, or closes it and returns nil.
 func (l *Listener) prepare(raw net.Conn) net.Conn {
 	c := &conn{Conn: raw}
 	_ = raw.SetReadDeadline(time.Now().Add(l.cfg.Timeout))
@@ -140,7 +150,7 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 		return nil
 	}
 	if n, _ := raw.Read(c.first[:]); n == 0 {
-		_ = raw.Close() // a port scan, or a health check
+		_ = raw.Close() // This was a port scan or a health check.
 		return nil
 	}
 	if proxied != nil && proxied.ProxyHeader() == nil {
@@ -163,7 +173,7 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 	secure := tls.Server(c, l.cfg.TLS)
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.Timeout)
 	defer cancel()
-	if err := secure.HandshakeContext(ctx); errors.Is(err, net.ErrClosed) { // by Close
+	if err := secure.HandshakeContext(ctx); errors.Is(err, net.ErrClosed) { // The listener was closed.
 		return nil
 	} else if err != nil {
 		cause, reason := l.cfg.FlagNames.Explain(err)
@@ -174,15 +184,14 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 	return secure
 }
 
-// identify waits for the PROXY header of a connection from a proxy, and tells its Gate the client's
-// address. It returns false if the Gate has refused the client. proxied is nil for other
-// connections.
+// identify waits for the PROXY header and passes the client's address to the Gate. It returns false
+// if the Gate rejects the client. proxied is nil unless the connection comes from a proxy.
 func identify(proxied *proxyproto.Conn) bool {
 	counted := countedBelow(proxied)
 	return counted == nil || proxied.ProxyHeader() == nil || counted.Identify(proxied.RemoteAddr())
 }
 
-// countedBelow returns the connection from a proxy as its Gate has it, or nil if there is no Gate or no proxy.
+// countedBelow returns the gate.Conn underneath a proxied connection, or nil if there is none.
 func countedBelow(proxied *proxyproto.Conn) *gate.Conn {
 	if proxied == nil {
 		return nil
@@ -197,7 +206,7 @@ func (l *Listener) reportFailure(c net.Conn, cause string) {
 	}
 }
 
-// refuse logs the reason and closes a connection. rule names it for the counters.
+// refuse logs the reason and closes the connection. rule is the label in the metrics.
 func (l *Listener) refuse(c net.Conn, rule, reason string) {
 	l.refusals.Add(c.RemoteAddr(), rule, reason)
 	_ = c.Close()
@@ -207,7 +216,7 @@ func (l *Listener) refuse(c net.Conn, rule, reason string) {
 type conn struct {
 	net.Conn
 	first  [1]byte
-	unread bool // first is still to be returned by Read
+	unread bool // whether Read has yet to return first
 }
 
 // Read implements net.Conn.
@@ -219,7 +228,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// NetConn returns the connection of the socket, as that of tls.Conn does.
+// NetConn returns the underlying connection, like tls.Conn.NetConn.
 func (c *conn) NetConn() net.Conn {
 	if proxied, is := c.Conn.(*proxyproto.Conn); is {
 		return proxied.Raw()
@@ -227,5 +236,5 @@ func (c *conn) NetConn() net.Conn {
 	return c.Conn
 }
 
-// CloseWrite closes the sending side, so that the client can read the last answer.
+// CloseWrite half-closes the connection, so that the client can read the last response.
 func (c *conn) CloseWrite() error { return gate.CloseWrite(c.NetConn()) }

@@ -56,7 +56,7 @@ func listen(t *testing.T, only bool, timeout time.Duration, proxies ...netip.Pre
 	return l, log
 }
 
-// echo serves one connection after another, and sends back what it gets with the kind of the connection.
+// echo serves connections one at a time, and echoes their input along with whether they use TLS.
 func echo(l net.Listener) {
 	for {
 		c, err := l.Accept()
@@ -100,7 +100,7 @@ func dial(t *testing.T, l net.Listener) net.Conn {
 func TestBothKindsOnOnePort(t *testing.T) {
 	l, _ := listen(t, false, time.Minute)
 	go echo(l)
-	silent := dial(t, l) // it must not hold up the others
+	silent := dial(t, l) // A silent client must not block the others.
 	defer func() { _ = silent.Close() }()
 	if got := ask(t, dial(t, l)); got != "plain hello" {
 		t.Errorf("plain: %q", got)
@@ -136,7 +136,7 @@ func TestSilentConnectionsEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := io.Copy(&bytes.Buffer{}, c); err != nil && !errors.Is(err, net.ErrClosed) {
-			t.Logf("after %v: %v", sent, err) // a reset is as good
+			t.Logf("after %v: %v", sent, err) // A reset is acceptable too.
 		}
 		_ = c.Close()
 	}
@@ -144,7 +144,7 @@ func TestSilentConnectionsEnd(t *testing.T) {
 
 func TestClose(t *testing.T) {
 	l, _ := listen(t, false, time.Hour)
-	waiting := dial(t, l) // it is not accepted
+	waiting := dial(t, l) // Accept never returns this connection.
 	defer func() { _ = waiting.Close() }()
 	if _, err := waiting.Write([]byte("x")); err != nil {
 		t.Fatal(err)
@@ -171,7 +171,7 @@ func TestProxyProtocol(t *testing.T) {
 	for name, c := range map[string]struct {
 		proxies string
 		sent    string
-		from    string // "" for refused
+		from    string // empty if the connection is rejected
 	}{
 		"from a proxy":             {"127.0.0.0/8", header, "203.0.113.7:5000"},
 		"a proxy without a header": {"127.0.0.0/8", "hello", ""},

@@ -1,5 +1,6 @@
-// Package gate decides which connections a port accepts: from allowed networks, and up to a number in all and from one
-// address. It also bounds how many requests wait for changes. It starts no goroutine.
+// Package gate applies admission control to a port: allowed networks, a total connection limit and
+// a limit per address. It also limits the number of concurrent long polls and watch streams. It
+// starts no goroutines.
 package gate
 
 import (
@@ -15,27 +16,36 @@ import (
 )
 
 const (
-	// answerTimeout is short, because no other connection is accepted meanwhile.
+	// answerTimeout bounds the write of a rejection. It is short because the accept loop is blocked
+	// meanwhile.
 	answerTimeout = 10 * time.Millisecond
-	// maxSilent is how many connections from outside the allowed networks may be open without
-	// having sent anything. Those are the checks of load balancers, which end after a moment.
+	// maxSilent is how many connections from outside the allowed networks may stay open as long as
+	// they send nothing. This lets the TCP health checks of load balancers pass.
 	maxSilent = 16
 )
 
-// Config has the rules of a Gate. A number of 0 means no limit.
+// Config holds the rules of a Gate. A limit of 0 means unlimited.
 type Config struct {
-	Name          string       // of the port in the log, such as TCP
-	Allow         Networks     // none for all
-	Max           int          // connections at the same time
-	MaxPerAddress int          // of them from one IP address
-	Proxies       Networks     // connections from there are of the client that Conn.Identify names
-	Answer        []byte       // for a refused connection; nil for none
-	Logger        *slog.Logger // required
-	Counters      *counters.Set
+	// Name identifies the port in the log, such as "TCP".
+	Name string
+	// Allow lists the networks that may connect. If it is empty, all may.
+	Allow Networks
+	// Max limits the number of concurrent connections.
+	Max int
+	// MaxPerAddress limits the number of concurrent connections from one IP address.
+	MaxPerAddress int
+	// Proxies lists the networks of proxies, whose connections count against the client passed to
+	// Conn.Identify.
+	Proxies Networks
+	// Answer, if not nil, is sent on a rejected connection before it is closed.
+	Answer []byte
+	// Logger is required.
+	Logger   *slog.Logger
+	Counters *counters.Set
 }
 
-// Gate counts the open connections of a port, from accept to close. So TLS handshakes in progress
-// count too. Its methods may be called from any goroutine.
+// Gate counts the open connections of a port from accept to close, including those that are still
+// in the TLS handshake. It is safe for concurrent use.
 type Gate struct {
 	cfg      Config
 	refusals *Refusals
@@ -43,10 +53,10 @@ type Gate struct {
 	mu     sync.Mutex
 	open   int
 	from   map[netip.Addr]int // open connections by address
-	silent int                // connections with a refusal that waits; they are not in the other two
+	silent int                // connections awaiting rejection; not counted in open or from
 }
 
-// New returns a Gate without connections.
+// New returns a Gate with the given rules.
 func New(cfg Config) *Gate {
 	return &Gate{
 		cfg:      cfg,
@@ -55,11 +65,11 @@ func New(cfg Config) *Gate {
 	}
 }
 
-// Listen returns a listener that accepts from l what the rules allow, and closes all else. Its
-// connections are each a *Conn. If there are no rules, it returns l.
+// Listen wraps l so that it returns allowed connections as *Conn and closes all others. If there
+// are no rules, it returns l itself.
 //
-// A client from outside the allowed networks is refused when it sends its first byte, because load
-// balancers check a port by connecting to it.
+// A client from outside the allowed networks is rejected only when it sends its first byte, because
+// load balancers check a port by connecting to it.
 func (g *Gate) Listen(l net.Listener) net.Listener {
 	if len(g.cfg.Allow) == 0 && g.cfg.Max == 0 && g.cfg.MaxPerAddress == 0 {
 		return l
@@ -85,7 +95,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Admit returns a new connection as a Conn, or closes it and returns false.
+// Admit wraps a new connection as a Conn, or closes it and returns false if the rules reject it.
 func (g *Gate) Admit(nc net.Conn) (*Conn, bool) {
 	c := &Conn{Conn: nc, gate: g}
 	client := AddressOf(nc.RemoteAddr())
@@ -100,25 +110,27 @@ type Conn struct {
 	net.Conn
 	gate *Gate
 
-	// due is what happens at the first byte, nil for nothing. Only the goroutine that reads uses it.
+	// due is the rejection that the first byte triggers, or nil. Only the reading goroutine uses
+	// it.
 	due *refusal
 
-	// Guarded by the gate's mu.
-	client  netip.Addr // that it counts for; zero while it is only known to come from a proxy
+	// The fields below are guarded by the gate's mu. client is the address that this connection is
+	// counted against, and is zero until a proxy has identified the client.
+	client  netip.Addr
 	counted bool
 	silent  bool
 	closed  bool
 }
 
-// refusal says which rule refuses which client, and why.
+// refusal records which rule rejects a client, and why.
 type refusal struct {
 	client net.Addr
 	rule   string
 	reason error
 }
 
-// Identify applies the rules for addresses to a connection from a proxy. If they refuse its client,
-// it closes the connection and returns false.
+// Identify applies the per-address rules to the real client of a proxied connection. If they reject
+// the client, it closes the connection and returns false.
 func (c *Conn) Identify(client net.Addr) bool { return c.pass(client, AddressOf(client), false) }
 
 // Close implements net.Conn.
@@ -136,9 +148,9 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Begin says that the client has sent its first byte. That is the first one after the header of a
-// proxy, which only the caller can tell apart. If the client is in no allowed network, Begin closes
-// the connection and returns an error.
+// Begin reports that the client has sent its first byte. For a proxied connection that is the first
+// byte after the PROXY header, which only the caller can recognize. If the client is outside the
+// allowed networks, Begin closes the connection and returns an error.
 func (c *Conn) Begin() error {
 	if c.due == nil {
 		return nil
@@ -149,14 +161,14 @@ func (c *Conn) Begin() error {
 	return r.reason
 }
 
-// CloseWrite closes the sending side, so that the client can read the last answer.
+// CloseWrite half-closes the connection, so that the client can read the last response.
 func (c *Conn) CloseWrite() error { return CloseWrite(c.Conn) }
 
-// NetConn returns the connection of the socket, as that of tls.Conn does.
+// NetConn returns the underlying connection, like tls.Conn.NetConn.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
-// pass counts a connection if the rules allow it, and else refuses it, now or at its first byte.
-// shown is its address in the log.
+// pass counts the connection if the rules allow it. Otherwise it rejects the connection, either now
+// or at its first byte. shown is the address to log.
 func (c *Conn) pass(shown net.Addr, client netip.Addr, isNew bool) bool {
 	rule, err := c.gate.enter(c, client, isNew)
 	if err == nil || errors.Is(err, net.ErrClosed) {
@@ -171,19 +183,19 @@ func (c *Conn) pass(shown net.Addr, client netip.Addr, isNew bool) bool {
 	return false
 }
 
-// refuse counts and logs a refusal, answers the client and closes the connection.
+// refuse counts and logs a rejection, sends the configured response and closes the connection.
 func (c *Conn) refuse(r refusal) {
 	c.gate.refusals.Add(r.client, r.rule, r.reason.Error())
 	if c.gate.cfg.Answer != nil {
 		_ = c.SetWriteDeadline(time.Now().Add(answerTimeout))
-		_, _ = c.Write(c.gate.cfg.Answer) // a few bytes, which the kernel takes at once
+		_, _ = c.Write(c.gate.cfg.Answer) // The response fits in the socket buffer.
 	}
 	_ = c.Close()
 }
 
 const allowRule = "allow-nsqd"
 
-// enter counts a connection. It returns the name of the rule that refuses it, and an error that says why.
+// enter counts a connection, or returns the name of the rule that rejects it and the reason.
 func (g *Gate) enter(c *Conn, client netip.Addr, isNew bool) (rule string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -192,9 +204,9 @@ func (g *Gate) enter(c *Conn, client netip.Addr, isNew bool) (rule string, err e
 	case c.closed:
 		return "", net.ErrClosed
 	case known && len(g.cfg.Allow) > 0 && !g.cfg.Allow.Contains(client):
-		return allowRule, fmt.Errorf("%s is in no allowed network", client)
+		return allowRule, fmt.Errorf("%s is not in an allowed network", client)
 	case isNew && g.cfg.Max > 0 && g.open >= g.cfg.Max:
-		return "max-connections", fmt.Errorf("there are %d connections already", g.open)
+		return "max-connections", fmt.Errorf("the limit of %d connections is reached", g.open)
 	case known && g.cfg.MaxPerAddress > 0 && g.from[client] >= g.cfg.MaxPerAddress:
 		return "max-connections-per-address", fmt.Errorf("%s has %d connections already", client, g.from[client])
 	}
@@ -209,22 +221,25 @@ func (g *Gate) enter(c *Conn, client netip.Addr, isNew bool) (rule string, err e
 	return "", nil
 }
 
-// enterSilent counts a connection among the silent ones instead of the others. It returns false if there are too many.
+// enterSilent moves a connection to the count of silent connections. It returns false if there are
+// too many of them.
 func (g *Gate) enterSilent(c *Conn) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.silent == maxSilent || c.closed {
 		return false
 	}
-	if c.counted { // it comes from a proxy
+	// A proxied connection was counted before its client was known.
+	if c.counted {
 		g.open--
 	}
 	g.silent++
-	c.counted, c.silent = false, true
+	c.counted = false
+	c.silent = true
 	return true
 }
 
-// leave ends the count of a connection. It may be called more than once.
+// leave stops counting a connection. It is idempotent.
 func (g *Gate) leave(c *Conn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -239,5 +254,8 @@ func (g *Gate) leave(c *Conn) {
 			delete(g.from, c.client)
 		}
 	}
-	c.counted, c.silent, c.client, c.closed = false, false, netip.Addr{}, true
+	c.counted = false
+	c.silent = false
+	c.client = netip.Addr{}
+	c.closed = true
 }

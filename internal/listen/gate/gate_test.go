@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// conn has the address of its client, and what was written to it.
+// conn is a fake connection with a client address, which records what is written to it.
 type conn struct {
 	net.Conn
 	from    string
@@ -29,7 +29,7 @@ func (c *conn) Close() error                     { c.closed = true; return nil }
 
 func address(text string) net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(text)) }
 
-// port is a listener that accepts what a test gives it, and then fails.
+// port is a fake listener that returns the test's connections, and then an error.
 type port struct {
 	net.Listener
 	next []net.Conn
@@ -62,7 +62,7 @@ func newGated(c Config) *gated {
 	return g
 }
 
-// accept returns the connection of a client, or nil if it was refused, at once or at its first byte.
+// accept returns a client's connection, or nil if it was rejected immediately or at its first byte.
 func (g *gated) accept(t *testing.T, from string) *Conn {
 	t.Helper()
 	c := &conn{from: from}
@@ -111,9 +111,9 @@ func TestGate(t *testing.T) {
 	for _, c := range []struct{ from, refusal string }{
 		{"10.0.0.1:1", ""}, {"[::ffff:10.0.0.1]:2", ""},
 		{"10.0.0.1:3", "10.0.0.1 has 2 connections already"},
-		{"11.0.0.1:1", "11.0.0.1 is in no allowed network"},
+		{"11.0.0.1:1", "11.0.0.1 is not in an allowed network"},
 		{"10.0.0.2:1", ""},
-		{"10.0.0.3:1", "there are 3 connections already"},
+		{"10.0.0.3:1", "the limit of 3 connections is reached"},
 		{"10.0.0.3:2", ""}, // refused too, but not logged again
 	} {
 		before := g.log.Len()
@@ -128,7 +128,7 @@ func TestGate(t *testing.T) {
 	if got := g.counted(); len(open) != 3 || got != "allow-nsqd 1, max-connections 2, max-connections-per-address 1" {
 		t.Errorf("%d are open, refused: %s", len(open), got)
 	}
-	_, _ = open[0].Close(), open[0].Close() // counts once
+	_, _ = open[0].Close(), open[0].Close() // Closing twice releases one slot.
 	if open = append(open, g.accept(t, "10.0.0.1:4")); open[3] == nil || g.accept(t, "10.0.0.1:5") != nil {
 		t.Error("after one has left, there must be room for one")
 	}
@@ -144,7 +144,7 @@ func TestClientsBehindProxies(t *testing.T) {
 	g := newGated(Config{Max: 5, MaxPerAddress: 1, Proxies: Networks{netip.MustParsePrefix("10.0.0.9/32")}})
 	var open []*Conn
 	for i, refused := range []bool{false, false, true, false} {
-		c := g.accept(t, "10.0.0.9:1") // the proxy may have many
+		c := g.accept(t, "10.0.0.9:1") // The per-address limit does not apply to the proxy.
 		client := []string{"1.1.1.1:1", "1.1.1.2:1", "1.1.1.1:2", "1.1.1.3:1"}[i]
 		if c == nil || c.Identify(address(client)) == refused {
 			t.Fatalf("%s: refused is not %v", client, refused)
@@ -154,7 +154,7 @@ func TestClientsBehindProxies(t *testing.T) {
 	if !strings.Contains(g.log.String(), "1.1.1.1 has 1 connections already") {
 		t.Errorf("log: %s", g.log.String())
 	}
-	for range 2 { // those without a header yet count in all
+	for range 2 { // Connections without a header yet count towards the total.
 		open = append(open, g.accept(t, "10.0.0.9:1"))
 	}
 	if g.accept(t, "10.0.0.9:1") != nil {

@@ -17,18 +17,18 @@ import (
 // Networks is a list of networks.
 type Networks []netip.Prefix
 
-// Contains reports whether one of the networks has the address.
+// Contains reports whether any of the networks contains the address.
 func (n Networks) Contains(address netip.Addr) bool {
 	return slices.ContainsFunc(n, func(p netip.Prefix) bool { return hostaddr.Contains(p, address) })
 }
 
-// AddressOf returns the IP address of one end of a connection, or the zero Addr if it has none, as in tests.
+// AddressOf returns the IP address of one end of a connection, or the zero Addr if it has none.
 func AddressOf(end net.Addr) netip.Addr {
 	address, _ := netip.ParseAddrPort(end.String())
 	return address.Addr().Unmap()
 }
 
-// CloseWrite closes the sending side of a connection, or returns ENOTSUP if it has none.
+// CloseWrite half-closes a connection, or returns ENOTSUP if the connection does not support that.
 func CloseWrite(c net.Conn) error {
 	if half, ok := c.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -36,18 +36,19 @@ func CloseWrite(c net.Conn) error {
 	return syscall.ENOTSUP
 }
 
-// Refusals counts the refused connections of a port. It logs the first one of an address, and then one a minute.
+// Refusals counts the rejected connections of a port, and logs at most one per minute for each
+// client address.
 type Refusals struct {
 	port     string
 	log      *slog.Logger
 	family   *counters.Family // labeled with the listener and the rule
-	listener string           // the port's name as a label
+	listener string           // the value of the listener label
 	counters *counters.Set
 	lines    logging.Repeats
 }
 
-// NewRefusals returns Refusals for the port with that name in the log. family has the labels of counters.Limits or
-// counters.Handshakes.
+// NewRefusals returns the Refusals of a port, which is named in the log as given. family is
+// counters.Limits or counters.Handshakes.
 func NewRefusals(port string, log *slog.Logger, c *counters.Set, family *counters.Family) *Refusals {
 	listener, _, _ := strings.Cut(strings.ToLower(port), " ")
 	return &Refusals{
@@ -60,8 +61,8 @@ func NewRefusals(port string, log *slog.Logger, c *counters.Set, family *counter
 	}
 }
 
-// Add counts a refused connection under the rule's name, and logs the reason unless a connection of
-// that address was logged within the last minute.
+// Add counts a rejected connection under the rule's name. It logs the reason, unless the same
+// address was logged within the last minute.
 func (r *Refusals) Add(client net.Addr, rule, reason string) {
 	r.counters.Add(r.family, r.listener, rule)
 	if skipped, ok := r.lines.Pass(time.Now(), AddressOf(client).String()); ok {

@@ -13,12 +13,12 @@ import (
 
 // The kinds of requests that Watches counts.
 const (
-	Stream      = "stream" // of /watch
-	WaitingRead = "read"   // with ?index=
+	Stream      = "stream" // a /watch stream
+	WaitingRead = "read"   // a long poll with ?index=
 )
 
-// Watches bounds how many requests wait for changes at the same time, because each keeps memory for
-// as long as it waits. A nil one has no bound. Its methods may be called from any goroutine.
+// Watches limits the number of concurrent watch streams and long polls, each of which holds memory
+// while it waits. It is safe for concurrent use, and a nil *Watches is unlimited.
 type Watches struct {
 	max      int
 	log      *slog.Logger
@@ -27,7 +27,7 @@ type Watches struct {
 	lines    logging.Repeats
 }
 
-// NewWatches returns Watches for up to max requests, or nil if max is 0, for no limit.
+// NewWatches returns a limit of max requests, or nil if max is 0.
 func NewWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
 	if max == 0 {
 		return nil
@@ -35,26 +35,26 @@ func NewWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
 	return &Watches{max: max, log: log, counters: c, lines: logging.Repeats{Every: logging.RepeatEvery}}
 }
 
-// Enter counts a request of that kind until Leave. It returns an api.ErrLimit if there are too
-// many. It logs that once a minute for each client, whose address is host:port.
+// Enter counts a request until Leave is called. At the limit it returns an api.ErrLimit, which it
+// logs at most once a minute per client. client is host:port.
 func (w *Watches) Enter(kind, client string) error {
 	if w == nil || w.open.Add(1) <= int64(w.max) {
 		return nil
 	}
 	w.Leave()
 	err := api.Errorf(api.ErrLimit,
-		"this replica has %d streams and waiting reads already, and -max-watches allows no more: ask another replica",
+		"this replica has reached its limit of %d watches and long polls (-max-watches): use another replica",
 		w.max)
 	w.counters.Add(counters.Limits, "http", "max-watches")
 	host, _, _ := net.SplitHostPort(client)
 	if skipped, ok := w.lines.Pass(time.Now(), host); ok {
-		w.log.Warn("HTTP: refused to wait for changes",
+		w.log.Warn("HTTP: rejected a watch or long poll",
 			"client", client, "kind", kind, "reason", err, "left_out", skipped)
 	}
 	return err
 }
 
-// Leave ends the count of a request for which Enter has returned nil.
+// Leave releases the slot taken by a successful Enter.
 func (w *Watches) Leave() {
 	if w != nil {
 		w.open.Add(-1)

@@ -26,7 +26,7 @@ func TestWatches(t *testing.T) {
 			t.Errorf("%s: %v", client, err)
 		}
 	}
-	if n := strings.Count(log.String(), "refused to wait"); n != 2 {
+	if n := strings.Count(log.String(), "rejected a watch"); n != 2 {
 		t.Errorf("%d lines for two clients:\n%s", n, log.String())
 	}
 	if all := counted.List(); len(all) != 1 || all[0].Count != 3 || all[0].Values[1] != "max-watches" {

@@ -1,5 +1,6 @@
-// Package wrongport answers clients that have connected to the port of another protocol. Each gets an answer in its own
-// protocol, so that it shows its operator the right address. It starts no goroutine.
+// Package wrongport responds to clients that have connected to the port of another protocol. It
+// uses the client's own protocol, so that the right address shows up in the client's log. It starts
+// no goroutines.
 package wrongport
 
 import (
@@ -14,35 +15,36 @@ import (
 )
 
 const (
-	// answerTimeout bounds the time to send the answer, and again the time in which the client may read it.
+	// answerTimeout bounds both the write of the response and the wait for the client to read it.
 	answerTimeout = 500 * time.Millisecond
-	// unread is the most that is read and discarded after an answer, in bytes.
+	// unread is the maximum number of bytes that are discarded after responding.
 	unread = 1 << 20
 )
 
-// Code is the message of the answer to HTTP requests.
+// Code is the error code in the response to an HTTP request.
 const Code = "WRONG_PORT"
 
-// IsHTTP reports whether a client that has sent these four bytes first speaks HTTP.
+// IsHTTP reports whether the first four bytes from a client look like an HTTP request.
 func IsHTTP(first []byte) bool {
 	return slices.Contains([]string{"GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC"},
 		string(first))
 }
 
-// ToHTTP returns a whole HTTP response with the reason for people. nsqadmin and consumers log its body.
+// ToHTTP returns a complete HTTP error response that contains reason. nsqadmin and consumers log
+// its body.
 func ToHTTP(reason string) []byte {
-	body, _ := json.Marshal(struct { // strings always marshal
+	body, _ := json.Marshal(struct {
 		Message string `json:"message"`
 		Reason  string `json:"reason"`
 	}{Code, reason})
 	return fmt.Appendf(nil,
-		"HTTP/1.1 400 Bad Request\r\nContent-Type: application/json; charset=utf-8\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
+		"HTTP/1.1 400 Bad Request\r\nContent-Type: application/json; charset=utf-8\r\nConnection: close\r\n"+
+			"Content-Length: %d\r\n\r\n%s",
 		len(body), body)
 }
 
-// HTTP returns a listener for an HTTP server. It gives nsqds the answer and closes their
-// connections, each with a line in the log that says reason. All other connections work as those of
-// l.
+// HTTP wraps the listener of an HTTP server. If an nsqd connects, the listener sends it answer,
+// logs reason and closes the connection. All other connections are unaffected.
 func HTTP(l net.Listener, answer []byte, reason string, refusals *gate.Refusals) net.Listener {
 	return &listener{l, answer, reason, refusals}
 }
@@ -63,14 +65,14 @@ func (l *listener) Accept() (net.Conn, error) {
 	return &conn{Conn: c, listener: l}, nil
 }
 
-// conn looks at the first byte that it reads.
+// conn inspects the first byte that it reads.
 type conn struct {
 	net.Conn
-	listener *listener // nil once something was read
+	listener *listener // nil after the first byte
 }
 
-// Read implements net.Conn. It returns io.EOF for an nsqd, whose protocol begins with a space. No
-// HTTP request and no TLS handshake does.
+// Read implements net.Conn. It returns io.EOF for an nsqd, whose protocol begins with a space,
+// unlike HTTP and TLS.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n == 0 || c.listener == nil {
@@ -84,15 +86,16 @@ func (c *conn) Read(b []byte) (int, error) {
 	l.refusals.Add(c.RemoteAddr(), "wrong-port", l.reason)
 	_ = c.SetWriteDeadline(time.Now().Add(answerTimeout))
 	if _, err := c.Write(l.answer); err == nil && c.CloseWrite() == nil {
-		// Closing a socket with unread bytes resets the connection, and the nsqd may receive that before the answer.
+		// Closing a socket with unread data resets the connection, which could discard the response
+		// before the nsqd reads it.
 		_ = c.SetReadDeadline(time.Now().Add(answerTimeout))
 		_, _ = io.CopyN(io.Discard, c.Conn, unread)
 	}
 	return 0, io.EOF
 }
 
-// CloseWrite closes the sending side, so that the client can read the last answer.
+// CloseWrite half-closes the connection, so that the client can read the last response.
 func (c *conn) CloseWrite() error { return gate.CloseWrite(c.Conn) }
 
-// NetConn returns the connection of the socket, as that of tls.Conn does.
+// NetConn returns the underlying connection, like tls.Conn.NetConn.
 func (c *conn) NetConn() net.Conn { return c.Conn }

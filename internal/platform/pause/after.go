@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// steps is the number of parts into which AfterFunc divides its time. A pause counts as two of them at most.
+// steps is the number of ticks into which AfterFunc divides its duration. A pause counts as at most
+// two ticks.
 const steps = 10
 
-// AfterFunc calls f on a goroutine of its own once this process has run for d. Time in which it was
-// paused does not count, because the work that f limits was paused too. stop prevents the call of
-// f. It may be called several times.
+// AfterFunc is like time.AfterFunc, but does not count time during which the process was paused,
+// because the work that is being timed was paused too. stop cancels the call of f, and is
+// idempotent.
 func AfterFunc(d time.Duration, f func()) (stop func()) {
 	stopped := make(chan struct{})
 	go func() {
-		tick := time.NewTicker(d / steps) // which drops the ticks of a pause
+		tick := time.NewTicker(d / steps) // A ticker drops the ticks that it misses.
 		defer tick.Stop()
 		for range steps {
 			select {

@@ -1,8 +1,6 @@
-// Package pause detects that this process was paused: after SIGSTOP, in a paused virtual machine, on a machine that
-// slept, or without processor time. Clients that waited for an answer may have given up meanwhile, and what the
-// process knows of other replicas may be out of date.
+// Package pause detects that the process was paused, for example by SIGSTOP, a suspended machine or
+// CPU starvation. After a pause, waiting clients may have given up and the state of other replicas
+// may be stale. The package only detects pauses; callers decide how to react.
 //
-// The package does not find out the cause, and its callers decide what a pause means.
-//
-// Watch.Run runs on its caller's goroutine. AfterFunc starts one goroutine.
+// Watch.Run runs on the caller's goroutine. AfterFunc starts one goroutine.
 package pause

@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// Limit is the longest gap between two beats that is not a pause. nsqd waits one second for an answer, so
-	// shorter pauses matter too. On a busy machine (load 20 on 2 processors) a goroutine may wait 400 ms for a
-	// processor, which must not count as a pause.
+	// Limit is the longest gap between two beats that does not count as a pause. It must be well
+	// below nsqd's one-second response timeout, but above the 400 ms for which a goroutine can wait
+	// for a CPU on a busy machine (load 20 on 2 cores).
 	Limit = 600 * time.Millisecond
-	// beat is the interval at which a Watch reads the clocks. A pause longer than Limit is always detected, one
-	// shorter than Limit-beat never.
+	// beat is the interval at which a Watch reads the clocks. A pause longer than Limit is always
+	// detected, and one shorter than Limit-beat never is.
 	beat = 100 * time.Millisecond
 )
 
@@ -24,12 +24,12 @@ type Watch struct {
 	onPause func(time.Duration)
 
 	mu    sync.Mutex
-	last  reading   // at the last beat
-	ended time.Time // end of the last pause; zero for none
+	last  reading   // the clocks at the last beat
+	ended time.Time // when the last pause ended, or zero
 }
 
-// New returns a Watch. Call Run at once, because the time before the first beat counts as a pause. onPause is called
-// with the length of each pause. It may be nil.
+// New returns a Watch. Call Run immediately, because the time until the first beat counts as a
+// pause. onPause, if not nil, is called with the length of each pause.
 func New(h host.Host, onPause func(time.Duration)) *Watch {
 	if onPause == nil {
 		onPause = func(time.Duration) {}
@@ -39,7 +39,7 @@ func New(h host.Host, onPause func(time.Duration)) *Watch {
 	return w
 }
 
-// Run reads the clocks at each beat until the context ends, and returns nil.
+// Run reads the clocks at each beat until ctx is canceled, and returns nil.
 func (w *Watch) Run(ctx context.Context) error {
 	t := time.NewTicker(beat)
 	defer t.Stop()
@@ -80,19 +80,24 @@ func (w *Watch) Since(t time.Time) bool {
 
 // reading holds the time of each clock at one moment.
 type reading struct {
-	at   time.Time     // monotonic; continues while the process is stopped, and in most paused virtual machines
-	boot time.Duration // since the machine started; continues also while the machine sleeps; 0 if unknown
-	wall int64         // nanoseconds since 1970; set forward after a pause in which the other clocks stood still
+	// at is the monotonic clock, which keeps running while the process is stopped, and in most
+	// paused virtual machines.
+	at time.Time
+	// boot is the time since boot, which also keeps running while the machine is suspended. It is 0
+	// if unknown.
+	boot time.Duration
+	// wall is the Unix time in nanoseconds, which jumps forward after a pause that stopped the
+	// other clocks.
+	wall int64
 }
 
 func readClocks(h host.Host) reading {
 	now := time.Now()
-	// wall clock: after a pause of a virtual machine only this one is set forward
-	return reading{at: now, boot: h.SinceBoot(), wall: now.UnixNano()}
+	return reading{at: now, boot: h.SinceBoot(), wall: now.UnixNano()} //nolint:forbidigo // See reading.wall.
 }
 
-// since returns the longest time since o that any of the clocks shows. A wall clock that is set forward for another
-// reason looks like a pause, because the two cannot be told apart.
+// since returns the longest time since o that any of the clocks shows. A forward step of the wall
+// clock for any other reason is indistinguishable from a pause.
 func (r reading) since(o reading) time.Duration {
 	return max(r.at.Sub(o.at), r.boot-o.boot, time.Duration(r.wall-o.wall))
 }

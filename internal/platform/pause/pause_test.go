@@ -109,7 +109,7 @@ func TestNew(t *testing.T) {
 	if r.at.Before(before) || time.Since(time.Unix(0, r.wall)) > time.Hour || runtime.GOOS == "linux" && r.boot <= 0 {
 		t.Errorf("read %+v", r)
 	}
-	// unless this process was paused just now
+	// This would only fail if the test process had really just been paused.
 	eventually.True(t, 30*time.Second, "no pause at the beginning", func() error {
 		var first time.Duration
 		w := New(host.Host{}, func(d time.Duration) { first = d })

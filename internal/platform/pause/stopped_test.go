@@ -70,7 +70,8 @@ func child() {
 			running.Done()
 			for range t.C {
 				now := time.Now()
-				// A gap longer than Limit and a beat contains a pause, whenever the last beat was.
+				// A gap longer than Limit plus a beat must contain a pause, whenever the last beat
+				// was.
 				if gap := now.Sub(last); gap > Limit+beat {
 					if !w.Since(last) {
 						os.Exit(3)
@@ -87,7 +88,7 @@ func child() {
 	os.Exit(0)
 }
 
-// longPause is the time of an AfterFunc, and the time for which the process is stopped.
+// longPause is both the duration of the AfterFunc and the length of the pause.
 const longPause = 2 * time.Second
 
 // TestAfterFuncOfAStoppedProcess stops a process that has just called AfterFunc. The time of the pause must not count.
@@ -120,7 +121,8 @@ func TestAfterFuncOfAStoppedProcess(t *testing.T) {
 	}
 }
 
-// stopMyself exits with 0 if after the pause the process runs for most of the time before AfterFunc calls its function.
+// stopMyself pauses this process, and exits with 0 if most of the AfterFunc's duration still passes
+// after it resumes.
 func stopMyself() {
 	called := make(chan struct{})
 	AfterFunc(longPause, func() { close(called) })
