@@ -32,7 +32,8 @@ func (p *program) root() *cobra.Command {
 		Long: `lookupctl inspects and manages a raftlookupd cluster over HTTP.
 
 It connects to the replicas given by --addr or LOOKUPCTL_ADDR. With several
-addresses, it uses the first replica that responds.
+addresses, it uses the first replica that responds. Long flags take one
+dash or two, so -addr is the same as --addr.
 
 The exit code is 0 on success, 1 on failure and 2 for a usage error. On failure,
 the last line on stderr describes the problem and the next step.`,

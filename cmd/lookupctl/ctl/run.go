@@ -130,8 +130,7 @@ func (p *program) getenv(key string) string {
 
 func (p *program) run(ctx context.Context, args []string) int {
 	root := p.root()
-	// Cobra would replace a nil slice with os.Args.
-	root.SetArgs(append([]string{}, args...))
+	root.SetArgs(normalizeFlags(root, args))
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		err = p.unknown

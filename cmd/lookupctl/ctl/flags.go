@@ -1,0 +1,59 @@
+package ctl
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// normalizeFlags rewrites long flags that have one dash, such as -addr, to the two dashes that cobra
+// expects. Every NSQ program accepts the single-dash form. Shorthands such as -o, -ojson and -fojson,
+// flag values, and everything after "--" are left alone.
+func normalizeFlags(root *cobra.Command, args []string) []string {
+	root.InitDefaultVersionFlag()
+	// The global flags must be recognized first, or cobra would mistake their values for commands.
+	cmd, _, err := root.Find(addDashes(root, args))
+	if err != nil {
+		cmd = root
+	}
+	return addDashes(cmd, args)
+}
+
+// addDashes returns a copy of args in which the long flags of cmd have two dashes. The copy is never
+// nil, which cobra would replace with os.Args.
+func addDashes(cmd *cobra.Command, args []string) []string {
+	cmd.InitDefaultHelpFlag() // This also merges the inherited flags into cmd.Flags.
+	flags := cmd.Flags()
+	args = append([]string{}, args...)
+	for i := 0; i < len(args) && args[i] != "--"; i++ {
+		if len(args[i]) < 2 || args[i][0] != '-' {
+			continue
+		}
+		name, _, _ := strings.Cut(args[i][1:], "=")
+		// A word that does not start with a shorthand can only be a long flag. Rewriting a misspelled
+		// one makes the error name the whole word instead of its first letter.
+		if len(name) > 1 && name[0] != '-' && (flags.Lookup(name) != nil || flags.ShorthandLookup(name[:1]) == nil) {
+			args[i] = "-" + args[i]
+		}
+		if takesNextArg(flags, args[i]) {
+			i++
+		}
+	}
+	return args
+}
+
+// takesNextArg reports whether the flag in arg takes the following argument as its value.
+func takesNextArg(flags *pflag.FlagSet, arg string) bool {
+	if name, isLong := strings.CutPrefix(arg, "--"); isLong {
+		f := flags.Lookup(name)
+		return f != nil && f.NoOptDefVal == ""
+	}
+	// In a group of shorthands, the first one that needs a value takes the rest of the group.
+	for i := 1; i < len(arg); i++ {
+		if f := flags.ShorthandLookup(arg[i : i+1]); f == nil || f.NoOptDefVal == "" {
+			return f != nil && i == len(arg)-1
+		}
+	}
+	return false
+}
