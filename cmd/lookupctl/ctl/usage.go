@@ -3,6 +3,7 @@ package ctl
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,9 +48,51 @@ func commandName(cmd *cobra.Command) string {
 	return strings.TrimPrefix(strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()), " ")
 }
 
+// commonGuesses maps a command to the names that people try for it, usually from experience with
+// other tools. Misspellings are not listed, because cobra finds those.
+var commonGuesses = map[string][]string{
+	"topics":                       {"topic list", "topic ls", "topics list", "topics ls", "list", "ls"},
+	"lookup TOPIC":                 {"topic show", "topic get", "topic describe", "topic info"},
+	"topic create TOPIC":           {"topic add", "topics create", "create"},
+	"topic delete TOPIC":           {"topic rm", "topic remove", "topics delete", "delete"},
+	"topic tombstone TOPIC NODE":   {"tombstone"},
+	"channels TOPIC":               {"channel list", "channel ls", "channels list", "channels ls"},
+	"channel create TOPIC CHANNEL": {"channel add", "channels create"},
+	"channel delete TOPIC CHANNEL": {"channel rm", "channel remove", "channels delete"},
+	"nodes":                        {"nsqd", "nsqds", "producers", "nodes list", "nodes ls"},
+	"drain NODE":                   {"cordon", "retire"},
+	"drain --undo NODE":            {"undrain", "uncordon"},
+	"members":                      {"replicas", "peers", "leader", "cluster", "members list", "members ls"},
+	"status":                       {"health", "info"},
+	"history":                      {"events", "log", "logs", "audit"},
+	"transfer [NAME]":              {"failover", "step-down", "move-leader"},
+	"remove NAME":                  {"force-leave", "remove-peer"},
+	"snapshot save FILE":           {"backup", "save", "snapshot backup", "snapshot create"},
+	"snapshot restore FILE":        {"restore", "snapshot load"},
+	"snapshot inspect FILE":        {"snapshot status", "snapshot verify"},
+	"keyring status":               {"keys", "keyring list"},
+	"keyring rotate":               {"rotate"},
+	"tls init":                     {"cert", "certs", "tls create"},
+}
+
+// intendedCommand returns the command that typed is a common guess for, or "".
+func intendedCommand(typed string) string {
+	for command, guesses := range commonGuesses {
+		if slices.Contains(guesses, typed) {
+			return command
+		}
+	}
+	return ""
+}
+
+// unknownCommand returns the usage error for a subcommand of cmd that does not exist, with a
+// suggestion if there is one.
 func unknownCommand(cmd *cobra.Command, arg string) error {
-	text := fmt.Sprintf("unknown command %q", strings.TrimSpace(commandName(cmd)+" "+arg))
-	if similar := cmd.SuggestionsFor(arg); len(similar) > 0 {
+	typed := strings.TrimSpace(commandName(cmd) + " " + arg)
+	text := fmt.Sprintf("unknown command %q", typed)
+	if intended := intendedCommand(typed); intended != "" {
+		text += ", did you mean 'lookupctl " + intended + "'?"
+	} else if similar := cmd.SuggestionsFor(arg); len(similar) > 0 {
 		text += ", did you mean " + strings.Join(similar, " or ") + "?"
 	}
 	return usageError{text}
@@ -78,6 +121,8 @@ func takes(names ...string) cobra.PositionalArgs {
 	}
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
+		case len(args) > most && intendedCommand(commandName(cmd)+" "+args[0]) != "":
+			return unknownCommand(cmd, args[0])
 		case len(args) >= least && len(args) <= most:
 			return nil
 		case len(names) == 0:

@@ -10,6 +10,10 @@ func TestWrongUsage(t *testing.T) {
 		{"", "missing command", ""},
 		{"statsu", `unknown command "statsu", did you mean status?`, ""},
 		{"statsu --force", `unknown command "statsu", did you mean status?`, ""},
+		{"topic list", `unknown command "topic list", did you mean 'lookupctl topics'?`, "topic"},
+		{"backup x --force", `unknown command "backup", did you mean 'lookupctl snapshot save FILE'?`, ""},
+		{"help backup", `unknown command "backup", did you mean 'lookupctl snapshot save FILE'?`, "help"},
+		{"topics delete t", `unknown command "topics delete", did you mean 'lookupctl topic delete TOPIC'?`, "topics"},
 		{"nonsense", `unknown command "nonsense"`, ""},
 		{"bogus --help", `unknown command "bogus"`, ""},
 		{"-h statsu", `unknown command "statsu", did you mean status?`, ""},
@@ -56,4 +60,19 @@ func TestWrongUsage(t *testing.T) {
 	}
 	(&run{env: []string{"LOOKUPCTL_ADDR=ftp://a"}}).do(t, "topics").
 		want(t, 2, "", "lookupctl: \"ftp://a\": the scheme must be http or https; see 'lookupctl topics --help'\n")
+}
+
+func TestCommonGuessesPointToRealCommands(t *testing.T) {
+	for command, guesses := range commonGuesses {
+		cmd, rest, err := New().Find(strings.Fields(command))
+		if err != nil || cmd.HasSubCommands() || cmd.ParseFlags(rest) != nil {
+			t.Errorf("%q is not a command", command)
+		}
+		for _, guess := range guesses {
+			r := (&run{}).do(t, append(strings.Fields(guess), "x", "y")...)
+			if r.code != exitUsage || !strings.Contains(r.stderr.String(), "'lookupctl "+command+"'?") {
+				t.Errorf("%s: exit code %d, %s", guess, r.code, r.stderr.String())
+			}
+		}
+	}
 }
