@@ -91,9 +91,12 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 	}
 	for i := range v.Replicas {
 		f := &v.Replicas[i]
-		if f.Fingerprint == reference {
+		switch f.Fingerprint {
+		case "":
+			// The verdict already says why there is no fingerprint.
+		case reference:
 			f.Verdict = verdictSame
-		} else if f.Fingerprint != "" {
+		default:
 			f.Verdict = verdictDiffers
 		}
 		v.Agree = v.Agree && f.Verdict == verdictSame

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 )
 
@@ -138,4 +139,14 @@ func TestVerifyBypassesASharedAddress(t *testing.T) {
 		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    7      x            differs\n",
 		"lookupctl: not all agree at index 7: r2 (differs); "+
 			"stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n")
+}
+
+// If no replica returns a fingerprint, the empty fingerprints must not count as equal.
+func TestVerifyWithoutAnyFingerprint(t *testing.T) {
+	behind := reply(503, `{"message":"INDEX_NOT_REACHED"}`)
+	a, _, _ := threeReplicas(t, behind, behind, behind, true)
+	r := lookupctl(t, a, "-o", "json", "verify")
+	if r.code != exitFailed || !strings.Contains(r.stdout.String(), `"agree":false`) {
+		t.Errorf("exit code %d, %s", r.code, r.stdout.String())
+	}
 }
