@@ -46,7 +46,8 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 	defer all.close()
 	for _, other := range s.Replaces {
 		if !all.isNsqlookupd(ctx, "http://"+other) {
-			return []string{"the machine at " + other + " is not running nsqlookupd and has not joined the cluster yet"}, nil
+			reason := "no nsqlookupd responds at " + other + ", and its machine has not joined the cluster yet"
+			return []string{reason}, nil
 		}
 	}
 	old := all.withAddrs(p.client.timeout, "http://"+address)

@@ -79,7 +79,7 @@ func TestCanRestartNsqlookupd(t *testing.T) {
 	})
 	for _, step := range []struct{ reason, route, fix string }{
 		{"r2 does not vote yet", "GET /cluster/status", migrationStatus("voter", address, stopped)},
-		{stopped + " is not running nsqlookupd", "GET /cluster/status", migrationStatus("voter", address)},
+		{"no nsqlookupd responds at " + stopped, "GET /cluster/status", migrationStatus("voter", address)},
 		{"1 nsqd is not connected", "GET /cluster/nsqds",
 			`{"nsqds":[{"broadcast_address":"web1","tcp_port":4150,"sessions":[{"replica":"r1"}]}]}`},
 		{"lacks 1 topic", "GET /topics", `{"topics":["orders"],"channels":{}}`},

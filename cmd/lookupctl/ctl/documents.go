@@ -75,6 +75,9 @@ type Fingerprint struct {
 	Index       uint64 `json:"index"`       // 0 if it did not respond
 	Fingerprint string `json:"fingerprint"` // empty if it did not respond
 	Verdict     string `json:"verdict"`     // same, differs, gone, or why it did not respond
+
+	// down is true if the cluster considers the replica to be down.
+	down bool
 }
 
 // Topics is what `topics` prints.

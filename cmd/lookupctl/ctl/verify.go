@@ -111,6 +111,7 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 	if m.ID != s.ID && !m.Alive {
 		// Use the same wording as the members command.
 		f.Verdict = string(cmp.Or(m.Health, api.HealthGone))
+		f.down = true
 		return f
 	}
 	base := schemeOf(p.client.serving()) + "://" + m.Addresses.HTTP
@@ -185,20 +186,37 @@ func (v *Verified) err() error {
 	if len(v.Replicas) == 0 {
 		return errors.New("there are no members to compare; check that the replica is in a cluster with 'lookupctl status'")
 	}
-	var others []string
-	differs, silent := false, false
+	var differing, unreachable, failed, down []string
 	for _, f := range v.Replicas {
-		if f.Verdict != verdictSame {
-			others = append(others, fmt.Sprintf("%s (%s)", f.Name, f.Verdict))
-			differs = differs || f.Verdict == verdictDiffers
-			silent = silent || !strings.HasPrefix(f.Verdict, unreached)
+		described := fmt.Sprintf("%s (%s)", f.Name, f.Verdict)
+		switch {
+		case f.Verdict == verdictSame:
+		case f.Verdict == verdictDiffers:
+			differing = append(differing, f.Name)
+		case f.down:
+			down = append(down, described)
+		case strings.HasPrefix(f.Verdict, unreached):
+			unreachable = append(unreachable, f.Name)
+		default:
+			failed = append(failed, described)
 		}
 	}
-	advice := "the replicas reach each other, so run verify where their HTTP addresses can be reached, as on one of their machines"
-	if differs {
-		advice = "stop the replica that differs, save its log for a bug report, and restart it with an empty data path"
-	} else if silent {
-		advice = "restart the replica or remove it (see 'lookupctl remove --help'), then verify again"
+	if len(differing) > 0 {
+		return fmt.Errorf("the registry differs at index %d on %s; stop the replica that differs, save its log "+
+			"for a bug report, and restart it with an empty data path", v.Index, strings.Join(differing, ", "))
 	}
-	return fmt.Errorf("not all agree at index %d: %s; %s", v.Index, strings.Join(others, ", "), advice)
+	var causes []string
+	if len(down) > 0 {
+		causes = append(causes, fmt.Sprintf("restart or remove %s", strings.Join(down, ", ")))
+	}
+	if len(failed) > 0 {
+		causes = append(causes, fmt.Sprintf("could not get a fingerprint from %s, so try again",
+			strings.Join(failed, ", ")))
+	}
+	if len(unreachable) > 0 {
+		causes = append(causes, fmt.Sprintf("this machine cannot reach %s, although the cluster can, so run verify "+
+			"inside the replicas' network, such as on a replica's machine or in its container",
+			strings.Join(unreachable, ", ")))
+	}
+	return fmt.Errorf("could not compare all replicas at index %d: %s", v.Index, strings.Join(causes, "; "))
 }

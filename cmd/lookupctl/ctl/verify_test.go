@@ -35,7 +35,7 @@ func printed(fp string) http.HandlerFunc {
 func TestVerify(t *testing.T) {
 	const head = "NAME  INDEX  FINGERPRINT  VERDICT\n"
 	const startAnew = "; stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n"
-	const bringBack = "; restart the replica or remove it (see 'lookupctl remove --help'), then verify again\n"
+	const incomplete = "lookupctl: could not compare all replicas at index "
 	tooOld := reply(410, `{"message":"INDEX_TOO_OLD"}`)
 	for _, c := range []struct {
 		name           string
@@ -49,28 +49,28 @@ func TestVerify(t *testing.T) {
 			""},
 		{"one differs from the leader", printed("x"), printed("f"), printed("f"), false, 1,
 			head + "r1    7      x            differs\nr2    7      f            same\nr3    7      f            same\n",
-			"lookupctl: not all agree at index 7: r1 (differs)" + startAnew},
+			"lookupctl: the registry differs at index 7 on r1" + startAnew},
 		{"one is gone", printed("f"), printed("f"), printed("f"), true, 1,
 			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            gone\n",
-			"lookupctl: not all agree at index 7: r3 (gone)" + bringBack},
+			incomplete + "7: restart or remove r3 (gone)\n"},
 		{"one differs and one is gone", printed("f"), printed("x"), printed("f"), true, 1,
 			head + "r1    7      f            differs\nr2    7      x            same\nr3    -      -            gone\n",
-			"lookupctl: not all agree at index 7: r1 (differs), r3 (gone)" + startAnew},
+			"lookupctl: the registry differs at index 7 on r1" + startAnew},
 		{"the leader hangs up", printed("f"), hangUp, printed("f"), false, 1,
 			head + "r1    7      f            same\nr2    -      -            no answer: connection closed before the response was complete\nr3    7      f            same\n",
-			"lookupctl: not all agree at index 7: r2 (no answer: connection closed before the response was complete)" + bringBack},
+			incomplete + "7: could not get a fingerprint from r2 (no answer: connection closed before the response was complete), so try again\n"},
 		{"one is behind", printed("f"), printed("f"), reply(503, `{"message":"INDEX_NOT_REACHED"}`), false, 1,
 			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            no answer: INDEX_NOT_REACHED\n",
-			"lookupctl: not all agree at index 7: r3 (no answer: INDEX_NOT_REACHED)" + bringBack},
+			incomplete + "7: could not get a fingerprint from r3 (no answer: INDEX_NOT_REACHED), so try again\n"},
 		{"one answers another index", printed("f"), printed("f"), ok(`{"index":6,"fingerprint":"f"}`), false, 1,
 			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            answers for index 6\n",
-			"lookupctl: not all agree at index 7: r3 (answers for index 6)" + bringBack},
+			incomplete + "7: could not get a fingerprint from r3 (answers for index 6), so try again\n"},
 		{"too old once", printed("f"), inOrder(tooOld, printed("f")), printed("f"), false, 0,
 			head + "r1    9      f            same\nr2    9      f            same\nr3    9      f            same\n",
 			""},
 		{"too old", printed("f"), tooOld, printed("f"), false, 1,
 			head + "r1    9      f            same\nr2    -      -            no answer: INDEX_TOO_OLD\nr3    9      f            same\n",
-			"lookupctl: not all agree at index 9: r2 (no answer: INDEX_TOO_OLD)" + bringBack},
+			incomplete + "9: could not get a fingerprint from r2 (no answer: INDEX_TOO_OLD), so try again\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a, _, _ := threeReplicas(t, c.r1, c.r2, c.r3, !c.dead)
@@ -95,8 +95,8 @@ func TestVerifyFromElsewhere(t *testing.T) {
 	})
 	lookupctl(t, a, "verify").want(t, 1, "NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\n"+
 		"r2    -      -            cannot be reached from here: dial tcp 127.0.0.1:1: connect: connection refused\n",
-		"lookupctl: not all agree at index 7: r2 (cannot be reached from here: dial tcp 127.0.0.1:1: connect: connection refused); "+
-			"the replicas reach each other, so run verify where their HTTP addresses can be reached, as on one of their machines\n")
+		"lookupctl: could not compare all replicas at index 7: this machine cannot reach r2, although the cluster can, "+
+			"so run verify inside the replicas' network, such as on a replica's machine or in its container\n")
 }
 
 // verify calls a replica what members calls it.
@@ -108,7 +108,7 @@ func TestVerifyWhileOneIsPaused(t *testing.T) {
 	})
 	lookupctl(t, a, "verify").want(t, 1,
 		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    -      -            does not answer\n",
-		"lookupctl: not all agree at index 7: r2 (does not answer); restart the replica or remove it (see 'lookupctl remove --help'), then verify again\n")
+		"lookupctl: could not compare all replicas at index 7: restart or remove r2 (does not answer)\n")
 }
 
 func TestVerifyOfNothing(t *testing.T) {
@@ -137,7 +137,7 @@ func TestVerifyBypassesASharedAddress(t *testing.T) {
 	})
 	lookupctl(t, r1, "verify").want(t, 1,
 		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    7      x            differs\n",
-		"lookupctl: not all agree at index 7: r2 (differs); "+
+		"lookupctl: the registry differs at index 7 on r2; "+
 			"stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n")
 }
 
@@ -149,4 +149,23 @@ func TestVerifyWithoutAnyFingerprint(t *testing.T) {
 	if r.code != exitFailed || !strings.Contains(r.stdout.String(), `"agree":false`) {
 		t.Errorf("exit code %d, %s", r.code, r.stdout.String())
 	}
+}
+
+// With Docker Compose, the replicas advertise names that only resolve inside their own network.
+func TestVerifyWithUnresolvableNames(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		a := serve(t, routes{
+			"GET /cluster/fingerprint": printed("f"),
+			"GET /cluster/status": ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[
+				{"name":"r1","id":"1","role":"leader","alive":true,"addresses":{"http":"r1:4161"}},
+				{"name":"r2","id":"2","role":"voter","alive":true,"addresses":{"http":"r2:4161"}},
+				{"name":"r3","id":"3","role":"voter","alive":true,"addresses":{"http":"r3:4161"}}]}`),
+		})
+		r := lookupctl(t, a, "verify")
+		const want = "lookupctl: could not compare all replicas at index 7: this machine cannot reach r2, r3,"
+		if r.code != exitFailed || !strings.HasPrefix(r.stderr.String(), want) ||
+			!strings.Contains(r.stdout.String(), "no such host") {
+			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
+		}
+	})
 }

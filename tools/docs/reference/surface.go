@@ -287,7 +287,7 @@ func fieldsOf(is reflect.Type, path string) []string {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			if f.Anonymous && name == "" {
 				lines = append(lines, fieldsOf(f.Type, path)...)
-			} else if name != "-" {
+			} else if name != "-" && f.IsExported() {
 				lines = append(lines, fieldsOf(f.Type, strings.Replace(path+"."+cmp.Or(name, f.Name), " .", " ", 1))...)
 			}
 		}
