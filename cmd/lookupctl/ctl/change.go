@@ -86,7 +86,7 @@ func (p *program) requireTopic(ctx context.Context, topic string) error {
 	if err != nil || slices.Contains(topics, topic) {
 		return nil
 	}
-	return absentf("topic %s does not exist; topics: %s", topic, cmp.Or(abbreviate(topics, 10), "none"))
+	return absentf("topic %s does not exist; %s", topic, suggestNames(topic, "topics", topics))
 }
 
 // requireChannel returns an error when the topic has no such channel.
@@ -98,7 +98,7 @@ func (p *program) requireChannel(ctx context.Context, topic, channel string) err
 	case len(channels) == 0:
 		return cmp.Or(p.requireTopic(ctx, topic), fmt.Errorf("topic %s has no channels", topic))
 	}
-	return fmt.Errorf("topic %s has no channel %s; its channels: %s", topic, channel, abbreviate(channels, 10))
+	return fmt.Errorf("topic %s has no channel %s; %s", topic, channel, suggestNames(channel, "its channels", channels))
 }
 
 // resolveNode returns the registry's node value for the nsqd that the user calls name. The nsqd

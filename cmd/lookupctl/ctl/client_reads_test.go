@@ -44,7 +44,7 @@ n2:4151  4150      n2        1.3.0    -     -       10.0.0.2:5
 `, ""},
 		{[]string{"-o", "json", "lookup", "t0"}, 0, `{"topic":"t0","channels":[],"producers":[]}` + "\n", ""},
 		{[]string{"lookup", "nope"}, 1, "",
-			"lookupctl: http://a returned TOPIC_NOT_FOUND: list the topics with 'lookupctl topics'\n"},
+			"lookupctl: http://a returned TOPIC_NOT_FOUND: topic nope does not exist; topics: a#ephemeral, b\n"},
 		{[]string{"nodes"}, 0, `NODE     TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
 n1:4151  4150      n1        1.3.0    -     -       10.0.0.1:5      -
 n2:4151  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2

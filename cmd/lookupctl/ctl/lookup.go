@@ -2,6 +2,9 @@ package ctl
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,6 +25,13 @@ commands accept the name in the NODE column.`,
 
 func (p *program) lookup(ctx context.Context, args []string) error {
 	l, err := p.client.lookup(ctx, args[0])
+	if r, ok := errors.AsType[*responseError](err); ok && r.code == "TOPIC_NOT_FOUND" {
+		// If the topics cannot be listed, the error keeps its generic advice.
+		if topics, err := p.client.topics(ctx, ""); err == nil && !slices.Contains(topics, args[0]) {
+			r.reason = fmt.Sprintf("topic %s does not exist; %s", args[0], suggestNames(args[0], "topics", topics))
+		}
+		return r
+	}
 	if err != nil {
 		return err
 	}

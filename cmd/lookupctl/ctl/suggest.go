@@ -1,0 +1,41 @@
+package ctl
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/spelling"
+)
+
+// maxSuggestions is the maximum number of names that an error suggests or lists.
+const maxSuggestions = 10
+
+// suggestNames returns a hint for an error about a name that is not among names. It suggests the
+// closest names if the name looks like a typo. Otherwise it lists the first few under label.
+func suggestNames(name, label string, names []string) string {
+	if closest := closestNames(name, names); len(closest) > 0 {
+		return "did you mean " + strings.Join(closest[:min(len(closest), maxSuggestions)], " or ") + "?"
+	}
+	return label + ": " + cmp.Or(abbreviate(names, maxSuggestions), "none")
+}
+
+// closestNames returns the names with the smallest edit distance to name, ignoring case. It allows
+// one edit for every three characters, up to three.
+func closestNames(name string, names []string) []string {
+	name = strings.ToLower(name)
+	best := min(len(name)/3, 3)
+	var closest []string
+	for _, candidate := range names {
+		if len(candidate) > len(name)+best || len(candidate) < len(name)-best {
+			continue
+		}
+		distance := spelling.Distance(name, strings.ToLower(candidate))
+		if distance < best {
+			best, closest = distance, nil
+		}
+		if distance == best {
+			closest = append(closest, candidate)
+		}
+	}
+	return closest
+}
