@@ -184,7 +184,7 @@ func TestEnroll(t *testing.T) {
 	if err := n.Get("/config/nsqlookupd_tcp_addresses", &lists); err != nil || !slices.Equal(lists, c.TCPAddresses()) {
 		t.Errorf("the nsqd lists %q, want %q; %v\n%s", lists, c.TCPAddresses(), err, out)
 	}
-	for _, want := range append(c.TCPAddresses(), proxy, n.NodeName()) {
+	for _, want := range append(c.TCPAddresses(), proxy, n.TCP) {
 		if !strings.Contains(out, want) {
 			t.Errorf("%s is not in\n%s", want, out)
 		}
@@ -247,8 +247,8 @@ func TestExportToNsqlookupd(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := runLookupctl(t, strings.NewReader(file), stock.HTTP, "apply", "--prune", "-f", "-")
-	want := "+ channel archive of topic ahead, also on " + n.NodeName() +
-		"\n- topic old\n+ topic orders.eu\n! topic used is not in the file, but exists on " + n.NodeName() +
+	want := "+ channel archive of topic ahead, also on " + n.TCP +
+		"\n- topic old\n+ topic orders.eu\n! topic used is not in the file, but exists on " + n.TCP +
 		"\n2 created, 1 deleted\n"
 	var exit *exec.ExitError
 	if out != want || !errors.As(err, &exit) || exit.ExitCode() != 1 {

@@ -96,6 +96,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	pg := &page{}
 	for _, c := range changes {
 		n[c.Action]++
+		c.Nsqds = p.names.ofAll(c.Nsqds)
 		pg.line("%s", c)
 	}
 	// Print the plan before carrying it out, so that it is visible if a step hangs or fails.

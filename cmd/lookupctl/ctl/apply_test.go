@@ -19,7 +19,7 @@ func declaring(t *testing.T) *fake {
 		"GET /channels?consistency=linearizable&topic=changed": ok(`{"channels":["used","old","tail#ephemeral"]}`),
 		"GET /channels": ok(`{"channels":[]}`),
 		"GET /debug": ok(
-			`{"client::":[{"broadcast_address":"n1","http_port":4151}],"topic:changed:":[{"broadcast_address":"n1","http_port":4151}],"channel:changed:used":[{"broadcast_address":"n1","http_port":4151},{"broadcast_address":"n1","http_port":4151}]}`),
+			`{"client::":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],"topic:changed:":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],"channel:changed:used":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151},{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}]}`),
 		"POST /topic/create":   ok(""),
 		"POST /topic/delete":   reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), // deleted meanwhile
 		"POST /channel/create": ok(""),
@@ -47,7 +47,7 @@ func TestApply(t *testing.T) {
   topic old is not in the file
 `
 	const pruned = `- channel old of topic changed
-! channel used of topic changed is not in the file, but exists on n1:4151
+! channel used of topic changed is not in the file, but exists on n1:4150
 + topic new
 + channel c of topic new
 - topic old
@@ -107,14 +107,14 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	nsqd, gone := serve(t, routes{"POST /channel/create": ok("")}), strings.TrimPrefix(dead(t), "http://")
 	row := func(address string) string {
 		host, port, _ := strings.Cut(address, ":")
-		return `{"broadcast_address":"` + host + `","http_port":` + port + `}`
+		return `{"broadcast_address":"` + host + `","tcp_port":4150,"http_port":` + port + `}`
 	}
 	a := declaring(t)
 	a.set("GET /debug", ok(`{"topic:same:":[`+row(nsqd.host())+`,`+row(gone)+`],"channel:same:a":[`+row(gone)+`]}`))
 	file := writeFile(t, "[topics]\nsame = [\"a\"]\nchanged = [\"old\", \"used\"]\nold = []\n")
 	r := &run{names: []string{nsqd.host(), "n1"}}
 	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0,
-		"+ channel a of topic same, also on n1\n1 created, 0 deleted\n", "")
+		"+ channel a of topic same, also on 127.0.0.1:4150\n1 created, 0 deleted\n", "")
 	if calls := nsqd.asked("POST"); !slices.Equal(calls, []string{"/channel/create?channel=a&topic=same"}) {
 		t.Errorf("the nsqd got %q", calls)
 	}
@@ -134,7 +134,7 @@ func TestApplyOfWhatIsThere(t *testing.T) {
 	r.do(t, "--addr", a.URL, "apply", "--dry-run", "--prune", "-f", "-").want(t, 0, "", "")
 	r = &run{stdin: strings.NewReader(exported)}
 	r.do(t, "--addr", a.URL, "-o", "json", "apply", "-f", "-").want(t, 0, `{"dry_run":false,"changes":[]}`+"\n", "")
-	a.set("GET /debug", ok(`{"topic:changed:":[{"broadcast_address":"n1","http_port":4151}]}`))
+	a.set("GET /debug", ok(`{"topic:changed:":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}]}`))
 	r = &run{stdin: strings.NewReader("[topics]\nold = []\nsame = [\"a\", \"b\"]")}
 	r.do(t, "--addr", a.URL, "-o", "json", "apply", "--prune", "-f", "-").want(t, 1, `{"dry_run":false,"changes":[`+
 		`{"action":"held","topic":"changed","channel":"","nsqds":["n1:4151"]},{"action":"create","topic":"same","channel":"b","nsqds":[]}]}`+"\n",

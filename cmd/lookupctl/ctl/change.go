@@ -58,7 +58,7 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 			case c.Channel != "":
 				pg.line("%s channel %s of topic %s", c.Done, c.Channel, c.Topic)
 			case c.Node != "":
-				pg.line("%s %s for topic %s", c.Done, c.Node, c.Topic)
+				pg.line("%s %s for topic %s", c.Done, p.names.of(c.Node), c.Topic)
 			default:
 				pg.line("%s topic %s", c.Done, c.Topic)
 			}
@@ -112,7 +112,7 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 	if topic != "*" {
 		having = withTopic(nodes, topic)
 	}
-	node, err := onlyNode(having, name)
+	node, err := p.onlyNode(having, name)
 	switch {
 	case node != "" || err != nil:
 		return node, err
@@ -122,7 +122,7 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 		return "", cmp.Or(p.requireTopic(ctx, topic), absentf("no nsqd has topic %s", topic))
 	}
 	return "", absentf("nsqd %s does not have topic %s; nsqds that have it: %s",
-		name, topic, abbreviate(nodeNames(having), 10))
+		name, topic, p.listNodes(nodeNames(having)))
 }
 
 // maxNsqdsListed is how many nsqds a warning lists.
@@ -156,7 +156,7 @@ func (p *program) stillOnNsqdsWarning(ctx context.Context, topic, channel string
 	url := fmt.Sprintf("http://%s/%s/delete?%s", nsqds[0], kind, params("topic", topic, "channel", channel).Encode())
 	return []string{
 		fmt.Sprintf("lookupctl: warning: %s %s %s on %s, but %s",
-			kind, name, exists, abbreviate(nsqds, maxNsqdsListed), effect),
+			kind, name, exists, abbreviate(p.names.ofAll(nsqds), maxNsqdsListed), effect),
 		"  to undo: lookupctl snapshot restore BACKUP, or restart the nsqds",
 		"  to delete it and its messages, run for each nsqd: curl -X POST " + findings.Quote(url),
 	}

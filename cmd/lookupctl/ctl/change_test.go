@@ -41,8 +41,8 @@ func TestWhatIsNotThere(t *testing.T) {
 		"channel delete t nope":      "topic t has no channel nope; its channels: x",
 		"channel delete u x":         "topic u has no channels",
 		"channel delete nope x":      "topic nope does not exist; topics: t, u",
-		"topic tombstone t1 n1:4151": "nsqd n1:4151 does not have topic t1; nsqds that have it: n2:4151",
-		"topic tombstone t1 n2:9":    "nsqd n2:9 does not have topic t1; nsqds that have it: n2:4151",
+		"topic tombstone t1 n1:4151": "nsqd n1:4151 does not have topic t1; nsqds that have it: n2:4150",
+		"topic tombstone t1 n2:9":    "nsqd n2:9 does not have topic t1; nsqds that have it: n2:4150",
 		"topic tombstone nope n2":    "topic nope does not exist; topics: t, u",
 		"topic tombstone u n2":       "no nsqd has topic u",
 	} {
@@ -60,7 +60,7 @@ func TestWhatIsNotThere(t *testing.T) {
 	}
 	lookupctl(t, a, "topic", "delete", "t").want(t, 0, "deleted topic t\n", "")
 	lookupctl(t, a, "channel", "delete", "t", "x").want(t, 0, "deleted channel x of topic t\n", "")
-	lookupctl(t, a, "topic", "tombstone", "t1", "n2:4150").want(t, 0, "tombstoned n2:4151 for topic t1\n", "")
+	lookupctl(t, a, "topic", "tombstone", "t1", "n2:4150").want(t, 0, "tombstoned n2:4150 for topic t1\n", "")
 }
 
 func TestDeletingWhatNsqdsHaveWarns(t *testing.T) {
@@ -68,7 +68,7 @@ func TestDeletingWhatNsqdsHaveWarns(t *testing.T) {
 		"GET /topics":          ok(`{"topics":["t1"]}`),
 		"GET /channels":        ok(`{"channels":["held","free"]}`),
 		"GET /nodes":           ok(nodesJSON), // n2 has t1, and is tombstoned for it
-		"GET /debug":           ok(`{"channel:t1:held":[{"broadcast_address":"::1","http_port":4151}]}`),
+		"GET /debug":           ok(`{"channel:t1:held":[{"broadcast_address":"::1","tcp_port":4150,"http_port":4151}]}`),
 		"POST /topic/delete":   ok(""),
 		"POST /channel/delete": ok(""),
 	})
@@ -76,16 +76,16 @@ func TestDeletingWhatNsqdsHaveWarns(t *testing.T) {
 	const advice = "\n  to undo: lookupctl snapshot restore BACKUP, or restart the nsqds\n" +
 		"  to delete it and its messages, run for each nsqd: curl -X POST "
 	lookupctl(t, a, "topic", "delete", "t1").want(t, 0, "deleted topic t1\n",
-		"lookupctl: warning: topic t1 still exists on n2:4151, but consumers no longer find its messages"+
+		"lookupctl: warning: topic t1 still exists on n2:4150, but consumers no longer find its messages"+
 			advice+"'http://n2:4151/topic/delete?topic=t1'\n")
 	lookupctl(t, a, "channel", "delete", "t1", "held").want(t, 0, "deleted channel held of topic t1\n",
-		"lookupctl: warning: channel held still exists on [::1]:4151, "+effect+
+		"lookupctl: warning: channel held still exists on ::1:4150, "+effect+
 			advice+"'http://[::1]:4151/channel/delete?channel=held&topic=t1'\n")
 	lookupctl(t, a, "channel", "delete", "t1", "free").want(t, 0, "deleted channel free of topic t1\n", "")
 
 	a.set("GET /debug", reply(403, `{"message":"FORBIDDEN"}`))
 	lookupctl(t, a, "channel", "delete", "t1", "free").want(t, 0, "deleted channel free of topic t1\n",
-		"lookupctl: warning: channel free may still exist on n2:4151, "+effect+
+		"lookupctl: warning: channel free may still exist on n2:4150, "+effect+
 			advice+"'http://n2:4151/channel/delete?channel=free&topic=t1'\n")
 }
 

@@ -36,6 +36,7 @@ type client struct {
 	current atomic.Int64  // index in addrs of the replica that last responded
 	posted  *atomic.Bool  // set once a write has been sent
 	clock   func() time.Time
+	names   *displayNames // learns every nsqd in a response
 }
 
 // newClient returns a client for the given base URLs that authenticates with creds.
@@ -59,6 +60,7 @@ func (p *program) newClient(addrs []string, creds credentials) *client {
 		limit:   p.limit,
 		posted:  &atomic.Bool{},
 		clock:   p.clock,
+		names:   &p.names,
 		http: &http.Client{
 			Transport:     &authorizer{token: creds.token, Transport: transport},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -77,7 +79,15 @@ func (c *client) serving() string { return c.addrs[c.current.Load()] }
 
 // withAddrs returns a client that shares c's connections but only contacts the given base URLs.
 func (c *client) withAddrs(timeout time.Duration, bases ...string) *client {
-	return &client{http: c.http, addrs: bases, timeout: timeout, limit: c.limit, posted: c.posted, clock: c.clock}
+	return &client{
+		http:    c.http,
+		addrs:   bases,
+		timeout: timeout,
+		limit:   c.limit,
+		posted:  c.posted,
+		clock:   c.clock,
+		names:   c.names,
+	}
 }
 
 // get sends a GET request with do.

@@ -125,6 +125,7 @@ func (c *client) nodes(ctx context.Context, consistency string) ([]Node, error) 
 	for _, p := range answer.Producers {
 		n := Node{p.Producer, []NodeTopic{}}
 		n.Node = n.node()
+		c.names.learn(n.Producer)
 		for i, name := range p.Topics {
 			n.Topics = append(n.Topics, NodeTopic{name, i < len(p.Tombstones) && p.Tombstones[i]})
 		}
@@ -147,6 +148,9 @@ func (c *client) nsqds(ctx context.Context) ([]api.Nsqd, error) {
 func (c *client) drained(ctx context.Context) []api.Drained {
 	var answer api.Nsqds
 	_ = c.get(ctx, nsqdsPath, nil, &answer)
+	for _, d := range answer.Drained {
+		c.names.learn(drainedProducer(d))
+	}
 	return answer.Drained
 }
 
@@ -163,6 +167,7 @@ func (c *client) holders(ctx context.Context) (func(topic, channel string) []str
 		}
 		var nsqds []string
 		for _, row := range rows[category+":"+topic+":"+channel] {
+			c.names.learn(row)
 			nsqds = append(nsqds, row.httpAddress())
 		}
 		slices.Sort(nsqds)

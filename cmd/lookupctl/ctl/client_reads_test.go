@@ -38,16 +38,16 @@ func TestReads(t *testing.T) {
 		{[]string{"lookup", "t"}, 0, `Topic     t
 Channels  x, y
 
-NODE     TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS
-n1:4151  4150      n1        1.3.0    z     r       10.0.0.1:5
-n2:4151  4150      n2        1.3.0    -     -       10.0.0.2:5
+NODE     HTTP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS
+n1:4150  4151       n1        1.3.0    z     r       10.0.0.1:5
+n2:4150  4151       n2        1.3.0    -     -       10.0.0.2:5
 `, ""},
 		{[]string{"-o", "json", "lookup", "t0"}, 0, `{"topic":"t0","channels":[],"producers":[]}` + "\n", ""},
 		{[]string{"lookup", "nope"}, 1, "",
 			"lookupctl: http://a returned TOPIC_NOT_FOUND: topic nope does not exist; topics: a#ephemeral, b\n"},
-		{[]string{"nodes"}, 0, `NODE     TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
-n1:4151  4150      n1        1.3.0    -     -       10.0.0.1:5      -
-n2:4151  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
+		{[]string{"nodes"}, 0, `NODE     HTTP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
+n1:4150  4151       n1        1.3.0    -     -       10.0.0.1:5      -
+n2:4150  4151       n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
 `, ""},
 		{[]string{"-o", "json", "nodes"}, 0, `{"producers":[` +
 			`{"node":"n1:4151","remote_address":"10.0.0.1:5","hostname":"n1","broadcast_address":"n1","tcp_port":4150,"http_port":4151,"version":"1.3.0","topology_zone":"","topology_region":"","topics":[]},` +

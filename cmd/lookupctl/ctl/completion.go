@@ -71,7 +71,7 @@ func (p *program) completeArg(names []string) cobra.CompletionFunc {
 			case "NODE":
 				var nodes []Node
 				nodes, err = p.client.nodes(ctx, "")
-				found = nodeNames(nodes)
+				found = p.names.ofAll(nodeNames(nodes))
 			case "NAME":
 				var s *api.Status
 				if s, err = p.client.status(ctx); err == nil {

@@ -25,7 +25,7 @@ func TestCompletion(t *testing.T) {
 		"channel delete":   "a\nb\n:4\n",
 		"channel delete a": ":4\n",
 		"watch a":          "a\nb\n:4\n",
-		"drain":            "n1:4151\nn2:4151\n:4\n",
+		"drain":            "n1:4150\nn2:4150\n:4\n",
 		"remove":           "r1\nr2\nr3\n:4\n",
 		"status -o":        "table\njson\n:4\n",
 	} {
@@ -48,6 +48,6 @@ func TestNamesForAShell(t *testing.T) {
 		"GET /nodes": ok(`{"producers":[` + hostile(`\u001b[31mred`) + "," +
 			hostile(strings.Repeat("x", 3000)) + "," + hostile("n1") + `]}`),
 	})
-	lookupctl(t, a, "__complete", "topic", "tombstone", "t", "").want(t, 0, "n1:2\n:4\n",
+	lookupctl(t, a, "__complete", "topic", "tombstone", "t", "").want(t, 0, "n1:1\n:4\n",
 		"Completion ended with directive: ShellCompDirectiveNoFileComp\n")
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,8 +38,8 @@ drained.
 
 NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
 host with the TCP or HTTP port, or its URL.`,
-		Example: `  lookupctl drain nsqd1:4151 --reason reboot --wait   # returns when it is safe to stop
-  lookupctl drain nsqd1:4151 --undo                   # put it back into service`,
+		Example: `  lookupctl drain nsqd1:4150 --reason reboot --wait   # returns when it is safe to stop
+  lookupctl drain nsqd1:4150 --undo                   # put it back into service`,
 	}
 	cmd.Flags().StringVar(&reason, "reason", "",
 		"`text` to show next to the nsqd in 'lookupctl nodes' and on the status page")
@@ -77,14 +76,15 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 			return err
 		}
 	}
+	name = p.names.of(node)
 	return p.show(Draining{Node: node, Drained: !undo, Empty: wait}, func(pg *page) {
 		switch {
 		case undo:
-			pg.line("%s is no longer drained", node)
+			pg.line("%s is no longer drained", name)
 		case wait:
-			pg.line("%s has no messages left and is safe to stop", node)
+			pg.line("%s has no messages left and is safe to stop", name)
 		default:
-			pg.line("drained %s; 'lookupctl drain %s --wait' returns when it is safe to stop", node, node)
+			pg.line("drained %s; 'lookupctl drain %s --wait' returns when it is safe to stop", name, name)
 		}
 	})
 }
@@ -97,17 +97,16 @@ func (p *program) resolveDrained(ctx context.Context, name string) (string, erro
 		return name, nil // The drain request will report the problem.
 	}
 	for _, d := range p.client.drained(ctx) {
-		host := d.Node[:max(0, strings.LastIndexByte(d.Node, ':'))]
-		nodes = append(nodes, Node{Producer: Producer{Node: d.Node, BroadcastAddress: host}})
+		nodes = append(nodes, Node{Producer: drainedProducer(d)})
 	}
-	node, err := onlyNode(nodes, name)
+	node, err := p.onlyNode(nodes, name)
 	switch {
 	case node != "" || err != nil:
 		return node, err
 	case len(nodes) == 0:
 		return "", absentf("no nsqds are registered")
 	}
-	return "", absentf("unknown nsqd %s; nsqds: %s", name, abbreviate(nodeNames(nodes), 10))
+	return "", absentf("unknown nsqd %s; nsqds: %s", name, p.listNodes(nodeNames(nodes)))
 }
 
 // awaitEmpty polls the nsqd until it is safe to stop, and prints the remaining messages whenever
@@ -115,6 +114,7 @@ func (p *program) resolveDrained(ctx context.Context, name string) (string, erro
 func (p *program) awaitEmpty(ctx context.Context, node string) error {
 	client := p.nsqdAPI().HTTP
 	defer client.CloseIdleConnections()
+	name := p.names.of(node)
 	var watch drain.Watch
 	said, answered := "", time.Now()
 	for {
@@ -124,7 +124,7 @@ func (p *program) awaitEmpty(ctx context.Context, node string) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil && time.Since(answered) >= p.flags.timeout:
-			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", node, err,
+			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", name, err,
 				cmp.Or(adviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
 		case err != nil:
 			now = fmt.Sprintf("%v; retrying", err)
@@ -141,7 +141,7 @@ func (p *program) awaitEmpty(ctx context.Context, node string) error {
 		}
 		if now != "" && now != said {
 			said = now
-			p.note("%s: %s", node, now)
+			p.note("%s: %s", name, now)
 		}
 		if !await.Sleep(ctx, p.progressEvery) {
 			return ctx.Err()

@@ -27,14 +27,16 @@ func TestDrain(t *testing.T) {
 		stdout, stderr string
 	}{
 		{[]string{"drain", "n1", "--reason", "new disk"}, "/producer/drain?node=n1%3A4151&reason=new+disk", 0,
-			"drained n1:4151; 'lookupctl drain n1:4151 --wait' returns when it is safe to stop\n", ""},
+			"drained n1:4150; 'lookupctl drain n1:4150 --wait' returns when it is safe to stop\n", ""},
 		{[]string{"-o", "json", "drain", "n1:4150"}, "/producer/drain?node=n1%3A4151", 0,
 			`{"node":"n1:4151","drained":true,"empty":false}` + "\n", ""},
 		{[]string{"drain", "--undo", "gone"}, "/producer/drain?node=gone%3A4151&undo=true", 0,
-			"gone:4151 is no longer drained\n", ""},
+			"gone:4150 is no longer drained\n", ""},
+		{[]string{"drain", "--undo", "gone:4150"}, "/producer/drain?node=gone%3A4151&undo=true", 0,
+			"gone:4150 is no longer drained\n", ""},
 		{[]string{"drain", "n2"}, "/producer/drain?node=n2%3A4151", 1, "",
 			"lookupctl: http://a returned DRAIN_REFUSED: upgrade every replica first\n"},
-		{[]string{"drain", "n3"}, "", 1, "", "lookupctl: unknown nsqd n3; nsqds: gone:4151, n1:4151, n2:4151\n"},
+		{[]string{"drain", "n3"}, "", 1, "", "lookupctl: unknown nsqd n3; nsqds: gone:4150, n1:4150, n2:4150\n"},
 		{[]string{"drain", "n1", "--undo", "--wait"}, "", 2, "",
 			"lookupctl: --undo cannot be combined with --wait or --reason; see 'lookupctl drain --help'\n"},
 	} {
@@ -57,13 +59,13 @@ func drainAndWait(ctx context.Context, t *testing.T, nsqd *fake, more ...string)
 	host, port, _ := strings.Cut(nsqd.host(), ":")
 	a := serve(t, routes{
 		"GET /nodes": ok(`{"producers":[{"broadcast_address":"` + host +
-			`","tcp_port":1,"http_port":` + port + `,"topics":[],"tombstones":[]}]}`),
+			`","tcp_port":4150,"http_port":` + port + `,"topics":[],"tombstones":[]}]}`),
 		"GET /cluster/nsqds":   ok(`{"nsqds":[],"drained":[]}`),
 		"POST /producer/drain": ok(""),
 	})
 	r := &run{
 		ctx:      ctx,
-		names:    []string{nsqd.host(), "n:4151", a.host(), "a"},
+		names:    []string{nsqd.host(), "n:4151", host + ":4150", "n:4150", a.host(), "a"},
 		settings: func(s *settings) { s.progressEvery = time.Millisecond },
 	}
 	return r.do(t, append([]string{"--addr", a.URL, "drain", nsqd.host(), "--wait"}, more...)...)
@@ -72,11 +74,11 @@ func drainAndWait(ctx context.Context, t *testing.T, nsqd *fake, more ...string)
 func TestDrainWaits(t *testing.T) {
 	nsqd := serve(t, routes{"GET /stats": inOrder(stats("9", "5"), stats("9", "5"), stats("9", "2"),
 		reply(http.StatusInternalServerError, ""), stats("9", "0"), stats("11", "0"), stats("11", "0"))})
-	drainAndWait(t.Context(), t, nsqd).want(t, 0, "n:4151 has no messages left and is safe to stop\n",
-		`n:4151: 5 left: orders 5
-n:4151: 2 left: orders 2
-n:4151: http://n:4151/stats?format=json&include_clients=false&include_mem=false returned 500 Internal Server Error; retrying
-n:4151: empty, but still receiving messages; check that publishers use /publishers
+	drainAndWait(t.Context(), t, nsqd).want(t, 0, "n:4150 has no messages left and is safe to stop\n",
+		`n:4150: 5 left: orders 5
+n:4150: 2 left: orders 2
+n:4150: http://n:4151/stats?format=json&include_clients=false&include_mem=false returned 500 Internal Server Error; retrying
+n:4150: empty, but still receiving messages; check that publishers use /publishers
 `)
 	for _, call := range nsqd.asked(http.MethodGet) {
 		if !strings.Contains(call, "format=json") {

@@ -32,7 +32,7 @@ NODE is a name from 'lookupctl nodes'. For an nsqd that is not registered yet,
 use its HTTP address (host:port).`,
 		Example: `  lookupctl enroll nsqd1:4151
   lookupctl enroll --all
-  lookupctl enroll --keep nsqd1:4151   # stay registered with nsqlookupd too`,
+  lookupctl enroll --keep nsqd1:4150   # stay registered with nsqlookupd too`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			if all == (len(args) > 0) {
 				return usagef("enroll requires either NODE or --all")
@@ -95,7 +95,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	}
 	slices.SortFunc(result.Nsqds, func(a, b enroll.Nsqd) int { return strings.Compare(a.Node, b.Node) })
 	if len(result.Nsqds) > 0 || len(failures) == 0 {
-		err = p.show(result, func(pg *page) { writeEnrolled(pg, result, keep) })
+		err = p.show(result, func(pg *page) { p.writeEnrolled(pg, result, keep) })
 	}
 	for _, failure := range failures[min(1, len(failures)):] {
 		p.note("%v", failure)
@@ -106,10 +106,11 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	return err
 }
 
-func writeEnrolled(pg *page, e Enrolled, keep bool) {
+func (p *program) writeEnrolled(pg *page, e Enrolled, keep bool) {
 	rows := [][]cell{head("NODE", "BEFORE", "AFTER")}
 	for _, n := range e.Nsqds {
-		rows = append(rows, cells(n.Node, orDash(strings.Join(n.Before, ", ")), orDash(strings.Join(n.After, ", "))))
+		before, after := strings.Join(n.Before, ", "), strings.Join(n.After, ", ")
+		rows = append(rows, cells(p.names.of(n.Node), orDash(before), orDash(after)))
 	}
 	pg.table(rows)
 	pg.line("")
@@ -144,7 +145,7 @@ func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses 
 		case len(found) == 1:
 			addresses = append(addresses, known[found[0]])
 		case len(found) > 1:
-			return nil, fmt.Errorf("%s matches several nsqds; choose one of: %s", name, abbreviate(found, 10))
+			return nil, fmt.Errorf("%s matches several nsqds; choose one of: %s", name, p.listNodes(found))
 		case invalid != nil:
 			return nil, fmt.Errorf("nsqd %s is not registered; specify its HTTP address, such as nsqd1:4151", name)
 		default:

@@ -45,12 +45,12 @@ func (p *program) nodes(ctx context.Context, _ []string) error {
 		rows := [][]cell{head(append(producerHead(), "TOPICS")...)}
 		for _, n := range nodes {
 			row := cells(append(producerRow(n.Producer), summarizeTopics(n.Topics))...)
-			key := n.BroadcastAddress + ":" + strconv.Itoa(n.TCPPort)
+			key := n.displayName()
 			if slices.ContainsFunc(drained, func(d api.Drained) bool { return d.Producer == key }) {
-				row[0] = cell{n.Node + " (drained)", bold}
+				row[0] = cell{key + " (drained)", bold}
 			}
 			if slices.ContainsFunc(conflicts, func(c api.Conflict) bool { return c.Producer == key }) {
-				row[0] = cell{n.Node + " (conflict)", bad}
+				row[0] = cell{key + " (conflict)", bad}
 			}
 			rows = append(rows, row)
 		}
@@ -65,21 +65,21 @@ func (p *program) nodes(ctx context.Context, _ []string) error {
 			}
 			gone := ""
 			if !slices.ContainsFunc(nodes, func(n Node) bool {
-				return n.BroadcastAddress+":"+strconv.Itoa(n.TCPPort) == d.Producer
+				return n.displayName() == d.Producer
 			}) {
 				gone = ", not connected"
 			}
-			pg.line("Drained: %s%s (%s).", d.Node, gone, cmp.Or(d.Reason, "no reason given"))
+			pg.line("Drained: %s%s (%s).", d.Producer, gone, cmp.Or(d.Reason, "no reason given"))
 		}
 	})
 }
 
 func producerHead() []string {
-	return []string{"NODE", "TCP PORT", "HOSTNAME", "VERSION", "ZONE", "REGION", "REMOTE ADDRESS"}
+	return []string{"NODE", "HTTP PORT", "HOSTNAME", "VERSION", "ZONE", "REGION", "REMOTE ADDRESS"}
 }
 
 func producerRow(p Producer) []string {
-	return []string{p.Node, strconv.Itoa(p.TCPPort), orDash(p.Hostname), orDash(p.Version),
+	return []string{p.displayName(), strconv.Itoa(p.HTTPPort), orDash(p.Hostname), orDash(p.Version),
 		orDash(p.TopologyZone), orDash(p.TopologyRegion), orDash(p.RemoteAddress)}
 }
 

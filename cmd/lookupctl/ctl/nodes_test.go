@@ -22,12 +22,12 @@ func TestManyTopicsAreCounted(t *testing.T) {
 func TestNodesShowsDrained(t *testing.T) {
 	a := serve(t, routes{"GET /nodes": ok(nodesJSON), "GET /cluster/nsqds": ok(drainedJSON)})
 	lookupctl(t, a, "nodes").want(t, 0,
-		`NODE               TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
-n1:4151            4150      n1        1.3.0    -     -       10.0.0.1:5      -
-n2:4151 (drained)  4150      n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
+		`NODE               HTTP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS
+n1:4150            4151       n1        1.3.0    -     -       10.0.0.1:5      -
+n2:4150 (drained)  4151       n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
 
-Drained: n2:4151 (old disk).
-Drained: gone:4151, not connected (no reason given).
+Drained: n2:4150 (old disk).
+Drained: gone:4150, not connected (no reason given).
 `, "")
 }
 
@@ -47,8 +47,8 @@ func TestConflicts(t *testing.T) {
 		t.Errorf("status prints\n%s", r.stdout.String())
 	}
 	lookupctl(t, a, "nodes").want(t, 0,
-		"NODE                TCP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS\n"+
-			"n1:4151 (conflict)  4150      -         -        -     -       -               -\n\nConflict: "+what+".\n",
+		"NODE                HTTP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS\n"+
+			"n1:4150 (conflict)  4151       -         -        -     -       -               -\n\nConflict: "+what+".\n",
 		"")
 	if r := lookupctl(t, a, "-o", "json", "nodes"); !strings.Contains(r.stdout.String(),
 		`"conflicts":[{"producer":"n1:4150","claims":[{"hostname":"m1"`) {

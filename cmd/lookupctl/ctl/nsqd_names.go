@@ -8,7 +8,64 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
+
+// An nsqd has two names. The HTTP API and the JSON output identify it by its node, which is
+// broadcast_address:http_port. Text for people uses its display name, broadcast_address:tcp_port,
+// as the history, the findings and the status page do. Every command accepts both.
+
+// displayNames maps the nodes and HTTP addresses of the nsqds that lookupctl has seen in responses to
+// their display names. It is safe for concurrent use.
+type displayNames struct{ byAddress sync.Map }
+
+// learn records the display name of an nsqd.
+func (d *displayNames) learn(p Producer) {
+	d.byAddress.Store(p.node(), p.displayName())
+	d.byAddress.Store(p.httpAddress(), p.displayName())
+}
+
+// of returns the display name for a node or an HTTP address. It returns an unknown one unchanged.
+func (d *displayNames) of(address string) string {
+	if name, known := d.byAddress.Load(address); known {
+		return name.(string)
+	}
+	return address
+}
+
+// ofAll is like of, for a list.
+func (d *displayNames) ofAll(addresses []string) []string {
+	names := make([]string, len(addresses))
+	for i, address := range addresses {
+		names[i] = d.of(address)
+	}
+	return names
+}
+
+// displayName returns the name by which lookupctl shows the producer to people.
+func (p Producer) displayName() string { return p.BroadcastAddress + ":" + strconv.Itoa(p.TCPPort) }
+
+// drainedProducer returns what is known about a drained nsqd, which may have disconnected.
+func drainedProducer(d api.Drained) Producer {
+	p := Producer{Node: d.Node}
+	p.BroadcastAddress, p.HTTPPort = cutPort(d.Node)
+	_, p.TCPPort = cutPort(d.Producer)
+	return p
+}
+
+// cutPort splits host:port where an IPv6 host has no brackets. The port is 0 if it is malformed.
+func cutPort(address string) (string, int) {
+	colon := strings.LastIndexByte(address, ':')
+	port, _ := strconv.Atoi(address[colon+1:])
+	return address[:max(0, colon)], port
+}
+
+// listNodes formats the display names of nodes for an error message.
+func (p *program) listNodes(nodes []string) string {
+	return abbreviate(p.names.ofAll(nodes), maxSuggestions)
+}
 
 // node returns the value that identifies the producer in the node parameter of the HTTP API.
 func (p Producer) node() string { return p.BroadcastAddress + ":" + strconv.Itoa(p.HTTPPort) }
@@ -26,14 +83,14 @@ func (p Producer) compare(q Producer) int {
 
 // onlyNode returns the node that matches name, or "" if none does. It returns an error if name is
 // ambiguous.
-func onlyNode(nodes []Node, name string) (string, error) {
+func (p *program) onlyNode(nodes []Node, name string) (string, error) {
 	switch found := matchNodes(nodes, name); len(found) {
 	case 0:
 		return "", nil
 	case 1:
 		return found[0], nil
 	default:
-		return "", fmt.Errorf("%s matches several nsqds; choose one of: %s", name, abbreviate(found, 10))
+		return "", fmt.Errorf("%s matches several nsqds; choose one of: %s", name, p.listNodes(found))
 	}
 }
 
@@ -63,6 +120,9 @@ func matchNodes(nodes []Node, name string) []string {
 		host, port = strings.Trim(name, "[]"), ""
 	}
 	return nodeNames(slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
+		if n.displayName() == name { // SplitHostPort cannot parse this for an IPv6 address.
+			return false
+		}
 		remote, _, _ := net.SplitHostPort(n.RemoteAddress)
 		knownAs := func(known string) bool { return sameHost(host, known) }
 		return !slices.ContainsFunc([]string{n.BroadcastAddress, n.Hostname, remote}, knownAs) ||

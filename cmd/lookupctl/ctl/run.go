@@ -53,6 +53,7 @@ type program struct {
 	color bool
 
 	flags flags
+	names displayNames
 	// client is nil for offline commands, and until the action starts.
 	client *client
 	// creds holds the credentials that client presents.

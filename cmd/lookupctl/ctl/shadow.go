@@ -131,10 +131,10 @@ func (s *shadowRun) poll(ctx context.Context) error {
 	}
 	begun, over := s.Add(old, answers[0], s.clock().UTC())
 	for _, d := range begun {
-		s.note("only %s has %s", d.Only, d.Fact)
+		s.note("only %s has %s", d.Only, s.describe(d.Fact))
 	}
 	for _, d := range over {
-		s.note("resolved: only %s had %s", d.Only, d.Fact)
+		s.note("resolved: only %s had %s", d.Only, s.describe(d.Fact))
 	}
 	return nil
 }
@@ -193,6 +193,12 @@ func describeProducer(p Producer) string {
 	return fmt.Sprintf("TCP port %d, host name %s, version %s", p.TCPPort, p.Hostname, p.Version)
 }
 
+// describe formats a fact for people.
+func (s *shadowRun) describe(fact shadow.Fact) string {
+	fact.Nsqd = s.names.of(fact.Nsqd)
+	return fact.String()
+}
+
 // noteFailure reports the start and the end of a series of failed polls.
 func (s *shadowRun) noteFailure(err error) {
 	switch {
@@ -225,7 +231,7 @@ func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 				if !d.Until.IsZero() {
 					until = d.Until.Local().Format(time.DateTime)
 				}
-				rows = append(rows, cells(d.Only, d.Fact.String(), d.Since.Local().Format(time.DateTime), until))
+				rows = append(rows, cells(d.Only, s.describe(d.Fact), d.Since.Local().Format(time.DateTime), until))
 			}
 			pg.table(rows)
 		}

@@ -9,7 +9,7 @@ func (p *program) topicCommand() *cobra.Command {
 		Long: `topic creates, deletes or tombstones a topic. Each command returns once a quorum
 has committed the change. To list topics, run 'lookupctl topics'.`,
 		Example: `  lookupctl topic create greetings
-  lookupctl topic tombstone greetings nsqd1:4151`,
+  lookupctl topic tombstone greetings nsqd1:4150`,
 	}
 	cmd.AddCommand(p.changeCommand("/topic/create", &cobra.Command{
 		Use:               "create TOPIC",
@@ -37,7 +37,7 @@ topic, tombstone only prints a warning.
 
 NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
 host with the TCP or HTTP port, or its URL.`,
-		Example: "  lookupctl topic tombstone greetings nsqd1:4151",
+		Example: "  lookupctl topic tombstone greetings nsqd1:4150",
 	}))
 	return cmd
 }

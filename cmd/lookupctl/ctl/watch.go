@@ -159,22 +159,28 @@ func (w *watchRun) printChanges(from, to contents) error {
 	}
 	for _, e := range slices.Backward(from.sorted()) {
 		if _, is := to[e]; !is {
-			add(removed[e.kind()], e, "- "+e.String())
+			add(removed[e.kind()], e, "- "+w.describe(e))
 		}
 	}
 	for _, e := range to.sorted() {
 		hidden, was := from[e]
 		if !was {
-			add(added[e.kind()], e, "+ "+e.String())
+			add(added[e.kind()], e, "+ "+w.describe(e))
 		}
 		if to[e] && !hidden {
-			add("tombstoned", e, "~ "+e.String()+" is tombstoned")
+			add("tombstoned", e, "~ "+w.describe(e)+" is tombstoned")
 		}
 		if hidden && !to[e] {
-			add("tombstone_cleared", e, "~ "+e.String()+" is no longer tombstoned")
+			add("tombstone_cleared", e, "~ "+w.describe(e)+" is no longer tombstoned")
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// describe formats an entry for people.
+func (w *watchRun) describe(e entry) string {
+	e.node = w.names.of(e.node)
+	return e.String()
 }
 
 // readTopics reads the changes since event w.id from a replica's /watch stream. It returns the ID

@@ -118,16 +118,16 @@ func TestWatch(t *testing.T) {
 		lines []string
 	}{
 		{world{topics: map[string]string{"t1": `"c1"`, "t2": `"c2"`}, nodes: nodeWith("", "")},
-			[]string{"+ topic t2", "+ channel c2 of t2", "+ producer n1:4151"}},
+			[]string{"+ topic t2", "+ channel c2 of t2", "+ producer n1:4150"}},
 		{world{topics: both, nodes: nodeWith(`"t1"`, "false")},
-			[]string{"- channel c1 of t1", "+ producer n1:4151 of t1"}},
-		{world{topics: both, nodes: nodeWith(`"t1"`, "true")}, []string{"~ producer n1:4151 of t1 is tombstoned"}},
+			[]string{"- channel c1 of t1", "+ producer n1:4150 of t1"}},
+		{world{topics: both, nodes: nodeWith(`"t1"`, "true")}, []string{"~ producer n1:4150 of t1 is tombstoned"}},
 		{world{topics: both, nodes: nodeWith(`"t1"`, "false")},
-			[]string{"~ producer n1:4151 of t1 is no longer tombstoned"}},
+			[]string{"~ producer n1:4150 of t1 is no longer tombstoned"}},
 		{world{topics: both, nodes: nodeWith(`"t1","t2"`, "false,true")},
-			[]string{"+ producer n1:4151 of t2", "~ producer n1:4151 of t2 is tombstoned"}},
+			[]string{"+ producer n1:4150 of t2", "~ producer n1:4150 of t2 is tombstoned"}},
 		{world{topics: map[string]string{"t1": ""}},
-			[]string{"- producer n1:4151 of t2", "- producer n1:4151 of t1", "- producer n1:4151",
+			[]string{"- producer n1:4150 of t2", "- producer n1:4150 of t1", "- producer n1:4150",
 				"- channel c2 of t2", "- topic t2"}},
 	} {
 		step.world.index = i + 2
