@@ -1,7 +1,7 @@
-// Package browser opens the status page in a real Chromium, for tests.
+// Package browser drives the status page in a real Chromium.
 //
-// Its own tests give the page invented answers, which a cluster gives seldom or never. The package above tests the page
-// with a cluster.
+// The package's own tests serve the page fabricated responses that a real cluster rarely or never
+// produces. Package features tests the page against a cluster.
 package browser
 
 import (
@@ -20,10 +20,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// Patience is how long a page may take to show something, on a busy machine.
-const Patience = 60 * time.Second
+// Timeout is how long a page may take to show something on a busy machine.
+const Timeout = 60 * time.Second
 
-// Page is a page in a browser of its own. It is closed with the test.
+// Page is a page in its own browser instance, which is closed when the test ends.
 type Page struct {
 	t       testing.TB
 	ctx     context.Context
@@ -31,7 +31,7 @@ type Page struct {
 	console []string
 }
 
-// Open opens an address. The test is skipped where there is no Chromium, unless E2E_STRICT is 1.
+// Open opens url. It skips the test if Chromium is not installed, or fails it if E2E_STRICT is 1.
 func Open(t testing.TB, url string, width, height int64) *Page {
 	t.Helper()
 	program, err := exec.LookPath("chromium")
@@ -42,7 +42,7 @@ func Open(t testing.TB, url string, width, height int64) *Page {
 		t.Skip("chromium is not installed (Debian package chromium): no page can be shown")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.DisableGPU,
-		chromedp.NoSandbox, // which root cannot have
+		chromedp.NoSandbox, // the sandbox is unavailable to root
 		chromedp.IgnoreCertErrors)
 	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(cancel)
@@ -61,7 +61,7 @@ func Open(t testing.TB, url string, width, height int64) *Page {
 		}
 	})
 	t.Cleanup(func() {
-		_ = chromedp.Cancel(ctx) // waits until the browser has ended
+		_ = chromedp.Cancel(ctx) // waits for the browser to exit
 		cancelPage()
 		reader.Wait()
 	})
@@ -77,7 +77,7 @@ func (p *Page) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// Eval runs JavaScript in the page, and returns its value as text.
+// Eval runs JavaScript in the page and returns the result as a string.
 func (p *Page) Eval(script string) string {
 	p.t.Helper()
 	text, err := chromedp.Run(p.ctx, chromedp.Evaluate[string]("String("+script+")"))
@@ -87,26 +87,26 @@ func (p *Page) Eval(script string) string {
 	return text
 }
 
-// Console returns what the page has written to the console so far, errors of the browser included.
+// Console returns the console messages so far, including the browser's own errors.
 func (p *Page) Console() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return append([]string(nil), p.console...)
 }
 
-// Text returns what a reader sees of the first element that a selector matches.
+// Text returns the rendered text of the first element that matches selector.
 func (p *Page) Text(selector string) string {
 	p.t.Helper()
 	return p.Eval(fmt.Sprintf("document.querySelector(%q)?.innerText ?? ''", selector))
 }
 
-// Shows waits until an element shows all the texts.
+// Shows waits until the element's text contains all of want.
 func (p *Page) Shows(selector string, want ...string) {
 	p.t.Helper()
 	p.until(selector, true, want)
 }
 
-// Hides waits until an element shows none of the texts.
+// Hides waits until the element's text contains none of unwanted.
 func (p *Page) Hides(selector string, unwanted ...string) {
 	p.t.Helper()
 	p.until(selector, false, unwanted)
@@ -114,7 +114,7 @@ func (p *Page) Hides(selector string, unwanted ...string) {
 
 func (p *Page) until(selector string, shown bool, texts []string) {
 	p.t.Helper()
-	eventually.True(p.t, Patience, selector, func() error {
+	eventually.True(p.t, Timeout, selector, func() error {
 		got := p.Text(selector)
 		for _, text := range texts {
 			if strings.Contains(got, text) != shown {
@@ -136,7 +136,7 @@ func (p *Page) Dark() {
 	}
 }
 
-// Picture writes a screenshot of the page to a file, as PNG.
+// Picture saves a PNG screenshot of the page.
 func (p *Page) Picture(path string) {
 	p.t.Helper()
 	picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
@@ -148,7 +148,7 @@ func (p *Page) Picture(path string) {
 	}
 }
 
-// Type writes a text into a field, key by key.
+// Type types text into a field, one key at a time.
 func (p *Page) Type(selector, text string) {
 	p.t.Helper()
 	p.do(chromedp.SendKeys(chromedp.CSS(selector), text))

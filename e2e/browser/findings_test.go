@@ -12,15 +12,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// lose makes a member answer nobody.
+// lose marks a member as unreachable.
 func lose(m *api.Member) { m.Alive, m.Health, m.GoneMS = false, "gone", 200_000 }
 
-// leaderless takes the leader away, for so many milliseconds.
+// leaderless makes the cluster leaderless for the given number of milliseconds.
 func (r *replica) leaderless(ms int64) {
-	r.status.Members[1].Role, r.status.Members[1].LedMS, r.status.Leader, r.status.LeaderlessMS = "voter", 0, "", ms
+	r.status.Members[1].Role = "voter"
+	r.status.Members[1].LedMS = 0
+	r.status.Leader = ""
+	r.status.LeaderlessMS = ms
 }
 
-// fillDisk makes the disk of the third replica full.
+// fillDisk makes the third replica report a full disk.
 func (r *replica) fillDisk() {
 	r.status.Members[2].Health = "its disk is full"
 	r.says["id3"] = findings.Report{
@@ -30,13 +33,13 @@ func (r *replica) fillDisk() {
 	}
 }
 
-// faults are what the page has to show, each with its color, its title and the texts about it.
-// PICTURES names a folder for a picture of each.
+// faults are the conditions that the page must show, each with its level, summary and expected
+// text. If PICTURES names a directory, the test saves screenshots of each there.
 var faults = map[string]struct {
 	make           func(r *replica)
 	level, summary string
 	says           []string
-	health         string // of the third replica
+	health         string // the third replica's health
 }{
 	"down": {func(r *replica) {
 		lose(&r.status.Members[2])
@@ -110,10 +113,12 @@ func TestPageShowsFindings(t *testing.T) {
 	}
 }
 
-// TestCommandsReachASecuredReplica expects the CA's file in commands that ask a replica, and the machine that has it.
+// TestCommandsReachASecuredReplica checks that suggested commands for a TLS replica include the CA
+// file, and name the machine that has it.
 func TestCommandsReachASecuredReplica(t *testing.T) {
 	r := healthy(t)
-	r.token, r.cacert = "rl_secret", "/etc/raftlookupd/my ca.pem"
+	r.token = "rl_secret"
+	r.cacert = "/etc/raftlookupd/my ca.pem"
 	lose(&r.status.Members[2])
 	r.status.Members[0].ClusterTLS.Until = time.Now().Add(240 * time.Hour)
 	secured := httptest.NewTLSServer(statuspage.Handler(r.Config.Handler))

@@ -17,7 +17,8 @@ import (
 
 type object = map[string]any
 
-// replica answers the page with data that a test makes up. It finds what is wrong in them as a real one does.
+// replica is a fake replica that serves the page with data from the test. It derives findings from
+// that data as a real replica does.
 type replica struct {
 	*httptest.Server
 	mu      sync.Mutex
@@ -29,10 +30,10 @@ type replica struct {
 	nsqds   []object
 	history []object
 	hidden  []object // tombstones
-	token   string   // the page must send it
+	token   string   // required from the page, if set
 }
 
-// healthy returns a cluster of three without any problem.
+// healthy returns a fake replica in a healthy cluster of three.
 func healthy(t testing.TB) *replica {
 	t.Helper()
 	r := &replica{
@@ -70,7 +71,8 @@ func healthy(t testing.TB) *replica {
 			ClusterTLS:   api.ClusterTLS{Mode: "off"},
 		})
 	}
-	r.status.Members[1].Role, r.status.Members[1].LedMS = "leader", (50 * time.Hour).Milliseconds()
+	r.status.Members[1].Role = "leader"
+	r.status.Members[1].LedMS = (50 * time.Hour).Milliseconds()
 	r.topics = []object{{
 		"topic":     "clicks",
 		"channels":  1,
@@ -87,16 +89,17 @@ func healthy(t testing.TB) *replica {
 		"address": "10.0.0.9:51312",
 		"caller":  "ops",
 	}}
-	r.Server = httptest.NewServer(statuspage.Handler(http.HandlerFunc(r.answer)))
+	r.Server = httptest.NewServer(statuspage.Handler(http.HandlerFunc(r.serve)))
 	t.Cleanup(r.Close)
 	return r
 }
 
-// judged returns the status with what is wrong.
-func (r *replica) judged() api.Status {
+// withFindings returns the status with its findings and summary filled in.
+func (r *replica) withFindings() api.Status {
 	s, now := r.status, time.Now()
 	f := findings.Facts{Status: s, Now: now, Reports: r.says, SlowWrite: 200 * time.Millisecond, Registry: r.about}
-	s.Voting, s.Findings = findings.VotingOf(f), findings.Of(f)
+	s.Voting = findings.VotingOf(f)
+	s.Findings = findings.Of(f)
 	for i := range s.Findings {
 		s.Findings[i].Since = now.Add(-3 * time.Minute)
 	}
@@ -119,14 +122,14 @@ func nsqd(host string) object {
 	}
 }
 
-func (r *replica) answer(w http.ResponseWriter, q *http.Request) {
+func (r *replica) serve(w http.ResponseWriter, q *http.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var body any
 	switch q.URL.Path {
 	case "/cluster/overview":
 		body = object{
-			"status":  r.judged(),
+			"status":  r.withFindings(),
 			"cacert":  r.cacert,
 			"auth":    r.token != "",
 			"topics":  object{"found": len(r.topics), "rows": r.topics},
@@ -147,7 +150,7 @@ func (r *replica) answer(w http.ResponseWriter, q *http.Request) {
 	_ = json.NewEncoder(w).Encode(body)
 }
 
-// change changes the answers of the replica.
+// change runs f, which modifies the replica's data, under its lock.
 func (r *replica) change(f func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -181,19 +184,24 @@ func TestPageShowsTombstones(t *testing.T) {
 	p.Hides("#registry", "queue1:4150")
 }
 
-// hostile is a name that an attacker could register. Unescaped, it runs as HTML, and as a word in a shell.
+// hostile is a name that an attacker could register. Unescaped, it would execute both as HTML and
+// in a shell.
 const hostile = `<img src=x onerror="window.hit=1"><script>window.hit=1</script>'"; touch hit; $(touch hit) -- ` +
 	"\u202e\n"
 
-func TestNamesAreOnlyText(t *testing.T) {
+func TestNamesAreEscaped(t *testing.T) {
 	r := healthy(t)
 	s := &r.status
 	s.Name, s.Leader, s.Reason, s.WaitingFor, s.Ready, s.Registry.Fingerprint = hostile, hostile,
 		hostile, hostile, false, hostile
 	for i := range s.Members {
 		m := &s.Members[i]
-		m.Name, m.Health, m.Version, m.Role = hostile, hostile, hostile, "voter"
-		m.Addresses.HTTP, m.ClusterTLS.Mode = "x:1/"+hostile, hostile
+		m.Name = hostile
+		m.Health = hostile
+		m.Version = hostile
+		m.Role = "voter"
+		m.Addresses.HTTP = "x:1/" + hostile
+		m.ClusterTLS.Mode = hostile
 	}
 	s.Members[2].Alive = false
 	r.topics[0]["topic"] = hostile
@@ -248,14 +256,15 @@ func TestOldDataIsMarked(t *testing.T) {
 	r.Close()
 	p.Shows("#summary", "lookup1 does not answer", "s old", "Open the page of lookup2 and lookup3")
 	p.Shows("#live", "old")
-	p.Shows("#topics", "clicks") // the old list is still there
+	p.Shows("#topics", "clicks") // the stale list is still shown
 }
 
-// TestNarrowPage expects nothing to be wider than the screen of a telephone.
+// TestNarrowPage checks that nothing overflows a phone's screen.
 func TestNarrowPage(t *testing.T) {
 	r := healthy(t)
 	r.topics[0]["topic"] = strings.Repeat("long-name.", 6)
-	r.status.Members[2].Alive, r.status.Members[2].Health = false, "gone"
+	r.status.Members[2].Alive = false
+	r.status.Members[2].Health = "gone"
 	p := Open(t, r.URL, 380, 800)
 	p.Shows("#changes", "invoices")
 	if got := p.Eval("document.documentElement.scrollWidth"); got != "380" {

@@ -1,3 +1,4 @@
-// Package faults tests what cuts, pauses and kills do to a cluster and to its nsqds. It runs the real programs with
-// default flags in network namespaces. README.md in the directory above explains how to run the tests.
+// Package faults tests how network partitions, pauses and kills affect a cluster and its nsqds. It
+// runs the real programs with default flags in network namespaces. ../README.md explains how to run
+// the tests.
 package faults

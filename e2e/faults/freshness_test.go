@@ -12,25 +12,26 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// made is a topic with one channel that is created while the follower is isolated.
+// These name the topic and channel that are created while the follower is away.
 const made, madeChannel = "made-during-the-cut", "archive"
 
 // maxStale is the max_stale of the reads.
 const maxStale = time.Second
 
-// freshness reads the topic from a replica, with max_stale and through /channels, and counts wrong answers.
+// freshness polls a replica for the topic, through /lookup with max_stale and through /channels,
+// and counts incorrect responses.
 type freshness struct {
 	replica *fleet.Replica
 	stop    func()
 
 	mu       sync.Mutex
 	known    time.Time            // when the topic and its channel were acknowledged
-	answers  map[string]int       // by request and result
-	contacts map[string]int       // X-Raftlookup-Last-Contact of answers that were too old
-	last     map[string]time.Time // time of the last answer of each kind
+	answers  map[string]int       // counts by request and result
+	contacts map[string]int       // X-Raftlookup-Last-Contact values of responses that were too stale
+	last     map[string]time.Time // time of the last response of each kind
 }
 
-// followFreshness starts the reads. stop ends them.
+// followFreshness starts polling r. The polling ends with checkFreshness or with the test.
 func (s *scene) followFreshness(r *fleet.Replica) *freshness {
 	ctx, cancel := context.WithCancel(s.ctx)
 	f := &freshness{replica: r, answers: map[string]int{}, contacts: map[string]int{}, last: map[string]time.Time{}}
@@ -62,7 +63,7 @@ func (f *freshness) acknowledged() {
 	f.known = time.Now()
 }
 
-// knownFor returns how long the topic had existed at a time.
+// knownFor returns how long the topic had existed at the given time.
 func (f *freshness) knownFor(at time.Time) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -79,7 +80,7 @@ func (f *freshness) count(answer string) {
 	f.last[answer] = time.Now()
 }
 
-// Answers that break a promise.
+// These kinds of response violate a guarantee.
 const (
 	tooOld       = "lookup older than max_stale"
 	falselyEmpty = "channels falsely empty"
@@ -114,33 +115,34 @@ func (f *freshness) channels(ctx context.Context) {
 	}
 }
 
-// judge ends the reads, and fails the test when an answer was wrong. since is when the network was healed.
-func (s *scene) judge(f *freshness, since time.Time) {
+// checkFreshness stops the polling, and fails the test if any response was incorrect. since is when
+// the fault ended.
+func (s *scene) checkFreshness(f *freshness, since time.Time) {
 	s.Helper()
 	f.stop()
-	s.Logf("answers of %s: %v; last contact of those that were too old: %v", f.replica.Name(), f.answers, f.contacts)
+	s.Logf("responses of %s: %v; last contact of the stale ones: %v", f.replica.Name(), f.answers, f.contacts)
 	for _, bad := range []string{tooOld, falselyEmpty} {
 		n := f.answers[bad]
 		if n == 0 {
-			s.row("answers: "+bad, "0")
+			s.row("responses: "+bad, "0")
 			continue
 		}
-		s.row("answers: "+bad, "%d, the last %s after healing", n, seconds(f.last[bad].Sub(since)))
-		s.Errorf("%d answers: %s", n, bad)
+		s.row("responses: "+bad, "%d, the last %s after healing", n, seconds(f.last[bad].Sub(since)))
+		s.Errorf("%d responses: %s", n, bad)
 	}
 	if f.answers["lookup 200"] == 0 {
-		s.Error("the topic was never there")
+		s.Error("the topic was never listed")
 	}
 }
 
-// makeTopic creates the topic and its channel at a replica.
+// makeTopic creates the topic and its channel through a replica.
 func (s *scene) makeTopic(at *fleet.Replica) {
 	s.Helper()
 	s.must(at.Create(s.ctx, made))
 	s.must(at.Post(s.ctx, "/channel/create?topic="+made+"&channel="+madeChannel))
 }
 
-// hasMade returns nil when a replica's local read shows the topic.
+// hasMade checks that a local read on r finds the topic.
 func (s *scene) hasMade(r *fleet.Replica) error {
 	a, err := r.Get(s.ctx, "/lookup?topic="+made)
 	if err == nil && a.Status != http.StatusOK {

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// allRows has the measurements of all tests.
+// allRows collects the measurements of all tests.
 var allRows table
 
 func TestMain(m *testing.M) {

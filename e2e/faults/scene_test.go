@@ -14,10 +14,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// busy is added to each promised time, because the machine runs other tests too. The table shows the measured time.
+// busy is added to each promised time, because other tests share the machine. The table shows the
+// measured times.
 const busy = time.Second
 
-// scene is a fleet in a test.
+// scene is a fleet and its watcher, bound to one test.
 type scene struct {
 	*testing.T
 	*fleet.Fleet
@@ -25,12 +26,12 @@ type scene struct {
 	watch *fleet.Watcher
 }
 
-// newScene starts replicas and a watcher. The test runs beside others.
+// newScene forms a cluster and starts a watcher. It marks the test as parallel.
 func newScene(t *testing.T, replicas int, args ...string) *scene {
 	t.Helper()
 	s := &scene{T: t, Fleet: harness.NewFleet(t, replicas, args...), ctx: t.Context()}
 	s.must(s.Form(s.ctx))
-	_, err := fleet.Until(s.ctx, backPatience, func() error { return s.FormatInForce(s.ctx) })
+	_, err := fleet.Until(s.ctx, recoveryTimeout, func() error { return s.FormatInForce(s.ctx) })
 	s.must(err)
 	s.watch = s.Watch(s.ctx)
 	return s
@@ -48,7 +49,8 @@ func (s *scene) hold(d time.Duration) {
 	s.must(fleet.Hold(s.ctx, d))
 }
 
-// nsqds starts n nsqds that know these replicas. From then on the watcher expects them at every replica.
+// nsqds starts n nsqds that connect to the given replicas. From then on the watcher expects every
+// replica to list them.
 func (s *scene) nsqds(n int, know ...*fleet.Replica) []*fleet.Nsqd {
 	s.Helper()
 	var all []*fleet.Nsqd
@@ -90,11 +92,11 @@ func (s *scene) row(what, format string, args ...any) {
 	allRows.add(s.Name(), what, measured)
 }
 
-// noneMissing stops the watcher, and fails the test when a running nsqd was missing at any time.
+// noneMissing stops the watcher, and fails the test if a running nsqd was ever unlisted.
 func (s *scene) noneMissing() {
 	s.Helper()
 	saw := s.watch.Stop()
-	s.row("longest time a live nsqd was missing", "%s (%d of %d nsqds, %d answers)",
+	s.row("longest time a live nsqd was missing", "%s (%d of %d nsqds, %d responses)",
 		seconds(saw.Longest()), saw.Missing(), len(s.Nsqds), saw.Polls)
 	for i, a := range saw.Absences {
 		if i == 4 {
@@ -107,15 +109,15 @@ func (s *scene) noneMissing() {
 		s.Errorf("%d of %d live nsqds were missing, for up to %s", saw.Missing(), len(s.Nsqds), seconds(saw.Longest()))
 	}
 	if saw.Polls == 0 {
-		s.Error("the watcher has had no answer")
+		s.Error("the watcher received no response")
 	}
 }
 
-// within measures how long it takes until check returns nil. The test fails when that is longer than promised, or than
-// patience.
-func (s *scene) within(what string, promised, patience time.Duration, check func() error) {
+// within records how long it takes until check returns nil. The test fails if that exceeds promised
+// plus busy. The wait is abandoned after timeout.
+func (s *scene) within(what string, promised, timeout time.Duration, check func() error) {
 	s.Helper()
-	took, err := fleet.Until(s.ctx, patience, check)
+	took, err := fleet.Until(s.ctx, timeout, check)
 	switch {
 	case err != nil:
 		s.row(what, "not within %s", seconds(took))
@@ -128,8 +130,8 @@ func (s *scene) within(what string, promised, patience time.Duration, check func
 	}
 }
 
-// commits returns nil when each of the replicas commits a change, and answers a linearizable read. Each call makes new
-// topics.
+// commits checks that each of the replicas can commit a new topic and serve a linearizable read of
+// it.
 func (s *scene) commits(replicas ...*fleet.Replica) error {
 	errs := make([]error, len(replicas))
 	var all sync.WaitGroup
@@ -145,7 +147,7 @@ func (s *scene) commits(replicas ...*fleet.Replica) error {
 	return errors.Join(errs...)
 }
 
-// isolated returns nil when a replica is not ready.
+// isolated checks that r reports that it is not ready.
 func (s *scene) isolated(r *fleet.Replica) error {
 	a, err := r.Get(s.ctx, "/readyz")
 	if err == nil && a.Status != http.StatusServiceUnavailable {

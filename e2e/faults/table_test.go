@@ -24,7 +24,7 @@ func (t *table) add(test, what, measured string) {
 	t.rows = append(t.rows, row{strings.TrimPrefix(test, "Test"), what, measured})
 }
 
-// publish prints the table, sorted by test, and writes it to a file too when one is named.
+// publish prints the table sorted by test, and also writes it to path unless that is empty.
 func (t *table) publish(path string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

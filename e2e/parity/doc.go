@@ -1,7 +1,7 @@
 // Package parity tests the deployments that the documentation recommends, with real nsqds and
 // consumers in network namespaces.
 //
-// TestSideBySide takes three nsqlookupds and three replicas through the same events, and fails if the
-// replicas deliver fewer messages, list fewer nsqds, or keep more leftovers. TestOneName restarts
-// replicas behind the documented load balancer. The package has only tests.
+// TestSideBySide takes three nsqlookupds and three replicas through the same events, and fails if
+// the replicas deliver fewer messages, list fewer nsqds, or keep more stale entries. TestOneName
+// restarts replicas behind the documented load balancer.
 package parity

@@ -74,7 +74,7 @@ func (s *site) awaitRegistrations(ctx context.Context) error {
 			}
 		}
 	}
-	return await(ctx, patience, func() error {
+	return await(ctx, stepTimeout, func() error {
 		for i, l := range s.lookupds {
 			if !running(l.Process) {
 				continue

@@ -77,7 +77,7 @@ func TestOneName(t *testing.T) {
 	must(t, s.publish(ctx, events))
 
 	for i, r := range f.Replicas {
-		must(t, await(ctx, patience, func() error {
+		must(t, await(ctx, stepTimeout, func() error {
 			_, err := r.Lookupctl(ctx, "can-restart", r.Name(), "--single")
 			return err
 		}))
@@ -85,7 +85,7 @@ func TestOneName(t *testing.T) {
 		must(t, errors.Join(start(r), s.publish(ctx, "starting-"+r.Name())))
 		must(t, s.awaitLookupd(ctx, i))
 	}
-	must(t, s.awaitDelivery(ctx, patience))
+	must(t, s.awaitDelivery(ctx, stepTimeout))
 	must(t, s.awaitRegistrations(ctx))
 	must(t, s.awaitNoFindings(ctx))
 	for _, command := range []string{"doctor", "verify"} {

@@ -27,7 +27,7 @@ const (
 	late   = "late"
 )
 
-// pair is a site with nsqlookupds and one in the recommended deployment.
+// pair is two sites: one with nsqlookupds, and one with replicas in the recommended deployment.
 type pair struct {
 	t           *testing.T
 	stock, ours *site
@@ -64,7 +64,7 @@ func newPair(t *testing.T, topics []string, spareNsqds int, flags ...string) *pa
 // awaitFormed waits until the cluster is able to keep the nsqds of a lost replica.
 func awaitFormed(t *testing.T, f *fleet.Fleet) {
 	t.Helper()
-	must(t, await(t.Context(), patience, func() error {
+	must(t, await(t.Context(), stepTimeout, func() error {
 		return errors.Join(f.AllVote(t.Context()), f.FormatInForce(t.Context()))
 	}))
 }
@@ -133,7 +133,7 @@ func (p *pair) compare(when string, limit time.Duration) {
 	}
 }
 
-// settle waits until the nsqlookupds are at their best, and then compares.
+// settle waits until the nsqlookupds list every running nsqd, and then compares.
 func (p *pair) settle(when string) {
 	p.t.Helper()
 	must(p.t, p.stock.awaitRegistrations(p.t.Context()))
@@ -144,7 +144,7 @@ func (p *pair) settle(when string) {
 // logs how the nsqlookupds did.
 func (p *pair) compareDelivery() {
 	p.t.Helper()
-	must(p.t, p.ours.awaitDelivery(p.t.Context(), patience))
+	must(p.t, p.ours.awaitDelivery(p.t.Context(), stepTimeout))
 	if err := p.stock.awaitDelivery(p.t.Context(), lag); err != nil {
 		p.t.Log(err)
 	}
@@ -159,7 +159,7 @@ func (p *pair) replaceNsqd(old, spare int) {
 }
 
 // TestSideBySide takes three nsqlookupds and three replicas through the same events. The subtests
-// whose names begin with "limit" cover the cases that the README lists under "Limits and costs".
+// whose names begin with "limit" cover the documented cases in which the replicas do worse.
 func TestSideBySide(t *testing.T) {
 	t.Parallel()
 	t.Run("leader down", func(t *testing.T) { testOneDown(t, 0) })

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// patience covers the 30 s that an nsqd may take to reconnect, on a busy machine.
-	patience = 75 * time.Second
+	// stepTimeout covers the 30 s that an nsqd may take to reconnect, on a busy machine.
+	stepTimeout = 75 * time.Second
 	// pollEvery keeps the load of many parallel sites low.
 	pollEvery = 250 * time.Millisecond
 	// batch is the number of messages that publish sends to each nsqd.
@@ -120,7 +120,7 @@ func (s *site) populate(ctx context.Context, nsqds int) error {
 // administer sends a change to every lookupd, as nsqadmin does.
 func (s *site) administer(ctx context.Context, path string) error {
 	for _, l := range s.lookupds {
-		if err := await(ctx, patience, func() error { return l.Post(ctx, path) }); err != nil {
+		if err := await(ctx, stepTimeout, func() error { return l.Post(ctx, path) }); err != nil {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (s *site) administer(ctx context.Context, path string) error {
 }
 
 func (s *site) awaitLookupd(ctx context.Context, i int) error {
-	return await(ctx, patience, func() error { return get(ctx, s.lookupds[i], "/topics", new(any)) })
+	return await(ctx, stepTimeout, func() error { return get(ctx, s.lookupds[i], "/topics", new(any)) })
 }
 
 func (s *site) stopLookupd(ctx context.Context, i int) error {
@@ -168,7 +168,7 @@ func (s *site) startNsqd(ctx context.Context, i int) error {
 	if err := n.Start(); err != nil {
 		return err
 	}
-	return await(ctx, patience, func() error {
+	return await(ctx, stepTimeout, func() error {
 		// nsqd tries its lookupds in order, and uses none until it has tried them all.
 		log := n.Process.Tail(100)
 		last := "LOOKUPD(" + s.hosts[len(s.hosts)-1] + ":4160): peer info"
@@ -181,7 +181,7 @@ func (s *site) startNsqd(ctx context.Context, i int) error {
 
 // stopNsqd stops an nsqd once the consumers have had the chance to receive its messages.
 func (s *site) stopNsqd(ctx context.Context, i int) error {
-	if err := s.awaitDelivery(ctx, patience); err != nil {
+	if err := s.awaitDelivery(ctx, stepTimeout); err != nil {
 		return err
 	}
 	_, err := s.nsqds[i].Process.Stop(ctx)
@@ -232,7 +232,7 @@ func (s *site) awaitDelivery(ctx context.Context, limit time.Duration) error {
 
 // awaitNoFindings waits until no replica reports anything, not even a note.
 func (s *site) awaitNoFindings(ctx context.Context) error {
-	return await(ctx, patience, func() error {
+	return await(ctx, stepTimeout, func() error {
 		for _, l := range s.lookupds {
 			var status struct{ Findings []struct{ Kind, What string } }
 			if err := get(ctx, l, "/cluster/status", &status); err != nil {

@@ -13,17 +13,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// clients create topics at all replicas, one after another at each.
+// clients keep creating topics, with one sequential client per replica.
 type clients struct {
-	mu       sync.Mutex
-	accepted []change
-	refused  string // the last answer since then
+	mu          sync.Mutex
+	accepted    []change
+	lastFailure string // the last failure since the last accepted change
 }
 
-// change is an accepted change.
+// change holds the start and end time of an accepted change.
 type change struct{ asked, answered time.Time }
 
-// startClients starts one client for each replica. They end with the test.
+// startClients starts one client per replica. They run until the test ends.
 func startClients(t *testing.T, f *fleet.Fleet) *clients {
 	c := &clients{}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -49,25 +49,26 @@ func (c *clients) note(r *fleet.Replica, a fleet.Answer, err error, done change)
 	defer c.mu.Unlock()
 	switch {
 	case err != nil:
-		c.refused = err.Error()
+		c.lastFailure = err.Error()
 	case a.Status != http.StatusOK:
-		c.refused = fmt.Sprintf("%s: %d %s", r.Name(), a.Status, a.Body)
+		c.lastFailure = fmt.Sprintf("%s: %d %s", r.Name(), a.Status, a.Body)
 	default:
-		c.accepted, c.refused = append(c.accepted, done), "none"
+		c.accepted = append(c.accepted, done)
+		c.lastFailure = "none"
 	}
 }
 
-// succeedSince returns nil when a change was accepted that a client has asked for since then.
+// succeedSince checks that a change requested after then has been accepted.
 func (c *clients) succeedSince(then time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if slices.ContainsFunc(c.accepted, func(done change) bool { return done.asked.After(then) }) {
 		return nil
 	}
-	return errors.New("no change is accepted; the last answer since then: " + c.refused)
+	return errors.New("no change was accepted; last failure: " + c.lastFailure)
 }
 
-// longestGap returns the longest time without an accepted change since then.
+// longestGap returns the longest interval after then without an accepted change.
 func (c *clients) longestGap(then time.Time) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,14 +11,16 @@ import (
 
 const (
 	ms = time.Millisecond
-	// patience is longer than any step takes on a busy machine. Replicas that cannot do it never do.
-	patience = time.Minute
+	// stepTimeout is longer than any step takes on a busy machine, so exceeding it means that the
+	// cluster is stuck.
+	stepTimeout = time.Minute
 )
 
-// within fails the test unless check returns nil at last. How long that took is only logged.
+// within fails the test unless check eventually returns nil. The time taken is logged but not
+// checked.
 func within(t *testing.T, what string, check func() error) {
 	t.Helper()
-	took, err := fleet.Until(t.Context(), patience, check)
+	took, err := fleet.Until(t.Context(), stepTimeout, check)
 	if err != nil {
 		t.Errorf("%s: %v", what, err)
 		return
@@ -26,13 +28,13 @@ func within(t *testing.T, what string, check func() error) {
 	t.Logf("%s: after %v", what, took.Round(ms))
 }
 
-// maySlow lets the test slow down the disk of a replica that has not started.
+// maySlow prepares a replica, before it starts, so that its disk can be slowed down.
 func maySlow(t *testing.T, r *fleet.Replica) {
 	t.Helper()
 	harness.Needs(t, r.MaySlowSyncs())
 }
 
-// start starts all replicas, and does not wait.
+// start starts all replicas without waiting for them.
 func start(t *testing.T, f *fleet.Fleet) {
 	t.Helper()
 	for _, r := range f.Replicas {
@@ -42,7 +44,8 @@ func start(t *testing.T, f *fleet.Fleet) {
 	}
 }
 
-// TestAllDisksSlow starts new replicas whose disks are all slow. They must elect a leader and accept changes.
+// TestAllDisksSlow starts a new cluster in which every disk is slow. It must elect a leader and
+// accept changes.
 func TestAllDisksSlow(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []time.Duration{100 * ms, 500 * ms} {
@@ -60,9 +63,9 @@ func TestAllDisksSlow(t *testing.T) {
 	}
 }
 
-// TestLeaderLostBesideSlowDisk kills or pauses the leader of three replicas, one of which has a slow disk. The other
-// two must elect a leader.
-func TestLeaderLostBesideSlowDisk(t *testing.T) {
+// TestLeaderLostWithSlowFollower kills or pauses the leader of three replicas, while one follower
+// has a slow disk. The two followers must elect a leader.
+func TestLeaderLostWithSlowFollower(t *testing.T) {
 	const sync = 300 * ms
 	f := harness.NewFleet(t, 3)
 	slow, leaders := f.Replicas[0], f.Replicas[1:]
@@ -99,8 +102,8 @@ func TestLeaderLostBesideSlowDisk(t *testing.T) {
 	}
 }
 
-// TestLeaderWithSlowDisk slows the disk of a leader down while changes go on. Another replica must lead, and stay the
-// leader.
+// TestLeaderWithSlowDisk slows the leader's disk down under writes. Leadership must move to another
+// replica and not return.
 func TestLeaderWithSlowDisk(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []time.Duration{400 * ms, 800 * ms} {
@@ -116,7 +119,7 @@ func TestLeaderWithSlowDisk(t *testing.T) {
 				t.Fatal(err)
 			}
 			clients := startClients(t, f)
-			within(t, "changes go on", func() error { return clients.succeedSince(time.Time{}) })
+			within(t, "changes are accepted", func() error { return clients.succeedSince(time.Time{}) })
 			anotherLeads := func() error {
 				for _, r := range f.Others(slow) {
 					if s, err := r.Status(t.Context()); err != nil || s.Leader == slow.Name() || s.Leader == "" {

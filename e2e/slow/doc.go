@@ -1,3 +1,4 @@
-// Package slow has tests with replicas whose disks or links are slow, or whose links drop large packets.
-// The bounds are promises, and do not depend on the machine.
+// Package slow tests replicas whose disks or links are slow, or whose links drop large packets. The
+// tests check that the cluster makes progress, not how fast, so they do not depend on the machine's
+// speed.
 package slow

@@ -11,13 +11,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// advised matches the value that lookupctl doctor recommends, which it names first.
+// advised matches the first -raft-timeout that lookupctl doctor mentions, which is the recommended
+// one.
 var advised = regexp.MustCompile(`-raft-timeout (\d+(?:\.\d+)?m?s)\b`)
 
-// TestSlowLinks runs replicas with round trips of 400 ms. lookupctl doctor must name the -raft-timeout that they need.
-// With it they must elect a leader, and no other while changes go on.
+// TestSlowLinks runs replicas with a round-trip time of 400 ms. lookupctl doctor must recommend a
+// -raft-timeout with which they elect a leader and keep it under writes.
 func TestSlowLinks(t *testing.T) {
-	const oneWay = 100 * ms // to the bridge
+	const oneWay = 100 * ms // between a node and the bridge
 	quiet := 20 * time.Second
 	if os.Getenv("E2E_LONG") == "1" {
 		quiet = 5 * time.Minute
@@ -29,7 +30,7 @@ func TestSlowLinks(t *testing.T) {
 	start(t, f)
 	var timeout string
 	within(t, "doctor names a timeout", func() error {
-		said, err := f.Replicas[0].Lookupctl(t.Context(), "doctor") // fails when it finds problems
+		said, err := f.Replicas[0].Lookupctl(t.Context(), "doctor") // exits nonzero when it finds problems
 		found := advised.FindSubmatch(said)
 		if found == nil {
 			return fmt.Errorf("it names none: %s %v", said, err)
@@ -56,11 +57,11 @@ func TestSlowLinks(t *testing.T) {
 	}
 }
 
-// terms returns the terms of the three replicas.
+// terms returns the Raft terms of the three replicas.
 func terms(t *testing.T, f *fleet.Fleet) (all [3]uint64) {
 	t.Helper()
 	for i, r := range f.Replicas {
-		if _, err := fleet.Until(t.Context(), patience, func() error {
+		if _, err := fleet.Until(t.Context(), stepTimeout, func() error {
 			s, err := r.Status(t.Context())
 			all[i] = s.Term
 			return err

@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// pathMTU is the size of the largest packet that passes a black hole.
+// pathMTU is the size of the largest packet that gets through an MTU black hole.
 const pathMTU = 1400
 
 // formLedByFirst starts a cluster, and makes its first replica the leader.
@@ -29,7 +29,7 @@ func formLedByFirst(t *testing.T, f *fleet.Fleet) {
 	}
 }
 
-// blackHole drops the large packets of the links until heal is called.
+// blackHole drops large packets on the links until heal is called.
 func blackHole(t *testing.T, f *fleet.Fleet, links netlab.Links) (heal func() error) {
 	t.Helper()
 	heal, err := f.Lab.Cut(links.Above(pathMTU))
@@ -74,11 +74,11 @@ func awaitListed(t *testing.T, topic string, replicas ...*fleet.Replica) {
 	}
 }
 
-// awaitMTUFinding waits until lookupctl doctor does, or does not, suggest the MTU.
+// awaitMTUFinding waits until lookupctl doctor does, or does not, suspect the MTU.
 func awaitMTUFinding(t *testing.T, r *fleet.Replica, want bool) {
 	t.Helper()
 	within(t, fmt.Sprintf("doctor suggests the MTU: %v", want), func() error {
-		said, err := r.Lookupctl(t.Context(), "doctor") // It fails when it finds problems.
+		said, err := r.Lookupctl(t.Context(), "doctor") // exits nonzero when it finds problems
 		if bytes.Contains(said, []byte("suspect the MTU")) != want {
 			return fmt.Errorf("%s %v", said, err)
 		}
@@ -86,7 +86,8 @@ func awaitMTUFinding(t *testing.T, r *fleet.Replica, want bool) {
 	})
 }
 
-// A leader whose entries are lost steps aside, and catches up when the network is repaired.
+// TestBlackHoleAroundTheLeader checks that a leader whose large packets are dropped steps down, and
+// catches up once the network is repaired.
 func TestBlackHoleAroundTheLeader(t *testing.T) {
 	f := harness.NewFleet(t, 3)
 	formLedByFirst(t, f)
@@ -102,7 +103,8 @@ func TestBlackHoleAroundTheLeader(t *testing.T) {
 	awaitMTUFinding(t, others[1], false)
 }
 
-// The leader commits its own entries, but receives no forwarded batch. Only one follower has any.
+// TestBlackHoleTowardsTheLeader drops large packets to the leader, so that it commits its own
+// entries but receives no forwarded batches. Only one follower has any to forward.
 func TestBlackHoleTowardsTheLeader(t *testing.T) {
 	f := harness.NewFleet(t, 3)
 	formLedByFirst(t, f)
@@ -111,7 +113,8 @@ func TestBlackHoleTowardsTheLeader(t *testing.T) {
 	awaitListed(t, registerMany(t, others[0], 200), others...)
 }
 
-// Only the link between the leader and one follower is broken, so the third replica should lead.
+// TestBlackHoleOnOneLink breaks only the link between the leader and one follower, so the third
+// replica should take over.
 func TestBlackHoleOnOneLink(t *testing.T) {
 	harness.Long(t)
 	f := harness.NewFleet(t, 3)
@@ -120,8 +123,8 @@ func TestBlackHoleOnOneLink(t *testing.T) {
 	awaitListed(t, registerMany(t, f.Replicas[2], 200), f.Replicas...)
 }
 
-// A follower that cannot forward batches to anybody sends its nsqds elsewhere. No other leader would
-// do better, so there is no election.
+// TestBlackHoleFromAFollower checks that a follower that cannot forward batches to anyone sends its
+// nsqds elsewhere. No other leader would do better, so there must be no election.
 func TestBlackHoleFromAFollower(t *testing.T) {
 	harness.Long(t)
 	f := harness.NewFleet(t, 3, "-raft-timeout", "500ms")
@@ -146,12 +149,14 @@ func TestBlackHoleFromAFollower(t *testing.T) {
 	}
 }
 
-// With all links equally narrow, a backlog takes seconds to commit, and no other leader would be faster.
+// TestAllLinksNarrow limits all links to the same low bandwidth. A backlog takes seconds to commit,
+// but no other leader would be faster, so there must be no election.
 func TestAllLinksNarrow(t *testing.T) {
 	harness.Long(t)
 	const rate = 64 << 10
 	f := harness.NewFleet(t, 3, "-raft-timeout", "500ms")
-	for _, r := range f.Replicas { // Slow limits only the addresses that Move gives.
+	// Node.Slow applies only to addresses assigned by Move.
+	for _, r := range f.Replicas {
 		if err := r.Move(f.Lab.NewAddress()); err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,7 @@ func TestKillMajority(t *testing.T) {
 	s.noneMissing()
 }
 
-// TestRestartReplica stops and starts the only replica that four nsqds know.
+// TestRestartReplica restarts the only replica that four nsqds are connected to.
 func TestRestartReplica(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(context.Context, *fleet.Replica) error{
@@ -42,7 +42,7 @@ func TestRestartReplica(t *testing.T) {
 			s.must(end(s.ctx, r1))
 			s.hold(2 * time.Second)
 			s.must(r1.Start())
-			s.hold(afterwards)
+			s.hold(reconnectTime)
 			s.noneMissing()
 		})
 	}
@@ -58,22 +58,23 @@ func terminate(ctx context.Context, r *fleet.Replica) error {
 	return err
 }
 
-// TestNsqdEnds stops an nsqd, and kills one, where the kernel closes the connection. Both must be removed at once, and
-// the others must stay.
-func TestNsqdEnds(t *testing.T) {
+// TestNsqdExits stops one nsqd and kills another, whose connection the kernel then closes. Both
+// must be unlisted immediately, and the others must stay.
+func TestNsqdExits(t *testing.T) {
 	s := newScene(t, 3)
 	for _, replicas := range [][]*fleet.Replica{s.Replicas, s.Replicas[:1]} {
-		s.gone("SIGTERM", s.nsqds(3, replicas...), func(n *fleet.Nsqd) error {
+		s.measureRemoval("SIGTERM", s.nsqds(3, replicas...), func(n *fleet.Nsqd) error {
 			return n.Process.Signal(syscall.SIGTERM)
 		})
-		s.gone("kill -9", s.nsqds(3, replicas...), func(n *fleet.Nsqd) error { n.Process.Kill(); return nil })
+		s.measureRemoval("kill -9", s.nsqds(3, replicas...), func(n *fleet.Nsqd) error { n.Process.Kill(); return nil })
 	}
 	s.noneMissing()
 }
 
-// gone measures how long an nsqd is listed after its end. If the replica reports a pause of its own, as on a busy
-// machine, it may keep the nsqd, and gone tries the next one.
-func (s *scene) gone(how string, nsqds []*fleet.Nsqd, end func(*fleet.Nsqd) error) {
+// measureRemoval measures how long an nsqd stays listed after end has terminated it. A replica that
+// detects a pause of its own, as on a busy machine, may rightly keep the nsqd; in that case the
+// next nsqd is tried.
+func (s *scene) measureRemoval(how string, nsqds []*fleet.Nsqd, end func(*fleet.Nsqd) error) {
 	s.Helper()
 	for _, n := range nsqds {
 		s.watch.Release(n)
@@ -83,7 +84,7 @@ func (s *scene) gone(how string, nsqds []*fleet.Nsqd, end func(*fleet.Nsqd) erro
 		after := s.watch.LastSeen(n).Sub(before)
 		switch {
 		case after <= time.Second+busy:
-			s.row("an nsqd is listed after "+how, "%s", seconds(max(0, after)))
+			s.row("time an nsqd stays listed after "+how, "%s", seconds(max(0, after)))
 			return
 		case !s.wasPaused(n):
 			s.Errorf("%s was listed for %s after %s", n.Key(), seconds(after), how)

@@ -1,4 +1,4 @@
-package surroundings
+package environments
 
 import (
 	"context"
@@ -14,10 +14,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestRollOutInPlace replaces three nsqlookupds on their machines, one after another, while
-// messages flow. Each machine gets the same flags, and nobody touches the nsqds, the consumer or
-// nsqadmin. After the first step it goes back once. No message may be lost, nor a topic that only
-// an nsqlookupd knows.
+// TestRollOutInPlace replaces three nsqlookupds in place, one at a time, while messages are
+// flowing. Every machine gets the same flags, and the nsqds, the consumer and nsqadmin are left
+// untouched. The first step is rolled back once. No message may be lost, nor a topic that only one
+// nsqlookupd knows.
 func TestRollOutInPlace(t *testing.T) {
 	f := harness.NewFleet(t, 3)
 	ctx := t.Context()
@@ -29,7 +29,7 @@ func TestRollOutInPlace(t *testing.T) {
 			t.Fatal(err)
 		}
 		stock[r] = p
-		soon(t, r.Name()+" has a lookupd", func() error { return lists(ctx, r) })
+		await(t, r.Name()+" has a lookupd", func() error { return lists(ctx, r) })
 	}
 	for _, r := range f.Replicas {
 		startStock(r)
@@ -39,7 +39,7 @@ func TestRollOutInPlace(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := f.Replicas[2].Create(ctx, "ahead"); err != nil { // no nsqd has it
+	if err := f.Replicas[2].Create(ctx, "ahead"); err != nil { // a topic that no nsqd has
 		t.Fatal(err)
 	}
 	consumer, err := f.AddConsumer(fleet.Common, "archive")
@@ -56,22 +56,22 @@ func TestRollOutInPlace(t *testing.T) {
 		if err := r.Start(); err != nil {
 			t.Fatal(err)
 		}
-		soon(t, r.Name()+" has everything", func() error {
+		await(t, r.Name()+" has everything", func() error {
 			return errors.Join(r.Ready(ctx), lists(ctx, r, "ahead"), hasNsqds(ctx, r, 2))
 		})
-		soon(t, "nsqadmin sees all", admin)
+		await(t, "nsqadmin sees all", admin)
 	}
 	replace(f.Replicas[0])
-	stop(t, f.Replicas[0].Process) // and back
+	stop(t, f.Replicas[0].Process) // roll back
 	startStock(f.Replicas[0])
-	soon(t, "the nsqds are back", func() error { return hasNsqds(ctx, f.Replicas[0], 2) })
+	await(t, "the nsqds are back", func() error { return hasNsqds(ctx, f.Replicas[0], 2) })
 	for _, r := range f.Replicas {
 		replace(r)
 	}
-	soon(t, "all vote", func() error { return f.AllVote(ctx) })
+	await(t, "all vote", func() error { return f.AllVote(ctx) })
 	t.Logf("replaced in %s", time.Since(begin).Round(time.Second))
 	want := sent()
-	soon(t, "all messages arrive", func() error {
+	await(t, "all messages arrive", func() error {
 		got, err := consumer.Messages()
 		if err == nil && len(got) < want {
 			err = fmt.Errorf("%d of %d messages have arrived", len(got), want)
@@ -80,8 +80,8 @@ func TestRollOutInPlace(t *testing.T) {
 	})
 }
 
-// startAdmin starts an nsqadmin that knows the three machines. It returns a function that asks it
-// for the common topic and its nsqds.
+// startAdmin starts an nsqadmin that uses the three machines. The returned function checks that it
+// lists both nsqds for the common topic.
 func startAdmin(t *testing.T, f *fleet.Fleet) (seesAll func() error) {
 	t.Helper()
 	node, err := f.Lab.Add("admin")
@@ -110,14 +110,6 @@ func startAdmin(t *testing.T, f *fleet.Fleet) (seesAll func() error) {
 	}
 }
 
-// soon fails the test unless a condition holds within the time for one step.
-func soon(t *testing.T, what string, check func() error) {
-	t.Helper()
-	if _, err := fleet.Until(t.Context(), patience, check); err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
-}
-
 func stop(t *testing.T, p *netlab.Process) {
 	t.Helper()
 	if _, err := p.Stop(t.Context()); err != nil {
@@ -125,7 +117,7 @@ func stop(t *testing.T, p *netlab.Process) {
 	}
 }
 
-// lists returns an error unless a lookupd answers, and has these topics.
+// lists checks that a lookupd responds and has the given topics.
 func lists(ctx context.Context, r *fleet.Replica, topics ...string) error {
 	for _, topic := range append(topics, "") {
 		a, err := r.Get(ctx, "/channels?topic="+topic)
@@ -139,7 +131,7 @@ func lists(ctx context.Context, r *fleet.Replica, topics ...string) error {
 	return nil
 }
 
-// hasNsqds returns an error unless a lookupd lists that many nsqds with the common topic.
+// hasNsqds checks that a lookupd lists want producers of the common topic.
 func hasNsqds(ctx context.Context, r *fleet.Replica, want int) error {
 	if n, err := r.Producers(ctx, fleet.Common); err != nil || n != want {
 		return fmt.Errorf("%s lists %d nsqds: %w", r.Name(), n, errors.Join(err))
@@ -147,7 +139,7 @@ func hasNsqds(ctx context.Context, r *fleet.Replica, want int) error {
 	return nil
 }
 
-// publish sends messages to all nsqds in turn, until sent is called. That returns how many there were.
+// publish sends messages to the nsqds in turn until sent is called, which returns their number.
 func publish(t *testing.T, f *fleet.Fleet) (sent func() int) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup

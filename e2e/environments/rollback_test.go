@@ -1,4 +1,4 @@
-package surroundings
+package environments
 
 import (
 	"errors"
@@ -12,9 +12,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestMigrationRetry migrates some machines in place, rolls them back and keeps their data paths,
-// creates a channel at the nsqlookupds, and migrates again in another order. The result must be one
-// cluster that has the channel of every attempt.
+// TestMigrationRetry migrates some machines in place, rolls them back while keeping their data
+// paths, creates a channel on the nsqlookupds, and migrates again in another order. The result must
+// be one cluster that has the channel from every attempt.
 func TestMigrationRetry(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -39,7 +39,9 @@ func TestMigrationRetry(t *testing.T) {
 			attempts := strings.Split(c.attempts, "-")
 			for i, order := range attempts {
 				for _, r := range f.Replicas {
-					for k := range i + 1 { // A restarted nsqlookupd has forgotten the earlier ones.
+					// Create all channels so far, because a restarted nsqlookupd has forgotten
+					// them.
+					for k := range i + 1 {
 						createChannel(t, r, fmt.Sprint("attempt", k))
 					}
 				}
@@ -57,9 +59,9 @@ func TestMigrationRetry(t *testing.T) {
 					startNsqlookupd(t, f, r)
 				}
 			}
-			soon(t, "all vote in one cluster", func() error { return f.AllVote(t.Context()) })
+			await(t, "all vote in one cluster", func() error { return f.AllVote(t.Context()) })
 			for _, r := range f.Replicas {
-				soon(t, r.Name()+" has all channels", func() error {
+				await(t, r.Name()+" has all channels", func() error {
 					a, err := r.Get(t.Context(), "/channels?topic=orders")
 					if n := strings.Count(string(a.Body), "attempt"); n != len(attempts) {
 						return errors.Join(err, fmt.Errorf("it has %s", a.Body))
@@ -71,7 +73,8 @@ func TestMigrationRetry(t *testing.T) {
 	}
 }
 
-// migrate replaces the nsqlookupds of the machines in order, such as "21", as docs/migrating.md says.
+// migrate replaces the nsqlookupds on the machines in the given order, such as "21", following
+// docs/migrating.md.
 func migrate(t *testing.T, f *fleet.Fleet, order string) (migrated []*fleet.Replica) {
 	t.Helper()
 	machine := func(digit byte) *fleet.Replica { return f.Replicas[digit-'1'] }
@@ -88,7 +91,7 @@ func migrate(t *testing.T, f *fleet.Fleet, order string) (migrated []*fleet.Repl
 				next = other.IP
 			}
 		}
-		if out, err := r.Lookupctl(t.Context(), "can-restart", "--wait="+patience.String(), next); err != nil {
+		if out, err := r.Lookupctl(t.Context(), "can-restart", "--wait="+stepTimeout.String(), next); err != nil {
 			t.Fatalf("after %s: %v: %s", r.Name(), err, out)
 		}
 		if s, err := r.Status(t.Context()); err != nil || (s.Role != "leader" && s.Role != "voter") {
@@ -117,7 +120,7 @@ func startNsqlookupd(t *testing.T, f *fleet.Fleet, r *fleet.Replica) {
 	if r.Process, err = r.Node.Start("nsqlookupd", f.Programs().Nsqlookupd, "-broadcast-address", r.IP); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, r.Name()+" runs nsqlookupd", func() error { return lists(t.Context(), r) })
+	await(t, r.Name()+" runs nsqlookupd", func() error { return lists(t.Context(), r) })
 }
 
 func createChannel(t *testing.T, r *fleet.Replica, channel string) {

@@ -1,4 +1,4 @@
-package surroundings
+package environments
 
 import (
 	"errors"
@@ -14,13 +14,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestBareStart starts a replica as a unit for nsqlookupd does: without flags, in the root
-// directory, as a user who can write nowhere, beside an nsqd that uses the ports for replicas. It
-// serves that nsqd, and says what it lacks.
+// TestBareStart starts a replica the way an existing nsqlookupd unit would: without flags, in /, as
+// a user with no writable directory, and next to an nsqd that occupies the cluster ports. It must
+// serve that nsqd and report both limitations.
 func TestBareStart(t *testing.T) {
 	f := harness.NewFleet(t, 1)
 	r, programs := f.Replicas[0], f.Programs()
-	if err := os.Chmod(filepath.Dir(programs.Raftlookupd), 0o711); err != nil { // so that the other user can run it
+	// Let the unprivileged user run the binary.
+	if err := os.Chmod(filepath.Dir(programs.Raftlookupd), 0o711); err != nil {
 		t.Fatal(err)
 	}
 	_, err := r.Node.Start("nsqd", programs.Nsqd, "-tcp-address", "0.0.0.0:4162", "-http-address",
@@ -39,14 +40,14 @@ func TestBareStart(t *testing.T) {
 		return errors.Join(answer.Body.Close(),
 			map[bool]error{true: fmt.Errorf("nsqd: %s", answer.Status)}[answer.StatusCode != http.StatusOK])
 	}
-	if _, err := fleet.Until(t.Context(), patience, create); err != nil {
+	if _, err := fleet.Until(t.Context(), stepTimeout, create); err != nil {
 		t.Fatal(err)
 	}
 	const asNobody = `cd / && exec setpriv --reuid 65534 --regid 65534 --clear-groups "$0"`
 	if r.Process, err = r.Node.Start("raftlookupd", "sh", "-c", asNobody, programs.Raftlookupd); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := fleet.Until(t.Context(), patience, func() error {
+	if _, err := fleet.Until(t.Context(), stepTimeout, func() error {
 		return listed(t.Context(), f, "orders")
 	}); err != nil {
 		t.Fatal(err)
@@ -57,7 +58,7 @@ func TestBareStart(t *testing.T) {
 			t.Errorf("no finding %s: %v %s", kind, err, status.Body)
 		}
 	}
-	log := r.Process.Tail(100000) // most lines are requests
+	log := r.Process.Tail(100000) // most lines are HTTP requests
 	for _, text := range []string{"a restart forgets it", "no other replica can join this one"} {
 		if !strings.Contains(log, text) {
 			t.Errorf("the log lacks %q", text)

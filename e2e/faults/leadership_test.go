@@ -14,21 +14,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestHandOver cuts only the link between the leader and one follower. Leadership must move once,
-// to the replica that both reach, and the follower's nsqd must stay listed. The grace and the
-// isolation timeout are short, so that the cut lasts longer than both together. A leader keeps its
-// lease for a second, because a busy machine may take it away sooner.
-func TestHandOver(t *testing.T) {
-	handOver(t, 22*time.Second, "-replica-grace", "10s", "-isolation-timeout", "5s", "-raft-timeout", "1s")
+// TestPartialPartition cuts only the link between the leader and one follower. Leadership must move
+// exactly once, to the replica that both can reach, and the follower's nsqd must stay listed. The
+// grace period and isolation timeout are shortened so that the partition outlasts both.
+// -raft-timeout is raised so that a busy machine does not cause extra elections.
+func TestPartialPartition(t *testing.T) {
+	partialPartition(t, 22*time.Second, "-replica-grace", "10s", "-isolation-timeout", "5s", "-raft-timeout", "1s")
 }
 
-// TestHandOverAtDefaults does the same with the default times.
-func TestHandOverAtDefaults(t *testing.T) {
+// TestPartialPartitionAtDefaults is TestPartialPartition with the default timeouts.
+func TestPartialPartitionAtDefaults(t *testing.T) {
 	harness.Long(t)
-	handOver(t, 100*time.Second)
+	partialPartition(t, 100*time.Second)
 }
 
-func handOver(t *testing.T, cut time.Duration, args ...string) {
+func partialPartition(t *testing.T, cut time.Duration, args ...string) {
 	s := newScene(t, 3, args...)
 	for _, r := range s.Replicas {
 		s.nsqds(1, r)
@@ -38,26 +38,28 @@ func handOver(t *testing.T, cut time.Duration, args ...string) {
 	leaders := s.followLeaders(middle)
 	heal := s.cut(netlab.Between(leader.Node, follower.Node))
 	end := time.Now().Add(cut)
-	s.within("the replica that all reach leads", 10*time.Second, backPatience, func() error {
+	s.within("the replica that both can reach is leader", 10*time.Second, recoveryTimeout, func() error {
 		status, err := follower.Status(s.ctx)
 		if err == nil && status.Leader != middle.Name() {
 			err = fmt.Errorf("%s says that %q leads", follower.Name(), status.Leader)
 		}
 		return err
 	})
-	s.within("all commit during the cut", time.Second, 2*time.Second, func() error { return s.commits(s.Replicas...) })
+	s.within("all commit during the partition", time.Second, 2*time.Second, func() error {
+		return s.commits(s.Replicas...)
+	})
 	s.hold(time.Until(end))
 	heal()
 	s.hold(5 * time.Second)
 	if seen := leaders(); len(seen) > 2 {
 		s.Errorf("leadership moved more than once: %v", seen)
 	} else {
-		s.row("leaders, one after another", "%v", seen)
+		s.row("sequence of leaders", "%v", seen)
 	}
 	s.noneMissing()
 }
 
-// followLeaders starts to record the leaders that a replica knows. stop returns them in order.
+// followLeaders records the leaders that r reports. stop returns them in order.
 func (s *scene) followLeaders(r *fleet.Replica) (stop func() []string) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	var seen []string
@@ -75,9 +77,10 @@ func (s *scene) followLeaders(r *fleet.Replica) (stop func() []string) {
 	return stop
 }
 
-// TestGraceGoesOn kills a replica with its nsqd, and moves leadership every 6 s. The nsqd must stay for the grace of 10
-// s, and be removed soon after it.
-func TestGraceGoesOn(t *testing.T) {
+// TestGraceSurvivesLeaderChanges kills a replica together with its nsqd, and transfers leadership
+// every 6 s. The nsqd must stay listed for the 10 s grace period and be removed soon after, so a
+// new leader must not restart the period.
+func TestGraceSurvivesLeaderChanges(t *testing.T) {
 	const grace, move, late = 10 * time.Second, 6 * time.Second, 4 * time.Second
 	s := newScene(t, 3, "-replica-grace", grace.String(), "-isolation-timeout", "5s")
 	r1, r2, r3 := s.Replicas[0], s.Replicas[1], s.Replicas[2]
@@ -91,24 +94,25 @@ func TestGraceGoesOn(t *testing.T) {
 	for spent := move; spent < 3*grace; spent += move {
 		s.hold(time.Until(killed.Add(min(spent, grace))))
 		if spent >= grace {
-			s.watch.Release(dead) // from here on it may be gone
+			s.watch.Release(dead) // from here on it may be unlisted
 		}
 		s.hold(time.Until(killed.Add(spent)))
-		if _, err := fleet.Until(s.ctx, backPatience, func() error { return s.moved(from, to) }); err != nil {
+		if _, err := fleet.Until(s.ctx, recoveryTimeout, func() error { return s.transferred(from, to) }); err != nil {
 			s.Fatal(err)
 		}
 		from, to = to, from
 	}
 	listed := s.watch.LastSeen(dead).Sub(killed)
-	s.row("a dead nsqd is listed for, at a grace of 10 s", "%s", seconds(listed))
+	s.row("time a dead nsqd stays listed, with a 10 s grace period", "%s", seconds(listed))
 	if listed > grace+late {
 		s.Errorf("a dead nsqd was listed for %s, the grace is %v", seconds(listed), grace)
 	}
 	s.noneMissing()
 }
 
-// moved requests a transfer of leadership, and returns nil once it is done.
-func (s *scene) moved(from, to *fleet.Replica) error {
+// transferred returns nil if to is the leader. Otherwise it requests a transfer and returns an
+// error.
+func (s *scene) transferred(from, to *fleet.Replica) error {
 	status, err := to.Status(s.ctx)
 	if err == nil && status.Leader == to.Name() {
 		return nil

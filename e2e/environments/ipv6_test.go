@@ -1,4 +1,4 @@
-package surroundings
+package environments
 
 import (
 	"fmt"
@@ -8,9 +8,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// TestIPv6Only forms a cluster with the default addresses on machines whose names have only IPv6
-// addresses. Their IPv4 addresses, which the test uses, play the part of a container bridge: the
-// replicas cannot reach each other there.
+// TestIPv6Only forms a cluster with default addresses on machines whose names resolve only to IPv6.
+// Their IPv4 addresses, which the test itself uses, act like a container bridge on which the
+// replicas cannot reach each other.
 func TestIPv6Only(t *testing.T) {
 	f := harness.NewFleet(t, 3)
 	hosts := "127.0.0.1 localhost\n"
@@ -38,7 +38,7 @@ exec "$0" -data-path "$3" -join "$4" -bootstrap-expect 3 -without-quorum overlay
 			t.Fatal(err)
 		}
 	}
-	soon(t, "all vote", func() error { return f.AllVote(t.Context()) })
+	await(t, "all vote", func() error { return f.AllVote(t.Context()) })
 	status, err := f.Replicas[0].Get(t.Context(), "/cluster/status")
 	if err != nil || !strings.Contains(string(status.Body), `"gossip":"[fd00::3]:4163"`) {
 		t.Errorf("status %s, error %v", status.Body, err)

@@ -1,4 +1,4 @@
-package surroundings
+package diagnosis
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package truth
+package diagnosis
 
 import (
 	"context"
@@ -20,26 +20,27 @@ import (
 )
 
 const (
-	// promised is the time in which every replica tells of a fault, and busy the same on a busy machine.
+	// Every replica should report a fault within promised. The test allows busy, for a loaded
+	// machine.
 	promised, busy = 5 * time.Second, 10 * time.Second
-	// patience is the time for any other step.
-	patience = 60 * time.Second
-	// steady is how long the replicas must go on telling the same.
+	// stepTimeout bounds every other wait.
+	stepTimeout = 60 * time.Second
+	// steady is how long the replicas must keep reporting the same.
 	steady = time.Second
 )
 
-// fault is something that goes wrong in a cluster.
+// fault is a failure to inject, and the finding that it must cause.
 type fault struct {
 	name    string
-	want    string // severity, kind and replicas of the only finding
-	mayFail int    // voters that may fail meanwhile
+	want    string // severity, kind and replicas of the single expected finding
+	mayFail int    // voter failures that the cluster still tolerates
 	begin   func(*scene) error
-	end     func(*scene) error // what people do besides typing the command of the finding; nil for nothing
+	end     func(*scene) error // repair needed besides the finding's command, or nil
 }
 
-// follow types the first command of a finding at the last replica that is named before it, and
-// starts the replicas that have ended.
-func (s *scene) follow(f api.Finding) error {
+// followAdvice runs the first command in a finding's advice, on the last replica named before it.
+// It then restarts any replica that has exited.
+func (s *scene) followAdvice(f api.Finding) error {
 	where, rest, _ := strings.Cut(f.Do, "`")
 	command, _, _ := strings.Cut(rest, "`")
 	at := s.Replicas[0]
@@ -48,7 +49,7 @@ func (s *scene) follow(f api.Finding) error {
 			at = r
 		}
 	}
-	err := s.enter(at, command)
+	err := s.runOn(at, command)
 	s.hung = nil
 	for _, r := range s.Replicas {
 		if r.Process.HasExited() {
@@ -58,13 +59,13 @@ func (s *scene) follow(f api.Finding) error {
 	return err
 }
 
-// enter runs a command at the machine of a replica. It finds systemctl and others in tools, which
-// act on this replica only.
-func (s *scene) enter(r *fleet.Replica, command string) error {
+// runOn runs a shell command on r's machine. Commands such as systemctl resolve to the stand-ins in
+// s.tools, which affect only that replica.
+func (s *scene) runOn(r *fleet.Replica, command string) error {
 	if strings.HasPrefix(command, "raftlookupd ") || strings.HasPrefix(command, "lookupctl tls ") {
-		return nil // fault.end does that
+		return nil // fault.end takes care of these
 	}
-	// The machine may forbid to raise the limit again that it has set for all programs.
+	// The host may not allow raising the limit above its own hard limit.
 	command = strings.Replace(command, "--nofile=65536:65536", "--nofile=16384:", 1)
 	path := strings.Join([]string{s.tools, filepath.Dir(s.Programs().Lookupctl), os.Getenv("PATH")}, ":")
 	p, err := r.Node.Start("typed", "env", "PATH="+path, fmt.Sprint("PID=", r.Process.Pid()), "sh", "-c", command)
@@ -81,17 +82,18 @@ func (s *scene) enter(r *fleet.Replica, command string) error {
 	return nil
 }
 
-// scene is a cluster in which faults happen.
+// scene is a cluster into which faults are injected.
 type scene struct {
 	*fleet.Fleet
 	ctx   context.Context
-	tools string       // see enter
-	end   func() error // of the present fault
+	tools string       // directory of stand-in commands for runOn
+	end   func() error // undoes the current fault
 	hung  *fleet.Replica
 }
 
-// telling returns the replicas that can tell something. Those of an earlier release do not.
-func (s *scene) telling() []*fleet.Replica {
+// reporting returns the replicas that are expected to report findings: those that are running, not
+// paused, and not an older version.
+func (s *scene) reporting() []*fleet.Replica {
 	return slices.DeleteFunc(slices.Clone(s.Replicas), func(r *fleet.Replica) bool {
 		return r.Process.HasExited() || r == s.hung || r.Program != ""
 	})
@@ -111,21 +113,21 @@ func newScene(t *testing.T) *scene {
 	return s
 }
 
-// form starts the replicas. The first one leads.
+// form starts the replicas and makes the first one the leader.
 func (s *scene) form(t *testing.T) {
 	t.Helper()
 	err := s.Form(s.ctx)
 	if err == nil {
-		_, err = fleet.Until(s.ctx, patience, func() error { return s.AllVote(s.ctx) })
+		_, err = fleet.Until(s.ctx, stepTimeout, func() error { return s.AllVote(s.ctx) })
 	}
 	if err := errors.Join(err, s.Lead(s.ctx, s.Replicas[0])); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// suffer makes the faults, one after another. Every replica must tell of each of them, and of
-// nothing else, until it is mended.
-func (s *scene) suffer(t *testing.T, faults []fault) {
+// inject runs the faults one after another. Every replica must report each fault, and nothing else,
+// until it is repaired.
+func (s *scene) inject(t *testing.T, faults []fault) {
 	t.Helper()
 	for _, f := range faults {
 		if !t.Run(f.name, func(t *testing.T) {
@@ -134,31 +136,32 @@ func (s *scene) suffer(t *testing.T, faults []fault) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			found := s.tell(t, f.want, f.mayFail)
+			found := s.waitForFinding(t, f.want, f.mayFail)
 			t.Logf("%s. %s. Do: %s", found.What, found.Why, found.Do)
-			err := s.follow(found)
+			err := s.followAdvice(found)
 			if f.end != nil {
 				err = errors.Join(err, f.end(s))
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.tell(t, "", (len(s.Replicas)-1)/2)
+			s.waitForFinding(t, "", (len(s.Replicas)-1)/2)
 		}) {
 			return
 		}
 	}
-	if _, err := fleet.Until(s.ctx, patience, s.allForgotten); err != nil {
+	if _, err := fleet.Until(s.ctx, stepTimeout, s.allCleared); err != nil {
 		t.Error(err)
 	}
 }
 
-// lasting matches a finding in the metrics, which have each of them for some seconds longer than the status.
+// lasting matches an active finding in /metrics, where findings linger a few seconds longer than in
+// the status.
 var lasting = regexp.MustCompile(`raftlookupd_finding\{.*\} [12]\n`)
 
-// allForgotten returns nil if no metrics have a finding.
-func (s *scene) allForgotten() error {
-	for _, r := range s.telling() {
+// allCleared checks that no replica's metrics have an active finding.
+func (s *scene) allCleared() error {
+	for _, r := range s.reporting() {
 		if a, err := r.Get(s.ctx, "/metrics"); err != nil || lasting.Match(a.Body) {
 			return fmt.Errorf("the metrics of %s have %s (%w)", r.Name(), lasting.Find(a.Body), err)
 		}
@@ -166,17 +169,17 @@ func (s *scene) allForgotten() error {
 	return nil
 }
 
-// tell waits until every living replica tells of one finding, or of none if want is "". It returns
-// that of the first replica.
-func (s *scene) tell(t *testing.T, want string, mayFail int) (found api.Finding) {
+// waitForFinding waits until every reporting replica shows want as its only finding, or none if
+// want is empty. It returns the first replica's finding.
+func (s *scene) waitForFinding(t *testing.T, want string, mayFail int) (found api.Finding) {
 	t.Helper()
-	var before error // the last look that was not right
+	var before error // the last mismatch
 	look := func() error {
-		replicas := s.telling()
+		replicas := s.reporting()
 		said, errs := make([]api.Finding, len(replicas)), make([]error, len(replicas))
 		var all sync.WaitGroup
 		for i, r := range replicas {
-			all.Go(func() { said[i], errs[i] = s.says(r, want, mayFail) })
+			all.Go(func() { said[i], errs[i] = s.checkReplica(r, want, mayFail) })
 		}
 		all.Wait()
 		found = said[0]
@@ -196,31 +199,32 @@ func (s *scene) tell(t *testing.T, want string, mayFail int) (found api.Finding)
 	}
 	var took time.Duration
 	var err error
-	if want == "" { // replicas may have to start, to elect a leader, and to catch up
-		took, err = fleet.Until(s.ctx, patience, steadily)
+	// Recovery gets more time, because replicas may have to start, elect a leader and catch up.
+	if want == "" {
+		took, err = fleet.Until(s.ctx, stepTimeout, steadily)
 	} else if took, err = fleet.Until(s.ctx, busy, look); err == nil {
 		err = steadily()
 	}
 	if err != nil {
-		for _, r := range s.telling() {
+		for _, r := range s.reporting() {
 			a, _ := r.Get(s.ctx, "/cluster/status")
 			t.Logf("%s: %s", r.Name(), a.Body)
 		}
 		t.Fatal(err)
 	}
-	for _, r := range s.telling() {
-		s.asks(t, r, want)
+	for _, r := range s.reporting() {
+		s.checkLookupctl(t, r, want)
 	}
 	note := ""
 	if want != "" && took > promised {
 		note = fmt.Sprint(", which is late; before that: ", before)
 	}
-	t.Logf("%q is told after %s%s", want, took.Round(10*time.Millisecond), note)
+	t.Logf("%q was reported after %s%s", want, took.Round(10*time.Millisecond), note)
 	return found
 }
 
-// says returns nil if a replica tells of the finding alone, wherever it is asked.
-func (s *scene) says(r *fleet.Replica, want string, mayFail int) (found api.Finding, err error) {
+// checkReplica checks that r shows exactly the wanted finding in its status, overview and metrics.
+func (s *scene) checkReplica(r *fleet.Replica, want string, mayFail int) (found api.Finding, err error) {
 	var status api.Status
 	var overview struct{ Status api.Status }
 	for path, into := range map[string]any{"/cluster/status": &status, "/cluster/overview": &overview} {
@@ -234,37 +238,38 @@ func (s *scene) says(r *fleet.Replica, want string, mayFail int) (found api.Find
 	}
 	for at, s := range map[string]api.Status{"status": status, "overview": overview.Status} {
 		if got := list(s.Findings); got != want || s.Voting.MayFail != mayFail {
-			return found, fmt.Errorf("the %s of %s tells of %q, and that %d may fail, not %q and %d",
+			return found, fmt.Errorf("the %s of %s reports %q with a failure tolerance of %d, want %q and %d",
 				at, r.Name(), got, s.Voting.MayFail, want, mayFail)
 		}
 	}
 	if want == "" {
 		return found, nil
 	}
-	return status.Findings[0], s.measures(r, status.Findings[0])
+	return status.Findings[0], s.checkMetrics(r, status.Findings[0])
 }
 
-// asks fails the test unless lookupctl tells the same.
-func (s *scene) asks(t *testing.T, r *fleet.Replica, want string) {
+// checkLookupctl fails the test unless lookupctl, pointed at r, shows the same finding.
+func (s *scene) checkLookupctl(t *testing.T, r *fleet.Replica, want string) {
 	t.Helper()
 	for _, command := range []string{"doctor", "members"} {
 		var said struct{ Findings []api.Finding }
-		out, failed := r.Lookupctl(s.ctx, "-o", "json", command) // doctor fails when it finds a problem
+		out, failed := r.Lookupctl(s.ctx, "-o", "json", command) // doctor exits nonzero when it finds a problem
 		if err := json.Unmarshal(out, &said); err != nil {
 			t.Fatal(errors.Join(failed, err))
 		}
 		said.Findings = slices.DeleteFunc(said.Findings, func(f api.Finding) bool {
-			// doctor adds notes and warnings of its own, for example about its machine's clock.
+			// Ignore the notes and warnings that doctor adds itself, such as those about its own
+			// machine's clock.
 			return f.Since.IsZero() && f.Severity != "problem"
 		})
 		if got := list(said.Findings); got != want {
-			t.Errorf("lookupctl %s at %s tells of %q, not %q: %s", command, r.Name(), got, want, out)
+			t.Errorf("lookupctl %s at %s reports %q, want %q: %s", command, r.Name(), got, want, out)
 		}
 	}
 }
 
-// measures returns nil if the metrics of a replica have a finding.
-func (s *scene) measures(r *fleet.Replica, f api.Finding) error {
+// checkMetrics checks that r's metrics include the finding.
+func (s *scene) checkMetrics(r *fleet.Replica, f api.Finding) error {
 	a, err := r.Get(s.ctx, "/metrics")
 	where := f.Where
 	if len(where) == 0 {
@@ -280,7 +285,7 @@ func (s *scene) measures(r *fleet.Replica, f api.Finding) error {
 	return err
 }
 
-// list writes the severity, the kind and the replicas of each finding.
+// list formats the severity, kind and replicas of each finding.
 func list(all []api.Finding) string {
 	var texts []string
 	for _, f := range all {

@@ -1,4 +1,4 @@
-package truth
+package diagnosis
 
 import (
 	"encoding/json"
@@ -12,9 +12,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
-// olderNumber builds the present program with an older version number, because the last release may
-// have the present one.
-func olderNumber(t *testing.T) (program string) {
+// buildOlderVersion builds the current source with a lower version number. The last release will
+// not do, because it may have the same number as this version.
+func buildOlderVersion(t *testing.T) (program string) {
 	t.Helper()
 	file, err := filepath.Abs("../../internal/version/version.go")
 	if err != nil {

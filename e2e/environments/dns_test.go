@@ -1,4 +1,4 @@
-package surroundings
+package environments
 
 import (
 	"context"
@@ -15,13 +15,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// withoutNames is less than what name servers cost if a replica waits for them on the way of
-// anything: Go asks for ten seconds.
-const withoutNames = 8 * time.Second
+// dnsBound is shorter than Go's ten-second DNS timeout, so a step that waits for DNS exceeds it.
+const dnsBound = 8 * time.Second
 
-// Replicas that know each other by names go on without name servers, or with wrong ones: they elect
-// a leader, stop, and start again.
-func TestNameServerFails(t *testing.T) {
+// TestDNSFailure checks that replicas that know each other by name can elect a leader, stop and
+// restart while DNS is down or returns wrong answers.
+func TestDNSFailure(t *testing.T) {
 	for name, fault := range map[string]netlab.NameFault{
 		"silent":  netlab.NamesSilent,
 		"unknown": netlab.NamesUnknown,
@@ -34,7 +33,7 @@ func TestNameServerFails(t *testing.T) {
 			if err = errors.Join(err, f.Form(ctx)); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := fleet.Until(ctx, patience, func() error { return knowEachOther(f) }); err != nil {
+			if _, err := fleet.Until(ctx, stepTimeout, func() error { return knowEachOther(f) }); err != nil {
 				t.Fatal(err)
 			}
 			server.SetFault(fault)
@@ -43,14 +42,14 @@ func TestNameServerFails(t *testing.T) {
 				t.Fatal(err)
 			}
 			leader.Process.Kill()
-			goOn(t, "the leader was killed", f.Others(leader)...)
+			expectCommits(t, "the leader was killed", f.Others(leader)...)
 			if err := leader.Start(); err != nil {
 				t.Fatal(err)
 			}
-			goOn(t, "it started again", f.Replicas...)
+			expectCommits(t, "it started again", f.Replicas...)
 			for _, r := range f.Replicas {
 				begin := time.Now()
-				if code, err := r.Process.Stop(ctx); err != nil || code != 0 || time.Since(begin) > withoutNames {
+				if code, err := r.Process.Stop(ctx); err != nil || code != 0 || time.Since(begin) > dnsBound {
 					t.Errorf("%s stopped with %d after %s (%v)", r.Name(), code, time.Since(begin), err)
 				}
 			}
@@ -59,12 +58,12 @@ func TestNameServerFails(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			goOn(t, "all started again", f.Replicas...)
+			expectCommits(t, "all started again", f.Replicas...)
 		})
 	}
 }
 
-// knowEachOther returns nil if each replica has stored the addresses of the others.
+// knowEachOther checks that each replica has stored the others' resolved addresses.
 func knowEachOther(f *fleet.Fleet) error {
 	for _, r := range f.Replicas {
 		book, err := os.ReadFile(filepath.Join(r.DataPath(), "peers.json"))
@@ -78,10 +77,10 @@ func knowEachOther(f *fleet.Fleet) error {
 	return nil
 }
 
-// goOn fails the test unless each of the replicas commits a change soon.
-func goOn(t *testing.T, after string, replicas ...*fleet.Replica) {
+// expectCommits fails the test unless each of the replicas commits a change within dnsBound.
+func expectCommits(t *testing.T, after string, replicas ...*fleet.Replica) {
 	t.Helper()
-	took, err := fleet.Until(t.Context(), withoutNames, func() error { return change(t.Context(), replicas) })
+	took, err := fleet.Until(t.Context(), dnsBound, func() error { return change(t.Context(), replicas) })
 	if err != nil {
 		t.Fatalf("after %s: %v", after, err)
 	}

@@ -1,4 +1,4 @@
-package surroundings
+package environments
 
 import (
 	"context"
@@ -14,21 +14,22 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
-// patience is the time for one step of an upgrade on a busy machine.
-const patience = 60 * time.Second
+// stepTimeout is enough for one step of a test on a busy machine.
+const stepTimeout = 60 * time.Second
 
-// Three new replicas behind NATs find each other by their hostnames alone.
+// TestFormBehindNAT checks that three new replicas behind NATs find each other by hostname alone.
 func TestFormBehindNAT(t *testing.T) {
 	f := harness.NewFleet(t, 3)
 	if err := errors.Join(f.Translate(), f.Form(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := fleet.Until(t.Context(), patience, func() error { return commits(t.Context(), f) }); err != nil {
+	if _, err := fleet.Until(t.Context(), stepTimeout, func() error { return commits(t.Context(), f) }); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Three machines that resolve their own name to 127.0.1.1, as Debian does, may give it as their broadcast address.
+// TestGivenHostnameIsLoopback checks that a hostname works as -broadcast-address on machines that
+// resolve their own name to 127.0.1.1, as Debian does.
 func TestGivenHostnameIsLoopback(t *testing.T) {
 	f := harness.NewFleet(t, 3)
 	for _, r := range f.Replicas {
@@ -41,7 +42,7 @@ func TestGivenHostnameIsLoopback(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := fleet.Until(t.Context(), patience, func() error { return commits(t.Context(), f) }); err != nil {
+	if _, err := fleet.Until(t.Context(), stepTimeout, func() error { return commits(t.Context(), f) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range f.Replicas {
@@ -52,9 +53,9 @@ func TestGivenHostnameIsLoopback(t *testing.T) {
 	}
 }
 
-// TestUpgradeBehindNAT upgrades three replicas one by one from release 0.2.0 to this one, while
-// nsqds register topics. Each replica is behind a 1:1 NAT and joins the others by their hostnames.
-// Release 0.2.0 needs flags to announce the hostname.
+// TestUpgradeBehindNAT does a rolling upgrade from release 0.2.0 while nsqds register topics. Each
+// replica is behind a 1:1 NAT and joins the others by hostname, which 0.2.0 advertises only when
+// given flags.
 func TestUpgradeBehindNAT(t *testing.T) {
 	program, err := releases.Build("../../releases", "../..", releases.Cache(os.TempDir()), releases.Second)
 	harness.Needs(t, err)
@@ -73,7 +74,7 @@ func TestUpgradeBehindNAT(t *testing.T) {
 	}
 	together := func(when string) {
 		t.Helper()
-		if _, err := fleet.Until(ctx, patience, func() error { return commits(ctx, f) }); err != nil {
+		if _, err := fleet.Until(ctx, stepTimeout, func() error { return commits(ctx, f) }); err != nil {
 			t.Fatalf("%s: %v", when, err)
 		}
 	}
@@ -96,7 +97,7 @@ func TestUpgradeBehindNAT(t *testing.T) {
 		}
 	}
 	for _, topic := range topics() {
-		_, err := fleet.Until(ctx, patience, func() error { return listed(ctx, f, topic) })
+		_, err := fleet.Until(ctx, stepTimeout, func() error { return listed(ctx, f, topic) })
 		must(err)
 	}
 	if seen := watch.Stop(); seen.Polls == 0 || len(seen.Absences) > 0 {
@@ -104,7 +105,7 @@ func TestUpgradeBehindNAT(t *testing.T) {
 	}
 }
 
-// commits returns nil if all replicas vote and agree on a leader, and each commits a change.
+// commits checks that all replicas are voters, agree on a leader, and can commit a change.
 func commits(ctx context.Context, f *fleet.Fleet) error {
 	if _, err := f.Leader(ctx); err != nil {
 		return err
@@ -116,7 +117,7 @@ func commits(ctx context.Context, f *fleet.Fleet) error {
 	return err
 }
 
-// listed returns nil if every replica lists a producer of the topic.
+// listed checks that every replica lists one producer of topic.
 func listed(ctx context.Context, f *fleet.Fleet, topic string) error {
 	for _, r := range f.Replicas {
 		if n, err := r.Producers(ctx, topic); err != nil || n != 1 {
@@ -126,7 +127,7 @@ func listed(ctx context.Context, f *fleet.Fleet, topic string) error {
 	return nil
 }
 
-// register makes the nsqds create topics, until end is called. end returns the topics.
+// register makes the nsqds create topics until end is called, which returns their names.
 func register(t *testing.T, f *fleet.Fleet) (end func() []string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var topics []string

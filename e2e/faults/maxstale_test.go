@@ -12,11 +12,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// writeInterval is the time between two new topics while a follower returns.
+// writeInterval is the interval at which the test creates topics.
 const writeInterval = 50 * time.Millisecond
 
-// TestMaxStaleUnderWrites reads all topics with max_stale from a follower that is isolated for a while, during writes.
-// No answer may lack a topic that is older than max_stale.
+// TestMaxStaleUnderWrites reads /topics with max_stale from a follower that is repeatedly isolated
+// while the leader takes writes. No successful response may lack a topic that is older than
+// max_stale.
 func TestMaxStaleUnderWrites(t *testing.T) {
 	s := newScene(t, 3)
 	s.nsqds(1, s.Replicas...)
@@ -31,27 +32,27 @@ func TestMaxStaleUnderWrites(t *testing.T) {
 		heal := s.cut(s.Isolate(follower))
 		s.hold(cut)
 		heal()
-		s.within("a follower commits again", time.Second, backPatience, func() error { return s.commits(follower) })
+		s.within("a follower commits again", time.Second, recoveryTimeout, func() error { return s.commits(follower) })
 		s.hold(2 * time.Second)
 	}
 	cancel()
 	loops.Wait()
-	s.row("answers older than max_stale=1s, of all with 200", "%d of %d, by up to %s",
+	s.row("successful responses staler than max_stale=1s", "%d of %d, by up to %s",
 		topics.old, topics.answers, seconds(topics.worst))
 	if topics.old > 0 || topics.answers == 0 {
-		s.Errorf("%d of %d answers were older than asked for", topics.old, topics.answers)
+		s.Errorf("%d of %d responses were staler than requested", topics.old, topics.answers)
 	}
 	s.noneMissing()
 }
 
-// sequence is a list of topics, made one after another.
+// sequence creates numbered topics one after another, and checks reads against them.
 type sequence struct {
 	mu    sync.Mutex
-	acked []time.Time // when each was acknowledged
+	acked []time.Time // when each topic was acknowledged
 
-	// Counts of the reader.
+	// These count the successful reads, and those among them that were too stale.
 	answers, old int
-	worst        time.Duration // beyond max_stale
+	worst        time.Duration // largest staleness beyond max_stale
 }
 
 func (q *sequence) name(i int) string { return fmt.Sprintf("topic-%06d", i) }

@@ -8,26 +8,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// pingInterval is the time between PINGs of nsqd. The first one follows that long after its start.
+// pingInterval is nsqd's PING interval. Its first PING comes one interval after its start.
 const pingInterval = 15 * time.Second
 
-// TestPause pauses the replica of four nsqds for a long time.
+// TestPause pauses the replica of four nsqds for longer than a PING interval.
 func TestPause(t *testing.T) {
 	eachRole(t, func(s *scene, r *fleet.Replica) {
 		s.nsqds(4, r)
 		s.pause(r)
 		s.hold(16 * time.Second)
 		s.resume(r)
-		s.hold(afterwards)
+		s.hold(reconnectTime)
 		s.noneMissing()
 	})
 }
 
-// TestPauseDuringPings pauses the replica of 15 nsqds for 1.5 s, 3 s and 0.5 s when their PINGs are due.
+// TestPauseDuringPings pauses the replica of 15 nsqds for 1.5 s, 3 s and 0.5 s, each time just as
+// their PINGs are due.
 func TestPauseDuringPings(t *testing.T) {
 	s := newScene(t, 3)
 	r1 := s.Replicas[0]
-	first := time.Now() // the first nsqd starts now, and the others within some seconds
+	first := time.Now() // the other nsqds start within a few seconds
 	s.nsqds(15, r1)
 	for _, pause := range []time.Duration{1500 * time.Millisecond, 3 * time.Second, 500 * time.Millisecond} {
 		s.holdUntilPing(first)
@@ -39,14 +40,14 @@ func TestPauseDuringPings(t *testing.T) {
 	s.noneMissing()
 }
 
-// holdUntilPing waits until the next PING of an nsqd that started at that time.
+// holdUntilPing waits until the next PING of an nsqd that started at the given time.
 func (s *scene) holdUntilPing(started time.Time) {
 	s.Helper()
 	rest := pingInterval - time.Since(started)%pingInterval
 	s.hold(rest)
 }
 
-// TestPauseTwo pauses two of three replicas at the same time. Some nsqds know only one of them.
+// TestPauseTwo pauses two of three replicas at once. Each nsqd is connected to only one replica.
 func TestPauseTwo(t *testing.T) {
 	t.Parallel()
 	for name, pause := range map[string]time.Duration{"short": 3 * time.Second, "long": 12 * time.Second} {
@@ -61,13 +62,14 @@ func TestPauseTwo(t *testing.T) {
 			s.pause(r1, r2)
 			s.hold(pause)
 			s.resume(r1, r2)
-			s.hold(afterwards)
+			s.hold(reconnectTime)
 			s.noneMissing()
 		})
 	}
 }
 
-// TestPauses pauses one and two replicas, for different times from half a second to just below the grace.
+// TestPauses pauses one and two replicas for durations from half a second to just under the grace
+// period.
 func TestPauses(t *testing.T) {
 	harness.Long(t)
 	t.Parallel()
@@ -81,16 +83,17 @@ func TestPauses(t *testing.T) {
 				for _, r := range s.Replicas {
 					s.nsqds(4, r)
 				}
-				s.mayMissPings(paused, pause)
-				s.hold(afterwards)
+				s.pauseOverPing(paused, pause)
+				s.hold(reconnectTime)
 				s.noneMissing()
 			})
 		}
 	}
 }
 
-// mayMissPings pauses replicas. It repeats short pauses, so that some of them hit a PING.
-func (s *scene) mayMissPings(paused []*fleet.Replica, pause time.Duration) {
+// pauseOverPing pauses the replicas, repeating short pauses so that some of them coincide with a
+// PING.
+func (s *scene) pauseOverPing(paused []*fleet.Replica, pause time.Duration) {
 	for spent := time.Duration(0); spent < pingInterval; spent += 2 * pause {
 		s.pause(paused...)
 		s.hold(pause)

@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// late is a topic that an nsqd creates while its replica cannot commit, or does not answer.
+// late is a topic that an nsqd creates while its replica cannot commit or does not respond.
 const late = "made-late"
 
-// TestRegisterDuringFault lets nsqds register a topic while their only replica is isolated, has no majority, or is
-// paused. The older topics must stay listed. The new one must be listed after the nsqd has registered it again.
+// TestRegisterDuringFault makes nsqds register a topic while their only replica is isolated, has no
+// quorum, or is paused. Existing topics must stay listed, and the new one must be listed once the
+// nsqd has registered it again.
 func TestRegisterDuringFault(t *testing.T) {
 	t.Parallel()
 	faults := map[string]func(s *scene) (heal func()){
@@ -31,7 +32,9 @@ func TestRegisterDuringFault(t *testing.T) {
 			nsqds := s.nsqds(4, s.Replicas[0])
 			heal := fault(s)
 			s.hold(time.Second)
-			var all sync.WaitGroup // an nsqd asks its replica for the topic's channels, for up to 5 s
+			// Create the topics concurrently, because each nsqd waits up to 5 s for the topic's
+			// channels.
+			var all sync.WaitGroup
 			for _, n := range nsqds {
 				all.Go(func() {
 					if err := n.Create(s.ctx, late); err != nil {
@@ -43,7 +46,7 @@ func TestRegisterDuringFault(t *testing.T) {
 			heal()
 			all.Wait()
 			s.within("all list what was registered during the fault", pingInterval+time.Second,
-				afterwards, func() error {
+				reconnectTime, func() error {
 					return s.producersOf(late, len(nsqds))
 				})
 			s.hold(pingInterval)
@@ -52,7 +55,7 @@ func TestRegisterDuringFault(t *testing.T) {
 	}
 }
 
-// producersOf returns nil when all replicas list that many producers of a topic.
+// producersOf checks that every replica lists want producers of topic.
 func (s *scene) producersOf(topic string, want int) error {
 	for _, r := range s.Replicas {
 		got, err := r.Producers(s.ctx, topic)

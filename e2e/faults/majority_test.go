@@ -8,8 +8,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestMajorityCommits leaves a majority of two replicas that had no contact since one of them started. r1 was isolated
-// while r3 was killed and restarted. When the network heals, r2 stops. r1 and r3 must commit, with gossip and without.
+// TestMajorityCommits makes the quorum depend on two replicas that have had no contact since one of
+// them started: r1 is isolated while r3 is killed and restarted, and r2 is paused as the network
+// heals. r1 and r3 must commit, even if gossip is blocked.
 func TestMajorityCommits(t *testing.T) {
 	t.Parallel()
 	for name, gossip := range map[string]func(netlab.Links) netlab.Links{
@@ -32,11 +33,11 @@ func TestMajorityCommits(t *testing.T) {
 			s.hold(2 * time.Second)
 			heal()
 			s.pause(r2)
-			s.within("two of three commit", 1500*time.Millisecond, backPatience, func() error {
+			s.within("two of three commit", 1500*time.Millisecond, recoveryTimeout, func() error {
 				return s.commits(r1, r3)
 			})
 			s.resume(r2)
-			s.within("all three commit", 1500*time.Millisecond, backPatience, func() error {
+			s.within("all three commit", 1500*time.Millisecond, recoveryTimeout, func() error {
 				return s.commits(s.Replicas...)
 			})
 			s.noneMissing()

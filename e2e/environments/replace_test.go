@@ -1,4 +1,4 @@
-package surroundings
+package environments
 
 import (
 	"context"
@@ -21,14 +21,15 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
+// await fails the test unless check returns nil within stepTimeout.
 func await(t *testing.T, what string, check func() error) {
 	t.Helper()
-	if _, err := fleet.Until(t.Context(), patience, check); err != nil {
+	if _, err := fleet.Until(t.Context(), stepTimeout, check); err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
 }
 
-// addMachines adds n replicas to the fleet, and does not start them.
+// addMachines adds n replicas to the fleet without starting them.
 func addMachines(t *testing.T, f *fleet.Fleet, n int) []*fleet.Replica {
 	t.Helper()
 	var added []*fleet.Replica
@@ -50,7 +51,8 @@ func joinFlags(machines ...*fleet.Replica) []string {
 	return []string{"-join", strings.Join(addresses, ","), "-bootstrap-expect", "3", "-without-quorum=overlay"}
 }
 
-// oneCluster returns the id of the cluster whose members are exactly the given replicas, all healthy voters.
+// oneCluster checks that the given replicas are ready and are the only members of one cluster, and
+// returns its ID.
 func oneCluster(ctx context.Context, replicas ...*fleet.Replica) (id string, err error) {
 	for _, r := range replicas {
 		s, err := r.Status(ctx)
@@ -71,8 +73,9 @@ func oneCluster(ctx context.Context, replicas ...*fleet.Replica) (id string, err
 	return id, nil
 }
 
-// All three machines are replaced under new names, each step as soon as /readyz allows it. In a script,
-// + starts the next new machine, - stops the next old one, and x switches it off.
+// TestReplaceAllMachines replaces all three machines with differently named ones, taking each step
+// as soon as /readyz allows. In a script, + starts the next new machine, - stops the next old one,
+// and x powers it off.
 func TestReplaceAllMachines(t *testing.T) {
 	t.Parallel()
 	for name, script := range map[string]string{
@@ -153,8 +156,8 @@ func TestReplaceAllMachines(t *testing.T) {
 	}
 }
 
-// A staging machine gets the IP address of an absent production replica, which production both
-// remembers and lists in -join.
+// TestReusedAddressMergesNoClusters gives a staging machine the IP address of an absent production
+// replica, which production both remembers and lists in -join. The two clusters must stay separate.
 func TestReusedAddressMergesNoClusters(t *testing.T) {
 	f := harness.NewFleet(t, 3)
 	ctx := t.Context()
@@ -168,7 +171,7 @@ func TestReusedAddressMergesNoClusters(t *testing.T) {
 	staging := append([]*fleet.Replica{reused}, addMachines(t, f, 2)...)
 	args := append(joinFlags(staging...), "-name", reused.Name(), "-data-path", "data", "-broadcast-address", reused.IP)
 	reused.Process, err = reused.Node.Start("raftlookupd", f.Programs().Raftlookupd, args...)
-	must(t, err, fleet.Hold(ctx, 5*time.Second)) // production retries the address several times meanwhile
+	must(t, err, fleet.Hold(ctx, 5*time.Second)) // production retries the address several times
 	for _, r := range staging[1:] {
 		must(t, r.StartAs(f.Programs().Raftlookupd, joinFlags(staging...)...))
 	}
@@ -198,8 +201,9 @@ func voterIDs(s fleet.Status) (ids []string) {
 	return ids
 }
 
-// New replicas find each other before the members of an encrypted cluster respond.
-func TestGrowingFoundsNoSecondCluster(t *testing.T) {
+// TestGrowingFormsNoSecondCluster lets new replicas find each other before the members of an
+// encrypted cluster respond. They must join that cluster instead of forming their own.
+func TestGrowingFormsNoSecondCluster(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 3} {
 		t.Run(fmt.Sprint("by-", n), func(t *testing.T) {

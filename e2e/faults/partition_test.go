@@ -8,18 +8,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// afterwards is how long an nsqd may take to return to its replica. It notices a lost connection at one PING, and
-// connects at the next.
-const afterwards = 32 * time.Second
+// reconnectTime is how long an nsqd may take to reconnect. It notices the lost connection at one
+// PING and reconnects at the next.
+const reconnectTime = 32 * time.Second
 
-// TestCutReplica isolates a replica from the others, but not from its four nsqds, until it has closed their
-// connections. The nsqds know no other replica.
-func TestCutReplica(t *testing.T) {
+// TestIsolatedReplica partitions a replica from its peers, but not from its four nsqds, until it
+// closes their connections. The nsqds know no other replica, and must stay listed throughout.
+func TestIsolatedReplica(t *testing.T) {
 	eachRole(t, func(s *scene, r *fleet.Replica) {
 		s.nsqds(4, r)
 		heal := s.cut(s.Isolate(r))
 		s.hold(32 * time.Second) // the isolation timeout is 30 s
-		_, err := fleet.Until(s.ctx, backPatience, func() error { return s.isolated(r) })
+		_, err := fleet.Until(s.ctx, recoveryTimeout, func() error { return s.isolated(r) })
 		s.must(err)
 		s.hold(time.Second)
 		heal()
@@ -28,7 +28,7 @@ func TestCutReplica(t *testing.T) {
 	})
 }
 
-// eachRole runs a test with the leader of three replicas, and with a follower.
+// eachRole runs test against the leader of three replicas, and against a follower.
 func eachRole(t *testing.T, test func(s *scene, r *fleet.Replica)) {
 	t.Parallel()
 	for role, leader := range map[string]int{"leader": 0, "follower": 1} {
@@ -40,8 +40,8 @@ func eachRole(t *testing.T, test func(s *scene, r *fleet.Replica)) {
 	}
 }
 
-// TestCutReplicaAndNsqds does the same, and isolates the nsqds together with their replica.
-func TestCutReplicaAndNsqds(t *testing.T) {
+// TestIsolatedReplicaAndNsqds partitions a replica from both its peers and its nsqds.
+func TestIsolatedReplicaAndNsqds(t *testing.T) {
 	s := newScene(t, 3)
 	r1 := s.Replicas[0]
 	nsqds := s.nsqds(4, r1)
@@ -52,12 +52,12 @@ func TestCutReplicaAndNsqds(t *testing.T) {
 	heal := s.cut(links)
 	s.hold(20 * time.Second)
 	heal()
-	s.hold(afterwards)
+	s.hold(reconnectTime)
 	s.noneMissing()
 }
 
-// TestCutNsqds cuts only the links between the nsqds and their replica.
-func TestCutNsqds(t *testing.T) {
+// TestIsolatedNsqds cuts only the links between the nsqds and their replica.
+func TestIsolatedNsqds(t *testing.T) {
 	s := newScene(t, 3)
 	r1 := s.Replicas[0]
 	var links netlab.Links
@@ -67,16 +67,17 @@ func TestCutNsqds(t *testing.T) {
 	heal := s.cut(links)
 	s.hold(20 * time.Second)
 	heal()
-	s.hold(afterwards)
+	s.hold(reconnectTime)
 	s.noneMissing()
 }
 
-// TestCutOneWay cuts one direction between the replica of the nsqds and the others, and then the other direction.
-func TestCutOneWay(t *testing.T) {
+// TestOneWayPartition drops the traffic between the nsqds' replica and its peers in one direction
+// only.
+func TestOneWayPartition(t *testing.T) {
 	t.Parallel()
 	for name, oneWay := range map[string]func(a, b *netlab.Node) netlab.Links{
-		"unheard": netlab.OneWay,
-		"deaf":    func(a, b *netlab.Node) netlab.Links { return netlab.OneWay(b, a) },
+		"outbound": netlab.OneWay,
+		"inbound":  func(a, b *netlab.Node) netlab.Links { return netlab.OneWay(b, a) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, 3)
@@ -89,7 +90,7 @@ func TestCutOneWay(t *testing.T) {
 			heal := s.cut(links)
 			s.hold(20 * time.Second)
 			heal()
-			s.hold(afterwards)
+			s.hold(reconnectTime)
 			s.noneMissing()
 		})
 	}

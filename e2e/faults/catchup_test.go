@@ -8,29 +8,29 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// backPatience is longer than the backoff of hashicorp/raft for an unreachable peer (10.24 s).
-const backPatience = 20 * time.Second
+// recoveryTimeout exceeds hashicorp/raft's maximum backoff for an unreachable peer, 10.24 s.
+const recoveryTimeout = 20 * time.Second
 
-// TestBackAfterCut isolates a follower, and heals the network. The follower must have all changes within a second, and
-// must not claim before that that its answers are fresh.
-func TestBackAfterCut(t *testing.T) {
+// TestCatchUpAfterPartition isolates a follower and then heals the network. The follower must have
+// all changes within a second, and until then must not claim that its responses are fresh.
+func TestCatchUpAfterPartition(t *testing.T) {
 	t.Parallel()
 	for name, cut := range map[string]time.Duration{
 		"3s":  3 * time.Second,
 		"8s":  8 * time.Second,
 		"25s": 25 * time.Second,
 	} {
-		t.Run(name, func(t *testing.T) { backAfterCut(t, cut) })
+		t.Run(name, func(t *testing.T) { catchUpAfterPartition(t, cut) })
 	}
 }
 
-// TestBackAfterLongCut does the same after ten minutes.
-func TestBackAfterLongCut(t *testing.T) {
+// TestCatchUpAfterLongPartition is TestCatchUpAfterPartition with a ten-minute partition.
+func TestCatchUpAfterLongPartition(t *testing.T) {
 	harness.Long(t)
-	backAfterCut(t, 10*time.Minute)
+	catchUpAfterPartition(t, 10*time.Minute)
 }
 
-func backAfterCut(t *testing.T, cut time.Duration) {
+func catchUpAfterPartition(t *testing.T, cut time.Duration) {
 	s := newScene(t, 3)
 	s.nsqds(1, s.Replicas...)
 	leader, follower := s.leaderAndFollower()
@@ -45,16 +45,16 @@ func backAfterCut(t *testing.T, cut time.Duration) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		s.within("a follower's own change goes through", time.Second, backPatience, func() error {
+		s.within("a change through the follower commits", time.Second, recoveryTimeout, func() error {
 			return s.commits(follower)
 		})
 	}()
-	s.within("a follower has what was made without it", time.Second, backPatience, func() error {
+	s.within("the follower has the changes that it missed", time.Second, recoveryTimeout, func() error {
 		return s.hasMade(follower)
 	})
 	<-done
 	s.hold(2 * time.Second)
-	s.judge(fresh, healed)
+	s.checkFreshness(fresh, healed)
 	s.noneMissing()
 }
 
@@ -65,8 +65,9 @@ func (s *scene) leaderAndFollower() (leader, follower *fleet.Replica) {
 	return s.Replicas[0], s.Replicas[2]
 }
 
-// TestBackAfterKill kills a follower and starts it after 25 s. It must be ready within 2 s, with all changes.
-func TestBackAfterKill(t *testing.T) {
+// TestCatchUpAfterKill kills a follower and restarts it after 8 or 25 s. It must be ready, with all
+// changes, within 2 s.
+func TestCatchUpAfterKill(t *testing.T) {
 	t.Parallel()
 	for name, away := range map[string]time.Duration{"8s": 8 * time.Second, "25s": 25 * time.Second} {
 		t.Run(name, func(t *testing.T) {
@@ -81,15 +82,17 @@ func TestBackAfterKill(t *testing.T) {
 			s.hold(away - away/2)
 			s.must(follower.Start())
 			started := time.Now()
-			s.within("a follower is ready", 2*time.Second, backPatience, func() error { return follower.Ready(s.ctx) })
+			s.within("a follower is ready", 2*time.Second, recoveryTimeout, func() error {
+				return follower.Ready(s.ctx)
+			})
 			if err := s.hasMade(follower); err != nil {
-				s.Errorf("ready without what was made before: %v", err)
+				s.Errorf("ready without the earlier changes: %v", err)
 			}
-			s.within("its own change goes through", time.Second, backPatience, func() error {
+			s.within("a change through it commits", time.Second, recoveryTimeout, func() error {
 				return s.commits(follower)
 			})
 			s.hold(time.Second)
-			s.judge(fresh, started)
+			s.checkFreshness(fresh, started)
 			s.noneMissing()
 		})
 	}

@@ -1,4 +1,4 @@
-package truth
+package diagnosis
 
 import (
 	"bytes"
@@ -19,10 +19,10 @@ import (
 // sharedKey matches the keys in keys.json.
 var sharedKey = regexp.MustCompile(`"[A-Za-z0-9+/]{43}="`)
 
-// checksum matches the checksum of a JSON file, which must go when the file is edited.
+// checksum matches a JSON file's checksum field, which has to be removed when the file is edited.
 var checksum = regexp.MustCompile(`,\s*"checksum":\s*"[^"]*"`)
 
-// changeKeys gives the third replica other keys.
+// changeKeys replaces the third replica's shared keys with different ones.
 func (s *scene) changeKeys() error {
 	r := s.Replicas[2]
 	file := filepath.Join(r.DataPath(), "keys.json")
@@ -34,15 +34,15 @@ func (s *scene) changeKeys() error {
 		r.Start())
 }
 
-// changeLog changes an entry in the log of the third replica, as faulty memory does before the
-// checksum is made. Then another replica leads, and all compare their registries with its own.
+// changeLog alters an entry in the third replica's log, as a memory error before checksumming
+// would. It then transfers leadership, which makes all replicas compare their registries.
 func (s *scene) changeLog() error {
 	const right, wrong = "made-right", "made-wrong"
 	r := s.Replicas[2]
 	if err := s.Replicas[0].Create(s.ctx, right); err != nil {
 		return err
 	}
-	if _, err := fleet.Until(s.ctx, patience, func() error {
+	if _, err := fleet.Until(s.ctx, stepTimeout, func() error {
 		_, err := r.Producers(s.ctx, right)
 		return err
 	}); err != nil {
@@ -52,11 +52,11 @@ func (s *scene) changeLog() error {
 	if err := errors.Join(replaceInLog(r.DataPath(), right, wrong), r.Start()); err != nil {
 		return err
 	}
-	_, err := fleet.Until(s.ctx, patience, func() error { return r.Ready(s.ctx) })
+	_, err := fleet.Until(s.ctx, stepTimeout, func() error { return r.Ready(s.ctx) })
 	return errors.Join(err, s.Replicas[0].Transfer(s.ctx, s.Replicas[1]))
 }
 
-// replaceInLog replaces a text in the entries of a log, and corrects their checksums.
+// replaceInLog replaces text in the entries of a Raft log and fixes their checksums.
 func replaceInLog(dataPath, text, by string) error {
 	log, err := raftlog.Open(dataPath, false)
 	if err != nil {

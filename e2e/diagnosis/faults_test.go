@@ -1,4 +1,4 @@
-package truth
+package diagnosis
 
 import (
 	"errors"
@@ -11,13 +11,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// Machines are dead, or their disks and clocks are at fault.
+// TestMachines covers dead and hung replicas, and faults of disks and clocks.
 func TestMachines(t *testing.T) {
 	s := newScene(t)
 	own := s.ownDisk(t, 2)
 	harness.Needs(t, s.Replicas[2].MaySlowSyncs())
 	s.form(t)
-	s.suffer(t, []fault{
+	s.inject(t, []fault{
 		{"a replica is dead", "problem replica_down r3", 0, kill(3), nil},
 		{"a replica hangs", "problem replica_down r3", 0, func(s *scene) error {
 			s.hung = s.Replicas[2]
@@ -28,17 +28,17 @@ func TestMachines(t *testing.T) {
 			free, err := own.Fill()
 			s.end = free
 			return errors.Join(err, s.change())
-		}, (*scene).ends},
+		}, (*scene).runEnd},
 		{"a disk hangs", "problem slow_disk r3", 0, func(s *scene) error {
 			faster := s.Replicas[2].SlowSyncs(1500 * time.Millisecond)
 			s.end = func() error { faster(); return s.change() }
 			return s.change()
-		}, (*scene).ends},
+		}, (*scene).runEnd},
 		{"a clock is wrong", "warning wrong_clock r2", 1, setClock(2, time.Hour), setClock(2, 0)},
 	})
 }
 
-// Replicas do not reach or do not accept each other, and name servers are silent.
+// TestLinks covers replicas that cannot reach or authenticate each other, and DNS failures.
 func TestLinks(t *testing.T) {
 	s := newScene(t)
 	names, err := s.UseNames()
@@ -46,15 +46,17 @@ func TestLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.form(t)
-	s.suffer(t, []fault{
-		// A new leader gives all replicas the right keys, so this comes before faults after which another one leads.
+	s.inject(t, []fault{
+		// A new leader redistributes the correct keys, so this must precede the faults that cause
+		// an election.
 		{"a replica has other keys", "problem other_keys r3", 0, (*scene).changeKeys, nil},
 		{"a certificate has expired", "problem certificate r3", 0, func(s *scene) error {
 			return errors.Join(s.Security.Reissue(func(p *fleet.Papers) { p.Expired = "r3" }), s.restart(3))
 		}, func(s *scene) error { return s.Security.Reissue(func(p *fleet.Papers) { p.Expired = "" }) }},
-		{"a clock leaves the certificates", "problem wrong_clock r3", 0, func(s *scene) error {
+		{"a clock is outside the validity of the certificates", "problem wrong_clock r3", 0, func(s *scene) error {
 			err := setClock(3, -20*365*24*time.Hour)(s)
-			for _, r := range s.Replicas[:2] { // new connections are refused, and the old ones end
+			// Restart the peers, because only new connections are rejected.
+			for _, r := range s.Replicas[:2] {
 				_, stopped := r.Process.Stop(s.ctx)
 				err = errors.Join(err, stopped, r.Start())
 			}
@@ -63,8 +65,8 @@ func TestLinks(t *testing.T) {
 		{"a link is cut", "problem cut_link r1 r2", 0, func(s *scene) (err error) {
 			s.end, err = s.Lab.Cut(netlab.Between(s.Replicas[0].Node, s.Replicas[1].Node))
 			return err
-		}, (*scene).ends},
-		{"name servers are silent", "warning silent_name_servers r1 r2 r3", 1, func(*scene) error {
+		}, (*scene).runEnd},
+		{"DNS does not respond", "warning silent_name_servers r1 r2 r3", 1, func(*scene) error {
 			names.SetFault(netlab.NamesSilent)
 			return nil
 		},
@@ -72,16 +74,16 @@ func TestLinks(t *testing.T) {
 	})
 }
 
-// Replicas differ in their registries, versions and limits, and nsqds do not do what they should.
+// TestRegistry covers diverged registries, mixed versions, resource limits and misbehaving nsqds.
 func TestRegistry(t *testing.T) {
 	s := newScene(t)
-	s.Replicas[2].Program = olderNumber(t)
+	s.Replicas[2].Program = buildOlderVersion(t)
 	s.form(t)
 	n, err := s.AddNsqd(s.ctx, s.Replicas...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.suffer(t, []fault{
+	s.inject(t, []fault{
 		{"an older version", "warning different_versions r3", 1, func(*scene) error {
 			return nil
 		}, func(s *scene) error {
@@ -89,18 +91,18 @@ func TestRegistry(t *testing.T) {
 			return s.restart(3)
 		}},
 		{"a registry differs", "problem registry_differs r3", 0, (*scene).changeLog, nil},
-		{"few files may be open", "warning few_open_files r3", 1, func(s *scene) error {
-			return s.mayOpen(3, 1024)
+		{"a low open-file limit", "warning few_open_files r3", 1, func(s *scene) error {
+			return s.limitFiles(3, 1024)
 		}, nil},
-		{"a topic is deleted here only", "warning deleted_topic", 1, func(s *scene) error {
+		{"a topic that an nsqd still has is deleted", "warning deleted_topic", 1, func(s *scene) error {
 			return s.Replicas[1].Post(s.ctx, "/topic/delete?topic="+n.Own())
 		},
 			saveAndRestore(filepath.Join(t.TempDir(), "now.snap"))},
-		{"an nsqd went", "warning nsqd_gone", 1, func(*scene) error {
+		{"an nsqd is gone", "warning nsqd_gone", 1, func(*scene) error {
 			n.Process.Kill()
 			return nil
 		}, func(*scene) error { return n.Start() }},
-		{"an even number votes", "warning number_of_voters", 1, (*scene).grow, (*scene).grow},
+		{"an even number of voters", "warning number_of_voters", 1, (*scene).grow, (*scene).grow},
 	})
 }
 

@@ -1,4 +1,4 @@
-package truth
+package diagnosis
 
 import (
 	"errors"
@@ -15,10 +15,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-// ends ends a fault that has set end.
-func (s *scene) ends() error { return s.end() }
+// runEnd undoes a fault whose begin function has set s.end.
+func (s *scene) runEnd() error { return s.end() }
 
-// ownDisk gives a replica that has not started a disk of its own. Replicas have numbers from 1 on.
+// ownDisk gives a replica its own disk before it starts. Replicas are numbered from 1.
 func (s *scene) ownDisk(t *testing.T, number int) *disk.Disk {
 	t.Helper()
 	r := s.Replicas[number-1]
@@ -39,7 +39,7 @@ func (s *scene) ownDisk(t *testing.T, number int) *disk.Disk {
 	return d
 }
 
-// change changes the registry a few times, so that all disks are written.
+// change commits a few changes, so that every replica writes to its disk.
 func (s *scene) change() (err error) {
 	for _, topic := range []string{"a", "b", "c", "d"} {
 		err = errors.Join(err, s.Replicas[0].Create(s.ctx, fmt.Sprint(topic, time.Now().UnixMilli())))
@@ -67,13 +67,15 @@ func setClock(number int, ahead time.Duration) func(*scene) error {
 		if runtime.GOARCH != "amd64" {
 			return errors.ErrUnsupported
 		}
-		_, err := fleet.Until(s.ctx, patience, func() error { return s.Replicas[number-1].Process.SetWallClock(ahead) })
+		_, err := fleet.Until(s.ctx, stepTimeout, func() error {
+			return s.Replicas[number-1].Process.SetWallClock(ahead)
+		})
 		return err
 	}
 }
 
-// mayOpen limits the open files of a replica that runs.
-func (s *scene) mayOpen(number, files int) error {
+// limitFiles lowers the open-file limit of a running replica.
+func (s *scene) limitFiles(number, files int) error {
 	out, err := exec.Command("prlimit", fmt.Sprintf("--nofile=%d:", files), "--pid",
 		fmt.Sprint(s.Replicas[number-1].Process.Pid())).CombinedOutput()
 	if err != nil {
