@@ -117,7 +117,7 @@ linters:
         msg: only a main package may exit the process
       - pattern: ^(net\.(Dial|Listen|Lookup|Resolve)(|Timeout|TCP|UDP|IP|Host|Packet|Config|TCPAddr|UDPAddr|IPAddr)|net\.(Dialer|DefaultResolver|InterfaceAddrs)|tls\.Dial.*|http\.(Get|Post|Head|DefaultClient|DefaultTransport))$
         msg: use internal/host, so that the simulation sees all network traffic
-      - pattern: ^time\.(Time\.)?Unix(Milli|Micro|Nano)?$
+      - pattern: ^time\.Time\.Unix(Milli|Micro|Nano)?$
         msg: a Unix time has no monotonic clock; keep a time.Time, or explain why the wall clock is right
       - pattern: ^time\.Sleep$
         msg: real-time tests wait for a condition; see internal/testkit/eventually

@@ -142,7 +142,7 @@ func TestHonestRestartsAreNotRefused(t *testing.T) {
 				d.Close()
 			}
 			if round == 2 { // it had lost the book
-				if err := os.Remove(filepath.Join(c.dir, string(rune('0'+i)), storage.BookFile)); err != nil {
+				if err := os.Remove(filepath.Join(c.dir, string(rune('0'+i)), storage.PeersFile)); err != nil {
 					t.Fatal(err)
 				}
 			}

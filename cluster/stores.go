@@ -106,7 +106,7 @@ func loadPeers(cfg Config, data *storage.DataPath, space *storage.Space) *peers.
 		Log:         cfg.Logger,
 	})
 	if err != nil {
-		cfg.Logger.Warn("cannot read what was known of the other replicas", "file", storage.BookFile, "error", err)
+		cfg.Logger.Warn("cannot read what was known of the other replicas", "file", storage.PeersFile, "error", err)
 	}
 	return table
 }

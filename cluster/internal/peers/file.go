@@ -19,7 +19,7 @@ const (
 	saveInterval = 3 * time.Second
 )
 
-// fileContent is the content of storage.BookFile.
+// fileContent is the content of storage.PeersFile.
 type fileContent struct {
 	Format  int      `json:"format"`
 	Cluster string   `json:"cluster_id"`
@@ -32,7 +32,7 @@ type fileContent struct {
 // recover. It always returns a book, which is empty if the file is missing or damaged. The error is for a warning only.
 func LoadTable(d *storage.DataPath, cluster string, cfg TableConfig) (*Table, error) {
 	var c fileContent
-	_, err := d.ReadJSON(storage.BookFile, &c)
+	_, err := d.ReadJSON(storage.PeersFile, &c)
 	if err != nil || c.Cluster != cluster || cluster == "" || c.Format > fileFormat {
 		c = fileContent{}
 	}
@@ -112,7 +112,7 @@ func (t *Table) save() error {
 	if nothing {
 		return nil
 	}
-	if err := t.data.WriteJSON(storage.BookFile, t.content(t.data.ID)); err != nil {
+	if err := t.data.WriteJSON(storage.PeersFile, t.content(t.data.ID)); err != nil {
 		t.mu.Lock()
 		t.dirty = true
 		t.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 )
 
 // The file has the records of one cluster. A missing or damaged file gives an empty book.
-func TestBookFile(t *testing.T) {
+func TestPeersFile(t *testing.T) {
 	d, b := emptyBook(t)
 	b.LearnGossip(gossipedAs("a", 5, 1))
 	b.AddAddress("a", "h:2")
@@ -39,7 +39,7 @@ func TestBookFile(t *testing.T) {
 			t.Errorf("known in cluster %q: %v", other, known)
 		}
 	}
-	path := filepath.Join(d.Dir, storage.BookFile)
+	path := filepath.Join(d.Dir, storage.PeersFile)
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestBookFile(t *testing.T) {
 
 // The file has the replica that was heard of last at the end, so after a restart the oldest records are removed first.
 // LoadTable does not read a file that is too large.
-func TestBookFileKeepsTheOrder(t *testing.T) {
+func TestPeersFileKeepsTheOrder(t *testing.T) {
 	d, b := emptyBook(t)
 	for _, id := range []string{"a", "b", "c"} {
 		b.LearnGossip(gossipedAs(id, 1, 1))
@@ -73,7 +73,7 @@ func TestBookFileKeepsTheOrder(t *testing.T) {
 	if left := b.Get("a").ID + b.Get("b").ID + b.Get("c").ID; left != "ac" {
 		t.Errorf("of a, b and c %q is left", left)
 	}
-	path := filepath.Join(d.Dir, storage.BookFile)
+	path := filepath.Join(d.Dir, storage.PeersFile)
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func TestBookFileKeepsTheOrder(t *testing.T) {
 	}
 	newer := b.content(d.ID)
 	newer.Format++
-	if err := d.WriteJSON(storage.BookFile, newer); err != nil {
+	if err := d.WriteJSON(storage.PeersFile, newer); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := LoadTable(d, cluster, TableConfig{}); err != nil || len(b.All()) > 0 {
@@ -104,7 +104,7 @@ func TestBookFileKeepsTheOrder(t *testing.T) {
 // After a failed Save the next one writes all changes.
 func TestBookIsSavedAfterAFailure(t *testing.T) {
 	d, b := emptyBook(t)
-	path := filepath.Join(d.Dir, storage.BookFile)
+	path := filepath.Join(d.Dir, storage.PeersFile)
 	if err := b.Save(); err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ const (
 	LockFile     = "lock"         // locked while a process uses the data path
 	IdentityFile = "replica.json" // the replica's Identity
 	StartsFile   = "lives.json"   // the numbers and nonces of recent starts
-	BookFile     = "peers.json"   // the peer table; see package peers
+	PeersFile    = "peers.json"   // the peer table; see package peers
 	KeysFile     = "keys.json"    // the cluster's keys; see package keys
 	LogFile      = "raft.db"      // the Raft log
 	VotesFile    = "votes"        // the current term and the last vote; see VoteStore

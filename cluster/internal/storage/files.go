@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// maxJSONSize bounds the size of the JSON files that are read. The largest, BookFile, is a few
+// maxJSONSize bounds the size of the JSON files that are read. The largest, PeersFile, is a few
 // kilobytes.
 const maxJSONSize = 1 << 20
 
@@ -45,7 +45,7 @@ func (d *DataPath) unusable(file string, err error) error {
 	case errors.As(err, &system):
 		return DataError(d.Dir, "cannot read %s: %w: %s", file, err, CheckDisk)
 	}
-	if file == BookFile {
+	if file == PeersFile {
 		return DataError(d.Dir, "%s is corrupt (%w): it will be rebuilt", file, err)
 	}
 	return DataError(d.Dir, "%s is corrupt (%w): %s", file, err, moveAway)

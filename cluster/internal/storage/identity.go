@@ -116,7 +116,7 @@ func (d *DataPath) create(name string) error {
 // addresses, and assigns a new ID. If it is interrupted by a crash, the next OpenDataPath repeats
 // it.
 func (d *DataPath) reset() error {
-	for _, file := range []string{LogFile, VotesFile, SnapshotDir, BookFile, StartsFile, KeysFile} {
+	for _, file := range []string{LogFile, VotesFile, SnapshotDir, PeersFile, StartsFile, KeysFile} {
 		if err := d.erase(file); err != nil {
 			return DataError(d.Dir, "cannot be reset: %w: %s", err, CheckDisk)
 		}

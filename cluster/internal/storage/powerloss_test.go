@@ -125,7 +125,7 @@ func TestPowerLossDuringReset(t *testing.T) {
 	old := d.Identity()
 	old.Phase, old.Given, old.Peers = Leaving, []string{"a:1"}, []string{"b:1"}
 	err = errors.Join(d.assign(old), os.Mkdir(d.Path(SnapshotDir), 0o755))
-	for _, file := range []string{LogFile, StartsFile, BookFile} {
+	for _, file := range []string{LogFile, StartsFile, PeersFile} {
 		err = errors.Join(err, os.WriteFile(d.Path(file), []byte("{}"), 0o644))
 	}
 	if err != nil {

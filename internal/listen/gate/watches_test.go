@@ -22,7 +22,7 @@ func TestWatches(t *testing.T) {
 	}
 	for _, client := range []string{"10.0.0.1:2", "10.0.0.1:3", "10.0.0.2:1"} {
 		if err := w.Enter(WaitingRead, client); !errors.Is(err, api.ErrLimit) ||
-			!strings.Contains(err.Error(), "has 2 streams") {
+			!strings.Contains(err.Error(), "limit of 2 watches") {
 			t.Errorf("%s: %v", client, err)
 		}
 	}
