@@ -61,6 +61,11 @@ func checkCopy(t *rapid.T, s *State, want answers) {
 	if d := ask(again, topicNames).diff(want); d != "" {
 		t.Fatalf("restored state disagrees with the model: %s", d)
 	}
+	for request, got := range typedResponses(s, topicNames) {
+		if got != want[request] {
+			t.Fatalf("typed read disagrees with the model: %s\n got %s\nwant %s", request, got, want[request])
+		}
+	}
 	if again.Fingerprint() != s.Fingerprint() || again.Index() != s.Index() {
 		t.Fatalf("restored %d %s, was %d %s", again.Index(), again.Fingerprint(), s.Index(), s.Fingerprint())
 	}

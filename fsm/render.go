@@ -100,6 +100,11 @@ func (s *State) lookupAll() ([]byte, bool) {
 	if s.counts.Topics == 0 {
 		return nil, false
 	}
+	return renderLookup(channelArray(s.allChannels()), s.visibleAnywhere()), true
+}
+
+// visibleAnywhere returns the primary session of each producer that the lookup of any topic lists.
+func (s *State) visibleAnywhere() []*session {
 	var producers []*session
 	s.topics.Scan(func(_ string, t *topic) bool {
 		if t.registered {
@@ -108,8 +113,7 @@ func (s *State) lookupAll() ([]byte, bool) {
 		return true
 	})
 	slices.SortFunc(producers, func(a, b *session) int { return a.identity.compare(b.identity) })
-	producers = slices.Compact(producers)
-	return renderLookup(channelArray(s.allChannels()), producers), true
+	return slices.Compact(producers)
 }
 
 func (s *State) allChannels() []channel {
@@ -183,43 +187,54 @@ func (s *State) Nodes() []byte {
 	return b
 }
 
-// node collects the parts of one producer in /nodes.
+// node collects the rendered parts of one producer in /nodes.
 type node struct {
 	primary    *session
-	tombstones []byte // "false" or "true" for each topic, with commas
-	topics     []byte // the names, with commas
-	last       *topic // the last topic added
+	tombstones []byte // comma-separated booleans, one per topic
+	topics     []byte // comma-separated names
 }
 
-// nodes returns the active producers with the topics of their active sessions. The topics are sorted, because
-// holdings visits them by name.
-func (s *State) nodes() []*node {
-	nodes := make([]*node, 0, s.counts.Producers)
-	of := make(map[*identity]*node, s.counts.Sessions+s.counts.Orphans) // the active sessions
+func (s *State) nodes() []node {
+	nodes := make([]node, 0, s.counts.Producers)
+	// Size the buffers for the case that no two producers share a topic.
+	share := s.topics.Len() / max(1, s.counts.Producers)
+	s.walkNodes(
+		func(primary *session) {
+			nodes = append(nodes, node{
+				primary:    primary,
+				tombstones: make([]byte, 0, share*len(`false,`)),
+				topics:     make([]byte, 0, share*len(`"a-name-of-usual-length",`)),
+			})
+		},
+		func(i int, topic string, tombstoned bool) { nodes[i].add(topic, tombstoned) })
+	return nodes
+}
+
+// walkNodes enumerates the contents of /nodes. It first calls addNode for each active producer, in
+// order. It then calls addTopic, in the order of topic names, for each topic that an active session
+// of a producer holds. i is the position of that producer among the addNode calls.
+func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, topic string, tombstoned bool)) {
+	positions := make(map[*identity]int, s.counts.Sessions+s.counts.Orphans)
+	var last []*topic
 	s.producers.Scan(func(p *producer) bool {
 		if !p.active() {
 			return true
 		}
-		n := &node{primary: p.primary()}
-		nodes = append(nodes, n)
 		for _, o := range p.sessions {
 			if o.active {
-				of[o.identity] = n
+				positions[o.identity] = len(last)
 			}
 		}
+		last = append(last, nil)
+		addNode(p.primary())
 		return true
 	})
-	share := s.topics.Len() / max(1, len(nodes)) // topics of each producer if no two share a topic
-	for _, n := range nodes {
-		n.topics, n.tombstones = make([]byte, 0, share*len(`"a-name-of-usual-length",`)),
-			make([]byte, 0, share*len(`false,`))
-	}
 	s.holdings(func(t *topic, session *identity) {
-		if n := of[session]; n != nil && n.last != t {
-			n.add(t)
+		if i, active := positions[session]; active && last[i] != t {
+			last[i] = t
+			addTopic(i, t.name, t.tombstone(session.producer) != 0)
 		}
 	})
-	return nodes
 }
 
 // holdings calls f for each topic, by name, and each session that has it. It reads 32 topics at a time, and
@@ -260,13 +275,9 @@ func (s *State) holdings(f func(*topic, *identity)) {
 	flush()
 }
 
-func (n *node) add(t *topic) {
-	if n.last != nil {
-		n.tombstones, n.topics = append(n.tombstones, ','), append(n.topics, ',')
-	}
-	n.tombstones = strconv.AppendBool(n.tombstones, t.tombstone(n.primary.producer) != 0)
-	n.topics = appendName(n.topics, t.name)
-	n.last = t
+func (n *node) add(topic string, tombstoned bool) {
+	n.tombstones = strconv.AppendBool(comma(n.tombstones, len(n.tombstones)), tombstoned)
+	n.topics = appendName(comma(n.topics, len(n.topics)), topic)
 }
 
 func (n *node) size() int {

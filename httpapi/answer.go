@@ -34,6 +34,8 @@ type answer struct {
 	form  form
 	body  []byte
 	fresh freshHeader // for reads
+	// text is the plain-text form of a JSON error; see forClient.
+	text string
 }
 
 // Header values, shared by all answers so that none allocates its own.
@@ -69,7 +71,7 @@ func message(code int, text string) answer {
 	body := encodeKnown(struct {
 		Message string `json:"message"`
 	}{text})
-	return answer{code: code, form: formJSON, body: body}
+	return answer{code: code, form: formJSON, body: body, text: text}
 }
 
 // refusal returns an answer with a reason for operators beside its message.
@@ -81,6 +83,7 @@ func refusal(code int, text, reason string) answer {
 			Message string `json:"message"`
 			Reason  string `json:"reason"`
 		}{text, reason}),
+		text: strings.TrimSuffix(text+": "+reason, ": "),
 	}
 }
 
@@ -173,9 +176,8 @@ func (a answer) forClient(r *http.Request) answer {
 	if a.form != formJSON || !listings[r.URL.Path] || understandsErrors(r) {
 		return a
 	}
-	var is struct{ Message, Reason string }
-	_ = json.Unmarshal(a.body, &is) // this server has written it
-	a.form, a.body = formPlain, []byte(strings.TrimSuffix(is.Message+": "+is.Reason, ": "))
+	a.form = formPlain
+	a.body = []byte(a.text)
 	return a
 }
 

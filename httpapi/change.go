@@ -12,7 +12,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
 func (s *Server) createTopic(w http.ResponseWriter, r *http.Request, _ query, topic string) answer {
@@ -47,10 +46,10 @@ func (s *Server) tombstone(w http.ResponseWriter, r *http.Request, q query, topi
 // announced returns a node as its nsqd has announced it, because nsqadmin sends the address that a
 // listing has shown it.
 func (s *Server) announced(r *http.Request, node string) (announced string, err error) {
-	announced = s.Networks.Announced(r.RemoteAddr, node, func(yield func(networks.Nsqd) bool) {
+	announced = s.Networks.Announced(r.RemoteAddr, node, func(yield func(fsm.ProducerInfo) bool) {
 		var state *fsm.State
 		if state, err = s.cfg.Replica.ReadFresh(r.Context(), consistency.Local, ""); err == nil {
-			state.Held(func(h fsm.Held) bool { return h.Category == "client" && yield(networks.Nsqd(h.Info)) })
+			state.Held(func(h fsm.Held) bool { return h.Category == "client" && yield(h.Info) })
 		}
 	})
 	return announced, err

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,7 +20,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
 var (
@@ -257,18 +255,9 @@ func (s *Server) discoverNsqds(w http.ResponseWriter, r *http.Request) answer {
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	o := readOptions{
-		resource: resource{WatchKey: fsm.WatchKey{Nodes: true}},
-		client:   networks.Client{Remote: r.RemoteAddr},
-		visible:  visibleTopics(r),
-	}
-	body, _, _ := s.bodyFor(&o, state)
-	var nodes struct {
-		Producers []fsm.ProducerInfo `json:"producers"`
-	}
-	_ = json.Unmarshal(body, &nodes) // this server has written it
-	targets := make([]target, 0, len(nodes.Producers))
-	for _, p := range nodes.Producers {
+	nodes := s.visibleNodes(r.RemoteAddr, state, visibleTopics(r))
+	targets := make([]target, 0, len(nodes))
+	for _, p := range nodes {
 		targets = append(targets,
 			target{[]string{net.JoinHostPort(p.BroadcastAddress, strconv.Itoa(p.HTTPPort))}, map[string]string{
 				"__meta_nsqd_version": p.Version, "__meta_nsqd_hostname": p.Hostname,

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -229,21 +230,34 @@ func TestPatternsLeaveKeptAnswers(t *testing.T) {
 	}
 }
 
-// An nsqd of package networks is shown as the registry shows it.
-func TestNsqdsAreShownAlike(t *testing.T) {
-	info := fsm.ProducerInfo{
-		RemoteAddress:    "a",
-		Hostname:         "b",
-		BroadcastAddress: "c",
-		TCPPort:          1,
-		HTTPPort:         2,
-		Version:          "d",
-		TopologyZone:     "e",
-		TopologyRegion:   "f",
-	}
-	for _, i := range []fsm.ProducerInfo{info, {}} {
-		if want, got := string(encodeKnown(i)), string(encodeKnown(networks.Nsqd(i))); got != want {
-			t.Errorf("%s, want %s", got, want)
+// A field that is added to /nodes must reach clients behind a NAT and clients that may read only
+// some topics. The test sets every field by reflection, so it covers future fields too.
+func TestNodesKeepEveryField(t *testing.T) {
+	var info fsm.ProducerInfo
+	for _, field := range reflect.ValueOf(&info).Elem().Fields() {
+		if field.CanInt() {
+			field.SetInt(7)
+		} else {
+			field.SetString("x")
 		}
+	}
+	s, replica := placedServer(t)
+	replica.apply(t, fsm.Register(replica.apply(t, fsm.OpenSession(info)), "t", ""))
+
+	direct := askFrom(s, "192.0.2.1", "GET /nodes", "").Body.String()
+	want := strings.Replace(direct, `"broadcast_address":"10.2.0.1","tcp_port":4150,"http_port":4151`,
+		`"broadcast_address":"nsq.example.com","tcp_port":14150,"http_port":14151`, 1)
+	if got := askFrom(s, "203.0.113.9", "GET /nodes", "").Body.String(); got != want || got == direct {
+		t.Errorf("behind a NAT\n got %s\nwant %s", got, want)
+	}
+
+	var generic any
+	var typed fsm.NodeList
+	if err := errors.Join(json.Unmarshal([]byte(direct), &generic),
+		json.Unmarshal([]byte(direct), &typed)); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := renderRestrictedNodes(typed.Producers), encodeKnown(generic); string(got) != string(want) {
+		t.Errorf("with restricted topics\n got %s\nwant %s", got, want)
 	}
 }

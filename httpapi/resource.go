@@ -1,11 +1,10 @@
 package httpapi
 
 import (
-	"encoding/json"
-	"maps"
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
 // resource is what a read shows.
@@ -31,24 +30,28 @@ func (r resource) modified(s *fsm.State) uint64 { return max(1, s.Modified(r.Wat
 // change. The body is nil if the topic does not exist. seen is what the client's network adds to
 // the ETag.
 func (s *Server) bodyFor(o *readOptions, state *fsm.State) (body []byte, modified uint64, seen string) {
+	var r networks.Response
 	switch {
+	case o.Topics && o.visible == nil:
+		r.Body = state.Topics()
 	case o.Topics:
-		body = onlyTopics(state.Topics(), o.visible)
+		r.Body = encodeKnown(listedTopics{Topics: visibleNames(state, o.visible)})
 	case o.All:
-		body = onlyTopics(renderContents(state), o.visible)
+		r.Body = renderContents(state, o.visible)
 	case o.publishers != nil:
-		body, seen = s.Networks.LookupOnce(o.client, renderPublishers(state, *o.publishers, o.visible))
-	case o.Nodes: // its order means nothing, and nsqadmin needs all
-		body, seen = s.Networks.Translate(o.client.Remote, state.Nodes())
-		body = onlyNodes(body, o.visible) // last, because Networks keeps the answers that it makes
-	case o.channels: // no nsqds, and the client may read the topic
-		body = state.Channels(o.Topic)
+		r = s.Networks.Publishers(o.client, publishers(state, *o.publishers, o.visible))
+	case o.Nodes:
+		r = s.Networks.Nodes(o.client.Remote, state)
+		if o.visible != nil {
+			r.Body = renderRestrictedNodes(s.visibleNodes(o.client.Remote, state, o.visible))
+		}
+	case o.channels: // The body contains no nsqds, and the client may read the topic.
+		r.Body = state.Channels(o.Topic)
 	default:
-		body, modified, _ = state.LookupModified(o.Topic)
-		body, seen = s.Networks.Lookup(o.client, body)
-		return body, max(1, modified), seen
+		r, modified = s.Networks.Lookup(o.client, state, o.Topic)
+		return r.Body, max(1, modified), r.Tag
 	}
-	return body, o.modified(state), seen
+	return r.Body, o.modified(state), r.Tag
 }
 
 // listedTopics is the body of /topics. Channels is nil unless the client has asked for them.
@@ -57,11 +60,17 @@ type listedTopics struct {
 	Channels map[string][]string `json:"channels,omitzero"`
 }
 
-// renderContents returns the body of /topics with the channels of each topic.
-func renderContents(s *fsm.State) []byte {
+// visibleNames returns the topics that a client may read.
+func visibleNames(s *fsm.State, visible func(topic string) bool) []string {
+	return slices.DeleteFunc(s.TopicNames(), func(topic string) bool { return !visible(topic) })
+}
+
+// renderContents returns the body of /topics with the channels of each topic that a client may
+// read. A nil visible allows all topics.
+func renderContents(s *fsm.State, visible func(topic string) bool) []byte {
 	list := listedTopics{[]string{}, map[string][]string{}}
 	s.Contents(func(topic string, exists bool, channels []string) bool {
-		if exists {
+		if exists && (visible == nil || visible(topic)) {
 			list.Topics = append(list.Topics, topic)
 			list.Channels[topic] = channels
 		}
@@ -70,55 +79,68 @@ func renderContents(s *fsm.State) []byte {
 	return encodeKnown(list)
 }
 
-// onlyTopics returns the body of /topics without the topics that a client may not read.
-func onlyTopics(body []byte, visible func(topic string) bool) []byte {
+// visibleNodes returns the rows of /nodes for the client at remote. Unless visible is nil, it omits
+// the topics that the client may not read, and the nsqds that are left without a topic.
+func (s *Server) visibleNodes(remote string, state *fsm.State, visible func(topic string) bool) []fsm.Node {
+	nodes := s.Networks.NodeList(remote, state).Producers
 	if visible == nil {
-		return body
+		return nodes
 	}
-	var list listedTopics
-	_ = json.Unmarshal(body, &list) // this server has written it
-	list.Topics = slices.DeleteFunc(list.Topics, func(t string) bool { return !visible(t) })
-	maps.DeleteFunc(list.Channels, func(t string, _ []string) bool { return !visible(t) })
-	return encodeKnown(list)
-}
-
-// onlyNodes returns the body of /nodes without the topics that a client may not read, and without
-// the producers that have no other.
-func onlyNodes(body []byte, visible func(topic string) bool) []byte {
-	if visible == nil {
-		return body
-	}
-	var nodes struct {
-		Producers []map[string]any `json:"producers"`
-	}
-	_ = json.Unmarshal(body, &nodes)
-	nodes.Producers = slices.DeleteFunc(nodes.Producers, func(p map[string]any) bool {
-		topics, _ := p["topics"].([]any)
-		tombstones, _ := p["tombstones"].([]any)
-		kept, keptTombstones := []any{}, []any{}
-		for i, topic := range topics {
-			if name, _ := topic.(string); visible(name) && i < len(tombstones) {
-				kept, keptTombstones = append(kept, topic), append(keptTombstones, tombstones[i])
+	kept := nodes[:0]
+	for _, n := range nodes {
+		topics, tombstones := n.Topics[:0], n.Tombstones[:0]
+		for i, topic := range n.Topics {
+			if visible(topic) {
+				topics = append(topics, topic)
+				tombstones = append(tombstones, n.Tombstones[i])
 			}
 		}
-		p["topics"], p["tombstones"] = kept, keptTombstones
-		return len(kept) == 0
-	})
-	return encodeKnown(nodes)
+		if len(topics) > 0 {
+			n.Topics = topics
+			n.Tombstones = tombstones
+			kept = append(kept, n)
+		}
+	}
+	return kept
 }
 
-// renderPublishers returns the body of /publishers: the nsqds that take new messages of a topic, or
-// of any for "". To a client that may read only some topics and asks for none, it shows only the
-// nsqds of these.
-func renderPublishers(s *fsm.State, topic string, visible func(topic string) bool) []byte {
+// renderRestrictedNodes returns the body of /nodes for a client that may read only some topics.
+// These clients get the fields in alphabetical order. TestNodesKeepEveryField fails if a field of
+// fsm.Node is missing here.
+func renderRestrictedNodes(nodes []fsm.Node) []byte {
+	rows := make([]map[string]any, len(nodes))
+	for i, n := range nodes {
+		rows[i] = map[string]any{
+			"broadcast_address": n.BroadcastAddress,
+			"hostname":          n.Hostname,
+			"http_port":         n.HTTPPort,
+			"remote_address":    n.RemoteAddress,
+			"tcp_port":          n.TCPPort,
+			"tombstones":        n.Tombstones,
+			"topics":            n.Topics,
+			"version":           n.Version,
+		}
+		if n.TopologyRegion != "" {
+			rows[i]["topology_region"] = n.TopologyRegion
+		}
+		if n.TopologyZone != "" {
+			rows[i]["topology_zone"] = n.TopologyZone
+		}
+	}
+	return encodeKnown(map[string]any{"producers": rows})
+}
+
+// publishers returns the nsqds that accept new messages for a topic, or for any topic if topic is
+// empty, the preferred ones first. If a client that may read only some topics names no topic, it
+// sees only the nsqds that have one of those topics.
+func publishers(s *fsm.State, topic string, visible func(topic string) bool) []fsm.Publisher {
 	found := s.Publishers(topic)
 	if topic == "" && visible != nil {
 		having := s.ProducersOf(visible)
 		found = slices.DeleteFunc(found, func(n fsm.Publisher) bool { return !having[n.Producer()] })
 	}
 	slices.SortStableFunc(found, preferred)
-	body, _ := json.Marshal(map[string]any{"publishers": found}) // strings and numbers always marshal
-	return body
+	return found
 }
 
 // preferred compares two publishers, the better one first. A message for an nsqd that does not have

@@ -40,6 +40,7 @@ func requireTLS(next http.Handler, channels *channelcheck.Check) http.Handler {
 				Message string `json:"message"`
 				Port    int    `json:"https_port"`
 			}{"TLS_REQUIRED", port}),
+			text: "TLS_REQUIRED",
 		}
 		a.forClient(r).write(w)
 	})

@@ -215,10 +215,9 @@ func (c *watcher) sendTopic(id uint64, state *fsm.State, name string) error {
 	}
 	head := append([]byte(`{"topic":`), encodeKnown(name)...)
 	head = appendIndex(append(head, ','), state.Modified(fsm.WatchKey{Topic: name}))
-	body, ok := state.Lookup(name)
-	if ok {
+	body := c.s.Networks.TranslatedLookup(c.client, state, name).Body
+	if body != nil {
 		delete(c.gone, name)
-		body, _ = c.s.Networks.Translate(c.client, body)
 	} else {
 		if !c.all {
 			c.gone[name] = true

@@ -41,7 +41,7 @@ type endpoint struct {
 // methods may be called from any goroutine.
 type File struct {
 	reload.File[[]Network] // the smallest first
-	answers                answers
+	cache                  cache
 }
 
 // Open reads a networks file. The error lists everything that is wrong with it.

@@ -5,23 +5,12 @@ import (
 	"net/netip"
 	"strconv"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// Nsqd is an nsqd as listings show it. It has the fields of fsm.ProducerInfo, so that one converts to the other.
-type Nsqd struct {
-	RemoteAddress    string `json:"remote_address"`
-	Hostname         string `json:"hostname"`
-	BroadcastAddress string `json:"broadcast_address"`
-	TCPPort          int    `json:"tcp_port"`
-	HTTPPort         int    `json:"http_port"`
-	Version          string `json:"version"`
-	TopologyZone     string `json:"topology_zone,omitempty"`
-	TopologyRegion   string `json:"topology_region,omitempty"`
-}
-
-// node returns the name of the nsqd in /topic/tombstone.
-func (n *Nsqd) node() string { return n.BroadcastAddress + ":" + strconv.Itoa(n.HTTPPort) }
+// nodeName returns the name that /topic/tombstone uses for the nsqd.
+func nodeName(n fsm.ProducerInfo) string { return n.BroadcastAddress + ":" + strconv.Itoa(n.HTTPPort) }
 
 // Client is what is known of a client that asks for nsqds.
 type Client struct {
@@ -54,28 +43,6 @@ func (p place) distance(o place) int {
 	return elsewhere
 }
 
-// Lookup returns the body of a /lookup as a client should see it. tag is "" if it is the same. Otherwise tag depends on
-// the new body alone, so it is equal at all replicas with the same networks file. Modify neither body.
-func (f *File) Lookup(c Client, body []byte) (seen []byte, tag string) {
-	return f.show(f.view(c), body)
-}
-
-// LookupOnce is Lookup for a body that no other request gets.
-func (f *File) LookupOnce(c Client, body []byte) (seen []byte, tag string) {
-	v := f.view(c)
-	if v == (view{}) {
-		return body, ""
-	}
-	a := v.answer(body)
-	return a.body, a.tag
-}
-
-// Translate returns a body with the addresses at which a client reaches the nsqds, which stay in
-// their order. Otherwise it is like Lookup.
-func (f *File) Translate(remote string, body []byte) (seen []byte, tag string) {
-	return f.show(view{through: find(f.Current(), remote).translates()}, body)
-}
-
 // view is how a client sees nsqds. The zero value shows all as they are.
 type view struct {
 	from    place
@@ -96,6 +63,11 @@ func (f *File) view(c Client) view {
 		v.nearest, v.all = c.Nearest, all
 	}
 	return v
+}
+
+// translatingView returns a view that only translates addresses for the client at remote.
+func (f *File) translatingView(remote string) view {
+	return view{through: find(f.Current(), remote).translates()}
 }
 
 // translates returns n if it has addresses, and otherwise nil.
@@ -127,7 +99,7 @@ func find(all *[]Network, address string) *Network {
 
 // placeOf returns the place that an nsqd announces. Without one it returns that of the network of the nsqd's broadcast
 // address, or else of its connection. nsqd 1.3.0 announces none.
-func (v view) placeOf(n *Nsqd) place {
+func (v view) placeOf(n *fsm.ProducerInfo) place {
 	if p := (place{n.TopologyZone, n.TopologyRegion}); p != (place{}) {
 		return p
 	}
@@ -142,7 +114,7 @@ func (v view) placeOf(n *Nsqd) place {
 }
 
 // translate gives an nsqd the address at which clients in the network reach it.
-func (n *Network) translate(d *Nsqd) {
+func (n *Network) translate(d *fsm.ProducerInfo) {
 	host := sameHost(d.BroadcastAddress)
 	if to, ok := n.reach[endpoint{host: host}]; ok {
 		d.BroadcastAddress = to.host
@@ -154,14 +126,9 @@ func (n *Network) translate(d *Nsqd) {
 	}
 }
 
-// Arrange returns nsqds as a client should see them: the nearest first, and at the addresses at
-// which it reaches them. It changes the elements of all; nsqd returns the part of an element that
-// describes the nsqd.
-func Arrange[T any](f *File, c Client, all []T, nsqd func(*T) *Nsqd) []T {
-	return arrange(f.view(c), all, nsqd)
-}
-
-func arrange[T any](v view, all []T, nsqd func(*T) *Nsqd) []T {
+// arrange sorts nsqds by distance, omits the distant ones if the view asks for that, and translates
+// their addresses. It modifies all. nsqd returns the ProducerInfo inside an element.
+func arrange[T any](v view, all []T, nsqd func(*T) *fsm.ProducerInfo) []T {
 	if v.from != (place{}) {
 		var at [distances][]T
 		for i := range all {
@@ -186,14 +153,14 @@ func arrange[T any](v view, all []T, nsqd func(*T) *Nsqd) []T {
 // Announced returns the name in /topic/tombstone of the nsqd that a client knows as node. The
 // client has that from a listing with the addresses of its network. nsqds are those of the
 // registry; they are not asked for if the network has no addresses.
-func (f *File) Announced(remote, node string, nsqds iter.Seq[Nsqd]) string {
+func (f *File) Announced(remote, node string, nsqds iter.Seq[fsm.ProducerInfo]) string {
 	through := find(f.Current(), remote).translates()
 	if through == nil {
 		return node
 	}
 	for n := range nsqds {
-		announced := n.node()
-		if through.translate(&n); n.node() == node {
+		announced := nodeName(n)
+		if through.translate(&n); nodeName(n) == node {
 			return announced
 		}
 	}

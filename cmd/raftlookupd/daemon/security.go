@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -150,17 +149,9 @@ func (d *Daemon) nsqds() map[netip.Addr]string {
 	if err != nil {
 		return names
 	}
-	var nodes struct {
-		Producers []struct {
-			Remote string `json:"remote_address"`
-			Host   string `json:"broadcast_address"`
-			Port   int    `json:"http_port"`
-		} `json:"producers"`
-	}
-	_ = json.Unmarshal(state.Nodes(), &nodes) // the registry has written it
-	for _, p := range nodes.Producers {
-		if address, err := netip.ParseAddrPort(p.Remote); err == nil {
-			names[address.Addr().Unmap()] = net.JoinHostPort(p.Host, strconv.Itoa(p.Port))
+	for _, p := range state.Producers() {
+		if address, err := netip.ParseAddrPort(p.RemoteAddress); err == nil {
+			names[address.Addr().Unmap()] = net.JoinHostPort(p.BroadcastAddress, strconv.Itoa(p.HTTPPort))
 		}
 	}
 	return names
@@ -178,13 +169,7 @@ func (d *Daemon) channelsOf() func(context.Context) (channels func(topic string)
 		if err != nil {
 			return nil, err
 		}
-		return func(topic string) []string {
-			var answer struct {
-				Channels []string `json:"channels"`
-			}
-			_ = json.Unmarshal(state.Channels(topic), &answer) // the registry has written it
-			return answer.Channels
-		}, nil
+		return state.ChannelNames, nil
 	}
 }
 

@@ -1,0 +1,177 @@
+package fsm
+
+import "slices"
+
+// This file contains the typed counterparts of the cached JSON bodies in render.go. Every call
+// builds a new value that the caller may modify. Slices are never nil, so they marshal as [].
+
+// LookupResult is the response to /lookup. It marshals to the bytes that State.Lookup returns.
+type LookupResult struct {
+	Channels  []string       `json:"channels"`
+	Producers []ProducerInfo `json:"producers"`
+}
+
+// LookupResult returns the channels and the listed producers of a topic, which may be AllTopics.
+// It returns false if the topic does not exist.
+func (s *State) LookupResult(name string) (LookupResult, bool) {
+	var listed []*session
+	if name == AllTopics {
+		if s.counts.Topics == 0 {
+			return LookupResult{}, false
+		}
+		listed = s.visibleAnywhere()
+	} else {
+		t, ok := s.topics.Get(name)
+		if !ok || !t.registered {
+			return LookupResult{}, false
+		}
+		listed = s.visible(t)
+	}
+	producers := make([]ProducerInfo, len(listed))
+	for i, primary := range listed {
+		producers[i] = primary.info
+	}
+	return LookupResult{Channels: s.ChannelNames(name), Producers: producers}, true
+}
+
+// TopicNames returns the names that /topics lists, sorted.
+func (s *State) TopicNames() []string {
+	names := make([]string, 0, s.counts.Topics)
+	s.topics.Scan(func(name string, t *topic) bool {
+		if t.registered {
+			names = append(names, name)
+		}
+		return true
+	})
+	return names
+}
+
+// ChannelNames returns the names that /channels lists for a topic, which may be AllTopics, sorted.
+func (s *State) ChannelNames(name string) []string {
+	var channels []channel
+	if name == AllTopics {
+		channels = s.allChannels()
+	} else if t, ok := s.topics.Get(name); ok {
+		channels = t.channels
+	}
+	names := make([]string, len(channels))
+	for i, c := range channels {
+		names[i] = c.name
+	}
+	return names
+}
+
+// Producers returns the nsqds that /nodes lists, in the same order. Unlike NodeList, it does not
+// scan the topics.
+func (s *State) Producers() []ProducerInfo {
+	infos := make([]ProducerInfo, 0, s.counts.Producers)
+	s.producers.Scan(func(p *producer) bool {
+		if p.active() {
+			infos = append(infos, p.primary().info)
+		}
+		return true
+	})
+	return infos
+}
+
+// Node is one nsqd in the response to /nodes.
+type Node struct {
+	ProducerInfo
+	// Tombstones[i] reports whether the nsqd is tombstoned on Topics[i].
+	Tombstones []bool   `json:"tombstones"`
+	Topics     []string `json:"topics"`
+}
+
+// NodeList is the response to /nodes. It marshals to the bytes that State.Nodes returns.
+type NodeList struct {
+	Producers []Node `json:"producers"`
+}
+
+// NodeList returns the active nsqds with their topics. It scans all topics.
+func (s *State) NodeList() NodeList {
+	nodes := make([]Node, 0, s.counts.Producers)
+	s.walkNodes(
+		func(primary *session) {
+			nodes = append(nodes, Node{ProducerInfo: primary.info, Tombstones: []bool{}, Topics: []string{}})
+		},
+		func(i int, topic string, tombstoned bool) {
+			nodes[i].Topics = append(nodes[i].Topics, topic)
+			nodes[i].Tombstones = append(nodes[i].Tombstones, tombstoned)
+		})
+	return NodeList{Producers: nodes}
+}
+
+// Registration describes what one nsqd has registered in one topic, merged over all its sessions.
+type Registration struct {
+	Topic    string   `json:"topic"`
+	Channels []string `json:"channels"`
+	// Listed reports whether /lookup returns the nsqd for the topic. That requires an active
+	// session that holds the topic, and no tombstone.
+	Listed     bool `json:"listed"`
+	Tombstoned bool `json:"tombstoned"`
+}
+
+// TopicDetail describes one topic. Unlike LookupResult, it includes inactive and tombstoned nsqds.
+type TopicDetail struct {
+	Topic     string          `json:"topic"`
+	Channels  []string        `json:"channels"`
+	Producers []TopicProducer `json:"producers"`
+}
+
+// TopicProducer is an nsqd that has registered the topic of a TopicDetail.
+type TopicProducer struct {
+	ProducerInfo
+	Registration
+}
+
+// TopicDetail describes a topic, or returns false if the topic does not exist.
+func (s *State) TopicDetail(name string) (TopicDetail, bool) {
+	t, ok := s.topics.Get(name)
+	if !ok || !t.registered {
+		return TopicDetail{}, false
+	}
+	detail := TopicDetail{Topic: name, Channels: s.ChannelNames(name), Producers: []TopicProducer{}}
+	for i, h := range t.holders {
+		if i == 0 || t.holders[i-1].session.producer != h.session.producer {
+			p := s.producer(h.session.producer)
+			detail.Producers = append(detail.Producers, TopicProducer{p.primary().info, t.registrationOf(p)})
+		}
+	}
+	return detail, true
+}
+
+// ProducerDetail describes one nsqd with its sessions and its registrations, sorted by topic.
+type ProducerDetail struct {
+	ProducerRow
+	Topics []Registration `json:"topics"`
+}
+
+// ProducerDetail describes an nsqd, or returns false if the nsqd has no session. It scans all topics.
+func (s *State) ProducerDetail(k ProducerKey) (ProducerDetail, bool) {
+	p := s.producer(k)
+	if p == nil {
+		return ProducerDetail{}, false
+	}
+	detail := ProducerDetail{ProducerRow: s.producerRow(p), Topics: []Registration{}}
+	s.topics.Scan(func(_ string, t *topic) bool {
+		if t.holds(k) {
+			detail.Topics = append(detail.Topics, t.registrationOf(p))
+		}
+		return true
+	})
+	return detail, true
+}
+
+// registrationOf merges what the sessions of p have registered in the topic.
+func (t *topic) registrationOf(p *producer) Registration {
+	reg := Registration{Topic: t.name, Channels: []string{}, Tombstoned: t.tombstone(p.key) != 0}
+	for _, s := range p.sessions {
+		if i, held := t.findHolder(s.identity); held {
+			reg.Listed = reg.Listed || (s.active && !reg.Tombstoned)
+			reg.Channels = append(reg.Channels, t.holders[i].channels...)
+		}
+	}
+	slices.Sort(reg.Channels)
+	reg.Channels = slices.Compact(reg.Channels)
+	return reg
+}

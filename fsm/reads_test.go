@@ -1,0 +1,58 @@
+package fsm
+
+import "testing"
+
+// typedResponses returns the responses that have a typed counterpart, built from the typed reads.
+// The keys are those of ask.
+func typedResponses(s *State, topics []string) answers {
+	a := answers{
+		"topics": render(map[string]any{"topics": s.TopicNames()}),
+		"nodes":  render(s.NodeList()),
+	}
+	for _, name := range append([]string{AllTopics}, topics...) {
+		a["lookup "+name] = "false "
+		if result, ok := s.LookupResult(name); ok {
+			a["lookup "+name] = "true " + render(result)
+		}
+		a["channels "+name] = render(map[string]any{"channels": s.ChannelNames(name)})
+	}
+	return a
+}
+
+func TestDetailsMergeSessions(t *testing.T) {
+	l := newTape(t)
+	a, b := l.journal("a"), l.journal("b")
+	first, second := a.identify(nsqd("h1")), b.identify(nsqd("h1"))
+	silent, tombstoned := a.identify(nsqd("h2")), a.identify(nsqd("h3"))
+	b.send(Register(second, "t", "c"), Register(second, "t", "b"), Register(second, "u", ""))
+	a.send(Register(first, "t", "c"), Register(silent, "t", ""), Register(tombstoned, "t", "c"),
+		SetActive(silent, false), Tombstone("t", "h3:4151"), CreateChannel("t", "unused"))
+	s := l.r.State()
+
+	inT := Registration{Topic: "t", Channels: []string{"b", "c"}, Listed: true}
+	topic, _ := s.TopicDetail("t")
+	wantBody(t, []byte(render(topic)), render(TopicDetail{
+		Topic:    "t",
+		Channels: []string{"b", "c", "unused"},
+		Producers: []TopicProducer{
+			{nsqd("h1"), inT},
+			{nsqd("h2"), Registration{Topic: "t", Channels: []string{}}},
+			{nsqd("h3"), Registration{Topic: "t", Channels: []string{"c"}, Tombstoned: true}},
+		},
+	}))
+
+	producer, _ := s.ProducerDetail(nsqd("h1").Producer())
+	inU := Registration{Topic: "u", Channels: []string{}, Listed: true}
+	wantBody(t, []byte(render(producer.Topics)), render([]Registration{inT, inU}))
+	if len(producer.Sessions) != 2 {
+		t.Errorf("sessions: %+v, want two", producer.Sessions)
+	}
+	wantBody(t, []byte(render(s.Producers())), render([]ProducerInfo{nsqd("h1"), nsqd("h3")}))
+
+	if _, ok := s.TopicDetail("missing"); ok {
+		t.Error("TopicDetail found a topic that does not exist")
+	}
+	if _, ok := s.ProducerDetail(nsqd("missing").Producer()); ok {
+		t.Error("ProducerDetail found an nsqd that does not exist")
+	}
+}

@@ -1,0 +1,131 @@
+package networks
+
+import (
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"strings"
+	"sync"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// Response is a response body as one client sees it.
+type Response struct {
+	// Body is shared between requests and must not be modified.
+	Body []byte
+	// Tag is a suffix for the ETag. It is empty if the client gets the registry's own body.
+	// Otherwise it is a hash of Body, so replicas with the same networks file agree on it.
+	Tag string
+}
+
+// Lookup returns the response to /lookup for a client: the nearest nsqds first, at the addresses
+// that the client can reach. The Body is nil if the topic does not exist. modified is the index of
+// the topic's last change.
+func (f *File) Lookup(c Client, state *fsm.State, topic string) (r Response, modified uint64) {
+	return f.lookup(f.view(c), state, topic)
+}
+
+// TranslatedLookup is like Lookup, but it only translates addresses and keeps the registry's order.
+func (f *File) TranslatedLookup(remote string, state *fsm.State, topic string) Response {
+	r, _ := f.lookup(f.translatingView(remote), state, topic)
+	return r
+}
+
+func (f *File) lookup(v view, state *fsm.State, topic string) (r Response, modified uint64) {
+	body, modified, _ := state.LookupModified(topic)
+	return f.cache.get(v, body, func() any {
+		result, _ := state.LookupResult(topic)
+		result.Producers = arrange(v, result.Producers, itself)
+		return result
+	}), modified
+}
+
+// Nodes returns the response to /nodes for the client at remote. It translates addresses, but it
+// neither sorts nor omits nsqds, because nsqadmin needs all of them.
+func (f *File) Nodes(remote string, state *fsm.State) Response {
+	v := f.translatingView(remote)
+	return f.cache.get(v, state.Nodes(), func() any { return v.nodeList(state) })
+}
+
+// NodeList is the typed counterpart of Nodes.
+func (f *File) NodeList(remote string, state *fsm.State) fsm.NodeList {
+	return f.translatingView(remote).nodeList(state)
+}
+
+func (v view) nodeList(state *fsm.State) fsm.NodeList {
+	list := state.NodeList()
+	list.Producers = arrange(v, list.Producers, func(n *fsm.Node) *fsm.ProducerInfo { return &n.ProducerInfo })
+	return list
+}
+
+// Publishers returns the response to /publishers for a client. It modifies publishers.
+func (f *File) Publishers(c Client, publishers []fsm.Publisher) Response {
+	v := f.view(c)
+	publishers = arrange(v, publishers, func(p *fsm.Publisher) *fsm.ProducerInfo { return &p.ProducerInfo })
+	r := encode(map[string]any{"publishers": publishers})
+	if v == (view{}) {
+		r.Tag = ""
+	}
+	return r
+}
+
+func itself(info *fsm.ProducerInfo) *fsm.ProducerInfo { return info }
+
+func encode(value any) Response {
+	body, _ := json.Marshal(value) // Strings and numbers always marshal.
+	hash := fnv.New64a()
+	_, _ = hash.Write(body)
+	return Response{Body: body, Tag: fmt.Sprintf("-%x", hash.Sum64())}
+}
+
+// maxCacheBytes bounds the cached responses plus the registry's bodies that their keys keep alive.
+const maxCacheBytes = 32 << 20
+
+// cache stores rewritten responses, because many clients share the same view.
+type cache struct {
+	mu        sync.RWMutex
+	responses map[cacheKey]Response
+	bytes     int
+}
+
+// cacheKey identifies a response by the view and by the address of the registry's own body. The
+// registry renders a new body after every change, and this pointer keeps the old body's memory from
+// being reused, so an entry can never go stale.
+type cacheKey struct {
+	view view
+	body *byte
+}
+
+// get returns the registry's body as seen through v. On a cache miss it marshals what build returns.
+func (c *cache) get(v view, body []byte, build func() any) Response {
+	if v == (view{}) || len(body) == 0 {
+		return Response{Body: body}
+	}
+	key := cacheKey{v, &body[0]}
+	c.mu.RLock()
+	r, ok := c.responses[key]
+	c.mu.RUnlock()
+	if !ok {
+		r = encode(build())
+		c.put(key, r, len(body))
+	}
+	return r
+}
+
+// put adds a response that was derived from a body of sourceBytes. It empties a full cache first.
+func (c *cache) put(key cacheKey, r Response, sourceBytes int) {
+	const overhead = 256
+	// Copy the strings so that the key does not keep the whole request in memory.
+	from := &key.view.from
+	*from = place{strings.Clone(from.zone), strings.Clone(from.region)}
+	size := sourceBytes + len(r.Body) + len(from.zone) + len(from.region) + overhead
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.responses == nil || c.bytes+size > maxCacheBytes {
+		c.responses = make(map[cacheKey]Response)
+		c.bytes = 0
+	}
+	c.responses[key] = r
+	c.bytes += size
+}
