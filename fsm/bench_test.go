@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// storm returns entries, batches of 256 changes, in which producers register topics with one channel
-// each. With shared all producers have the same topics.
+// storm returns entries of 256 changes in which each producer registers its topics with one channel
+// each. If shared is set, all producers use the same topics.
 func storm(producers, topics int, shared bool) [][]byte {
 	var entries [][]byte
 	var pending []byte
@@ -65,8 +65,8 @@ func applyAll(tb testing.TB, entries [][]byte) *Registry {
 	return r
 }
 
-// BenchmarkApplyRegister applies REGISTERs of 1,000 producers x 100 topics x 1 channel in batches of 256. A
-// registration is a topic or a channel of a session.
+// BenchmarkApplyRegister applies the REGISTERs of 1,000 producers with 100 topics each, in batches
+// of 256. Topics and channels count as one registration each.
 func BenchmarkApplyRegister(b *testing.B) {
 	for _, shared := range []bool{false, true} {
 		b.Run(fmt.Sprintf("shared=%v", shared), func(b *testing.B) {
@@ -136,8 +136,8 @@ func BenchmarkLookup(b *testing.B) {
 	}
 }
 
-// BenchmarkApplyOne applies entries of a single REGISTER that changes an existing topic of many
-// producers: what copying the topic costs.
+// BenchmarkApplyOne measures the cost of copying a topic with many producers, by applying entries
+// that contain a single REGISTER.
 func BenchmarkApplyOne(b *testing.B) {
 	r := applyAll(b, storm(1000, 10, true))
 	index, number := r.State().Index(), r.State().Replicas()[0].Last

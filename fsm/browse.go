@@ -2,39 +2,45 @@ package fsm
 
 import "strings"
 
-// Search chooses one page of a listing for people.
+// Search selects one page of a list for the status page.
 type Search struct {
-	Text        string // a part of what is looked for, in any case; "" for all
-	Skip, Limit int    // how many rows to leave out, and how many to return after them
-	// Visible reports whether the reader may see a topic; nil if all.
+	// Text is a case-insensitive substring to search for. An empty string matches everything.
+	Text string
+	// Skip is the number of matching rows to omit, and Limit is the size of the page.
+	Skip, Limit int
+	// Visible reports whether the client may see a topic. If it is nil, all topics are visible.
 	Visible func(topic string) bool
 }
 
-// matches reports whether a text has q.Text, which must be in lower case.
+// matches reports whether text contains q.Text, which must already be in lower case.
 func (q Search) matches(text string) bool {
 	return q.Text == "" || strings.Contains(strings.ToLower(text), q.Text)
 }
 
-// has reports whether the page has the row with that number; the first one is 0.
+// has reports whether the row with this zero-based number is on the page.
 func (q Search) has(row int) bool { return row >= q.Skip && row < q.Skip+q.Limit }
 
-// TopicRow says how much a topic has.
+// TopicRow summarizes one topic.
 type TopicRow struct {
 	Topic     string `json:"topic"`
 	Channels  int    `json:"channels"`
-	Producers int    `json:"producers"` // that a lookup lists
+	Producers int    `json:"producers"` // producers that /lookup lists
 	Hidden    int    `json:"hidden"`    // producers with a tombstone
 }
 
-// FindTopics returns a page of the topics, by name, and how many match in all. With idle it finds
-// only those that no nsqd has. A search reads the name of every topic, which takes up to 16 ms for
-// 100,000.
+// FindTopics returns a page of topics in name order, and the total number of matches. If idle is
+// set, only topics that no nsqd holds match. A search scans all names, which takes up to 16 ms for
+// 100,000 topics.
 func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
-	rows, q.Text = []TopicRow{}, strings.ToLower(q.Text)
+	rows = []TopicRow{}
+	q.Text = strings.ToLower(q.Text)
 	all := q.Text == "" && q.Visible == nil && !idle
 	s.topics.Scan(func(name string, t *topic) bool {
-		// The name comes first, because to read the topic itself takes longer.
-		if !q.matches(name) || !t.registered || idle && len(t.holders) > 0 || q.Visible != nil && !q.Visible(name) {
+		// Check the name first, because loading the topic struct costs a cache miss.
+		if !q.matches(name) || !t.registered || (idle && len(t.holders) > 0) {
+			return true
+		}
+		if q.Visible != nil && !q.Visible(name) {
 			return true
 		}
 		if q.has(found) {
@@ -57,30 +63,32 @@ func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
 // ProducerRow is an nsqd with its sessions.
 type ProducerRow struct {
 	ProducerInfo
-	Active   bool         `json:"active"`  // lookups list it
-	Drained  *string      `json:"drained"` // the reason, or nil if it is not drained
+	Active   bool         `json:"active"`  // at least one session is active
+	Drained  *string      `json:"drained"` // the reason for draining, or nil
 	Sessions []SessionRow `json:"sessions"`
 }
 
 // SessionRow is a session of an nsqd.
 type SessionRow struct {
 	SessionKey `json:"-"`
-	Replica    string `json:"replica"` // name of the replica that has accepted it
-	From       string `json:"from"`    // host:port
-	Hostname   string `json:"-"`       // of the nsqd's machine
+	Replica    string `json:"replica"` // name of the replica that accepted the session
+	From       string `json:"from"`    // remote host:port
+	Hostname   string `json:"-"`       // as sent in IDENTIFY
 	Orphan     bool   `json:"orphan"`
 }
 
-// FindProducers returns a page of the nsqds, by address, and how many match in all. The text may be
-// a part of their address, host name, version, zone or region.
+// FindProducers returns a page of nsqds in address order, and the total number of matches. It
+// searches the address, hostname, version, zone and region.
 func (s *State) FindProducers(q Search) (rows []ProducerRow, found int) {
-	rows, q.Text = []ProducerRow{}, strings.ToLower(q.Text)
+	rows = []ProducerRow{}
+	q.Text = strings.ToLower(q.Text)
 	visible := s.ProducersOf(q.Visible)
 	s.producers.Scan(func(p *producer) bool {
 		info := p.primary().info
-		if q.Visible != nil && !visible[p.key] || q.Text != "" && !q.matches(strings.Join(
-			[]string{p.key.String(), info.node(), info.Hostname, info.Version, info.TopologyZone, info.TopologyRegion},
-			"\n")) {
+		if q.Visible != nil && !visible[p.key] {
+			return true
+		}
+		if q.Text != "" && !q.matches(searchText(info)) {
 			return true
 		}
 		if q.has(found) {
@@ -90,6 +98,13 @@ func (s *State) FindProducers(q Search) (rows []ProducerRow, found int) {
 		return true
 	})
 	return rows, found
+}
+
+// searchText joins the fields of an nsqd that FindProducers searches.
+func searchText(info ProducerInfo) string {
+	return strings.Join([]string{
+		info.Producer().String(), info.node(), info.Hostname, info.Version, info.TopologyZone, info.TopologyRegion,
+	}, "\n")
 }
 
 func (s *State) producerRow(p *producer) ProducerRow {
@@ -110,7 +125,8 @@ func (s *State) producerRow(p *producer) ProducerRow {
 	return row
 }
 
-// ProducersOf returns the producers that have one of the visible topics. It returns nil if all topics are visible.
+// ProducersOf returns the producers that hold at least one visible topic. It returns nil if visible
+// is nil.
 func (s *State) ProducersOf(visible func(topic string) bool) map[ProducerKey]bool {
 	if visible == nil {
 		return nil

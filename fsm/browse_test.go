@@ -47,7 +47,7 @@ func TestFindProducers(t *testing.T) {
 	j.identify(nsqd("a"))
 	for _, c := range []struct {
 		q    Search
-		want string // address, whether it is active, and how many sessions it has
+		want string // address, active flag and number of sessions
 	}{
 		{Search{Limit: 9}, "a true 2,b true 1, of 2"},
 		{Search{Limit: 9, Skip: 1}, "b true 1, of 2"},

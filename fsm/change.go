@@ -1,10 +1,10 @@
 package fsm
 
-// Kind identifies what a change does. Existing logs have the numbers: never reuse one.
+// Kind identifies what a change does. The numbers are stored in logs and must never be reused.
 type Kind uint8
 
-// The kinds of changes. ClearTombstone, LoseReplica, ExpireReplica, Checkpoint, ExpireOrphans and
-// RaiseFormat are commands of the leader. All others come from the journal of a replica, which numbers them.
+// ClearTombstone, LoseReplica, ExpireReplica, Checkpoint, ExpireOrphans and RaiseFormat are leader
+// commands. All other kinds come from a replica's journal, which numbers them.
 const (
 	KindOpenReplica Kind = 1 + iota
 	KindOpenSession
@@ -24,24 +24,27 @@ const (
 	KindExpireReplica
 	KindCheckpoint
 
-	KindPrune // of a journal
+	KindPrune
 
-	KindDetach // of a journal; this and the following kinds are of format 1
+	// Format 1 adds the kinds from here to KindAskedBy.
+	KindDetach
 	KindExpireOrphans
 	KindRaiseFormat
 
-	// KindAskedBy is no change, but precedes the kind of a change that has a requester.
+	// KindAskedBy is not a change. It is a prefix that attaches a Requester to the next change.
 	KindAskedBy
 
-	KindDrain // of a journal; this and the following kind are of format 2
+	// Format 2 adds KindDrain and KindUndrain.
+	KindDrain
 	KindUndrain
 )
 
-// MaxFormat is the newest format of log entries that this program knows. Each format has further kinds.
+// MaxFormat is the newest entry format that this version supports. Each format adds kinds.
 const MaxFormat = 2
 
-// Format returns the first format that has the kind. A program that does not know the kind stops at it. So a kind is
-// proposed only when its format is in force (see State.Format); RaiseFormat is the one exception.
+// Format returns the format that introduced the kind. A replica stops when it meets a kind that it
+// does not know, so a kind may be proposed only after the registry has reached that format (see
+// Head.Format). RaiseFormat is the only exception.
 func (k Kind) Format() uint64 {
 	switch {
 	case k >= KindDrain:
@@ -52,31 +55,32 @@ func (k Kind) Format() uint64 {
 	return 0
 }
 
-// Change is one requested change of the registry. Make it with the functions below. Fields that a kind does
-// not use stay zero.
+// Change is one requested change to the registry. Use the constructors below, which leave unused
+// fields zero.
 type Change struct {
 	Kind        Kind
 	Active      bool         // SetActive
 	Session     uint64       // number of the OpenSession change
-	Topic       string       // name, or AllTopics where that is allowed
-	Channel     string       // name, or "" for none
-	Name        string       // OpenReplica: the replica's name; Tombstone, Drain, Undrain: the node, address:http_port
+	Topic       string       // may be AllTopics for some kinds
+	Channel     string       // optional
+	Name        string       // OpenReplica: replica name; Tombstone, Drain, Undrain: address:http_port
 	Reason      string       // Drain
 	Info        ProducerInfo // OpenSession
-	Replica     string       // LoseReplica, ExpireReplica, ExpireOrphans: the replica's id
+	Replica     string       // LoseReplica, ExpireReplica, ExpireOrphans: replica ID
 	Incarnation uint64       // LoseReplica, ExpireReplica, ExpireOrphans
 	Producer    ProducerKey  // ClearTombstone
-	// ClearTombstone: the tombstone's id; Checkpoint, ExpireOrphans: an index; RaiseFormat: the format
+	// ID is a tombstone ID for ClearTombstone, a log index for Checkpoint and ExpireOrphans, and a
+	// format for RaiseFormat.
 	ID          uint64
 	Fingerprint Fingerprint // Checkpoint: the registry's fingerprint at that index
-	By          Requester   // of any change of a journal
+	By          Requester   // optional; journal changes only
 }
 
-// OpenReplica begins a new incarnation of the replica that sends the batch. It must be change number 1 of
-// that incarnation. The sessions of earlier incarnations become orphans.
+// OpenReplica starts a new incarnation of the replica that sends the batch, and orphans the
+// sessions of earlier incarnations. It must be change number 1.
 func OpenReplica(name string) Change { return Change{Kind: KindOpenReplica, Name: name} }
 
-// OpenSession begins a session, whose number is the number of this change.
+// OpenSession starts a session. The number of this change becomes the session's number.
 func OpenSession(info ProducerInfo) Change { return Change{Kind: KindOpenSession, Info: info} }
 
 // Register adds a topic to the session's registrations, and a channel of the topic unless channel is "".
@@ -89,7 +93,7 @@ func Unregister(session uint64, topic, channel string) Change {
 	return Change{Kind: KindUnregister, Session: session, Topic: topic, Channel: channel}
 }
 
-// SetActive records whether the session's nsqd has sent a command or PING lately.
+// SetActive records whether the session's nsqd has sent a command or PING recently.
 func SetActive(session uint64, active bool) Change {
 	return Change{Kind: KindSetActive, Session: session, Active: active}
 }
@@ -100,8 +104,9 @@ func Settle(session uint64) Change { return Change{Kind: KindSettle, Session: se
 // CloseSession ends a session and its registrations.
 func CloseSession(session uint64) Change { return Change{Kind: KindCloseSession, Session: session} }
 
-// Detach records that a session's connection has ended, perhaps because of a replica. The session becomes an orphan
-// instead of ending. It is encoded like CloseSession, except for the kind's byte.
+// Detach records that a session's connection has ended, possibly through the fault of a replica.
+// The session becomes an orphan instead of ending. The encoding differs from CloseSession only in
+// the kind byte.
 func Detach(session uint64) Change { return Change{Kind: KindDetach, Session: session} }
 
 // CreateTopic creates a topic without producers.
@@ -126,15 +131,14 @@ func Tombstone(topic, node string) Change {
 	return Change{Kind: KindTombstone, Topic: topic, Name: node}
 }
 
-// Drain leaves the nsqds whose broadcast_address:http_port is node out of Publishers, until
-// Undrain. Lookups still show them. An empty reason keeps the one that the nsqd was drained for
-// before.
+// Drain removes the nsqds whose broadcast_address:http_port is node from Publishers until Undrain.
+// Lookups still list them. If the nsqd is already drained, an empty reason keeps the existing one.
 func Drain(node, reason string) Change { return Change{Kind: KindDrain, Name: node, Reason: reason} }
 
-// Undrain ends what Drain has begun.
+// Undrain reverses Drain.
 func Undrain(node string) Change { return Change{Kind: KindUndrain, Name: node} }
 
-// ClearTombstone ends the tombstone with that id.
+// ClearTombstone removes the tombstone with the given ID.
 func ClearTombstone(topic string, producer ProducerKey, id uint64) Change {
 	return Change{Kind: KindClearTombstone, Topic: topic, Producer: producer, ID: id}
 }
@@ -152,9 +156,9 @@ func PruneChannel(topic, channel string) Change {
 // resyncMarker is the channel of the Prune that Resync returns.
 const resyncMarker = "resync"
 
-// Resync asks every replica, through the event ResyncRequested, to register again what its nsqds
-// hold. It does not change the registry. It is encoded as a Prune in a topic that cannot exist, so
-// releases that do not know it ignore it, and it needs no new format.
+// Resync emits a ResyncRequested event on every replica, which then registers again whatever its
+// nsqds hold. It does not change the registry. It is encoded as a Prune in a topic that cannot
+// exist, so it needs no new format and older releases ignore it.
 func Resync() Change { return PruneChannel("", resyncMarker) }
 
 // LoseReplica records that a replica is unreachable. Its sessions become orphans.
@@ -162,18 +166,19 @@ func LoseReplica(id string, incarnation uint64) Change {
 	return Change{Kind: KindLoseReplica, Replica: id, Incarnation: incarnation}
 }
 
-// ExpireReplica drops the orphans of a replica's incarnation and of its earlier ones.
+// ExpireReplica drops the orphans of the given incarnation of a replica and of all earlier ones.
 func ExpireReplica(id string, incarnation uint64) Change {
 	return Change{Kind: KindExpireReplica, Replica: id, Incarnation: incarnation}
 }
 
-// ExpireOrphans drops the orphans of exactly that group.
+// ExpireOrphans drops the orphans in exactly one group.
 func ExpireOrphans(g OrphanGroup) Change {
 	return Change{Kind: KindExpireOrphans, Replica: g.Replica, Incarnation: g.Incarnation, ID: g.Since}
 }
 
-// RaiseFormat puts a format in force, unless it is in force already, or a newer one is. Every replica must
-// know the format before the leader proposes this, because a replica that does not stops at the entry.
+// RaiseFormat switches the registry to a newer entry format, and has no effect otherwise. The
+// leader may propose it only when every replica supports the format, because any other replica
+// would stop at this entry.
 func RaiseFormat(format uint64) Change { return Change{Kind: KindRaiseFormat, ID: format} }
 
 // Checkpoint carries the leader's fingerprint at an index. Every replica compares it with its own.
@@ -181,7 +186,7 @@ func Checkpoint(index uint64, fp Fingerprint) Change {
 	return Change{Kind: KindCheckpoint, ID: index, Fingerprint: fp}
 }
 
-// format returns the oldest format that has the change.
+// format returns the oldest format that can encode the change.
 func (c *Change) format() uint64 {
 	if c.By != (Requester{}) {
 		return max(c.Kind.Format(), KindAskedBy.Format())
@@ -191,6 +196,9 @@ func (c *Change) format() uint64 {
 
 // numbered reports whether a replica's journal carries changes of this kind.
 func (k Kind) numbered() bool {
-	return k >= KindOpenReplica && k <= KindTombstone || k == KindPrune || k == KindDetach || k == KindAskedBy ||
-		k == KindDrain || k == KindUndrain
+	switch k {
+	case KindPrune, KindDetach, KindAskedBy, KindDrain, KindUndrain:
+		return true
+	}
+	return k >= KindOpenReplica && k <= KindTombstone
 }

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// lookups returns the answer to /lookup for every topic of the histories, "" for one that does not exist.
+// lookups returns the /lookup body of every test topic, or "" for a topic that does not exist.
 func lookups(s *State) map[string]string {
 	all := map[string]string{}
 	for _, name := range topicNames {
@@ -19,8 +19,8 @@ func lookups(s *State) map[string]string {
 	return all
 }
 
-// TestChangedSince compares any two states of a history. ChangedSince must return each topic whose answer
-// differs, and only topics that an entry in between has created or modified.
+// For any two states of a history, ChangedSince must return every topic whose lookup differs, and
+// only topics that an entry in between created or modified.
 func TestChangedSince(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
@@ -64,13 +64,14 @@ func checkModifiedSince(t *rapid.T, s *State, index uint64, changed []string, lo
 	}
 }
 
-// TestChangedIsForgotten: what has changed since an index is known as long as an entry up to that index is remembered.
-func TestChangedIsForgotten(t *testing.T) {
+// The changes since an index are known for as long as the ring holds an entry at or before that
+// index.
+func TestChangedSinceAfterEviction(t *testing.T) {
 	r := New()
 	add := r.modified.add
 	add(1, "a")
 	add(2, "b", "c")
-	add(3, slices.Repeat([]string{"d"}, modifiedKept-4)...) // with that of index 0 the ring is full
+	add(3, slices.Repeat([]string{"d"}, modifiedKept-4)...) // Together with index 0, this fills the ring.
 	expectSince := func(after, upTo uint64, want ...string) {
 		t.Helper()
 		s := State{Head: &Head{index: upTo}, modified: &r.modified}
@@ -88,10 +89,10 @@ func TestChangedIsForgotten(t *testing.T) {
 	expectSince(0, 99, "a", "b", "c", "d")
 	expectSince(0, 2, "a", "b", "c")
 	expectSince(1, 99, "b", "c", "d")
-	add(5, "e") // replaces that of index 0
+	add(5, "e") // Evicts index 0.
 	expectForgotten(0)
 	expectSince(1, 99, "b", "c", "d", "e")
-	add(6, "f", "g") // replaces that of entry 1, and the first one of entry 2
+	add(6, "f", "g") // Evicts entry 1 and the first name of entry 2.
 	expectForgotten(1)
 	expectSince(2, 99, "d", "e", "f", "g")
 	expectSince(4, 5, "e")
@@ -103,7 +104,7 @@ func TestChangedIsForgotten(t *testing.T) {
 	expectSince(7, 99, "h")
 }
 
-// TestChangedAfterRestore: changes before the snapshot are unknown, also for a state from before the restore.
+// Changes from before a snapshot are unknown, even to a state that predates the restore.
 func TestChangedAfterRestore(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -126,7 +127,8 @@ func TestChangedAfterRestore(t *testing.T) {
 	}
 }
 
-// BenchmarkChangedSince finds the change of the last entry among 100,000 topics, with both functions.
+// BenchmarkChangedSince compares ChangedSince and ModifiedSince for one change among 100,000
+// topics.
 func BenchmarkChangedSince(b *testing.B) {
 	r := applyAll(b, storm(1000, 100, false))
 	s := r.State()

@@ -2,7 +2,8 @@ package fsm
 
 import "slices"
 
-// Conflict is a producer that nsqds on several machines claim to be. Listings merge them, and show only one.
+// Conflict is a producer address that nsqds on several machines claim. Listings merge these nsqds
+// into one.
 type Conflict struct {
 	Producer ProducerKey
 	Claims   []Claim // one for each machine, oldest first
@@ -14,9 +15,10 @@ type Claim struct {
 	Info    ProducerInfo
 }
 
-// Conflicts returns the producers with live sessions from different machines, sorted by producer. A session counts
-// after its first PING, so a reconnect is no conflict. An nsqd whose machine has lost its power, and that was started
-// elsewhere, looks like one until its first session counts as inactive. Conflicts reads all producers.
+// Conflicts returns the producers that have live sessions from different machines, sorted by
+// producer. A session counts only after its first PING, so a reconnect is not a conflict. An nsqd
+// that lost power and was restarted on another machine appears as a conflict until its old session
+// becomes inactive. Conflicts scans all producers.
 func (s *State) Conflicts() []Conflict {
 	var found []Conflict
 	s.producers.Scan(func(p *producer) bool {
@@ -30,7 +32,7 @@ func (s *State) Conflicts() []Conflict {
 	return found
 }
 
-// claims returns the oldest session of each machine that counts.
+// claims returns the oldest live, settled and active session from each machine.
 func (p *producer) claims() []Claim {
 	var claims []Claim
 	for _, s := range p.sessions {
@@ -42,9 +44,9 @@ func (p *producer) claims() []Claim {
 	return claims
 }
 
-// sameMachine reports whether two sessions may be of one machine. An nsqd has one connection to
-// each replica. So two at the same replica, from different IP addresses, are of machines that have
-// the same hostname, like clones or containers.
+// sameMachine reports whether two sessions could come from one machine. An nsqd opens one
+// connection per replica, so two sessions at the same replica from different IP addresses are
+// different machines even if they share a hostname, as clones and containers do.
 func (c Claim) sameMachine(o Claim) bool {
 	return c.Info.Hostname == o.Info.Hostname && (c.Session.Replica != o.Session.Replica || c.Info.ip() == o.Info.ip())
 }

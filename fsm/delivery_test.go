@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestExactlyOnce delivers a journal repeatedly and in different pieces. Each change must be applied once and in
-// order, and have one result.
+// TestExactlyOnce delivers a journal repeatedly and in overlapping batches. Each change must be
+// applied once, in order, and produce one result.
 func TestExactlyOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := &life{incarnation: 2, changes: []Change{OpenReplica("a")}}
@@ -22,7 +22,7 @@ func TestExactlyOnce(t *testing.T) {
 		wantFirst, wantLast, wantResults := want.First, want.Last, slices.Clone(want.Results)
 
 		r := New()
-		mustApply(t, r, 1, journalEntry(Header{"a", 1, 1}, OpenReplica("a"))) // the incarnation before
+		mustApply(t, r, 1, journalEntry(Header{"a", 1, 1}, OpenReplica("a"))) // the previous incarnation
 		var results []error
 		done := 0
 		for index := uint64(2); done < len(l.changes); index++ {
@@ -45,7 +45,8 @@ func TestExactlyOnce(t *testing.T) {
 	})
 }
 
-// deliver delivers changes[from:to] after the first done are applied, and returns how many are applied then.
+// deliver applies changes[from:to] to a registry that already has the first done changes, and
+// returns the new number of applied changes.
 func deliver(t *rapid.T, r *Registry, index uint64, changes []Change, from, to, done int, results *[]error) int {
 	before := r.State().Fingerprint()
 	o := mustApply(t, r, index, journalEntry(Header{"a", 2, uint64(from + 1)}, changes[from:to]...))
@@ -63,19 +64,19 @@ func deliver(t *rapid.T, r *Registry, index uint64, changes []Change, from, to, 
 		t.Fatalf("changes %d to %d after %d: %v", from+1, to, done, o.Err)
 	case to > done:
 		if o.First != uint64(done+1) || o.Last != uint64(to) {
-			t.Fatalf("new are %d to %d, want %d to %d", o.First, o.Last, done+1, to)
+			t.Fatalf("new changes are %d to %d, want %d to %d", o.First, o.Last, done+1, to)
 		}
 		for n := o.First; n <= o.Last; n++ {
 			*results = append(*results, o.Result(n))
 		}
 		return to
 	case o.Last >= o.First || r.State().Fingerprint() != before:
-		t.Fatalf("a repeat changed something: new are %d to %d", o.First, o.Last)
+		t.Fatalf("a repeat changed something: new changes are %d to %d", o.First, o.Last)
 	}
 	return done
 }
 
-func TestRefusals(t *testing.T) {
+func TestRejectedBatches(t *testing.T) {
 	topic := CreateTopic("never")
 	tests := []struct {
 		name    string
@@ -128,7 +129,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestResults: each change of a batch has its own result, and a failed change does not stop the next ones.
+// Each change in a batch has its own result, and a failed change does not stop the following ones.
 func TestResults(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -143,18 +144,18 @@ func TestResults(t *testing.T) {
 			t.Errorf("result of %d is %v, want %v", i+2, got, err)
 		}
 	}
-	// A repeat with one new change has only the result of that change.
+	// A resent batch with one new change reports only that change's result.
 	o = l.apply(journalEntry(Header{"a", 1, 7}, DeleteChannel("t2", "c"), CreateTopic("t3")))
 	if o.First != 8 || o.Last != 8 || o.Result(8) != nil || o.Replica != "a" || o.Incarnation != 1 {
 		t.Fatalf("outcome %+v", o)
 	}
 	a.First = 9
 	if err := a.result(DeleteTopic("none")); err != nil {
-		t.Fatalf("delete of a topic that does not exist: %v", err) // nsqlookupd answers OK
+		t.Fatalf("delete of a topic that does not exist: %v", err) // nsqlookupd responds OK.
 	}
 }
 
-// TestOutcomeOfCommands: for commands Last < First, because they have no numbers.
+// Leader commands are not numbered, so their outcome has Last < First.
 func TestOutcomeOfCommands(t *testing.T) {
 	l := newTape(t)
 	if o := l.apply(EncodeCommands()); o.Last >= o.First || o.Replica != "" || o.Err != nil {

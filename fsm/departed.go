@@ -30,11 +30,11 @@ func (r *Registry) retire(name string) bool {
 	return false
 }
 
-// detailsKind marks a record in a snapshot that holds the history.NsqdDetails of the record before
-// it, as its Producer. Releases that do not know this kind skip the record.
+// detailsKind marks an extra snapshot record whose Producer field carries the history.NsqdDetails
+// of the preceding record. Releases that do not know this kind skip it.
 const detailsKind history.Kind = 255
 
-// usualDetails returns the details that a snapshot omits: those of an nsqd with default settings.
+// usualDetails returns the details of an nsqd with default settings, which snapshots omit.
 func usualDetails(p history.Producer) history.NsqdDetails {
 	return history.NsqdDetails{Hostname: p.Address, HTTPPort: p.Port + 1}
 }

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Scenarios of DESIGN.md, "The end of a connection".
+// These tests cover "The end of a connection" in DESIGN.md.
 
-// tapeInFormat1 returns a tape whose registry has format 1.
+// tapeInFormat1 returns a tape whose registry has been raised to format 1.
 func tapeInFormat1(t testing.TB) *tape {
 	l := newTape(t)
 	l.decide(RaiseFormat(1))
@@ -23,7 +23,7 @@ func wantGroups(t testing.TB, r *Registry, want ...OrphanGroup) {
 	}
 }
 
-// TestDetach: a detached session's registrations stay until its nsqd has registered again.
+// A detached session's registrations stay listed until its nsqd has registered again.
 func TestDetach(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
@@ -43,7 +43,7 @@ func TestDetach(t *testing.T) {
 	wantCounts(t, l.r, Counts{Topics: 1, Channels: 1, Producers: 1, Sessions: 1})
 }
 
-// TestDetachOfASettledProducer: the orphan is dropped at once, because another session of the nsqd is settled.
+// A detached session is dropped immediately if its nsqd has another settled session.
 func TestDetachOfASettledProducer(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
@@ -52,8 +52,8 @@ func TestDetachOfASettledProducer(t *testing.T) {
 	wantEvents(t, a.send(Detach(s)).Events, Event{Kind: SessionDropped, Session: a.key(s)})
 }
 
-// TestDetachedTakesNoChanges: later changes of a detached session are refused, because its connection has ended.
-func TestDetachedTakesNoChanges(t *testing.T) {
+// A detached session has no connection, so further changes to it are rejected.
+func TestDetachedSessionRejectsChanges(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h"))
@@ -65,7 +65,7 @@ func TestDetachedTakesNoChanges(t *testing.T) {
 			t.Errorf("kind %d: %v", c.Kind, err)
 		}
 	}
-	if err := a.result(Detach(s)); err != nil { // a second time: the grace began with the first
+	if err := a.result(Detach(s)); err != nil { // A second Detach must not restart the grace period.
 		t.Error(err)
 	}
 	if err := a.result(Detach(99)); !errors.Is(err, ErrSessionUnknown) {
@@ -73,15 +73,15 @@ func TestDetachedTakesNoChanges(t *testing.T) {
 	}
 	after := l.r.State()
 	was, is := ask(before, []string{"t", "t2"}), ask(after, []string{"t", "t2"})
-	was["replicas"] = is["replicas"] // the journal has gone on
+	was["replicas"] = is["replicas"] // Only the journal position has advanced.
 	if d := is.diff(was); d != "" {
 		t.Fatal(d)
 	}
 }
 
-// TestDetachedIsNotFound: when a lost replica is found, its detached sessions stay orphans, and their grace
-// continues.
-func TestDetachedIsNotFound(t *testing.T) {
+// When a lost replica returns, its detached sessions remain orphans and their grace period keeps
+// running.
+func TestDetachedSessionIsNotRevived(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
 	ended, kept := a.identify(nsqd("h1")), a.identify(nsqd("h2"))
@@ -101,8 +101,8 @@ func TestDetachedIsNotFound(t *testing.T) {
 	wantProducers(t, l.r, "t", "h2")
 }
 
-// TestDetachOfALostSession: the batch with the Detach makes the session live first. So afterwards the session is an
-// orphan since that batch.
+// The batch that carries the Detach first revives the lost session, so the session's grace period
+// starts at that batch.
 func TestDetachOfALostSession(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
@@ -119,8 +119,8 @@ func TestDetachOfALostSession(t *testing.T) {
 	wantProducers(t, l.r, "t", "")
 }
 
-// TestCloseLeavesDetached: the end of the last live session drops the producer's orphans of lost and restarted
-// replicas, but not the detached ones.
+// Closing a producer's last live session drops its orphans from lost and restarted replicas, but
+// not its detached sessions.
 func TestCloseLeavesDetached(t *testing.T) {
 	l := tapeInFormat1(t)
 	a, b, c := l.journal("a"), l.journal("b"), l.journal("c")
@@ -142,8 +142,8 @@ func TestCloseLeavesDetached(t *testing.T) {
 	wantGroups(t, l.r, group)
 }
 
-// TestUnregisterTakesFromDetached: UNREGISTER removes the registration also from the producer's detached sessions.
-func TestUnregisterTakesFromDetached(t *testing.T) {
+// UNREGISTER also removes the registration from the producer's detached sessions.
+func TestUnregisterAffectsDetachedSessions(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h"))
@@ -159,8 +159,8 @@ func TestUnregisterTakesFromDetached(t *testing.T) {
 	}
 }
 
-// TestExpireOrphansIsOfAGroup: replica, incarnation and index must all match.
-func TestExpireOrphansIsOfAGroup(t *testing.T) {
+// ExpireOrphans drops a session only if replica, incarnation and index all match.
+func TestExpireOrphansMatchesWholeGroup(t *testing.T) {
 	l := tapeInFormat1(t)
 	a, b := l.journal("a"), l.journal("b")
 	first, second, other := a.identify(nsqd("h1")), a.identify(nsqd("h2")), b.identify(nsqd("h3"))
@@ -180,8 +180,9 @@ func TestExpireOrphansIsOfAGroup(t *testing.T) {
 	wantProducers(t, l.r, "t", "h2 h3")
 }
 
-// TestExpireOrphansComesTooLate: live sessions, and orphans that were live in between, are not in the group.
-func TestExpireOrphansComesTooLate(t *testing.T) {
+// A delayed ExpireOrphans must not drop live sessions, or orphans that were revived in the
+// meantime.
+func TestDelayedExpireOrphans(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h"))
@@ -195,8 +196,8 @@ func TestExpireOrphansComesTooLate(t *testing.T) {
 	wantProducers(t, l.r, "t", "h")
 }
 
-// TestLostThenRestarted: the first restart restarts the grace, and later ones do not. So a replica that crashes
-// repeatedly does not keep dead nsqds listed.
+// Only the first restart restarts the grace period, so a crash-looping replica cannot keep dead
+// nsqds listed.
 func TestLostThenRestarted(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
@@ -216,7 +217,7 @@ func TestLostThenRestarted(t *testing.T) {
 	wantEvents(t, l.decide(ExpireOrphans(restarted)), Event{Kind: SessionDropped, Session: SessionKey{"a", 1, s}})
 }
 
-// TestLostThenRestartedInFormatZero does the same in format 0, and while the format rises.
+// This repeats the previous scenario in format 0 and across a format upgrade.
 func TestLostThenRestartedInFormatZero(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -231,7 +232,7 @@ func TestLostThenRestartedInFormatZero(t *testing.T) {
 	wantGroups(t, l.r, OrphanGroup{"a", 1, 0}, OrphanGroup{"a", 2, l.index})
 }
 
-// TestOrphansOfFormatZero: the group of such orphans has index 0, also after the format has risen.
+// Orphans from format 0 belong to a group with index 0, even after the format has been raised.
 func TestOrphansOfFormatZero(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -249,8 +250,8 @@ func TestOrphansOfFormatZero(t *testing.T) {
 	wantEvents(t, l.decide(ExpireReplica("a", 2)), Event{Kind: SessionDropped, Session: SessionKey{"a", 1, old}})
 }
 
-// TestExpireReplicaTakesDetached: ExpireReplica drops all orphans, as in format 0.
-func TestExpireReplicaTakesDetached(t *testing.T) {
+// ExpireReplica drops detached sessions along with all other orphans.
+func TestExpireReplicaDropsDetachedSessions(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h"))
@@ -258,12 +259,12 @@ func TestExpireReplicaTakesDetached(t *testing.T) {
 	wantEvents(t, l.decide(ExpireReplica("a", 1)), Event{Kind: SessionDropped, Session: a.key(s)})
 }
 
-// TestOrphansAreSorted: indexes are sorted as numbers, not as texts.
+// Groups are sorted by index numerically, not lexically.
 func TestOrphansAreSorted(t *testing.T) {
 	l := tapeInFormat1(t)
 	b, a := l.journal("b"), l.journal("a")
 	var want []OrphanGroup
-	for i := range 12 { // hosts in the reverse order of groups
+	for i := range 12 { // Hosts sort in the opposite order to groups.
 		s := a.identify(nsqd(fmt.Sprint("h", 99-i)))
 		a.send(Detach(s))
 		want = append(want, OrphanGroup{"a", a.Incarnation, l.index})
@@ -277,7 +278,7 @@ func TestOrphansAreSorted(t *testing.T) {
 	wantGroups(t, New())
 }
 
-// TestFingerprintOfDetached: since and detached are part of the content.
+// The fingerprint covers a session's since and detached fields.
 func TestFingerprintOfDetached(t *testing.T) {
 	var h hasher
 	o := &session{
@@ -289,7 +290,7 @@ func TestFingerprintOfDetached(t *testing.T) {
 	for _, since := range []uint64{0, 1, 2, 300} {
 		for _, detached := range []bool{false, true} {
 			if since == 0 && detached {
-				continue // there is no such state
+				continue // This combination cannot occur.
 			}
 			o.since, o.detached = since, detached
 			f, what := h.session(o), fmt.Sprint(since, detached)

@@ -1,38 +1,41 @@
-// Package fsm holds the registry of topics, channels, sessions, producers and tombstones. It is the state
-// machine that the Raft log drives.
+// Package fsm implements the registry of topics, channels, sessions, producers and tombstones as a
+// deterministic state machine that the Raft log drives.
 //
-// AppendEntry and EncodeCommands encode Changes into a log entry. Registry.Apply applies it. State
-// answers reads, and Head describes the registry where no topics are needed. State.WriteTo and
-// Registry.Restore write and read a snapshot.
+// This package is exported for use within raftlookupd and may change in any release. Package
+// discovery is the only supported Go API.
 //
-// The package knows nothing of time, network, disk or Raft. Its callers decide when an nsqd is inactive, a
-// tombstone old or a replica lost, and send the decision as an entry. They check names from clients (with
-// ValidName), and they number, queue and repeat the changes of a journal. The package does not log: an Event
-// reports what the rest of the program has to act on.
+// Header.AppendEntry and EncodeCommands encode Changes as log entries, and Registry.Apply applies
+// them. A State serves reads, either as cached JSON bodies or as typed values, and a Head is a
+// cheaper summary without topics. State.WriteTo and Registry.Restore write and read snapshots.
+//
+// The package does not use the clock, the network, the disk or Raft, and it does not log. Callers
+// decide when an nsqd is inactive, a tombstone has expired or a replica is lost, and submit that
+// decision as an entry. Callers also validate names with ValidName, and number, queue and retry the
+// changes in a journal. Effects that the rest of the program must act on are reported as Events.
 //
 // # Concurrency
 //
-// The package starts no goroutine. Only one goroutine at a time may call Apply, ApplyAt and Restore. Any goroutine may
-// call all other functions at any time, and may keep a State.
+// The package starts no goroutines. Apply, ApplyAt and Restore must be called from one goroutine at
+// a time. Everything else is safe for concurrent use, and a State may be kept indefinitely.
 //
-// WriteTo and Restore block as their writer or reader does. All other functions block only for
-// short locks. State may have to wait for the entry that is being applied, unless that is a long
-// one.
+// WriteTo and Restore block on their writer or reader. All other functions hold locks only briefly.
+// Registry.State may wait for the entry that is being applied, but not if that is a slow one.
 //
 // # Guarantees
 //
-//   - The same entries give the same registry on every replica: fingerprint, snapshot and listings are equal byte
-//     for byte at one index. Outcomes and events are equal too, except Diverged, which depends on how many
-//     fingerprints a replica remembers. It does not matter whether a replica applied every entry or restored a
-//     snapshot in between.
-//   - A State never changes, and contains an entry entirely or not at all.
-//   - A session ends only in three cases: its nsqd has ended it, another session of its producer replaces it, or
-//     the leader drops exactly that group of orphans. A detached session stays listed until then, whatever
-//     happens to its replica.
-//   - In format 0 of log entries everything equals release 0.1.0, byte for byte.
-//   - Each change of a journal is applied once and in order, however often it arrives. A refused entry changes
-//     nothing but the index.
-//   - No input, as an entry or as a snapshot, causes a panic or allocates far more than its size. Apply fails only with
-//     ErrCorrupt or ErrTooNew, and Restore with these or its reader's error. The registry is then unchanged.
-//   - A watcher that calls Watch and then reads the state misses no change.
+//   - The same entries produce the same registry on every replica, whether or not the replica
+//     restored a snapshot along the way. At a given index, fingerprints, snapshots and listings are
+//     identical byte for byte. So are outcomes and events, except for Diverged, which depends on
+//     how many fingerprints a replica remembers.
+//   - A State is immutable and contains each entry either completely or not at all.
+//   - A session ends only when its nsqd closes it, when another session of the same producer
+//     replaces it, or when the leader expires its group of orphans. A detached session stays listed
+//     until then, whatever happens to its replica.
+//   - In entry format 0, all results are identical to those of release 0.1.0.
+//   - Each journal change is applied exactly once and in order, however often it is delivered. A
+//     rejected entry changes only the index.
+//   - No entry or snapshot causes a panic or an allocation much larger than itself. Apply fails
+//     only with ErrCorrupt or ErrTooNew, and Restore with those or its reader's error. The registry
+//     is unchanged after an error.
+//   - A client that calls Watch and then reads the state misses no change.
 package fsm

@@ -10,7 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// publishers returns the broadcast addresses of the publishers of a topic. A star marks those that have it.
+// publishers returns the broadcast addresses of a topic's publishers. A star marks the ones that
+// hold the topic.
 func publishers(r *Registry, topic string) string {
 	var names []string
 	for _, p := range r.State().Publishers(topic) {
@@ -30,8 +31,8 @@ func wantPublishers(t *testing.T, r *Registry, topic, want string) {
 	}
 }
 
-// TestDrain drains one of two nsqds. That lasts while it is gone, covers topics that come later,
-// and hides it from no lookup.
+// Draining survives a disconnect, applies to topics that are created later, and does not affect
+// lookups.
 func TestDrain(t *testing.T) {
 	l := newTape(t)
 	l.decide(RaiseFormat(2))
@@ -53,7 +54,7 @@ func TestDrain(t *testing.T) {
 	if got := l.r.State().Drained(); len(got) != 1 || got[0] != (Drained{h1, "h1:4151", "the disk is old"}) {
 		t.Errorf("drained while it is gone: %+v", got)
 	}
-	a.send(Drain("h1:4151", "")) // keeps the reason
+	a.send(Drain("h1:4151", "")) // An empty reason keeps the existing one.
 	a.identify(nsqd("h1"))
 	wantPublishers(t, l.r, "", "h2")
 	rows, _ := l.r.State().FindProducers(Search{Limit: 9})
@@ -63,7 +64,7 @@ func TestDrain(t *testing.T) {
 	a.send(Undrain("h1:4151"), Undrain("h1:4151"))
 	wantPublishers(t, l.r, "", "h1 h2")
 	if err := a.result(Drain("h3:4151", "")); !errors.Is(err, ErrNodeUnknown) {
-		t.Errorf("an nsqd that nobody knows: %v", err)
+		t.Errorf("draining an unknown nsqd: %v", err)
 	}
 	var said []history.Kind
 	for _, r := range l.r.State().History(history.Filter{Producer: "h1:4150"}) {
@@ -79,7 +80,8 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// TestTombstonedIsNoPublisher: a message would create the topic again that is being deleted there.
+// A tombstoned nsqd is not a publisher, because a message would recreate the topic that is being
+// deleted there.
 func TestTombstonedIsNoPublisher(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -89,7 +91,7 @@ func TestTombstonedIsNoPublisher(t *testing.T) {
 	wantPublishers(t, l.r, "other", "h1")
 }
 
-// TestDrainNeedsFormat2: a replica of an older version would stop at the kind.
+// Drain requires format 2, because an older replica would stop at the unknown kind.
 func TestDrainNeedsFormat2(t *testing.T) {
 	h := Header{"a", 1, 4}
 	for format := range uint64(2) {
@@ -98,7 +100,8 @@ func TestDrainNeedsFormat2(t *testing.T) {
 	}
 }
 
-// TestPublishersChangeWithNodes: clients that wait for another answer of Publishers watch the nodes.
+// Clients wait for changes to Publishers by watching the nodes, so every change must advance that
+// index.
 func TestPublishersChangeWithNodes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()

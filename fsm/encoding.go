@@ -12,10 +12,10 @@ import (
 //
 //	version byte | origin byte | body | CRC-32C of all before it, 4 bytes big-endian
 //
-// The origin is a journal (body: replica id, incarnation, first number, count, changes) or a leader (body:
-// count, commands). Numbers are unsigned varints, and strings are preceded by their length. A change is the
-// byte of its kind, followed by the fields that the kind uses. If it has a requester, KindAskedBy and the requester
-// precede that.
+// The body of a journal batch is the replica ID, the incarnation, the first change number, a count
+// and the changes. The body of a leader entry is a count and the commands. Numbers are unsigned
+// varints and strings are length-prefixed. A change is its kind byte followed by the fields that
+// the kind uses, optionally preceded by KindAskedBy and a requester.
 const (
 	encodingVersion = 1
 	originJournal   = 1
@@ -24,38 +24,38 @@ const (
 	crcLength       = 4
 )
 
-// Limits of an entry. Proposers check them, so an entry beyond them is malformed.
+// Limits on an entry. Proposers enforce them, and an entry that exceeds one is malformed.
 const (
-	MaxBatch = 4096     // changes in an entry
-	maxText  = 64 << 10 // bytes of a text from an nsqd or an HTTP client
-	maxID    = 255      // bytes of a replica's id or name
-	// MaxReason is the highest length of the reason of a Drain, in bytes.
+	MaxBatch = 4096     // changes per entry
+	maxText  = 64 << 10 // bytes in a string from an nsqd or an HTTP client
+	maxID    = 255      // bytes in a replica's ID or name
+	// MaxReason is the maximum length of a Drain reason, in bytes.
 	MaxReason = 1024
-	// MaxEntryBytes is the longest entry. Any single change fits.
+	// MaxEntryBytes is the maximum size of an entry. Any single change fits.
 	MaxEntryBytes = 512 << 10
 )
 
 var (
-	// ErrTooNew means that an entry or a snapshot was written by a newer version. This replica must stop,
-	// because it would skip what other replicas apply.
+	// ErrTooNew means that an entry or snapshot was written by a newer version. The replica must
+	// stop, because skipping the data would make it diverge from the others.
 	ErrTooNew = errors.New("written by a newer version of raftlookupd: upgrade this replica")
-	// ErrCorrupt means that an entry or a snapshot differs from what was written.
+	// ErrCorrupt means that an entry or snapshot is damaged.
 	ErrCorrupt = errors.New("corrupt data")
-	// errMalformed means that an entry has a correct checksum and invalid contents. Every replica refuses all
-	// of it.
+	// errMalformed means that an entry has a valid checksum but invalid contents. Every replica
+	// rejects the whole entry and continues.
 	errMalformed = errors.New("malformed entry")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Header identifies the journal and the changes of an entry.
+// Header identifies the journal that an entry comes from and the entry's position in it.
 type Header struct {
-	Replica     string // the replica's id
+	Replica     string // replica ID
 	Incarnation uint64
 	First       uint64 // number of the first change
 }
 
-// AppendEntry appends to b an entry with count changes, which AppendChange has encoded.
+// AppendEntry appends an entry to b. changes holds count changes, encoded by AppendChange.
 func (h Header) AppendEntry(b []byte, count int, changes []byte) []byte {
 	start := len(b)
 	b = append(b, encodingVersion, originJournal)
@@ -67,7 +67,7 @@ func (h Header) AppendEntry(b []byte, count int, changes []byte) []byte {
 	return appendCRC(b, start)
 }
 
-// EncodeCommands returns an entry with commands of the leader.
+// EncodeCommands returns an entry that contains leader commands.
 func EncodeCommands(changes ...Change) []byte {
 	b := []byte{encodingVersion, originLeader}
 	b = binary.AppendUvarint(b, uint64(len(changes)))
@@ -81,25 +81,24 @@ func appendCRC(b []byte, start int) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
 }
 
-// CheckEntry returns ErrCorrupt or ErrTooNew unless the bytes are an entry with a correct checksum, version
-// and origin. It does not decode the changes.
+// CheckEntry verifies an entry's checksum, version and origin without decoding its changes. It
+// returns ErrCorrupt or ErrTooNew.
 func CheckEntry(data []byte) error {
 	if len(data) < entryOverhead {
 		return fmt.Errorf("%w: entry of %d bytes", ErrCorrupt, len(data))
 	}
 	body, sum := data[:len(data)-crcLength], data[len(data)-crcLength:]
 	if crc32.Checksum(body, castagnoli) != binary.BigEndian.Uint32(sum) {
-		return fmt.Errorf("%w: entry's checksum does not match", ErrCorrupt)
+		return fmt.Errorf("%w: entry checksum mismatch", ErrCorrupt)
 	}
-	if body[0] != encodingVersion || body[1] != originJournal && body[1] != originLeader {
+	if body[0] != encodingVersion || (body[1] != originJournal && body[1] != originLeader) {
 		return fmt.Errorf("entry of version %d, origin %d: %w", body[0], body[1], ErrTooNew)
 	}
 	return nil
 }
 
-// CheckApplicable returns an error unless the registry can go on with an entry in the log: it is ErrCorrupt or
-// ErrTooNew, as Apply would return. A malformed entry is no error here, because every replica refuses it in the same
-// way.
+// CheckApplicable returns the error that Apply would return for an entry: ErrCorrupt, ErrTooNew or
+// nil. A malformed entry passes, because every replica rejects it in the same way and continues.
 func CheckApplicable(data []byte) error {
 	var e entry
 	if err := e.decode(data, false); errors.Is(err, ErrCorrupt) || errors.Is(err, ErrTooNew) {
@@ -108,17 +107,17 @@ func CheckApplicable(data []byte) error {
 	return nil
 }
 
-// entry is a decoded log entry. Its strings share the memory of one copy of the entry, so the registry
-// stores clones of them.
+// entry is a decoded log entry. Its strings all point into one copy of the encoded entry, so the
+// registry must clone any string that it stores.
 type entry struct {
 	header  Header
 	command bool
 	changes []Change
-	format  uint64 // must be in force before the entry
-	highest uint64 // newest format of any kind, RaiseFormat too
+	format  uint64 // format that the registry must have reached before this entry
+	highest uint64 // newest format of any change, including RaiseFormat
 }
 
-// decode fills e from data, reusing e's memory. If all is false, it checks the changes but keeps none.
+// decode fills e from data, reusing e's memory. If all is false, it only validates the changes.
 func (e *entry) decode(data []byte, all bool) error {
 	*e = entry{changes: e.changes[:0]}
 	if err := CheckEntry(data); err != nil {
@@ -145,7 +144,7 @@ func (e *entry) decode(data []byte, all bool) error {
 		if err := d.change(c); err != nil {
 			return err
 		}
-		if c.Kind.numbered() == e.command || e.command && c.By != (Requester{}) {
+		if c.Kind.numbered() == e.command || (e.command && c.By != (Requester{})) {
 			return fmt.Errorf("%w: change of kind %d in the wrong kind of entry", errMalformed, c.Kind)
 		}
 		e.highest = max(e.highest, c.format())
@@ -156,16 +155,17 @@ func (e *entry) decode(data []byte, all bool) error {
 	return d.end()
 }
 
-// isQuick reports whether the entry only connects nsqds and registers topics, so that it takes less than a millisecond.
-// Other changes may concern all topics of an nsqd, or all of the registry.
+// isQuick reports whether the entry only opens sessions and registers topics, which takes less than
+// a millisecond. Other kinds can touch every topic of an nsqd or of the registry.
 func (e *entry) isQuick() bool {
 	return !slices.ContainsFunc(e.changes, func(c Change) bool {
 		return c.Kind != KindRegister && c.Kind != KindOpenSession
 	})
 }
 
-// EntryFormat returns the newest format of the kinds in an entry. A leader proposes the entry only when that
-// format is in force. RaiseFormat counts too, because older programs do not know it.
+// EntryFormat returns the newest format of any change in an entry. The leader must not propose the
+// entry before the registry has reached that format. RaiseFormat counts too, because older releases
+// do not know it.
 func EntryFormat(data []byte) (uint64, error) {
 	var e entry
 	err := e.decode(data, false)
@@ -216,21 +216,21 @@ func AppendChange(b []byte, c *Change) []byte {
 	return b
 }
 
-// CheckBatch returns an error unless the leader may propose an entry that another replica has sent. The entry
-// must come from a journal and be valid, and this program must know all of its kinds.
+// CheckBatch validates an entry that another replica has forwarded to the leader. The entry must be
+// a well-formed journal batch that contains only kinds this version supports.
 func CheckBatch(data []byte) (Header, error) {
 	var e entry
 	if err := e.decode(data, false); err != nil {
 		return Header{}, err
 	}
 	if e.command {
-		return Header{}, fmt.Errorf("%w: commands are the leader's own", errMalformed)
+		return Header{}, fmt.Errorf("%w: only the leader may propose commands", errMalformed)
 	}
 	return e.header, nil
 }
 
-// CheckChange returns an error unless an entry may contain the encoded change. Proposers call it, because
-// one invalid change makes replicas refuse the whole entry, each time that it is sent.
+// CheckChange validates one encoded change. Proposers must call it, because a single invalid change
+// makes replicas reject the whole entry on every retry.
 func CheckChange(encoded []byte) error {
 	d := decoder{rest: string(encoded)}
 	if err := d.change(new(Change)); err != nil {
@@ -239,7 +239,7 @@ func CheckChange(encoded []byte) error {
 	return d.end()
 }
 
-// change decodes into c, which is empty, what AppendChange has encoded.
+// change decodes the output of AppendChange into c, which must be zero.
 func (d *decoder) change(c *Change) error {
 	c.Kind = Kind(d.byte())
 	if c.Kind == KindAskedBy {
@@ -255,33 +255,44 @@ func (d *decoder) change(c *Change) error {
 		c.Info = d.info()
 	case KindRegister, KindUnregister:
 		c.Session = d.number()
-		c.Topic, c.Channel = d.text(MaxNameLength), d.text(MaxNameLength)
+		c.Topic = d.text(MaxNameLength)
+		c.Channel = d.text(MaxNameLength)
 	case KindSetActive:
-		c.Session, c.Active = d.number(), d.flag()
+		c.Session = d.number()
+		c.Active = d.flag()
 	case KindSettle, KindCloseSession, KindDetach:
 		c.Session = d.number()
 	case KindCreateTopic, KindDeleteTopic:
 		c.Topic = d.text(MaxNameLength)
 	case KindCreateChannel, KindDeleteChannel, KindPrune:
-		c.Topic, c.Channel = d.text(MaxNameLength), d.text(MaxNameLength)
+		c.Topic = d.text(MaxNameLength)
+		c.Channel = d.text(MaxNameLength)
 	case KindTombstone:
-		c.Topic, c.Name = d.text(MaxNameLength), d.text(maxText)
+		c.Topic = d.text(MaxNameLength)
+		c.Name = d.text(maxText)
 	case KindDrain:
-		c.Name, c.Reason = d.text(maxText), d.text(MaxReason)
+		c.Name = d.text(maxText)
+		c.Reason = d.text(MaxReason)
 	case KindUndrain:
 		c.Name = d.text(maxText)
 	case KindClearTombstone:
-		c.Topic, c.Producer, c.ID = d.text(MaxNameLength), d.producer(), d.number()
+		c.Topic = d.text(MaxNameLength)
+		c.Producer = d.producer()
+		c.ID = d.number()
 	case KindLoseReplica, KindExpireReplica:
-		c.Replica, c.Incarnation = d.text(maxID), d.number()
+		c.Replica = d.text(maxID)
+		c.Incarnation = d.number()
 	case KindExpireOrphans:
-		c.Replica, c.Incarnation, c.ID = d.text(maxID), d.number(), d.number()
+		c.Replica = d.text(maxID)
+		c.Incarnation = d.number()
+		c.ID = d.number()
 	case KindRaiseFormat:
 		if c.ID = d.number(); c.ID > MaxFormat {
 			return fmt.Errorf("format %d: %w", c.ID, ErrTooNew)
 		}
 	case KindCheckpoint:
-		c.ID, c.Fingerprint = d.number(), d.fingerprint()
+		c.ID = d.number()
+		c.Fingerprint = d.fingerprint()
 	default:
 		if d.failed {
 			return d.end()

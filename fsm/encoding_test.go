@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// anyChange draws a change of a kind with random fields.
+// anyChange draws a change of the given kind with random fields.
 func anyChange(t *rapid.T, kind Kind) Change {
 	text := func(limit int) string { return rapid.StringN(0, -1, limit).Draw(t, "text") }
 	number := func() uint64 { return rapid.Uint64().Draw(t, "number") }
@@ -78,8 +78,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestAppendEntryKeepsWhatIsThere: the checksum covers only the entry, not the bytes before it.
-func TestAppendEntryKeepsWhatIsThere(t *testing.T) {
+// AppendEntry leaves existing bytes in the buffer alone and excludes them from the checksum.
+func TestAppendEntryPreservesPrefix(t *testing.T) {
 	h := Header{"a", 1, 1}
 	want := journalEntry(h, OpenReplica("x"))
 	got := h.AppendEntry([]byte("before"), 1, AppendChange(nil, new(OpenReplica("x"))))
@@ -104,7 +104,7 @@ func sampleEntries() map[string][]byte {
 	}
 }
 
-// TestCorruptEntries: every truncation and every single flipped bit is noticed.
+// Every truncation and every single-bit flip must be detected.
 func TestCorruptEntries(t *testing.T) {
 	for name, data := range sampleEntries() {
 		r := New()
@@ -131,8 +131,8 @@ func TestCorruptEntries(t *testing.T) {
 	}
 }
 
-// TestCutShort: an entry that was written too short, with the right checksum, is malformed.
-func TestCutShort(t *testing.T) {
+// A truncated entry with a valid checksum is malformed.
+func TestTruncatedEntries(t *testing.T) {
 	for name, data := range sampleEntries() {
 		body := data[:len(data)-crcLength]
 		for n := 2; n < len(body); n++ {
@@ -144,7 +144,7 @@ func TestCutShort(t *testing.T) {
 	}
 }
 
-// TestTooNew: an entry of a newer version is an error of Apply, and changes nothing.
+// An entry from a newer version makes Apply fail and changes nothing.
 func TestTooNew(t *testing.T) {
 	tests := map[string][]byte{
 		"version 0":               seal([]byte{0, originLeader, 0}),
@@ -171,7 +171,7 @@ func TestTooNew(t *testing.T) {
 	}
 }
 
-// malformed applies an entry after some others, and checks in every format that it is refused as a whole.
+// malformed checks in every format that an entry is rejected as a whole.
 func malformed(t *testing.T, name string, data []byte) {
 	t.Helper()
 	for format := range uint64(MaxFormat + 1) {
@@ -196,13 +196,13 @@ func malformedAt(t *testing.T, name string, format uint64, data []byte) {
 	case string(after.Topics()) != `{"topics":["t"]}`:
 		t.Errorf("%s: topics %s", name, after.Topics())
 	}
-	// The journal continues after it.
+	// The journal can continue after the rejected entry.
 	if err := a.result(CreateTopic("next")); err != nil {
 		t.Errorf("%s: next change: %v", name, err)
 	}
 }
 
-// TestMalformed: each entry begins with a valid change, which must not be applied.
+// Each entry here starts with a valid change, which must not be applied either.
 func TestMalformed(t *testing.T) {
 	h := Header{"a", 1, 4}
 	good := AppendChange(nil, new(CreateTopic("good")))
@@ -243,11 +243,10 @@ func TestMaxBatch(t *testing.T) {
 	a := l.journal("a")
 	changes := slices.Repeat([]Change{CreateTopic("t")}, MaxBatch)
 	if o := a.send(changes...); o.First != 2 || o.Last != MaxBatch+1 {
-		t.Fatalf("new are %d to %d", o.First, o.Last)
+		t.Fatalf("new changes are %d to %d", o.First, o.Last)
 	}
 }
 
-// TestMaxEntryBytes: see the comment at MaxEntryBytes.
 func TestMaxEntryBytes(t *testing.T) {
 	entryOf := func(size int) []byte {
 		var changes []Change
@@ -271,8 +270,8 @@ func TestMaxEntryBytes(t *testing.T) {
 	}
 }
 
-// TestGreatestInfo: an info with the longest allowed texts fits into an entry.
-func TestGreatestInfo(t *testing.T) {
+// An OpenSession with the longest allowed strings must fit into an entry.
+func TestLargestInfoFits(t *testing.T) {
 	text := strings.Repeat("x", maxText)
 	info := ProducerInfo{text, text, text, 1, 1, text, text, text}
 	if data := journalEntry(Header{strings.Repeat("i", maxID), 1 << 63, 1 << 63},
@@ -281,7 +280,7 @@ func TestGreatestInfo(t *testing.T) {
 	}
 }
 
-// TestCheckChange: CheckChange accepts exactly the changes that are valid in an entry.
+// CheckChange accepts exactly the changes that are valid in an entry.
 func TestCheckChange(t *testing.T) {
 	for _, s := range sampleChanges() {
 		encoded := AppendChange(nil, &s.change)
@@ -306,7 +305,7 @@ func TestCheckChange(t *testing.T) {
 	}
 }
 
-// TestCheckEntryIgnoresChanges: CheckEntry checks only version, origin and checksum.
+// CheckEntry verifies only the version, origin and checksum.
 func TestCheckEntryIgnoresChanges(t *testing.T) {
 	if err := CheckEntry(EncodeCommands(Change{Kind: 200})); err != nil {
 		t.Fatal(err)
@@ -319,7 +318,7 @@ func TestCheckEntryIgnoresChanges(t *testing.T) {
 	}
 }
 
-// TestDecoderNumbers: the decoder reads what encoding/binary writes.
+// The decoder must read what encoding/binary writes.
 func TestDecoderNumbers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		u, i := rapid.Uint64().Draw(t, "unsigned"), rapid.Int().Draw(t, "signed")

@@ -2,7 +2,8 @@ package fsm
 
 import "testing"
 
-// Scenarios of ephemeral names (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go, UNREGISTER).
+// These tests cover nsqlookupd's rules for ephemeral names (nsqio/nsq,
+// nsqlookupd/lookup_protocol_v1.go, UNREGISTER).
 
 func TestEphemeralChannel(t *testing.T) {
 	l := newTape(t)
@@ -16,7 +17,7 @@ func TestEphemeralChannel(t *testing.T) {
 	wantProducers(t, l.r, "t", "h1 h2")
 }
 
-// TestEphemeralChannelWithoutNsqd: an UNREGISTER by an nsqd that never had the channel deletes it.
+// UNREGISTER deletes an unheld ephemeral channel even if the nsqd never registered it.
 func TestEphemeralChannelWithoutNsqd(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -27,7 +28,7 @@ func TestEphemeralChannelWithoutNsqd(t *testing.T) {
 	wantBody(t, l.r.State().Topics(), `{"topics":["t","t2"]}`)
 }
 
-// TestEphemeralTopic: the channels outlive the topic, as in nsqlookupd, and belong to it when it is created again.
+// As in nsqlookupd, channels outlive an ephemeral topic and reappear when it is recreated.
 func TestEphemeralTopic(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -41,14 +42,14 @@ func TestEphemeralTopic(t *testing.T) {
 	wantBody(t, l.r.State().Channels("e#ephemeral"), `{"channels":["c","x#ephemeral"]}`)
 	wantBody(t, l.r.State().Channels(AllTopics), `{"channels":["c","x#ephemeral"]}`)
 	if _, ok := l.r.State().Lookup(AllTopics); ok {
-		t.Fatal("a lookup of all topics when there is none")
+		t.Fatal("the wildcard lookup succeeded without topics")
 	}
 	a.send(Unregister(s2, "e#ephemeral", "x#ephemeral"), Register(s1, "e#ephemeral", ""))
 	wantBody(t, l.r.State().Channels("e#ephemeral"), `{"channels":["c"]}`)
 	wantProducers(t, l.r, "e#ephemeral", "h1")
 }
 
-// TestEphemeralTopicsChannelsAreDeleted: the record of a deleted topic ends with its last channel.
+// The record of a deleted topic is removed with its last channel.
 func TestEphemeralTopicsChannelsAreDeleted(t *testing.T) {
 	for _, end := range []Change{DeleteTopic("e#ephemeral"), DeleteTopic(AllTopics),
 		DeleteChannel("e#ephemeral", "c")} {
@@ -63,7 +64,7 @@ func TestEphemeralTopicsChannelsAreDeleted(t *testing.T) {
 	}
 }
 
-// TestDisconnectRemovesNothing: neither a disconnect nor the loss of a replica deletes topics, not even ephemeral ones.
+// Neither a disconnect nor the loss of a replica deletes topics, even ephemeral ones.
 func TestDisconnectRemovesNothing(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")

@@ -3,16 +3,16 @@ package fsm
 // EventKind identifies an effect of an entry that the rest of the program acts on.
 type EventKind uint8
 
-// The kinds of events.
+// Event kinds. The comments list the Event fields that each kind sets.
 const (
 	TombstoneSet    EventKind = 1 + iota // ID, Topic, Producer
 	TombstoneGone                        // ID, Topic, Producer
-	SessionDropped                       // Session; its replica has not closed it
+	SessionDropped                       // Session, which its replica did not close
 	ReplicaOpened                        // Replica, Incarnation
 	ReplicaLost                          // Replica, Incarnation
 	ReplicaFound                         // Replica, Incarnation
-	Diverged                             // ID is an index; Have is the fingerprint here, Want the leader's
-	FormatRaised                         // ID is the format now in force
+	Diverged                             // ID (an index), Have (local fingerprint), Want (the leader's)
+	FormatRaised                         // ID (the new format)
 	ResyncRequested                      // no fields; see Resync
 )
 

@@ -34,8 +34,8 @@ func (f Fingerprint) minus(o Fingerprint) Fingerprint {
 	return Fingerprint{hi, lo}
 }
 
-// The elements of a fingerprint. The hash of an element covers its kind, its numbers and its
-// length-prefixed strings, so that different elements never have the same bytes.
+// Element types. An element's hash covers its type, its numbers and its length-prefixed strings, so
+// two different elements never hash the same bytes.
 const (
 	elementTopic uint8 = 1 + iota
 	elementChannel
@@ -49,14 +49,14 @@ const (
 	elementDrained
 )
 
-// hasher computes the hashes of elements without allocating. The zero value is ready.
+// hasher hashes elements without allocating. The zero value is ready to use.
 type hasher struct{ buf []byte }
 
-// start returns the buffer with the element's kind. What follows is encoded as in snapshots.
+// start begins an element in the scratch buffer. The fields that follow use the snapshot encoding.
 func (h *hasher) start(element uint8) []byte { return append(h.buf[:0], element) }
 
 func (h *hasher) sum(b []byte) Fingerprint {
-	h.buf = b // for the next element
+	h.buf = b // Keep the grown buffer.
 	s := xxh3.Hash128(b)
 	return Fingerprint{hi: s.Hi, lo: s.Lo}
 }
@@ -71,7 +71,8 @@ func (h *hasher) channel(topic, name string) Fingerprint {
 
 func (h *hasher) session(s *session) Fingerprint {
 	version := byte(snapshotVersion)
-	if s.since > 0 { // not in format 0, because hashes are then those of release 0.1.0
+	// since is always 0 in format 0, where the hash must match release 0.1.0.
+	if s.since > 0 {
 		version = historyVersion
 	}
 	return h.sum(appendSession(h.start(elementSession), s, version))
@@ -105,7 +106,8 @@ func (h *hasher) serial(n uint64) Fingerprint {
 	return h.sum(binary.AppendUvarint(h.start(elementSerial), n))
 }
 
-// format returns the hash of the format in force. It is zero for format 0, because release 0.1.0 has no formats.
+// format returns the hash of the entry format. Format 0 hashes to zero, because release 0.1.0 does
+// not include a format in its fingerprint.
 func (h *hasher) format(n uint64) Fingerprint {
 	if n == 0 {
 		return Fingerprint{}

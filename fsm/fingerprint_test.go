@@ -6,8 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestElementsDiffer: a difference in any field gives another hash, and elements of different kinds or names never
-// have the same hash.
+// Changing any field changes an element's hash, and elements of different types never collide.
 func TestElementsDiffer(t *testing.T) {
 	var h hasher
 	info := ProducerInfo{"r", "h", "b", 1, 2, "v", "z", "g"}
@@ -54,13 +53,13 @@ func TestElementsDiffer(t *testing.T) {
 		"registry's next serial": h.serial(2),
 	} {
 		if other, ok := seen[f]; ok {
-			t.Errorf("%s and %s have one hash", name, other)
+			t.Errorf("%s and %s have the same hash", name, other)
 		}
 		seen[f] = name
 	}
 }
 
-// TestFingerprintArithmetic: hashes can be added and subtracted in any order.
+// Hashes can be added and subtracted in any order.
 func TestFingerprintArithmetic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(name string) Fingerprint {
@@ -79,7 +78,7 @@ func TestFingerprintArithmetic(t *testing.T) {
 		t.Fatal("no carry")
 	}
 	if one := (Fingerprint{0, 1}); one.plus(one) == (Fingerprint{}) {
-		t.Fatal("an element twice is none")
+		t.Fatal("adding an element twice cancels it")
 	}
 }
 

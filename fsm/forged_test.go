@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// The snapshots in this file have a correct fingerprint, but no registry has written them. Restore must refuse those
-// that would cause errors later.
+// The snapshots in this file have valid fingerprints but could not have been written by a registry.
+// Restore must reject the ones that would cause errors later.
 
-// forge returns the snapshot of a modified state.
+// forge returns a snapshot of the sample state after tamper has modified it.
 func forge(t *testing.T, tamper func(*State)) []byte {
 	return forged(t, sampleRegistry(t), tamper)
 }
@@ -27,7 +27,7 @@ func (s *State) replaceSerial(serial uint64) {
 	s.serial = serial
 }
 
-// editSession replaces the newest session for which pick is true by a modified copy.
+// editSession replaces the newest session that satisfies pick with an edited copy.
 func (s *State) editSession(pick func(*session) bool, edit func(*session)) {
 	var h hasher
 	s.producers = s.producers.Copy()
@@ -72,7 +72,7 @@ func TestForgedSnapshots(t *testing.T) {
 				s.fingerprint = s.fingerprint.minus(h.tombstone("t", old)).plus(h.tombstone("t", t.tombstones[0]))
 			})
 		},
-		// 0 means none.
+		// ID 0 is reserved for "no tombstone".
 		"tombstone's id 0": func(s *State) {
 			s.editTopic("t", func(t *topic) {
 				old := t.tombstones[0]
@@ -80,7 +80,7 @@ func TestForgedSnapshots(t *testing.T) {
 				s.fingerprint = s.fingerprint.minus(h.tombstone("t", old)).plus(h.tombstone("t", t.tombstones[0]))
 			})
 		},
-		// It would never end.
+		// No replica could ever end this session.
 		"session of an unknown replica": func(s *State) {
 			s.fingerprint = s.fingerprint.minus(h.replica(s.replicas[0]))
 			s.replicas = s.replicas[1:]
@@ -105,9 +105,9 @@ func TestForgedFormats(t *testing.T) {
 		want   error // nil if it is valid
 	}{
 		"as it is": {func(*State) {}, nil},
-		// An orphan that was one before the format rose.
+		// This session was orphaned before the format was raised.
 		"lost in format 0": {func(s *State) { s.editSession(lost, func(o *session) { o.since = 0 }) }, nil},
-		// A later entry would have made it an orphan.
+		// The entry that orphaned this session would be newer than the snapshot.
 		"orphan since an index to come": {func(s *State) {
 			s.editSession(lost, func(o *session) { o.since = s.index + 1 })
 		}, ErrCorrupt},
@@ -115,7 +115,7 @@ func TestForgedFormats(t *testing.T) {
 			s.editSession(lost, func(o *session) { o.since = s.index })
 		}, nil},
 		"live since an index": {func(s *State) { s.editSession(live, func(o *session) { o.since = 1 }) }, ErrCorrupt},
-		// Its hash would be that of a session that is not detached.
+		// In format 0 the hash cannot tell a detached session from an attached one.
 		"detached in format 0": {func(s *State) {
 			s.editSession(detached, func(o *session) { o.since = 0 })
 		}, ErrCorrupt},
@@ -133,7 +133,7 @@ func TestForgedFormats(t *testing.T) {
 			}
 		})
 	}
-	// Version 2 requires a format.
+	// Snapshot version 2 requires a format above 0.
 	parts := frames(t, snapshot(t, New().State()))
 	parts[0] = append([]byte(snapshotMagic), historyVersion)
 	parts[1] = append(slices.Clone(parts[1]), 0)
@@ -142,7 +142,7 @@ func TestForgedFormats(t *testing.T) {
 	}
 }
 
-// TestForgedLast: a journal at the largest possible number causes no panic.
+// A journal at the largest possible change number must not cause a panic.
 func TestForgedLast(t *testing.T) {
 	var h hasher
 	for _, last := range []uint64{1<<63 - 1, 1 << 63, 1<<64 - 2, 1<<64 - 1} {
@@ -162,8 +162,8 @@ func TestForgedLast(t *testing.T) {
 	}
 }
 
-// TestForgedTopicOfNothing: a snapshot must not contain a deleted topic without channels.
-func TestForgedTopicOfNothing(t *testing.T) {
+// A snapshot must not contain a deleted topic without channels.
+func TestForgedEmptyDeletedTopic(t *testing.T) {
 	snap := forge(t, func(s *State) {
 		s.topics = s.topics.Copy()
 		s.topics.Set("nothing", &topic{name: "nothing", modified: 1})

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// fingerprintOf returns the fingerprint of a state, computed as in a restore.
+// fingerprintOf recomputes a state's fingerprint from its contents, as Restore does.
 func fingerprintOf(s *State) Fingerprint {
 	var h hasher
 	sum := h.serial(s.serial).plus(h.format(s.format))
@@ -41,7 +41,7 @@ func fingerprintOf(s *State) Fingerprint {
 // swap swaps the first two elements.
 func swap[T any](all []T) { all[0], all[1] = all[1], all[0] }
 
-// twice replaces the second element by the first one.
+// twice returns a copy of all with the first element duplicated.
 func twice[T any](all []T) []T { return slices.Insert(slices.Clone(all), 1, all[0]) }
 
 // editIdentity modifies the identity of the state's newest session, which must have no topic.
@@ -56,8 +56,8 @@ func (s *State) editIdentity(edit func(*identity)) {
 	s.producers.Set(&producer{p.key, append(slices.Clone(p.sessions[:len(p.sessions)-1]), &next)})
 }
 
-// TestForgedOrder: binary search fails in a list that is out of order or has duplicates. The fingerprint does not
-// detect that, because it is a sum.
+// Binary search needs sorted lists without duplicates. The fingerprint is a sum and cannot detect a
+// wrong order, so Restore has to check it.
 func TestForgedOrder(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
@@ -87,7 +87,7 @@ func TestForgedOrder(t *testing.T) {
 		}),
 		"tombstones":        edit(func(t *topic) { swap(t.tombstones) }),
 		"a tombstone twice": edit(func(t *topic) { t.tombstones = twice(t.tombstones) }),
-		// It would outlive the producer, and hide it when it registers again.
+		// This tombstone would hide the producer as soon as it registered the topic.
 		"tombstone of nobody": edit(func(t *topic) { t.tombstones[1].producer = ProducerKey{"h3", 4150} }),
 		"":                    func(*State) {}, // valid
 	} {
@@ -100,14 +100,14 @@ func TestForgedOrder(t *testing.T) {
 	}
 }
 
-// TestForgedOrderOfSessions: the order matters, because a topic refers to sessions by their position.
+// The order of sessions matters, because topics refer to them by position.
 func TestForgedOrderOfSessions(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	a.identify(nsqd("h1"))
 	a.identify(nsqd("h2"))
 	parts := frames(t, snapshot(t, l.r.State()))
-	swap(parts[3:]) // after the magic, the header and the replica
+	swap(parts[3:]) // Skip the magic, the header and the replica.
 	if err := New().Restore(bytes.NewReader(join(parts))); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("restored with %v", err)
 	}

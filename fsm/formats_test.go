@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// newerEntries returns entries that need format 1, most after a change that needs none.
+// newerEntries returns entries that require format 1. Most of them start with a change from format
+// 0.
 func newerEntries(h Header) map[string][]byte {
 	return map[string][]byte{
 		"Detach":         journalEntry(h, CreateTopic("good"), Detach(2)),
@@ -18,9 +19,9 @@ func newerEntries(h Header) map[string][]byte {
 	}
 }
 
-// TestFormatNotInForce: every replica that can read an entry refuses all of it if its format is not
-// in force. Leaders never propose such an entry.
-func TestFormatNotInForce(t *testing.T) {
+// A replica rejects a whole entry if the registry has not reached the entry's format. Leaders never
+// propose such entries.
+func TestEntryAheadOfFormat(t *testing.T) {
 	for name, data := range newerEntries(Header{"a", 1, 4}) {
 		malformedAt(t, name, 0, data)
 	}
@@ -35,8 +36,8 @@ func TestFormatNotInForce(t *testing.T) {
 	}
 }
 
-// TestFormatNeverFalls also checks that a rise is reported as an event.
-func TestFormatNeverFalls(t *testing.T) {
+// The format never decreases, and each increase emits an event.
+func TestFormatNeverDecreases(t *testing.T) {
 	l := newTape(t)
 	zero := l.r.State().Fingerprint()
 	wantEvents(t, l.decide(RaiseFormat(0)))
@@ -56,7 +57,7 @@ func TestFormatNeverFalls(t *testing.T) {
 	}
 }
 
-// TestRestoreReplacesTheFormat: after a restore the format is that of the snapshot.
+// After a restore, the registry has the snapshot's format.
 func TestRestoreReplacesTheFormat(t *testing.T) {
 	snaps := sampleSnapshots(t)
 	for name, format := range map[string]uint64{"format 0": 0, "format 1": 1} {
@@ -72,13 +73,13 @@ func TestRestoreReplacesTheFormat(t *testing.T) {
 		}
 		o := mustApply(t, r, 100, EncodeCommands(ExpireOrphans(OrphanGroup{Replica: "a", Incarnation: 1})))
 		if (o.Err == nil) != (format == 1) {
-			t.Errorf("%s: goes on with %v", name, o.Err)
+			t.Errorf("%s: the next entry returned %v", name, o.Err)
 		}
 	}
 }
 
-// TestVersionOfSnapshots: release 0.1.0 can read snapshots until the format has risen. Then it
-// reports that a newer program has written them.
+// Release 0.1.0 can read our snapshots until the format is raised. After that it reports them as
+// too new.
 func TestVersionOfSnapshots(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -133,7 +134,7 @@ func TestEntryFormat(t *testing.T) {
 	}
 }
 
-// TestCheckBatchKnowsDetach: CheckBatch accepts Detach, and refuses ExpireOrphans and RaiseFormat in a journal.
+// CheckBatch accepts Detach in a journal batch, and rejects ExpireOrphans and RaiseFormat.
 func TestCheckBatchKnowsDetach(t *testing.T) {
 	h := Header{"a", 3, 7}
 	if got, err := CheckBatch(journalEntry(h, Detach(2))); got != h || err != nil {
@@ -146,7 +147,8 @@ func TestCheckBatchKnowsDetach(t *testing.T) {
 	}
 }
 
-// TestDetachForClose: Detach and CloseSession have the same length, so a journal may replace one by the other.
+// Detach and CloseSession differ only in the kind byte, so a journal can convert one to the other
+// in place.
 func TestDetachForClose(t *testing.T) {
 	for _, session := range []uint64{0, 2, 300, 1<<64 - 1} {
 		closing, detach := AppendChange(nil, new(CloseSession(session))), AppendChange(nil, new(Detach(session)))

@@ -17,10 +17,10 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// memoryFor returns a generous limit for the memory that a decoder may allocate for input of that size.
+// memoryFor returns a generous bound on the memory that decoding size bytes may allocate.
 func memoryFor(size int) uint64 { return 4<<20 + 2000*uint64(size) }
 
-// FuzzApply applies arbitrary bytes as an entry, unchanged and with a correct checksum.
+// FuzzApply applies arbitrary bytes as an entry, both as they are and with a valid checksum.
 func FuzzApply(f *testing.F) {
 	for _, data := range sampleEntries() {
 		f.Add(data[:len(data)-crcLength])
@@ -61,27 +61,27 @@ func fuzzApply(t *testing.T, name string, snap, data []byte) {
 			t.Fatalf("%s: apply: %v", name, err)
 		}
 		if r.State() != before {
-			t.Fatalf("%s: a failed apply was published", name)
+			t.Fatalf("%s: a failed apply changed the registry", name)
 		}
 	}
 }
 
-// wantSound checks that a registry restored from the snapshot equals the registry.
+// wantSound checks that the registry survives a snapshot round trip unchanged.
 func wantSound(t *testing.T, r *Registry) {
 	t.Helper()
 	snap := snapshot(t, r.State())
 	again := restored(t, snap)
 	topics := append([]string{""}, sampleTopics...)
 	if d := ask(again.State(), topics).diff(ask(r.State(), topics)); d != "" {
-		t.Fatalf("restored says something else: %s", d)
+		t.Fatalf("the restored registry differs: %s", d)
 	}
 	if !bytes.Equal(snapshot(t, again.State()), snap) {
-		t.Fatal("restored has another snapshot")
+		t.Fatal("the restored registry writes a different snapshot")
 	}
 }
 
-// FuzzRestore restores arbitrary bytes, unchanged and with a correct fingerprint. It applies further entries to each
-// registry that was accepted.
+// FuzzRestore restores arbitrary bytes, both as they are and with a valid fingerprint, and applies
+// further entries to every registry that it accepts.
 func FuzzRestore(f *testing.F) {
 	f.Add(snapshot(f, New().State()))
 	for _, snap := range sampleSnapshots(f) {
@@ -97,20 +97,21 @@ func FuzzRestore(f *testing.F) {
 			}
 			if err == nil {
 				wantSound(t, r)
-				goOn(t, r)
+				exercise(t, r)
 				continue
 			}
 			if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrTooNew) {
 				t.Fatalf("restore: %v", err)
 			}
 			if r.State() != before {
-				t.Fatal("a failed restore was published")
+				t.Fatal("a failed restore changed the registry")
 			}
 		}
 	})
 }
 
-// FuzzRestoreMutated does the same as FuzzRestore with snapshots that differ from a valid one in only one place.
+// FuzzRestoreMutated is like FuzzRestore for snapshots that differ from a valid one in a single
+// place.
 func FuzzRestoreMutated(f *testing.F) {
 	valid := sampleSnapshots(f)
 	f.Add(uint16(30), uint16(1), []byte{0xff}, true)
@@ -127,12 +128,12 @@ func FuzzRestoreMutated(f *testing.F) {
 		r := New()
 		if err := r.Restore(bytes.NewReader(refingerprint(join(parts)))); err == nil {
 			wantSound(t, r)
-			goOn(t, r)
+			exercise(t, r)
 		}
 	})
 }
 
-// refingerprint returns the snapshot with a correct fingerprint, if the snapshot can be read.
+// refingerprint returns the snapshot with its fingerprint corrected, if it is otherwise readable.
 func refingerprint(snap []byte) []byte {
 	b := &builder{r: newRegistry(), frames: frameReader{r: bufio.NewReader(bytes.NewReader(snap))}}
 	h, _ := b.build()
@@ -143,11 +144,11 @@ func refingerprint(snap []byte) []byte {
 	return bytes.Replace(snap, old, right, 1)
 }
 
-// goOn applies entries that affect every element of the registry.
-func goOn(t *testing.T, r *Registry) {
+// exercise applies entries that touch every element of the registry.
+func exercise(t *testing.T, r *Registry) {
 	t.Helper()
 	first := r.State()
-	if first.Index() > 1<<62 { // no log is so long
+	if first.Index() > 1<<62 { // No real log gets this long.
 		return
 	}
 	want := ask(restored(t, snapshot(t, first)).State(), sampleTopics)

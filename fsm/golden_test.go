@@ -17,7 +17,7 @@ const goldenFile = "testdata/golden.txt"
 // lastKind is the kind with the highest number.
 const lastKind = KindUndrain
 
-// sampleChange returns a change of the kind, with all fields of the kind set.
+// sampleChange is a named change with every field of its kind set.
 type sampleChange struct {
 	name   string
 	change Change
@@ -71,7 +71,7 @@ func sampleRegistry(t testing.TB) *Registry {
 	a, b := l.journal("a"), l.journal("b")
 	gone := b.identify(nsqd("h2"))
 	b.send(Register(gone, "t", "c"), Register(gone, "only", ""))
-	b.restart() // its sessions are orphans now
+	b.restart() // This orphans b's sessions.
 	s, again := a.identify(nsqd("h1")), a.identify(ProducerInfo{
 		BroadcastAddress: "h1",
 		TCPPort:          4150,
@@ -87,7 +87,7 @@ func sampleRegistry(t testing.TB) *Registry {
 	return l.r
 }
 
-// sampleFormat1 returns the sampleRegistry after its format has risen, with orphans of each origin.
+// sampleFormat1 returns sampleRegistry raised to format 1, with every type of orphan.
 func sampleFormat1(t testing.TB) *Registry {
 	l := &tape{t: t, r: sampleRegistry(t)}
 	l.index = l.r.State().Index()
@@ -101,7 +101,7 @@ func sampleFormat1(t testing.TB) *Registry {
 	return l.r
 }
 
-// sampleDrained returns the sampleFormat1 in format 2, with drained nsqds.
+// sampleDrained returns sampleFormat1 raised to format 2, with drained nsqds.
 func sampleDrained(t testing.TB) *Registry {
 	l := &tape{t: t, r: sampleFormat1(t)}
 	l.index = l.r.State().Index()
@@ -112,7 +112,8 @@ func sampleDrained(t testing.TB) *Registry {
 	return l.r
 }
 
-// golden returns by name the bytes that must never change, because existing logs and snapshots contain them.
+// golden returns the named encodings that must never change, because existing logs and snapshots
+// contain them.
 func golden(t testing.TB) []string {
 	var lines []string
 	line := func(name string, b []byte) { lines = append(lines, fmt.Sprintf("%s: %x", name, b)) }
@@ -151,7 +152,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// TestGoldenIsRead reads the bytes of the file, not those that this version writes.
+// TestGoldenIsRead decodes the stored bytes rather than the bytes that this version writes.
 func TestGoldenIsRead(t *testing.T) {
 	file, err := os.ReadFile(goldenFile)
 	if err != nil {

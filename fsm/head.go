@@ -5,30 +5,33 @@ import (
 	"strings"
 )
 
-// Head describes the registry after one log entry, without its topics and producers. It never changes. To get one with
-// Registry.Head costs nothing, while State may have to copy what has changed.
+// Head is an immutable summary of the registry after one log entry, without topics and producers.
+// Registry.Head is a single atomic load, whereas Registry.State may have to copy recent changes.
 type Head struct {
 	index       uint64
 	format      uint64
 	fingerprint Fingerprint
 	counts      Counts
-	replicas    []Replica // sorted by id; shared between heads, so Last may be outdated unless Lost
-	live        []Replica // the current records of the replicas that are not lost, sorted by id
-	drained     []Drained // sorted by producer
+	// replicas is sorted by ID and shared between heads, so Last may be stale in any record that is
+	// not Lost.
+	replicas []Replica
+	// live holds the up-to-date records of the replicas that are not lost, sorted by ID.
+	live    []Replica
+	drained []Drained // sorted by producer
 }
 
-// Counts holds the numbers of the registry's elements.
+// Counts holds the number of elements of each type in the registry.
 type Counts struct {
 	Topics     int
 	Channels   int
 	Producers  int
-	Sessions   int // without orphans
+	Sessions   int // excluding orphans
 	Orphans    int
 	Tombstones int
 }
 
-// roster lets heads share the records of lost replicas, of which there is one for every replica that
-// was ever replaced. It is reset whenever a replica is added, lost or found.
+// roster lets heads share the records of lost replicas, which accumulate as replicas are replaced.
+// It is reset whenever a replica is added, lost or found.
 type roster struct {
 	// all is an immutable copy of the registry's records, or nil after a reset.
 	all []Replica
@@ -65,16 +68,17 @@ func (r *Registry) newHead() *Head {
 // Index returns the index of the last entry.
 func (h *Head) Index() uint64 { return h.index }
 
-// Format returns the format of log entries that is in force. Entries with a kind of a newer one are refused.
+// Format returns the current entry format. Entries that contain a kind from a newer format are
+// rejected.
 func (h *Head) Format() uint64 { return h.format }
 
 // Fingerprint returns the fingerprint of the whole registry.
 func (h *Head) Fingerprint() Fingerprint { return h.fingerprint }
 
-// Counts returns the numbers of the registry's elements.
+// Counts returns the number of elements of each type.
 func (h *Head) Counts() Counts { return h.counts }
 
-// Replicas returns the records of all replicas that were ever in the cluster, sorted by id.
+// Replicas returns the records of all current and former replicas, sorted by ID.
 func (h *Head) Replicas() []Replica {
 	all := slices.Clone(h.replicas)
 	for _, rep := range h.live {
@@ -84,10 +88,11 @@ func (h *Head) Replicas() []Replica {
 	return all
 }
 
-// Drained returns the drained nsqds, also those that are not connected, sorted by producer. Do not modify the slice.
+// Drained returns the drained nsqds, connected or not, sorted by producer. The caller must not
+// modify the slice.
 func (h *Head) Drained() []Drained { return h.drained }
 
-// Replica returns the record of the replica with that id, or false if there is none.
+// Replica returns the record of the replica with the given ID, or false if there is none.
 func (h *Head) Replica(id string) (Replica, bool) {
 	if i, live := findReplica(h.live, id); live {
 		return h.live[i], true

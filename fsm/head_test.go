@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// The registry keeps a record of every replica that was ever replaced. Entries must not pay for them.
+// The registry keeps a record of every replica that was ever replaced. The cost of an entry must
+// not grow with those records.
 func TestLostReplicasDoNotSlowDownEntries(t *testing.T) {
 	l := newTape(t)
 	for i := range 1000 {

@@ -23,7 +23,7 @@ func journalEntry(h Header, changes ...Change) []byte {
 // seal appends the checksum to the bytes of an entry.
 func seal(body []byte) []byte { return appendCRC(slices.Clone(body), 0) }
 
-// tape applies entries to a registry, at one index after another.
+// tape applies entries to a registry at consecutive indexes.
 type tape struct {
 	t     testing.TB
 	r     *Registry
@@ -32,7 +32,7 @@ type tape struct {
 
 func newTape(t testing.TB) *tape { return &tape{t: t, r: New()} }
 
-// apply applies an entry, which this version must be able to read.
+// apply applies an entry and fails the test if Apply returns an error.
 func (l *tape) apply(data []byte) *Outcome {
 	l.t.Helper()
 	l.index++
@@ -43,12 +43,12 @@ func (l *tape) apply(data []byte) *Outcome {
 	return o
 }
 
-// decide applies commands of the leader and returns the events.
+// decide applies leader commands and returns the events.
 func (l *tape) decide(changes ...Change) []Event {
 	l.t.Helper()
 	o := l.apply(EncodeCommands(changes...))
 	if o.Err != nil {
-		l.t.Fatalf("entry %d: refused: %v", l.index, o.Err)
+		l.t.Fatalf("entry %d: rejected: %v", l.index, o.Err)
 	}
 	return slices.Clone(o.Events)
 }
@@ -67,7 +67,7 @@ func (l *tape) journal(id string) *journal {
 	return j
 }
 
-// restart begins the replica's next incarnation and returns the events.
+// restart starts the replica's next incarnation and returns the events.
 func (j *journal) restart() []Event {
 	j.t.Helper()
 	j.Incarnation++
@@ -75,12 +75,12 @@ func (j *journal) restart() []Event {
 	return slices.Clone(j.send(OpenReplica("name of " + j.Replica)).Events)
 }
 
-// send applies the next changes of the journal, none of which may fail.
+// send applies the journal's next changes and fails the test if any is rejected.
 func (j *journal) send(changes ...Change) *Outcome {
 	j.t.Helper()
 	o := j.apply(journalEntry(j.Header, changes...))
 	if o.Err != nil || o.Results != nil {
-		j.t.Fatalf("entry %d: refused: %v, results %v", j.index, o.Err, o.Results)
+		j.t.Fatalf("entry %d: rejected: %v, results %v", j.index, o.Err, o.Results)
 	}
 	j.First += uint64(len(changes))
 	return o
@@ -91,7 +91,7 @@ func (j *journal) result(c Change) error {
 	j.t.Helper()
 	o := j.apply(journalEntry(j.Header, c))
 	if o.Err != nil {
-		j.t.Fatalf("entry %d: refused: %v", j.index, o.Err)
+		j.t.Fatalf("entry %d: rejected: %v", j.index, o.Err)
 	}
 	j.First++
 	return o.Result(o.Last)
@@ -186,10 +186,10 @@ func restored(t interface{ Fatalf(string, ...any) }, snap []byte) *Registry {
 	return r
 }
 
-// answers holds all answers of a state, by the request.
+// answers maps each request to the response of a state.
 type answers map[string]string
 
-// diff returns a description of the differences between a and want, or "".
+// diff describes the first difference between a and want, or returns "".
 func (a answers) diff(want answers) string {
 	for _, asked := range sortedKeys(want) {
 		if a[asked] != want[asked] {
@@ -204,7 +204,7 @@ func (a answers) diff(want answers) string {
 	return ""
 }
 
-// ask returns all answers of a state. topics are the names to look up.
+// ask returns the responses to all reads of a state. topics are the names to look up.
 func ask(s *State, topics []string) answers {
 	a := answers{
 		"topics":  string(s.Topics()),
@@ -240,7 +240,7 @@ func ask(s *State, topics []string) answers {
 	return a
 }
 
-// groupTexts returns the groups as texts, in their order.
+// groupTexts formats orphan groups for comparison.
 func groupTexts(groups []OrphanGroup) string {
 	var texts []string
 	for _, g := range groups {
@@ -249,14 +249,14 @@ func groupTexts(groups []OrphanGroup) string {
 	return strings.Join(texts, " ")
 }
 
-// isRefusal reports whether an error refuses a batch because of its position in the journal.
+// isRefusal reports whether err rejects a batch because of its position in the journal.
 func isRefusal(err error) bool {
 	var gap *GapError
 	var old *IncarnationError
 	return errors.Is(err, ErrNotOpen) || errors.As(err, &gap) || errors.As(err, &old)
 }
 
-// manyNames yields so many names of topics, in an order that is not theirs.
+// manyNames yields n topic names in unsorted order.
 func manyNames(n int) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for i := range n {

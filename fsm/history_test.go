@@ -1,345 +1,172 @@
 package fsm
 
 import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"os"
 	"slices"
+	"strings"
+	"testing"
 
-	"pgregory.net/rapid"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// world draws random histories, and applies them to a registry and to a model.
-type world struct {
-	r       *Registry
-	m       *model
-	index   uint64
-	lives   map[string]*life
-	sent    []batch  // every delivered batch, also refused ones
-	entries []logged // the log
-	outcome modelOutcome
-	last    *Outcome // of the last entry, nil after a restore
+// notesOf formats the history with one record per line, without indexes and times.
+func notesOf(r *Registry, f history.Filter) []string {
+	var lines []string
+	for _, n := range r.State().History(f) {
+		line := n.Kind.String()
+		for _, text := range []string{n.Topic, n.Channel, n.Producer.String()} {
+			if text != "" {
+				line += " " + text
+			}
+		}
+		if n.Unlisted {
+			line += " unlisted"
+		}
+		line += " via " + strings.TrimPrefix(n.Replica, "name of ")
+		if n.Address != "" {
+			line += " from " + n.Address
+		}
+		if n.Caller != "" {
+			line += " by " + n.Caller
+		}
+		lines = append(lines, line)
+	}
+	return lines
 }
 
-// life is one incarnation of a replica, from the replica's point of view.
-type life struct {
-	incarnation uint64
-	changes     []Change
-}
-
-type batch struct {
-	Header
-	changes []Change
-}
-
-type logged struct {
-	index uint64
-	data  []byte
-}
-
-func newWorld() *world {
-	w := &world{r: New(), m: newModel(), lives: map[string]*life{}}
-	w.m.points[0] = w.r.State().Fingerprint()
-	return w
-}
-
-// actions are the steps of a history.
-func (w *world) actions() map[string]func(*rapid.T) {
-	return map[string]func(*rapid.T){
-		"batch":      w.next,
-		"more":       w.next, // twice as likely
-		"again":      w.again,
-		"overlap":    w.overlap,
-		"gap":        w.gap,
-		"reopen":     w.reopen,
-		"not open":   w.notOpen,
-		"misplaced":  w.misplaced,
-		"decide":     w.decide,
-		"checkpoint": w.checkpoint,
-		"too early":  w.tooEarly,
-		"raise":      w.raise,
+func wantNotes(t *testing.T, r *Registry, want ...string) {
+	t.Helper()
+	if got := notesOf(r, history.Filter{}); !slices.Equal(got, want) {
+		t.Errorf("the history is\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
-// begin begins the next entry.
-func (w *world) begin(t *rapid.T) {
-	w.index += uint64(rapid.IntRange(1, 2).Draw(t, "index step")) // because Raft itself also writes entries
-	w.m.index, w.m.events = w.index, nil
+func TestHistoryOfTopics(t *testing.T) {
+	l := newTape(t)
+	l.decide(RaiseFormat(1))
+	a := l.journal("a")
+	s := a.identify(nsqd("h1"))
+	by := Requester{"10.0.0.9", "ci"}
+	a.send(Register(s, "t", "c"), Register(s, "t", "c"), Register(s, "e#ephemeral", ""), CreateTopic("u").AskedBy(by))
+	a.send(Tombstone("t", "h1:4151").AskedBy(by), Unregister(s, "e#ephemeral", ""), Unregister(s, "e#ephemeral", ""),
+		DeleteChannel("t", "c").AskedBy(by), DeleteTopic("t").AskedBy(Requester{Address: "10.0.0.8"}),
+		DeleteTopic("t").AskedBy(by), DeleteTopic(AllTopics))
+	const nsqd = " via a from h1:40000"
+	wantNotes(t, l.r,
+		"replica_started via a",
+		"nsqd_connected h1:4150"+nsqd,
+		"topic_created t h1:4150"+nsqd, "channel_created t c h1:4150"+nsqd, "topic_created e#ephemeral h1:4150"+nsqd,
+		"topic_created u via a from 10.0.0.9 by ci",
+		"tombstoned t h1:4150 via a from 10.0.0.9 by ci",
+		"unregistered e#ephemeral h1:4150"+nsqd, "topic_deleted e#ephemeral h1:4150"+nsqd,
+		"channel_deleted t c via a from 10.0.0.9 by ci",
+		"topic_deleted t via a from 10.0.0.8",
+		"topic_deleted * via a")
 }
 
-// apply applies an entry to the registry.
-func (w *world) apply(t *rapid.T, data []byte) {
-	o, err := w.r.Apply(w.index, data)
+func TestHistoryOfNsqds(t *testing.T) {
+	l := newTape(t)
+	l.decide(RaiseFormat(1))
+	a, b := l.journal("a"), l.journal("b")
+	one, two := a.identify(nsqd("h1")), b.identify(nsqd("h1"))
+	a.send(SetActive(one, false), SetActive(one, false), SetActive(one, true), CloseSession(one))
+	b.send(CloseSession(two))
+	cut := a.identify(nsqd("h2"))
+	a.send(Detach(cut), Detach(cut))
+	l.decide(LoseReplica("b", 1))
+	b.send()
+	l.decide(ExpireOrphans(l.r.State().Orphans()[0]))
+	wantNotes(t, l.r,
+		"replica_started via a", "replica_started via b",
+		"nsqd_connected h1:4150 via a from h1:40000", "nsqd_connected h1:4150 via b from h1:40000",
+		"nsqd_silent h1:4150 via a from h1:40000", "nsqd_heard h1:4150 via a from h1:40000",
+		"nsqd_disconnected h1:4150 via a from h1:40000",
+		"nsqd_disconnected h1:4150 unlisted via b from h1:40000",
+		"nsqd_connected h2:4150 via a from h2:40000",
+		"nsqd_cut h2:4150 via a from h2:40000",
+		"replica_lost via b", "replica_back via b",
+		"nsqd_expired h2:4150 unlisted via a from h2:40000")
+}
+
+// A record carries the index and time of its entry.
+func TestHistoryHasIndexAndTime(t *testing.T) {
+	r := New()
+	if _, err := r.ApplyAt(1_700_000_000_123, 7,
+		journalEntry(Header{"a", 1, 1}, OpenReplica("a"), CreateTopic("t"))); err != nil {
+		t.Fatal(err)
+	}
+	got := r.State().History(history.Filter{Topic: "t"})
+	if len(got) != 1 || got[0].Index != 7 || got[0].Time.UnixMilli() != 1_700_000_000_123 {
+		t.Errorf("the history is %v", got)
+	}
+}
+
+// From format 1 on, snapshots include the history, so a new replica gets the same history as the
+// others.
+func TestSnapshotHasHistory(t *testing.T) {
+	r := sampleRegistry(t)
+	if got := notesOf(restored(t, snapshot(t, r.State())), history.Filter{}); len(got) > 0 {
+		t.Errorf("a snapshot of format 0 has the history %q", got)
+	}
+	r = sampleFormat1(t)
+	from := r.notes.from
+	want := fmt.Sprint(r.State().History(history.Filter{After: from}))
+	again := restored(t, snapshot(t, r.State()))
+	if got := fmt.Sprint(again.State().History(history.Filter{})); got != want || len(want) < 100 {
+		t.Errorf("the restored history is %s, want %s", got, want)
+	}
+}
+
+// Format 1 snapshots that predate the history can still be read.
+func TestSnapshotWithoutHistory(t *testing.T) {
+	text, err := os.ReadFile("testdata/format-1-without-history.txt")
 	if err != nil {
-		t.Fatalf("apply: %v", err)
+		t.Fatal(err)
 	}
-	w.entries = append(w.entries, logged{w.index, data})
-	w.last = o
-	w.m.points[w.index] = w.r.State().Fingerprint()
-}
-
-func (w *world) deliver(t *rapid.T, b batch) {
-	w.sent = append(w.sent, b)
-	w.begin(t)
-	w.outcome = w.m.batch(b.Header, b.changes)
-	w.apply(t, journalEntry(b.Header, b.changes...))
-}
-
-func (w *world) draw(t *rapid.T) (string, *life) {
-	id := rapid.SampledFrom(replicaIDs).Draw(t, "replica")
-	if w.lives[id] == nil {
-		w.lives[id] = &life{incarnation: 1, changes: []Change{OpenReplica("name of " + id)}}
-		w.deliver(t, batch{Header{id, 1, 1}, w.lives[id].changes})
+	raw, err := hex.DecodeString(strings.TrimSpace(string(text)))
+	if err != nil {
+		t.Fatal(err)
 	}
-	return id, w.lives[id]
-}
-
-// next delivers the next changes of a journal.
-func (w *world) next(t *rapid.T) {
-	id, l := w.draw(t)
-	first := len(l.changes)
-	for range rapid.IntRange(0, 6).Draw(t, "changes") {
-		l.changes = append(l.changes, w.change(t, l))
+	r := New()
+	if err := r.Restore(bytes.NewReader(raw)); err != nil {
+		t.Fatal(err)
 	}
-	w.deliver(t, batch{Header{id, l.incarnation, uint64(first + 1)}, slices.Clone(l.changes[first:])})
-}
-
-// again delivers an earlier batch again, of any incarnation.
-func (w *world) again(t *rapid.T) {
-	if len(w.sent) == 0 {
-		t.Skip("nothing sent yet")
+	if got, want := r.State().Fingerprint(), sampleFormat1(t).State().Fingerprint(); got != want {
+		t.Errorf("fingerprint %s, want %s", got, want)
 	}
-	w.deliver(t, rapid.SampledFrom(w.sent).Draw(t, "batch"))
 }
 
-// overlap delivers earlier changes together with new ones.
-func (w *world) overlap(t *rapid.T) {
-	id, l := w.draw(t)
-	from := rapid.IntRange(0, len(l.changes)).Draw(t, "from")
-	for range rapid.IntRange(0, 2).Draw(t, "new") {
-		l.changes = append(l.changes, w.change(t, l))
+// In format 0 the requester is stripped, because release 0.1.0 would stop at it.
+func TestInFormat(t *testing.T) {
+	asked := AppendChange(nil, new(DeleteTopic("t").AskedBy(Requester{strings.Repeat("a", 999), "ci"})))
+	if got, want := InFormat(asked, 0), AppendChange(nil, new(DeleteTopic("t"))); !bytes.Equal(got, want) {
+		t.Errorf("in format 0: %x, want %x", got, want)
 	}
-	w.deliver(t, batch{Header{id, l.incarnation, uint64(from + 1)}, slices.Clone(l.changes[from:])})
-}
-
-// gap delivers a batch that leaves changes out, or has the number 0.
-func (w *world) gap(t *rapid.T) {
-	id, l := w.draw(t)
-	first := rapid.SampledFrom([]uint64{0, uint64(len(l.changes)) + 2, 1<<64 - 1}).Draw(t, "first")
-	w.deliver(t, batch{Header{id, l.incarnation, first}, []Change{w.change(t, l)}})
-}
-
-// reopen begins the next incarnation of a replica.
-func (w *world) reopen(t *rapid.T) {
-	id, l := w.draw(t)
-	l.incarnation += uint64(rapid.IntRange(1, 2).Draw(t, "incarnation step"))
-	l.changes = []Change{OpenReplica(rapid.SampledFrom([]string{"", "new name"}).Draw(t, "name"))}
-	for range rapid.IntRange(0, 3).Draw(t, "changes") {
-		l.changes = append(l.changes, w.change(t, l))
+	if got := InFormat(asked, 1); !bytes.Equal(got, asked) || CheckChange(got) != nil {
+		t.Errorf("in format 1: %x, want %x, which is %v", got, asked, CheckChange(got))
 	}
-	w.deliver(t, batch{Header{id, l.incarnation, 1}, slices.Clone(l.changes)})
-}
-
-// notOpen delivers a batch of an incarnation that has not begun.
-func (w *world) notOpen(t *rapid.T) {
-	id, l := w.draw(t)
-	changes := []Change{CreateTopic("t"), CreateTopic("t2")}
-	first := rapid.Uint64Range(0, 2).Draw(t, "first")
-	n := rapid.IntRange(0, 2).Draw(t, "changes")
-	w.deliver(t, batch{Header{id, l.incarnation + 1, first}, changes[:n]})
-}
-
-// misplaced delivers an OpenReplica that is not its incarnation's first change.
-func (w *world) misplaced(t *rapid.T) {
-	id, l := w.draw(t)
-	first := rapid.SampledFrom([]uint64{1, uint64(len(l.changes) + 1)}).Draw(t, "first")
-	incarnation := l.incarnation + uint64(rapid.IntRange(0, 1).Draw(t, "newer"))
-	w.deliver(t, batch{Header{id, incarnation, first},
-		[]Change{OpenReplica("x"), CreateTopic("t2"), OpenReplica("y")}})
-}
-
-// decide delivers commands of a leader, some of them too late.
-func (w *world) decide(t *rapid.T) {
-	var changes []Change
-	for range rapid.IntRange(0, 3).Draw(t, "commands") {
-		changes = append(changes, w.command(t))
+	if plain := AppendChange(nil, new(CreateTopic("t"))); !bytes.Equal(InFormat(plain, 0), plain) {
+		t.Errorf("a change without a requester became %x", InFormat(plain, 0))
 	}
-	w.rule(t, changes...)
-}
-
-// rule delivers commands.
-func (w *world) rule(t *rapid.T, changes ...Change) {
-	w.begin(t)
-	w.outcome = w.m.rule(changes)
-	w.apply(t, EncodeCommands(changes...))
-}
-
-func (w *world) command(t *rapid.T) Change {
-	id := rapid.SampledFrom(replicaIDs).Draw(t, "of replica")
-	incarnation := rapid.Uint64Range(0, 1).Draw(t, "incarnation")
-	if l := w.lives[id]; l != nil {
-		incarnation += l.incarnation - 1
+	a := newTape(t).journal("a")
+	if o := a.apply(journalEntry(a.Header, CreateTopic("t").AskedBy(Requester{Address: "x"}))); o.Err == nil {
+		t.Error("a requester was accepted in format 0")
 	}
-	switch rapid.IntRange(0, 5).Draw(t, "command") {
-	case 0:
-		return LoseReplica(id, incarnation)
-	case 1:
-		return ExpireReplica(id, incarnation)
-	case 2:
-		if w.m.format > 0 {
-			return ExpireOrphans(w.group(t))
+}
+
+func TestBadRequesters(t *testing.T) {
+	topic := AppendChange(nil, new(CreateTopic("t")))
+	for name, encoded := range map[string][]byte{
+		"empty": slices.Concat([]byte{byte(KindAskedBy), 0, 0}, topic),
+		"twice": slices.Concat([]byte{byte(KindAskedBy), 1, 'a', 0, byte(KindAskedBy), 1, 'a', 0}, topic),
+		"alone": {byte(KindAskedBy), 1, 'a', 0},
+	} {
+		if CheckChange(encoded) == nil {
+			t.Errorf("a requester that is %s is accepted", name)
 		}
 	}
-	if len(w.m.stones) > 0 && rapid.Bool().Draw(t, "known tombstone") {
-		ids := make(map[uint64]stoneKey)
-		for k, id := range w.m.stones {
-			ids[id] = k
-		}
-		known := make([]uint64, 0, len(ids))
-		for id := range ids {
-			known = append(known, id)
-		}
-		slices.Sort(known)
-		id := rapid.SampledFrom(known).Draw(t, "tombstone")
-		return ClearTombstone(ids[id].topic, ids[id].producer, id)
-	}
-	return ClearTombstone(drawTopic(t), drawInfo(t).Producer(), rapid.Uint64Range(0, 8).Draw(t, "id"))
-}
-
-// group draws a group of orphans, or a group that may not exist.
-func (w *world) group(t *rapid.T) OrphanGroup {
-	g := OrphanGroup{Replica: "a", Incarnation: 1}
-	if groups := w.m.groups(); len(groups) > 0 {
-		g = rapid.SampledFrom(groups).Draw(t, "group")
-	}
-	switch rapid.IntRange(0, 7).Draw(t, "other group") {
-	case 0:
-		g.Since = rapid.Uint64Range(0, w.index).Draw(t, "since")
-	case 1:
-		g.Incarnation++
-	}
-	return g
-}
-
-// maybeRaise begins every second history in a format above 0. In the others the format may rise later.
-func (w *world) maybeRaise(t *rapid.T) {
-	if rapid.Bool().Draw(t, "a format from the start") {
-		w.rule(t, RaiseFormat(rapid.Uint64Range(1, MaxFormat).Draw(t, "first format")))
-	}
-}
-
-// raise delivers a RaiseFormat, whose format may be in force already.
-func (w *world) raise(t *rapid.T) {
-	w.rule(t, RaiseFormat(rapid.Uint64Range(0, MaxFormat).Draw(t, "format")))
-}
-
-// tooEarly delivers an entry whose format is not in force.
-func (w *world) tooEarly(t *rapid.T) {
-	if w.m.format == MaxFormat {
-		t.Skip("it is in force")
-	}
-	id, l := w.draw(t)
-	if w.m.format == 1 {
-		early := rapid.SampledFrom([]Change{Drain("h1:4151", "early"), Undrain("h1:4151")}).Draw(t, "of format 2")
-		w.deliver(t, batch{Header{id, l.incarnation, uint64(len(l.changes) + 1)}, []Change{CreateTopic("t2"), early}})
-		return
-	}
-	if rapid.Bool().Draw(t, "of a journal") {
-		w.deliver(t,
-			batch{Header{id, l.incarnation, uint64(len(l.changes) + 1)}, []Change{CreateTopic("t2"), Detach(2)}})
-		return
-	}
-	w.rule(t, LoseReplica(id, l.incarnation), RaiseFormat(1), ExpireOrphans(w.group(t)))
-}
-
-// checkpoint delivers a correct or a wrong fingerprint of some index.
-func (w *world) checkpoint(t *rapid.T) {
-	at := rapid.Uint64Range(0, w.index+2).Draw(t, "at")
-	f, _ := w.m.fingerprintAt(at)
-	if rapid.Bool().Draw(t, "wrong") {
-		f.lo++
-	}
-	w.rule(t, Checkpoint(at, f))
-}
-
-// restore continues with a registry restored from a snapshot, which remembers no older fingerprint.
-func (w *world) restore(t *rapid.T) {
-	w.r = restored(t, snapshot(t, w.r.State()))
-	w.m.points = map[uint64]Fingerprint{w.index: w.r.State().Fingerprint()}
-	w.last = nil
-}
-
-func drawTopic(t *rapid.T) string { return rapid.SampledFrom(topicNames).Draw(t, "topic") }
-
-func drawChannel(t *rapid.T) string { return rapid.SampledFrom(channelNames).Draw(t, "channel") }
-
-// drawInfo draws one of a few producers, with an info for this session.
-func drawInfo(t *rapid.T) ProducerInfo {
-	info := nsqd(rapid.SampledFrom([]string{"h1", "h2"}).Draw(t, "host"))
-	info.TCPPort = rapid.SampledFrom([]int{4150, 4150, 999}).Draw(t, "tcp port")
-	info.HTTPPort = rapid.SampledFrom([]int{4151, 4153}).Draw(t, "http port")
-	info.Version = rapid.SampledFrom([]string{"1.3.0", `<&">`, "\u2028é\xff"}).Draw(t, "version")
-	info.TopologyZone = rapid.SampledFrom([]string{"", "zone"}).Draw(t, "zone")
-	return info
-}
-
-// change draws a change of a journal, in most cases of an existing session.
-func (w *world) change(t *rapid.T, l *life) Change {
-	var opened []uint64
-	for i, c := range l.changes {
-		if c.Kind == KindOpenSession {
-			opened = append(opened, uint64(i+1))
-		}
-	}
-	session := rapid.Uint64Range(0, 9).Draw(t, "any session")
-	if len(opened) > 0 && session < 8 {
-		session = rapid.SampledFrom(opened).Draw(t, "session")
-	}
-	kinds := []Kind{KindOpenSession, KindRegister, KindRegister, KindUnregister, KindSetActive, KindSettle,
-		KindCloseSession, KindCreateTopic, KindDeleteTopic, KindCreateChannel, KindDeleteChannel,
-		KindTombstone, KindPrune}
-	if w.m.format > 0 {
-		kinds = append(kinds, KindDetach, KindDetach)
-	}
-	if w.m.format > 1 {
-		kinds = append(kinds, KindDrain, KindUndrain)
-	}
-	kind := rapid.SampledFrom(kinds).Draw(t, "kind")
-	if len(opened) == 0 && rapid.Bool().Draw(t, "open") {
-		kind = KindOpenSession
-	}
-	return drawChange(t, kind, session)
-}
-
-func drawChange(t *rapid.T, kind Kind, session uint64) Change {
-	switch kind {
-	case KindOpenSession:
-		return OpenSession(drawInfo(t))
-	case KindRegister, KindUnregister:
-		channel := rapid.SampledFrom(append([]string{""}, channelNames...)).Draw(t, "channel or none")
-		return Change{Kind: kind, Session: session, Topic: drawTopic(t), Channel: channel}
-	case KindSetActive:
-		return SetActive(session, rapid.Bool().Draw(t, "active"))
-	case KindSettle, KindCloseSession, KindDetach:
-		return Change{Kind: kind, Session: session}
-	case KindCreateTopic:
-		return CreateTopic(drawTopic(t))
-	case KindDeleteTopic:
-		return DeleteTopic(drawTopicOrAll(t))
-	case KindCreateChannel, KindDeleteChannel:
-		return Change{Kind: kind, Topic: drawTopic(t), Channel: drawChannel(t)}
-	case KindPrune:
-		channel := rapid.SampledFrom(append([]string{""}, channelNames...)).Draw(t, "channel or none")
-		return PruneChannel(drawTopicOrAll(t), channel)
-	case KindDrain:
-		return Drain(drawInfo(t).node(), rapid.SampledFrom([]string{"", "old", "slow"}).Draw(t, "reason"))
-	case KindUndrain:
-		return Undrain(drawInfo(t).node())
-	default:
-		return Tombstone(drawTopicOrAll(t), drawInfo(t).node())
-	}
-}
-
-func drawTopicOrAll(t *rapid.T) string {
-	if rapid.IntRange(0, 5).Draw(t, "all topics") == 0 {
-		return AllTopics
-	}
-	return drawTopic(t)
+	malformed(t, "a command with a requester", EncodeCommands(LoseReplica("a", 1).AskedBy(Requester{Address: "a"})))
 }

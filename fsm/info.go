@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// ProducerInfo holds what an nsqd sends in IDENTIFY and what listings show of it. The names and the order of
-// the fields are those of nsqlookupd (nsqio/nsq, nsqlookupd/registration_db.go). The topology fields are those
-// of its master branch, and are left out when the nsqd has sent none.
+// ProducerInfo holds what an nsqd sends in IDENTIFY, in the form that listings show. Field names
+// and order match nsqlookupd (nsqio/nsq, nsqlookupd/registration_db.go). The topology fields come
+// from its master branch and are omitted if the nsqd did not send them.
 type ProducerInfo struct {
 	RemoteAddress    string `json:"remote_address"` // host:port from which the nsqd has connected
 	Hostname         string `json:"hostname"`
@@ -36,9 +36,9 @@ func (i ProducerInfo) ip() string {
 	return i.RemoteAddress[:max(0, strings.LastIndexByte(i.RemoteAddress, ':'))]
 }
 
-// render returns the info as JSON, as in nsqlookupd's answers.
+// render returns the info as JSON.
 func (i ProducerInfo) render() []byte {
-	b, _ := json.Marshal(i) // strings and ints always marshal
+	b, _ := json.Marshal(i) // Strings and ints always marshal.
 	return b
 }
 

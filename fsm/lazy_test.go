@@ -9,8 +9,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestStatesMadeNowAndThen: it does not matter after which entries a State is asked for. None contains later entries.
-func TestStatesMadeNowAndThen(t *testing.T) {
+// A State has the same contents no matter after which entries States were requested, and it never
+// includes later entries.
+func TestStatesBuiltOnDemand(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entries := randomLog(t)
 		one := &replayed{r: New()}
@@ -39,7 +40,7 @@ func TestStatesMadeNowAndThen(t *testing.T) {
 				}
 			}
 		}
-		for _, s := range seen { // read after many later entries
+		for _, s := range seen { // Read them only after many later entries.
 			want := each[s.Index()]
 			if !slices.Equal(snapshot(t, s), snapshot(t, want)) {
 				t.Fatalf("state %d differs from the one of a registry that was asked after each entry", s.Index())
@@ -49,13 +50,13 @@ func TestStatesMadeNowAndThen(t *testing.T) {
 			}
 			if s.Modified(WatchKey{Topics: true}) != want.Modified(WatchKey{Topics: true}) ||
 				s.Modified(WatchKey{Nodes: true}) != want.Modified(WatchKey{Nodes: true}) {
-				t.Fatalf("state %d: listings are as they are since other entries", s.Index())
+				t.Fatalf("state %d: listings have different Modified indexes", s.Index())
 			}
 		}
 	})
 }
 
-// More new topics than the tree takes at once are all listed, by name.
+// Topics are listed completely and in order even when more than maxUnsorted are pending.
 func TestManyNewTopics(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -75,7 +76,8 @@ func TestManyNewTopics(t *testing.T) {
 	}
 }
 
-// Readers that ask while entries arrive see each entry entirely or not at all, and never go back.
+// Concurrent readers see each entry completely or not at all, and never see an older state after a
+// newer one.
 func TestStatesWhileEntriesArrive(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -105,7 +107,7 @@ func TestStatesWhileEntriesArrive(t *testing.T) {
 	readers.Wait()
 }
 
-// An entry wakes the watchers of what it has changed, and no others.
+// An entry wakes only the watchers of the resources that it changed.
 func TestEntryWakes(t *testing.T) {
 	r := New()
 	things := []WatchKey{{Topic: "first"}, {Topics: true}, {Nodes: true}, {All: true}}
@@ -128,20 +130,20 @@ func TestEntryWakes(t *testing.T) {
 		}
 	}
 	if woken(other) {
-		t.Error("what has not changed is woken too")
+		t.Error("a watcher of an unchanged resource was woken")
 	}
 	apply(2, CreateTopic("second"))
 	if woken(watchers[0]) {
-		t.Error("it is woken by an entry before")
+		t.Error("an earlier entry woke the watcher")
 	}
 	if topics, known := r.State().ChangedSince(1); !known || !slices.Equal(topics, []string{"second"}) {
 		t.Errorf("changed since 1: %q, known %v", topics, known)
 	}
 }
 
-// TestWhenStatesAreMade: no State is made while there are no reads. After a read, entries make States for some time. An
-// entry that may take long makes the State before it, for the reads meanwhile.
-func TestWhenStatesAreMade(t *testing.T) {
+// No State is built while nobody reads. After a read, the next few entries build States eagerly. A
+// slow entry publishes the preceding State first, so that reads do not wait for it.
+func TestWhenStatesAreBuilt(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h"))
@@ -152,14 +154,14 @@ func TestWhenStatesAreMade(t *testing.T) {
 			t.Errorf("%s: the newest State is of entry %d, want %d", when, got, want)
 		}
 	}
-	for l.r.State(); l.r.asked.Load() > 0; {
+	for l.r.State(); l.r.eager.Load() > 0; {
 		register()
 	}
 	last := l.index
 	register()
 	made("nobody reads", last)
 	l.r.State()
-	for range askedFor {
+	for range eagerEntries {
 		register()
 		made("somebody has read", l.index)
 	}
@@ -171,8 +173,9 @@ func TestWhenStatesAreMade(t *testing.T) {
 	made("an entry may take long", last)
 }
 
-// A session that registers and unregisters the same topics for ever takes no more memory, and ends with all it has.
-func TestNamesOfASessionAreFew(t *testing.T) {
+// A session that keeps registering and unregistering the same topics uses bounded memory, and still
+// releases everything when it ends.
+func TestSessionIndexIsBounded(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h"))

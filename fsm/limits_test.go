@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// limited is a text in an entry, and its longest length.
+// limited describes a string field in an entry and its maximum length.
 type limited struct {
 	name  string
 	limit int
@@ -69,7 +69,7 @@ func limitedTexts() []limited {
 	}
 }
 
-// claim returns the entry with another length before the text, and a correct checksum.
+// claim returns the entry with a forged length prefix for text, and a valid checksum.
 func claim(t *testing.T, data []byte, text string, length uint64) []byte {
 	t.Helper()
 	body := data[:len(data)-crcLength]
@@ -80,7 +80,7 @@ func claim(t *testing.T, data []byte, text string, length uint64) []byte {
 	return seal(bytes.Replace(body, old, append(binary.AppendUvarint(nil, length), text...), 1))
 }
 
-// TestTextLengths tries the lengths -1, 0, max and max+1 for every text in an entry.
+// TestTextLengths tries the lengths -1, 0, max and max+1 for every string in an entry.
 func TestTextLengths(t *testing.T) {
 	for _, f := range limitedTexts() {
 		t.Run(f.name, func(t *testing.T) {
@@ -95,7 +95,7 @@ func TestTextLengths(t *testing.T) {
 			}
 			malformed(t, "max+1", f.entry(strings.Repeat("n", f.limit+1)))
 			const text = "some text"
-			for _, length := range []uint64{1<<64 - 1, 1 << 63, uint64(f.limit) + 1} { // the first is -1
+			for _, length := range []uint64{1<<64 - 1, 1 << 63, uint64(f.limit) + 1} { // The first value is -1.
 				malformed(t, fmt.Sprintf("claims %d", length), claim(t, f.entry(text), text, length))
 			}
 		})

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// TestEntriesAreNotKept: no value in the registry shares the memory of the entry that contained it.
-func TestEntriesAreNotKept(t *testing.T) {
+// No value in the registry may keep the memory of a whole entry alive.
+func TestEntriesAreNotRetained(t *testing.T) {
 	const entries, padding = 200, 64 << 10
-	long := strings.Repeat("n", padding) // of a node that does not exist
+	long := strings.Repeat("n", padding) // the name of a node that does not exist
 	heap := func() uint64 {
 		runtime.GC()
 		runtime.GC()

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// This file applies commands of the leader and formats to the model.
+// This file implements leader commands and formats in the model.
 
-// tooEarly reports whether an entry has a change whose format is not in force.
+// tooEarly reports whether an entry contains a change from a format that the model has not reached.
 func (m *model) tooEarly(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool {
 		return (c.Kind == KindDetach || c.Kind == KindExpireOrphans) && m.format < 1 ||
@@ -52,7 +52,7 @@ func (m *model) setDrained(k ProducerKey, c Change) {
 	m.drained[k] = Drained{k, c.Name, c.Reason}
 }
 
-// rule applies an entry of the leader's commands.
+// rule applies an entry of leader commands.
 func (m *model) rule(changes []Change) modelOutcome {
 	if m.tooEarly(changes) {
 		return modelOutcome{refused: errMalformed}
@@ -67,7 +67,7 @@ func (m *model) rule(changes []Change) modelOutcome {
 	return modelOutcome{first: 1}
 }
 
-// decide applies a command of the leader.
+// decide applies one leader command.
 func (m *model) decide(c Change) {
 	rep := m.replicas[c.Replica]
 	switch c.Kind {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// This file renders the answers of the model with encoding/json.
+// This file renders the model's responses with encoding/json.
 
 // holders returns the producers that have a registration, sorted.
 func (m *model) holders(k registration) []ProducerKey {
@@ -128,7 +128,7 @@ func (m *model) nodes() string {
 	return render(map[string]any{"producers": nodes})
 }
 
-// publishers returns the nodes without drained ones and without those that have a tombstone on the topic.
+// publishers returns the nodes that are neither drained nor tombstoned on the topic.
 func (m *model) publishers(topic string) string {
 	active := map[ProducerKey]bool{}
 	for _, s := range m.sessions {
@@ -224,14 +224,14 @@ func (m *model) groups() []OrphanGroup {
 			groups = append(groups, g)
 		}
 	}
-	slices.SortFunc(groups, func(a, b OrphanGroup) int { // no number has more than 6 digits
+	slices.SortFunc(groups, func(a, b OrphanGroup) int { // Test values have at most 6 digits.
 		text := func(g OrphanGroup) string { return fmt.Sprintf("%s %6d %6d", g.Replica, g.Incarnation, g.Since) }
 		return strings.Compare(text(a), text(b))
 	})
 	return groups
 }
 
-// ask returns the same answers as the function ask, from the model.
+// ask is the model's counterpart of the function ask.
 func (m *model) ask() answers {
 	a := answers{
 		"topics":  render(map[string]any{"topics": m.topics()}),
@@ -270,7 +270,8 @@ func (m *model) ask() answers {
 	return a
 }
 
-// content returns a text that differs for registries whose fingerprints must differ. said is the result of ask.
+// content returns a string that differs between two registries exactly when their fingerprints
+// must. said is the result of ask.
 func (m *model) content(said answers) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, m.serial, said)

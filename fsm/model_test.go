@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// The names in histories.
+// The names that random histories use.
 var (
 	replicaIDs   = []string{"a", "b", "c"}
 	topicNames   = []string{"t", "T.u-v_1", "e#ephemeral", "t2"}
 	channelNames = []string{"c", "d", "x#ephemeral"}
 )
 
-// model is a second, very simple implementation of the registry, with which the tests compare it. It stores
-// registrations as nsqlookupd does (nsqio/nsq, nsqlookupd/registration_db.go). It searches all of them for each answer,
-// and checks all of them after each change.
+// model is a naive second implementation of the registry that tests compare against. It stores
+// registrations the way nsqlookupd does (nsqio/nsq, nsqlookupd/registration_db.go), scans all of
+// them for every read, and normalizes them after every change.
 type model struct {
-	index         uint64 // of the entry
+	index         uint64 // index of the current entry
 	format        uint64
 	serial        uint64
 	sessions      map[SessionKey]*modelSession
@@ -66,10 +66,10 @@ func newModel() *model {
 type modelOutcome struct {
 	refused error
 	first   uint64
-	results []error // of the changes that were new
+	results []error // results of the new changes
 }
 
-// batch applies a batch of a journal: DESIGN.md, "Exactly once".
+// batch applies a journal batch, as described under "Exactly once" in DESIGN.md.
 func (m *model) batch(h Header, changes []Change) modelOutcome {
 	for i, c := range changes {
 		if c.Kind == KindOpenReplica && h.First+uint64(i) != 1 {
@@ -106,7 +106,7 @@ func (m *model) batch(h Header, changes []Change) modelOutcome {
 
 func (m *model) openReplica(h Header, name string) *Replica {
 	if old := m.replicas[h.Replica]; old != nil && old.Lost && m.format >= 1 {
-		for _, s := range m.sessions { // their grace restarts
+		for _, s := range m.sessions { // Restart their grace period.
 			if s.key.Replica == old.ID && s.key.Incarnation == old.Incarnation && !s.detached {
 				s.since = m.index
 			}
@@ -135,7 +135,7 @@ func (m *model) makeOrphan(s *modelSession) {
 	}
 }
 
-// find ends the loss of a replica.
+// find clears a replica's Lost flag.
 func (m *model) find(rep *Replica) {
 	if !rep.Lost {
 		return
@@ -221,7 +221,7 @@ func (m *model) prune(topic, channel string) error {
 	return nil
 }
 
-// add does the same as nsqlookupd's AddRegistration.
+// add mirrors nsqlookupd's AddRegistration.
 func (m *model) add(k registration) map[SessionKey]bool {
 	if m.registrations[k] == nil {
 		m.registrations[k] = map[SessionKey]bool{}

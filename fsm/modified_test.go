@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// told is an answer to a client, with its index.
+// told is a response together with its Modified index.
 type told struct {
 	index uint64
 	body  string
@@ -27,9 +27,9 @@ func tell(s *State) map[string]told {
 	return all
 }
 
-// TestModifiedTellsOfEachChange: indexes never fall, and a different answer has a greater index. A registry that was
-// restored from a snapshot has the same indexes.
-func TestModifiedTellsOfEachChange(t *testing.T) {
+// Modified indexes never decrease, they increase whenever the response changes, and they survive a
+// snapshot.
+func TestModifiedTracksEveryChange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
 		w.rule(t, RaiseFormat(1))
@@ -53,7 +53,7 @@ func TestModifiedTellsOfEachChange(t *testing.T) {
 	})
 }
 
-// TestModifiedOfChannelsWithoutATopic: the index rises when the last channel of a deleted ephemeral topic is deleted.
+// The index advances when the last channel of a deleted ephemeral topic is deleted.
 func TestModifiedOfChannelsWithoutATopic(t *testing.T) {
 	const name = "t#ephemeral"
 	l := newTape(t)

@@ -2,18 +2,18 @@ package fsm
 
 import "strings"
 
-// MaxNameLength is the longest topic or channel name in bytes, the suffix #ephemeral included
-// (nsqio/nsq, internal/protocol/names.go).
+// MaxNameLength is the maximum length of a topic or channel name in bytes, including any #ephemeral
+// suffix (nsqio/nsq, internal/protocol/names.go).
 const MaxNameLength = 64
 
 const ephemeralSuffix = "#ephemeral"
 
-// AllTopics means every topic where a topic's name is expected. nsqlookupd accepts it in /lookup, /channels,
+// AllTopics is a wildcard for every topic. nsqlookupd accepts it in /lookup, /channels,
 // /topic/delete and /topic/tombstone. It is not a valid name.
 const AllTopics = "*"
 
-// ValidName reports whether a topic or a channel may have the name: 1 to 64 bytes of [.a-zA-Z0-9_-] with an
-// optional suffix #ephemeral (nsqio/nsq, internal/protocol/names.go).
+// ValidName reports whether name is a valid topic or channel name: 1 to 64 bytes of [.a-zA-Z0-9_-]
+// with an optional #ephemeral suffix (nsqio/nsq, internal/protocol/names.go).
 func ValidName(name string) bool {
 	if len(name) > MaxNameLength {
 		return false
@@ -32,5 +32,6 @@ func validNameByte(c byte) bool {
 		c == '.' || c == '_' || c == '-'
 }
 
-// IsEphemeral reports whether the topic or channel with that name is deleted with its last registration.
+// IsEphemeral reports whether a topic or channel with this name is deleted with its last
+// registration.
 func IsEphemeral(name string) bool { return strings.HasSuffix(name, ephemeralSuffix) }

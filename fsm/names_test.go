@@ -8,7 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// nsqlookupdName is nsqlookupd's rule (nsqio/nsq, internal/protocol/names.go), without the length.
+// nsqlookupdName is nsqlookupd's pattern for names (nsqio/nsq, internal/protocol/names.go). It does
+// not check the length.
 var nsqlookupdName = regexp.MustCompile(`^[.a-zA-Z0-9_-]+(#ephemeral)?$`)
 
 func TestValidName(t *testing.T) {
@@ -41,8 +42,8 @@ func TestValidName(t *testing.T) {
 	}
 }
 
-// TestNamesThatAreNotValid: invalid names are quoted as JSON. They can occur only if a proposer does not check them.
-func TestNamesThatAreNotValid(t *testing.T) {
+// Invalid names are escaped in JSON. They can appear only if a proposer fails to validate them.
+func TestInvalidNamesAreEscaped(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	a.send(CreateChannel(`"`, "<\xff"), CreateTopic(""))

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// Scenarios of DESIGN.md, "Orphans are a flag".
+// These tests cover "Orphans are a flag" in DESIGN.md.
 
-// TestRestart: the registrations of a restarted replica's sessions stay listed while their nsqds reconnect.
+// The registrations of a restarted replica stay listed while their nsqds reconnect.
 func TestRestart(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -18,7 +18,7 @@ func TestRestart(t *testing.T) {
 	wantProducers(t, l.r, "t", "h")
 	wantCounts(t, l.r, Counts{Topics: 1, Channels: 1, Producers: 1, Orphans: 1})
 	if err := a.result(CloseSession(s)); !errors.Is(err, ErrSessionUnknown) {
-		t.Fatalf("a session of the life before: %v", err)
+		t.Fatalf("a session of the previous incarnation: %v", err)
 	}
 
 	again := a.identify(secondInfo("h"))
@@ -31,8 +31,8 @@ func TestRestart(t *testing.T) {
 	wantCounts(t, l.r, Counts{Topics: 1, Channels: 1, Producers: 1, Sessions: 1})
 }
 
-// TestSettleEndsWhatWasNotRegisteredAgain: registrations that only the orphan had end with it.
-func TestSettleEndsWhatWasNotRegisteredAgain(t *testing.T) {
+// Registrations that only the orphan held disappear when the new session settles.
+func TestSettleDropsStaleRegistrations(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
 	s := a.identify(nsqd("h"))
@@ -46,8 +46,7 @@ func TestSettleEndsWhatWasNotRegisteredAgain(t *testing.T) {
 	wantProducers(t, l.r, "t", "h")
 }
 
-// TestOrphanOfASettledProducer: a session that becomes an orphan is dropped at once if its producer has a settled live
-// session.
+// A new orphan is dropped immediately if its producer has a settled live session.
 func TestOrphanOfASettledProducer(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
@@ -59,8 +58,8 @@ func TestOrphanOfASettledProducer(t *testing.T) {
 	wantCounts(t, l.r, Counts{Producers: 1, Sessions: 1})
 }
 
-// TestSilentSessionDoesNotSpeak: a settled session replaces the orphan only while it is active.
-func TestSilentSessionDoesNotSpeak(t *testing.T) {
+// A settled session replaces an orphan only while it is active.
+func TestInactiveSessionDoesNotSupersede(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
 	s, silent := a.identify(nsqd("h")), b.identify(nsqd("h"))
@@ -73,7 +72,7 @@ func TestSilentSessionDoesNotSpeak(t *testing.T) {
 	wantProducers(t, l.r, "t", "")
 }
 
-// TestLastLiveSessionCloses: the orphans of an nsqd end with its last live session.
+// An nsqd's orphans are dropped when its last live session closes.
 func TestLastLiveSessionCloses(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
@@ -92,7 +91,7 @@ func TestLastLiveSessionCloses(t *testing.T) {
 	wantCounts(t, l.r, Counts{Topics: 1})
 }
 
-// TestExpire: ExpireReplica drops the orphans of that incarnation and earlier ones, and nothing else.
+// ExpireReplica drops the orphans of the given incarnation and earlier ones, and nothing else.
 func TestExpire(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
@@ -119,7 +118,7 @@ func TestExpire(t *testing.T) {
 	}
 }
 
-// TestOrphanGroups: Orphans returns each incarnation that has orphans once.
+// Orphans lists each incarnation that has orphans once.
 func TestOrphanGroups(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -133,8 +132,8 @@ func TestOrphanGroups(t *testing.T) {
 	}
 }
 
-// TestFound: any batch of a lost replica, also a repeated one, ends the loss, and its remaining sessions become live.
-func TestFound(t *testing.T) {
+// Any batch from a lost replica, even a duplicate, revives the replica and its remaining sessions.
+func TestLostReplicaReturns(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	before := a.identify(nsqd("h0"))
@@ -156,8 +155,8 @@ func TestFound(t *testing.T) {
 	wantProducers(t, l.r, "t2", "h")
 }
 
-// TestFoundToBeSuperfluous: a settled session that becomes live again ends the orphans of its producer.
-func TestFoundToBeSuperfluous(t *testing.T) {
+// A settled session that is revived replaces its producer's other orphans.
+func TestRevivedSessionSupersedesOrphans(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
 	sa, sb := a.identify(nsqd("h")), b.identify(nsqd("h"))
@@ -168,8 +167,8 @@ func TestFoundToBeSuperfluous(t *testing.T) {
 		Event{Kind: ReplicaFound, Replica: "a", Incarnation: 1})
 }
 
-// TestRefusedIsNotFound: a refused batch does not end the loss of its replica.
-func TestRefusedIsNotFound(t *testing.T) {
+// A rejected batch does not revive a lost replica.
+func TestRejectedBatchDoesNotRevive(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	a.restart()
@@ -184,8 +183,8 @@ func TestRefusedIsNotFound(t *testing.T) {
 	}
 }
 
-// TestLoseIsOfAnIncarnation: a LoseReplica that arrives after the replica's restart does nothing.
-func TestLoseIsOfAnIncarnation(t *testing.T) {
+// A LoseReplica that arrives after the replica has restarted has no effect.
+func TestLoseReplicaChecksIncarnation(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	a.restart()
@@ -194,7 +193,7 @@ func TestLoseIsOfAnIncarnation(t *testing.T) {
 	wantCounts(t, l.r, Counts{Producers: 1, Sessions: 1})
 }
 
-// TestRestartOfALostReplica: a restart ends the loss, and the earlier sessions stay orphans.
+// A restart clears the Lost flag, and the old sessions remain orphans.
 func TestRestartOfALostReplica(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -211,8 +210,8 @@ func TestRestartOfALostReplica(t *testing.T) {
 	}
 }
 
-// TestLiveSessionSpeaksBeforeAnOrphan: listings show the info of a live session, even if an orphan is newer.
-func TestLiveSessionSpeaksBeforeAnOrphan(t *testing.T) {
+// Listings show the info of a live session even if an orphan is newer.
+func TestLiveSessionIsPreferredToOrphan(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
 	live := a.identify(nsqd("h"))
@@ -222,9 +221,9 @@ func TestLiveSessionSpeaksBeforeAnOrphan(t *testing.T) {
 	wantLookup(t, l.r, "t", `{"channels":[],"producers":[`+firstBody+`}]}`)
 }
 
-// TestUnregisterTakesFromOrphans: UNREGISTER also removes the registration from the producer's
-// orphans, but not from its other live sessions.
-func TestUnregisterTakesFromOrphans(t *testing.T) {
+// UNREGISTER also removes the registration from the producer's orphans, but not from its other live
+// sessions.
+func TestUnregisterAffectsOrphans(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
 	gone, other := a.identify(nsqd("h")), a.identify(nsqd("h2"))

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A client may keep an index and show it to another replica. So a state with more than the log has
-// only indexes of the log.
+// A client may present an index to another replica, so a state with uncommitted changes must report
+// only committed indexes.
 func TestStateOverTheLog(t *testing.T) {
 	r := New()
 	apply := func(first uint64, changes ...Change) *State {

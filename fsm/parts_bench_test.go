@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// changesOfABatch is 256 REGISTERs, encoded.
+// changesOfABatch returns 256 encoded REGISTERs.
 func changesOfABatch() []byte {
 	var b []byte
 	for n := range uint64(256) {
@@ -29,7 +29,7 @@ func BenchmarkEncode(b *testing.B) {
 	b.SetBytes(int64(len(entry)))
 }
 
-// BenchmarkDecode checks and decodes an entry of 256 REGISTERs, as before it is applied.
+// BenchmarkDecode validates and decodes an entry of 256 REGISTERs.
 func BenchmarkDecode(b *testing.B) {
 	data := Header{Replica: "replica", Incarnation: 1, First: 1}.AppendEntry(nil, 256, changesOfABatch())
 	var e entry
@@ -50,7 +50,7 @@ func BenchmarkLookupCold(b *testing.B) {
 			t, _ := s.topics.Get("topic-0")
 			var body []byte
 			for b.Loop() {
-				t.answers.lookup.Store(nil)
+				t.cache.lookup.Store(nil)
 				body, _ = s.Lookup("topic-0")
 			}
 			b.SetBytes(int64(len(body)))

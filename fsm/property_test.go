@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// keptState is an old state with its answers at that time.
+// keptState is an earlier state and the responses that the model gave at that time.
 type keptState struct {
 	state *State
 	said  answers
@@ -18,7 +18,8 @@ type keptState struct {
 
 // TestAgreesWithModel compares the registry with the model, after every entry of random histories.
 func TestAgreesWithModel(t *testing.T) {
-	contents := map[string]Fingerprint{} // of all histories, because equal contents must have equal fingerprints
+	// Shared by all histories, because equal contents must have equal fingerprints everywhere.
+	contents := map[string]Fingerprint{}
 	owners := map[Fingerprint]string{}
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
@@ -30,7 +31,9 @@ func TestAgreesWithModel(t *testing.T) {
 			want := w.m.ask()
 			w.checkOutcome(t)
 			checkCopy(t, w.r.State(), want)
-			if len(kept)%2 == 0 { // every second state renders its answers only when it is old
+			// Leave every other state unread for now, so that it renders its responses after later
+			// entries.
+			if len(kept)%2 == 0 {
 				if d := ask(w.r.State(), topicNames).diff(want); d != "" {
 					t.Fatalf("state disagrees with the model: %s", d)
 				}
@@ -54,7 +57,8 @@ func TestAgreesWithModel(t *testing.T) {
 	})
 }
 
-// checkCopy restores a registry from the state's snapshot, and checks that it has the same fingerprint and answers.
+// checkCopy checks a state's typed reads, and that a snapshot round trip preserves its fingerprint
+// and responses.
 func checkCopy(t *rapid.T, s *State, want answers) {
 	snap := snapshot(t, s)
 	again := restored(t, snap).State()
@@ -84,7 +88,7 @@ func (w *world) checkOutcome(t *rapid.T) {
 	}
 	first, n := w.outcome.first, uint64(len(w.outcome.results))
 	if n == 0 && w.last.Last >= w.last.First || n > 0 && (w.last.First != first || w.last.Last != first+n-1) {
-		t.Fatalf("new are %d to %d, want %d from %d on", w.last.First, w.last.Last, n, first)
+		t.Fatalf("new changes are %d to %d, want %d from %d on", w.last.First, w.last.Last, n, first)
 	}
 	for i, want := range w.outcome.results {
 		if got := w.last.Result(first + uint64(i)); !errors.Is(got, want) || want == nil && got != nil {
@@ -112,7 +116,7 @@ func eventTexts(events []Event) []string {
 	return texts
 }
 
-// TestOrderOfIndependentChanges: independent changes give the same fingerprint and the same answers in any order.
+// Independent changes produce the same fingerprint and snapshot in any order.
 func TestOrderOfIndependentChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		changes := []Change{CreateTopic("alone"), CreateChannel("alone", "z"), Settle(2), SetActive(3, false)}

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// pruned sends a change and checks that its only effect is the returned result.
+// pruned applies a Prune and checks that it returns ErrHeld exactly if held, without removing any
+// registration.
 func (j *journal) pruned(c Change, held bool) {
 	j.t.Helper()
 	before := j.r.State()
@@ -18,7 +19,8 @@ func (j *journal) pruned(c Change, held bool) {
 	}
 }
 
-// contents returns the topics with their channels. Topics that do not exist themselves are in brackets.
+// contents formats the topics and their channels. Deleted topics that still have channels appear in
+// brackets.
 func contents(s *State) string {
 	text := ""
 	s.Contents(func(topic string, exists bool, channels []string) bool {
@@ -61,7 +63,7 @@ func TestPruneWithoutSessions(t *testing.T) {
 	wantCounts(t, l.r, Counts{Producers: 1, Sessions: 1})
 }
 
-// TestPruneWhatASessionHolds: active, inactive and orphaned sessions all prevent a Prune.
+// Active, inactive and orphaned sessions all prevent a Prune.
 func TestPruneWhatASessionHolds(t *testing.T) {
 	for name, becomes := range map[string]func(j *journal, session uint64){
 		"active":     func(*journal, uint64) {},
@@ -102,8 +104,8 @@ func TestPruneAfterTheLastRegistration(t *testing.T) {
 	wantContents(t, l.r, "")
 }
 
-// TestPruneIsOfOneTopic: Prune takes "*" as the name of one topic.
-func TestPruneIsOfOneTopic(t *testing.T) {
+// Prune treats "*" as an ordinary name, not as a wildcard.
+func TestPruneHasNoWildcard(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	a.send(CreateTopic(AllTopics), CreateChannel("t", "c"))
@@ -111,8 +113,8 @@ func TestPruneIsOfOneTopic(t *testing.T) {
 	wantContents(t, l.r, "t[c] ")
 }
 
-// TestPruneThatKeepsChangesNothing: a Prune that is refused does not even wake the topic's watchers.
-func TestPruneThatKeepsChangesNothing(t *testing.T) {
+// A Prune that returns ErrHeld does not even wake the topic's watchers.
+func TestHeldPruneChangesNothing(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h"))

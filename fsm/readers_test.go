@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestReadersWhileEntriesAreApplied: while entries are applied, readers render states and write them as snapshots, also
-// old ones. Each state must give the same answers as a registry that stopped at its index. Run it with -race.
+// Readers render and snapshot current and old states while entries are applied. Each state must
+// match a registry that stopped at its index. This test is most useful with -race.
 func TestReadersWhileEntriesAreApplied(t *testing.T) {
 	entries := storm(20, 20, true)[:2]
 	for n := uint64(1); n <= 100; n++ {
@@ -59,12 +59,12 @@ func TestReadersWhileEntriesAreApplied(t *testing.T) {
 	readers.Wait()
 }
 
-// errorOnly lets other goroutines than that of the test report errors.
+// errorOnly turns Fatalf into Errorf, so that helpers can run outside the test's goroutine.
 type errorOnly struct{ t *testing.T }
 
 func (e errorOnly) Fatalf(format string, args ...any) { e.t.Errorf(format, args...) }
 
-// TestSnapshotOfAnOldState: the snapshot of a state does not depend on entries that were applied later.
+// A state's snapshot is not affected by later entries.
 func TestSnapshotOfAnOldState(t *testing.T) {
 	r := sampleRegistry(t)
 	old := r.State()
@@ -78,7 +78,7 @@ func TestSnapshotOfAnOldState(t *testing.T) {
 		t.Fatal("the snapshot has changed")
 	}
 	if f := restored(t, want).State().Fingerprint(); f != old.Fingerprint() || f == r.State().Fingerprint() {
-		t.Fatal("not the content of then")
+		t.Fatal("the snapshot does not contain the old state")
 	}
 }
 

@@ -11,48 +11,51 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// Registry is the replicated state machine. Only one goroutine at a time may call Apply, ApplyAt and Restore. Any
-// goroutine may call the other methods at any time.
+// Registry is the replicated state machine. Apply, ApplyAt and Restore must be called from one
+// goroutine at a time. All other methods are safe for concurrent use.
 //
-// The contents of a State are immutable, because entries modify copies. A State is made when it is read, so entries
-// copy nothing while there are no reads.
+// Entries never modify a value that a State contains; they modify a copy. States are built on
+// demand, so nothing is copied while nobody reads.
 type Registry struct {
-	head         atomic.Pointer[Head]  // after the last entry
-	latest       atomic.Pointer[State] // the State made last
-	asked        atomic.Int32          // how many of the next entries make a State themselves
-	fingerprints ring[Fingerprint]     // after each entry
-	modified     ring[string]          // names of the topics that entries have modified
+	head         atomic.Pointer[Head]  // describes the last applied entry
+	latest       atomic.Pointer[State] // the most recently built State
+	eager        atomic.Int32          // upcoming entries that build a State eagerly
+	fingerprints ring[Fingerprint]     // the fingerprint after each recent entry
+	modified     ring[string]          // names of recently modified topics
 	watchers     watchers
 
-	mu      sync.Mutex // held while an entry is applied or a State is made; guards the following fields
-	visible uint64     // index of the latest State; values made after it are not shared with readers
+	// mu guards the fields below. It is held while an entry is applied or a State is built.
+	mu sync.Mutex
+	// published is the index of the latest State. Values created after it are not shared with readers
+	// and can be modified in place.
+	published uint64
 	elements
 
-	// These fields are about the entry being applied.
+	// The remaining fields are scratch space for the entry being applied.
 	index   uint64
-	entry   entry    // decoded; its memory is reused
+	entry   entry    // reused between entries
 	touched []string // topics created, modified or deleted
-	notes   notes    // for the history
+	notes   notes
 	outcome *Outcome
 	hash    hasher
-	keptNames
+	nameCache
 }
 
-// elements are what the entries have made.
+// elements is the replicated content of a registry. Restore replaces it as a whole.
 type elements struct {
-	format    uint64 // of log entries, in force
-	serial    uint64 // the last serial of a session or a tombstone
+	format    uint64 // current entry format
+	serial    uint64 // last serial given to a session or a tombstone
 	sum       Fingerprint
 	counts    Counts
 	topics    topicSet
 	producers *btree.BTreeG[*producer]
 	sessions  map[SessionKey]*liveSession
-	replicas  []Replica // sorted by id
+	replicas  []Replica // sorted by ID
 	roster    roster
-	drained   []Drained // sorted by producer; never modified, because States share it
+	drained   []Drained // sorted by producer; replaced, never modified, because States share it
 	listed    struct {
-		topics uint64 // index of the newest entry that changed the list of topics, 0 for none
-		nodes  uint64 // index of the newest entry that changed the answer to /nodes or to /publishers, 0 for none
+		topics uint64 // index of the last entry that changed /topics, or 0
+		nodes  uint64 // index of the last entry that changed /nodes or /publishers, or 0
 	}
 }
 
@@ -66,18 +69,21 @@ func newElements() elements {
 	}
 }
 
-// liveSession is a session with the names of its topics. Topics refer to the sessions that hold them; the
-// names are the reverse index, with which a session can be ended.
+// liveSession is the registry's mutable record of a session. Topics point to the sessions that hold
+// them, and names is the reverse index that is needed to end a session.
 type liveSession struct {
 	*session
-	names []string // of its topics, some of them twice, and of topics that it no longer has; see Registry.topicsOf
-	held  int      // number of its topics
+	// names may contain duplicates and topics that the session has released. Registry.topicsOf
+	// removes both.
+	names []string
+	held  int // number of topics that the session holds
 }
 
 // New returns an empty registry.
 func New() *Registry {
 	r := newRegistry()
-	r.fingerprints.size, r.modified.size = fingerprintsKept, modifiedKept
+	r.fingerprints.size = fingerprintsKept
+	r.modified.size = modifiedKept
 	r.watchers.byKey = make(map[WatchKey]map[*Watcher]struct{})
 	r.fingerprints.reset(r.index, r.sum)
 	r.modified.reset(r.index, "")
@@ -86,10 +92,11 @@ func New() *Registry {
 	return r
 }
 
-// askedFor is how many entries make a State themselves after a read, so that the next reader need not wait.
-const askedFor = 8
+// eagerEntries is the number of entries that build a State eagerly after each read, so that the next
+// reader does not have to wait for the lock.
+const eagerEntries = 8
 
-// Head returns a description of the registry after the last applied entry. It does not block.
+// Head returns a summary of the registry after the last applied entry. It does not block.
 func (r *Registry) Head() *Head { return r.head.Load() }
 
 // newRegistry returns an empty registry without a State.
@@ -99,10 +106,11 @@ func newRegistry() *Registry {
 	return r
 }
 
-// State returns the registry after the last applied entry. It may block for some milliseconds while entries arrive.
+// State returns the registry after the last applied entry. It may block for a few milliseconds
+// while entries are being applied.
 func (r *Registry) State() *State {
-	if r.asked.Load() < 8*askedFor {
-		r.asked.Add(askedFor)
+	if r.eager.Load() < 8*eagerEntries {
+		r.eager.Add(eagerEntries)
 	}
 	h := r.head.Load()
 	if s := r.latest.Load(); s.index >= h.index {
@@ -113,34 +121,36 @@ func (r *Registry) State() *State {
 	return r.renewState(r.head.Load())
 }
 
-// renewState returns the State after the last entry, which h describes. The caller holds the lock.
+// renewState returns the State for the current head h, building it if necessary. The caller must
+// hold r.mu.
 func (r *Registry) renewState(h *Head) *State {
 	s := r.latest.Load()
 	if s.Head != h {
 		s = r.state(h, s)
 		r.latest.Store(s)
-		r.visible = r.index
+		r.published = r.index
 	}
 	return s
 }
 
 // Outcome holds the results of an entry.
 type Outcome struct {
-	Replica     string // id of the replica whose journal sent the entry, "" for commands of the leader
+	Replica     string // ID of the replica that sent the batch; empty for leader commands
 	Incarnation uint64
-	// Err is set when the entry was refused as a whole. It is ErrNotOpen, a GapError, an IncarnationError, or
-	// the reason why the entry is malformed.
+	// Err is set if the whole entry was rejected. It is ErrNotOpen, a GapError, an
+	// IncarnationError, or the reason why the entry is malformed.
 	Err error
-	// First and Last are the numbers of the first and the last new change. Last < First if none was new.
+	// First and Last are the numbers of the first and last change that had not been applied before.
+	// If there was no such change, Last is less than First.
 	First, Last uint64
-	// Results has an error or nil for each new change. It is nil when all of them succeeded.
+	// Results holds the result of each new change. It is nil if all of them succeeded.
 	Results []error
 	Events  []Event
 	Deleted []Deletion
 }
 
-// Deletion names a deleted channel, or with Channel "" a topic that was deleted with all its channels. Topic may
-// be AllTopics.
+// Deletion identifies a deleted channel or, if Channel is empty, a topic that was deleted with all
+// its channels. Topic may be AllTopics.
 type Deletion struct{ Topic, Channel string }
 
 func (r *Registry) deleted(topic, channel string) {
@@ -152,7 +162,7 @@ func (r *Registry) deleted(topic, channel string) {
 	r.outcome.Deleted = append(r.outcome.Deleted, Deletion{topic, channel})
 }
 
-// Result returns the result of the change with that number, which must be from First to Last.
+// Result returns the result of one change. number must be between First and Last.
 func (o *Outcome) Result(number uint64) error {
 	if o.Results == nil {
 		return nil
@@ -160,25 +170,26 @@ func (o *Outcome) Result(number uint64) error {
 	return o.Results[number-o.First]
 }
 
-// The results of changes.
+// Errors that an individual change can return.
 var (
 	ErrChannelNotFound = errors.New("channel not found")
 	ErrSessionUnknown  = errors.New("session unknown")
-	// ErrHeld means that Prune did not delete a topic or a channel, because a session has registered it.
+	// ErrHeld means that Prune kept a topic or channel because a session holds it.
 	ErrHeld = errors.New("topic or channel is held by a session")
-	// ErrNodeUnknown means that no nsqd of that name is connected or drained.
+	// ErrNodeUnknown means that no nsqd with that name is connected or drained.
 	ErrNodeUnknown = errors.New("no such nsqd")
 )
 
-// Apply applies the entry at index, which must be greater than all indexes before.
+// Apply applies the entry at index, which must be greater than every earlier index.
 //
-// The error is ErrCorrupt or ErrTooNew. Then nothing was applied, and this replica must stop.
+// The only errors are ErrCorrupt and ErrTooNew. In both cases nothing was applied and the replica
+// must stop.
 func (r *Registry) Apply(index uint64, data []byte) (*Outcome, error) {
 	return r.ApplyAt(0, index, data)
 }
 
-// ApplyAt is Apply for an entry that the leader wrote at the given time, in milliseconds since 1970. The history shows
-// that time, and nothing else depends on it.
+// ApplyAt is like Apply, but it also takes the time at which the leader wrote the entry, in Unix
+// milliseconds. The time is used only in the history.
 func (r *Registry) ApplyAt(millis int64, index uint64, data []byte) (*Outcome, error) {
 	err := r.entry.decode(data, true)
 	if errors.Is(err, ErrTooNew) || errors.Is(err, ErrCorrupt) {
@@ -187,16 +198,19 @@ func (r *Registry) ApplyAt(millis int64, index uint64, data []byte) (*Outcome, e
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.entry.isQuick() {
-		r.renewState(r.head.Load()) // because readers would otherwise wait for this entry
+		// Publish the previous state first, so that readers do not wait for a slow entry.
+		r.renewState(r.head.Load())
 	}
-	r.index, r.notes.millis = index, millis
+	r.index = index
+	r.notes.millis = millis
 	r.outcome = &Outcome{First: 1}
 	serial := r.serial
 	switch {
 	case err != nil:
 		r.outcome.Err = err
 	case r.entry.format > r.format:
-		r.outcome.Err = fmt.Errorf("%w: format %d, in force is %d", errMalformed, r.entry.format, r.format)
+		r.outcome.Err = fmt.Errorf("%w: requires format %d, but the registry is in format %d",
+			errMalformed, r.entry.format, r.format)
 	case r.entry.command:
 		r.applyCommands(r.entry.changes)
 	default:
@@ -205,14 +219,16 @@ func (r *Registry) ApplyAt(millis int64, index uint64, data []byte) (*Outcome, e
 	if r.serial != serial {
 		r.sum = r.sum.minus(r.hash.serial(serial)).plus(r.hash.serial(r.serial))
 	}
-	r.keepNotes()
-	clear(r.entry.changes) // they share the memory of the whole entry
+	r.flushNotes()
+	// The changes point into the entry's memory, which must not stay reachable.
+	clear(r.entry.changes)
 	r.fingerprints.add(r.index, r.sum)
 	r.modified.add(r.index, r.touched...)
 	h := r.newHead()
-	if r.asked.Load() > 0 {
-		r.asked.Add(-1)
-		r.renewState(h) // before the head, so that State need not wait for it
+	if r.eager.Load() > 0 {
+		r.eager.Add(-1)
+		// Publish the State before the head, so that readers never have to wait for it.
+		r.renewState(h)
 	}
 	r.head.Store(h)
 	r.wakeWatchers()
@@ -262,13 +278,14 @@ func (r *Registry) applyCommand(c *Change) {
 
 // applyChange applies one change of a replica's journal.
 func (r *Registry) applyChange(rep *Replica, number uint64, c *Change) error {
-	r.notes.replica, r.notes.change = rep, c
+	r.notes.replica = rep
+	r.notes.change = c
 	switch c.Kind {
 	case KindOpenSession:
 		r.openSession(SessionKey{rep.ID, rep.Incarnation, number}, c.Info)
 	case KindRegister, KindUnregister, KindSetActive, KindSettle, KindCloseSession, KindDetach:
 		s := r.sessions[SessionKey{rep.ID, rep.Incarnation, c.Session}]
-		if s == nil || s.detached && c.Kind != KindDetach {
+		if s == nil || (s.detached && c.Kind != KindDetach) {
 			return ErrSessionUnknown
 		}
 		r.applySession(s, c)
@@ -313,7 +330,7 @@ func (r *Registry) applySession(s *liveSession, c *Change) {
 func (r *Registry) add(f Fingerprint)    { r.sum = r.sum.plus(f) }
 func (r *Registry) remove(f Fingerprint) { r.sum = r.sum.minus(f) }
 
-// nextSerial returns the serial of a new session or tombstone. Serials grow in the order of the log.
+// nextSerial returns the serial for a new session or tombstone. Serials increase in log order.
 func (r *Registry) nextSerial() uint64 {
 	r.serial++
 	return r.serial

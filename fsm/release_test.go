@@ -12,16 +12,17 @@ import (
 	"testing"
 )
 
-// releaseFile holds logs of format 0, and the results of each entry in release 0.1.0. To write it again, copy this file
-// into the release's fsm and run `go test ./fsm -run TestRelease -record` there, never here.
+// releaseFile holds format 0 logs and the result of each entry in release 0.1.0. To regenerate it,
+// copy this file into that release's fsm directory and run `go test ./fsm -run TestRelease -record`
+// there. Never record with the current code.
 const releaseFile = "testdata/release-0.1.0.txt"
 
 const releaseLogs = 10
 
 var record = flag.Bool("record", false, "write "+releaseFile+": with the program of that release only")
 
-// TestRelease replays the logs. A registry of format 0 must give the same bytes as the release, because
-// replicas of both versions compare fingerprints and exchange snapshots.
+// TestRelease replays the recorded logs. In format 0 the results must match release 0.1.0 byte for
+// byte, because replicas of both versions compare fingerprints and exchange snapshots.
 func TestRelease(t *testing.T) {
 	if *record {
 		var lines []string
@@ -36,7 +37,7 @@ func TestRelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var steps []string // of the log
+	var steps []string // the steps of the current log
 	var want []string
 	logs := 0
 	lines := bufio.NewScanner(strings.NewReader(string(file)))
@@ -101,7 +102,7 @@ func digest(b []byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// releaseSaid returns an outcome with only the fields of the release.
+// releaseSaid formats the fields of an outcome that release 0.1.0 had.
 func releaseSaid(o *Outcome) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%q/%d %d-%d %s %v", o.Replica, o.Incarnation, o.First, o.Last, refusal(o.Err), o.Results)
@@ -116,7 +117,7 @@ func releaseSaid(o *Outcome) string {
 	return b.String()
 }
 
-// releaseAnswers returns all answers that the release's states had.
+// releaseAnswers formats every read that release 0.1.0 supported.
 func releaseAnswers(s *State) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n%s\n%+v\n%+v\n", s.Topics(), s.Nodes(), s.Counts(), s.Replicas())
@@ -131,7 +132,7 @@ func releaseAnswers(s *State) string {
 	for _, g := range groups {
 		texts[fmt.Sprintf("%s/%d", g.Replica, g.Incarnation)] = true
 	}
-	fmt.Fprintln(&b, len(groups), texts) // fmt prints a map sorted
+	fmt.Fprintln(&b, len(groups), texts) // fmt sorts map keys.
 	s.Held(func(h Held) bool {
 		fmt.Fprintf(&b, "%s %s %s %v %+v %d\n", h.Category, h.Topic, h.Channel, h.Session, h.Info, h.Tombstone)
 		return true
@@ -191,7 +192,7 @@ func (w *releaseWriter) step() {
 		w.send(batch{Header{id, l.incarnation, uint64(first + 1)}, append([]Change(nil), l.changes[first:]...)})
 	case n == 12:
 		w.send(w.sent[w.rnd.IntN(len(w.sent))])
-	case n == 13: // a gap, or an incarnation that has not begun
+	case n == 13: // a gap or an unopened incarnation
 		w.send(batch{Header{id, l.incarnation + w.rnd.Uint64N(2), uint64(len(l.changes) + 2)},
 			[]Change{CreateTopic("t")}})
 	case n == 14:

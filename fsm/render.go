@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// Lookup returns the body of /lookup?topic=: {"channels":[…],"producers":[…]}. Do not modify it, because it
-// is cached until the topic changes. The second result is false if the topic does not exist.
+// Lookup returns the JSON body of /lookup for a topic, or false if the topic does not exist. The
+// body is cached until the topic changes, so the caller must not modify it.
 func (s *State) Lookup(name string) ([]byte, bool) {
 	body, _, ok := s.LookupModified(name)
 	return body, ok
 }
 
-// Modified returns the index of the last entry that changed what key names. For a topic that does not exist it is
-// the index of the last entry that changed the list of topics.
+// Modified returns the index of the last entry that changed the resource identified by key. For a
+// topic that does not exist, it returns the index of the last change to the list of topics.
 func (s *State) Modified(key WatchKey) uint64 {
 	s = s.Committed()
 	switch {
@@ -32,7 +32,7 @@ func (s *State) Modified(key WatchKey) uint64 {
 	return s.allTopics.modified
 }
 
-// LookupModified returns the results of Lookup and of Modified for a topic. It searches for it once.
+// LookupModified combines Lookup and Modified for one topic in a single search.
 func (s *State) LookupModified(name string) (body []byte, modified uint64, ok bool) {
 	body, modified, ok = s.lookup(name)
 	if s.committed != nil {
@@ -53,11 +53,11 @@ func (s *State) lookup(name string) (body []byte, modified uint64, ok bool) {
 	if !t.registered {
 		return nil, t.modified, false
 	}
-	if rendered := t.answers.lookup.Load(); rendered != nil {
+	if rendered := t.cache.lookup.Load(); rendered != nil {
 		return *rendered, t.modified, true
 	}
 	rendered := renderLookup(channelArray(t.channels), s.visible(t))
-	t.answers.lookup.Store(&rendered)
+	t.cache.lookup.Store(&rendered)
 	return rendered, t.modified, true
 }
 
@@ -77,8 +77,8 @@ func renderLookup(channels []byte, producers []*session) []byte {
 	return append(b, `]}`...)
 }
 
-// visible returns the primary session of each producer that a lookup of the topic lists. These are the
-// producers that have an active session with the topic, and no tombstone on it.
+// visible returns the primary session of each producer that /lookup lists for t. A producer is
+// listed if one of its active sessions holds the topic and it has no tombstone there.
 func (s *State) visible(t *topic) []*session {
 	var found []*session
 	for i := 0; i < len(t.holders); {
@@ -94,8 +94,8 @@ func (s *State) visible(t *topic) []*session {
 	return found
 }
 
-// lookupAll returns the answer for AllTopics, as nsqlookupd does for "*": every channel of every topic, and
-// every producer that the lookup of any topic lists.
+// lookupAll renders the response for AllTopics the way nsqlookupd does for "*": the channels of all
+// topics, and every producer that is listed for any topic.
 func (s *State) lookupAll() ([]byte, bool) {
 	if s.counts.Topics == 0 {
 		return nil, false
@@ -126,14 +126,15 @@ func (s *State) allChannels() []channel {
 	return all
 }
 
-// Topics returns the body of /topics: {"topics":[…]}. Do not modify it.
+// Topics returns the JSON body of /topics. The caller must not modify it.
 func (s *State) Topics() []byte {
 	if body := s.allTopics.body.Load(); body != nil {
 		return *body
 	}
 	b := []byte(`{"topics":[`)
 	i := 0
-	all := s.counts.Topics == s.topics.Len() // then the topics themselves need not be read from memory
+	// When every topic is registered, the scan can skip loading the topic structs from memory.
+	all := s.counts.Topics == s.topics.Len()
 	s.topics.Scan(func(name string, t *topic) bool {
 		if all || t.registered {
 			b = appendName(comma(b, i), name)
@@ -146,7 +147,7 @@ func (s *State) Topics() []byte {
 	return b
 }
 
-// Channels returns the body of /channels?topic=: {"channels":[…]}. Do not modify it.
+// Channels returns the JSON body of /channels for a topic. The caller must not modify it.
 func (s *State) Channels(name string) []byte {
 	if name == AllTopics {
 		return renderChannels(channelArray(s.allChannels()))
@@ -155,11 +156,11 @@ func (s *State) Channels(name string) []byte {
 	if !ok {
 		return renderChannels([]byte(`[]`))
 	}
-	if body := t.answers.channels.Load(); body != nil {
+	if body := t.cache.channels.Load(); body != nil {
 		return *body
 	}
 	body := renderChannels(channelArray(t.channels))
-	t.answers.channels.Store(&body)
+	t.cache.channels.Store(&body)
 	return body
 }
 
@@ -167,8 +168,8 @@ func renderChannels(channels []byte) []byte {
 	return append(append([]byte(`{"channels":`), channels...), '}')
 }
 
-// Nodes returns the body of /nodes: {"producers":[…]}. Each producer has its topics, and for each of them
-// whether it has a tombstone there. Do not modify the body.
+// Nodes returns the JSON body of /nodes, which lists each active producer with its topics and
+// tombstones. The caller must not modify it.
 func (s *State) Nodes() []byte {
 	if body := s.allNodes.body.Load(); body != nil {
 		return *body
@@ -237,9 +238,9 @@ func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, t
 	})
 }
 
-// holdings calls f for each topic, by name, and each session that has it. It reads 32 topics at a time, and
-// does each step for all of them before the next step. So the processor loads them from memory in parallel,
-// which takes half the time.
+// holdings calls f for each pair of a topic and a session that holds it, in the order of topic
+// names. It works through 32 topics at a time, one pointer level after another, so that the CPU can
+// overlap the cache misses. That halves the time.
 func (s *State) holdings(f func(*topic, *identity)) {
 	var topics [32]*topic
 	var holders [32][]*holder
@@ -285,7 +286,7 @@ func (n *node) size() int {
 }
 
 func (n *node) append(b []byte) []byte {
-	b = append(b, n.primary.rendered[:len(n.primary.rendered)-1]...) // without its closing brace
+	b = append(b, n.primary.rendered[:len(n.primary.rendered)-1]...) // Drop the closing brace.
 	b = append(b, `,"tombstones":[`...)
 	b = append(b, n.tombstones...)
 	b = append(b, `],"topics":[`...)
@@ -302,10 +303,11 @@ func channelArray(channels []channel) []byte {
 	return append(b, ']')
 }
 
-// appendName appends a name as JSON. Proposers check names, so nearly all are valid and need no escaping.
+// appendName appends name as a JSON string. Valid names need no escaping, and proposers reject
+// invalid ones, so the slow path is only a safeguard.
 func appendName(b []byte, name string) []byte {
 	if !ValidName(name) {
-		quoted, _ := json.Marshal(name) // a string always marshals
+		quoted, _ := json.Marshal(name) // Marshaling a string cannot fail.
 		return append(b, quoted...)
 	}
 	b = append(b, '"')

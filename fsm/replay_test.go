@@ -10,26 +10,26 @@ import (
 	"pgregory.net/rapid"
 )
 
-// replayed is a registry and its answers after each entry.
+// replayed is a registry and what it reported after each entry.
 type replayed struct {
 	r     *Registry
-	said  []string // of each entry
-	trail []string // the same, with the fingerprint and the answers
+	said  []string // the outcome of each entry
+	trail []string // the outcome plus the fingerprint and all responses
 }
 
 func said(o *Outcome) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d-%d %s %v", o.First, o.Last, refusal(o.Err), o.Results)
 	for _, event := range o.Events {
-		if event.Kind != Diverged { // depends on which fingerprints a replica remembers
+		if event.Kind != Diverged { // Diverged depends on which fingerprints a replica remembers.
 			fmt.Fprintf(&b, " %+v", event)
 		}
 	}
 	return b.String()
 }
 
-// replay applies entries and records the results of each. With asked, listings are read after each entry, as on a busy
-// replica.
+// replay applies entries and records their results. If asked is set, it also reads the listings
+// after each entry, as a busy replica would.
 func (p *replayed) replay(t *rapid.T, entries []logged, asked bool) {
 	for _, e := range entries {
 		p.said = append(p.said, said(mustApply(t, p.r, e.index, e.data)))
@@ -63,8 +63,8 @@ func randomLog(t *rapid.T) []logged {
 	return w.entries
 }
 
-// TestSameEntriesSameBytes applies the same entries to two registries. They must be equal after each entry, with events
-// in the same order. Their maps have different orders, and only one of them is read.
+// Two registries that apply the same entries must agree after each one, including the order of
+// events, although their maps iterate differently and only one of them is read.
 func TestSameEntriesSameBytes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entries := randomLog(t)
@@ -75,8 +75,7 @@ func TestSameEntriesSameBytes(t *testing.T) {
 	})
 }
 
-// TestRestoreInTheMiddle: a registry that was restored from a snapshot and then got the other
-// entries equals one that got all entries.
+// Restoring a snapshot and applying the remaining entries is equivalent to applying all entries.
 func TestRestoreInTheMiddle(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entries := randomLog(t)
@@ -91,8 +90,8 @@ func TestRestoreInTheMiddle(t *testing.T) {
 	})
 }
 
-// TestRestoreOverAnother: the contents of a registry before a restore do not matter.
-func TestRestoreOverAnother(t *testing.T) {
+// A registry's contents before a restore have no effect on the result.
+func TestRestoreReplacesContents(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entries := randomLog(t)
 		source, other := &replayed{r: New()}, &replayed{r: New()}

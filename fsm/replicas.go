@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// Replica is the registry's record of a replica and of the last change of its journal.
+// Replica is the registry's record of a replica and of its journal's progress.
 type Replica struct {
 	ID, Name    string
 	Incarnation uint64
@@ -16,28 +16,29 @@ type Replica struct {
 	Lost        bool
 }
 
-// ErrNotOpen refuses a batch of an incarnation that has not begun. OpenReplica must come first, as change
-// number 1.
+// ErrNotOpen rejects a batch from an unknown incarnation that does not start with OpenReplica as
+// change number 1.
 var ErrNotOpen = errors.New("incarnation has not begun: OpenReplica must come first")
 
-// GapError refuses a batch because changes before it are missing.
-type GapError struct{ Expected uint64 } // number of the first change that is missing
+// GapError rejects a batch because earlier changes are missing.
+type GapError struct{ Expected uint64 } // number of the first missing change
 
 func (e *GapError) Error() string {
 	return fmt.Sprintf("changes are missing: expected number %d", e.Expected)
 }
 
-// IncarnationError refuses a batch of an incarnation that a newer one has replaced.
+// IncarnationError rejects a batch from an incarnation that a newer one has replaced.
 type IncarnationError struct{ Known uint64 } // the newest incarnation
 
 func (e *IncarnationError) Error() string {
 	return fmt.Sprintf("incarnation is not greater than %d, which is known already", e.Known)
 }
 
-// applyBatch applies the new changes of a batch and skips those that it has applied before. It refuses a batch
-// that leaves a gap or comes from an earlier incarnation.
+// applyBatch applies the new changes of a batch and skips the ones that were applied before. It
+// rejects a batch that leaves a gap or comes from an old incarnation.
 func (r *Registry) applyBatch(h Header, changes []Change) {
-	r.outcome.Replica, r.outcome.Incarnation = keep(h.Replica), h.Incarnation
+	r.outcome.Replica = keep(h.Replica)
+	r.outcome.Incarnation = h.Incarnation
 	skip, err := r.acceptBatch(h, changes)
 	if err != nil {
 		r.outcome.Err = err
@@ -58,8 +59,8 @@ func (r *Registry) applyBatch(h Header, changes []Change) {
 	r.add(r.hash.replica(*rep))
 }
 
-// acceptBatch returns the number of changes at the beginning of a batch that were applied before, or an error
-// if the batch is refused. It begins the incarnation if the batch opens one.
+// acceptBatch validates a batch's position in its journal and returns the number of leading changes
+// that were already applied. If the batch opens a new incarnation, acceptBatch starts it.
 func (r *Registry) acceptBatch(h Header, changes []Change) (skip int, err error) {
 	for i := range changes {
 		if changes[i].Kind == KindOpenReplica && h.First+uint64(i) != 1 {
@@ -96,11 +97,12 @@ func (r *Registry) record(number uint64, err error) {
 	}
 }
 
-// openReplica begins an incarnation. The sessions of the incarnation before become orphans, except detached ones,
-// which stay as they are.
+// openReplica starts a new incarnation and orphans the sessions of the previous one. Detached
+// sessions are not affected.
 //
-// From format 1 on they are orphans since this entry, even if the replica had been lost before. An nsqd that knows
-// no other replica can reconnect only now.
+// In format 1 and later, the grace period of these sessions starts at this entry even if the
+// replica was already lost, because an nsqd that knows no other replica could not reconnect any
+// earlier.
 func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	i, known := r.findReplica(id)
 	if known {
@@ -110,11 +112,14 @@ func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	}
 	rep := &r.replicas[i]
 	before := rep.Incarnation
-	rep.Name, rep.Incarnation, rep.Last, rep.Lost = keep(name), incarnation, 0, false
+	rep.Name = keep(name)
+	rep.Incarnation = incarnation
+	rep.Last = 0
+	rep.Lost = false
 	r.roster = roster{}
 	r.add(r.hash.replica(*rep))
 	r.orphan(r.sessionsOf(id, func(s *liveSession) bool {
-		return !s.orphan || !s.detached && s.key.Incarnation == before
+		return !s.orphan || (!s.detached && s.key.Incarnation == before)
 	}))
 	r.noteReplica(history.ReplicaStarted, rep)
 	r.event(Event{Kind: ReplicaOpened, Replica: rep.ID, Incarnation: incarnation})
@@ -130,8 +135,8 @@ func (r *Registry) orphan(sessions []*liveSession) {
 	}
 }
 
-// markFound ends the loss of a replica, if it was lost. Its remaining sessions become live again, except the
-// detached ones.
+// markFound clears a replica's Lost flag. Its remaining sessions become live again, unless they are
+// detached.
 func (r *Registry) markFound(rep *Replica) {
 	if !rep.Lost {
 		return
@@ -170,8 +175,9 @@ func (r *Registry) expireReplica(id string, incarnation uint64) {
 	r.expire(r.sessionsOf(id, func(s *liveSession) bool { return s.orphan && s.key.Incarnation <= incarnation }))
 }
 
-// expireOrphans drops the orphans of the groups, oldest first. An orphan that was live in between belongs to
-// another group by now, and stays. One pass finds all groups, because there may be as many groups as sessions.
+// expireOrphans drops the orphans in the given groups, oldest first. A session that was revived and
+// orphaned again belongs to a newer group and is kept. All groups are handled in one pass, because
+// there can be as many groups as sessions.
 func (r *Registry) expireOrphans(groups []OrphanGroup) {
 	due := make(map[OrphanGroup]bool, len(groups))
 	for _, g := range groups {
@@ -180,12 +186,13 @@ func (r *Registry) expireOrphans(groups []OrphanGroup) {
 	r.expire(r.sessionsWhere(func(s *liveSession) bool { return s.orphan && due[s.group()] }))
 }
 
-// raiseFormat puts a format in force. The format never falls.
+// raiseFormat switches to a newer entry format. The format never decreases.
 func (r *Registry) raiseFormat(format uint64) {
 	if format <= r.format {
 		return
 	}
-	if r.format == 0 { // snapshots of format 0 have no history, so a restarted replica lacks what came before
+	// Format 0 snapshots contain no history, so a restarted replica would lack earlier records.
+	if r.format == 0 {
 		r.notes.from = r.index
 	}
 	r.remove(r.hash.format(r.format))
@@ -194,8 +201,8 @@ func (r *Registry) raiseFormat(format uint64) {
 	r.event(Event{Kind: FormatRaised, ID: format})
 }
 
-// checkpoint compares the registry's fingerprint at an index with the leader's. It reports no difference if
-// the fingerprint at that index is forgotten.
+// checkpoint compares the local fingerprint at an index with the leader's. It does nothing if that
+// fingerprint has been evicted.
 func (r *Registry) checkpoint(index uint64, want Fingerprint) {
 	have, err := r.FingerprintAt(index)
 	if err == nil && have != want {

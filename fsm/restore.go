@@ -12,9 +12,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// Restore replaces the whole registry by the contents of a snapshot. It blocks as src does. It reads the whole
-// snapshot and checks its fingerprint first, so an error leaves the registry unchanged. The error is ErrTooNew
-// or ErrCorrupt, or that of src.
+// Restore replaces the registry's contents with a snapshot. It reads and verifies the whole
+// snapshot first, so the registry is unchanged after an error. The error is ErrTooNew, ErrCorrupt
+// or an error from src.
 func (r *Registry) Restore(src io.Reader) error {
 	b := &builder{r: newRegistry(), frames: frameReader{r: bufio.NewReaderSize(src, 64<<10)}}
 	h, err := b.build()
@@ -26,8 +26,11 @@ func (r *Registry) Restore(src io.Reader) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.elements, r.index, r.visible = b.r.elements, b.r.index, b.r.index
-	r.listed.topics, r.listed.nodes = h.topicsModified, h.nodesModified
+	r.elements = b.r.elements
+	r.index = b.r.index
+	r.published = b.r.index
+	r.listed.topics = h.topicsModified
+	r.listed.nodes = h.nodesModified
 	r.notes.from = 0
 	r.head.Store(r.newHead())
 	s := r.state(r.head.Load(), nil)
@@ -51,13 +54,20 @@ func (b *builder) build() (snapshotHeader, error) {
 	if err != nil {
 		return h, err
 	}
-	b.r.index, b.r.serial, b.r.format = h.index, h.serial, h.format
+	b.r.index = h.index
+	b.r.serial = h.serial
+	b.r.format = h.format
 	b.r.sum = b.r.hash.serial(h.serial).plus(b.r.hash.format(h.format))
 	steps := []struct {
 		count uint64
 		read  func(*decoder) error
-	}{{h.replicas, b.replica}, {h.sessions, b.session}, {h.topics, b.topic}, {h.histories, b.history},
-		{h.drained, b.drained}}
+	}{
+		{h.replicas, b.replica},
+		{h.sessions, b.session},
+		{h.topics, b.topic},
+		{h.histories, b.history},
+		{h.drained, b.drained},
+	}
 	for _, step := range steps {
 		for range step.count {
 			d, err := b.frames.next()
@@ -83,10 +93,10 @@ func (b *builder) build() (snapshotHeader, error) {
 func (b *builder) header() (h snapshotHeader, err error) {
 	start := make([]byte, len(snapshotMagic)+1)
 	if _, err := io.ReadFull(b.frames.r, start); err != nil {
-		return h, cutShort(err)
+		return h, truncated(err)
 	}
 	if string(start[:len(snapshotMagic)]) != snapshotMagic {
-		return h, fmt.Errorf("%w: not a snapshot of raftlookupd", errMalformed)
+		return h, fmt.Errorf("%w: not a raftlookupd snapshot", errMalformed)
 	}
 	version := start[len(snapshotMagic)]
 	if version < snapshotVersion || version > drainVersion {
@@ -145,7 +155,7 @@ func (b *builder) session(d *decoder) error {
 	if s.serial > b.r.serial {
 		return fmt.Errorf("%w: serial %d, the registry's last is %d", errMalformed, s.serial, b.r.serial)
 	}
-	if s.since > b.r.index || s.since > 0 && !s.orphan || s.detached && s.since == 0 {
+	if s.since > b.r.index || (s.since > 0 && !s.orphan) || (s.detached && s.since == 0) {
 		return fmt.Errorf("%w: session with since %d, the index is %d", errMalformed, s.since, b.r.index)
 	}
 	if _, known := b.r.findReplica(s.key.Replica); !known {
@@ -171,7 +181,8 @@ func (b *builder) topic(d *decoder) error {
 	if name, _, ok := b.r.topics.tree.Max(); ok && name >= t.name {
 		return fmt.Errorf("%w: topics out of order", errMalformed)
 	}
-	if t.modified > b.r.index { // the entry at that index would modify a value that a State contains
+	// Otherwise the entry at that index would modify a value that a State contains.
+	if t.modified > b.r.index {
 		return fmt.Errorf("%w: topic modified at index %d, after the snapshot", errMalformed, t.modified)
 	}
 	if t.registered {
@@ -190,7 +201,7 @@ func (b *builder) topic(d *decoder) error {
 
 func (b *builder) channels(t *topic, d *decoder) error {
 	for n := d.number(); n > 0 && !d.failed; n-- {
-		name := b.r.keepChannel(d.text(MaxNameLength))
+		name := b.r.internChannel(d.text(MaxNameLength))
 		if i := len(t.channels); i > 0 && t.channels[i-1].name >= name {
 			return fmt.Errorf("%w: channels out of order", errMalformed)
 		}
@@ -217,14 +228,15 @@ func (b *builder) holders(t *topic, d *decoder) error {
 			return err
 		}
 		t.holders = append(t.holders, h)
-		live.names, live.held = append(live.names, t.name), live.held+1
+		live.names = append(live.names, t.name)
+		live.held = live.held + 1
 		b.r.add(b.r.hash.topicRegistration(live.serial, t.name))
 	}
 	t.holders = slices.Clip(t.holders)
 	return nil
 }
 
-// held reads which of the topic's channels the holder has.
+// held reads which of the topic's channels the holder has registered.
 func (b *builder) held(t *topic, h *holder, d *decoder) error {
 	for n := d.number(); n > 0 && !d.failed; n-- {
 		i := d.number()
@@ -263,8 +275,8 @@ func (b *builder) tombstones(t *topic, d *decoder) error {
 	return nil
 }
 
-// frameReader reads frames. The memory of a frame grows with the data that arrives, not with the length that it
-// claims.
+// frameReader reads frames. Its buffer grows with the data that actually arrives, so a forged
+// length cannot force a large allocation.
 type frameReader struct {
 	r   *bufio.Reader
 	buf bytes.Buffer
@@ -273,26 +285,26 @@ type frameReader struct {
 const maxFrame = 1 << 30
 
 func (f *frameReader) next() (*decoder, error) {
-	head, err := f.r.Peek(binary.MaxVarintLen64) // has fewer bytes at the end of the file
+	head, err := f.r.Peek(binary.MaxVarintLen64) // Peek returns fewer bytes near the end of the input.
 	n, size := binary.Uvarint(head)
 	if size == 0 && err != nil {
-		return nil, cutShort(err)
+		return nil, truncated(err)
 	}
 	if size <= 0 || n > maxFrame {
 		return nil, fmt.Errorf("%w: frame of more than %d bytes", errMalformed, maxFrame)
 	}
-	_, _ = f.r.Discard(size) // Peek has returned these bytes
+	_, _ = f.r.Discard(size) // Cannot fail after Peek.
 	f.buf.Reset()
 	if _, err := io.CopyN(&f.buf, f.r, int64(n)); err != nil {
-		return nil, cutShort(err)
+		return nil, truncated(err)
 	}
 	return &decoder{rest: f.buf.String()}, nil
 }
 
-// cutShort returns errMalformed for an unexpected end of the file, and other errors as they are.
-func cutShort(err error) error {
+// truncated converts an unexpected EOF to errMalformed and passes other errors through.
+func truncated(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: cut short", errMalformed)
+		return fmt.Errorf("%w: truncated", errMalformed)
 	}
 	return err
 }

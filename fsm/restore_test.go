@@ -22,7 +22,7 @@ func sampleSnapshots(t testing.TB) map[string][]byte {
 	}
 }
 
-// refused restores an invalid snapshot, and checks that the registry stays unchanged.
+// refused checks that restoring snap fails with want and leaves the registry unchanged.
 func refused(t *testing.T, name string, snap []byte, want error) {
 	t.Helper()
 	l := newTape(t)
@@ -34,7 +34,7 @@ func refused(t *testing.T, name string, snap []byte, want error) {
 		t.Fatalf("%s: restored with %v, want %v", name, err, want)
 	}
 	if l.r.State() != before || woken(waiter) {
-		t.Fatalf("%s: a failed restore was published", name)
+		t.Fatalf("%s: a failed restore changed the registry", name)
 	}
 	waiter.Stop()
 	a.send(Register(s, "kept", "d"), CloseSession(s))
@@ -43,7 +43,7 @@ func refused(t *testing.T, name string, snap []byte, want error) {
 	}
 }
 
-func TestSnapshotCutShort(t *testing.T) {
+func TestTruncatedSnapshot(t *testing.T) {
 	for name, snap := range sampleSnapshots(t) {
 		for n := range snap {
 			refused(t, name+" cut short", snap[:n], ErrCorrupt)
@@ -53,9 +53,8 @@ func TestSnapshotCutShort(t *testing.T) {
 	}
 }
 
-// TestSnapshotBitFlips flips each bit of a snapshot. Restore refuses most of the results. The
-// others differ in an index, which the fingerprint does not cover, or in the length of a number's
-// encoding.
+// TestSnapshotBitFlips flips each bit of a snapshot in turn. Restore may accept a flip only if it
+// changes an index, which the fingerprint does not cover, or the length of a varint.
 func TestSnapshotBitFlips(t *testing.T) {
 	flipBits(t, sampleRegistry(t).State())
 	flipBits(t, sampleFormat1(t).State())
@@ -144,8 +143,8 @@ func join(parts [][]byte) []byte {
 	return b
 }
 
-// TestSnapshotFramesOutOfOrder: sample has, after magic and header, the replicas a and b, three
-// sessions, and the topics.
+// After the magic and the header, the sample contains replicas a and b, three sessions, and the
+// topics.
 func TestSnapshotFramesOutOfOrder(t *testing.T) {
 	for _, snap := range sampleSnapshots(t) {
 		disorder(t, snap)
@@ -170,8 +169,8 @@ func disorder(t *testing.T, snap []byte) {
 	}
 }
 
-// TestSnapshotClaims: a claimed length allocates no memory before the data arrives.
-func TestSnapshotClaims(t *testing.T) {
+// A forged length must not allocate memory before the data arrives.
+func TestSnapshotWithForgedLengths(t *testing.T) {
 	head := append([]byte(snapshotMagic), snapshotVersion)
 	frame := func(b []byte) []byte { return join([][]byte{nil, b}) }
 	header := func(replicas, sessions, topics uint64) []byte {
@@ -209,7 +208,7 @@ func TestSnapshotClaims(t *testing.T) {
 	}
 }
 
-// TestRestoreReaderFails: Restore returns the reader's error, wherever it occurs.
+// Restore returns the reader's error, wherever in the snapshot it occurs.
 func TestRestoreReaderFails(t *testing.T) {
 	snap := snapshot(t, sampleRegistry(t).State())
 	broken := errors.New("disk on fire")
@@ -230,10 +229,10 @@ func TestRestoreReaderFails(t *testing.T) {
 	}
 }
 
-// TestWriteToFails: WriteTo returns the writer's error.
+// WriteTo returns the writer's error.
 func TestWriteToFails(t *testing.T) {
 	full := errors.New("disk full")
-	r := applyAll(t, storm(1000, 10, false)) // more than the size of the writer's buffer
+	r := applyAll(t, storm(1000, 10, false)) // larger than the write buffer
 	size := int64(len(snapshot(t, r.State())))
 	for _, room := range []int64{0, 1, 70_000, size - 1} {
 		w := &smallWriter{room: room, err: full}

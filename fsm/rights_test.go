@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// held holds the sessions of a state and their registrations.
+// held is an index of a state's sessions and their registrations.
 type held struct {
 	sessions map[SessionKey]*session
 	has      map[SessionKey]map[registration]bool
@@ -36,8 +36,8 @@ func holdings(s *State) held {
 	return h
 }
 
-// right is an entry of one change, with the states before and after it. Its methods list which
-// changes may end a session or a registration, independently of the registry's code.
+// right is a single-change entry with the states before and after it. Its methods specify,
+// independently of the registry's code, which changes may end a session or a registration.
 type right struct {
 	Header
 	Change
@@ -68,7 +68,7 @@ func (e *right) ends(o *session) bool {
 	return e.superseded(o)
 }
 
-// lastLive reports whether no session of the producer but this one is live after the entry.
+// lastLive reports whether the producer has no other live session after the entry.
 func (e *right) lastLive(actor *session) bool {
 	for _, o := range e.after.sessions {
 		if o.producer == actor.producer && !o.orphan {
@@ -78,8 +78,8 @@ func (e *right) lastLive(actor *session) bool {
 	return true
 }
 
-// superseded reports whether a live, settled and active session replaces the producer's orphans. It
-// may have been so after the entry, or just before the entry's change, when the replica was found.
+// superseded reports whether a live, settled and active session replaces the producer's orphans,
+// either after the entry or just before its change, when the replica was revived.
 func (e *right) superseded(o *session) bool {
 	if !o.orphan && !e.orphans(o) {
 		return false
@@ -98,7 +98,7 @@ func (e *right) superseded(o *session) bool {
 	return false
 }
 
-// orphans reports whether the entry makes orphans of live sessions such as this one.
+// orphans reports whether the entry would orphan s if s were live.
 func (e *right) orphans(s *session) bool {
 	switch e.Change.Kind {
 	case KindLoseReplica:
@@ -185,9 +185,9 @@ func singles(t *rapid.T, entries []logged, apply func(Header, Change, []byte)) {
 	}
 }
 
-// TestOnlyListedChangesEnd: only the listed changes end a session or a registration. A registration
-// of a detached session stays listed until its nsqd registers again or unregisters it. It also ends
-// when its group expires, or when the topic is deleted.
+// Only the specified changes may end a session or a registration. In particular, a detached
+// session's registration stays listed until its nsqd registers again or unregisters it, its group
+// expires, or the topic is deleted.
 func TestOnlyListedChangesEnd(t *testing.T) {
 	ended := map[Kind]int{}
 	rapid.Check(t, func(t *rapid.T) {
@@ -202,7 +202,8 @@ func TestOnlyListedChangesEnd(t *testing.T) {
 			before := r.State()
 			o := mustApply(t, r, index, data)
 			e := right{h, c, holdings(before), holdings(r.State())}
-			// refused, or a repeated batch, which only ends the loss of its replica
+			// The entry was rejected, or it is a duplicate batch, which can only revive its
+			// replica.
 			if o.Err != nil || o.First > o.Last && h.Replica != "" {
 				e.Change = Change{Kind: KindOpenSession}
 			}

@@ -9,19 +9,19 @@ import (
 const (
 	// fingerprintsKept is the number of recent fingerprints that a registry remembers.
 	fingerprintsKept = 4096
-	// modifiedKept is the number of modified topics that a registry remembers. A storm of registrations fills it in
-	// about a second, and a watcher reads every few milliseconds.
+	// modifiedKept is the number of modified topic names that a registry remembers. A registration
+	// storm fills the ring in about a second, and watchers read it every few milliseconds.
 	modifiedKept = 1 << 16
 )
 
 // ErrIndexTooOld means that the registry no longer remembers the fingerprint at that index.
 var ErrIndexTooOld = errors.New("index is too old")
 
-// ring remembers values of the latest entries, at most size of them.
+// ring holds the most recent size values, each tagged with the index of its entry.
 type ring[T any] struct {
 	size   int
 	mu     sync.RWMutex
-	values []indexed[T] // by index; a ring once it is full
+	values []indexed[T] // in index order; wraps around once full
 	next   int          // position of the next value in a full ring
 }
 
@@ -43,11 +43,12 @@ func (r *ring[T]) add(index uint64, values ...T) {
 	}
 }
 
-// reset forgets all values but this one.
+// reset replaces the contents of the ring with one value.
 func (r *ring[T]) reset(index uint64, value T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.values, r.next = []indexed[T]{{index, value}}, 0
+	r.values = []indexed[T]{{index, value}}
+	r.next = 0
 }
 
 // newestFirst calls yield for each value with the index of its entry.
@@ -65,9 +66,9 @@ func (r *ring[T]) newestFirst(yield func(uint64, T) bool) {
 	}
 }
 
-// FingerprintAt returns the fingerprint after all entries up to index, or ErrIndexTooOld if it is forgotten.
-// For an index beyond the last applied entry it returns the current fingerprint, so callers must compare the
-// index with the log.
+// FingerprintAt returns the fingerprint after all entries up to index, or ErrIndexTooOld if it has
+// been evicted. For an index beyond the last applied entry it returns the current fingerprint, so
+// callers must check the index themselves.
 func (r *Registry) FingerprintAt(index uint64) (Fingerprint, error) {
 	for at, f := range r.fingerprints.newestFirst {
 		if at <= index {
@@ -77,15 +78,17 @@ func (r *Registry) FingerprintAt(index uint64) (Fingerprint, error) {
 	return Fingerprint{}, ErrIndexTooOld
 }
 
-// ChangedSince returns the topics whose Lookup may have changed after the entry at index, sorted. Some of
-// them may no longer exist, or may have existed neither then nor now.
+// ChangedSince returns the sorted names of the topics whose Lookup may have changed after index.
+// The result can include topics that were deleted, or created and deleted, in the meantime.
 //
-// known is false when the registry does not remember that far back. Then call ModifiedSince, which returns
-// no deleted topics. Topics can have been deleted only if Modified(WatchKey{Topics: true}) is above index.
+// known is false if the registry does not remember that far back. The caller can then fall back to
+// ModifiedSince, which does not report deletions. A topic can have been deleted only if
+// Modified(WatchKey{Topics: true}) is greater than index.
 func (s *State) ChangedSince(index uint64) (topics []string, known bool) {
 	for at, name := range s.modified.newestFirst {
 		if at <= index {
-			known = true // this entry is remembered, and so are all after it
+			// The ring still contains this entry, so it contains all later ones.
+			known = true
 			break
 		}
 		if at <= s.index {
@@ -96,8 +99,8 @@ func (s *State) ChangedSince(index uint64) (topics []string, known bool) {
 	return slices.Compact(topics), known
 }
 
-// ModifiedSince returns the existing topics that an entry after index has modified, sorted. With index 0
-// these are all topics. It reads every topic.
+// ModifiedSince returns the sorted names of the existing topics that were modified after index.
+// Index 0 selects all topics. It scans every topic.
 func (s *State) ModifiedSince(index uint64) []string {
 	var names []string
 	s.topics.Scan(func(name string, t *topic) bool {

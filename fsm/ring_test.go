@@ -24,7 +24,7 @@ func TestFingerprintAt(t *testing.T) {
 		t.Helper()
 		for i := range n + 1 {
 			if i%64 > 0 && min(i, max(i-oldest, oldest-i), n-i) > 2 {
-				continue // far from each border
+				continue // Check only near the boundaries.
 			}
 			for between := range 3 {
 				f, err := r.FingerprintAt(uint64(3*i + between))
@@ -42,7 +42,7 @@ func TestFingerprintAt(t *testing.T) {
 	}
 	for n := 1; n <= 2*fingerprintsKept+5; n++ {
 		apply(n)
-		switch n { // the empty registry at index 0 is remembered too
+		switch n { // The ring also holds the empty registry at index 0.
 		case 1, 2, fingerprintsKept - 1:
 			check(n, 0)
 		case fingerprintsKept, fingerprintsKept + 1, fingerprintsKept + 100, 2*fingerprintsKept - 1,
@@ -52,7 +52,7 @@ func TestFingerprintAt(t *testing.T) {
 	}
 }
 
-// TestFingerprintAtAfterRestore: fingerprints before the snapshot are unknown.
+// Fingerprints from before a snapshot are unknown after a restore.
 func TestFingerprintAtAfterRestore(t *testing.T) {
 	source := sampleRegistry(t)
 	index := source.State().Index()
@@ -68,7 +68,7 @@ func TestFingerprintAtAfterRestore(t *testing.T) {
 	}
 }
 
-// TestCheckpoint: a replica whose fingerprint at that index differs reports Diverged.
+// A replica whose fingerprint differs from the leader's emits Diverged.
 func TestCheckpoint(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a") // index 1
@@ -80,7 +80,7 @@ func TestCheckpoint(t *testing.T) {
 	if before, err := l.r.FingerprintAt(2); err != nil || l.r.State().Fingerprint() != before {
 		t.Fatal("a checkpoint changed the content")
 	}
-	// A forgotten fingerprint cannot be compared.
+	// An evicted fingerprint cannot be compared.
 	r := restored(t, snapshot(t, l.r.State()))
 	if o := mustApply(t, r, l.index+1, EncodeCommands(Checkpoint(1, wrong))); len(o.Events) > 0 {
 		t.Fatalf("events %+v", o.Events)

@@ -8,11 +8,11 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// This file encodes and decodes the scalars of log entries and snapshots. Numbers are unsigned varints, signed
-// numbers are zigzag-encoded before, and strings are preceded by their length.
+// This file encodes and decodes the scalars in log entries and snapshots. Numbers are varints,
+// zigzag-encoded if signed, and strings are length-prefixed.
 
-// decoder reads scalars from a string. After the first failure every read returns zero, and end returns the
-// error.
+// decoder reads scalars from a string. After the first failure every read returns a zero value, and
+// end reports the error.
 type decoder struct {
 	rest   string
 	failed bool
@@ -20,13 +20,13 @@ type decoder struct {
 
 func (d *decoder) fail() { d.failed, d.rest = true, "" }
 
-// end returns an error after a failure, or if bytes are left.
+// end returns an error if a read failed or if input remains.
 func (d *decoder) end() error {
 	if d.failed {
-		return fmt.Errorf("%w: cut short or out of bounds", errMalformed)
+		return fmt.Errorf("%w: truncated or out of bounds", errMalformed)
 	}
 	if d.rest != "" {
-		return fmt.Errorf("%w: %d bytes left over", errMalformed, len(d.rest))
+		return fmt.Errorf("%w: %d trailing bytes", errMalformed, len(d.rest))
 	}
 	return nil
 }
@@ -140,13 +140,12 @@ func (d *decoder) fingerprint() Fingerprint {
 // keep returns a copy of s that shares no memory with the entry that contained it.
 func keep(s string) string { return strings.Clone(s) }
 
-// keptNames has a copy of some names of channels, because most topics have the same few. Each is at
-// the place that its hash gives it.
-type keptNames [256]string
+// nameCache interns channel names, because most topics use the same few. It is a direct-mapped
+// cache indexed by the hash of the name.
+type nameCache [256]string
 
-// keepChannel is keep for the name of a channel. It returns the same memory for the same name as
-// long as it remembers it.
-func (n *keptNames) keepChannel(name string) string {
+// internChannel is like keep, but it returns the cached copy of the name if there is one.
+func (n *nameCache) internChannel(name string) string {
 	known := &n[xxh3.HashString(name)%uint64(len(n))]
 	if *known != name {
 		*known = keep(name)

@@ -7,8 +7,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// This file holds the effects of changes on sessions and producers.
-
 func (r *Registry) producer(k ProducerKey) *producer {
 	p, _ := r.producers.Get(&producer{key: k})
 	return p
@@ -35,7 +33,7 @@ func (r *Registry) openSession(key SessionKey, info ProducerInfo) {
 	r.noteSession(history.NsqdConnected, s)
 }
 
-// insert adds a session everywhere except to its producer.
+// insert adds a session to the registry. The caller must add it to its producer.
 func (r *Registry) insert(s *session) *liveSession {
 	live := &liveSession{session: s}
 	r.sessions[s.key] = live
@@ -53,7 +51,7 @@ func (r *Registry) count(s *session, by int) {
 	}
 }
 
-// alter replaces the session's state.
+// alter replaces the mutable state of a session with next.
 func (r *Registry) alter(live *liveSession, next session) {
 	old := live.session
 	if next == *old {
@@ -71,8 +69,8 @@ func (r *Registry) alter(live *liveSession, next session) {
 	}
 }
 
-// replaceProducer replaces the producer's state. Listings show the info of the producer's primary session, so a
-// new primary invalidates the cached answer of each of the producer's topics.
+// replaceProducer stores a new version of a producer. Lookups show the info of the primary session,
+// so a change of primary invalidates the cached responses of all the producer's topics.
 func (r *Registry) replaceProducer(old, next *producer) {
 	r.producers.Set(next)
 	r.listed.nodes = r.index
@@ -89,12 +87,13 @@ func (r *Registry) invalidateTopics(s *liveSession) {
 	}
 }
 
-// hold notes that the session has one more topic.
+// hold adds a topic to the session's reverse index.
 func (r *Registry) hold(s *liveSession, name string) {
 	if len(s.names) >= 2*s.held+16 {
 		r.topicsOf(s)
 	}
-	s.names, s.held = append(s.names, name), s.held+1
+	s.names = append(s.names, name)
+	s.held = s.held + 1
 }
 
 // topicsOf returns the names of the session's topics, sorted.
@@ -132,10 +131,11 @@ func (r *Registry) settle(s *liveSession) {
 	r.supersede(s.producer)
 }
 
-// makeOrphan makes the session an orphan. From format 1 on it records the entry's index as since.
+// makeOrphan orphans a session. In format 1 and later it also records the current index in since.
 func (r *Registry) makeOrphan(s *liveSession, detached bool) {
 	next := *s.session
-	next.orphan, next.detached = true, detached
+	next.orphan = true
+	next.detached = detached
 	if r.format > 0 {
 		next.since = r.index
 	}
@@ -145,12 +145,13 @@ func (r *Registry) makeOrphan(s *liveSession, detached bool) {
 // revive makes an orphan a live session again.
 func (r *Registry) revive(s *liveSession) {
 	next := *s.session
-	next.orphan, next.since = false, 0
+	next.orphan = false
+	next.since = 0
 	r.alter(s, next)
 }
 
-// detach makes the session a detached orphan. A second Detach changes nothing, because the grace began with
-// the first.
+// detach turns a session into a detached orphan. A repeated Detach has no effect, so that it does
+// not restart the grace period.
 func (r *Registry) detach(s *liveSession) {
 	if s.detached {
 		return
@@ -175,9 +176,9 @@ func (r *Registry) dropOrphans(p *producer, pass func(*session) bool) {
 	}
 }
 
-// closeSession ends a session because its nsqd has ended the connection. After a producer's last live session
-// the nsqd is gone, so the producer's orphans are dropped too. Detached ones stay, because the cause that ended
-// their connections may also have ended this one.
+// closeSession ends a session whose nsqd closed the connection. If that was the producer's last
+// live session, the nsqd is gone and its orphans are dropped too. Detached sessions are kept,
+// because whatever broke their connections may have broken this one as well.
 func (r *Registry) closeSession(s *liveSession) {
 	r.endSession(s)
 	if p := r.producer(s.producer); p != nil && !p.live() {
@@ -190,14 +191,14 @@ func anyOrphan(*session) bool { return true }
 
 func attached(s *session) bool { return !s.detached }
 
-// dropSession ends a session that its replica has not closed, and reports that as an event.
+// dropSession ends a session that its replica did not close, and emits a SessionDropped event.
 func (r *Registry) dropSession(s *liveSession) {
 	r.endSession(s)
 	r.event(Event{Kind: SessionDropped, Session: s.key})
 }
 
 func (r *Registry) endSession(s *liveSession) {
-	// They are sorted, so every replica reports the tombstones that end with the session in the same order.
+	// The names are sorted, so every replica emits TombstoneGone events in the same order.
 	for _, name := range r.topicsOf(s) {
 		t := r.own(r.topics.byName[name])
 		i, _ := t.findHolder(s.identity)
@@ -218,7 +219,7 @@ func (r *Registry) endSession(s *liveSession) {
 	}
 }
 
-// expire drops orphans whose nsqds did not come back within the grace.
+// expire drops orphans whose nsqds did not reconnect within the grace period.
 func (r *Registry) expire(orphans []*liveSession) {
 	for _, s := range orphans {
 		r.dropSession(s)
@@ -226,12 +227,12 @@ func (r *Registry) expire(orphans []*liveSession) {
 	}
 }
 
-// sessionsOf returns the sessions of a replica for which pass is true, oldest first.
+// sessionsOf returns the sessions of a replica that satisfy pass, oldest first.
 func (r *Registry) sessionsOf(id string, pass func(*liveSession) bool) []*liveSession {
 	return r.sessionsWhere(func(s *liveSession) bool { return s.key.Replica == id && pass(s) })
 }
 
-// sessionsWhere returns the sessions for which pass is true, oldest first.
+// sessionsWhere returns the sessions that satisfy pass, oldest first.
 func (r *Registry) sessionsWhere(pass func(*liveSession) bool) []*liveSession {
 	var found []*liveSession
 	for _, s := range r.sessions { // order does not matter: sorted below

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Scenarios of sessions and producers: DESIGN.md, "Primary session".
+// These tests cover "Primary session" in DESIGN.md.
 
 // secondInfo is the info of another session of the same producer.
 func secondInfo(host string) ProducerInfo {
@@ -15,8 +15,10 @@ func secondInfo(host string) ProducerInfo {
 }
 
 const (
-	firstBody  = `{"remote_address":"h:40000","hostname":"h","broadcast_address":"h","tcp_port":4150,"http_port":4151,"version":"1.3.0"`
-	secondBody = `{"remote_address":"h:50000","hostname":"h","broadcast_address":"h","tcp_port":4150,"http_port":5151,"version":"1.3.1"`
+	firstBody = `{"remote_address":"h:40000","hostname":"h","broadcast_address":"h",` +
+		`"tcp_port":4150,"http_port":4151,"version":"1.3.0"`
+	secondBody = `{"remote_address":"h:50000","hostname":"h","broadcast_address":"h",` +
+		`"tcp_port":4150,"http_port":5151,"version":"1.3.1"`
 )
 
 func wantLookup(t *testing.T, r *Registry, topic, want string) {
@@ -28,15 +30,15 @@ func wantLookup(t *testing.T, r *Registry, topic, want string) {
 	wantBody(t, body, want)
 }
 
-// TestMergedSessions: listings show one producer for all its sessions, also on different replicas, with the info of the
-// newest.
+// Listings merge all sessions of a producer, even across replicas, and show the newest session's
+// info.
 func TestMergedSessions(t *testing.T) {
 	l := newTape(t)
 	a, b := l.journal("a"), l.journal("b")
 	s1 := a.identify(nsqd("h"))
 	a.send(Register(s1, "t", "c"))
 	s2 := b.identify(secondInfo("h"))
-	wantLookup(t, l.r, "t", `{"channels":["c"],"producers":[`+secondBody+`}]}`) // though only the first has the topic
+	wantLookup(t, l.r, "t", `{"channels":["c"],"producers":[`+secondBody+`}]}`) // Only the first session holds the topic.
 	b.send(Register(s2, "t", "d"), Register(s2, "t2", ""))
 	wantLookup(t, l.r, "t", `{"channels":["c","d"],"producers":[`+secondBody+`}]}`)
 	wantBody(t, l.r.State().Nodes(), `{"producers":[`+secondBody+`,"tombstones":[false,false],"topics":["t","t2"]}]}`)
@@ -49,7 +51,7 @@ func TestMergedSessions(t *testing.T) {
 	wantBody(t, l.r.State().Nodes(), `{"producers":[]}`)
 }
 
-// TestProducerIsAddressAndPort: another port is another producer.
+// The same address with a different port is a different producer.
 func TestProducerIsAddressAndPort(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -66,8 +68,8 @@ func TestProducerIsAddressAndPort(t *testing.T) {
 	}
 }
 
-// TestInactive: a producer is listed while any of its active sessions has the topic. The info is
-// that of an active session, even if an inactive one is newer.
+// A producer is listed while any of its active sessions holds the topic. The info comes from an
+// active session even if an inactive one is newer.
 func TestInactive(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -92,7 +94,7 @@ func TestUnknownSession(t *testing.T) {
 	s := a.identify(nsqd("h"))
 	for _, c := range []Change{Register(s, "t", ""), Unregister(s, "t", ""), SetActive(s, false),
 		Settle(s), CloseSession(s)} {
-		if err := b.result(c); !errors.Is(err, ErrSessionUnknown) { // numbers are valid only for the same replica
+		if err := b.result(c); !errors.Is(err, ErrSessionUnknown) { // Session numbers are scoped to a replica.
 			t.Errorf("kind %d: %v", c.Kind, err)
 		}
 	}
@@ -103,7 +105,7 @@ func TestUnknownSession(t *testing.T) {
 	wantCounts(t, l.r, Counts{})
 }
 
-// TestRepeatedRegister: a repeated REGISTER changes nothing.
+// A repeated REGISTER changes nothing.
 func TestRepeatedRegister(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -133,7 +135,8 @@ func TestUnregister(t *testing.T) {
 	}
 }
 
-// TestDeleteTopicUnderASession: the registrations end. The session stays and may register the topic again.
+// Deleting a topic removes its registrations. The session survives and can register the topic
+// again.
 func TestDeleteTopicUnderASession(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -151,11 +154,11 @@ func TestDeleteTopicUnderASession(t *testing.T) {
 	wantCounts(t, l.r, Counts{})
 }
 
-// TestAllTopics: "*" means every topic, as in nsqlookupd.
+// As in nsqlookupd, "*" stands for every topic.
 func TestAllTopics(t *testing.T) {
 	l := newTape(t)
 	if _, ok := l.r.State().Lookup(AllTopics); ok {
-		t.Fatal("a lookup of all topics when there is none")
+		t.Fatal("the wildcard lookup succeeded without topics")
 	}
 	wantBody(t, l.r.State().Channels(AllTopics), `{"channels":[]}`)
 	a := l.journal("a")
@@ -171,7 +174,7 @@ func TestAllTopics(t *testing.T) {
 	wantBody(t, l.r.State().Topics(), `{"topics":[]}`)
 }
 
-// TestHeldStops: Held and Tombstones stop as soon as yield returns false.
+// Held and Tombstones stop as soon as yield returns false.
 func TestHeldStops(t *testing.T) {
 	s := sampleRegistry(t).State()
 	rows := 0
@@ -180,7 +183,7 @@ func TestHeldStops(t *testing.T) {
 		seen := 0
 		s.Held(func(Held) bool { seen++; return seen < limit })
 		if seen != limit {
-			t.Fatalf("%d rows after being told to stop at %d", seen, limit)
+			t.Fatalf("%d rows after yield returned false at %d", seen, limit)
 		}
 	}
 	seen := 0

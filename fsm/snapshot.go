@@ -10,18 +10,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// The encoding of a snapshot: the magic, a version byte, then frames, each preceded by its length.
-// The first frame is the header. The others are replicas, sessions, topics, the history if there is
-// one, and drained nsqds, as many as the header says. Each kind is sorted. A topic refers to
-// sessions and to its own channels by their position.
+// A snapshot consists of the magic, a version byte and a sequence of length-prefixed frames. The
+// first frame is the header, which gives the number of frames of each type. Replicas, sessions,
+// topics, the optional history and drained nsqds follow in that order, each group sorted. A topic
+// refers to sessions and to its own channels by position.
 const (
 	snapshotMagic = "RLKS"
-	// snapshotVersion is the version for a registry of format 0, and the only one that release 0.1.0 reads.
+	// snapshotVersion is written in entry format 0. It is the only version that release 0.1.0
+	// reads.
 	snapshotVersion = 1
-	// historyVersion is the version for format 1. Its header ends with the format and the number of histories,
-	// which early snapshots lack, and its sessions end with since and detached.
+	// historyVersion is written in format 1. It adds the format and the number of history frames to
+	// the header (early snapshots omit the latter), and since and detached to each session.
 	historyVersion = 2
-	// drainVersion is the version for format 2. Its header ends with the number of drained nsqds.
+	// drainVersion is written in format 2. It adds the number of drained nsqds to the header.
 	drainVersion = 3
 )
 
@@ -32,9 +33,9 @@ type snapshotHeader struct {
 	topicsModified             uint64 // see listing
 	nodesModified              uint64
 	replicas, sessions, topics uint64
-	format                     uint64 // not in the header of version 1
-	histories                  uint64 // likewise
-	drained                    uint64 // only in the header of version 3
+	format                     uint64 // since version 2
+	histories                  uint64 // since version 2
+	drained                    uint64 // since version 3
 }
 
 // version returns the version of a snapshot with this header.
@@ -67,10 +68,14 @@ func (h snapshotHeader) append(b []byte) []byte {
 }
 
 func (d *decoder) snapshotHeader(version byte) (h snapshotHeader) {
-	h.index, h.serial = d.number(), d.number()
+	h.index = d.number()
+	h.serial = d.number()
 	h.fingerprint = d.fingerprint()
-	h.topicsModified, h.nodesModified = d.number(), d.number()
-	h.replicas, h.sessions, h.topics = d.number(), d.number(), d.number()
+	h.topicsModified = d.number()
+	h.nodesModified = d.number()
+	h.replicas = d.number()
+	h.sessions = d.number()
+	h.topics = d.number()
 	if version >= historyVersion {
 		if h.format = d.number(); d.rest != "" {
 			h.histories = d.number()
@@ -82,11 +87,12 @@ func (d *decoder) snapshotHeader(version byte) (h snapshotHeader) {
 	return h
 }
 
-// WriteTo writes the state as a snapshot, and returns the number of bytes. It blocks as w does and may take
-// seconds, while the registry goes on applying entries.
+// WriteTo writes the state as a snapshot and returns the number of bytes written. It can take
+// seconds, but it does not block the registry from applying entries.
 func (s *State) WriteTo(w io.Writer) (int64, error) {
 	f := &frameWriter{Writer: bufio.NewWriterSize(w, 64<<10)}
-	records := s.History(history.Filter{After: s.notedFrom}) // first, because the registry forgets the oldest
+	// Read the history first, before new entries evict its oldest records.
+	records := s.History(history.Filter{After: s.historyFrom})
 	sessions := s.sessionsBySerial()
 	h := snapshotHeader{
 		index:          s.index,
@@ -101,7 +107,8 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 		histories:      min(s.format, 1),
 		drained:        uint64(len(s.drained)),
 	}
-	_ = f.raw(append([]byte(snapshotMagic), h.version())) // Flush returns the first error
+	// Write errors are sticky, and Flush returns the first one.
+	_ = f.raw(append([]byte(snapshotMagic), h.version()))
 	_ = f.frame(h.append(f.buf[:0]))
 	for _, r := range s.Replicas() {
 		_ = f.frame(appendReplica(f.buf[:0], r))
@@ -169,7 +176,8 @@ func (d *decoder) session(version byte) *session {
 	o.rendered = o.info.render()
 	s := &session{identity: o, active: d.flag(), settled: d.flag(), orphan: d.flag()}
 	if version >= historyVersion {
-		s.since, s.detached = d.number(), d.flag()
+		s.since = d.number()
+		s.detached = d.flag()
 	}
 	return s
 }
@@ -210,11 +218,12 @@ func appendTopic(b []byte, t *topic, position map[*identity]uint64) []byte {
 // frameWriter writes frames.
 type frameWriter struct {
 	*bufio.Writer
-	buf     []byte // memory for frames
+	buf     []byte // scratch space for the next frame
 	written int64
 }
 
-// frame writes a frame, which was appended to buf[:0]. After an error it writes nothing, and returns the error again.
+// frame writes b, which the caller has built in f.buf, as one frame. After an error it writes
+// nothing and returns that error again.
 func (f *frameWriter) frame(b []byte) error {
 	f.buf = b
 	_ = f.raw(binary.AppendUvarint(f.AvailableBuffer(), uint64(len(b))))

@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// State is the registry after one log entry. It never changes, so any goroutine may read and keep it, without a
-// lock. Get one from Registry.State.
+// State is an immutable view of the registry after one log entry. It is safe for concurrent use and
+// may be kept indefinitely. Registry.State returns the current one.
 type State struct {
 	*Head
 	serial    uint64
@@ -20,24 +20,34 @@ type State struct {
 	producers *btree.BTreeG[*producer]
 	allTopics *listing
 	allNodes  *listing
-	modified  *ring[string] // shared with the registry, which forgets the oldest; so is history
-	history   *history.Log
-	notedFrom uint64 // index after which the history is the same after a restart
-	committed *State // see Over; nil for a state of the log
+	// modified and history are shared with the registry, which evicts their oldest items.
+	modified *ring[string]
+	history  *history.Log
+	// historyFrom is the index after which history records are written to snapshots.
+	historyFrom uint64
+	// committed is the replicated state underneath this one, or nil if this state is itself
+	// replicated. See Over.
+	committed *State
 }
 
-// Over returns s as a state with changes that the log lacks. committed is the state of the log from
-// which s was made. The result has its index and its history, and all indexes from Modified,
-// because clients keep these and show them to other replicas. Neither state changes.
+// Over returns a view with the contents of s, which includes uncommitted changes, and the indexes
+// of committed, the replicated state from which s was derived. Index, Fingerprint, History and
+// Modified all come from committed, because clients keep those values and present them to other
+// replicas. Neither state is modified.
 func (s *State) Over(committed *State) *State {
 	head, both := *s.Head, *s
-	head.index, head.fingerprint = committed.index, committed.fingerprint
-	both.Head, both.committed = &head, committed
-	both.modified, both.history, both.notedFrom = committed.modified, committed.history, committed.notedFrom
+	head.index = committed.index
+	head.fingerprint = committed.fingerprint
+	both.Head = &head
+	both.committed = committed
+	both.modified = committed.modified
+	both.history = committed.history
+	both.historyFrom = committed.historyFrom
 	return &both
 }
 
-// Committed returns the state of the log: s itself, unless Over has made it.
+// Committed returns the replicated state underneath a result of Over. For any other state it
+// returns s.
 func (s *State) Committed() *State {
 	if s.committed != nil {
 		return s.committed
@@ -45,23 +55,23 @@ func (s *State) Committed() *State {
 	return s
 }
 
-// listing is an answer about the whole registry. States share it while it does not change. It is rendered at the
-// first request.
+// listing caches the body of /topics or /nodes, which is rendered on first use. Consecutive states
+// share a listing until its contents change.
 type listing struct {
-	modified uint64 // index of the entry that last changed it
+	modified uint64 // index of the last entry that changed the body
 	body     atomic.Pointer[[]byte]
 }
 
-// state returns the State after the last entry, which h describes. It shares what has not changed
-// with before, the State made last, which is nil for none.
+// state builds the State for head h. It reuses the unchanged parts of the previous State, before,
+// which may be nil.
 func (r *Registry) state(h *Head, before *State) *State {
 	s := &State{
-		Head:      h,
-		serial:    r.serial,
-		topics:    r.topics.copy(),
-		modified:  &r.modified,
-		history:   &r.notes.log,
-		notedFrom: r.notes.from,
+		Head:        h,
+		serial:      r.serial,
+		topics:      r.topics.copy(),
+		modified:    &r.modified,
+		history:     &r.notes.log,
+		historyFrom: r.notes.from,
 	}
 	if before == nil || before.allTopics.modified != r.listed.topics {
 		s.allTopics = &listing{modified: r.listed.topics}
@@ -72,12 +82,14 @@ func (r *Registry) state(h *Head, before *State) *State {
 		s.producers = r.producers.Copy()
 		s.allNodes = &listing{modified: r.listed.nodes}
 	} else {
-		s.producers, s.allNodes = before.producers, before.allNodes
+		s.producers = before.producers
+		s.allNodes = before.allNodes
 	}
 	return s
 }
 
-// Size reports whether a topic exists and has a channel, and returns how many channels it has.
+// Size reports whether a topic exists and whether it contains the given channel, and returns its
+// number of channels.
 func (s *State) Size(topic, channel string) (exists, has bool, channels int) {
 	t, ok := s.topics.Get(topic)
 	if !ok {
@@ -86,13 +98,14 @@ func (s *State) Size(topic, channel string) (exists, has bool, channels int) {
 	return t.registered, t.hasChannel(channel), len(t.channels)
 }
 
-// Holds reports whether an nsqd has a topic.
+// Holds reports whether any session of an nsqd has registered a topic.
 func (s *State) Holds(topic string, k ProducerKey) bool {
 	t, _ := s.topics.Get(topic)
 	return t != nil && slices.ContainsFunc(t.holders, func(h *holder) bool { return h.session.producer == k })
 }
 
-// Registered reports whether a session of an nsqd has registered a topic, and the channel unless it is "".
+// Registered reports whether the given session of an nsqd has registered a topic and, unless
+// channel is empty, that channel.
 func (s *State) Registered(k ProducerKey, key SessionKey, topic, channel string) bool {
 	p := s.producer(k)
 	t, _ := s.topics.Get(topic)
@@ -108,7 +121,7 @@ func (s *State) Registered(k ProducerKey, key SessionKey, topic, channel string)
 	return false
 }
 
-// HasSession reports whether an nsqd has a session. Orphans and inactive sessions count.
+// HasSession reports whether an nsqd has any session, including orphaned and inactive ones.
 func (s *State) HasSession(k ProducerKey) bool { return s.producer(k) != nil }
 
 func (s *State) producer(k ProducerKey) *producer {
@@ -116,8 +129,8 @@ func (s *State) producer(k ProducerKey) *producer {
 	return p
 }
 
-// SessionsOf returns the numbers of the sessions that the replica's incarnation may still change. Detached
-// sessions are left out.
+// SessionsOf returns the numbers of the sessions that one incarnation of a replica can still
+// change, which excludes detached sessions.
 func (s *State) SessionsOf(id string, incarnation uint64) map[uint64]bool {
 	numbers := make(map[uint64]bool)
 	s.producers.Scan(func(p *producer) bool {
@@ -131,11 +144,12 @@ func (s *State) SessionsOf(id string, incarnation uint64) map[uint64]bool {
 	return numbers
 }
 
-// OrphanGroup identifies the sessions of one incarnation of a replica that one entry has made orphans.
+// OrphanGroup identifies the sessions of one replica incarnation that were orphaned by the same
+// entry.
 type OrphanGroup struct {
-	Replica     string // its id
+	Replica     string // replica ID
 	Incarnation uint64
-	Since       uint64 // index of the entry that made them orphans; 0 for those of format 0
+	Since       uint64 // index of the entry that orphaned the sessions; 0 in format 0
 }
 
 func (g OrphanGroup) compare(o OrphanGroup) int {
@@ -143,7 +157,7 @@ func (g OrphanGroup) compare(o OrphanGroup) int {
 		cmp.Compare(g.Since, o.Since))
 }
 
-// group returns the group of the orphan.
+// group returns the group of an orphaned session.
 func (s *session) group() OrphanGroup {
 	return OrphanGroup{Replica: s.key.Replica, Incarnation: s.key.Incarnation, Since: s.since}
 }
@@ -182,8 +196,8 @@ func (s *State) Tombstones(yield func(Event) bool) {
 	})
 }
 
-// Contents calls yield for every topic, by name, with the sorted names of its channels. exists is false for a
-// deleted ephemeral topic that still has channels.
+// Contents calls yield for every topic in name order, with its sorted channel names. exists is
+// false for a deleted ephemeral topic that still has channels.
 func (s *State) Contents(yield func(topic string, exists bool, channels []string) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		channels := make([]string, 0, len(t.channels))
@@ -194,8 +208,8 @@ func (s *State) Contents(yield func(topic string, exists bool, channels []string
 	})
 }
 
-// Sizes calls yield for every topic, by name, with the number of its channels and that of the
-// producers that Lookup shows.
+// Sizes calls yield for every topic in name order, with its number of channels and the number of
+// producers that Lookup lists.
 func (s *State) Sizes(yield func(topic string, channels, producers int) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		return !t.registered || yield(name, len(t.channels), len(s.visible(t)))
@@ -204,16 +218,16 @@ func (s *State) Sizes(yield func(topic string, channels, producers int) bool) {
 
 // Held is one row of /debug: a session, or one registration of a session.
 type Held struct {
-	Category       string // client, topic or channel
-	Topic, Channel string // "" if the category has none
+	Category       string // "client", "topic" or "channel"
+	Topic, Channel string // empty where the category does not use them
 	Session        SessionKey
 	Info           ProducerInfo
-	Tombstone      uint64 // id of the tombstone on (topic, producer), 0 for none; topic rows only
-	Orphan         bool   // the session is an orphan; client rows only
+	Tombstone      uint64 // ID of the producer's tombstone, or 0; topic rows only
+	Orphan         bool   // client rows only
 }
 
-// Held calls yield for every session, and then for every registration. Registrations come by topic: first those
-// of the topic, then those of its channels, each sorted.
+// Held calls yield for every session and then for every registration. Registrations are sorted by
+// topic, and a topic's own rows precede the rows of its channels.
 func (s *State) Held(yield func(Held) bool) {
 	more := true
 	s.producers.Scan(func(p *producer) bool {

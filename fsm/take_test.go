@@ -21,7 +21,7 @@ func watchTopics(r *Registry, topics ...string) *Watcher {
 	return r.Watch(keys...)
 }
 
-// TestTake: Take returns the topics that have changed, and a change wakes only the watchers of its topic.
+// Take returns the topics that have changed, and a change wakes only the watchers of its topic.
 func TestTake(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -78,9 +78,9 @@ func restoreOwnSnapshot(t *testing.T, r *Registry) {
 	}
 }
 
-// TestWatchersAtOnce: a reader that looks up only the changed topics always has the answers of the newest state, while
-// other watchers begin and end.
-func TestWatchersAtOnce(t *testing.T) {
+// A reader that looks up only the topics returned by Take stays up to date while other watchers
+// start and stop.
+func TestConcurrentWatchers(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	var names []string

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Scenarios of tombstones (nsqio/nsq, nsqlookupd/http.go, /topic/tombstone).
+// These tests cover nsqlookupd's rules for tombstones (nsqio/nsq, nsqlookupd/http.go,
+// /topic/tombstone).
 
 // tombstoned returns a registry in which producers h1 and h2 have the topics t and t2.
 func tombstoned(t *testing.T) (*tape, *journal, uint64) {
@@ -22,7 +23,7 @@ func tombstoned(t *testing.T) (*tape, *journal, uint64) {
 
 var h1 = ProducerKey{"h1", 4150}
 
-// TestTombstone hides the producer from lookups of that topic, and from nothing else.
+// A tombstone hides the producer from lookups of that topic only.
 func TestTombstone(t *testing.T) {
 	l, a, s1 := tombstoned(t)
 	set := a.send(Tombstone("t", "h1:4151")).Events
@@ -40,7 +41,7 @@ func TestTombstone(t *testing.T) {
 	if len(ids) != 8 || ids[2] != 3 { // two clients, then t's sessions
 		t.Fatalf("tombstones in Held: %v", ids)
 	}
-	a.send(Register(s1, "t", "c"), Register(s1, "t", "d")) // does not end the tombstone
+	a.send(Register(s1, "t", "c"), Register(s1, "t", "d")) // Registering again does not clear the tombstone.
 	wantProducers(t, l.r, "t", "h2")
 	wantEvents(t, l.decide(ClearTombstone("t", h1, 3)), Event{Kind: TombstoneGone, ID: 3, Topic: "t", Producer: h1})
 	wantProducers(t, l.r, "t", "h1 h2")
@@ -49,7 +50,7 @@ func TestTombstone(t *testing.T) {
 	}
 }
 
-// TestTombstoneReplaced: a newer tombstone has its own id, and a ClearTombstone of the older one does not end it.
+// A replacement tombstone has a new ID, so clearing the old one does not remove it.
 func TestTombstoneReplaced(t *testing.T) {
 	l, a, _ := tombstoned(t)
 	a.send(Tombstone("t", "h1:4151"))
@@ -65,7 +66,7 @@ func TestTombstoneReplaced(t *testing.T) {
 	wantProducers(t, l.r, "t", "h1 h2")
 }
 
-// TestTombstoneWithoutProducer: a tombstone is set only if a producer with that address and HTTP port has the topic.
+// A tombstone is set only if a producer with that address and HTTP port holds the topic.
 func TestTombstoneWithoutProducer(t *testing.T) {
 	l, a, _ := tombstoned(t)
 	for _, node := range []string{"h1:4150", "h1", "h3:4151", "", "h1:4151 "} {
@@ -79,8 +80,8 @@ func TestTombstoneWithoutProducer(t *testing.T) {
 	wantProducers(t, l.r, "t", "h1 h2")
 }
 
-// TestTombstoneOfShownNode: the HTTP port must be that of the primary session.
-func TestTombstoneOfShownNode(t *testing.T) {
+// The HTTP port in a tombstone must match the producer's primary session.
+func TestTombstoneMatchesPrimarySession(t *testing.T) {
 	l, a, _ := tombstoned(t)
 	newer := a.identify(secondInfo("h1"))
 	a.send(Tombstone("t", "h1:4151"))
@@ -100,8 +101,8 @@ func TestTombstoneAllTopics(t *testing.T) {
 	wantProducers(t, l.r, AllTopics, "h2")
 }
 
-// TestTombstoneGoes: a tombstone ends with the producer's last registration of the topic, however that ends.
-func TestTombstoneGoes(t *testing.T) {
+// A tombstone is removed with the producer's last registration of the topic, whatever removes that.
+func TestTombstoneEndsWithRegistration(t *testing.T) {
 	tests := map[string]func(a *journal, s uint64) []Event{
 		"unregistered":  func(a *journal, s uint64) []Event { return a.send(Unregister(s, "t", "")).Events },
 		"closed":        func(a *journal, s uint64) []Event { return a.send(CloseSession(s)).Events },
@@ -131,7 +132,7 @@ func TestTombstoneGoes(t *testing.T) {
 	}
 }
 
-// TestTombstoneSurvivesARestart: a tombstone survives a restart of the replica that has the producer's session.
+// A tombstone survives a restart of the replica that holds the producer's session.
 func TestTombstoneSurvivesARestart(t *testing.T) {
 	l, a, _ := tombstoned(t)
 	a.send(Tombstone("t", "h1:4151"))
@@ -142,8 +143,8 @@ func TestTombstoneSurvivesARestart(t *testing.T) {
 	wantProducers(t, l.r, "t2", "h1 h2")
 }
 
-// TestTombstonesGoInOneOrder: events have the same order on every replica, because they are part of the outcome.
-func TestTombstonesGoInOneOrder(t *testing.T) {
+// Events are part of the outcome, so every replica must emit them in the same order.
+func TestTombstoneEventsAreOrdered(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	s := a.identify(nsqd("h1"))

@@ -7,32 +7,33 @@ import (
 	"sync/atomic"
 )
 
-// topic is one topic in one state. It never changes once a State contains it, because later entries modify a
-// clone. So rendered answers can be cached in it. The fields that a listing reads of every topic come first, next
-// to each other, for the processor's cache.
+// topic is one version of a topic. It is immutable once a State contains it, which makes it safe to
+// cache rendered responses in it. The fields that full scans read come first, so that they share a
+// cache line.
 type topic struct {
 	holders    []*holder   // sorted by producer, then serial
-	oneHolder  [1]*holder  // memory for the first holder, because most topics have one holder and one channel
-	tombstones []tombstone // sorted by producer; each of these producers has a holder
+	oneHolder  [1]*holder  // inline storage; most topics have one holder
+	tombstones []tombstone // sorted by producer; each producer here also has a holder
 	name       string
-	// registered says whether the topic exists. Channels may outlive it: nsqlookupd forgets an
-	// ephemeral topic when its last producer unregisters it, but not the topic's channels.
+	// registered reports whether the topic exists. Channels can outlive their topic, because
+	// nsqlookupd removes an ephemeral topic with its last producer but keeps the channels.
 	registered bool
-	released   stamp        // see Vacancy
-	modified   uint64       // index of the last entry that modified the topic
-	channels   []channel    // sorted by name
-	oneChannel [1]channel   // memory for the first channel
-	answers    topicAnswers // rendered at the first request
+	released   stamp         // see Vacancy
+	modified   uint64        // index of the last entry that modified the topic
+	channels   []channel     // sorted by name
+	oneChannel [1]channel    // inline storage; most topics have one channel
+	cache      responseCache // rendered on first use
 }
 
 // newTopic returns an empty topic, created by the entry at index.
 func newTopic(name string, index uint64) *topic {
 	t := &topic{name: name, modified: index}
-	t.holders, t.channels = t.oneHolder[:0], t.oneChannel[:0]
+	t.holders = t.oneHolder[:0]
+	t.channels = t.oneChannel[:0]
 	return t
 }
 
-type topicAnswers struct {
+type responseCache struct {
 	lookup   atomic.Pointer[[]byte]
 	channels atomic.Pointer[[]byte]
 }
@@ -44,13 +45,13 @@ type channel struct {
 	released stamp // see Vacancy
 }
 
-// holder is a session's registration of a topic and of some of its channels. Like a topic it never changes once
-// a State contains it.
+// holder records that a session has registered a topic and some of its channels. Like a topic, it
+// is immutable once a State contains it.
 type holder struct {
 	session  *identity
 	modified uint64    // index of the entry that created this value
 	channels []string  // sorted
-	one      [1]string // memory for the first channel, as in a topic
+	one      [1]string // inline storage for the first channel
 }
 
 func newHolder(s *identity, index uint64) *holder {
@@ -106,7 +107,7 @@ func (t *topic) findTombstone(k ProducerKey) (int, bool) {
 	})
 }
 
-// tombstone returns the id of the producer's tombstone, 0 for none.
+// tombstone returns the ID of the producer's tombstone, or 0 if there is none.
 func (t *topic) tombstone(k ProducerKey) uint64 {
 	if len(t.tombstones) == 0 {
 		return 0
@@ -122,14 +123,15 @@ func (h *holder) has(channel string) bool {
 	return found
 }
 
-// ownHolder returns the holder at i for modification. It clones the holder if a State may contain it, which is so
-// for holders created up to the index visible.
+// ownHolder returns the holder at position i, ready to be modified. A holder created at or before
+// the index visible may belong to a State, so it is cloned first.
 func (t *topic) ownHolder(i int, visible uint64) *holder {
 	h := t.holders[i]
 	if h.modified <= visible {
 		c := newHolder(h.session, t.modified)
 		c.channels = append(c.channels, h.channels...)
-		h, t.holders[i] = c, c
+		h = c
+		t.holders[i] = c
 	}
 	return h
 }
@@ -147,14 +149,14 @@ func (h *holder) drop(channel string) {
 	}
 }
 
-// identity holds the fields of a session that never change. Identities are ordered as in listings: by producer,
-// then the oldest session first.
+// identity holds the immutable fields of a session. Identities sort by producer and then by age,
+// oldest first, which is the order of listings.
 type identity struct {
 	key      SessionKey
-	serial   uint64 // grows with each session that is opened; unique in the registry
+	serial   uint64 // unique in the registry; increases with each new session
 	producer ProducerKey
 	info     ProducerInfo
-	rendered []byte // info as listings show it
+	rendered []byte // info as JSON
 }
 
 func (s *identity) compare(o *identity) int {

@@ -6,15 +6,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// This file holds the effects of changes on topics and channels. They modify only topics that own has returned.
+// This file applies changes to topics and channels. A topic may be modified only after own has
+// returned it.
 
-// own returns the topic for modification by the entry being applied, and records the topic as modified. It clones
-// the topic if a State contains it.
+// own returns a version of t that the current entry may modify, and marks the topic as modified. It
+// clones t if a State contains it.
 func (r *Registry) own(t *topic) *topic {
 	switch {
 	case t.modified == r.index:
 		return t
-	case t.modified <= r.visible:
+	case t.modified <= r.published:
 		return r.put(t.clone(r.index))
 	}
 	t.modified = r.index
@@ -28,14 +29,15 @@ func (r *Registry) put(t *topic) *topic {
 	return t
 }
 
-// invalidate drops the topic's cached answers, because they show a producer that has changed.
+// invalidate discards a topic's cached responses after one of its producers has changed.
 func (r *Registry) invalidate(name string) {
 	if t := r.topics.byName[name]; t != nil {
 		r.own(t)
 	}
 }
 
-// createTopic creates the topic if it does not exist, and returns it. Call own before modifying the topic.
+// createTopic returns the named topic, creating it if necessary. Call own before modifying the
+// result.
 func (r *Registry) createTopic(name string) *topic {
 	t := r.topics.byName[name]
 	if t == nil {
@@ -60,7 +62,7 @@ func (r *Registry) addChannel(t *topic, name string) *topic {
 		return t
 	}
 	t = r.own(t)
-	t.channels = slices.Insert(t.channels, i, channel{name: r.keepChannel(name), released: stamp(r.index)})
+	t.channels = slices.Insert(t.channels, i, channel{name: r.internChannel(name), released: stamp(r.index)})
 	r.counts.Channels++
 	r.add(r.hash.channel(t.name, name))
 	r.note(history.ChannelCreated, t.name, t.channels[i].name)
@@ -90,13 +92,14 @@ func (r *Registry) dropTopic(t *topic) {
 func (r *Registry) forget(t *topic) {
 	if !t.registered && len(t.channels) == 0 {
 		r.topics.remove(t.name)
-		if r.format > 0 { // not in format 0, because release 0.1.0 does not do so
-			r.listed.topics = r.index // State.Modified returns it for a topic that does not exist
+		// Format 0 must match release 0.1.0, which does not advance this index.
+		if r.format > 0 {
+			r.listed.topics = r.index // State.Modified reports this index for missing topics.
 		}
 	}
 }
 
-// eachTopic calls f for the topic with that name, or for every topic if the name is AllTopics.
+// eachTopic calls f for the named topic, or for every topic if name is AllTopics.
 func (r *Registry) eachTopic(name string, f func(*topic)) {
 	if name != AllTopics {
 		if t := r.topics.byName[name]; t != nil {
@@ -152,8 +155,8 @@ func (r *Registry) deleteFreeChannel(t *topic, i int) {
 	r.dropChannel(t, i)
 }
 
-// prune removes the channel, or with "" the whole topic. It returns ErrHeld if a session holds it, and nil if it
-// does not exist.
+// prune deletes a channel, or the whole topic if channelName is empty. It returns ErrHeld if a
+// session holds the name, and nil if the name does not exist.
 func (r *Registry) prune(name, channelName string) error {
 	t := r.topics.byName[name]
 	if t == nil {
@@ -178,7 +181,7 @@ func (r *Registry) prune(name, channelName string) error {
 	return nil
 }
 
-// register adds the topic to the session's registrations, and the channel unless it is "".
+// register adds a topic and, unless channelName is empty, a channel to the session's registrations.
 func (r *Registry) register(s *liveSession, name, channelName string) {
 	t := r.createTopic(name)
 	i, held := t.findHolder(s.identity)
@@ -198,15 +201,17 @@ func (r *Registry) register(s *liveSession, name, channelName string) {
 	t = r.addChannel(t, channelName)
 	c, _ := t.findChannel(channelName)
 	t.channels[c].holders++
-	t.ownHolder(i, r.visible).add(t.channels[c].name)
+	t.ownHolder(i, r.published).add(t.channels[c].name)
 	r.add(r.hash.channelRegistration(s.serial, t.name, channelName))
 }
 
-// unregister removes the channel, or with "" the whole topic, from the session. It also removes it from the orphans
-// of the producer, because no other command would.
+// unregister removes a channel, or the whole topic if channelName is empty, from the session. It
+// also removes the registration from the producer's orphans, which receive no commands of their
+// own.
 //
-// An ephemeral channel or topic is deleted with its last holder. The channels of a deleted topic stay. Both are
-// nsqlookupd's rules (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go, UNREGISTER).
+// An ephemeral channel or topic is deleted with its last holder, and the channels of a deleted
+// topic remain. Both rules come from nsqlookupd (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go,
+// UNREGISTER).
 func (r *Registry) unregister(s *liveSession, name, channelName string) {
 	t := r.topics.byName[name]
 	if t == nil {
@@ -258,7 +263,7 @@ func (r *Registry) withOrphans(s *liveSession) []*identity {
 
 // releaseChannel removes a channel from the holder at i.
 func (r *Registry) releaseChannel(t *topic, i int, name string) {
-	h := t.ownHolder(i, r.visible)
+	h := t.ownHolder(i, r.published)
 	c, _ := t.findChannel(name)
 	t.channels[c].holders--
 	t.channels[c].released = stamp(r.index)
@@ -285,8 +290,8 @@ func (r *Registry) dropHolder(t *topic, i int) {
 	}
 }
 
-// setTombstone hides the producers of the topic whose node name is node. A new tombstone replaces an older one, so
-// that the lifetime restarts, as in nsqlookupd.
+// setTombstone hides the producers named node from lookups of a topic. A new tombstone replaces an
+// existing one, which restarts its lifetime, as in nsqlookupd.
 func (r *Registry) setTombstone(name, node string) {
 	var hidden *producer
 	r.eachTopic(name, func(t *topic) {

@@ -6,17 +6,17 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// maxUnsorted is how many topics may wait for the tree. To sort them in takes about 3 ms.
+// maxUnsorted bounds the pending updates to the tree. Merging that many takes about 3 ms.
 const maxUnsorted = 8192
 
-// topicSet holds the topics of a registry. A map finds them while entries are applied. States need a copy-on-write
-// tree, which is sorted by name. New and copied topics wait until a State needs the tree, because it is several times
-// faster to sort in many together.
+// topicSet holds the topics of a registry. Entries find topics in a map, whereas States need a
+// sorted copy-on-write tree. Updates to the tree are deferred until a State needs it, because
+// inserting them in sorted batches is several times faster.
 type topicSet struct {
 	byName   map[string]*topic
-	tree     *btree.Map[string, *topic] // lacks what has happened to the topics in unsorted
-	unsorted []string                   // names, some of them more than once
-	copied   *btree.Map[string, *topic] // for States; nil after a change
+	tree     *btree.Map[string, *topic] // stale for the names in unsorted
+	unsorted []string                   // may contain duplicates
+	copied   *btree.Map[string, *topic] // the copy that States share; nil after a change
 }
 
 func newTopicSet() topicSet {
@@ -26,23 +26,23 @@ func newTopicSet() topicSet {
 // put adds a topic, or replaces the one with the same name.
 func (s *topicSet) put(t *topic) {
 	s.byName[t.name] = t
-	s.resort(t.name)
+	s.markStale(t.name)
 }
 
 func (s *topicSet) remove(name string) {
 	delete(s.byName, name)
-	s.resort(name)
+	s.markStale(name)
 }
 
-// resort notes that the tree has another topic of that name, or lacks it.
-func (s *topicSet) resort(name string) {
+// markStale marks the tree's entry for name as stale.
+func (s *topicSet) markStale(name string) {
 	s.copied = nil
 	if s.unsorted = append(s.unsorted, name); len(s.unsorted) == maxUnsorted {
 		s.sort()
 	}
 }
 
-// load adds the next topic of a snapshot, in which they are sorted.
+// load appends a topic from a snapshot. Topics must be loaded in name order.
 func (s *topicSet) load(t *topic) {
 	s.byName[t.name] = t
 	s.tree.Load(t.name, t)
@@ -62,13 +62,13 @@ func (s *topicSet) sort() {
 	s.unsorted = s.unsorted[:0]
 }
 
-// sorted returns all topics by name.
+// sorted returns all topics in name order.
 func (s *topicSet) sorted() []*topic {
 	s.sort()
 	return s.tree.Values()
 }
 
-// copy returns the tree for a State.
+// copy returns an immutable copy of the tree for a State.
 func (s *topicSet) copy() *btree.Map[string, *topic] {
 	if s.copied == nil {
 		s.sort()

@@ -7,33 +7,33 @@ import (
 	"sync"
 )
 
-// WatchKey names a part of the registry. Exactly one of its fields is set.
+// WatchKey identifies a resource in the registry. Exactly one field must be set.
 type WatchKey struct {
-	Topic  string // a topic: its channels and producers; AllTopics: any topic
+	Topic  string // one topic's channels and producers, or any topic's for AllTopics
 	Topics bool   // the list of topics
-	Nodes  bool   // the answer to /nodes
-	All    bool   // any entry that is applied
+	Nodes  bool   // the response to /nodes
+	All    bool   // every applied entry
 }
 
-// Watcher learns of changes of its keys. Other changes cost it nothing.
+// Watcher is notified when one of its keys changes. Other changes do not wake it.
 type Watcher struct {
-	// C has a value after a change, and sometimes without one: read the state again.
+	// C receives a value after a change. Spurious wakeups are possible, so read the state again.
 	C chan struct{}
 
 	registry *Registry
 	keys     []WatchKey
-	changed  map[string]struct{} // topics since the last Take; nil if every one may have changed
+	changed  map[string]struct{} // topics changed since the last Take; nil means all
 }
 
-// watchers holds the watchers by key. An entry wakes them while it holds the registry's lock, so
-// that Take returns the newest state together with all changes up to it.
+// watchers indexes Watchers by key. Entries wake them while holding the registry's lock, which lets
+// Take return a state together with exactly the changes that led to it.
 type watchers struct {
 	mu    sync.Mutex
 	byKey map[WatchKey]map[*Watcher]struct{}
 }
 
-// Watch returns a Watcher for changes of what the keys name. Read the state after this call, so that no change is
-// missed. The caller must stop the Watcher.
+// Watch returns a Watcher for the given keys. To miss no change, read the state after calling
+// Watch. The caller must stop the Watcher.
 func (r *Registry) Watch(keys ...WatchKey) *Watcher {
 	w := &Watcher{C: make(chan struct{}, 1), registry: r, keys: keys}
 	all := &r.watchers
@@ -43,7 +43,8 @@ func (r *Registry) Watch(keys ...WatchKey) *Watcher {
 		of := all.byKey[key]
 		if of == nil {
 			of = make(map[*Watcher]struct{})
-			key.Topic = strings.Clone(key.Topic) // because it may share the memory of a whole request
+			// Copy the name so that the key does not keep a whole request in memory.
+			key.Topic = strings.Clone(key.Topic)
 			all.byKey[key] = of
 		}
 		of[w] = struct{}{}
@@ -64,8 +65,8 @@ func (w *Watcher) Stop() {
 	}
 }
 
-// Take returns the newest state, and which topics of the keys have changed since the last Take, sorted. The first Take
-// returns all of them, and so does the one after a Restore.
+// Take returns the latest state and the sorted names of the watched topics that changed since the
+// previous Take. The first call, and the first call after a Restore, return all watched topics.
 func (w *Watcher) Take() (newest *State, changed []string) {
 	w.registry.mu.Lock()
 	defer w.registry.mu.Unlock()
@@ -89,7 +90,7 @@ func (w *Watcher) Take() (newest *State, changed []string) {
 	return w.registry.renewState(w.registry.head.Load()), changed
 }
 
-// Watchers returns the number of watches that are not stopped.
+// Watchers returns the number of active subscriptions, counting each key of each Watcher.
 func (r *Registry) Watchers() int {
 	r.watchers.mu.Lock()
 	defer r.watchers.mu.Unlock()
@@ -132,7 +133,7 @@ func (all *watchers) wake(key WatchKey) {
 	}
 }
 
-// replace makes s the newest state after a Restore. Everything counts as changed.
+// replace publishes s after a Restore and tells every watcher that everything has changed.
 func (r *Registry) replace(s *State) {
 	all := &r.watchers
 	all.mu.Lock()

@@ -15,8 +15,8 @@ func woken(w *Watcher) bool {
 	}
 }
 
-// watchTest is a change and the keys whose waiters it wakes. Sessions 2 and 3 belong to h1 and h2;
-// session 2 has topic t with channel c.
+// watchTest is a change and the keys that it should wake. Sessions 2 and 3 belong to h1 and h2, and
+// session 2 holds topic t with channel c.
 type watchTest struct {
 	name   string
 	before []Change
@@ -57,7 +57,7 @@ func watchTests() []watchTest {
 	}
 }
 
-// TestWatch: an entry wakes exactly the waiters for what it changes.
+// An entry wakes exactly the watchers of the resources that it changes.
 func TestWatch(t *testing.T) {
 	things := map[string]WatchKey{
 		"topic t":  {Topic: "t"},
@@ -90,7 +90,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// TestWatchFirstEntry: an entry that changes nothing wakes no waiter, even if it is the first entry.
+// An entry that changes nothing wakes no watcher, even if it is the first entry.
 func TestWatchFirstEntry(t *testing.T) {
 	l := newTape(t)
 	topics, nodes, all := l.r.Watch(WatchKey{Topics: true}), l.r.Watch(WatchKey{Nodes: true}),
@@ -101,8 +101,8 @@ func TestWatchFirstEntry(t *testing.T) {
 	}
 }
 
-// TestWatchRefused: a refused entry wakes only the waiters for any entry.
-func TestWatchRefused(t *testing.T) {
+// A rejected entry wakes only the watchers of all entries.
+func TestWatchRejectedEntry(t *testing.T) {
 	l := newTape(t)
 	topic, all := l.r.Watch(WatchKey{Topic: "t"}), l.r.Watch(WatchKey{All: true})
 	l.apply(journalEntry(Header{"a", 1, 1}, CreateTopic("t")))
@@ -122,19 +122,18 @@ func TestWatchStop(t *testing.T) {
 		t.Fatal("woken:", woken(stopped), woken(other))
 	}
 	again := l.r.Watch(WatchKey{Topic: "t"})
-	other.Stop() // already woken: must not stop the waiter that replaced it
+	other.Stop() // Stopping a woken watcher must not affect other watchers of its key.
 	a.send(CreateChannel("t", "c"))
 	if !woken(again) {
 		t.Fatal("a waiter was stopped by another")
 	}
 	again.Stop()
 	if n := len(l.r.watchers.byKey); n != 0 {
-		t.Fatalf("%d things are still waited for", n)
+		t.Fatalf("%d keys are still watched", n)
 	}
 }
 
-// TestWatchWakesOnce: a woken waiter that was not stopped is not woken again, because that would
-// close its channel twice.
+// Waking a watcher that has not consumed its previous wakeup is harmless.
 func TestWatchWakesOnce(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
@@ -164,8 +163,8 @@ func TestWatchRestoreWakesAll(t *testing.T) {
 	}
 }
 
-// TestWatchThenRead: a state that is read after Watch contains the change, or the change wakes the
-// waiter. A woken waiter finds the change in the newest state.
+// Either the state that is read after Watch contains a change, or the change wakes the watcher,
+// which then finds it in the latest state.
 func TestWatchThenRead(t *testing.T) {
 	r := New()
 	const last = 2000
@@ -181,7 +180,7 @@ func TestWatchThenRead(t *testing.T) {
 	for seen := uint64(0); seen < last; {
 		w := r.Watch(WatchKey{All: true})
 		if r.State().Index() == seen {
-			<-w.C // blocks for ever if the last change was missed
+			<-w.C // This blocks forever if the last change was missed.
 		}
 		w.Stop()
 		seen = r.State().Index()
@@ -189,7 +188,7 @@ func TestWatchThenRead(t *testing.T) {
 	<-done
 }
 
-// TestWatchClearTombstone: the change of a command wakes waiters too.
+// Leader commands wake watchers too.
 func TestWatchClearTombstone(t *testing.T) {
 	l, a, _ := tombstoned(t)
 	a.send(Tombstone("t", "h1:4151"))

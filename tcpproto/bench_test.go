@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// loopConn repeats the same input for ever and accepts every answer.
+// loopConn repeats the same input forever and discards all output.
 type loopConn struct {
 	scriptConn
 	say string
@@ -46,7 +46,7 @@ func TestAllocations(t *testing.T) {
 	}
 }
 
-// An announced body needs no memory before it arrives.
+// No memory is allocated for an announced body before it arrives.
 func TestAnnouncedBodyIsNotAllocated(t *testing.T) {
 	const runs = 200
 	data := []byte(magicV1 + sized(65536, "{"))
@@ -81,8 +81,8 @@ func benchmarkCommand(b *testing.B, command string) {
 	}
 }
 
-// BenchmarkIdleConnection reports the heap and the stack of an identified, idle connection,
-// including its client's end in this process.
+// BenchmarkIdleConnection reports the heap and stack usage of an identified, idle connection,
+// including the client side in this process.
 func BenchmarkIdleConnection(b *testing.B) {
 	const n = 1000
 	for b.Loop() {

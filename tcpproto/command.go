@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// exec executes one line and returns the framed answer. The checks, their order and all texts are those of
-// nsqlookupd (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go).
+// exec executes one command line and returns the framed response. The checks, their order and the
+// error strings match nsqlookupd (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go).
 func (c *conn) exec(line []byte) ([]byte, *protocolError) {
 	command, params := cut(bytes.TrimSpace(line))
 	switch string(command) {
@@ -49,7 +49,7 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 	if c.session == nil {
 		return nil, fatal(codeInvalid, "client must IDENTIFY", nil)
 	}
-	if len(params) == 0 { // not even a space, because exec has trimmed the line
+	if len(params) == 0 { // exec has trimmed trailing spaces.
 		return nil, fatal(codeInvalid, command+" insufficient number of params", nil)
 	}
 	topic, channel, perr := names(command, params)
@@ -64,12 +64,13 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 		apply = c.session.Unregister
 	}
 	pending, err := apply(topic, channel)
-	// not fatal, because the nsqd would connect and register everything again and again
+	// A limit error is not fatal, because the nsqd would otherwise reconnect and register
+	// everything again in a loop.
 	if errors.Is(err, api.ErrLimit) {
-		return nil, &protocolError{code: codeLimit, text: command + " was not taken: " + err.Error()}
+		return nil, &protocolError{code: codeLimit, text: command + " rejected: " + err.Error()}
 	}
 	if err != nil {
-		return nil, fatal(codeUnavailable, command+" was not taken", err)
+		return nil, fatal(codeUnavailable, command+" rejected", err)
 	}
 	if pending {
 		return nil, &protocolError{code: codePending, text: command + " is queued but not yet committed"}
@@ -77,12 +78,12 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 	return c.srv.ok, nil
 }
 
-// names returns the topic and the channel in params. An empty channel means none. Text after the channel is
+// names parses the topic and the optional channel from params. Anything after the channel is
 // ignored.
 func names(command string, params []byte) (topic, channel string, perr *protocolError) {
 	first, rest := cut(params)
 	second, _ := cut(rest)
-	// One allocation for both names. Sessions keep them, so the ignored text is left out.
+	// Use one allocation for both names. Sessions retain them, so exclude the ignored remainder.
 	topic, channel, _ = strings.Cut(string(params[:min(len(first)+1+len(second), len(params))]), " ")
 	if !fsm.ValidName(topic) {
 		return "", "", fatal(codeBadTopic, command+" topic name '"+topic+"' is not valid", nil)
@@ -101,7 +102,7 @@ func cut(b []byte) (before, after []byte) {
 	return b, nil
 }
 
-// debug reports whether DEBUG is logged, so that the hot path does not build arguments for nothing.
+// debug reports whether debug logging is enabled, so that the hot path can skip building arguments.
 func (c *conn) debug() bool {
 	return c.srv.log.Enabled(context.Background(), slog.LevelDebug)
 }

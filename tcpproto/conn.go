@@ -20,53 +20,54 @@ import (
 
 const (
 	magicV1 = "  V1"
-	// MaxLine is the longest line in bytes, its newline included.
+	// MaxLine is the maximum length of a command line in bytes, including the newline.
 	MaxLine = 4096
-	// bufferSize has room for every command of an nsqd. The longest valid line has 141 bytes (UNREGISTER with two
-	// names of 64), and an nsqd's IDENTIFY with its body about 170.
+	// bufferSize is large enough for every command that an nsqd sends. The longest valid line is
+	// 141 bytes (UNREGISTER with two 64-byte names), and a typical IDENTIFY is about 170 with its
+	// body.
 	bufferSize = 512
-	// lingerBytes is the most that a connection reads and discards after a fatal answer.
+	// lingerBytes bounds the input that a connection discards after a fatal error.
 	lingerBytes = 1 << 20
-	// printableBytes is the most that the log contains of a text from a client.
+	// printableBytes bounds the length of client-supplied strings in the log.
 	printableBytes = 256
 )
 
 var errEvicted = errors.New("evicted by the replica")
 
-// The texts of the errors for a client that misses a deadline.
+// Error messages for a client that misses a deadline.
 var (
 	magicLimit    = "a client must send the protocol magic within " + magicTimeout.String() + " of connecting"
 	identifyLimit = "a client must identify within " + identifyTimeout.String() + " of connecting"
 )
 
-// conn is the connection of one client. Only its goroutine may use it, except evicted and nc.Close.
+// conn is one client connection. Apart from evicted and nc.Close, only the connection's own
+// goroutine may use it.
 type conn struct {
-	srv      *Server
-	nc       net.Conn
-	remote   string
-	accepted time.Time
-	in       *bufio.Reader
-	session  Session // nil until IDENTIFY has succeeded
-	answers  answerLog
-	evicted  atomic.Bool
-	command  command // the last one
+	srv       *Server
+	nc        net.Conn
+	remote    string
+	accepted  time.Time
+	in        *bufio.Reader
+	session   Session // nil until IDENTIFY has succeeded
+	responses responseLog
+	evicted   atomic.Bool
+	command   command // the most recent command
 }
 
 func newConn(s *Server, nc net.Conn) *conn {
 	now := time.Now()
 	return &conn{
-		srv:      s,
-		nc:       nc,
-		remote:   nc.RemoteAddr().String(),
-		accepted: now,
-		answers:  newAnswerLog(now),
-		in:       bufio.NewReaderSize(nc, bufferSize),
+		srv:       s,
+		nc:        nc,
+		remote:    nc.RemoteAddr().String(),
+		accepted:  now,
+		responses: newResponseLog(now),
+		in:        bufio.NewReaderSize(nc, bufferSize),
 	}
 }
 
-// run serves the connection from accept to its end, on a goroutine of its own. run and step do not log, so that
-// their stack frames stay small. Then the garbage collector shrinks the stack of an idle connection to 4 KiB
-// instead of 8 KiB.
+// run serves the connection until it closes. run and step avoid logging to keep their stack frames
+// small, which lets the garbage collector shrink an idle connection's stack to 4 KiB rather than 8.
 func (c *conn) run() {
 	defer c.srv.conns.Remove(c.nc)
 	err := c.readMagic()
@@ -97,7 +98,7 @@ func (c *conn) readMagic() error {
 	return c.nc.SetReadDeadline(c.accepted.Add(identifyTimeout))
 }
 
-// step reads one command and answers it, unless it ends the connection.
+// step reads one command and responds to it. A fatal error is returned instead of being sent.
 func (c *conn) step() error {
 	line, err := c.line()
 	if err != nil {
@@ -107,22 +108,22 @@ func (c *conn) step() error {
 		return err
 	}
 	read := time.Now()
-	answer, perr := c.exec(line)
+	response, perr := c.exec(line)
 	if perr == nil {
-		err = c.write(answer)
+		err = c.write(response)
 	} else {
-		err = c.answerError(perr)
+		err = c.sendError(perr)
 	}
 	now := time.Now()
-	c.srv.metrics.answered(c.command, perr, now.Sub(read))
+	c.srv.metrics.observe(c.command, perr, now.Sub(read))
 	if err == nil {
-		c.answers.wrote(read, now, c.srv.cfg.lateAnswer, perr != nil)
+		c.responses.wrote(read, now, c.srv.cfg.lateResponse, perr != nil)
 	}
 	return err
 }
 
-// line returns the next line with its newline. The line is valid until the next call. Bytes before an error that
-// have no newline are dropped by the caller, as in nsqlookupd.
+// line returns the next line, including its newline. The slice is valid until the next call. As in
+// nsqlookupd, the caller discards an incomplete line that precedes an error.
 func (c *conn) line() ([]byte, error) {
 	line, err := c.in.ReadSlice('\n')
 	if err != bufio.ErrBufferFull {
@@ -139,43 +140,44 @@ func (c *conn) line() ([]byte, error) {
 	return long, err
 }
 
-// answerError answers an error that is not fatal. It returns a fatal one, which end will answer.
-func (c *conn) answerError(perr *protocolError) error {
+// sendError sends a non-fatal error to the client. It returns a fatal error, which end sends.
+func (c *conn) sendError(perr *protocolError) error {
 	if perr.fatal {
 		return perr
 	}
 	c.srv.metrics.failed(perr)
 	if perr.code != codeLimit {
-		c.srv.log.Warn("answered with an error", "client", c.remote, "error", printable(perr.Error()))
+		c.srv.log.Warn("command failed", "client", c.remote, "error", printable(perr.Error()))
 	} else if skipped, ok := c.srv.refusals.Pass(time.Now(), hostaddr.HostOf(c.remote)); ok {
-		c.srv.log.Warn("answered with an error",
+		c.srv.log.Warn("command failed",
 			"client", c.remote, "error", printable(perr.Error()), "left_out", skipped)
 	}
 	return c.write(frame(perr.Error()))
 }
 
-// end answers a fatal error, ends the session and closes the connection. err is never nil.
+// end sends any fatal protocol error, ends the session and closes the connection. err must not be
+// nil.
 func (c *conn) end(err error) {
-	answered := c.answerFatal(err)
+	written := c.sendFatal(err)
 	session := c.endSession(err)
 	if c.evicted.Load() {
 		err = errEvicted
 	}
 	c.srv.log.Info("exiting", "client", c.remote, "reason", printable(err.Error()), "session", session)
-	if answered {
+	if written {
 		c.linger()
 	}
 	_ = c.nc.Close()
 }
 
-// endSession closes or detaches the session, and returns for the log what it has done.
+// endSession closes or detaches the session and describes the result for the log.
 func (c *conn) endSession(err error) string {
 	if c.session == nil {
 		return "none"
 	}
 	why := c.causeOfEnd(err)
 	switch {
-	case c.srv.running.Err() != nil: // checked after causeOfEnd, because that may wait
+	case c.srv.running.Err() != nil: // Check this after causeOfEnd, which may block.
 		return "left open"
 	case why != causeNone:
 		c.session.Detach()
@@ -185,8 +187,8 @@ func (c *conn) endSession(err error) string {
 	return "closed"
 }
 
-// answerFatal sends err to the client if it is a protocol error, and reports whether that succeeded.
-func (c *conn) answerFatal(err error) (answered bool) {
+// sendFatal sends err to the client if it is a protocol error, and reports whether that succeeded.
+func (c *conn) sendFatal(err error) (written bool) {
 	var perr *protocolError
 	if !errors.As(err, &perr) {
 		return false
@@ -197,18 +199,18 @@ func (c *conn) answerFatal(err error) (answered bool) {
 		cause = printable(perr.cause.Error())
 	}
 	if !perr.http {
-		c.srv.log.Error("answered with a fatal error",
+		c.srv.log.Error("fatal protocol error",
 			"client", c.remote, "error", printable(perr.Error()), "cause", cause)
 	} else if skipped, ok := c.srv.refusals.Pass(time.Now(), "HTTP "+hostaddr.HostOf(c.remote)); ok {
-		c.srv.log.Warn("answered an HTTP request with an error",
+		c.srv.log.Warn("rejected an HTTP request on the TCP port",
 			"client", c.remote, "error", printable(perr.text), "left_out", skipped)
 	}
 	return c.write(perr.framed()) == nil
 }
 
-// write sends a framed answer with one system call; nsqlookupd uses two. It removes the deadline afterwards,
-// because an expiring deadline wakes a thread. With 10,000 idle connections that took a third of the processor
-// time.
+// write sends a framed response in one system call, where nsqlookupd uses two. It clears the
+// deadline afterwards, because an expiring deadline wakes a thread. With 10,000 idle connections
+// those wakeups accounted for a third of the CPU time.
 func (c *conn) write(framed []byte) error {
 	if err := c.nc.SetWriteDeadline(time.Now().Add(c.srv.cfg.writeTimeout)); err != nil {
 		return err
@@ -216,12 +218,13 @@ func (c *conn) write(framed []byte) error {
 	if _, err := c.nc.Write(framed); err != nil {
 		return err
 	}
-	_ = c.nc.SetWriteDeadline(time.Time{}) // fails only on a closed connection, and then the next read fails too
+	// This fails only on a closed connection, which the next read reports.
+	_ = c.nc.SetWriteDeadline(time.Time{})
 	return nil
 }
 
-// linger gives the client time to read the last answer. Closing a socket with unread bytes resets the
-// connection, and the client may receive the reset before the answer.
+// linger gives the client time to read the last response. Closing a socket that has unread input
+// sends a reset, which can overtake the response.
 func (c *conn) linger() {
 	half, ok := c.nc.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil {
@@ -231,20 +234,21 @@ func (c *conn) linger() {
 	_, _ = io.CopyN(io.Discard, c.nc, lingerBytes)
 }
 
-// evict closes the connection because the replica wants that. Any goroutine may call it, more than once.
+// evict closes the connection at the replica's request. It is idempotent and safe for concurrent
+// use.
 func (c *conn) evict() {
 	c.evicted.Store(true)
 	_ = c.nc.Close()
 }
 
-// frame returns the answer after its length in 4 bytes, big-endian.
-func frame(answer string) []byte {
-	b := make([]byte, 4, 4+len(answer))
-	binary.BigEndian.PutUint32(b, uint32(len(answer)))
-	return append(b, answer...)
+// frame prefixes a response with its length as a 4-byte big-endian integer.
+func frame(response string) []byte {
+	b := make([]byte, 4, 4+len(response))
+	binary.BigEndian.PutUint32(b, uint32(len(response)))
+	return append(b, response...)
 }
 
-// printable returns a text from a client for the log: shortened, and without control characters.
+// printable truncates a client-supplied string and replaces its control characters for the log.
 func printable(s string) string {
 	if len(s) > printableBytes {
 		s = s[:printableBytes] + "..."

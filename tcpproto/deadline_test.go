@@ -14,7 +14,7 @@ import (
 
 // The tests in this file run on synctest's clock with the default deadlines.
 
-// endsAfter fails unless the connection ends without another byte, at the given time after since.
+// endsAfter checks that the connection closes, without further data, exactly want after since.
 func endsAfter(t *testing.T, nc net.Conn, since time.Time, want time.Duration) {
 	t.Helper()
 	b, err := io.ReadAll(nc)
@@ -62,7 +62,7 @@ func TestSilentConnectionsGoAway(t *testing.T) {
 	}
 }
 
-func TestBodyThatDoesNotCome(t *testing.T) {
+func TestBodyTimeout(t *testing.T) {
 	for say, answer := range map[string]string{
 		"IDENTIFY\n\x00\x00":      noSize + lateIdentify,
 		sized(100, `{"version":`): noBody + lateIdentify,
@@ -168,7 +168,7 @@ func TestAdmit(t *testing.T) {
 	})
 }
 
-func TestAcceptErrorsThatPass(t *testing.T) {
+func TestTemporaryAcceptErrors(t *testing.T) {
 	op := func(err error) error { return &net.OpError{Op: "accept", Err: err} }
 	synctest.Test(t, func(t *testing.T) {
 		l := newPipeListener()
@@ -201,7 +201,7 @@ func TestCloseEndsTheBackOff(t *testing.T) {
 			l.errs <- syscall.EMFILE
 		}
 		s := serve(t, Config{Open: (&fakeReplica{}).open}, l)
-		time.Sleep(2 * time.Second) // now the delay is a second
+		time.Sleep(2 * time.Second) // The backoff has reached one second by now.
 		synctest.Wait()
 		begin := time.Now()
 		if err := s.Close(); err != nil {
@@ -213,7 +213,7 @@ func TestCloseEndsTheBackOff(t *testing.T) {
 	})
 }
 
-func TestAcceptErrorThatStays(t *testing.T) {
+func TestPermanentAcceptError(t *testing.T) {
 	l := newPipeListener()
 	l.errs <- &net.OpError{Op: "accept", Err: syscall.EINVAL}
 	s := New(Config{Open: (&fakeReplica{}).open})

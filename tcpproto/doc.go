@@ -1,63 +1,65 @@
-// Package tcpproto speaks nsqlookupd's TCP protocol V1 with nsqds: the magic "  V1", then lines
-// PING, IDENTIFY, REGISTER and UNREGISTER. Each is answered with a 4-byte big-endian length and that
-// many bytes. Answers, error texts and the order of checks equal those of nsqlookupd v1.3.0, byte for byte. The same
-// errors end the connection. This page lists the exceptions.
+// Package tcpproto implements the server side of nsqlookupd's TCP protocol V1. A client sends the
+// magic "  V1" followed by PING, IDENTIFY, REGISTER and UNREGISTER commands, and gets a response
+// with a 4-byte big-endian length prefix for each. Responses, error strings, the order of checks
+// and the set of fatal errors match nsqlookupd v1.3.0 exactly, apart from the exceptions below.
 //
-// The replica, which creates sessions in Config.Open, decides the rest: what a registration means, when it is
-// committed, when an nsqd is inactive, and when a session ends.
+// This package is exported for use within raftlookupd and may change in any release. Package
+// discovery is the only supported Go API.
+//
+// The replica supplies sessions through Config.Open and decides everything else: what a
+// registration means, when it is committed, when an nsqd is inactive and when a session ends.
 //
 // # Limits that nsqlookupd does not have
 //
-//   - A line is at most 4096 bytes, its newline included. A longer one is answered E_INVALID, and the
-//     connection ends.
-//   - The body of IDENTIFY is 0 to 65536 bytes. Any other announced size is answered E_BAD_BODY, and the
-//     connection ends. (nsqlookupd panics at a negative size and allocates any other.) A size of 0 is allowed
-//     and fails as JSON, as in nsqlookupd. Memory for a body grows as its bytes arrive.
-//   - The magic must arrive within 5 s of accept, and IDENTIFY must be complete within 15 s of accept.
-//     A late client gets a fatal error that names the limit, unless it has sent nothing at all.
-//     PING does not extend that. The connection then ends without an answer, or with E_BAD_BODY
-//     in the middle of a body.
-//   - After IDENTIFY there is no read deadline, not within a line either. An idle nsqd costs
-//     nothing, and a client that sends single bytes holds up only its own connection. TCP keepalive, which
-//     package net turns on (15 s, 9 probes), finds peers that have vanished.
-//   - The peer's TCP must accept an answer within 5 s, else the connection ends.
-//   - After a fatal answer the server closes its sending side at once. It closes the connection when
-//     the client does, or after 500 ms or 1 MiB. A socket that is closed with unread bytes resets the
-//     connection, and the client could lose the answer. The session is ended before that.
+//   - A line may be at most 4096 bytes, including the newline. A longer one is a fatal E_INVALID.
+//   - An IDENTIFY body may be 0 to 65536 bytes. Any other announced size is a fatal E_BAD_BODY,
+//     where nsqlookupd panics on a negative size and allocates any other. An empty body fails as
+//     invalid JSON, as in nsqlookupd. Memory for the body is allocated as the bytes arrive.
+//   - The magic must arrive within 5 s of accept, and IDENTIFY must complete within 15 s of accept.
+//     PING does not extend the deadline. A late client gets a fatal error that names the limit
+//     (E_BAD_BODY in the middle of a body), unless it has sent nothing at all.
+//   - There is no read deadline after IDENTIFY, even within a line. An idle nsqd costs no CPU, and
+//     a slow client delays only its own connection. TCP keepalive, which package net enables (15 s,
+//     9 probes), detects dead peers.
+//   - Writing a response may take at most 5 s. After that the connection is closed.
+//   - After a fatal error the server ends the session and half-closes the connection. It closes the
+//     connection when the client does, or after 500 ms or 1 MiB of further input. Closing with
+//     unread input would send a reset, and the client could lose the error.
 //
-// # Answers that nsqlookupd does not have
+// # Responses that nsqlookupd does not have
 //
-//	E_PENDING REGISTER is queued but not yet committed    not fatal; UNREGISTER likewise
-//	E_LIMIT REGISTER was not taken: REASON                not fatal
-//	E_UNAVAILABLE REGISTER was not taken                  fatal; UNREGISTER likewise
-//	E_UNAVAILABLE IDENTIFY no nsqd is taken now           fatal
-//	E_INVALID line is longer than 4096 bytes              fatal
-//	E_BAD_BODY IDENTIFY body size N is not between 0 and 65536    fatal
+//	E_PENDING REGISTER is queued but not yet committed           not fatal; also for UNREGISTER
+//	E_LIMIT REGISTER rejected: REASON                            not fatal
+//	E_UNAVAILABLE REGISTER rejected                              fatal; also for UNREGISTER
+//	E_UNAVAILABLE IDENTIFY not accepting nsqds right now         fatal
+//	E_INVALID line is longer than 4096 bytes                     fatal
+//	E_BAD_BODY IDENTIFY body size N is not between 0 and 65536   fatal
 //
 // # Sessions
 //
-// A session is ended exactly once. Close ends it when its nsqd has closed the connection by itself, or has
-// broken the protocol. Detach ends it when this replica may have caused the end. DESIGN.md lists the causes.
+// Each session is ended exactly once. It is closed if the nsqd disconnected on its own or violated
+// the protocol, and detached if this replica may have caused the disconnect. DESIGN.md lists the
+// causes.
 //
-// There is one exception: Server.Close ends no session. The sessions of a stopping process stay in the registry,
-// where they are orphans for the grace period. So a rolling restart shows consumers no gap.
+// The exception is Server.Close, which ends no session. The sessions of a stopping process stay in
+// the registry as orphans for the grace period, so consumers see no gap during a rolling restart.
 //
-// If a client closes its connection before it has acknowledged the last answer, the server keeps the connection for
-// up to 200 ms more. A reset may arrive in that time.
+// If a client disconnects before its TCP has acknowledged the last response, the server keeps the
+// socket for up to 200 ms to see whether a reset arrives.
 //
 // # Goroutines and memory
 //
-// Serve runs on its caller's goroutine. Each connection has one goroutine, which the Server owns and
-// tracks from accept on. It blocks only on its socket and its Session. Server.Close waits for all of them and
-// for Serve.
+// Serve runs on the caller's goroutine. Each connection has one goroutine, owned by the Server,
+// which blocks only on its socket and its Session. Server.Close waits for these and for Serve.
 //
-// A connection has a buffer of 512 bytes, and a longer line one of its own. Its stack has 4 KiB
-// once the garbage collector has shrunk it. While IDENTIFY is read, the body and the decoded
-// strings are added: under 1 MiB for the largest body. PING allocates nothing, REGISTER its names.
+// A connection has a 512-byte buffer, and a longer line gets a temporary one. Its stack is 4 KiB
+// once the garbage collector has shrunk it. Reading the largest IDENTIFY takes less than 1 MiB.
+// PING does not allocate, and REGISTER allocates only its names.
 //
 // # Logging
 //
-// INFO: a new client, IDENTIFY, and the end of a connection with its reason and what happened to the session.
-// ERROR: a fatal answer, as in nsqlookupd. DEBUG: PING, REGISTER and UNREGISTER. A client that only closes its
-// connection is not an error. Text from a client is cut to 256 bytes, and its control characters are replaced.
+// New clients, IDENTIFY and disconnects (with the reason and the session's fate) are logged at
+// INFO. Fatal errors are logged at ERROR, as in nsqlookupd, and PING, REGISTER and UNREGISTER at
+// DEBUG. A plain disconnect is not an error. Client-supplied strings are truncated to 256 bytes and
+// their control characters are replaced.
 package tcpproto

@@ -10,49 +10,50 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// nsqd waits one second for an answer. Then it closes its connection, and connects again and registers everything
-// at its next command or PING, up to 15 s later (nsqio/nsq, nsqd/lookup_peer.go). So the end of a connection means
-// that the nsqd has stopped only if this replica cannot have caused it.
+// nsqd waits one second for a response. After that it closes the connection, and it reconnects and
+// registers everything again at its next command or PING, up to 15 s later (nsqio/nsq,
+// nsqd/lookup_peer.go). A closed connection therefore means that the nsqd has stopped only if this
+// replica cannot have caused it.
 const (
-	// lateAnswer is the time from reading a command to having written its answer after which nsqd may have
-	// given up. Together with the longest pause that is not noticed (600 ms, internal/platform/pause) it is less than
-	// the second that nsqd waits.
-	lateAnswer = 350 * time.Millisecond
-	// dialTime is how long before accept an nsqd may have connected and still wait for an answer. While this
-	// process is paused, the kernel accepts connections and data for it.
+	// lateResponse is the response time beyond which nsqd may have given up. Added to the longest
+	// undetected pause (600 ms, see internal/platform/pause), it stays below nsqd's one-second
+	// timeout.
+	lateResponse = 350 * time.Millisecond
+	// dialTime is how long before accept an nsqd may have connected and still be waiting for a
+	// response. The kernel accepts connections and data even while this process is paused.
 	dialTime = 2 * time.Second
-	// ackWait is how long the end of a connection waits until the peer acknowledges the last answer. A peer that
-	// had closed the connection before the answer arrived resets it instead.
+	// ackWait is how long a closing connection waits for the peer's TCP to acknowledge the last
+	// response. A peer that closed before the response arrived sends a reset instead.
 	ackWait = 200 * time.Millisecond
-	// recentAnswer is the age at which the last answer counts as received, on systems whose kernel does not
-	// tell.
-	recentAnswer = 300 * time.Millisecond
+	// recentResponse is the age at which the last response is assumed to have been received, on
+	// systems whose kernel cannot report that.
+	recentResponse = 300 * time.Millisecond
 )
 
-// cause describes how this replica may have caused the end of a connection. It is causeNone if the nsqd has ended
-// it.
+// cause describes how this replica may have caused a disconnect. It is causeNone if the nsqd
+// disconnected on its own.
 type cause string
 
 const (
 	causeNone        cause = ""
-	causeEvicted     cause = "the replica evicted it"
-	causeUnavailable cause = "the replica refused a command"
+	causeEvicted     cause = "evicted by the replica"
+	causeUnavailable cause = "the replica rejected a command"
 	causeBroken      cause = "the connection broke"
-	causeLate        cause = "the last answer came late"
+	causeLate        cause = "the last response was late"
 	causePending     cause = "the last command was not committed in time"
 	causePaused      cause = "this process was paused"
-	causeUnread      cause = "the last answer did not reach the client"
+	causeUnread      cause = "the last response did not reach the client"
 )
 
 // endFacts holds what is known about the end of a connection.
 type endFacts struct {
 	evicted     bool
-	unavailable bool // the end follows an answer E_UNAVAILABLE
-	invalid     bool // the end follows another fatal answer: the client broke the protocol
-	eof         bool // the client has closed the connection, which did not break
-	last        answerKind
-	paused      bool // this process was paused after the last answer that has certainly arrived
-	unread      bool // the last answer was not acknowledged, or a reset followed it
+	unavailable bool // the last response was E_UNAVAILABLE
+	invalid     bool // the last response was another fatal error, so the client violated the protocol
+	eof         bool // the client closed the connection cleanly
+	last        responseKind
+	paused      bool // the process was paused after the last response that is known to have arrived
+	unread      bool // the last response was not acknowledged, or a reset followed it
 }
 
 // detachCause returns the reason to detach a session, or causeNone if it must be closed.
@@ -62,13 +63,14 @@ func detachCause(f endFacts) cause {
 		return causeEvicted
 	case f.unavailable:
 		return causeUnavailable
-	case f.invalid: // nsqds do not break the protocol, and nsqlookupd unlists at once
+	// Real nsqds do not violate the protocol, and nsqlookupd unlists such a client immediately.
+	case f.invalid:
 		return causeNone
 	case !f.eof:
 		return causeBroken
-	case f.last == answerLate:
+	case f.last == responseLate:
 		return causeLate
-	case f.last == answerPending:
+	case f.last == responsePending:
 		return causePending
 	case f.paused:
 		return causePaused
@@ -78,56 +80,56 @@ func detachCause(f endFacts) cause {
 	return causeNone
 }
 
-// answerKind is the way in which a command was answered.
-type answerKind uint8
+// responseKind classifies a response by whether the client may have given up on it.
+type responseKind uint8
 
 const (
-	answerInTime answerKind = iota
-	answerLate
-	answerPending
+	responseInTime responseKind = iota
+	responseLate
+	responsePending
 )
 
-// answerLog records when the last answers of a connection were written. From that follows whether its client may
-// have given up.
-type answerLog struct {
-	// proven is the time when the answer before the last was written. The client has received that answer in
-	// time, because it has sent another command. An nsqd sends one command at a time, and closes the connection
-	// when it waits too long.
-	proven time.Time
-	// answered is the time when the last answer was written.
-	answered time.Time
-	last     answerKind
+// responseLog records when a connection's last two responses were written, which determines whether
+// the client may have timed out.
+type responseLog struct {
+	// confirmed is when the second-to-last response was written. The client must have received that
+	// response in time, because an nsqd sends one command at a time and has sent another.
+	confirmed time.Time
+	// written is when the last response was written.
+	written time.Time
+	last    responseKind
 }
 
-func newAnswerLog(accepted time.Time) answerLog {
+func newResponseLog(accepted time.Time) responseLog {
 	before := accepted.Add(-dialTime)
-	return answerLog{proven: before, answered: before}
+	return responseLog{confirmed: before, written: before}
 }
 
-// wrote records that a command, read at the time read, was answered now. The answer is late if that took at least
-// late.
-func (l *answerLog) wrote(read, now time.Time, late time.Duration, pending bool) {
-	l.proven, l.answered = l.answered, now
+// wrote records a response that was written at now for a command that was read at read. The
+// response is late if the difference is at least late.
+func (l *responseLog) wrote(read, now time.Time, late time.Duration, pending bool) {
+	l.confirmed = l.written
+	l.written = now
 	switch {
 	case pending:
-		l.last = answerPending
+		l.last = responsePending
 	case now.Sub(read) >= late:
-		l.last = answerLate
+		l.last = responseLate
 	default:
-		l.last = answerInTime
+		l.last = responseInTime
 	}
 }
 
-// causeOfEnd returns the reason to detach the session after its connection has ended with err, or causeNone. It may
-// wait for ackWait.
+// causeOfEnd returns the reason to detach the session after the connection ended with err, or
+// causeNone. It may block for up to ackWait.
 func (c *conn) causeOfEnd(err error) cause {
-	f := endFacts{evicted: c.evicted.Load(), eof: err == io.EOF, last: c.answers.last}
+	f := endFacts{evicted: c.evicted.Load(), eof: err == io.EOF, last: c.responses.last}
 	var perr *protocolError
 	if errors.As(err, &perr) {
 		f.unavailable = perr.code == codeUnavailable
 		f.invalid = !f.unavailable
 	}
-	f.paused = c.srv.cfg.Paused(c.answers.proven)
+	f.paused = c.srv.cfg.Paused(c.responses.confirmed)
 	if why := detachCause(f); why != causeNone || f.invalid {
 		return why
 	}
@@ -136,21 +138,22 @@ func (c *conn) causeOfEnd(err error) cause {
 	return detachCause(f)
 }
 
-// delivered reports whether the client has read the last answer. It waits for ackWait at most.
+// delivered reports whether the client has read the last response. It blocks for at most ackWait.
 //
-// A peer resets the connection if it closes its socket with an unread answer, and if an answer arrives after the
-// close. So an answer was read if it was acknowledged and no reset followed. A client that closes the connection
-// by itself has acknowledged everything before, so this waits only after a fault.
+// A peer sends a reset if it closes its socket with unread data, or if data arrives after the
+// close. A response that was acknowledged and not followed by a reset has therefore been read. A
+// client that disconnects normally has already acknowledged everything, so the wait happens only
+// after a fault.
 func (c *conn) delivered() bool {
 	first, wait := time.Now(), time.Millisecond
 	for {
 		switch c.peerState() {
-		case peerHasAll:
+		case peerAcked:
 			return true
 		case peerReset:
 			return false
 		case peerUnknown:
-			return time.Since(c.answers.answered) >= recentAnswer
+			return time.Since(c.responses.written) >= recentResponse
 		}
 		if time.Since(first) >= ackWait || c.srv.running.Err() != nil {
 			return false
@@ -172,10 +175,10 @@ func (c *conn) peerState() peerState {
 	case unacked > 0:
 		return peerPending
 	}
-	return peerHasAll
+	return peerAcked
 }
 
-// socketOf returns the connection below TLS.
+// socketOf unwraps TLS and returns the underlying connection.
 func socketOf(nc net.Conn) net.Conn {
 	for {
 		upper, ok := nc.(interface{ NetConn() net.Conn })
@@ -186,12 +189,12 @@ func socketOf(nc net.Conn) net.Conn {
 	}
 }
 
-// peerState is the kernel's knowledge of the answers that were written to a socket.
+// peerState is what the kernel knows about the data written to a socket.
 type peerState uint8
 
 const (
-	peerHasAll  peerState = iota // all are acknowledged, and no reset has arrived
-	peerPending                  // some are not acknowledged yet
+	peerAcked   peerState = iota // everything is acknowledged, and there was no reset
+	peerPending                  // some data is not acknowledged yet
 	peerReset                    // the peer has reset the connection
-	peerUnknown                  // the kernel does not tell
+	peerUnknown                  // the kernel cannot report the state
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-func TestMeaning(t *testing.T) {
+func TestDetachCause(t *testing.T) {
 	for name, tc := range map[string]struct {
 		endFacts
 		want cause
@@ -24,16 +24,16 @@ func TestMeaning(t *testing.T) {
 		"evicted as it hung up":           {endFacts{evicted: true, eof: true}, causeEvicted},
 		"refused":                         {endFacts{unavailable: true}, causeUnavailable},
 		"reset, timeout or write error":   {endFacts{}, causeBroken},
-		"late":                            {endFacts{eof: true, last: answerLate}, causeLate},
-		"pending":                         {endFacts{eof: true, last: answerPending}, causePending},
+		"late":                            {endFacts{eof: true, last: responseLate}, causeLate},
+		"pending":                         {endFacts{eof: true, last: responsePending}, causePending},
 		"paused":                          {endFacts{eof: true, paused: true}, causePaused},
 		"the last answer unread":          {endFacts{eof: true, unread: true}, causeUnread},
 		"a broken protocol":               {endFacts{invalid: true}, causeNone},
-		"a broken protocol after a pause": {endFacts{invalid: true, paused: true, last: answerLate}, causeNone},
+		"a broken protocol after a pause": {endFacts{invalid: true, paused: true, last: responseLate}, causeNone},
 		"a broken protocol, but evicted":  {endFacts{invalid: true, evicted: true}, causeEvicted},
 		"everything that speaks for doubt": {endFacts{
 			eof:    true,
-			last:   answerPending,
+			last:   responsePending,
 			paused: true,
 			unread: true,
 		}, causePending},
@@ -44,11 +44,10 @@ func TestMeaning(t *testing.T) {
 	}
 }
 
-// A client that breaks the protocol ends its session at once, as with nsqlookupd, also after a late answer or a pause.
-func TestDefaultsOfEndings(t *testing.T) {
+func TestDefaultConfig(t *testing.T) {
 	s := New(Config{Open: (&fakeReplica{}).open})
-	if s.cfg.lateAnswer != lateAnswer || s.cfg.Paused(time.Time{}) {
-		t.Errorf("late after %s, paused: %v", s.cfg.lateAnswer, s.cfg.Paused(time.Time{}))
+	if s.cfg.lateResponse != lateResponse || s.cfg.Paused(time.Time{}) {
+		t.Errorf("late after %s, paused: %v", s.cfg.lateResponse, s.cfg.Paused(time.Time{}))
 	}
 }
 
@@ -63,20 +62,21 @@ func TestBrokenProtocolCloses(t *testing.T) {
 	}
 }
 
-// After E_PENDING or a late answer sessions are detached, until a later command is answered in time.
-func TestLastAnswer(t *testing.T) {
+// After E_PENDING or a late response, a disconnect detaches the session, until a later command gets
+// a timely response.
+func TestLastResponse(t *testing.T) {
 	type step struct {
 		took    time.Duration
 		pending bool
 		err     error
 	}
-	good, late, pending := step{}, step{took: lateAnswer}, step{pending: true}
+	good, late, pending := step{}, step{took: lateResponse}, step{pending: true}
 	for name, tc := range map[string]struct {
 		steps []step
 		want  string
 	}{
 		"good":                  {[]step{good}, "CLOSE"},
-		"just in time":          {[]step{{took: lateAnswer - 1}}, "CLOSE"},
+		"just in time":          {[]step{{took: lateResponse - 1}}, "CLOSE"},
 		"late":                  {[]step{late}, "DETACH"},
 		"late, then good":       {[]step{late, good}, "CLOSE"},
 		"late twice":            {[]step{late, late}, "DETACH"},
@@ -100,7 +100,7 @@ func TestLastAnswer(t *testing.T) {
 						return s.pending, s.err
 					},
 				}
-				serve(t, Config{Open: r.open, lateAnswer: lateAnswer}, l)
+				serve(t, Config{Open: r.open, lateResponse: lateResponse}, l)
 				nc := l.dial(t)
 				send(t, nc, magicV1+identify(identifyBody))
 				expect(t, nc, testGreetingJSON)
@@ -118,14 +118,14 @@ func TestLastAnswer(t *testing.T) {
 	}
 }
 
-// drain reads the rest of an answer.
+// drain reads the rest of a response.
 func drain(nc net.Conn) {
 	_ = nc.SetReadDeadline(time.Now().Add(time.Millisecond))
 	_, _ = io.Copy(io.Discard, nc)
 	_ = nc.SetReadDeadline(time.Time{})
 }
 
-// pauses implements Config.Paused with the end of the last pause.
+// pauses implements Config.Paused from the time at which the last pause ended.
 type pauses struct {
 	mu    sync.Mutex
 	ended time.Time
@@ -143,10 +143,11 @@ func (p *pauses) since(t time.Time) bool {
 	return !p.ended.IsZero() && !p.ended.Before(t)
 }
 
-// A pause counts until a further command shows that an answer after the pause has arrived in time.
+// A pause remains a reason to detach until another command proves that a response after the pause
+// arrived in time.
 func TestPaused(t *testing.T) {
 	for name, tc := range map[string]struct {
-		steps string // P: a pause of the process ends; p: a PING and its answer
+		steps string // P ends a process pause; p is a PING and its response
 		want  string
 	}{
 		"never":                        {"pp", "CLOSE"},
@@ -217,7 +218,7 @@ func (c brokenConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// A session is closed only if the client has closed the connection. After other errors it is detached.
+// A session is closed only after a clean EOF. Any other error detaches it.
 func TestBrokenConnections(t *testing.T) {
 	for _, err := range []error{
 		&net.OpError{Op: "read", Err: syscall.ECONNRESET}, &net.OpError{Op: "read", Err: syscall.ETIMEDOUT},
@@ -235,8 +236,8 @@ func TestBrokenConnections(t *testing.T) {
 	}
 }
 
-// An eviction ends the connection, also while the session is being opened.
-func TestEvictedWhileItHangsUp(t *testing.T) {
+// An eviction closes the connection even while the session is being opened.
+func TestEvictionDuringDisconnect(t *testing.T) {
 	for range 50 {
 		var evict func()
 		r := &fakeReplica{opened: make(chan *fakeSession, 1)}

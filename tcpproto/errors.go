@@ -6,11 +6,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/listen/wrongport"
 )
 
-// ErrCloseTimeout is returned by Server.Close when a connection's goroutine has not ended within
-// 5 s, because a method of its Session has not returned.
+// ErrCloseTimeout is returned by Server.Close if a connection's goroutine has not exited within 5 s
+// because a Session method is blocked.
 var ErrCloseTimeout = errors.New("connections still busy after close timeout")
 
-// The codes of error answers. The first five are nsqlookupd's, the last three our own.
+// Error codes. The first five are nsqlookupd's, and the last three are specific to raftlookupd.
 const (
 	codeBadProtocol = "E_BAD_PROTOCOL"
 	codeInvalid     = "E_INVALID"
@@ -26,12 +26,12 @@ const (
 type protocolError struct {
 	code  string
 	text  string // may be empty
-	fatal bool   // the connection ends after the answer
+	fatal bool   // the connection closes after this error
 	cause error  // for the log only; may be nil
 	http  bool   // the client speaks HTTP
 }
 
-// framed returns the answer to the client as it is sent.
+// framed returns the error in its wire format.
 func (e *protocolError) framed() []byte {
 	if e.http {
 		return wrongport.ToHTTP(e.text)
@@ -39,7 +39,7 @@ func (e *protocolError) framed() []byte {
 	return frame(e.Error())
 }
 
-// Error returns the answer to the client.
+// Error returns the text that the client receives.
 func (e *protocolError) Error() string {
 	if e.text == "" {
 		return e.code

@@ -17,10 +17,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// testTimeout ends a test that hangs. No test waits for it.
+// testTimeout stops a test that hangs. A passing test never waits for it.
 const testTimeout = 20 * time.Second
 
-const identifyBody = `{"broadcast_address":"10.0.0.1","hostname":"h1","http_port":4151,"tcp_port":4150,"version":"1.3.0"}`
+const identifyBody = `{"broadcast_address":"10.0.0.1","hostname":"h1","http_port":4151,` +
+	`"tcp_port":4150,"version":"1.3.0"}`
 
 var (
 	testGreeting = Greeting{
@@ -30,15 +31,16 @@ var (
 		TCPPort:          4160,
 		Version:          "0.1.0",
 	}
-	testGreetingJSON = `{"broadcast_address":"b\u003c1\u003e","hostname":"host","http_port":4161,"tcp_port":4160,"version":"0.1.0"}`
-	errFake          = errors.New("fake failure")
+	testGreetingJSON = `{"broadcast_address":"b\u003c1\u003e","hostname":"host","http_port":4161,` +
+		`"tcp_port":4160,"version":"0.1.0"}`
+	errFake = errors.New("fake failure")
 )
 
 // fakeReplica opens sessions that record all calls.
 type fakeReplica struct {
 	openErr error
-	change  func(call string) (pending bool, err error) // nil: every change succeeds
-	opened  chan *fakeSession                           // nil: sessions are not sent
+	change  func(call string) (pending bool, err error) // if nil, every change succeeds
+	opened  chan *fakeSession                           // if set, receives each new session
 
 	mu       sync.Mutex
 	sessions []*fakeSession
@@ -121,7 +123,7 @@ func (s *fakeSession) end(how string) {
 	close(s.closed)
 }
 
-// ends waits until the session has ended, and checks whether it was closed or detached.
+// ends waits for the session to end and checks whether it was closed or detached.
 func ends(t testing.TB, s *fakeSession, how string) {
 	t.Helper()
 	wait(t, s.closed, "the session ends")
@@ -149,8 +151,8 @@ func start(t testing.TB, cfg Config) (*Server, string) {
 func serve(t testing.TB, cfg Config, l net.Listener) *Server {
 	t.Helper()
 	cfg.Greeting = testGreeting
-	if cfg.lateAnswer == 0 { // so that answers are not late on a busy machine
-		cfg.lateAnswer = time.Hour
+	if cfg.lateResponse == 0 { // Keep responses from counting as late on a busy machine.
+		cfg.lateResponse = time.Hour
 	}
 	s := New(cfg)
 	served := make(chan error, 1)
@@ -188,7 +190,7 @@ func dialIdentified(t testing.TB, addr string) *net.TCPConn {
 	return nc
 }
 
-// talk sends a whole conversation, closes the connection, and returns all answers.
+// talk sends a whole conversation, closes the connection and returns all responses.
 func talk(t testing.TB, addr, conversation string) []string {
 	t.Helper()
 	nc := dial(t, addr)
@@ -214,7 +216,7 @@ func send(t testing.TB, w io.Writer, data string) {
 	}
 }
 
-// expect reads one answer.
+// expect reads one response and compares it with want.
 func expect(t testing.TB, r io.Reader, want string) {
 	t.Helper()
 	var head [4]byte
@@ -230,7 +232,7 @@ func expect(t testing.TB, r io.Reader, want string) {
 	}
 }
 
-// expectEnd fails unless the connection ends without another byte.
+// expectEnd checks that the connection closes without further data.
 func expectEnd(t testing.TB, r io.Reader) {
 	t.Helper()
 	b, err := io.ReadAll(r)

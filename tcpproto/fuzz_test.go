@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/listen/wrongport"
 )
 
-// scriptConn is a client that sends a text in small pieces and closes the connection.
+// scriptConn is a client that sends its input in small pieces and then closes the connection.
 type scriptConn struct {
 	in    *bytes.Reader
 	chunk int
@@ -35,7 +35,8 @@ func (c *scriptConn) SetDeadline(time.Time) error      { return nil }
 func (c *scriptConn) SetReadDeadline(time.Time) error  { return nil }
 func (c *scriptConn) SetWriteDeadline(time.Time) error { return nil }
 
-// model is a second, simple implementation of the protocol, which gets the whole conversation at once.
+// model is a naive second implementation of the protocol that processes a whole conversation at
+// once.
 type model struct {
 	rest       string
 	answers    []string
@@ -163,7 +164,7 @@ func FuzzConversation(f *testing.F) {
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"), uint8(7))
 	f.Fuzz(func(t *testing.T, data []byte, chunk uint8) {
 		r := &fakeReplica{}
-		s := New(Config{Open: r.open, Greeting: testGreeting, lateAnswer: time.Hour})
+		s := New(Config{Open: r.open, Greeting: testGreeting, lateResponse: time.Hour})
 		nc := newScript(data, 1+int(chunk))
 		c := newConn(s, nc)
 		s.conns.Add(nc)

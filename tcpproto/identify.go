@@ -15,34 +15,34 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// MaxBody is the longest body of IDENTIFY in bytes.
+// MaxBody is the maximum size of an IDENTIFY body in bytes.
 const MaxBody = 65536
 
-// Greeting is the answer to IDENTIFY, a JSON object. The fields are in alphabetical order, because
+// Greeting is the JSON response to IDENTIFY. The fields are in alphabetical order, because
 // nsqlookupd marshals a map (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go).
 type Greeting struct {
 	BroadcastAddress string `json:"broadcast_address"`
 	Hostname         string `json:"hostname"`
 	HTTPPort         int    `json:"http_port"`
 	TCPPort          int    `json:"tcp_port"`
-	Version          string `json:"version"` // of the nsqlookupd whose protocol this is
+	Version          string `json:"version"` // the nsqlookupd version that we are compatible with
 }
 
-// httpAddress returns the address of this replica for HTTP.
+// httpAddress returns this replica's HTTP address.
 func (g Greeting) httpAddress() string {
 	return net.JoinHostPort(g.BroadcastAddress, strconv.Itoa(g.HTTPPort))
 }
 
 func (g Greeting) frame() []byte {
 	b, err := json.Marshal(g)
-	if err != nil { // strings and ints always marshal
+	if err != nil { // Strings and ints always marshal.
 		b = []byte("OK")
 	}
 	return frame(string(b))
 }
 
-// identity is the body of IDENTIFY. A field that nsqlookupd v1.3.0 knows must have the right
-// type, remote_address too, although its value is not used (nsqlookupd/registration_db.go).
+// identity is the body of IDENTIFY. Every field that nsqlookupd v1.3.0 knows must have the right
+// type, including the unused remote_address (nsqlookupd/registration_db.go).
 type identity struct {
 	RemoteAddress    string        `json:"remote_address"`
 	Hostname         string        `json:"hostname"`
@@ -80,21 +80,24 @@ func (c *conn) identify() ([]byte, *protocolError) {
 		"tcp", info.TCPPort, "http", info.HTTPPort, "version", printable(info.Version))
 	session, err := c.srv.cfg.Open(info, c.evict)
 	if err != nil {
-		return nil, fatal(codeUnavailable, "IDENTIFY no nsqd is taken now", err)
+		return nil, fatal(codeUnavailable, "IDENTIFY not accepting nsqds right now", err)
 	}
 	c.session = session
 	c.checkAddress(info)
-	// An identified nsqd may be silent for any time, as with nsqlookupd.
+	// As with nsqlookupd, an identified nsqd may stay idle indefinitely.
 	_ = c.nc.SetReadDeadline(time.Time{})
 	return c.srv.greeting, nil
 }
 
-// checkAddress warns once a day of an nsqd that announces an address at which consumers cannot
-// reach it. An nsqd on this machine may announce a loopback address.
+// checkAddress logs a warning, at most once a day, if an nsqd announces an address that consumers
+// cannot reach. An nsqd on this machine may announce a loopback address.
 func (c *conn) checkAddress(info fsm.ProducerInfo) {
 	fault := hostaddr.Fault(info.BroadcastAddress)
 	from := hostaddr.HostOf(c.remote)
-	if fault == "" || hostaddr.IsLoopback(info.BroadcastAddress) &&
+	if fault == "" {
+		return
+	}
+	if hostaddr.IsLoopback(info.BroadcastAddress) &&
 		(hostaddr.IsLoopback(from) || from == hostaddr.HostOf(c.nc.LocalAddr().String())) {
 		return
 	}
@@ -115,7 +118,7 @@ func (c *conn) readBody() ([]byte, *protocolError) {
 		text := fmt.Sprintf("IDENTIFY body size %d is not between 0 and %d", size, MaxBody)
 		return nil, fatal(codeBadBody, text, nil)
 	}
-	// The memory grows with the bytes that arrive, because a client may announce any size.
+	// Allocate as the bytes arrive, because the announced size cannot be trusted.
 	body, err := io.ReadAll(io.LimitReader(c.in, int64(size)))
 	if err == nil && len(body) < int(size) {
 		err = io.ErrUnexpectedEOF

@@ -24,7 +24,7 @@ func badSize(n int64) string {
 // padded returns a valid body of n bytes.
 func padded(n int) string { return identifyBody + strings.Repeat(" ", n-len(identifyBody)) }
 
-// All of these bodies are fatal and open no session.
+// badIdentifies returns IDENTIFY commands that are fatal and open no session.
 func badIdentifies() map[string][2]string {
 	cases := map[string][2]string{
 		"no size":          {"IDENTIFY\n", noSize},
@@ -140,11 +140,11 @@ func TestGoodIdentify(t *testing.T) {
 	}
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenFails(t *testing.T) {
 	r := &fakeReplica{openErr: errFake}
 	_, addr := start(t, Config{Open: r.open})
 	got := talk(t, addr, magicV1+identify(identifyBody)+"PING\n")
-	if want := []string{"E_UNAVAILABLE IDENTIFY no nsqd is taken now"}; !slices.Equal(got, want) {
+	if want := []string{"E_UNAVAILABLE IDENTIFY not accepting nsqds right now"}; !slices.Equal(got, want) {
 		t.Errorf("answers %q, want %q", got, want)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// command is a command of the protocol, or what is none.
+// command identifies a protocol command in metrics.
 type command uint8
 
 const (
@@ -28,14 +28,14 @@ var commandNames = [...]string{
 	unregisterCommand: "UNREGISTER",
 }
 
-// result is how a command was answered.
+// result classifies the response to a command in metrics.
 type result uint8
 
 const (
 	resultOK      result = iota
 	resultPending        // E_PENDING
-	resultRefused        // another error, after which the connection stays open
-	resultFailed         // an error that ends the connection
+	resultRefused        // any other non-fatal error
+	resultFailed         // a fatal error
 )
 
 var resultNames = [...]string{
@@ -45,7 +45,6 @@ var resultNames = [...]string{
 	resultFailed:  "failed",
 }
 
-// resultOf returns the result for an answer.
 func resultOf(err *protocolError) result {
 	switch {
 	case err == nil:
@@ -58,7 +57,8 @@ func resultOf(err *protocolError) result {
 	return resultRefused
 }
 
-// serverMetrics has the metrics of a Server. The counters are made once, so that a command only adds to them.
+// serverMetrics holds the metrics of a Server. Labels are resolved up front to keep that cost off
+// the command path.
 type serverMetrics struct {
 	commands  [len(commandNames)][len(resultNames)]prometheus.Counter
 	durations [len(commandNames)]prometheus.Observer
@@ -67,18 +67,24 @@ type serverMetrics struct {
 
 func newMetrics(to prometheus.Registerer, connections func() int) *serverMetrics {
 	with := promauto.With(to)
-	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "raftlookupd_tcp_connections", Help: "Open connections of nsqds."},
-		func() float64 { return float64(connections()) })
-	commands := with.NewCounterVec(prometheus.CounterOpts{Name: "raftlookupd_tcp_commands_total",
-		Help: "Commands of nsqds by their result: ok, pending for E_PENDING, refused by a limit, or failed if that ended the connection."},
-		[]string{"command", "result"})
+	with.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "raftlookupd_tcp_connections",
+		Help: "Open connections from nsqds.",
+	}, func() float64 { return float64(connections()) })
+	commands := with.NewCounterVec(prometheus.CounterOpts{
+		Name: "raftlookupd_tcp_commands_total",
+		Help: "Commands from nsqds by result: ok, pending (E_PENDING), refused (over a limit) or failed (fatal error).",
+	}, []string{"command", "result"})
 	durations := with.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "raftlookupd_tcp_command_duration_seconds",
 		Buckets: metrics.Buckets,
-		Help:    "Time from a command of an nsqd to its answer.",
+		Help:    "Time from reading an nsqd's command to sending the response.",
 	}, []string{"command"})
-	m := &serverMetrics{errors: with.NewCounterVec(prometheus.CounterOpts{Name: "raftlookupd_tcp_protocol_errors_total",
-		Help: "Errors that were answered to nsqds, by their code."}, []string{"reason"})}
+	protocolErrors := with.NewCounterVec(prometheus.CounterOpts{
+		Name: "raftlookupd_tcp_protocol_errors_total",
+		Help: "Error responses sent to nsqds, by error code.",
+	}, []string{"reason"})
+	m := &serverMetrics{errors: protocolErrors}
 	for c, name := range commandNames {
 		m.durations[c] = durations.WithLabelValues(name)
 		for r, result := range resultNames {
@@ -92,11 +98,11 @@ func newMetrics(to prometheus.Registerer, connections func() int) *serverMetrics
 	return m
 }
 
-// answered counts a command, and the time until its answer was sent.
-func (m *serverMetrics) answered(c command, err *protocolError, took time.Duration) {
+// observe records a command's result and latency.
+func (m *serverMetrics) observe(c command, err *protocolError, took time.Duration) {
 	m.commands[c][resultOf(err)].Inc()
 	m.durations[c].Observe(took.Seconds())
 }
 
-// failed counts an error that is answered.
+// failed counts an error response.
 func (m *serverMetrics) failed(err *protocolError) { m.errors.WithLabelValues(err.code).Inc() }

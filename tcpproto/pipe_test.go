@@ -22,7 +22,7 @@ func newPipeListener() *pipeListener {
 	}
 }
 
-// Accept returns the errors first.
+// Accept returns any injected errors before it returns connections.
 func (l *pipeListener) Accept() (net.Conn, error) {
 	select {
 	case err := <-l.errs:

@@ -8,9 +8,9 @@ import (
 
 type exchange struct {
 	name    string
-	say     string   // after the magic, and after IDENTIFY if the test needs that
-	answers []string // likewise
-	calls   []string // of the session, without the last CLOSE
+	say     string   // input after the magic and any IDENTIFY
+	answers []string // responses to that input
+	calls   []string // expected Session calls, without the final CLOSE
 }
 
 var (
@@ -74,7 +74,7 @@ func goodChanges() []exchange {
 	}
 }
 
-// badChanges are all fatal, so the PING after them is not answered.
+// badChanges returns fatal commands, so the PING that follows each gets no response.
 func badChanges() []exchange {
 	bad := func(name, say, answer string) exchange {
 		return exchange{name: name, say: say + "\nPING\n", answers: []string{answer}}
@@ -152,14 +152,14 @@ func TestOutcomesOfChanges(t *testing.T) {
 		{
 			name:    "not taken is fatal",
 			err:     errFake,
-			answers: []string{"E_UNAVAILABLE REGISTER was not taken"},
+			answers: []string{"E_UNAVAILABLE REGISTER rejected"},
 			calls:   []string{"REGISTER t|c", "DETACH"},
 		},
 		{
 			name:    "an error outweighs pending",
 			pending: true,
 			err:     errFake,
-			answers: []string{"E_UNAVAILABLE REGISTER was not taken"},
+			answers: []string{"E_UNAVAILABLE REGISTER rejected"},
 			calls:   []string{"REGISTER t|c", "DETACH"},
 		},
 	} {
@@ -179,7 +179,7 @@ func TestOutcomesOfChanges(t *testing.T) {
 	}
 }
 
-// Commands that arrive byte by byte get the same answers.
+// Commands that arrive one byte at a time get the same responses.
 func TestBytewise(t *testing.T) {
 	r := &fakeReplica{}
 	_, addr := start(t, Config{Open: r.open})

@@ -21,62 +21,65 @@ import (
 const (
 	magicTimeout    = 5 * time.Second        // from accept to the protocol magic
 	identifyTimeout = 15 * time.Second       // from accept to the end of IDENTIFY
-	writeTimeout    = 5 * time.Second        // for one answer to a client that does not read
-	lingerTimeout   = 500 * time.Millisecond // for a client to read a fatal answer and close the connection
+	writeTimeout    = 5 * time.Second        // for writing one response
+	lingerTimeout   = 500 * time.Millisecond // for the client to read a fatal error and disconnect
 	closeTimeout    = 5 * time.Second        // how long Server.Close waits for busy sessions
 
 	firstAcceptDelay = 5 * time.Millisecond
 	maxAcceptDelay   = time.Second
 )
 
-// Session is one identified nsqd in the registry. Config.Open creates it. Only one goroutine calls its methods.
+// Session is an identified nsqd in the registry, created by Config.Open. Its methods are called
+// from a single goroutine.
 type Session interface {
-	// Register and Unregister may block for the commit timeout. An empty channel means the topic.
+	// Register and Unregister may block for up to the commit timeout. An empty channel means the
+	// whole topic.
 	//
-	// pending says that the change is queued but was not committed in time. The client is answered
-	// E_PENDING, and the connection stays open. err says that the change was refused. The connection then ends,
-	// so that the nsqd registers again.
+	// pending means that the change is queued but was not committed in time. The client then gets
+	// E_PENDING and the connection stays open. A non-nil err means that the change was rejected.
+	// Unless it is api.ErrLimit, the connection is closed so that the nsqd registers again.
 	Register(topic, channel string) (pending bool, err error)
 	Unregister(topic, channel string) (pending bool, err error)
 
 	// Ping records that the nsqd is alive. It never blocks.
 	Ping()
 
-	// Close ends the session because the nsqd has closed the connection by itself. The nsqd is unlisted at once.
-	// Detach ends it because this replica may have caused the end. The nsqd stays listed, because it may be alive
-	// and reconnect.
+	// Close ends the session after the nsqd has disconnected on its own, and unlists the nsqd
+	// immediately. Detach ends the session when this replica may have caused the disconnect, and
+	// keeps the nsqd listed because it may reconnect.
 	//
-	// Neither blocks. Exactly one of the two is called, once, except after Server.Close, which calls neither.
+	// Neither method blocks. Exactly one of them is called, once, unless Server.Close has been
+	// called.
 	Close()
 	Detach()
 }
 
 // Config configures a Server. Open is required.
 type Config struct {
-	// Open begins a session. It must not block. After an error the client is answered E_UNAVAILABLE and the
-	// connection ends. evict closes the connection. It never blocks, and any goroutine may call it at any time,
-	// more than once.
+	// Open starts a session and must not block. If it fails, the client gets E_UNAVAILABLE and is
+	// disconnected. evict closes the connection. It is non-blocking, idempotent and safe for
+	// concurrent use.
 	Open func(info fsm.ProducerInfo, evict func()) (Session, error)
 
-	// Admit, if set, is called for each new connection. It must not block. If it returns false, the connection is
-	// closed at once.
+	// Admit, if set, is called for each new connection and must not block. If it returns false, the
+	// connection is closed immediately.
 	Admit func() bool
 
 	// Paused, if set, reports whether this process was paused at any time from since until now.
 	Paused func(since time.Time) bool
 
 	Greeting Greeting
-	Logger   *slog.Logger          // nil: no log
-	Metrics  prometheus.Registerer // gets the metrics of the Server; nil for none
+	Logger   *slog.Logger          // nil disables logging
+	Metrics  prometheus.Registerer // nil disables metrics
 
-	// For tests; 0 means the constant of that name.
-	writeTimeout, lingerTimeout, lateAnswer time.Duration
+	// Tests override these timeouts. Zero selects the constant with the same name.
+	writeTimeout, lingerTimeout, lateResponse time.Duration
 }
 
 func (c Config) withDefaults() Config {
 	c.writeTimeout = cmp.Or(c.writeTimeout, writeTimeout)
 	c.lingerTimeout = cmp.Or(c.lingerTimeout, lingerTimeout)
-	c.lateAnswer = cmp.Or(c.lateAnswer, lateAnswer)
+	c.lateResponse = cmp.Or(c.lateResponse, lateResponse)
 	if c.Paused == nil {
 		c.Paused = func(time.Time) bool { return false }
 	}
@@ -86,32 +89,34 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Server speaks the protocol with any number of nsqds. Make it with New.
+// Server serves the protocol to any number of nsqds. Create one with New.
 type Server struct {
 	cfg      Config
 	log      *slog.Logger
-	ok       []byte // framed; all connections share it, and none modifies it
-	greeting []byte // likewise
+	ok       []byte // framed response, shared read-only by all connections
+	greeting []byte // framed response, shared read-only by all connections
 	metrics  *serverMetrics
-	// lines about registrations beyond a limit, and about HTTP requests, by the client's IP address
+	// refusals rate-limits log lines about exceeded limits and misdirected HTTP requests, per
+	// client IP.
 	refusals logging.Repeats
 
-	unreachable logging.Repeats // lines about nsqds that consumers cannot reach, by nsqd
+	// unreachable rate-limits warnings about unreachable broadcast addresses, per nsqd.
+	unreachable logging.Repeats
 
-	running context.Context // ends when Close begins
+	running context.Context // canceled when Close is called
 	stop    context.CancelFunc
 
 	listeners connset.Set[net.Listener]
 	conns     connset.Set[net.Conn]
 }
 
-// Refusal returns the answer to a connection that is closed before a Server gets it.
+// Refusal returns the response for a connection that is rejected before it reaches a Server.
 func Refusal() []byte {
-	return frame(codeUnavailable + " no connection is accepted from this address now")
+	return frame(codeUnavailable + " not accepting connections from this address right now")
 }
 
-// WrongPort returns the answer to an nsqd that has connected to another port. right is the address
-// (host:port) for nsqds. nsqd logs the text.
+// WrongPort returns the response for an nsqd that has connected to the wrong port. right is the
+// host:port that it should use. nsqd logs the message.
 func WrongPort(right string) []byte {
 	return frame(codeBadProtocol + " nsqds must connect to " + right)
 }
@@ -136,9 +141,10 @@ func New(cfg Config) *Server {
 	return s
 }
 
-// Serve accepts connections until Close, and then returns nil. It owns l and closes it. After a temporary error, such
-// as a lack of file descriptors, it tries again with a growing delay. Any other error it returns. Open connections
-// are served until Close.
+// Serve accepts connections until Close is called, and then returns nil. It closes l before
+// returning. Temporary errors, such as running out of file descriptors, are retried with
+// exponential backoff. Any other error is returned, and open connections are still served until
+// Close.
 func (s *Server) Serve(l net.Listener) error {
 	defer func() { _ = l.Close() }()
 	if !s.listeners.Add(l) {
@@ -157,7 +163,7 @@ func (s *Server) Serve(l net.Listener) error {
 			return nil
 		case isTemporary(err):
 			delay = min(max(2*delay, firstAcceptDelay), maxAcceptDelay)
-			s.log.Warn("accept failed, trying again", "error", err, "delay", delay)
+			s.log.Warn("accept failed, retrying", "error", err, "delay", delay)
 			await.Sleep(s.running, delay)
 		default:
 			return fmt.Errorf("accept connection: %w", err)
@@ -165,7 +171,7 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 }
 
-// isTemporary reports whether accepting may succeed again after the error.
+// isTemporary reports whether an Accept error is worth retrying.
 func isTemporary(err error) bool {
 	var t interface{ Temporary() bool }
 	if errors.As(err, &t) && t.Temporary() {
@@ -176,7 +182,7 @@ func isTemporary(err error) bool {
 
 func (s *Server) accept(nc net.Conn) {
 	if s.cfg.Admit != nil && !s.cfg.Admit() {
-		s.log.Debug("not admitted", "client", nc.RemoteAddr().String())
+		s.log.Debug("connection rejected", "client", nc.RemoteAddr().String())
 		_ = nc.Close()
 		return
 	}
@@ -187,11 +193,11 @@ func (s *Server) accept(nc net.Conn) {
 	go newConn(s, nc).run()
 }
 
-// Close closes the listeners and every connection, and waits for all goroutines. It returns ErrCloseTimeout if they
-// have not ended within 5 s. It may be called more than once.
+// Close closes the listeners and all connections and waits for their goroutines. It returns
+// ErrCloseTimeout if they have not exited within 5 s. It may be called more than once.
 //
-// It closes no Session. The sessions stay in the registry for the replica's grace period. So consumers see no gap
-// while the nsqds connect to another replica or this one restarts.
+// Close does not end any Session. The sessions stay in the registry for the grace period, so
+// consumers see no gap while the nsqds move to another replica or this one restarts.
 func (s *Server) Close() error {
 	s.stop()
 	s.listeners.Close()

@@ -19,7 +19,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
 
-// soon is the longest time that "at once" may take on a busy machine. The deadlines in the tests are far longer.
+// soon is an upper bound for "immediately" on a busy machine. The deadlines in these tests are much
+// longer.
 const soon = 3 * time.Second
 
 func closeSoon(t *testing.T, s *Server) {
@@ -175,7 +176,7 @@ func TestPeerThatStopsReadingOverTCP(t *testing.T) {
 	ends(t, session, "DETACH")
 }
 
-// A client that sends too much after a fatal answer is disconnected before lingerTimeout.
+// A client that keeps sending after a fatal error is disconnected before lingerTimeout.
 func TestLingerIsBoundedInBytes(t *testing.T) {
 	_, addr := start(t, Config{Open: (&fakeReplica{}).open, lingerTimeout: time.Hour})
 	nc := dial(t, addr)
@@ -206,8 +207,8 @@ func TestLingerDoesNotHoldTheSession(t *testing.T) {
 	expectEnd(t, nc)
 }
 
-// Clients connect and disconnect in every state while the server closes. Close must return in time, and a session is
-// closed at most once (else fakeSession panics).
+// Clients connect and disconnect in every state while the server closes. Close must return in time,
+// and fakeSession panics if a session is ended twice.
 func TestCloseDuringEverything(t *testing.T) {
 	for range 20 {
 		r := &fakeReplica{opened: make(chan *fakeSession, 1000)}
@@ -219,7 +220,7 @@ func TestCloseDuringEverything(t *testing.T) {
 			wg.Go(func() {
 				nc, err := net.Dial("tcp", addr)
 				if err != nil {
-					return // closed before
+					return // The server has already closed.
 				}
 				defer func() { _ = nc.Close() }()
 				_, _ = io.WriteString(nc, say)
@@ -242,15 +243,15 @@ func TestCloseDuringEverything(t *testing.T) {
 	}
 }
 
-// An nsqd with many topics beyond a limit must not fill the log.
-func TestRefusedRegistrationsAreLoggedOnce(t *testing.T) {
+// An nsqd with many topics over a limit must not flood the log.
+func TestRejectedRegistrationsAreLoggedOnce(t *testing.T) {
 	var out output.Text
 	r := &fakeReplica{
 		change: func(string) (bool, error) { return false, api.Errorf(api.ErrLimit, "there are 7 topics already") },
 	}
 	_, addr := start(t, Config{Open: r.open, Logger: slog.New(slog.NewTextHandler(&out, nil))})
 	answers := talk(t, addr, magicV1+identify(identifyBody)+strings.Repeat("REGISTER t\n", 3))
-	if len(answers) != 4 || answers[3] != "E_LIMIT REGISTER was not taken: there are 7 topics already" {
+	if len(answers) != 4 || answers[3] != "E_LIMIT REGISTER rejected: there are 7 topics already" {
 		t.Errorf("answers: %q", answers)
 	}
 	if n := strings.Count(out.String(), "E_LIMIT"); n != 1 {
@@ -258,7 +259,7 @@ func TestRefusedRegistrationsAreLoggedOnce(t *testing.T) {
 	}
 }
 
-// nsqadmin and consumers log the answer to a request, so it has the right address.
+// nsqadmin and consumers log the error response, so it should name the correct HTTP address.
 func TestHTTPRequest(t *testing.T) {
 	var out output.Text
 	_, addr := start(t, Config{Open: (&fakeReplica{}).open, Logger: slog.New(slog.NewTextHandler(&out, nil))})
@@ -277,12 +278,13 @@ func TestHTTPRequest(t *testing.T) {
 		}
 		_ = resp.Body.Close()
 	}
-	if n := strings.Count(out.String(), "answered an HTTP request"); n != 1 {
+	if n := strings.Count(out.String(), "rejected an HTTP request"); n != 1 {
 		t.Errorf("%d lines of three requests:\n%s", n, out.String())
 	}
 }
 
-// An nsqd whose address leads consumers nowhere is in the log once. One on the same machine may announce loopback.
+// An nsqd with an unreachable broadcast address is logged once. An nsqd on the same machine may
+// announce a loopback address.
 func TestUnreachableNsqds(t *testing.T) {
 	for name, tc := range map[string]struct {
 		address, remote, local string
@@ -314,7 +316,7 @@ func TestUnreachableNsqds(t *testing.T) {
 	}
 }
 
-// addressed is a connection between two addresses.
+// addressed is a connection with fixed local and remote addresses.
 type addressed struct {
 	*scriptConn
 	remote, local string
@@ -346,7 +348,7 @@ func TestLog(t *testing.T) {
 		`level=DEBUG msg=PING client=127.0.0.1:`,
 		`level=DEBUG msg=REGISTER client=127.0.0.1:`,
 		`topic=t channel=c`,
-		`level=ERROR msg="answered with a fatal error" client=127.0.0.1:`,
+		`level=ERROR msg="fatal protocol error" client=127.0.0.1:`,
 		`error="E_BAD_TOPIC REGISTER topic name '?[31mxxx`,
 		`level=INFO msg=exiting client=127.0.0.1:`,
 	} {
@@ -355,6 +357,6 @@ func TestLog(t *testing.T) {
 		}
 	}
 	if strings.Contains(got, strings.Repeat("x", 300)) {
-		t.Error("a client's long name stands in the log whole")
+		t.Error("a client's long name was logged in full")
 	}
 }

@@ -10,23 +10,25 @@ import (
 // tcpClose is the state of a socket whose connection was reset (TCP_CLOSE, linux/tcp_states.h).
 const tcpClose = 7
 
-// peerStateOf asks the kernel about the socket of a connection. Without a socket, as in tests, it returns peerHasAll.
+// peerStateOf queries the kernel about a connection's socket. For an in-memory connection it
+// returns peerAcked.
 func peerStateOf(nc net.Conn) peerState {
 	socket, ok := socketOf(nc).(syscall.Conn)
 	if !ok {
-		return peerHasAll
+		return peerAcked
 	}
 	raw, err := socket.SyscallConn()
 	if err != nil {
-		return peerReset // it is closed
+		return peerReset // The socket is closed.
 	}
 	var info *unix.TCPInfo
 	var failed error
 	if err := raw.Control(func(fd uintptr) {
 		info, failed = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		if failed == nil && stateOf(info) == peerHasAll {
-			// The kernel reads the state before it locks the socket, and a reset clears the unacknowledged bytes
-			// (tcp_get_info, net/ipv4/tcp.c). So a reset in between looks like an acknowledgement, but only once.
+		if failed == nil && stateOf(info) == peerAcked {
+			// The kernel reads the state before it locks the socket, and a reset clears the
+			// unacknowledged bytes (tcp_get_info in net/ipv4/tcp.c). A reset between the two steps
+			// looks like an acknowledgement, so ask a second time.
 			info, failed = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 		}
 	}); err != nil {
@@ -38,7 +40,6 @@ func peerStateOf(nc net.Conn) peerState {
 	return stateOf(info)
 }
 
-// stateOf returns the peerState for the kernel's information about a socket.
 func stateOf(info *unix.TCPInfo) peerState {
 	switch {
 	case info.State == tcpClose:
@@ -46,5 +47,5 @@ func stateOf(info *unix.TCPInfo) peerState {
 	case info.Unacked > 0 || info.Notsent_bytes > 0:
 		return peerPending
 	}
-	return peerHasAll
+	return peerAcked
 }

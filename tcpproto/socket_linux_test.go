@@ -16,8 +16,8 @@ func TestStateOf(t *testing.T) {
 		info unix.TCPInfo
 		want peerState
 	}{
-		"all acknowledged":     {unix.TCPInfo{State: established}, peerHasAll},
-		"and the peer closed":  {unix.TCPInfo{State: closeWait}, peerHasAll},
+		"all acknowledged":     {unix.TCPInfo{State: established}, peerAcked},
+		"and the peer closed":  {unix.TCPInfo{State: closeWait}, peerAcked},
 		"sent":                 {unix.TCPInfo{State: closeWait, Unacked: 1}, peerPending},
 		"not sent":             {unix.TCPInfo{State: closeWait, Notsent_bytes: 1}, peerPending},
 		"reset":                {unix.TCPInfo{State: tcpClose}, peerReset},
@@ -29,7 +29,7 @@ func TestStateOf(t *testing.T) {
 	}
 }
 
-// evictingConn is evicted just after the kernel has reported that all answers were acknowledged.
+// evictingConn is evicted just after the kernel reports that all responses were acknowledged.
 type evictingConn struct {
 	*net.TCPConn
 	evict func()
@@ -51,8 +51,8 @@ func (r evictingRaw) Control(f func(uintptr)) error {
 	return err
 }
 
-// An eviction while causeOfEnd is running counts too.
-func TestEvictedWhileItsEndIsJudged(t *testing.T) {
+// An eviction that happens during causeOfEnd still detaches the session.
+func TestEvictionDuringCauseOfEnd(t *testing.T) {
 	r := &fakeReplica{opened: make(chan *fakeSession, 1)}
 	s, addr := start(t, Config{Open: r.open})
 	nc := dialIdentified(t, addr)
@@ -64,9 +64,9 @@ func TestEvictedWhileItsEndIsJudged(t *testing.T) {
 	}
 }
 
-// A client that reads its answers and then closes its socket has ended the session. One that closes it before has given
-// up waiting, and will reconnect. This test uses real sockets.
-func TestAnswerThatTheClientDidNotRead(t *testing.T) {
+// A client that reads its responses and then closes has ended its session. A client that closes
+// earlier has timed out and will reconnect. This test needs real sockets.
+func TestUnreadResponse(t *testing.T) {
 	for name, tc := range map[string]struct {
 		hangUp func(t *testing.T, nc *net.TCPConn)
 		want   string
@@ -102,7 +102,7 @@ func TestAnswerThatTheClientDidNotRead(t *testing.T) {
 		"reads one of two answers": {func(t *testing.T, nc *net.TCPConn) {
 			send(t, nc, "PING\nPING\n")
 			expect(t, nc, "OK")
-			if _, err := io.ReadFull(nc, make([]byte, 3)); err != nil { // the second answer has arrived too
+			if _, err := io.ReadFull(nc, make([]byte, 3)); err != nil { // Wait until the second response has arrived too.
 				t.Error(err)
 			}
 			_ = nc.Close()
@@ -121,8 +121,8 @@ func TestAnswerThatTheClientDidNotRead(t *testing.T) {
 	}
 }
 
-// The command and the end of the connection have both arrived before the replica reads, as after a pause or a network
-// failure. The nsqd has closed the connection long before the answer.
+// After a pause or a network failure, the command and the EOF can both arrive before the replica
+// reads. The nsqd then closed the connection long before the response.
 func TestCommandAndEndTogether(t *testing.T) {
 	for range 30 {
 		r, release := &fakeReplica{opened: make(chan *fakeSession, 1)}, make(chan struct{})
@@ -137,7 +137,7 @@ func TestCommandAndEndTogether(t *testing.T) {
 	}
 }
 
-// The server does not wait for ever for a client that acknowledges nothing.
+// The server does not wait forever for a client that acknowledges nothing.
 func TestClientThatAcknowledgesNothing(t *testing.T) {
 	r := &fakeReplica{opened: make(chan *fakeSession, 1)}
 	_, addr := start(t, Config{Open: r.open})
@@ -151,7 +151,7 @@ func TestClientThatAcknowledgesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = nc.Close() })
-	const pings = 10000 // 60,000 bytes of answers: more than the client reads, less than the kernel buffers
+	const pings = 10000 // 60,000 response bytes exceed the client's window but fit in the kernel's buffers.
 	send(t, nc, magicV1+identify(identifyBody)+strings.Repeat("PING\n", pings))
 	if err := nc.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)

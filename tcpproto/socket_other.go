@@ -7,11 +7,11 @@ import (
 	"syscall"
 )
 
-// peerStateOf returns peerUnknown, because this kernel cannot be asked. Without a socket, as in tests, it returns
-// peerHasAll.
+// peerStateOf returns peerUnknown, because this kernel cannot report acknowledgements. For an
+// in-memory connection it returns peerAcked.
 func peerStateOf(nc net.Conn) peerState {
 	if _, ok := socketOf(nc).(syscall.Conn); ok {
 		return peerUnknown
 	}
-	return peerHasAll
+	return peerAcked
 }

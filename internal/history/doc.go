@@ -1,10 +1,10 @@
-// Package history keeps the newest changes of the registry for people: what was created and deleted, which nsqds came
-// and went, and at whose request. Nothing else depends on it.
+// Package history keeps an audit trail of recent registry changes for operators: what was created
+// or deleted, which nsqds connected and disconnected, and who requested it.
 //
-// A Log is filled from the entries of the Raft log, so it is the same on every replica. It keeps
-// the newest Kept records of each kind. So a storm of one kind, such as thousands of nsqds that
-// reconnect, does not displace the answer to "who deleted this topic". All records take up to 4 MiB
-// of memory with names of usual length, and 28 MiB at most.
+// A Log is filled from Raft log entries, so it is identical on every replica. It retains the newest
+// Kept records of each kind, so a storm of one kind, such as thousands of reconnecting nsqds, does
+// not evict the record of who deleted a topic. A full Log uses up to 4 MiB with typical names and
+// 28 MiB in the worst case.
 //
-// The package starts no goroutine and reads no clock.
+// The package starts no goroutines and does not read the clock.
 package history

@@ -5,38 +5,38 @@ import (
 	"slices"
 )
 
-// Kind says what has happened. The numbers are part of the format of snapshots: never reuse one.
+// Kind identifies what happened. The numbers are stored in snapshots and must never be reused.
 type Kind uint8
 
-// The kinds of records. docs/reference/http.md explains each of them.
+// Record kinds. docs/reference/http.md explains each of them.
 const (
 	TopicCreated Kind = 1 + iota
 	TopicDeleted
 	ChannelCreated
 	ChannelDeleted
 	Tombstoned
-	Unregistered // by an nsqd that no longer has the topic or the channel
+	Unregistered // an nsqd unregistered a topic or channel
 	NsqdConnected
-	NsqdDisconnected // it has closed its connection
-	NsqdCut          // its connection has ended, perhaps because of a replica; it stays listed for the grace
-	NsqdExpired      // it did not come back within the grace
-	NsqdSilent       // it has sent no PING for too long
-	NsqdHeard        // it has sent one again
+	NsqdDisconnected // the nsqd closed its connection
+	NsqdCut          // the connection broke; the nsqd stays listed for the grace period
+	NsqdExpired      // the nsqd did not reconnect within the grace period
+	NsqdSilent       // the nsqd stopped sending PINGs
+	NsqdHeard        // the nsqd resumed sending PINGs
 	ReplicaStarted
 	ReplicaLost
 	ReplicaBack
-	NsqdDrained   // it gets no new messages
-	NsqdUndrained // it gets them again
+	NsqdDrained   // the nsqd should get no new messages
+	NsqdUndrained // the nsqd accepts new messages again
 	TopicIdle     // the last nsqd of a topic with channels is gone
 )
 
-// names are the names of the kinds by number. 0 is that of a newer version.
+// names maps kinds to their names. Kind 0 stands for any kind from a newer version.
 var names = [...]string{"unknown", "topic_created", "topic_deleted", "channel_created",
 	"channel_deleted", "tombstoned", "unregistered",
 	"nsqd_connected", "nsqd_disconnected", "nsqd_cut", "nsqd_expired", "nsqd_silent", "nsqd_heard",
 	"replica_started", "replica_lost", "replica_back", "nsqd_drained", "nsqd_undrained", "topic_idle"}
 
-// Kinds returns the names of all kinds, in the order of their numbers.
+// Kinds returns the names of all kinds in numeric order.
 func Kinds() []string { return slices.Clone(names[1:]) }
 
 // ParseKind returns the kind with that name, or false if there is none.
@@ -55,7 +55,8 @@ func (k Kind) String() string {
 
 func (k Kind) known() bool { return k > 0 && int(k) < len(names) }
 
-// UnmarshalText implements encoding.TextUnmarshaler. A kind of a newer version becomes 0.
+// UnmarshalText implements encoding.TextUnmarshaler. An unknown name, for example from a newer
+// version, becomes 0.
 func (k *Kind) UnmarshalText(name []byte) error {
 	*k, _ = ParseKind(string(name))
 	return nil

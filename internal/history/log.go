@@ -13,24 +13,24 @@ import (
 const (
 	// Kept is how many records of each kind a Log keeps.
 	Kept = 1024
-	// maxText is the highest length of a text in a record, in bytes.
+	// maxText is the maximum length of a string in a record, in bytes.
 	maxText = 255
 )
 
 // AllTopics is the topic of a record that concerns all topics.
 const AllTopics = "*"
 
-// Record is one change. Fields that its kind does not use are "".
+// Record describes one change. Fields that its kind does not use are empty.
 type Record struct {
-	Index    uint64    `json:"index"` // of the log entry
-	Time     time.Time `json:"time"`  // when the leader wrote the entry, by its clock
+	Index    uint64    `json:"index"` // index of the log entry
+	Time     time.Time `json:"time"`  // when the leader wrote the entry, by the leader's clock
 	Kind     Kind      `json:"kind"`
 	Topic    string    `json:"topic"`
 	Channel  string    `json:"channel"`
-	Producer Producer  `json:"producer"` // the nsqd; written as broadcast_address:tcp_port
-	Unlisted bool      `json:"unlisted"` // this has removed the nsqd from all listings
-	Replica  string    `json:"replica"`  // name of the replica that the nsqd or the client was connected to
-	Address  string    `json:"address"`  // of the nsqd or the client, as that replica saw it
+	Producer Producer  `json:"producer"` // the nsqd, as broadcast_address:tcp_port
+	Unlisted bool      `json:"unlisted"` // the change removed the nsqd from all listings
+	Replica  string    `json:"replica"`  // replica that the nsqd or client was connected to
+	Address  string    `json:"address"`  // remote address of the nsqd or client
 	Caller   string    `json:"caller"`   // entry of the auth file that matched the client
 
 	// Nsqd is set in NsqdDisconnected and NsqdExpired records.
@@ -49,8 +49,8 @@ func (r *Record) Departure() bool { return r.Kind == NsqdDisconnected || r.Kind 
 // Node returns broadcast_address:http_port of the nsqd in a departure record.
 func (r *Record) Node() string { return r.Producer.Address + ":" + strconv.Itoa(r.Nsqd.HTTPPort) }
 
-// Producer is the broadcast address and the TCP port of an nsqd. It is a struct, because most
-// producers in a Log are never written.
+// Producer is the broadcast address and TCP port of an nsqd. It is a struct rather than a string
+// because most records are never displayed.
 type Producer struct {
 	Address string
 	Port    int
@@ -77,29 +77,32 @@ func (p *Producer) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// At returns the time for a Record from milliseconds since 1970 (wall clock: people read it).
+// At converts Unix milliseconds to the time of a Record.
 func At(millis int64) time.Time { return time.UnixMilli(millis).UTC() }
 
-// Log is the history of a registry. Its methods may be called from any goroutine, and none blocks for long.
+// Log is the history of a registry. It is safe for concurrent use.
 type Log struct {
 	mu    sync.RWMutex
 	rings [len(names)]ring // by kind
 	last  uint64           // number of the newest record
 }
 
-// ring has the newest records of a kind.
+// ring holds the most recent records of one kind.
 type ring struct {
-	records []numbered // oldest first until there are Kept; then next is the position of the oldest
+	// records is in insertion order until it holds Kept records. After that it wraps around, and
+	// next is the position of the oldest.
+	records []numbered
 	next    int
 }
 
-// numbered is a record with its number, because several records may have the same index.
+// numbered gives a record a sequence number, because records of one entry share an index.
 type numbered struct {
 	Record
 	number uint64
 }
 
-// Add adds the records of an entry, all at once. The index must not be below that of the records before.
+// Add atomically adds the records of one entry. Their index must not be lower than that of any
+// earlier record.
 func (l *Log) Add(records ...Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,13 +115,14 @@ func (l *Log) Add(records ...Record) {
 func (l *Log) Replace(records []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.rings, l.last = [len(names)]ring{}, 0
+	l.rings = [len(names)]ring{}
+	l.last = 0
 	for i := range records {
 		l.add(&records[i])
 	}
 }
 
-// add adds a record, unless a newer version has written it, with a kind that this one does not know.
+// add adds a record. It ignores unknown kinds, which come from newer versions.
 func (l *Log) add(r *Record) {
 	if !r.Kind.known() {
 		return
@@ -138,19 +142,19 @@ func (l *Log) add(r *Record) {
 	of.next = (of.next + 1) % Kept
 }
 
-// Filter chooses records. A zero field chooses all.
+// Filter selects records. A zero field matches everything.
 type Filter struct {
-	Topic    string // its records, and those of AllTopics
+	Topic    string // records of this topic and of AllTopics
 	Producer string // broadcast_address:tcp_port, or only the address
 	Kind     Kind
-	Omit     Kind                    // if Kind is 0: no records of this one
-	After    uint64                  // only records with a higher index
-	UpTo     uint64                  // only records with this index, or a lower one
-	Limit    int                     // only the newest so many
-	Visible  func(topic string) bool // only records of topics for which it returns true
+	Omit     Kind                    // a kind to exclude; ignored if Kind is set
+	After    uint64                  // exclusive lower bound on the index
+	UpTo     uint64                  // inclusive upper bound on the index
+	Limit    int                     // return only this many of the newest matches
+	Visible  func(topic string) bool // if set, only records of topics that it accepts
 }
 
-// matches reports whether the filter chooses a record. It does not check the fields After and Limit.
+// matches reports whether a record passes the filter, ignoring Kind, Omit, After and Limit.
 func (f *Filter) matches(r *Record) bool {
 	switch {
 	case f.UpTo > 0 && r.Index > f.UpTo:
@@ -160,16 +164,16 @@ func (f *Filter) matches(r *Record) bool {
 	case f.Producer != "" && r.Producer.Address != f.Producer && r.Producer.String() != f.Producer:
 		return false
 	}
-	return f.Visible == nil || r.Topic != "" && f.Visible(r.Topic)
+	return f.Visible == nil || (r.Topic != "" && f.Visible(r.Topic))
 }
 
-// Find returns the records that the filter chooses, oldest first.
+// Find returns the records that match the filter, oldest first.
 func (l *Log) Find(f Filter) []Record {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	var found []*numbered
 	for kind := range l.rings {
-		if f.Kind == Kind(kind) || f.Kind == 0 && (f.Omit == 0 || f.Omit != Kind(kind)) {
+		if f.Kind == Kind(kind) || (f.Kind == 0 && (f.Omit == 0 || f.Omit != Kind(kind))) {
 			found = l.rings[kind].find(&f, found)
 		}
 	}
@@ -184,7 +188,7 @@ func (l *Log) Find(f Filter) []Record {
 	return records
 }
 
-// find appends the records that the filter chooses to found, newest first.
+// find appends the matching records to found, newest first.
 func (r *ring) find(f *Filter, found []*numbered) []*numbered {
 	at, before := r.next, len(found)
 	for range r.records {
@@ -192,7 +196,7 @@ func (r *ring) find(f *Filter, found []*numbered) []*numbered {
 			at = len(r.records) - 1
 		}
 		record := &r.records[at]
-		if record.Index <= f.After || f.Limit > 0 && len(found)-before == f.Limit {
+		if record.Index <= f.After || (f.Limit > 0 && len(found)-before == f.Limit) {
 			break
 		}
 		if f.matches(&record.Record) {

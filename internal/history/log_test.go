@@ -27,7 +27,7 @@ func TestFind(t *testing.T) {
 	l.Add(Record{Index: 3, Kind: TopicDeleted, Topic: "a"})
 	l.Add(Record{Index: 4, Kind: NsqdCut, Producer: Producer{"h2", 4150}})
 	l.Add(Record{Index: 5, Kind: TopicDeleted, Topic: AllTopics})
-	l.Add(Record{Index: 6, Kind: Kind(len(names))}, Record{Index: 6}) // of a newer version, and of none
+	l.Add(Record{Index: 6, Kind: Kind(len(names))}, Record{Index: 6}) // An unknown kind and a zero kind are ignored.
 	for name, c := range map[string]struct {
 		f    Filter
 		want []uint64
@@ -51,7 +51,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// A storm of one kind displaces only records of that kind.
+// A storm of one kind evicts only records of that kind.
 func TestStormKeepsOtherKinds(t *testing.T) {
 	var l Log
 	l.Add(Record{Index: 1, Kind: TopicDeleted, Topic: "a"})
@@ -71,7 +71,7 @@ func TestStormKeepsOtherKinds(t *testing.T) {
 	}
 }
 
-// The figures are those of doc.go.
+// This checks the memory figures in the package comment.
 func TestMemoryIsBounded(t *testing.T) {
 	var l Log
 	long := strings.Repeat("x", 64<<10)
@@ -118,7 +118,7 @@ func TestKinds(t *testing.T) {
 		}
 	}
 	if int(TopicIdle) != len(names)-1 {
-		t.Error("a kind lacks its name")
+		t.Error("a kind has no name")
 	}
 	encoded, err := json.Marshal(Record{Kind: TopicDeleted, Time: At(1_700_000_000_123)})
 	if text := string(encoded); err != nil ||

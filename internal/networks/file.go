@@ -16,12 +16,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// Network is what a networks file says about the clients and the nsqds in one network.
+// Network is one table of a networks file. It applies to the clients and nsqds in that network.
 type Network struct {
 	Zone   string `toml:"zone"`
 	Region string `toml:"region"`
-	// Addresses has the addresses that nsqds announce, and for each the one at which clients in this network reach it.
-	// Both are host:port, or both are hosts.
+	// Addresses maps the addresses that nsqds announce to the addresses at which clients in this
+	// network reach them. Key and value are either both host:port or both bare hosts.
 	Addresses map[string]string `toml:"addresses"`
 
 	prefix netip.Prefix
@@ -31,16 +31,16 @@ type Network struct {
 	ignored []string
 }
 
-// endpoint is a host and one of its ports, or 0 for all.
+// endpoint is a host and a port. Port 0 stands for all ports.
 type endpoint struct {
 	host string
 	port int
 }
 
-// File holds the networks of a networks file, and answers that were made with them. The zero value has no networks. The
-// methods may be called from any goroutine.
+// File holds the contents of a networks file and a cache of responses derived from it. The zero
+// value has no networks. A File is safe for concurrent use.
 type File struct {
-	reload.File[[]Network] // the smallest first
+	reload.File[[]Network] // sorted smallest network first
 	cache                  cache
 }
 
@@ -53,7 +53,7 @@ func Open(path string) (*File, error) {
 		Parse: func(text string) ([]Network, error) {
 			all, err := Parse(text)
 			if former := f.Current(); err == nil && len(all) == 0 && former != nil && len(*former) > 0 {
-				return nil, errors.New("it has no network any more; restart the replica if that is meant")
+				return nil, errors.New("the file defines no networks; restart the replica if that is intended")
 			}
 			return all, err
 		},
@@ -62,7 +62,7 @@ func Open(path string) (*File, error) {
 	return f, err
 }
 
-// Warnings describes what is accepted in the file but has no effect.
+// Warnings describes the entries in the file that are accepted but have no effect.
 func (f *File) Warnings() []string {
 	all := f.Current()
 	if all == nil {
@@ -77,8 +77,8 @@ func (f *File) Warnings() []string {
 	return warnings
 }
 
-// Parse returns the networks of a networks file, the smallest first. The error lists what is wrong,
-// with the numbers of the lines.
+// Parse parses a networks file and returns the networks, smallest first. The error lists every
+// problem with its line number.
 func Parse(text string) ([]Network, error) {
 	var tables map[string]Network
 	read, err := tomltext.Decode(text, &tables)
@@ -87,7 +87,7 @@ func Parse(text string) ([]Network, error) {
 	}
 	found := tomltext.Problems{Text: text}
 	for _, key := range read.Undecoded() {
-		found.Add(key, "there is no key %s: a network has zone, region and addresses", key[len(key)-1])
+		found.Add(key, "unknown key %s: expected zone, region or addresses", key[len(key)-1])
 	}
 	networks := make([]Network, 0, len(tables))
 	positions := make(map[netip.Prefix]int, len(tables))
@@ -98,16 +98,17 @@ func Parse(text string) ([]Network, error) {
 		first, twice := positions[n.prefix]
 		switch {
 		case err != nil || n.prefix.Addr().Is4In6():
-			found.Add([]string{name}, "%q is no network: write it like 10.0.0.0/8 or 10.1.2.3/32", name)
+			found.Add([]string{name}, "%q is not a network: use CIDR notation, such as 10.0.0.0/8 or 10.1.2.3/32", name)
 		case n.prefix != n.prefix.Masked():
-			found.Add([]string{name}, "%s is an address in a network: write %s", name, n.prefix.Masked())
+			found.Add([]string{name}, "%s has host bits set: use %s", name, n.prefix.Masked())
 		case twice:
 			warning := fmt.Sprintf("%q is ignored, because it is another spelling of %s", name, n.prefix)
 			networks[first].ignored = append(networks[first].ignored, warning)
 			continue
 		}
 		positions[n.prefix] = len(networks)
-		n.Zone, n.Region = strings.TrimSpace(n.Zone), strings.TrimSpace(n.Region)
+		n.Zone = strings.TrimSpace(n.Zone)
+		n.Region = strings.TrimSpace(n.Region)
 		n.parseAddresses(func(from, format string, args ...any) { found.Add([]string{name, from}, format, args...) })
 		networks = append(networks, n)
 	}
@@ -117,7 +118,7 @@ func Parse(text string) ([]Network, error) {
 	return networks, found.Err()
 }
 
-// parseAddresses sets reach. It calls bad for each address that is wrong.
+// parseAddresses fills n.reach and calls bad for each invalid address.
 func (n *Network) parseAddresses(bad func(from, format string, args ...any)) {
 	n.reach = make(map[endpoint]endpoint, len(n.Addresses))
 	leadsTo, reached := map[string]string{}, map[endpoint]string{}
@@ -130,23 +131,25 @@ func (n *Network) parseAddresses(bad func(from, format string, args ...any)) {
 		switch host, leads := leadsTo[from.host]; {
 		case !fromOK || !toOK || (from.port == 0) != (to.port == 0):
 			bad(announced,
-				`write "host:port" = "host:port", or "host" = "host" if the ports stay the same, not %q = %q`,
+				`expected "host:port" = "host:port", or "host" = "host" to keep the ports, but got %q = %q`,
 				announced, n.Addresses[announced])
 		case known:
 			warning := fmt.Sprintf("%s in %s is ignored, because it is listed twice", announced, n.prefix)
 			n.ignored = append(n.ignored, warning)
 			continue
 		case leads && host != to.host:
-			bad(announced, "%s leads to %s and to %s, but an nsqd has one host for both of its ports",
+			bad(announced, "%s maps to both %s and %s, but both ports of an nsqd must share one host",
 				from.host, host, to.host)
 		case twice:
-			bad(announced, "%s and %s both lead to %s", former, announced, n.Addresses[announced])
+			bad(announced, "%s and %s both map to %s", former, announced, n.Addresses[announced])
 		}
-		n.reach[from], leadsTo[from.host], reached[to] = to, to.host, announced
+		n.reach[from] = to
+		leadsTo[from.host] = to.host
+		reached[to] = announced
 	}
 }
 
-// sameHost returns the form in which hosts are compared: names ignore letter case and a last dot.
+// sameHost normalizes a host for comparison, ignoring case and a trailing dot.
 func sameHost(host string) string { return strings.ToLower(strings.TrimSuffix(host, ".")) }
 
 // parseEndpoint reads host or host:port. An IPv6 address needs brackets only before a port.

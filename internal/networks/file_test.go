@@ -35,7 +35,7 @@ region = "us"
 "[fd00::8]:4150" = "[2001:db8::7]:24150"
 `
 
-// open returns the networks of a text, and the path of their file.
+// open writes text to a networks file, opens it, and also returns its path.
 func open(t *testing.T, text string) (*File, string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "networks.toml")
@@ -50,26 +50,38 @@ func open(t *testing.T, text string) (*File, string) {
 }
 
 func TestErrorsNameTheLine(t *testing.T) {
-	for text, want := range map[string]string{
-		"\n[\"10.0.0.0\"]":                                       `line 2: "10.0.0.0" is no network: write it like 10.0.0.0/8 or 10.1.2.3/32`,
-		"# \"10.0.0.1/8\"\n[\"10.0.0.1/8\"]":                     "line 2: 10.0.0.1/8 is an address in a network: write 10.0.0.0/8",
-		"[\"::ffff:10.0.0.0/95\"]":                               `line 1: "::ffff:10.0.0.0/95" is no network`,
-		"[\"10.0.0.0/8\"]\nzone = \"a\"\nzones = \"b\"":          "line 3: there is no key zones: a network has zone, region and addresses",
-		"[\"10.0.0.0/8\"]\nzone = 1":                             "line 2",
-		"[\"10.0.0.0/8\"]\n[\"10.0.0.0/8\"]":                     "line 2",
-		"zone = \"a\"":                                           "line 1",
-		"[\"::/0\".addresses]\n\"a:1\" = \"b\"":                  `line 2: write "host:port" = "host:port", or "host" = "host" if the ports stay the same, not "a:1" = "b"`,
-		"[\"::/0\".addresses]\n\"a\" = \"b:1\"":                  "line 2: write",
-		"[\"::/0\".addresses]\n\"a:0\" = \"b:1\"":                "line 2: write",
-		"[\"::/0\".addresses]\n\"a:1\" = \"b:65536\"":            "line 2: write",
-		"[\"::/0\".addresses]\n\"a\" = \"http://b\"":             "line 2: write",
-		"[\"::/0\".addresses]\n\"a\" = \"\"":                     "line 2: write",
-		"[\"::/0\"]\naddresses = {\"a:1\" = \"b:c:1\"}":          "line 2: write",
-		"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"a:2\"=\"c:1\"": "line 3: a leads to b and to c, but an nsqd has one host for both of its ports",
-		"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"c:1\"=\"b:1\"": "line 3: a:1 and c:1 both lead to b:1",
+	for _, c := range []struct{ text, want string }{
+		{
+			"\n[\"10.0.0.0\"]",
+			`line 2: "10.0.0.0" is not a network: use CIDR notation, such as 10.0.0.0/8 or 10.1.2.3/32`,
+		},
+		{"# \"10.0.0.1/8\"\n[\"10.0.0.1/8\"]", "line 2: 10.0.0.1/8 has host bits set: use 10.0.0.0/8"},
+		{"[\"::ffff:10.0.0.0/95\"]", `line 1: "::ffff:10.0.0.0/95" is not a network`},
+		{
+			"[\"10.0.0.0/8\"]\nzone = \"a\"\nzones = \"b\"",
+			"line 3: unknown key zones: expected zone, region or addresses",
+		},
+		{"[\"10.0.0.0/8\"]\nzone = 1", "line 2"},
+		{"[\"10.0.0.0/8\"]\n[\"10.0.0.0/8\"]", "line 2"},
+		{"zone = \"a\"", "line 1"},
+		{
+			"[\"::/0\".addresses]\n\"a:1\" = \"b\"",
+			`line 2: expected "host:port" = "host:port", or "host" = "host" to keep the ports, but got "a:1" = "b"`,
+		},
+		{"[\"::/0\".addresses]\n\"a\" = \"b:1\"", "line 2: expected"},
+		{"[\"::/0\".addresses]\n\"a:0\" = \"b:1\"", "line 2: expected"},
+		{"[\"::/0\".addresses]\n\"a:1\" = \"b:65536\"", "line 2: expected"},
+		{"[\"::/0\".addresses]\n\"a\" = \"http://b\"", "line 2: expected"},
+		{"[\"::/0\".addresses]\n\"a\" = \"\"", "line 2: expected"},
+		{"[\"::/0\"]\naddresses = {\"a:1\" = \"b:c:1\"}", "line 2: expected"},
+		{
+			"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"a:2\"=\"c:1\"",
+			"line 3: a maps to both b and c, but both ports of an nsqd must share one host",
+		},
+		{"[\"::/0\".addresses]\n\"a:1\"=\"b:1\"\n\"c:1\"=\"b:1\"", "line 3: a:1 and c:1 both map to b:1"},
 	} {
-		if networks, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s\n%v, %v; want %s", text, networks, err, want)
+		if networks, err := Parse(c.text); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s\n%v, %v; want %s", c.text, networks, err, c.want)
 		}
 	}
 	_, err := Parse("[\"x\"]\nzones = \"\"\n[\"y\"]")
@@ -79,7 +91,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 	}
 }
 
-func TestReloadKeepsWhatWasRight(t *testing.T) {
+func TestFailedReloadKeepsPreviousNetworks(t *testing.T) {
 	f, path := open(t, example)
 	zone := func() string { return f.view(Client{Remote: "10.1.2.3:1"}).from.zone }
 	for _, step := range []struct {
@@ -102,12 +114,12 @@ func TestReloadKeepsWhatWasRight(t *testing.T) {
 		}
 	}
 	if _, err := Open(path + "x"); err == nil {
-		t.Error("a missing file is no error")
+		t.Error("opening a missing file succeeded")
 	}
-	open(t, "") // is none at the start
+	open(t, "") // An empty file is valid at startup.
 }
 
-// The smallest network that has an address counts, as a search through all prefix lengths finds it.
+// find must agree with a brute-force search over all prefix lengths.
 func TestSmallestNetwork(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		address := rapid.Custom(func(t *rapid.T) netip.Addr {

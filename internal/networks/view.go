@@ -12,16 +12,17 @@ import (
 // nodeName returns the name that /topic/tombstone uses for the nsqd.
 func nodeName(n fsm.ProducerInfo) string { return n.BroadcastAddress + ":" + strconv.Itoa(n.HTTPPort) }
 
-// Client is what is known of a client that asks for nsqds.
+// Client describes a client that requests a list of nsqds.
 type Client struct {
-	Remote string // host:port from which it has connected
-	// Zone and Region are where the client says that it is. If both are "", those of its network count.
+	Remote string // the client's host:port
+	// Zone and Region are the location that the client reports. If both are empty, the location of
+	// its network is used.
 	Zone, Region string
-	// Nearest leaves out far nsqds as long as so many nearer ones remain. 0 lists all.
+	// Nearest, if not 0, omits more distant nsqds as long as at least this many nearer ones remain.
 	Nearest int
 }
 
-// place is where a client or an nsqd is. A text is "" if it is not known.
+// place is the location of a client or an nsqd. An empty field is unknown.
 type place struct{ zone, region string }
 
 // The distances between two places.
@@ -43,12 +44,12 @@ func (p place) distance(o place) int {
 	return elsewhere
 }
 
-// view is how a client sees nsqds. The zero value shows all as they are.
+// view describes how a client sees nsqds. The zero value changes nothing.
 type view struct {
 	from    place
 	nearest int
-	all     *[]Network // for the places of nsqds; nil if from is not known
-	through *Network   // whose addresses are used; nil for none
+	all     *[]Network // used to locate nsqds; nil if from is unknown
+	through *Network   // the network whose address translations apply, or nil
 }
 
 // view returns how a client sees nsqds in lookups.
@@ -60,7 +61,8 @@ func (f *File) view(c Client) view {
 		v.from = place{own.Zone, own.Region}
 	}
 	if v.from != (place{}) {
-		v.nearest, v.all = c.Nearest, all
+		v.nearest = c.Nearest
+		v.all = all
 	}
 	return v
 }
@@ -70,7 +72,7 @@ func (f *File) translatingView(remote string) view {
 	return view{through: find(f.Current(), remote).translates()}
 }
 
-// translates returns n if it has addresses, and otherwise nil.
+// translates returns n if it has address translations, and nil otherwise.
 func (n *Network) translates() *Network {
 	if n == nil || len(n.reach) == 0 {
 		return nil
@@ -78,13 +80,14 @@ func (n *Network) translates() *Network {
 	return n
 }
 
-// find returns the smallest network that has the address, which is an IP address with or without a
-// port. It returns nil if there is none.
+// find returns the smallest network that contains address, or nil. address is an IP address with an
+// optional port.
 func find(all *[]Network, address string) *Network {
 	if all == nil || len(*all) == 0 {
 		return nil
 	}
-	withPort, err := netip.ParseAddrPort(address) // first, because errors allocate, and those of clients have a port
+	// Try with a port first, because client addresses have one and a parse error allocates.
+	withPort, err := netip.ParseAddrPort(address)
 	ip := withPort.Addr()
 	if err != nil {
 		ip, _ = netip.ParseAddr(address)
@@ -97,8 +100,8 @@ func find(all *[]Network, address string) *Network {
 	return nil
 }
 
-// placeOf returns the place that an nsqd announces. Without one it returns that of the network of the nsqd's broadcast
-// address, or else of its connection. nsqd 1.3.0 announces none.
+// placeOf returns the location that an nsqd announces. If it announces none, as with nsqd 1.3.0,
+// placeOf uses the network of its broadcast address, or failing that of its remote address.
 func (v view) placeOf(n *fsm.ProducerInfo) place {
 	if p := (place{n.TopologyZone, n.TopologyRegion}); p != (place{}) {
 		return p
@@ -113,7 +116,7 @@ func (v view) placeOf(n *fsm.ProducerInfo) place {
 	return place{own.Zone, own.Region}
 }
 
-// translate gives an nsqd the address at which clients in the network reach it.
+// translate rewrites an nsqd's address to the one that clients in this network can reach.
 func (n *Network) translate(d *fsm.ProducerInfo) {
 	host := sameHost(d.BroadcastAddress)
 	if to, ok := n.reach[endpoint{host: host}]; ok {
@@ -150,9 +153,9 @@ func arrange[T any](v view, all []T, nsqd func(*T) *fsm.ProducerInfo) []T {
 	return all
 }
 
-// Announced returns the name in /topic/tombstone of the nsqd that a client knows as node. The
-// client has that from a listing with the addresses of its network. nsqds are those of the
-// registry; they are not asked for if the network has no addresses.
+// Announced reverses the address translation for /topic/tombstone. Given a node name as the client
+// at remote saw it in a listing, it returns the name that the nsqd announced. It iterates over
+// nsqds only if the client's network has translations.
 func (f *File) Announced(remote, node string, nsqds iter.Seq[fsm.ProducerInfo]) string {
 	through := find(f.Current(), remote).translates()
 	if through == nil {

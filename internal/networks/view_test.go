@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// zoned returns nsqds that announce a place, written as zone/region, and have their number as their port.
+// zoned returns one nsqd per location, given as zone/region. Each nsqd's TCP port is its position.
 func zoned(places ...string) []fsm.ProducerInfo {
 	var all []fsm.ProducerInfo
 	for i, p := range places {
@@ -33,9 +33,9 @@ func TestNearest(t *testing.T) {
 		want   []int
 	}{
 		{Client{}, []int{0, 1, 2, 3, 4, 5}},
-		{Client{Nearest: 1}, []int{0, 1, 2, 3, 4, 5}}, // the client's place is not known
+		{Client{Nearest: 1}, []int{0, 1, 2, 3, 4, 5}}, // The client's location is unknown.
 		{Client{Zone: "a"}, []int{2, 3, 4, 0, 1, 5}},
-		{Client{Zone: "a", Region: "eu"}, []int{2, 4, 1, 0, 3, 5}}, // zone a of another region is another zone
+		{Client{Zone: "a", Region: "eu"}, []int{2, 4, 1, 0, 3, 5}}, // Zone a in another region is a different zone.
 		{Client{Region: "eu"}, []int{1, 2, 0, 3, 4, 5}},
 		{Client{Zone: "none", Nearest: 1}, []int{0, 1, 2, 3, 4, 5}},
 		{Client{Zone: "a", Region: "eu", Nearest: 2}, []int{2, 4}},
@@ -53,7 +53,8 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-// An nsqd that announces no place is in the network of its announced address, or else in that of its connection.
+// An nsqd that announces no location is located by its broadcast address, or failing that by its
+// remote address.
 func TestPlacesOfNsqds(t *testing.T) {
 	f, _ := open(t, example)
 	for _, c := range []struct {
@@ -80,7 +81,8 @@ func TestPlacesOfNsqds(t *testing.T) {
 
 func TestSpellings(t *testing.T) {
 	f, _ := open(t,
-		"[\" ::ffff:10.0.0.0/104\"]\nzone = \"a \"\nregion = \" eu\"\n[\"0.0.0.0/0\".addresses]\n\"nsqd-1:4150\" = \" Outside:1 \"\n\"NSQD-2. \" = \"outside2\"")
+		"[\" ::ffff:10.0.0.0/104\"]\nzone = \"a \"\nregion = \" eu\"\n"+
+			"[\"0.0.0.0/0\".addresses]\n\"nsqd-1:4150\" = \" Outside:1 \"\n\"NSQD-2. \" = \"outside2\"")
 	if got := f.view(Client{Remote: "10.1.2.3:1"}).from; got != (place{"a", "eu"}) {
 		t.Errorf("%+v", got)
 	}
@@ -130,8 +132,8 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
-// Whatever the client and the file say, no nsqd is lost or doubled without Nearest. The nearest come first, and equally
-// near ones keep their order. With Nearest, the answer is the beginning of that, and long enough.
+// Without Nearest, no combination of client and file loses or duplicates an nsqd, and the sort by
+// distance is stable. With Nearest, the result is a sufficiently long prefix of that list.
 func TestNoNsqdIsLost(t *testing.T) {
 	f, _ := open(t, example)
 	name := rapid.SampledFrom([]string{"", "a", "b", "eu", "us"})

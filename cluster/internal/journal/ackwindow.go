@@ -2,26 +2,27 @@ package journal
 
 import "slices"
 
-// MaxUnapplied is how many changes may be unapplied here when a REGISTER or UNREGISTER is answered OK.
+// MaxUnapplied is the number of changes that may be unapplied locally when a REGISTER or UNREGISTER
+// is acknowledged.
 //
-// It bounds how long a read waits, because reads wait for each change that was answered OK. It
-// still allows full batches in flight. All changes in the journal count, also those of a restore,
-// of reopened sessions, and pending ones. IDENTIFY, PING and the end of a session are not held
-// back, because no client waits for them.
+// Reads wait for every acknowledged change, so this limit bounds read latency while still allowing
+// full batches in flight. Every change in the journal counts, including those from restores and
+// reopened sessions. IDENTIFY, PING and session ends are never delayed, because no client waits for
+// their commit.
 const MaxUnapplied = 2 * MaxInFlight * MaxBatchChanges
 
-// ackWindow holds commands that wait for the backlog to shrink. A waiter that times out stays in the list until its
-// number is reached.
-type ackWindow struct{ waiters []ackWaiter } // by number
+// ackWindow holds the commands that are waiting for the backlog to shrink. A waiter that times out
+// stays in the list until its number is reached.
+type ackWindow struct{ waiters []ackWaiter } // sorted by number
 
 // ackWaiter is one waiting command.
 type ackWaiter struct {
-	number  uint64        // of its change
-	reached chan struct{} // closed when at most MaxUnapplied changes are unapplied up to that number
+	number  uint64        // number of the command's change
+	reached chan struct{} // closed when number is within MaxUnapplied of the last applied change
 }
 
-// ackable returns nil when the change with this number may be answered OK. Otherwise it returns a
-// channel that is closed when it may.
+// ackable returns nil if the change with this number may be acknowledged now. Otherwise it returns
+// a channel that is closed when it may be.
 func (j *Journal) ackable(number uint64) <-chan struct{} {
 	if number <= j.Applied.Load()+MaxUnapplied {
 		return nil
@@ -45,7 +46,7 @@ func (w *ackWindow) wait(number uint64) <-chan struct{} {
 	return a.reached
 }
 
-// release ends the wait of all numbers up to last.
+// release wakes the waiters with numbers up to last.
 func (w *ackWindow) release(last uint64) {
 	n := 0
 	for ; n < len(w.waiters) && w.waiters[n].number <= last; n++ {

@@ -7,7 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Each waiter is released when its number is within MaxUnapplied of the last applied one, in whatever order they came.
+// A waiter is released when its number comes within MaxUnapplied of the last applied change,
+// regardless of the order in which waiters arrived.
 func TestAckWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		j := New("id", 1)
@@ -27,7 +28,7 @@ func TestAckWindow(t *testing.T) {
 			j.Observe(last, ok)
 			for n, room := range rooms {
 				if admitted, want := room == nil || isClosed(room), n <= last+MaxUnapplied; admitted != want {
-					t.Fatalf("%d goes on: %v, with %d applied", n, admitted, last)
+					t.Fatalf("waiter %d released: %v, with %d applied", n, admitted, last)
 				}
 			}
 		}

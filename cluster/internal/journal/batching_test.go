@@ -9,7 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// clockedLeader notes when it gets each batch, and how many changes that has. It commits a batch at once.
+// clockedLeader records the arrival time and size of each batch, and commits it immediately.
 type clockedLeader struct {
 	*badLeader
 	start time.Time
@@ -21,13 +21,13 @@ func (l *clockedLeader) Propose(entry []byte) func(context.Context) error {
 	return l.badLeader.Propose(entry)
 }
 
-// TestBatching holds that single changes are sent at once after a pause, or if a client or a reader waits for them, and
-// otherwise together.
+// A single change is sent immediately after an idle period, or if a client or a read is waiting for
+// it. Otherwise changes are batched.
 func TestBatching(t *testing.T) {
 	for name, c := range map[string]struct {
-		pause time.Duration // before it
+		pause time.Duration // idle time before the change
 		do    func(t *testing.T, j *Journal)
-		after time.Duration // of the second batch
+		after time.Duration // expected delay of the second batch
 	}{
 		"nobody waits": {time.Millisecond, func(t *testing.T, j *Journal) {
 			mustAppend(t, j, topicChange(2), nil)
@@ -72,7 +72,7 @@ func TestBatching(t *testing.T) {
 	}
 }
 
-// While commits take long, the Sender does not send a batch again before its commit.
+// When commits are slow, the Sender waits for them instead of resending.
 func TestSlowCommitsAreAwaited(t *testing.T) {
 	const commit = 3 * time.Second // longer than BatchWait
 	synctest.Test(t, func(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// BenchmarkJournal appends changes, cuts them into batches and takes them out as applied.
+// BenchmarkJournal appends changes, batches them and marks them as applied.
 func BenchmarkJournal(b *testing.B) {
 	j := New("id", 1)
 	c := fsm.Register(7, "topic-007", "channel")

@@ -1,21 +1,23 @@
-// Package journal brings the changes of this replica's clients into the log, in order and exactly once.
+// Package journal delivers the changes of this replica's clients to the Raft log, in order and
+// exactly once.
 //
-// A change goes this way:
+// A change passes through these stages:
 //
-//	Session, HTTP request   a client asks for it
-//	Journal                 numbers it, and keeps it until it is applied
-//	Sender                  cuts batches, and hands them to a Proposer, which is Raft here or at the leader
-//	Journal.Observe         removes what this replica's registry has applied, and completes its owner
+//	Session or HTTP request   receives the change from a client
+//	Journal                   numbers the change and keeps it until it is applied
+//	Sender                    builds batches and hands them to a Proposer (local Raft or the leader)
+//	Journal.Observe           removes the changes that the registry has applied, and notifies owners
 //
-// A batch is sent at once if it is full, or if a client or a read waits for it. Otherwise it is sent a few milliseconds
-// after the last one. So an nsqd that registers many topics, one after another, causes few entries.
+// A batch is sent immediately if it is full or if a client or a read is waiting for it. Otherwise
+// it is sent a few milliseconds after the previous one, so an nsqd that registers many topics in a
+// row produces few entries. If the outcome of a batch is unknown, the Sender resends it, and the
+// registry skips the numbers that it has already applied.
 //
-// When the outcome of a batch is unknown, the Sender sends it again. The registry skips numbers that it has applied.
+// A Session represents the connection of one nsqd, and Sessions tracks all of them. A command may
+// be acknowledged before it is committed, within two limits: Config.RegisterWindow per session and
+// MaxUnapplied per replica. EndOf decides whether a disconnect unlists the nsqd immediately or
+// after a grace period.
 //
-// A Session is the connection of one nsqd; Sessions lists them. A client may be answered OK before its change is
-// committed, within two bounds: Config.RegisterWindow for each session, and MaxUnapplied for the replica. EndOf
-// decides whether the end of a connection unlists the nsqd or leaves its registrations for some time.
-//
-// The package does not know Raft, other replicas, or NSQ's protocol. It starts no goroutines that run on: the caller
-// runs Sender.Send, Sender.Collect and Sessions.WatchSilence.
+// The package does not depend on Raft, other replicas or the NSQ protocol. It starts no
+// long-running goroutines; the caller runs Sender.Send, Sender.Collect and Sessions.WatchSilence.
 package journal

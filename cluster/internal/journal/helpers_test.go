@@ -41,7 +41,7 @@ func (o *owner) Complete(number uint64, result error) {
 	o.told = append(o.told, fmt.Sprintf("%d:%v", number, result))
 }
 
-// httpRequest owns a change that no session has asked for.
+// httpRequest is an owner that is not a session.
 type httpRequest struct{}
 
 func (httpRequest) Complete(uint64, error) {}
@@ -67,7 +67,7 @@ func nsqd(n int) fsm.ProducerInfo {
 	}
 }
 
-// largeNsqd returns an info with the longest texts that nsqlookupd accepts.
+// largeNsqd returns an info with the longest strings that nsqlookupd accepts.
 func largeNsqd(n int) fsm.ProducerInfo {
 	info := nsqd(n)
 	info.Hostname = strings.Repeat("h", 60<<10)

@@ -17,57 +17,57 @@ const (
 	// MaxBatchChanges and MaxBatchBytes bound the changes of one entry of the log.
 	MaxBatchChanges = 256
 	MaxBatchBytes   = 128 << 10
-	// MaxChangeBytes bounds an encoded change. Package fsm refuses an entry with a longer text, so it would hold up all
-	// later changes for ever.
+	// MaxChangeBytes bounds one encoded change. fsm rejects entries with longer strings, and a
+	// rejected change would block all later ones forever.
 	MaxChangeBytes = 64 << 10
-	// maxHeaderBytes is the space that an entry needs besides its changes.
+	// maxHeaderBytes is the space that an entry needs in addition to its changes.
 	maxHeaderBytes = 128
-	// maxQueuedBytes bounds the changes in the journal. Beyond it new ones are refused with
-	// ErrOverloaded. Ends of sessions are always accepted, because there are no more of them than
-	// connections.
+	// maxQueuedBytes bounds the size of the queue. Beyond it, new changes are rejected with
+	// ErrOverloaded. Session ends are always accepted, because there is at most one per connection.
 	maxQueuedBytes = 64 << 20
 )
 
-// Journal is the queue of this replica's changes, which have consecutive numbers from 1 on. A change leaves it when the
-// registry of this replica has applied it. Its methods may be called from any goroutine; only Wait blocks.
+// Journal is the queue of this replica's changes, numbered consecutively from 1. A change leaves
+// the queue when the local registry has applied it. A Journal is safe for concurrent use, and only
+// Wait and Flush block.
 type Journal struct {
-	Applied   await.Progress // number of the last change that is applied here
-	Acked     atomic.Uint64  // greatest number that a client was answered OK for
+	Applied   await.Progress // number of the last change applied locally
+	Acked     atomic.Uint64  // highest number that was acknowledged to a client
 	LateClose LateClose      // must be set before the first change
 
 	mu          sync.Mutex
 	id          string
 	incarnation uint64
-	queue       []queued // changes that are not applied
+	queue       []queued // changes that have not been applied yet
 	first       uint64   // number of queue[0]
 	sent        uint64   // number of the last change handed to Raft
 	batching    batching
-	bytes       int // of the changes in the queue
+	bytes       int // total size of the queued changes
 	shares      shares
-	spare       []byte // memory for the next changes
+	spare       []byte // unused remainder of the current encoding buffer
 	closed      bool
 	lost        bool          // see SetLost
-	unsent      chan struct{} // receives a value when there may be changes to send
+	unsent      chan struct{} // signals that there may be changes to send
 	window      ackWindow
 	ends        sessionEnds
 }
 
 // queued is one change in the journal.
 type queued struct {
-	change []byte
-	owner  Completer // may be nil
-	topic  concern
-	asked  bool // counts in the share of a client
+	change     []byte
+	owner      Completer // may be nil
+	topic      scope
+	fromClient bool // counts against a client's share
 }
 
-// Completer owns a change, and learns of its result.
+// Completer is the owner of a change and receives its result.
 type Completer interface {
-	// Complete is called once, when the change with this number is applied. result is nil or the
-	// registry's error. It must not block, nor call the journal.
+	// Complete is called once, when the change has been applied. result is nil or the registry's
+	// error. Complete must not block or call back into the journal.
 	Complete(number uint64, result error)
 }
 
-// New returns the empty journal of one start of a replica. id is the replica's.
+// New returns an empty journal for one incarnation of the replica with the given ID.
 func New(id string, incarnation uint64) *Journal {
 	return &Journal{
 		id:          id,
@@ -80,9 +80,9 @@ func New(id string, incarnation uint64) *Journal {
 	}
 }
 
-// add queues a change and returns its number. It refuses a change that no entry may carry, because that would hold up
-// all later ones.
-func (j *Journal) add(c *fsm.Change, owner Completer, asked bool) (uint64, error) {
+// add queues a change and returns its number. It rejects changes that the registry would find
+// malformed, because they would block all later ones.
+func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	encoded := j.encode(c)
@@ -98,26 +98,28 @@ func (j *Journal) add(c *fsm.Change, owner Completer, asked bool) (uint64, error
 	if j.bytes > maxQueuedBytes && c.Kind != fsm.KindCloseSession && c.Kind != fsm.KindDetach {
 		return 0, api.ErrOverloaded
 	}
-	if asked {
+	if fromClient {
 		if !j.shares.allows(clientOf(owner), len(encoded), j.bytes) {
 			return 0, api.ErrOverloaded
 		}
 		j.shares[clientOf(owner)] += len(encoded)
 	}
-	j.queue = append(j.queue, queued{encoded, owner, concernOf(c), asked})
+	j.queue = append(j.queue, queued{encoded, owner, scopeOf(c), fromClient})
 	j.bytes += len(encoded)
 	number := j.first + uint64(len(j.queue)) - 1
 	j.ends.queued(number, c.Kind)
-	// else the Sender waits for others
+	// Wake the Sender for the first unsent change and for each full batch. In between it is waiting
+	// for more changes anyway.
 	if unsent := number - max(j.sent, j.first-1); unsent == 1 || unsent%MaxBatchChanges == 0 {
 		j.wake()
 	}
 	return number, nil
 }
 
-// encode encodes a change. Many changes share one allocation, which is freed when all of them are applied.
+// encode encodes a change into a shared buffer, which becomes garbage once all changes in it have
+// been applied.
 func (j *Journal) encode(c *fsm.Change) []byte {
-	const usual = 256 // bytes of a change; a longer one gets an allocation of its own
+	const usual = 256 // A change that does not fit into the buffer gets its own allocation.
 	if cap(j.spare) < usual {
 		j.spare = make([]byte, 0, 64*usual)
 	}
@@ -128,16 +130,18 @@ func (j *Journal) encode(c *fsm.Change) []byte {
 	return encoded[:len(encoded):len(encoded)]
 }
 
-// batch is an entry for the log with the changes from first to last.
+// batch is a log entry that contains the changes numbered first to last.
 type batch struct {
 	first, last uint64
 	entry       []byte
 }
 
-// next cuts the next batch of unsent changes. It returns false if there are fewer than least. known
-// is the format of log entries in force; the batch has no newer kind. A Detach above that format
-// waits until the format is known for a later time than that of the Detach. A replica that was
-// paused or isolated may not have heard of a newer format.
+// next builds the next batch of unsent changes. It returns false if fewer than least changes are
+// waiting.
+//
+// The batch contains no kind newer than known.Format. In a format without Detach, a Detach is held
+// back until the format has been confirmed after the Detach was queued, because a replica that was
+// paused or partitioned may have missed a format upgrade.
 func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -149,7 +153,7 @@ func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 	}
 	n, size := start, 0
 	for ; n < len(j.queue) && n-start < MaxBatchChanges; n++ {
-		if n > start && size+len(j.queue[n].change) > MaxBatchBytes || j.outdated(n, known) {
+		if (n > start && size+len(j.queue[n].change) > MaxBatchBytes) || j.outdated(n, known) {
 			break
 		}
 		size += len(j.queue[n].change)
@@ -158,7 +162,8 @@ func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 		time.AfterFunc(resendPause, j.wake)
 		return batch{}, false
 	}
-	j.batching.announce, j.batching.last = false, time.Now()
+	j.batching.announce = false
+	j.batching.last = time.Now()
 	h := fsm.Header{Replica: j.id, Incarnation: j.incarnation, First: from}
 	j.sent = from + uint64(n-start) - 1
 	changes := make([]byte, 0, size)
@@ -166,30 +171,31 @@ func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 		start := len(changes)
 		changes = append(changes, fsm.InFormat(q.change, known.Format)...)
 		if kind := &changes[start]; fsm.Kind(*kind) == fsm.KindDetach && known.Format < fsm.KindDetach.Format() {
-			*kind = byte(fsm.KindCloseSession) // as release 0.1.0 does
+			*kind = byte(fsm.KindCloseSession) // Release 0.1.0 always closes sessions.
 		}
 	}
 	entry := h.AppendEntry(make([]byte, 0, size+maxHeaderBytes), n-start, changes)
 	return batch{first: from, last: j.sent, entry: entry}, true
 }
 
-// IsLost reports whether the registry counts this replica as lost.
+// IsLost reports whether the registry considers this replica lost.
 func (j *Journal) IsLost() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.lost
 }
 
-// SetLost records whether the registry counts this replica as lost. If so, a batch is sent even without changes, and
-// again after each failure, because an applied batch shows that the replica lives.
+// SetLost records whether the registry considers this replica lost. A lost replica sends a batch
+// even if it has no changes, and retries until one is applied, because that proves it is alive.
 func (j *Journal) SetLost(lost bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.lost, j.batching.announce = lost, lost
+	j.lost = lost
+	j.batching.announce = lost
 	j.wake()
 }
 
-// wake makes the Sender look for changes. It does not block.
+// wake tells the Sender to check for unsent changes. It does not block.
 func (j *Journal) wake() {
 	select {
 	case j.unsent <- struct{}{}:
@@ -197,15 +203,17 @@ func (j *Journal) wake() {
 	}
 }
 
-// rewind marks all changes that are not applied as unsent.
+// rewind marks all unapplied changes as unsent.
 func (j *Journal) rewind() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.sent, j.batching.announce = j.first-1, j.lost
+	j.sent = j.first - 1
+	j.batching.announce = j.lost
 	j.wake()
 }
 
-// Reopen changes the incarnation of the journal. It returns false, and does nothing, once a change has been applied.
+// Reopen changes the journal's incarnation. Once a change has been applied, it does nothing and
+// returns false.
 func (j *Journal) Reopen(incarnation uint64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -216,7 +224,7 @@ func (j *Journal) Reopen(incarnation uint64) bool {
 	return true
 }
 
-// Owns reports whether a batch of this replica id and incarnation comes from this journal.
+// Owns reports whether batches with this replica ID and incarnation come from this journal.
 func (j *Journal) Owns(id string, incarnation uint64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -230,8 +238,8 @@ func (j *Journal) Incarnation() uint64 {
 	return j.incarnation
 }
 
-// Observe removes the changes up to last, because they are applied, and completes their owners. result returns the
-// registry's error for a number.
+// Observe removes the changes up to last, which the registry has applied, and notifies their
+// owners. result returns the registry's result for a change number.
 func (j *Journal) Observe(last uint64, result func(number uint64) error) {
 	j.mu.Lock()
 	first := j.first
@@ -240,7 +248,7 @@ func (j *Journal) Observe(last uint64, result func(number uint64) error) {
 	j.queue = j.queue[n:]
 	for _, q := range done {
 		j.bytes -= len(q.change)
-		if q.asked {
+		if q.fromClient {
 			j.shares.done(clientOf(q.owner), len(q.change))
 		}
 	}
@@ -256,10 +264,12 @@ func (j *Journal) Observe(last uint64, result func(number uint64) error) {
 			q.owner.Complete(first+uint64(i), result(first+uint64(i)))
 		}
 	}
-	clear(done) // frees the changes, because the queue keeps its array
+	// The queue keeps its backing array, so drop the references explicitly.
+	clear(done)
 }
 
-// Ack records that a client is answered OK for the changes up to number, so that reads wait for them.
+// Ack records that the changes up to number were acknowledged to clients, which makes reads wait
+// for them.
 func (j *Journal) Ack(number uint64) {
 	for {
 		old := j.Acked.Load()
@@ -269,8 +279,7 @@ func (j *Journal) Ack(number uint64) {
 	}
 }
 
-// Wait blocks until the change with this number is applied here. It returns the error of the
-// context if that ends first.
+// Wait blocks until the change with this number has been applied locally, or until ctx is canceled.
 func (j *Journal) Wait(ctx context.Context, number uint64) error {
 	if j.Applied.Load() < number {
 		j.Hurry(number)
@@ -278,26 +287,26 @@ func (j *Journal) Wait(ctx context.Context, number uint64) error {
 	return j.Applied.Wait(ctx, number)
 }
 
-// FlushWait is how long Flush waits. It is long enough for an election.
+// FlushWait is the timeout of Flush. It is long enough for an election.
 const FlushWait = 2 * time.Second
 
-// Flush waits, for FlushWait at most, until the changes are applied that clients were answered OK for.
+// Flush waits up to FlushWait for all acknowledged changes to be applied.
 func (j *Journal) Flush(log *slog.Logger) {
 	ctx, cancel := context.WithTimeout(context.Background(), FlushWait)
 	defer cancel()
 	if err := j.Wait(ctx, j.Acked.Load()); err != nil {
-		log.Warn("stopping with changes that are not committed: their nsqds register again", "changes", j.Length())
+		log.Warn("stopping with uncommitted changes; their nsqds will register again", "changes", j.Length())
 	}
 }
 
-// Length returns the number of changes that are not applied.
+// Length returns the number of unapplied changes.
 func (j *Journal) Length() int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return len(j.queue)
 }
 
-// Close makes the journal refuse further changes with ErrClosed. Queued ones are still sent.
+// Close makes the journal reject new changes with ErrClosed. Queued changes are still sent.
 func (j *Journal) Close() {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -49,7 +49,7 @@ func TestJournalNumbersChangesFromOne(t *testing.T) {
 		t.Errorf("registry has %s, want %s", got, want)
 	}
 	if _, ok := j.next(FormatAt{Format: fsm.MaxFormat}, 1); ok {
-		t.Error("the same changes were cut again")
+		t.Error("the same changes were batched again")
 	}
 	mustAppend(t, j, topicChange(6), nil)
 	if b, _ := j.next(FormatAt{Format: fsm.MaxFormat}, 1); b.first != 6 || b.last != 6 {
@@ -107,12 +107,12 @@ func TestJournalRewind(t *testing.T) {
 	select {
 	case <-j.unsent:
 	default:
-		t.Error("nobody is told that there is something to send")
+		t.Error("the Sender was not woken")
 	}
 	if b, _ := j.next(FormatAt{Format: fsm.MaxFormat}, 1); b.first != 3 || b.last != 6 {
 		t.Errorf("batch %d to %d, want 3 to 6", b.first, b.last)
 	}
-	// Applied while it was being sent again: nothing is left to send.
+	// The changes are applied while they are being resent, so nothing is left to send.
 	j.rewind()
 	j.Observe(6, ok)
 	if b, ok := j.next(FormatAt{Format: fsm.MaxFormat}, 1); ok {
@@ -131,7 +131,7 @@ func TestJournalReopen(t *testing.T) {
 	mustAppend(t, j, fsm.OpenReplica("r1"), nil)
 	j.next(FormatAt{Format: fsm.MaxFormat}, 1)
 	if !j.Owns("id", 1) || j.Owns("id", 2) || j.Owns("other", 1) {
-		t.Error("the journal does not know whose it is")
+		t.Error("Owns returned the wrong result")
 	}
 	if !j.Reopen(5) || !j.Owns("id", 5) || j.Incarnation() != 5 {
 		t.Fatal("a journal of which nothing is applied cannot be reopened")
@@ -223,7 +223,7 @@ func TestJournalClose(t *testing.T) {
 	}
 }
 
-func TestJournalAckNeverFalls(t *testing.T) {
+func TestJournalAckNeverDecreases(t *testing.T) {
 	j := New("id", 1)
 	for _, n := range []uint64{3, 1, 5, 4} {
 		j.Ack(n)
@@ -233,7 +233,7 @@ func TestJournalAckNeverFalls(t *testing.T) {
 	}
 }
 
-func TestJournalObserveTellsOwnersOnceInOrder(t *testing.T) {
+func TestJournalNotifiesOwnersOnceInOrder(t *testing.T) {
 	j, o := New("id", 1), &owner{}
 	for n := range 6 {
 		var who Completer = o
@@ -254,7 +254,7 @@ func TestJournalObserveTellsOwnersOnceInOrder(t *testing.T) {
 	j.Observe(2, result)
 	j.Observe(1, result)
 	j.Observe(5, result)
-	j.Observe(99, result) // more than there is, as after a restart
+	j.Observe(99, result) // More than is queued, as can happen after a restart.
 	want := []string{"1:<nil>", "2:<nil>", "4:failed", "5:<nil>", "6:<nil>"}
 	if !slices.Equal(o.told, want) {
 		t.Errorf("owner was told %v, want %v", o.told, want)
@@ -264,8 +264,9 @@ func TestJournalObserveTellsOwnersOnceInOrder(t *testing.T) {
 	}
 }
 
-// The journal refuses a change that no entry may carry, because all later ones would wait behind it.
-func TestJournalRefusesWhatNoEntryMayCarry(t *testing.T) {
+// The journal rejects a change that would make an entry malformed, because it would block all later
+// changes.
+func TestJournalRejectsMalformedChanges(t *testing.T) {
 	j := New("id", 1)
 	long := func(bytes int) fsm.Change {
 		return fsm.OpenSession(fsm.ProducerInfo{Hostname: strings.Repeat("h", bytes)})
@@ -284,7 +285,7 @@ func TestJournalRefusesWhatNoEntryMayCarry(t *testing.T) {
 	}
 }
 
-// A replica that stops waits for what it has answered OK, but not for ever.
+// A stopping replica waits for the changes that it has acknowledged, but only up to a timeout.
 func TestFlush(t *testing.T) {
 	for applied, want := range map[uint64]time.Duration{0: FlushWait, 1: FlushWait, 2: time.Second, 3: time.Second} {
 		synctest.Test(t, func(t *testing.T) {

@@ -9,22 +9,23 @@ import (
 )
 
 const (
-	// largeInfo is the size in bytes from which on an IDENTIFY counts as large. That of an nsqd has about 200.
+	// largeInfo is the size in bytes at which an IDENTIFY counts as large. A real nsqd sends about
+	// 200.
 	largeInfo = 4 << 10
-	// maxLargeInfos bounds the bytes of all large IDENTIFYs of this replica.
+	// maxLargeInfos bounds the total size of the large IDENTIFYs that this replica has accepted.
 	maxLargeInfos = 32 << 20
 )
 
-// infoBudget bounds the memory that large IDENTIFYs take. nsqlookupd accepts up to 64 KiB, so this
-// replica does too. But each replica keeps them in memory and in its snapshots while the session is
-// listed.
+// infoBudget bounds the memory used by large IDENTIFYs. For compatibility with nsqlookupd we accept
+// up to 64 KiB each, but every replica keeps that data in memory and in its snapshots for as long
+// as the session is listed.
 type infoBudget struct {
 	mu   sync.Mutex
 	used int // bytes
 }
 
-// take reserves the bytes of an info and returns their number, which is 0 unless it is large. It returns false when the
-// budget is used up.
+// take reserves space for info and returns the number of bytes reserved, which is 0 unless the info
+// is large. It returns false if the budget is exhausted.
 func (b *infoBudget) take(info fsm.ProducerInfo) (int, bool) {
 	size := len(fsm.AppendChange(nil, new(fsm.OpenSession(info))))
 	if size < largeInfo {
@@ -46,8 +47,9 @@ func (b *infoBudget) release(size int) {
 	b.used -= size
 }
 
-// releaseInfo returns the bytes of a session to the budget when its end is applied. If its end was or may have been
-// sent as Detach, it waits for the grace, because the registry lists the session until then. The caller holds the lock.
+// releaseInfo returns a session's bytes to the budget once its end has been applied. If the end may
+// have been sent as a Detach, the release is delayed by the grace period, during which the registry
+// keeps the session. The caller must hold s.mu.
 func (s *Session) releaseInfo() {
 	size := s.large
 	if !s.closed || s.unapplied > 0 || size == 0 {
@@ -61,8 +63,8 @@ func (s *Session) releaseInfo() {
 	}
 }
 
-// awaitLarge blocks until a large IDENTIFY is applied here, or for the commit timeout. So a client
-// cannot send them faster than the log takes them.
+// awaitLarge blocks until a large IDENTIFY has been applied locally or the commit timeout expires.
+// This keeps a client from sending them faster than the log can commit them.
 func (s *Session) awaitLarge(number uint64) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.sessions.cfg.CommitTimeout)
 	defer cancel()

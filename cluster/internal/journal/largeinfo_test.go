@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// The bytes of all large IDENTIFYs are bounded. Those of detached sessions count until the grace is over. Small ones
-// are always accepted.
+// The total size of large IDENTIFYs is bounded, and detached sessions count until their grace
+// period expires. Small IDENTIFYs are always accepted.
 func TestLargeInfosAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig()
@@ -38,7 +38,7 @@ func TestLargeInfosAreBounded(t *testing.T) {
 			t.Errorf("%d large ones are taken", n)
 		}
 		if _, err := ss.Open(nsqd(1), func() {}); err != nil {
-			t.Errorf("a usual one: %v", err)
+			t.Errorf("a small IDENTIFY: %v", err)
 		}
 		all[0].End(fsm.KindCloseSession)
 		if n := len(fill()); n != 0 {
@@ -50,7 +50,7 @@ func TestLargeInfosAreBounded(t *testing.T) {
 		}
 		all[1].End(fsm.KindDetach)
 		all[2].End(fsm.KindCloseSession)
-		time.Sleep(CloseAge) // so that it is cut as Detach
+		time.Sleep(CloseAge) // This makes the close late, so it is sent as Detach.
 		apply()
 		if n := len(fill()); n != 0 {
 			t.Errorf("%d are taken while two that were detached are listed", n)
@@ -63,10 +63,10 @@ func TestLargeInfosAreBounded(t *testing.T) {
 	})
 }
 
-// The bytes of an ended session count until its end is applied, not only a change before it.
+// A closed session counts against the budget until the close itself is applied.
 func TestLargeInfoCountsUntilTheEndIsApplied(t *testing.T) {
 	cfg := testConfig()
-	cfg.CommitTimeout = 0 // Open would wait for the log
+	cfg.CommitTimeout = 0 // Otherwise Open would wait for the commit.
 	j := New("id", 1)
 	ss := NewSessions(cfg, j, nil, closes)
 	s, err := ss.Open(largeNsqd(1), func() {})
@@ -83,8 +83,8 @@ func TestLargeInfoCountsUntilTheEndIsApplied(t *testing.T) {
 	}
 }
 
-// A large IDENTIFY is answered when it is applied, so a client is no faster than the log. A small one is answered at
-// once.
+// A large IDENTIFY is acknowledged only after it is applied, which limits clients to the speed of
+// the log. A small one is acknowledged immediately.
 func TestLargeInfoWaitsForTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig()
@@ -100,7 +100,7 @@ func TestLargeInfoWaitsForTheLog(t *testing.T) {
 			return time.Since(start)
 		}
 		if d := took(nsqd(1)); d != 0 {
-			t.Errorf("a usual one waited for %s", d)
+			t.Errorf("a small IDENTIFY waited for %s", d)
 		}
 		if d := took(largeNsqd(2)); d != cfg.CommitTimeout {
 			t.Errorf("a large one that is not applied waited for %s", d)

@@ -10,21 +10,21 @@ import (
 // CloseAge is the default of LateClose.After.
 const CloseAge = time.Second
 
-// LateClose decides when a queued CloseSession is sent as Detach instead. The cluster may then have
-// counted this replica as lost, and made orphans of its sessions, which must stay until their nsqds
-// are back.
+// LateClose decides when a queued CloseSession is sent as a Detach instead. During a long delay the
+// cluster may have declared this replica lost and orphaned its sessions, and those must stay listed
+// until their nsqds reconnect.
 type LateClose struct {
-	After  time.Duration              // longest time in the journal
-	Paused func(since time.Time) bool // reports whether this process was paused since then
+	After  time.Duration              // maximum time that a CloseSession may wait in the journal
+	Paused func(since time.Time) bool // reports whether the process was paused after since
 }
 
-// late reports whether a CloseSession that was queued at a time is late.
+// late reports whether a CloseSession that was queued at the given time is late.
 func (l LateClose) late(at time.Time) bool { return time.Since(at) > l.After || l.Paused(at) }
 
-// sessionEnds holds the times at which the ends of sessions were queued. The lock of the journal guards it.
+// sessionEnds records when session ends were queued. It is guarded by Journal.mu.
 type sessionEnds struct {
-	closes   []queuedClose        // each CloseSession, by number
-	detaches map[uint64]time.Time // time of each Detach, by number
+	closes   []queuedClose        // sorted by number
+	detaches map[uint64]time.Time // keyed by change number
 }
 
 // queuedClose is a CloseSession in the journal.
@@ -33,7 +33,7 @@ type queuedClose struct {
 	at     time.Time
 }
 
-// queued records a change that was queued, if it ends a session.
+// queued records the current time if the change ends a session.
 func (e *sessionEnds) queued(number uint64, kind fsm.Kind) {
 	switch kind {
 	case fsm.KindCloseSession:
@@ -43,7 +43,7 @@ func (e *sessionEnds) queued(number uint64, kind fsm.Kind) {
 	}
 }
 
-// applied removes the numbers up to last.
+// applied forgets the changes up to last.
 func (e *sessionEnds) applied(last uint64) {
 	if len(e.detaches) > 0 {
 		maps.DeleteFunc(e.detaches, func(number uint64, _ time.Time) bool { return number <= last })
@@ -53,13 +53,14 @@ func (e *sessionEnds) applied(last uint64) {
 	}
 }
 
-// FormatAt is the format of log entries that was in force at a time. It may have been raised since.
+// FormatAt is the entry format as it was known at a given time. It may have been raised since.
 type FormatAt struct {
 	Format uint64
 	At     time.Time
 }
 
-// outdated reports whether queue[n] is a Detach, and known is too old to tell whether the log takes it.
+// outdated reports whether queue[n] is a Detach for which known is too old to tell whether the log
+// accepts that kind.
 func (j *Journal) outdated(n int, known FormatAt) bool {
 	if known.Format >= fsm.KindDetach.Format() || fsm.Kind(j.queue[n].change[0]) != fsm.KindDetach {
 		return false
@@ -67,8 +68,8 @@ func (j *Journal) outdated(n int, known FormatAt) bool {
 	return known.At.Before(j.ends.detaches[j.first+uint64(n)])
 }
 
-// detachLate turns each late CloseSession into a Detach. If it was sent as CloseSession before, the
-// registry takes what it applies first.
+// detachLate converts each late CloseSession to a Detach. If the change was already sent as a
+// CloseSession, whichever version the registry applies first wins.
 func (j *Journal) detachLate() {
 	n := 0
 	for ; n < len(j.ends.closes); n++ {

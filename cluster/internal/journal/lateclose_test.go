@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// checkBatch cuts a batch of that format, and compares its changes.
+// checkBatch builds the next batch in the given format and compares its changes with want.
 func checkBatch(t *testing.T, j *Journal, format uint64, first uint64, want ...fsm.Change) {
 	t.Helper()
 	b, ok := j.next(FormatAt{Format: format, At: time.Now()}, 1)
@@ -28,7 +28,7 @@ func checkBatch(t *testing.T, j *Journal, format uint64, first uint64, want ...f
 	}
 }
 
-// Below its format, a Detach is sent as CloseSession, which release 0.1.0 knows.
+// In format 0, a Detach is sent as CloseSession, which release 0.1.0 understands.
 func TestDetachOfEachFormat(t *testing.T) {
 	j, o := New("id", 1), &owner{}
 	mustAppend(t, j, fsm.OpenReplica("r1"), o)
@@ -36,19 +36,20 @@ func TestDetachOfEachFormat(t *testing.T) {
 	mustAppend(t, j, fsm.CloseSession(301), o)
 	mustAppend(t, j, fsm.Detach(302), o)
 	checkBatch(t, j, 0, 1, fsm.OpenReplica("r1"), fsm.CloseSession(300), fsm.CloseSession(301), fsm.CloseSession(302))
-	j.rewind() // and the format has been raised meanwhile
+	j.rewind() // The format is raised before the resend.
 	checkBatch(t, j, 1, 1, fsm.OpenReplica("r1"), fsm.Detach(300), fsm.CloseSession(301), fsm.Detach(302))
 	bytes := j.bytes
 	j.Observe(4, ok)
 	if len(o.told) != 4 || j.bytes != 0 || bytes == 0 {
-		t.Errorf("the owner was told %v, %d bytes are left of %d", o.told, j.bytes, bytes)
+		t.Errorf("the owner received %v, %d bytes are left of %d", o.told, j.bytes, bytes)
 	}
 }
 
-// A CloseSession that was queued for more than a second, or during a pause, is sent as Detach.
+// A CloseSession that waited in the journal for more than a second, or across a pause, is sent as
+// Detach.
 func TestLateClose(t *testing.T) {
 	for name, tc := range map[string]struct {
-		wait, again time.Duration // before it is sent, and before it is sent again
+		wait, again time.Duration // delays before the first send and before the resend
 		paused      bool
 		want        []fsm.Change
 	}{
@@ -65,7 +66,7 @@ func TestLateClose(t *testing.T) {
 				mustAppend(t, j, fsm.CloseSession(8), o)
 				mustAppend(t, j, topicChange(2), o)
 				j.next(FormatAt{Format: 1}, 1)
-				j.Observe(2, ok) // what is applied is out of it
+				j.Observe(2, ok) // Applied changes are no longer considered.
 				queued := time.Now()
 				j.LateClose.Paused = func(since time.Time) bool { return tc.paused && !since.After(queued) }
 				mustAppend(t, j, fsm.CloseSession(9), o)
@@ -104,8 +105,8 @@ func TestOnlyLateClosesChange(t *testing.T) {
 	})
 }
 
-// A replica that was paused or isolated may not have applied the entry that raised the format. Its Detach waits until
-// the format is known, because a CloseSession would unlist a live nsqd.
+// A replica that was paused or partitioned may have missed the entry that raised the format. Its
+// Detach waits until the format is confirmed, because a CloseSession would unlist a live nsqd.
 func TestDetachOfAnUnknownFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := New("id", 1)
@@ -121,7 +122,7 @@ func TestDetachOfAnUnknownFormat(t *testing.T) {
 		if b, ok := j.next(FormatAt{Format: 0, At: before}, 1); ok {
 			t.Errorf("a batch from %d to %d", b.first, b.last)
 		}
-		<-j.unsent // of the changes
+		<-j.unsent // Consume the signal from queuing the changes.
 		time.Sleep(resendPause)
 		synctest.Wait()
 		if len(j.unsent) == 0 {
@@ -143,7 +144,7 @@ func TestLateCloseOfAnUnknownFormat(t *testing.T) {
 		j := New("id", 1)
 		mustAppend(t, j, fsm.CloseSession(9), nil)
 		time.Sleep(CloseAge)
-		known := FormatAt{Format: 0, At: time.Now()} // when it was a CloseSession still
+		known := FormatAt{Format: 0, At: time.Now()} // At this time the change was still a CloseSession.
 		time.Sleep(time.Nanosecond)
 		if b, ok := j.next(known, 1); ok {
 			t.Errorf("a batch from %d to %d", b.first, b.last)
@@ -170,8 +171,8 @@ func TestLostReplicaWithADetachOfAnUnknownFormat(t *testing.T) {
 	checkBatch(t, j, 1, 2, fsm.Detach(9))
 }
 
-// The ends of sessions are accepted even when the journal is full.
-func TestEndsAreNeverRefused(t *testing.T) {
+// Session ends are accepted even when the journal is full.
+func TestSessionEndsAreAlwaysAccepted(t *testing.T) {
 	j := New("id", 1)
 	j.bytes = maxQueuedBytes + 1
 	if _, err := j.Append(topicChange(1), nil); err != api.ErrOverloaded {
@@ -181,7 +182,7 @@ func TestEndsAreNeverRefused(t *testing.T) {
 	mustAppend(t, j, fsm.Detach(1), nil)
 }
 
-// A requester is of format 1: below that it is left out.
+// Requesters require format 1 and are stripped in format 0.
 func TestRequesterOfEachFormat(t *testing.T) {
 	j, o := New("id", 1), &owner{}
 	asked := fsm.DeleteTopic("t").AskedBy(fsm.Requester{Address: "10.0.0.9"})

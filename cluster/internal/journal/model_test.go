@@ -11,10 +11,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// journalModel is the simplest journal: every change ever appended, and three positions.
+// journalModel is a naive journal that keeps every change ever appended, plus three positions.
 type journalModel struct {
 	changes     []string
-	applied     int // of the changes
+	applied     int // number of applied changes
 	sent        int
 	incarnation uint64
 	closed      bool
@@ -108,7 +108,7 @@ func (m *journalModel) observe(j *Journal, last int) {
 
 func (m *journalModel) compare(t *rapid.T, j *Journal, o *owner) {
 	if !slices.Equal(o.told, m.told) {
-		t.Fatalf("the owner was told %v, want %v", o.told, m.told)
+		t.Fatalf("the owner received %v, want %v", o.told, m.told)
 	}
 	if got := j.Applied.Load(); got != uint64(m.applied) {
 		t.Fatalf("applied %d, want %d", got, m.applied)

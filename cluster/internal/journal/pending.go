@@ -2,8 +2,9 @@ package journal
 
 import "github.com/raftlookupd/raftlookupd/fsm"
 
-// Pending returns entries with all changes of the journal from number from on. They are for a registry that is not
-// replicated. Pending returns false if a change from that number on has left the journal, because it is applied.
+// Pending returns all queued changes starting at number from, encoded as entries for a local,
+// unreplicated registry. It returns false if some of those changes have already been applied and
+// left the journal.
 func (j *Journal) Pending(from uint64) (entries [][]byte, ok bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -24,7 +25,7 @@ func (j *Journal) Pending(from uint64) (entries [][]byte, ok bool) {
 	return entries, true
 }
 
-// Newest returns the number of the last change that was queued, applied or not.
+// Newest returns the number of the most recently queued change, whether or not it has been applied.
 func (j *Journal) Newest() uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()

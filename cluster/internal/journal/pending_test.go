@@ -6,7 +6,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// Another registry that applies the pending changes gets all of them, in entries that it accepts.
+// Pending returns all queued changes as entries that another registry accepts.
 func TestPending(t *testing.T) {
 	j := New("id", 1)
 	mustAppend(t, j, fsm.OpenReplica("r1"), nil)
@@ -36,7 +36,7 @@ func TestPending(t *testing.T) {
 	}
 	mustAppend(t, j, topicChange(topics), nil)
 	apply(topics + 2)
-	apply(topics + 3) // there is none yet
+	apply(topics + 3) // No such change exists yet.
 	if got := r.Head().Counts().Topics; got != topics+1 {
 		t.Errorf("%d topics, want %d", got, topics+1)
 	}

@@ -2,9 +2,9 @@ package journal
 
 import "github.com/raftlookupd/raftlookupd/fsm"
 
-// Resync registers again what the connected nsqds hold but state does not list for them. That is
-// the case after a topic or channel was deleted in the registry only, because an nsqd registers each
-// name once per connection. Resync does not wait for the changes to be committed.
+// Resync registers again any name that a connected nsqd holds but that state does not list for it.
+// This happens when a topic or channel is deleted only in the registry, because an nsqd registers
+// each name once per connection. Resync does not wait for the changes to be committed.
 //
 // A durable name that does not exist in state stays deleted. The exceptions are the channels of a
 // topic that the nsqd rejoins: they were deleted with the topic, and may be newer than any backup.

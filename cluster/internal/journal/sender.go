@@ -10,39 +10,41 @@ import (
 )
 
 const (
-	// MaxInFlight is the number of batches in flight. While Raft syncs one to disk, it collects the
-	// next ones, and syncs them together.
+	// MaxInFlight bounds the batches in flight. Raft collects later batches while it syncs one to
+	// disk, and then syncs them together.
 	MaxInFlight = 4
-	// resendPause is the pause after a failure, so that a replica that cannot commit does not spin.
+	// resendPause is the delay after a failure. It keeps a replica that cannot commit from
+	// spinning.
 	resendPause = 20 * time.Millisecond
-	// BatchWait is how long a batch may remain unanswered before it is sent again, if commits are fast. See
+	// BatchWait is the minimum time to wait for a batch's result before resending it. See
 	// Journal.CommitWait.
 	BatchWait = 2 * time.Second
 )
 
 // Proposer hands an entry to Raft.
 type Proposer interface {
-	// Propose may block until Raft or the leader has room for the entry. wait blocks until its
-	// outcome is known or the context ends. It returns nil when the entry is committed and applied,
-	// and an *fsm.IncarnationError when the registry knows a greater incarnation. After any other
-	// error the entry may be in the log or not.
+	// Propose may block until Raft or the leader has room for the entry. The returned function
+	// blocks until the outcome is known or its context is canceled. It returns nil if the entry was
+	// committed and applied, and an *fsm.IncarnationError if the registry knows a newer
+	// incarnation. After any other error, the entry may or may not be in the log.
 	Propose(entry []byte) (wait func(context.Context) error)
-	// Changed returns a channel that is closed when the leader changes. The next one may take what the last has not.
+	// Changed returns a channel that is closed when the leader changes, which is a good time to
+	// retry.
 	Changed() <-chan struct{}
 }
 
-// Sender sends the changes of a Journal to a Proposer. After any failure it sends again all changes
-// that are not applied. The registry skips those that it has seen, so each is applied once, in
-// order.
+// Sender sends the changes in a Journal to a Proposer. After any failure it resends all unapplied
+// changes. The registry skips the numbers it has seen, so each change is applied exactly once and
+// in order.
 type Sender struct {
 	journal       *Journal
 	to            Proposer
 	format        func() FormatAt
 	fenced        func(*fsm.IncarnationError) error
-	outcomes      chan sentBatch  // one for each batch in flight, in order
+	outcomes      chan sentBatch  // the batches in flight, in the order they were sent
 	inFlight      atomic.Int32    // number of batches in flight
-	failed        chan struct{}   // receives a value when a batch has failed
-	leaderChanged <-chan struct{} // since the last batch was sent; only Send uses it
+	failed        chan struct{}   // signals that a batch has failed
+	leaderChanged <-chan struct{} // closed if the leader changed after the last batch; owned by Send
 }
 
 // sentBatch is a batch in flight.
@@ -51,9 +53,9 @@ type sentBatch struct {
 	wait func(context.Context) error // see Proposer
 }
 
-// NewSender returns a Sender from j to a Proposer. format returns the format of log entries in
-// force. fenced is called when the registry knows a greater incarnation of this replica. It starts
-// a new incarnation, or returns an error that ends the replica.
+// NewSender returns a Sender from j to a Proposer. format returns the current entry format. fenced
+// is called when the registry knows a newer incarnation of this replica. It must either start a new
+// incarnation or return an error, which stops the replica.
 func NewSender(j *Journal, to Proposer, format func() FormatAt, fenced func(*fsm.IncarnationError) error) *Sender {
 	return &Sender{
 		journal:  j,
@@ -65,7 +67,7 @@ func NewSender(j *Journal, to Proposer, format func() FormatAt, fenced func(*fsm
 	}
 }
 
-// Send sends batches until the context ends, and then returns nil. Collect must run at the same time.
+// Send sends batches until ctx is canceled, and then returns nil. Collect must run concurrently.
 func (s *Sender) Send(ctx context.Context) error {
 	for {
 		select {
@@ -82,7 +84,7 @@ func (s *Sender) Send(ctx context.Context) error {
 	}
 }
 
-// backoff blocks for resendPause, or until the leader of the last batch leads no more.
+// backoff blocks for resendPause or until the leader changes.
 func (s *Sender) backoff(ctx context.Context) {
 	t := time.NewTimer(resendPause)
 	defer t.Stop()
@@ -93,10 +95,10 @@ func (s *Sender) backoff(ctx context.Context) {
 	}
 }
 
-// drain sends batches until no change is left or a batch has failed. It returns false when the context has ended.
+// drain sends batches until none is ready or one has failed. It returns false if ctx was canceled.
 func (s *Sender) drain(ctx context.Context) bool {
 	for len(s.failed) == 0 {
-		b, ok := s.journal.next(s.format(), s.journal.least(s.inFlight.Load() > 0))
+		b, ok := s.journal.next(s.format(), s.journal.minBatch(s.inFlight.Load() > 0))
 		if !ok {
 			return true
 		}
@@ -113,8 +115,8 @@ func (s *Sender) drain(ctx context.Context) bool {
 	return true
 }
 
-// Collect waits for the outcome of each batch, in the order in which they were sent, until the context ends. It returns
-// the error of fenced, and nil otherwise.
+// Collect waits for the outcome of each batch in order. It returns nil when ctx is canceled, or the
+// error from fenced.
 func (s *Sender) Collect(ctx context.Context) error {
 	for {
 		select {
@@ -131,8 +133,8 @@ func (s *Sender) Collect(ctx context.Context) error {
 	}
 }
 
-// check waits for the outcome of a batch. After a failure it makes Send start again with the first change that is not
-// applied.
+// check waits for the outcome of a batch. After a failure it tells Send to restart from the first
+// unapplied change.
 func (s *Sender) check(ctx context.Context, b sentBatch) error {
 	ctx, cancel := context.WithTimeout(ctx, s.journal.CommitWait(BatchWait))
 	defer cancel()

@@ -16,16 +16,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// badLeader plays the leader with a real registry. Until it is healed, it loses, delays, repeats and reorders proposed
-// entries at random.
+// badLeader is a fake leader backed by a real registry. Until it is healed, it randomly drops,
+// delays, duplicates and reorders the proposed entries.
 type badLeader struct {
 	journal *Journal
 
 	mu       sync.Mutex
 	random   *rand.Rand
 	registry *fsm.Registry
-	numbers  []uint64 // of the changes that were applied, in order
-	limbo    [][]byte // proposed, and neither committed nor lost yet
+	numbers  []uint64 // numbers of the applied changes, in order
+	limbo    [][]byte // entries that are neither committed nor lost yet
 	healed   bool
 	fates    map[string]int
 }
@@ -57,16 +57,16 @@ func (l *badLeader) Propose(entry []byte) func(context.Context) error {
 	switch fate {
 	case "drop":
 		return known(errLost)
-	case "lie": // committed, but the answer says that it is not known
+	case "lie": // committed, but reported as unknown
 		_ = l.commit(entry)
 		return known(errLost)
-	case "late": // committed after later ones, perhaps; the answer comes before
+	case "late": // fails first, and may commit after later entries
 		l.limbo = append(l.limbo, entry)
 		return known(errLost)
 	case "silent": // a future that never resolves
 		l.limbo = append(l.limbo, entry)
 		return func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-	case "slow": // committed after others that were sent later
+	case "slow": // committed after entries that were sent later
 		return func(ctx context.Context) error {
 			inTime := await.Sleep(ctx, time.Duration(l.draw(3000))*time.Millisecond)
 			l.mu.Lock()
@@ -91,7 +91,7 @@ func (l *badLeader) draw(n int) int {
 	return l.random.IntN(n)
 }
 
-// settleLimbo commits or drops entries in limbo, in random order. Some stay there.
+// settleLimbo commits or drops some of the entries in limbo, in random order.
 func (l *badLeader) settleLimbo(share float64) {
 	l.random.Shuffle(len(l.limbo), func(i, k int) { l.limbo[i], l.limbo[k] = l.limbo[k], l.limbo[i] })
 	for n := int(share * float64(len(l.limbo))); n > 0; n-- {
@@ -99,7 +99,7 @@ func (l *badLeader) settleLimbo(share float64) {
 		l.limbo = l.limbo[1:]
 		switch l.random.IntN(3) {
 		case 0: // lost
-		case 1: // twice in the log
+		case 1: // committed twice
 			_ = l.commit(entry)
 			_ = l.commit(entry)
 		default:
@@ -132,7 +132,7 @@ func (l *badLeader) heal() {
 	l.healed = true
 }
 
-// running runs a Sender until f returns, and returns the errors of the Sender.
+// running runs a Sender until f returns, and returns the Sender's errors.
 func running(j *Journal, to Proposer, fenced func(*fsm.IncarnationError) error, f func()) error {
 	ctx, stop := context.WithCancel(context.Background())
 	s := NewSender(j, to, newestFormat, fenced)
@@ -144,7 +144,6 @@ func running(j *Journal, to Proposer, fenced func(*fsm.IncarnationError) error, 
 	return errors.Join(<-ended, <-ended)
 }
 
-// newestFormat returns the newest format.
 func newestFormat() FormatAt { return FormatAt{Format: fsm.MaxFormat} }
 
 func neverFenced(e *fsm.IncarnationError) error { return fmt.Errorf("fenced: %w", e) }
@@ -165,7 +164,7 @@ func history(random *rand.Rand, n int) []fsm.Change {
 	return changes
 }
 
-func TestSenderWhateverHappens(t *testing.T) {
+func TestSenderWithUnreliableLeader(t *testing.T) {
 	t.Parallel()
 	fates := make(map[string]int)
 	for seed := range uint64(300) {
@@ -179,7 +178,7 @@ func TestSenderWhateverHappens(t *testing.T) {
 				for _, c := range changes {
 					mustAppend(t, j, c, told)
 					if random.IntN(20) == 0 {
-						time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond) // the clock of synctest
+						time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond) // virtual time
 					}
 				}
 				time.Sleep(10 * time.Second)
@@ -199,11 +198,11 @@ func TestSenderWhateverHappens(t *testing.T) {
 		}
 	}
 	if len(fates) != 7 {
-		t.Errorf("only these fates were met: %v", fates)
+		t.Errorf("only these fates occurred: %v", fates)
 	}
 }
 
-// After a failure the Sender pauses, unless there is another leader.
+// After a failure the Sender pauses, unless the leader has changed.
 func TestSenderDoesNotPauseForANewLeader(t *testing.T) {
 	for _, moved := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -266,7 +265,7 @@ func waitApplied(t testing.TB, j *Journal, n int) {
 	}
 }
 
-// check compares with a registry that got the changes one by one.
+// check compares the leader's registry with one that received the changes one by one.
 func (l *badLeader) check(t testing.TB, seed uint64, changes []fsm.Change, told *owner) {
 	t.Helper()
 	want, results := fsm.New(), []string{}
@@ -292,11 +291,12 @@ func (l *badLeader) check(t testing.TB, seed uint64, changes []fsm.Change, told 
 		t.Errorf("seed %d: fingerprint %s, want %s", seed, got, want)
 	}
 	if fmt.Sprint(told.told) != fmt.Sprint(results) {
-		t.Errorf("seed %d: the owner was told\n%v, want\n%v", seed, told.told, results)
+		t.Errorf("seed %d: the owner received\n%v, want\n%v", seed, told.told, results)
 	}
 }
 
-// When the registry knows a greater incarnation at the start, the Sender goes on with the next one.
+// If the registry knows a newer incarnation at startup, the Sender continues with the incarnation
+// after that.
 func TestSenderFencedAtTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := New("id", 2)
@@ -330,7 +330,8 @@ func TestSenderFencedAtTheStart(t *testing.T) {
 	})
 }
 
-// Later a greater incarnation means that another process uses this id. That ends the Sender.
+// After startup, a newer incarnation means that another process is using this replica's ID, which
+// stops the Sender.
 func TestSenderFencedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := New("id", 2)

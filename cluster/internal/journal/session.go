@@ -11,44 +11,45 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// Session is the connection of one nsqd after its IDENTIFY. Its methods may be called from any goroutine.
+// Session represents the connection of one nsqd after IDENTIFY. It is safe for concurrent use.
 type Session struct {
 	sessions *Sessions
 	info     fsm.ProducerInfo
-	evict    func() // closes the connection, so that the nsqd connects again
+	evict    func() // closes the connection, which makes the nsqd reconnect
 
 	mu            sync.Mutex
 	number        uint64              // see Number
 	topics        map[string][]string // the channels of each registered topic, sorted
-	registrations int                 // topics and channels in topics
-	unapplied     int                 // number of its changes that are not applied
-	shrunk        chan struct{}       // closed when unapplied is within the window; nil while no goroutine waits
-	lastPing      time.Time           // of IDENTIFY before the first PING
-	silence       time.Duration       // since lastPing, in ticks
-	active        bool                // as the registry was last told
-	settled       bool                // the nsqd has sent a PING, so it has registered all its topics
+	registrations int                 // number of topics and channels in topics
+	unapplied     int                 // number of this session's unapplied changes
+	shrunk        chan struct{}       // closed when unapplied falls within the window; nil without waiters
+	lastPing      time.Time           // time of IDENTIFY until the first PING
+	silence       time.Duration       // time since lastPing, accumulated in ticks
+	active        bool                // the value last sent to the registry
+	settled       bool                // the nsqd has sent a PING, so it has finished registering
 	closed        bool
 	detached      bool
 	closedAt      time.Time
 	large         int // bytes reserved in the infoBudget
 }
 
-// Register adds a topic to the session, and a channel unless it is "". It may block for the commit
-// timeout. pending means that the change is queued, but must not be answered OK. After an error the
-// change is not queued.
+// Register adds a topic and, unless channel is empty, a channel to the session. It may block for up
+// to the commit timeout. pending means that the change is queued but must not be acknowledged with
+// OK. If err is not nil, the change was not queued.
 func (s *Session) Register(topic, channel string) (pending bool, err error) {
 	c := fsm.Register(0, topic, channel)
 	return s.change(&c)
 }
 
-// Unregister removes a channel from the session, or the topic if channel is "". It blocks and returns as Register does.
+// Unregister removes a channel, or the whole topic if channel is empty. It blocks and returns like
+// Register.
 func (s *Session) Unregister(topic, channel string) (pending bool, err error) {
 	c := fsm.Unregister(0, topic, channel)
 	return s.change(&c)
 }
 
-// change queues a change and waits until it may be answered OK. It passes a pointer on, because
-// copies would make the stack of each connection grow to 8 KiB.
+// change queues a change and waits until it may be acknowledged. c is a pointer because copies of a
+// Change would grow each connection's stack to 8 KiB.
 func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	if s.sessions.space.Full() != nil {
 		return false, api.ErrDiskFull
@@ -64,41 +65,41 @@ func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if !s.inWindow(number, began) {
+	if !s.awaitWindow(number, began) {
 		return true, nil
 	}
 	s.sessions.journal.Ack(number)
 	return false, nil
 }
 
-// append queues a change of this session and applies it to topics. Both happen under the lock,
-// because reopen must include each change that was queued before it, and each later change must
-// have the new number.
+// append queues a change and updates s.topics in one critical section. That way reopen includes
+// every earlier change, and every later change carries the new session number.
 func (s *Session) append(c *fsm.Change) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.appendLocked(c, true)
 }
 
-// appendLocked queues a change, which the client has asked for or not. The caller holds the lock.
-func (s *Session) appendLocked(c *fsm.Change, asked bool) (uint64, error) {
+// appendLocked queues a change. fromClient reports whether the client requested it. The caller must hold
+// s.mu.
+func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (uint64, error) {
 	c.Session = s.number
-	number, err := s.sessions.journal.add(c, s, asked)
+	number, err := s.sessions.journal.add(c, s, fromClient)
 	if err != nil {
 		return 0, err
 	}
 	s.unapplied++
 	switch c.Kind {
 	case fsm.KindRegister:
-		s.note(c.Topic, c.Channel)
+		s.addTopic(c.Topic, c.Channel)
 	case fsm.KindUnregister:
-		s.forget(c.Topic, c.Channel)
+		s.removeTopic(c.Topic, c.Channel)
 	}
 	return number, nil
 }
 
-// admit passes a REGISTER to Config.Admit. It does so even for a name that the session has already,
-// because the registry may have deleted that name since.
+// admit checks a REGISTER with Config.Admit. It does so even if the session already holds the name,
+// because the registry may have deleted the name in the meantime.
 func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 	if s.sessions.cfg.Admit == nil || c.Kind != fsm.KindRegister {
 		return func(uint64) {}, nil
@@ -121,8 +122,8 @@ func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 	return s.sessions.cfg.Admit(*c, after)
 }
 
-// note adds a topic, and a channel unless it is "", to topics.
-func (s *Session) note(topic, channel string) {
+// addTopic adds a topic and, unless channel is empty, a channel to s.topics.
+func (s *Session) addTopic(topic, channel string) {
 	channels, known := s.topics[topic]
 	i, has := slices.BinarySearch(channels, channel)
 	switch {
@@ -137,8 +138,8 @@ func (s *Session) note(topic, channel string) {
 	}
 }
 
-// forget removes a channel, or the topic if it is "", from topics.
-func (s *Session) forget(topic, channel string) {
+// removeTopic removes a channel, or the whole topic if channel is empty, from s.topics.
+func (s *Session) removeTopic(topic, channel string) {
 	if channel == "" {
 		if channels, known := s.topics[topic]; known {
 			s.registrations -= 1 + len(channels)
@@ -152,8 +153,8 @@ func (s *Session) forget(topic, channel string) {
 	}
 }
 
-// reopen registers the session again with all its topics, under a new number. It does nothing
-// unless the session has the number dropped. It does not block.
+// reopen registers the session and all its topics again under a new number. It does nothing unless
+// the session's current number is dropped. It does not block.
 func (s *Session) reopen(dropped uint64) {
 	s.mu.Lock()
 	err := s.reopenLocked(dropped)
@@ -163,7 +164,7 @@ func (s *Session) reopen(dropped uint64) {
 	}
 }
 
-// reopenLocked queues the changes of reopen. The caller holds the lock.
+// reopenLocked queues the changes for reopen. The caller must hold s.mu.
 func (s *Session) reopenLocked(dropped uint64) error {
 	if s.closed || s.number != dropped {
 		return nil
@@ -197,12 +198,13 @@ func (s *Session) reopenLocked(dropped uint64) error {
 	return errors.Join(errs...)
 }
 
-// inWindow blocks until the change with this number may be answered OK, and returns false once the
-// commit timeout has passed since began. The session may have RegisterWindow unapplied changes, and the
-// replica MaxUnapplied before this one. There is no bound while reads include pending changes.
-func (s *Session) inWindow(number uint64, began time.Time) bool {
+// awaitWindow blocks until the change with this number may be acknowledged, which requires at most
+// RegisterWindow unapplied changes in the session and MaxUnapplied in the replica. It returns false
+// if the commit timeout, measured from began, expires first. Neither limit applies while reads
+// include pending changes.
+func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 	room, below := s.sessions.journal.ackable(number), s.overWindow()
-	if room == nil && below == nil || s.sessions.cfg.ReadsPending != nil && s.sessions.cfg.ReadsPending() {
+	if (room == nil && below == nil) || (s.sessions.cfg.ReadsPending != nil && s.sessions.cfg.ReadsPending()) {
 		return true
 	}
 	s.sessions.journal.Hurry(number)
@@ -221,8 +223,8 @@ func (s *Session) inWindow(number uint64, began time.Time) bool {
 	return true
 }
 
-// overWindow returns nil when the session is within its window. Otherwise it returns a channel that
-// is closed when it may be.
+// overWindow returns nil if the session is within its window. Otherwise it returns a channel that
+// is closed when the caller should check again.
 func (s *Session) overWindow() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -247,13 +249,14 @@ func (s *Session) Complete(uint64, error) {
 	s.mu.Unlock()
 }
 
-// Ping records a PING of the nsqd. The first one settles the session, because the nsqd has
-// registered all its topics then. It does not block.
+// Ping records a PING. The first PING settles the session, because an nsqd sends it only after
+// registering all its topics. Ping does not block.
 func (s *Session) Ping() {
 	s.mu.Lock()
 	s.resetSilence()
 	settle, activate := !s.settled, !s.active
-	s.settled, s.active = true, true
+	s.settled = true
+	s.active = true
 	var errs []error
 	if activate {
 		errs = append(errs, s.appendAcked(fsm.SetActive(0, true)))
@@ -267,7 +270,8 @@ func (s *Session) Ping() {
 	}
 }
 
-// appendAcked queues a change that no client waits for, but for which reads wait. The caller holds the lock.
+// appendAcked queues a change that reads must wait for although no client does. The caller must
+// hold s.mu.
 func (s *Session) appendAcked(c fsm.Change) error {
 	number, err := s.appendLocked(&c, false)
 	if err == nil {
@@ -276,15 +280,15 @@ func (s *Session) appendAcked(c fsm.Change) error {
 	return err
 }
 
-// resetSilence starts the silence at -2 ticks, because a tick may have begun just before the PING,
-// and no nsqd may count as inactive early. The caller holds the lock, or has the only reference to
-// the session.
+// resetSilence restarts the inactivity timer. It starts two ticks below zero, because the current
+// tick may have begun before the PING and an nsqd must never be marked inactive early. The caller
+// must hold s.mu or have the only reference to the session.
 func (s *Session) resetSilence() {
 	s.lastPing = time.Now()
 	s.silence = -2 * await.Period(s.sessions.cfg.InactiveTimeout)
 }
 
-// addSilence adds a tick to the silence, and tells the registry when the silence exceeds the timeout.
+// addSilence advances the inactivity timer and marks the session inactive once it exceeds timeout.
 func (s *Session) addSilence(step, timeout time.Duration) {
 	s.mu.Lock()
 	s.silence += step
@@ -299,29 +303,31 @@ func (s *Session) addSilence(step, timeout time.Duration) {
 	}
 }
 
-// Close ends the session because its nsqd has closed the connection. A healthy replica unlists the
-// nsqd at once; otherwise the session is detached. Close does not block.
+// Close ends the session after the nsqd has closed its connection. A healthy replica unlists the
+// nsqd immediately, and any other replica detaches the session. Close does not block.
 func (s *Session) Close() { s.End(s.sessions.endOf()) }
 
-// Detach ends the session because this side has closed the connection, or it broke. The session
-// becomes an orphan, which stays listed until the nsqd is back or the grace is over. Detach does
-// not block.
+// Detach ends the session after this replica has closed the connection or the connection broke. The
+// session becomes an orphan and stays listed until the nsqd reconnects or the grace period expires.
+// Detach does not block.
 func (s *Session) Detach() { s.End(fsm.KindDetach) }
 
-// End ends the session by a change of the given kind, CloseSession or Detach. Only the first end
-// counts. End does not block.
+// End ends the session with a CloseSession or Detach change. Later calls have no effect. End does
+// not block.
 func (s *Session) End(how fsm.Kind) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return
 	}
-	s.closed, s.detached, s.closedAt = true, how == fsm.KindDetach, time.Now()
+	s.closed = true
+	s.detached = how == fsm.KindDetach
+	s.closedAt = time.Now()
 	s.sessions.remove(s.number)
-	_ = s.appendAcked(fsm.Change{Kind: how}) // fails only when the replica is closing
+	_ = s.appendAcked(fsm.Change{Kind: how}) // This fails only during shutdown.
 }
 
-// Number returns the number of the session in the registry, which is that of its OpenSession
+// Number returns the session's number in the registry, which is the number of its OpenSession
 // change. It changes when the session is reopened.
 func (s *Session) Number() uint64 {
 	s.mu.Lock()
@@ -329,15 +335,15 @@ func (s *Session) Number() uint64 {
 	return s.number
 }
 
-// Unapplied returns the number of changes of this session that are not applied here.
+// Unapplied returns the number of this session's changes that have not been applied locally.
 func (s *Session) Unapplied() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.unapplied
 }
 
-// Has returns the nsqd, and whether it has registered a topic and not unregistered it. The registry
-// may have deleted that.
+// Has returns the nsqd's info and reports whether the nsqd has registered topic on this connection.
+// The registry may have deleted the topic since.
 func (s *Session) Has(topic string) (info fsm.ProducerInfo, has bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -345,7 +351,7 @@ func (s *Session) Has(topic string) (info fsm.ProducerInfo, has bool) {
 	return s.info, has
 }
 
-// Pinged returns the time of the last PING, or of the IDENTIFY before the first one.
+// Pinged returns the time of the last PING, or of IDENTIFY if there has been none.
 func (s *Session) Pinged() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()

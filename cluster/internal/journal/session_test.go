@@ -18,7 +18,7 @@ import (
 
 func closes() fsm.Kind { return fsm.KindCloseSession }
 
-// loneSession is a session whose journal has no Sender.
+// loneSession returns a session whose journal has no Sender.
 func loneSession(t testing.TB, cfg Config, evict func()) (*Session, *Journal) {
 	t.Helper()
 	j := New("id", 1)
@@ -29,7 +29,7 @@ func loneSession(t testing.TB, cfg Config, evict func()) (*Session, *Journal) {
 	return s, j
 }
 
-// checkQueued compares the journal with the changes it should have.
+// checkQueued compares the journal's queue with want.
 func checkQueued(t testing.TB, j *Journal, want ...fsm.Change) {
 	t.Helper()
 	j.mu.Lock()
@@ -63,8 +63,8 @@ func TestSessionQueuesItsChangesInOrder(t *testing.T) {
 		fsm.SetActive(1, false), fsm.SetActive(1, true), fsm.Unregister(1, "topic", ""), fsm.CloseSession(1))
 }
 
-// addSilence must decide and queue under one lock. Otherwise a PING in between would be queued first, and the registry
-// would end with the older state.
+// addSilence must decide and queue in one critical section. Otherwise a concurrent PING could be
+// queued first, and the registry would end up with the older state.
 func TestActivityIsQueuedInOrder(t *testing.T) {
 	s, j := loneSession(t, testConfig(), func() {})
 	s.Ping()
@@ -88,7 +88,8 @@ func TestActivityIsQueuedInOrder(t *testing.T) {
 	<-ended
 }
 
-// Whenever a PING arrives, the session and the registry agree in the end whether it is active.
+// However a PING races with the timeout, the session and the registry end up agreeing on whether it
+// is active.
 func TestPingAtTheMomentOfTheTimeout(t *testing.T) {
 	for range 3000 {
 		s, j := loneSession(t, testConfig(), func() {})
@@ -106,8 +107,8 @@ func TestPingAtTheMomentOfTheTimeout(t *testing.T) {
 	}
 }
 
-// A session that the registry has dropped is opened again with all its topics, also with those whose changes were in
-// flight.
+// A session that the registry has dropped is reopened with all its topics, including the ones whose
+// changes were still in flight.
 func TestReopen(t *testing.T) {
 	s, j := loneSession(t, testConfig(), func() { t.Error("evicted") })
 	register(t, s, "topic", "")
@@ -117,13 +118,13 @@ func TestReopen(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Ping()
-	s.reopen(99) // not this one
+	s.reopen(99) // A different number is ignored.
 	if n := s.Number(); n != 1 {
 		t.Fatalf("registered as %d", n)
 	}
 	before := j.Length()
 	s.reopen(1)
-	s.reopen(1) // once
+	s.reopen(1) // A second call is ignored.
 	number := s.Number()
 	if known := s.sessions.byNumber; len(known) != 1 || known[number] != s {
 		t.Errorf("it is known as %v", known)
@@ -152,7 +153,7 @@ func TestReopen(t *testing.T) {
 	}
 }
 
-// An inactive session is opened again as inactive.
+// An inactive session is reopened as inactive.
 func TestReopenInactive(t *testing.T) {
 	cfg := testConfig()
 	s, j := loneSession(t, cfg, func() { t.Error("evicted") })
@@ -175,11 +176,11 @@ func TestSessionOfAClosedJournal(t *testing.T) {
 		t.Errorf("error %v, want ErrClosed", err)
 	}
 	if s.unapplied != 1 {
-		t.Errorf("%d changes pending, want 1: the refused one is none", s.unapplied)
+		t.Errorf("%d changes pending, want 1: the rejected change must not count", s.unapplied)
 	}
 	s.Ping()
 	if evicted.Load() == 0 {
-		t.Error("a PING that cannot be noted must send the nsqd away")
+		t.Error("a PING that cannot be queued must evict the nsqd")
 	}
 	s.Close()
 	if got := s.sessions.All(); len(got) != 0 {
@@ -194,7 +195,7 @@ func TestSilenceIsNeverEarly(t *testing.T) {
 		cfg.InactiveTimeout = time.Minute
 		s, _ := loneSession(t, cfg, func() {})
 		step := await.Period(cfg.InactiveTimeout)
-		s.addSilence(2*step, time.Minute) // the longest there is; it began before the PING
+		s.addSilence(2*step, time.Minute) // The longest possible tick, which began before the PING.
 		for gone := time.Duration(0); gone < time.Minute; gone += step {
 			if !s.active {
 				t.Fatalf("inactive after %s", gone)

@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// Sessions lists the open sessions of this replica.
+// Sessions tracks the open sessions of this replica.
 type Sessions struct {
 	cfg     Config
 	journal *Journal
@@ -26,13 +26,18 @@ type Sessions struct {
 
 // Config holds the limits of sessions.
 type Config struct {
-	RegisterWindow  int           // unapplied changes of one session that may be answered OK; 0 waits for each commit
-	CommitTimeout   time.Duration // longest wait of a REGISTER or UNREGISTER
-	ReplicaGrace    time.Duration // how long the registry lists a detached session
-	InactiveTimeout time.Duration // silence after which an nsqd is inactive
+	// RegisterWindow is the number of unapplied changes per session that may be acknowledged. With
+	// 0, every command waits for its commit.
+	RegisterWindow int
+	// CommitTimeout bounds how long a REGISTER or UNREGISTER blocks.
+	CommitTimeout time.Duration
+	// ReplicaGrace is how long the registry keeps a detached session listed.
+	ReplicaGrace time.Duration
+	// InactiveTimeout is how long an nsqd may go without a PING before it is marked inactive.
+	InactiveTimeout time.Duration
 
-	// ReadsPending, if set, reports whether reads here include changes that are not applied, so that any change may be
-	// answered OK. It must not block.
+	// ReadsPending, if set, reports whether local reads include unapplied changes, in which case
+	// every change can be acknowledged immediately. It must not block.
 	ReadsPending func() bool
 
 	// Admit, if set, returns an error if a REGISTER must not be queued. registrations is how many
@@ -42,15 +47,16 @@ type Config struct {
 	Admit func(c fsm.Change, registrations int) (queued func(number uint64), err error)
 }
 
-// NewSessions returns an empty list. Sessions append their changes to j. While space says that the
-// disk is full, they refuse to register; a nil space is never full. endOf returns the kind of
-// change that ends a session whose nsqd has closed the connection, see EndOf.
+// NewSessions returns an empty set of sessions that append their changes to j. Sessions reject
+// registrations while space reports a full disk; a nil space is never full. endOf decides how to
+// end a session whose nsqd has closed the connection; see EndOf.
 func NewSessions(cfg Config, j *Journal, space *storage.Space, endOf func() fsm.Kind) *Sessions {
 	return &Sessions{cfg: cfg, journal: j, space: space, endOf: endOf, byNumber: make(map[uint64]*Session)}
 }
 
-// Open begins the session of an nsqd. It blocks only for a large info (from 4 KiB on), for the commit timeout at most.
-// evict closes the connection; it must not block, and may be called from any goroutine, more than once.
+// Open starts a session for an nsqd. It blocks only if info is large (4 KiB or more), and then for
+// at most the commit timeout. evict closes the connection. It must be non-blocking, idempotent and
+// safe for concurrent use.
 func (ss *Sessions) Open(info fsm.ProducerInfo, evict func()) (*Session, error) {
 	large, ok := ss.infos.take(info)
 	if !ok {
@@ -69,7 +75,7 @@ func (ss *Sessions) Open(info fsm.ProducerInfo, evict func()) (*Session, error) 
 	return s, nil
 }
 
-// begin queues the OpenSession change and lists the session.
+// begin queues the OpenSession change and adds the session to the set.
 func (s *Session) begin() (uint64, error) {
 	s.resetSilence()
 	s.mu.Lock()
@@ -84,7 +90,7 @@ func (s *Session) begin() (uint64, error) {
 	return number, nil
 }
 
-// renumber lists the session under a new number instead of its present one.
+// renumber moves a session from its current number to a new one.
 func (ss *Sessions) renumber(s *Session, number uint64) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -92,29 +98,28 @@ func (ss *Sessions) renumber(s *Session, number uint64) {
 	ss.byNumber[number] = s
 }
 
-// remove removes a session from the list.
 func (ss *Sessions) remove(number uint64) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	delete(ss.byNumber, number)
 }
 
-// Reopen registers the session with this number again, because the registry has dropped it although
-// its connection lives. It does not block.
+// Reopen registers the session with this number again after the registry has dropped it while its
+// connection was still open. It does not block.
 func (ss *Sessions) Reopen(number uint64) {
 	if s := ss.Get(number); s != nil {
 		s.reopen(number)
 	}
 }
 
-// Get returns the session with this number, nil for none.
+// Get returns the session with this number, or nil.
 func (ss *Sessions) Get(number uint64) *Session {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	return ss.byNumber[number]
 }
 
-// All returns the open sessions, in no order.
+// All returns the open sessions in no particular order.
 func (ss *Sessions) All() []*Session {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -125,8 +130,8 @@ func (ss *Sessions) All() []*Session {
 	return all
 }
 
-// WatchSilence makes sessions inactive whose nsqds have stopped sending PING, until the context
-// ends. It then returns nil.
+// WatchSilence marks sessions inactive when their nsqds stop sending PINGs. It returns nil when ctx
+// is canceled.
 func (ss *Sessions) WatchSilence(ctx context.Context) error {
 	timeout := ss.cfg.InactiveTimeout
 	await.Tick(ctx, await.Period(timeout), func(step time.Duration) {

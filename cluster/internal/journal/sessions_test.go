@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Sessions finds each open session by its number, which changes when the registry has dropped it.
+// Sessions finds each open session by its number, which changes when the session is reopened.
 func TestSessions(t *testing.T) {
 	j := New("id", 1)
 	ss := NewSessions(testConfig(), j, nil, closes)
@@ -25,7 +25,7 @@ func TestSessions(t *testing.T) {
 		open = append(open, s)
 	}
 	open[0].Close()
-	ss.Reopen(1) // it has ended
+	ss.Reopen(1) // This session has already ended.
 	ss.Reopen(2)
 	if ss.Get(1) != nil || ss.Get(2) != nil || ss.Get(3) != open[2] || ss.Get(open[1].Number()) != open[1] ||
 		open[1].Number() != 5 {
@@ -39,8 +39,8 @@ func TestSessions(t *testing.T) {
 	}
 }
 
-// What others see of a session follows its commands.
-func TestWhatASessionSays(t *testing.T) {
+// A session's accessors reflect its commands.
+func TestSessionAccessors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := loneSession(t, testConfig(), func() {})
 		began := time.Now()
@@ -58,7 +58,7 @@ func TestWhatASessionSays(t *testing.T) {
 	})
 }
 
-// A nsqd that sends no PING for the timeout becomes inactive, and no other.
+// Only an nsqd that sends no PING within the timeout becomes inactive.
 func TestWatchSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig()
@@ -81,9 +81,9 @@ func TestWatchSilence(t *testing.T) {
 	})
 }
 
-// A session whose change the journal refuses would differ from the registry. So its connection is closed, and the nsqd
-// registers again.
-func TestRefusedChangeEvicts(t *testing.T) {
+// If the journal rejects a change, the session would diverge from the registry, so the nsqd is
+// disconnected and registers again.
+func TestRejectedChangeEvicts(t *testing.T) {
 	for name, do := range map[string]func(*Session){
 		"PING":                   (*Session).Ping,
 		"silence":                func(s *Session) { s.addSilence(3*time.Hour, time.Hour) },
@@ -102,8 +102,8 @@ func TestRefusedChangeEvicts(t *testing.T) {
 	}
 }
 
-// An IDENTIFY that the journal refuses takes nothing of the budget, and no session is listed.
-func TestRefusedIdentify(t *testing.T) {
+// An IDENTIFY that the journal rejects uses none of the budget and leaves no session.
+func TestRejectedIdentify(t *testing.T) {
 	j := New("id", 1)
 	j.Close()
 	ss := NewSessions(testConfig(), j, nil, closes)

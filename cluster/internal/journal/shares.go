@@ -2,40 +2,43 @@ package journal
 
 import "github.com/raftlookupd/raftlookupd/fsm"
 
-// clientShare divides the free space of the journal. One client may have queued 1/64 of it, which is 1 MiB if it is the
-// only one. The share shrinks with the free space. So clients that queue as much as they can leave space for others.
+// clientShare limits each client to 1/64 of the journal's free space, which is about 1 MiB when the
+// journal is empty. Shares shrink as the journal fills, so greedy clients always leave room for
+// others.
 const clientShare = 64
 
-// shares holds the bytes that each client has queued. A client is a session, or nil for all HTTP
-// requests together. Changes that no client has asked for do not count, such as those of a reopened
-// session. The lock of the journal guards shares.
+// shares holds the number of bytes that each client has queued. A client is a session, and the nil
+// key stands for all HTTP requests. Changes that no client requested, such as those of a reopened
+// session, are not counted. It is guarded by Journal.mu.
 type shares map[*Session]int
 
-// clientOf returns the client in whose share a change counts.
+// clientOf returns the client that a change is counted against.
 func clientOf(owner Completer) *Session {
 	s, _ := owner.(*Session)
 	return s
 }
 
-// allows reports whether a client may queue more bytes. queued is the number of bytes in the journal.
+// allows reports whether a client may queue more bytes when the journal already holds queued bytes.
 func (s shares) allows(client *Session, more, queued int) bool {
 	return s[client]+more <= (maxQueuedBytes-queued)/clientShare
 }
 
-// done removes bytes that are applied from the share of a client.
+// done subtracts applied bytes from a client's share.
 func (s shares) done(client *Session, bytes int) {
 	if s[client] -= bytes; s[client] <= 0 {
 		delete(s, client)
 	}
 }
 
-// AppendForClient queues a change that a client has asked for, and returns its number. owner may be nil. It returns
-// ErrOverloaded when the share of the client is used up, and ErrTooLarge, ErrInvalid or ErrClosed of package api.
+// AppendForClient queues a change that a client requested and returns its number. owner may be nil.
+// The error is api.ErrOverloaded if the client's share is exhausted, or api.ErrTooLarge,
+// api.ErrInvalid or api.ErrClosed.
 func (j *Journal) AppendForClient(c fsm.Change, owner Completer) (uint64, error) {
 	return j.add(&c, owner, true)
 }
 
-// Append queues a change of this replica itself, and returns its number. It returns the errors of AppendForClient.
+// Append is like AppendForClient for a change that the replica makes on its own behalf, which is
+// not counted against any share.
 func (j *Journal) Append(c fsm.Change, owner Completer) (uint64, error) {
 	return j.add(&c, owner, false)
 }

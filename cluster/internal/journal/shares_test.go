@@ -9,7 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Clients that queue as much as they can leave space for one that has queued little.
+// Greedy clients leave room in the journal for a client that has queued little.
 func TestGreedyClientsLeaveRoomForOthers(t *testing.T) {
 	for _, greedy := range []int{1, 10, 2000} {
 		t.Run(fmt.Sprint(greedy), func(t *testing.T) {
@@ -18,7 +18,7 @@ func TestGreedyClientsLeaveRoomForOthers(t *testing.T) {
 			for n := range greedy {
 				s := &Session{}
 				if n == 0 {
-					s = nil // HTTP requests
+					s = nil // nil stands for HTTP requests.
 				}
 				for {
 					var owner Completer = s
@@ -50,11 +50,11 @@ func TestGreedyClientsLeaveRoomForOthers(t *testing.T) {
 	}
 }
 
-// The changes of a reopened session do not count in the share of its client.
+// The changes that reopen a session do not count against its client's share.
 func TestReopeningUsesUpNoShare(t *testing.T) {
 	s, j := loneSession(t, testConfig(), func() { t.Error("evicted") })
 	for n := range 40_000 {
-		s.note(fmt.Sprintf("topic-with-a-name-of-a-usual-length-%d", n), "")
+		s.addTopic(fmt.Sprintf("topic-with-a-name-of-a-usual-length-%d", n), "")
 	}
 	s.reopen(1)
 	if j.bytes < maxQueuedBytes/clientShare {

@@ -12,13 +12,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// A REGISTER is answered OK when few enough changes are unapplied: those of its session, and all of
-// the replica. Otherwise it waits for that, and is pending after the commit timeout.
+// A REGISTER is acknowledged once few enough changes are unapplied, both in its session and in the
+// whole replica. If that takes longer than the commit timeout, the result is pending.
 func TestRegisterWaitsForItsWindow(t *testing.T) {
 	const timeout = time.Minute
 	for name, c := range map[string]struct {
-		window  int // of the session, which has two unapplied changes with this one
-		others  int // changes that no session has asked for, between the two
+		window  int // the session's window; it has two unapplied changes including this one
+		others  int // unrelated changes that are queued between those two
 		applied uint64
 		reads   bool // reads include pending changes
 		took    time.Duration
@@ -87,7 +87,7 @@ func TestCommitTimeoutIncludesTheWaitForLimits(t *testing.T) {
 	})
 }
 
-// A change that a client waits for is sent without the delay that makes larger batches.
+// A change that a client is waiting for is sent without the batching delay.
 func TestRegisterThatWaitsIsSentAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig()
@@ -113,7 +113,7 @@ func TestRegisterThatWaitsIsSentAtOnce(t *testing.T) {
 	})
 }
 
-// While the disk is full, a REGISTER is refused and queues nothing.
+// While the disk is full, a REGISTER is rejected and nothing is queued.
 func TestRegisterWithAFullDisk(t *testing.T) {
 	j, space := New("id", 1), storage.NewSpace()
 	s, err := NewSessions(testConfig(), j, space, closes).Open(nsqd(1), func() {})

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// BenchmarkStart copies a registry of 100,000 topics with a producer each. Reads wait for that
-// once, when an overlay begins.
+// BenchmarkStart copies a registry of 100,000 topics with one producer each. Reads wait for this
+// copy once, when the overlay starts.
 func BenchmarkStart(b *testing.B) {
 	registry, j := fsm.New(), journal.New("id", 1)
 	add := func(c fsm.Change) {

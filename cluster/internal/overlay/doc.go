@@ -1,9 +1,10 @@
-// Package overlay lets the reads of a replica include its pending changes while no majority commits them.
+// Package overlay lets a replica's reads include its own pending changes while there is no quorum
+// to commit them.
 //
-// An Overlay is a second registry. It is a copy of the replicated one, to which the changes in this replica's journal
-// are applied as if they were committed. Reads get its state once the replica has had no leader for After, or a read
-// has waited in vain. They return to the log when that has all that they have shown. The replicated registry knows
-// nothing of it.
+// An Overlay is a private copy of the replicated registry with the journal's changes applied as if
+// they were committed. Reads switch to it when the replica has had no leader for After, or when a
+// read has timed out waiting for a commit. They switch back once everything they have shown is
+// committed. The replicated registry is never modified.
 //
-// Run must be running. The package starts no goroutine.
+// The package starts no goroutines; the caller runs Overlay.Run.
 package overlay

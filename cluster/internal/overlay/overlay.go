@@ -16,45 +16,46 @@ import (
 )
 
 const (
-	// After is how long a replica has no leader before its reads include pending changes. An
-	// ordinary election takes less.
+	// After is how long a replica must be without a leader before its reads include pending
+	// changes. A normal election is shorter.
 	After = 2 * time.Second
-	// period is the time between two looks for the leader.
+	// period is the interval between checks for a leader.
 	period = 100 * time.Millisecond
 )
 
-// Overlay makes the states that include pending changes. Its methods may be called from any goroutine. A nil Overlay is
-// never on.
+// Overlay builds states that include pending changes. It is safe for concurrent use. A nil Overlay
+// is always off.
 type Overlay struct {
 	Log       *slog.Logger
-	Replica   string // id of this replica
+	Replica   string // ID of this replica
 	Journal   *journal.Journal
-	Registry  *fsm.Registry // the replicated one
-	Connected func() bool   // reports whether changes of this replica can be committed. It must not block
+	Registry  *fsm.Registry // the replicated registry
+	Connected func() bool   // reports whether this replica can commit changes; must not block
 
 	on         atomic.Bool
-	leaderless time.Duration // only Run's goroutine uses it
+	leaderless time.Duration // owned by Run's goroutine
 
 	mu     sync.Mutex // guards the following fields
 	layers layers
-	until  uint64 // number of the change with which the present round ends; 0 while there is no leader
-	rounds int    // that have ended, see end
+	until  uint64 // last change number of the current round; 0 while there is no leader
+	rounds int    // completed rounds; see end
 }
 
-// layers are a state of the log, and the registry that was made from it.
+// layers holds a committed state and the private registry that was copied from it.
 type layers struct {
 	committed *fsm.State
-	copied    *fsm.Registry // nil for none
-	next      uint64        // number of the first change that it lacks
-	top       *fsm.State    // the last state of copied
-	both      *fsm.State    // top over committed
+	copied    *fsm.Registry // nil until a copy is needed
+	next      uint64        // number of the first change that copied lacks
+	top       *fsm.State    // the latest state of copied
+	both      *fsm.State    // top.Over(committed)
 }
 
 // On reports whether reads include pending changes. It does not block.
 func (o *Overlay) On() bool { return o != nil && o.on.Load() }
 
-// Run starts the Overlay when there has been no leader for After. It ends the Overlay when there is a leader and the
-// log has all that reads have shown. It runs until the context ends.
+// Run turns the Overlay on after the replica has had no leader for After. It turns the Overlay off
+// once there is a leader and every change that reads have shown is committed. Run returns when ctx
+// is canceled.
 func (o *Overlay) Run(ctx context.Context) error {
 	if o != nil {
 		await.Tick(ctx, period, o.check)
@@ -62,7 +63,7 @@ func (o *Overlay) Run(ctx context.Context) error {
 	return nil
 }
 
-// check looks for the leader. step is the time since the last look.
+// check runs once per tick. step is the time since the previous tick.
 func (o *Overlay) check(step time.Duration) {
 	connected := o.Connected()
 	if o.leaderless += step; connected {
@@ -78,9 +79,8 @@ func (o *Overlay) check(step time.Duration) {
 	}
 }
 
-// Start makes reads include pending changes from now on, and returns such a state. It returns nil
-// if this replica has not caught up since its start. It may block for as long as it takes to copy
-// the registry.
+// Start turns the Overlay on and returns a state that includes the pending changes. It returns nil
+// if the replica has not caught up since it started. It may block while the registry is copied.
 func (o *Overlay) Start() *fsm.State {
 	if o == nil || o.Journal.Applied.Load() == 0 {
 		return nil
@@ -89,13 +89,14 @@ func (o *Overlay) Start() *fsm.State {
 	defer o.mu.Unlock()
 	s := o.state()
 	if !o.on.Swap(true) {
-		o.Log.Warn("no majority commits the changes of this replica: its reads include them meanwhile",
+		o.Log.Warn("no quorum; reads now include this replica's uncommitted changes",
 			"changes", o.Journal.Length())
 	}
 	return s
 }
 
-// State returns the newest state with all pending changes, or nil if the Overlay is not on. It may block as Start does.
+// State returns the latest state including all pending changes, or nil if the Overlay is off. It
+// may block like Start.
 func (o *Overlay) State() *fsm.State {
 	if !o.On() {
 		return nil
@@ -108,20 +109,22 @@ func (o *Overlay) State() *fsm.State {
 	return o.state()
 }
 
-// renew makes the copy again if a leader was there for a moment and the log has grown. It does so before the next read,
-// which would otherwise wait for it.
+// renew rebuilds the copy if a short-lived leader has extended the log. Doing that here keeps the
+// next read from waiting for it.
 func (o *Overlay) renew() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.until, o.rounds = 0, 0
+	o.until = 0
+	o.rounds = 0
 	if o.layers.copied != nil && o.layers.committed.Index() != o.Registry.Head().Index() {
 		o.layers = layers{}
 	}
 	o.state()
 }
 
-// end turns the Overlay off when the log has all changes that reads may have shown. That takes two rounds, because the
-// cluster may have dropped sessions of this replica meanwhile. They are opened again while the first round is applied.
+// end turns the Overlay off once every change that reads may have shown is committed. That takes
+// two rounds, because the cluster may have dropped this replica's sessions, and they are reopened
+// while the first round is applied.
 func (o *Overlay) end() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -131,15 +134,18 @@ func (o *Overlay) end() {
 		o.until = newest
 	case o.Journal.Applied.Load() < o.until:
 	case o.rounds == 0:
-		o.until, o.rounds = newest, 1
+		o.until = newest
+		o.rounds = 1
 	default:
 		o.on.Store(false)
-		o.layers, o.until, o.rounds = layers{}, 0, 0
-		o.Log.Info("a majority has committed the changes of this replica: its reads come from the log again")
+		o.layers = layers{}
+		o.until = 0
+		o.rounds = 0
+		o.Log.Info("pending changes are committed; reads use the replicated registry again")
 	}
 }
 
-// state returns the registry with all pending changes. The caller holds the lock.
+// state returns the registry with all pending changes applied. The caller must hold o.mu.
 func (o *Overlay) state() *fsm.State {
 	l := &o.layers
 	if l.copied == nil && o.Journal.Length() == 0 {
@@ -147,25 +153,26 @@ func (o *Overlay) state() *fsm.State {
 	}
 	if l.copied == nil || !o.extend() {
 		if err := o.rebuild(); err != nil {
-			o.Log.Error("cannot add pending changes to the registry: reads lack them", "error", err)
+			o.Log.Error("failed to apply pending changes; reads will not include them", "error", err)
 			o.layers = layers{}
 			return o.Registry.State()
 		}
 	}
 	if top := l.copied.State(); top != l.top {
-		l.top, l.both = top, top.Over(l.committed)
+		l.top = top
+		l.both = top.Over(l.committed)
 	}
 	return l.both
 }
 
-// extend applies to the copy what is new in the journal. It returns false if something new has left
-// the journal already, because the log has it.
+// extend applies the journal's new changes to the copy. It returns false if some of them have
+// already been committed and left the journal.
 func (o *Overlay) extend() bool {
 	entries, ok := o.Journal.Pending(o.layers.next)
 	return ok && o.layers.apply(entries) == nil
 }
 
-var errOtherIncarnation = errors.New("the registry does not know this start of the replica")
+var errOtherIncarnation = errors.New("the registry does not know this replica's current incarnation")
 
 // rebuild copies the replicated registry, and applies all pending changes to the copy.
 func (o *Overlay) rebuild() error {
@@ -177,7 +184,7 @@ func (o *Overlay) rebuild() error {
 		}
 		entries, ok := o.Journal.Pending(me.Last + 1)
 		if !ok {
-			continue // the registry has applied more since
+			continue // The registry has advanced in the meantime.
 		}
 		copied, err := copyOf(committed)
 		if err != nil {
@@ -188,7 +195,8 @@ func (o *Overlay) rebuild() error {
 	}
 }
 
-// copyOf returns a registry with the contents of a state, which takes all kinds of changes.
+// copyOf returns a new registry with the contents of s, raised to the newest format so that it
+// accepts every kind of change.
 func copyOf(s *fsm.State) (*fsm.Registry, error) {
 	var snapshot bytes.Buffer
 	if _, err := s.WriteTo(&snapshot); err != nil {

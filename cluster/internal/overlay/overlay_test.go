@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// replica is the journal and the registry of a replica. The test decides when something is committed.
+// replica is the journal and registry of one replica. The test controls when entries are committed.
 type replica struct {
 	*Overlay
 	t         *testing.T
@@ -56,7 +56,7 @@ func newReplica(t *testing.T) *replica {
 	return r
 }
 
-// entry commits an entry, and does what package cluster does then: the sessions learn of it before the journal.
+// entry commits an entry and, like package cluster, notifies the sessions before the journal.
 func (r *replica) entry(data []byte) {
 	r.t.Helper()
 	o, err := r.Registry.Apply(r.Registry.Head().Index()+1, data)
@@ -96,7 +96,7 @@ func (r *replica) commit() bool {
 	return true
 }
 
-// read returns what a client of the replica reads.
+// read returns the state that a client of this replica would see.
 func (r *replica) read() *fsm.State {
 	if s := r.State(); s != nil {
 		return s
@@ -137,7 +137,7 @@ func lists(s *fsm.State, topic string, n int) bool {
 
 func listings(s *fsm.State) string { return string(s.Topics()) + string(s.Nodes()) }
 
-// running runs the Overlay, in a bubble, until the test is over.
+// running runs test in a synctest bubble while the Overlay is running.
 func (r *replica) running(test func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error)
@@ -149,8 +149,8 @@ func (r *replica) running(test func()) {
 	test()
 }
 
-// A replica without a leader begins after a while to answer with its pending changes, and says OK
-// to any further ones. The replicated registry does not change.
+// After some time without a leader, reads include pending changes and new changes are acknowledged
+// immediately. The replicated registry does not change.
 func TestWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplica(t)
@@ -169,7 +169,7 @@ func TestWithoutLeader(t *testing.T) {
 				t.Fatal("off, though there is no leader")
 			}
 			if s := r.read(); s.Committed() != s {
-				t.Error("nothing is pending, and still an answer is marked")
+				t.Error("a read is marked as overlaid although nothing is pending")
 			}
 			before := r.Registry.State()
 			began := time.Now()
@@ -192,7 +192,8 @@ func TestWithoutLeader(t *testing.T) {
 	})
 }
 
-// With a leader, a read that has waited in vain starts the Overlay, which ends when the log has everything.
+// Even with a leader, a read that times out starts the Overlay, which ends once everything is
+// committed.
 func TestStartedByARead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplica(t)
@@ -218,7 +219,7 @@ func TestStartedByARead(t *testing.T) {
 func TestNotBeforeItHasCaughtUp(t *testing.T) {
 	r := &Overlay{Journal: journal.New("id", 1)}
 	if r.Start() != nil || r.On() {
-		t.Error("it answers from a registry that may be old")
+		t.Error("the overlay started before the replica caught up")
 	}
 	r = nil
 	if r.Start() != nil || r.State() != nil || r.On() || r.Run(t.Context()) != nil {
@@ -226,11 +227,11 @@ func TestNotBeforeItHasCaughtUp(t *testing.T) {
 	}
 }
 
-// The majority has dropped the sessions of a replica that was cut off. When it is back, no read
-// lacks an nsqd at any time.
-func TestDroppedMeanwhile(t *testing.T) {
+// The majority has dropped the sessions of a partitioned replica. When the partition heals, no read
+// may miss an nsqd at any point.
+func TestSessionsDroppedDuringPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for pause := range 4 { // checks of the leader between two entries
+		for pause := range 4 { // number of leader checks between two entries
 			r := newReplica(t)
 			r.running(func() {
 				r.register(r.connect(1), "old")
@@ -268,8 +269,8 @@ func TestDroppedMeanwhile(t *testing.T) {
 	})
 }
 
-// What reads show without a majority is what the log has when everything is committed. The order is the same, and no
-// change is made twice.
+// What reads show without a quorum must equal what is eventually committed, with the same order and
+// no duplicated change.
 func TestSameAsCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for seed := range uint64(200) {

@@ -100,7 +100,7 @@ func TestConnectionsCountUntilTheyEnd(t *testing.T) {
 	r := start(t, c)
 	first, _ := r.identified(4150)
 	second := r.dial()
-	if answer, _ := io.ReadAll(second); !bytes.Contains(answer, []byte("E_UNAVAILABLE no connection is accepted")) {
+	if answer, _ := io.ReadAll(second); !bytes.Contains(answer, []byte("E_UNAVAILABLE not accepting connections")) {
 		t.Errorf("a second nsqd: %q", answer)
 	}
 	_ = first.Close()

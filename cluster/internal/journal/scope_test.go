@@ -8,13 +8,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// TestAckedFor: a read of a topic waits for the last acknowledged change that may list or unlist an nsqd in that topic,
-// and for no later one.
+// A read of a topic waits for the last acknowledged change that can list or unlist an nsqd in that
+// topic, and for nothing later.
 func TestAckedFor(t *testing.T) {
 	topics := []string{"a", "b", "c"}
 	rapid.Check(t, func(t *rapid.T) {
 		j := New("id", 1)
-		changes := []fsm.Change{{}} // by number
+		changes := []fsm.Change{{}} // indexed by change number
 		applied, acked := uint64(0), uint64(0)
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			topic := rapid.SampledFrom(topics).Draw(t, "topic")
@@ -57,14 +57,14 @@ func TestAckedFor(t *testing.T) {
 	})
 }
 
-// With a long backlog nothing is searched, because a read would hold up nsqds.
+// A long backlog is not scanned, because the scan would hold the journal's lock and delay nsqds.
 func TestAckedForOfALongBacklog(t *testing.T) {
 	j := New("id", 1)
-	for range searched + 1 {
+	for range maxScan + 1 {
 		mustAppend(t, j, fsm.Register(1, "a", ""), nil)
 	}
-	j.Ack(searched + 1)
-	if got := j.AckedFor("b"); got != searched+1 {
+	j.Ack(maxScan + 1)
+	if got := j.AckedFor("b"); got != maxScan+1 {
 		t.Errorf("%d, want all that was acknowledged", got)
 	}
 }

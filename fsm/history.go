@@ -7,34 +7,35 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// This file notes for people what entries do. The notes have no effect on the registry, and the fingerprint does not
-// cover them.
+// This file records the history that operators see. History records do not affect the registry and
+// are not covered by the fingerprint.
 
-// notes has the history, and what the notes of the entry being applied have in common.
+// notes holds the history, plus the context for the records of the entry being applied.
 type notes struct {
 	log     history.Log
-	from    uint64   // snapshots have only later records; see raiseFormat
-	millis  int64    // when the leader wrote the entry, since 1970
-	replica *Replica // the one that has sent the change being applied; nil for a command of the leader
-	change  *Change  // being applied; nil for a command
+	from    uint64   // snapshots contain only records after this index; see raiseFormat
+	millis  int64    // Unix time at which the leader wrote the entry
+	replica *Replica // sender of the current change; nil for leader commands
+	change  *Change  // the current change; nil for leader commands
 	entry   []history.Record
-	idle    int // calls of noteIdle for the entry
+	idle    int // number of noteIdle calls in this entry
 }
 
-// Requester is the client that has asked for a change over HTTP. It is only for the history.
+// Requester identifies the HTTP client that requested a change. It is used only in the history.
 type Requester struct {
 	Address string // IP address of the client
-	Caller  string // entry of the auth file that matched the client; "" without one
+	Caller  string // matching entry in the auth file, if any
 }
 
-// AskedBy returns the change with its requester. It is encoded so from the format of KindAskedBy on.
+// AskedBy returns a copy of the change with its requester set. Encoding a requester requires the
+// format of KindAskedBy.
 func (c Change) AskedBy(by Requester) Change {
 	c.By = Requester{Address: by.Address[:min(len(by.Address), maxID)], Caller: by.Caller[:min(len(by.Caller), maxID)]}
 	return c
 }
 
-// InFormat returns an encoded change as it is in the given format: without its requester in format 0. The result
-// shares the memory of encoded.
+// InFormat adapts an encoded change to an entry format by stripping the requester in format 0. The
+// result aliases encoded.
 func InFormat(encoded []byte, format uint64) []byte {
 	if format >= KindAskedBy.Format() || Kind(encoded[0]) != KindAskedBy {
 		return encoded
@@ -48,7 +49,7 @@ func appendRequester(b []byte, by Requester) []byte {
 	return appendString(appendString(b, by.Address), by.Caller)
 }
 
-// requester reads a requester, which is not empty, because an empty one is not written.
+// requester decodes a Requester. An empty one is invalid, because AppendChange never writes it.
 func (d *decoder) requester() Requester {
 	by := Requester{Address: d.text(maxID), Caller: d.text(maxID)}
 	if by == (Requester{}) {
@@ -57,27 +58,31 @@ func (d *decoder) requester() Requester {
 	return by
 }
 
-// note records what the change being applied does to a topic, or to a channel of it. The names must not share the
-// memory of the entry.
+// note records the effect of the current change on a topic or channel. The names must not point
+// into the entry's memory.
 func (r *Registry) note(kind history.Kind, topic, channel string) *history.Record {
 	record := r.newNote(kind)
-	record.Topic, record.Channel = topic, channel
+	record.Topic = topic
+	record.Channel = channel
 	if c := r.notes.change; c != nil {
 		rep := r.notes.replica
 		record.Replica = rep.Name
 		if s := r.sessions[SessionKey{rep.ID, rep.Incarnation, c.Session}]; c.Session > 0 && s != nil {
-			record.Producer, record.Address = history.Producer(s.producer), s.info.RemoteAddress
+			record.Producer = history.Producer(s.producer)
+			record.Address = s.info.RemoteAddress
 		} else {
-			record.Address, record.Caller = keep(c.By.Address), keep(c.By.Caller)
+			record.Address = keep(c.By.Address)
+			record.Caller = keep(c.By.Caller)
 		}
 	}
 	return record
 }
 
-// noteSession records what has happened to a session. Call it after the change.
+// noteSession records an event of a session. Call it after the change has been applied.
 func (r *Registry) noteSession(kind history.Kind, s *session) {
 	record := r.newNote(kind)
-	record.Producer, record.Address = history.Producer(s.producer), s.info.RemoteAddress
+	record.Producer = history.Producer(s.producer)
+	record.Address = s.info.RemoteAddress
 	if i, known := r.findReplica(s.key.Replica); known {
 		record.Replica = r.replicas[i].Name
 	}
@@ -88,14 +93,15 @@ func (r *Registry) noteSession(kind history.Kind, s *session) {
 	record.Unlisted = p == nil || !p.active()
 }
 
-// noteIdle records that a session was the last one with a topic. The history keeps no more of them
-// than one entry may note.
+// noteIdle records that the last session holding a topic has ended. It stops after history.Kept
+// records per entry, because the history could not retain more.
 func (r *Registry) noteIdle(topic string, s *session) {
 	if r.notes.idle++; r.notes.idle > history.Kept {
 		return
 	}
 	record := r.newNote(history.TopicIdle)
-	record.Topic, record.Producer = topic, history.Producer(s.producer)
+	record.Topic = topic
+	record.Producer = history.Producer(s.producer)
 }
 
 func (r *Registry) noteReplica(kind history.Kind, rep *Replica) { r.newNote(kind).Replica = rep.Name }
@@ -105,24 +111,28 @@ func (r *Registry) newNote(kind history.Kind) *history.Record {
 	return &r.notes.entry[len(r.notes.entry)-1]
 }
 
-// keepNotes adds the notes of an entry to the history, all at once, so that no reader sees a part of them.
-func (r *Registry) keepNotes() {
+// flushNotes adds the entry's records to the history in one step, so that readers see all of them or
+// none.
+func (r *Registry) flushNotes() {
 	if len(r.notes.entry) > 0 {
 		r.notes.log.Add(r.notes.entry...)
 		clear(r.notes.entry)
 		r.notes.entry = r.notes.entry[:0]
 	}
-	r.notes.change, r.notes.replica, r.notes.idle = nil, nil, 0
+	r.notes.change = nil
+	r.notes.replica = nil
+	r.notes.idle = 0
 }
 
-// History returns the records that the filter chooses, oldest first, up to this state. A state that
-// is kept for long may lack the oldest ones.
+// History returns the records that match the filter up to this state, oldest first. The oldest
+// records may have been evicted since the state was built.
 func (s *State) History(f history.Filter) []history.Record {
-	f.UpTo = max(1, s.index) // because 0 chooses all
+	f.UpTo = max(1, s.index) // 0 would mean no limit.
 	return s.history.Find(f)
 }
 
-// appendRecords appends the history to a snapshot. It has a checksum, because the fingerprint does not cover it.
+// appendRecords encodes the history for a snapshot. It adds a checksum, because the fingerprint
+// does not cover the history.
 func appendRecords(b []byte, records []history.Record) []byte {
 	records = withDetails(records)
 	b = binary.AppendUvarint(b, uint64(len(records)))
@@ -138,7 +148,7 @@ func appendRecords(b []byte, records []history.Record) []byte {
 	return appendCRC(b, 0)
 }
 
-// records reads a history to the end.
+// records decodes the rest of the input as a history.
 func (d *decoder) records() ([]history.Record, error) {
 	end := max(0, len(d.rest)-crcLength)
 	if sum := appendCRC([]byte(d.rest[:end]), 0); string(sum) != d.rest {

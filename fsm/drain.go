@@ -1,0 +1,104 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/internal/history"
+)
+
+// Drained is an nsqd that should receive no new messages, so that it can be stopped once consumers
+// have emptied its queues.
+type Drained struct {
+	Producer ProducerKey
+	Node     string // broadcast_address:http_port at the time of draining
+	Reason   string // optional note from the operator
+}
+
+func findDrained(in []Drained, k ProducerKey) (int, bool) {
+	return slices.BinarySearchFunc(in, k, func(d Drained, k ProducerKey) int { return d.Producer.compare(k) })
+}
+
+// drain applies Drain and Undrain. An nsqd that is already drained does not have to be connected.
+func (r *Registry) drain(c *Change) error {
+	var found []ProducerKey
+	for _, d := range r.drained {
+		if d.Node == c.Name {
+			found = append(found, d.Producer)
+		}
+	}
+	r.producers.Scan(func(p *producer) bool {
+		if p.primary().info.node() == c.Name && !slices.Contains(found, p.key) {
+			found = append(found, p.key)
+		}
+		return true
+	})
+	if len(found) == 0 {
+		if c.Kind == KindDrain && r.retire(c.Name) {
+			return nil
+		}
+		return ErrNodeUnknown
+	}
+	for _, k := range found {
+		r.setDrained(k, c)
+	}
+	return nil
+}
+
+// setDrained drains or undrains one nsqd, depending on the kind of c.
+func (r *Registry) setDrained(k ProducerKey, c *Change) {
+	i, was := findDrained(r.drained, k)
+	var before, after []Drained // zero or one element each
+	if was {
+		before = r.drained[i : i+1]
+	}
+	kind := history.NsqdUndrained
+	if c.Kind == KindDrain {
+		kind, after = history.NsqdDrained, []Drained{{Producer: k, Node: keep(c.Name), Reason: keep(c.Reason)}}
+		if was {
+			after[0].Reason = cmp.Or(after[0].Reason, before[0].Reason)
+		}
+	}
+	if slices.Equal(before, after) {
+		return
+	}
+	for _, d := range before {
+		r.remove(r.hash.drained(d))
+	}
+	for _, d := range after {
+		r.add(r.hash.drained(d))
+	}
+	r.drained = slices.Concat(r.drained[:i], after, r.drained[i+len(before):])
+	// Clients that wait for a change of Publishers watch the nodes.
+	r.listed.nodes = r.index
+	r.note(kind, "", "").Producer = history.Producer(k)
+}
+
+// Publisher is an nsqd that accepts new messages.
+type Publisher struct {
+	ProducerInfo
+	HasTopic bool `json:"has_topic"` // always false if no topic was given
+}
+
+// Publishers returns the nsqds that accept new messages for a topic, sorted by producer. The topic
+// does not have to exist, and an empty name means any topic. The result is the set of nsqds in
+// Nodes, minus the drained ones and the ones with a tombstone on the topic. It changes only when
+// the Modified index of the nodes does.
+func (s *State) Publishers(topic string) []Publisher {
+	having := make(map[ProducerKey]bool)
+	t, exists := s.topics.Get(topic)
+	if exists {
+		for _, o := range s.visible(t) {
+			having[o.producer] = true
+		}
+	}
+	found := []Publisher{}
+	s.producers.Scan(func(p *producer) bool {
+		_, drained := findDrained(s.drained, p.key)
+		if p.active() && !drained && (!exists || t.tombstone(p.key) == 0) {
+			found = append(found, Publisher{p.primary().info, having[p.key]})
+		}
+		return true
+	})
+	return found
+}
