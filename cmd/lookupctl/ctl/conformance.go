@@ -92,7 +92,7 @@ func (p *program) listChecks(o conformance.Options) error {
 			}
 			rows = append(rows, cells(c.ID, orDash(needs), kind, c.Expected, c.Source))
 		}
-		pg.table(rows)
+		pg.table(rows, "SOURCE", "KIND")
 	})
 }
 
@@ -159,7 +159,7 @@ func writeVerdict(pg *page, v conformance.Verdict) {
 		}
 	}
 	pg.line("")
-	pg.line("%s (version %s): %d passed, %d failed, %d known to differ, %d not run.",
+	pg.paragraph("%s (version %s): %d passed, %d failed, %d known to differ, %d not run.",
 		v.HTTP, orDash(v.Version), v.Passed, v.Failed, v.Differs, v.NotRun)
 	if v.NotRun > 0 {
 		pg.line("To run all checks, add --write --slow. See --help for their side effects.")

@@ -109,8 +109,8 @@ func (p *program) writeReport(pg *page, r doctor.Report) {
 	if r.Notes > 0 {
 		counts += ", " + findings.Count(r.Notes, "note")
 	}
-	pg.line("%s. Checked: %s.", counts, strings.Join(r.Steps, ", "))
+	pg.paragraph("%s. Checked: %s.", counts, strings.Join(r.Steps, ", "))
 	for _, why := range r.NotChecked {
-		pg.line("Not checked: %s.", why)
+		pg.paragraph("Not checked: %s.", why)
 	}
 }

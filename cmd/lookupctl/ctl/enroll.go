@@ -118,7 +118,7 @@ func (p *program) writeEnrolled(pg *page, e Enrolled, keep bool) {
 	if keep {
 		where = "in addition to its current ones"
 	}
-	pg.line("This change is lost when an nsqd restarts. To make it permanent, use these flags %s:", where)
+	pg.paragraph("This change is lost when an nsqd restarts. To make it permanent, use these flags %s:", where)
 	pg.line("%s", strings.Join(e.Flags, " "))
 }
 

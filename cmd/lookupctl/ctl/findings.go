@@ -15,7 +15,14 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 	case api.Note:
 		look = plain
 	}
-	pg.fact(strings.ToUpper(string(f.Severity)), look, "%s", f.What)
+	headline, details := f.What, ""
+	if pg.width > 0 { // In a pipe, keep them on one line for grep.
+		headline, details = findings.Headline(f.What)
+	}
+	pg.fact(strings.ToUpper(string(f.Severity)), look, "%s", headline)
+	if details != "" {
+		pg.fact("  Details", plain, "%s", details)
+	}
 	pg.fact("  Impact", plain, "%s", f.Why)
 	pg.fact("  Fix", plain, "%s", p.withConnectionFlags(f.Do))
 }

@@ -143,7 +143,7 @@ func (p *program) showKeyring(k api.Keyring) error {
 		}
 		pg.table(rows)
 		if !encrypted {
-			pg.line("The cluster manages no gossip key. Gossip is unencrypted unless -gossip-key-file is set.")
+			pg.paragraph("The cluster manages no gossip key. Gossip is unencrypted unless -gossip-key-file is set.")
 		}
 		if k.Replacing {
 			pg.line("A key rotation is in progress.")

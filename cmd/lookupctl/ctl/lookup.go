@@ -36,13 +36,15 @@ func (p *program) lookup(ctx context.Context, args []string) error {
 		return err
 	}
 	return p.show(l, func(pg *page) {
-		pg.table([][]cell{{{"Topic", bold}, {l.Topic, plain}},
-			{{"Channels", bold}, {orDash(strings.Join(l.Channels, ", ")), plain}}})
+		pg.pairs([][]cell{
+			{{"Topic", bold}, {l.Topic, plain}},
+			{{"Channels", bold}, {orDash(strings.Join(l.Channels, ", ")), plain}},
+		})
 		pg.line("")
 		rows := [][]cell{head(producerHead()...)}
 		for _, n := range l.Producers {
 			rows = append(rows, cells(producerRow(n)...))
 		}
-		pg.table(rows)
+		pg.table(rows, optionalProducerColumns...)
 	})
 }

@@ -71,13 +71,13 @@ func (p *program) writeMembers(pg *page, s *api.Status) {
 	for _, m := range s.Members {
 		rows = append(rows, memberRow(m, findingsAbout(s, m)))
 	}
-	pg.table(rows)
+	pg.table(rows, "TCP", "APPLIED", "VERSION", "HTTP")
 	pg.line("")
 	for _, f := range s.Findings {
 		p.writeFinding(pg, f)
 		pg.line("")
 	}
-	pg.line("%s. %s", s.Summary.Title, s.Summary.Text)
+	pg.paragraph("%s. %s", s.Summary.Title, s.Summary.Text)
 }
 
 // findingsAbout returns the problems and warnings that name a member.

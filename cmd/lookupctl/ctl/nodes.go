@@ -54,10 +54,10 @@ func (p *program) nodes(ctx context.Context, _ []string) error {
 			}
 			rows = append(rows, row)
 		}
-		pg.table(rows)
+		pg.table(rows, optionalProducerColumns...)
 		for _, c := range conflicts {
 			pg.line("")
-			pg.line("Conflict: %s.", conflict(c))
+			pg.paragraph("Conflict: %s.", conflict(c))
 		}
 		for i, d := range drained {
 			if i == 0 {
@@ -69,10 +69,13 @@ func (p *program) nodes(ctx context.Context, _ []string) error {
 			}) {
 				gone = ", not connected"
 			}
-			pg.line("Drained: %s%s (%s).", d.Producer, gone, cmp.Or(d.Reason, "no reason given"))
+			pg.paragraph("Drained: %s%s (%s).", d.Producer, gone, cmp.Or(d.Reason, "no reason given"))
 		}
 	})
 }
+
+// optionalProducerColumns lists the columns to hide on a narrow terminal, least important first.
+var optionalProducerColumns = []string{"REMOTE ADDRESS", "VERSION", "HOSTNAME", "REGION", "ZONE", "HTTP PORT"}
 
 func producerHead() []string {
 	return []string{"NODE", "HTTP PORT", "HOSTNAME", "VERSION", "ZONE", "REGION", "REMOTE ADDRESS"}

@@ -15,12 +15,13 @@ import (
 	"github.com/mattn/go-isatty"
 
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
 // show prints the result of a command. With -o json it prints document as one line of JSON.
 // Otherwise it prints the text that table writes.
 func (p *program) show(document any, table func(*page)) error {
-	pg := &page{color: p.color}
+	pg := p.newPage()
 	if p.flags.output != "json" {
 		table(pg)
 		return p.print(pg.Bytes())
@@ -64,11 +65,24 @@ func isTerminal(w io.Writer) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
+// terminalWidth returns the width of the terminal that w writes to, or 0 if it is unknown.
+func terminalWidth(w io.Writer) int {
+	if f, ok := w.(*os.File); ok {
+		return platform.TerminalWidth(f)
+	}
+	return 0
+}
+
 // page accumulates the human-readable output of a command.
 type page struct {
 	bytes.Buffer
 	color bool
+	// width is the width of the terminal. If it is 0, the output may be going to a script, so every
+	// table keeps all of its columns and nothing is wrapped.
+	width int
 }
+
+func (p *program) newPage() *page { return &page{color: p.color, width: p.width} }
 
 // line adds a line of text.
 func (pg *page) line(format string, args ...any) {
@@ -81,10 +95,29 @@ func (pg *page) lines(texts []string) {
 	}
 }
 
-// fact adds a labeled line. Titles of up to 11 characters line up.
+// factTitleWidth is the width of the title column of fact.
+const factTitleWidth = 11
+
+// fact adds a labeled line. On a terminal, the text wraps next to the title.
 func (pg *page) fact(title string, look style, format string, args ...any) {
-	pg.WriteString(pg.render(cell{fmt.Sprintf("%-11s", title), bold}) + gap +
-		pg.render(cell{fmt.Sprintf(format, args...), look}) + "\n")
+	for _, line := range pg.wrap(fmt.Sprintf(format, args...), factTitleWidth+len(gap)) {
+		pg.WriteString(pg.render(cell{fmt.Sprintf("%-*s", factTitleWidth, title), bold}) + gap +
+			pg.render(cell{line, look}) + "\n")
+		title = ""
+	}
+}
+
+// paragraph is like line, but wraps the text on a terminal.
+func (pg *page) paragraph(format string, args ...any) {
+	pg.lines(pg.wrap(fmt.Sprintf(format, args...), 0))
+}
+
+// wrap breaks text into lines that fit the terminal when they are indented by indent columns.
+func (pg *page) wrap(text string, indent int) []string {
+	if pg.width == 0 {
+		return []string{text}
+	}
+	return wrap(sanitize(text), pg.width-indent)
 }
 
 // style is the color or weight of a cell on a terminal.

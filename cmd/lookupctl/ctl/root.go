@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,6 +36,9 @@ It connects to the replicas given by --addr or LOOKUPCTL_ADDR. With several
 addresses, it uses the first replica that responds. Long flags take one
 dash or two, so -addr is the same as --addr.
 
+On a terminal, tables omit empty columns and text wraps to fit. Piped output
+always has every column and is never wrapped.
+
 The exit code is 0 on success, 1 on failure and 2 for a usage error. On failure,
 the last line on stderr describes the problem and the next step.`,
 		Example: `  lookupctl status                                   # the local replica and its cluster
@@ -48,7 +52,7 @@ the last line on stderr describes the problem and the next step.`,
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
 	root.SetUsageTemplate(strings.NewReplacer("{{if .Runnable}}", "{{if not .HasSubCommands}}",
-		"[command]", "COMMAND").Replace(root.UsageTemplate()))
+		"[command]", "COMMAND", ".FlagUsages |", ".FlagUsagesWrapped "+strconv.Itoa(p.width)+" |").Replace(root.UsageTemplate()))
 	root.SetVersionTemplate(version.String("lookupctl") + "\n")
 	root.SetFlagErrorFunc(flagError)
 	p.rejectUnknownHelp(root)

@@ -69,6 +69,8 @@ type program struct {
 
 // settings holds the values that tests override.
 type settings struct {
+	// width is the width of the terminal on stdout, or 0 if there is none.
+	width int
 	clock func() time.Time
 	// limit is the maximum size of a response, in bytes.
 	limit         int64
@@ -104,6 +106,7 @@ func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *progra
 		stdout: stdout,
 		stderr: stderr,
 		settings: settings{
+			width:          terminalWidth(stdout),
 			clock:          time.Now,
 			limit:          maxResponse,
 			progressEvery:  time.Second,

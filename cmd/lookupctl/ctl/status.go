@@ -48,7 +48,7 @@ func (p *program) status(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	pg := &page{color: p.color}
+	pg := p.newPage()
 	writeStatus(pg, s)
 	pg.line("")
 	p.writeMembers(pg, s)

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -31,15 +32,47 @@ func styled(look style, texts []string) []cell {
 	return row
 }
 
-// table adds rows with aligned columns.
-func (pg *page) table(rows [][]cell) {
+// table adds rows with aligned columns. The first row is the header.
+//
+// On a terminal, table omits empty columns and fits the rest into the available width. It wraps
+// cells at spaces, and if that is not enough, hides the columns named in optional, in that order. A
+// table that is still too wide is printed as one block per row. No value is ever truncated to fit.
+func (pg *page) table(rows [][]cell, optional ...string) {
+	if pg.width == 0 {
+		pg.grid(rows)
+		return
+	}
+	rows = dropColumns(rows, func(i int) bool {
+		return len(rows) > 1 && !slices.ContainsFunc(rows[1:], func(row []cell) bool { return row[i].text != "-" })
+	})
+	narrowed, hidden := rows, []string{}
+	widths, fits := fitColumns(narrowed, pg.width)
+	for _, name := range optional {
+		if i := slices.IndexFunc(narrowed[0], func(c cell) bool { return c.text == name }); !fits && i >= 0 {
+			narrowed = dropColumns(narrowed, func(column int) bool { return column == i })
+			hidden = append(hidden, name)
+			widths, fits = fitColumns(narrowed, pg.width)
+		}
+	}
+	if !fits {
+		pg.blocks(rows)
+		return
+	}
+	pg.grid(wrapRows(narrowed, widths))
+	if len(hidden) > 0 {
+		pg.paragraph("(Hidden to fit: %s. Pipe to cat to see all.)", strings.Join(hidden, ", "))
+	}
+}
+
+// grid adds rows as they are, padding each cell to the width of its column.
+func (pg *page) grid(rows [][]cell) {
 	var widths []int
 	for _, row := range rows {
 		for i, c := range row {
 			if i == len(widths) {
 				widths = append(widths, 0)
 			}
-			if width := utf8.RuneCountInString(sanitize(c.text)); width <= maxColumn {
+			if width := textWidth(c.text); width <= maxColumn {
 				widths[i] = max(widths[i], width)
 			}
 		}
@@ -48,9 +81,105 @@ func (pg *page) table(rows [][]cell) {
 		for i, c := range row {
 			pg.WriteString(pg.render(c))
 			if i < len(row)-1 {
-				pg.WriteString(strings.Repeat(" ", max(0, widths[i]-utf8.RuneCountInString(sanitize(c.text)))) + gap)
+				pg.WriteString(strings.Repeat(" ", max(0, widths[i]-textWidth(c.text))) + gap)
 			}
 		}
 		pg.WriteString("\n")
 	}
 }
+
+// blocks adds each row as a list of labeled values, with the labels taken from the header.
+func (pg *page) blocks(rows [][]cell) {
+	for n, row := range rows[1:] {
+		if n > 0 {
+			pg.line("")
+		}
+		var pairs [][]cell
+		for i, c := range row {
+			pairs = append(pairs, []cell{rows[0][i], c})
+		}
+		pg.pairs(pairs)
+	}
+}
+
+// pairs adds rows that consist of a label and a value. On a terminal, the values wrap.
+func (pg *page) pairs(rows [][]cell) {
+	if pg.width > 0 {
+		labelWidth := 0
+		for _, row := range rows {
+			labelWidth = max(labelWidth, textWidth(row[0].text))
+		}
+		rows = wrapRows(rows, []int{labelWidth, pg.width - labelWidth - len(gap)})
+	}
+	pg.grid(rows)
+}
+
+// dropColumns returns a copy of rows without the columns for which drop returns true.
+func dropColumns(rows [][]cell, drop func(column int) bool) [][]cell {
+	kept := make([][]cell, len(rows))
+	for i := range rows[0] {
+		if !drop(i) {
+			for n, row := range rows {
+				kept[n] = append(kept[n], row[i])
+			}
+		}
+	}
+	return kept
+}
+
+// minWrapWidth is the narrowest that a column is wrapped to. Anything less is hard to read.
+const minWrapWidth = 20
+
+// fitColumns chooses a width for each column by narrowing the widest ones first. It reports whether
+// the table then fits in total columns of text.
+func fitColumns(rows [][]cell, total int) (widths []int, fits bool) {
+	widths = make([]int, len(rows[0]))
+	least := make([]int, len(widths))
+	for _, row := range rows {
+		for i, c := range row {
+			widths[i] = max(widths[i], textWidth(c.text))
+			for _, line := range wrap(sanitize(c.text), minWrapWidth) {
+				least[i] = max(least[i], textWidth(line), min(widths[i], minWrapWidth))
+			}
+		}
+	}
+	excess := len(gap)*(len(widths)-1) - total
+	for _, width := range widths {
+		excess += width
+	}
+	for ; excess > 0; excess-- {
+		widest := -1
+		for i, width := range widths {
+			if width > least[i] && (widest < 0 || width > widths[widest]) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			return widths, false
+		}
+		widths[widest]--
+	}
+	return widths, true
+}
+
+// wrapRows wraps each cell to the width of its column, continuing on additional rows.
+func wrapRows(rows [][]cell, widths []int) [][]cell {
+	var wrapped [][]cell
+	for _, row := range rows {
+		first := len(wrapped)
+		for i, c := range row {
+			for n, line := range wrap(sanitize(c.text), min(widths[i], maxColumn)) {
+				if first+n == len(wrapped) {
+					wrapped = append(wrapped, nil)
+				}
+				// Pad the continuation row up to this column only, to avoid trailing spaces.
+				padding := cells(make([]string, i-len(wrapped[first+n]))...)
+				wrapped[first+n] = append(append(wrapped[first+n], padding...), cell{line, c.style})
+			}
+		}
+	}
+	return wrapped
+}
+
+// textWidth returns the number of characters that text takes up when it is printed.
+func textWidth(text string) int { return utf8.RuneCountInString(sanitize(text)) }

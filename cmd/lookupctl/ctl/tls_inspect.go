@@ -102,6 +102,6 @@ func (p *program) showCertificateList(all []Certificate) error {
 			rows = append(rows, []cell{{c.File, plain}, {c.Name, plain}, {use, plain},
 				{c.Issuer, plain}, {c.Until.UTC().Format(time.DateOnly), plain}, {state, look}})
 		}
-		pg.table(rows)
+		pg.table(rows, "ISSUER", "NAME")
 	})
 }

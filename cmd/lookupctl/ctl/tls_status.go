@@ -180,7 +180,7 @@ func writeReplicaTLS(pg *page, replicas []ReplicaTLS) {
 		row[1].style = goodOrBad(r.Lacks == "")
 		rows = append(rows, row)
 	}
-	pg.table(rows)
+	pg.table(rows, "ISSUER", "CERTIFICATE")
 	pg.line("")
 }
 
@@ -202,14 +202,14 @@ func writeTLSVerdict(pg *page, status TLSStatus, window time.Duration) {
 		return slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.HTTPS == mode })
 	}
 	if offers(httpsOptional) {
-		pg.line("nsqds are not listed. Each must trust the CA (SSL_CERT_FILE) before you set -tls-required.")
+		pg.paragraph("nsqds are not listed. Each must trust the CA (SSL_CERT_FILE) before you set -tls-required.")
 	}
 	switch {
 	case status.Safe && (offers(httpsOptional) || offers(httpsRequired)):
 		pg.line("It is safe to require TLS.")
 		return
 	case status.Safe:
-		pg.line("Only -cluster-tls=require is safe. To check clients too, run this version with -tls-cert.")
+		pg.paragraph("Only -cluster-tls=require is safe. To check clients too, run this version with -tls-cert.")
 		return
 	case status.ClusterSafe:
 		pg.line("Not yet safe to set -tls-required, although -cluster-tls=require is:")
