@@ -114,7 +114,7 @@ func firstChange(t *testing.T, lookupctl string, r *harness.Replica) result {
 // lists checks that `lookupctl lookup` shows n as a producer of topic.
 func lists(r *harness.Replica, n *harness.Nsqd, topic string) error {
 	out, err := exec.Command(harness.Programs.Lookupctl, "--addr", r.HTTP, "lookup", topic).Output()
-	if err == nil && !strings.Contains(string(out), n.NodeName()) {
+	if err == nil && !strings.Contains(string(out), n.TCP) {
 		err = errors.New("the nsqd is not listed")
 	}
 	return err
