@@ -41,11 +41,8 @@ func (m *Membership) Join(ctx context.Context, address string) (member bool, err
 // joinFromNone joins as a replica that is part of no cluster. The leader at the address then adds it.
 func (m *Membership) joinFromNone(ctx context.Context, address string) error {
 	contacts := m.gossip.Peek(ctx, address, m.keys.Gossip())
-	if isLocked(contacts) && clusterAt(contacts) == "" {
-		if k, found := m.keysAt(ctx, address); found {
-			m.acceptKeys(k)
-			contacts = m.gossip.Peek(ctx, address, m.keys.Gossip())
-		}
+	if isLocked(contacts) && clusterAt(contacts) == "" && m.fetchKeysAt(ctx, address) {
+		contacts = m.gossip.Peek(ctx, address, m.keys.Gossip())
 	}
 	err := m.checkContacts(ctx, address, contacts)
 	if err != nil {

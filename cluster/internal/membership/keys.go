@@ -44,31 +44,39 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	return false, cmp.Or(reasons...) // one is enough, because the replicas of a cluster have the same
 }
 
-// fetchFrom gets the keys from the replica at a cluster port, and reports whether they are newer. It also
-// returns what that replica says of itself, if it gives its keys or there is no TLS.
-//
-// A cluster port is only a guess, and may belong to another cluster with the same CA. So a blank replica
-// keeps the keys only if they get it further at the given gossip addresses.
+// fetchFrom fetches and stores the keys of the replica at a cluster port, and reports whether they are
+// newer. It also returns that replica's Hello, if the replica hands out its keys or TLS is off.
 func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []string) (newer bool, other peers.Hello) {
-	if m.tls == nil { // keys travel only over TLS
+	if m.tls == nil { // Keys travel only over TLS.
 		other, _ = m.port.Probe(ctx, "", port)
 		return false, other
 	}
-	k, other, err := m.client.AskKeys(ctx, port)
-	if err != nil {
-		return false, peers.Hello{}
-	}
-	blank := m.data.Cluster() == ""
-	if blank && m.countOpened(ctx, k, addresses) <= m.seeds.Survey().MostReached() {
+	k, other, usable := m.askKeys(ctx, port, addresses, m.seeds.Survey().MostReached())
+	if !usable || !m.acceptKeys(k) {
 		return false, other
 	}
-	if newer = m.acceptKeys(k); newer {
-		if !blank {
-			m.gossip.Remember(other.Gossip) // the addresses of -join may be old
-		}
-		m.log.Info("got the keys of the cluster", "cluster", k.Cluster, "from", port)
+	if m.data.Cluster() != "" {
+		m.gossip.Remember(other.Gossip) // The -join addresses may be out of date.
 	}
-	return newer, other
+	m.log.Info("got the keys of the cluster", "cluster", k.Cluster, "from", port)
+	return true, other
+}
+
+// askKeys requests the keys of the replica at a cluster port.
+//
+// The port is only a guess, and may belong to another cluster with the same CA. For a blank replica the
+// keys are therefore usable only if they decrypt gossip at more than reached of the given addresses.
+func (m *Membership) askKeys(
+	ctx context.Context,
+	port string,
+	addresses []string,
+	reached int,
+) (k keys.Keys, other peers.Hello, usable bool) {
+	k, other, err := m.client.AskKeys(ctx, port)
+	if err != nil {
+		return keys.Keys{}, peers.Hello{}, false
+	}
+	return k, other, m.data.Cluster() != "" || m.countOpened(ctx, k, addresses) > reached
 }
 
 // countOpened returns at how many of the gossip addresses the cluster of k responds to its gossip keys.
@@ -88,36 +96,40 @@ func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []s
 	return int(opened.Load())
 }
 
-// keysAt fetches the keys of the cluster at a gossip address, without storing them. That needs TLS. It may
-// block for three seconds.
-func (m *Membership) keysAt(ctx context.Context, address string) (k keys.Keys, found bool) {
-	if m.tls == nil {
-		return keys.Keys{}, false
-	}
+// anyClusterPort calls try for each cluster port that may belong to the replica at a gossip address,
+// until try returns true. known adds the addresses of known replicas. All calls share fetchTimeout.
+func (m *Membership) anyClusterPort(
+	ctx context.Context,
+	address string,
+	known []peers.Record,
+	try func(ctx context.Context, port string) bool,
+) bool {
 	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
-	for _, port := range m.clusterPorts([]string{address}, nil) {
-		k, _, err := m.client.AskKeys(ctx, port)
-		if err == nil && m.countOpened(ctx, k, []string{address}) > 0 {
-			return k, true
+	ports := m.clusterPorts([]string{address}, known)
+	return slices.ContainsFunc(ports, func(port string) bool { return try(ctx, port) })
+}
+
+// fetchKeysAt makes a blank replica fetch and store the keys of the cluster at a gossip address. It
+// reports whether it found keys that decrypt the gossip there, which requires TLS.
+func (m *Membership) fetchKeysAt(ctx context.Context, address string) bool {
+	return m.tls != nil && m.anyClusterPort(ctx, address, nil, func(ctx context.Context, port string) bool {
+		k, _, usable := m.askKeys(ctx, port, []string{address}, 0)
+		if usable {
+			m.acceptKeys(k)
 		}
-	}
-	return keys.Keys{}, false
+		return usable
+	})
 }
 
 // canFetchKeysAt reports whether the replica at a gossip address has its own gossip key and accepts this
 // replica's certificate. A member cannot fetch the keys of another cluster, but it can find out that it
-// will get them once it is blank. It may block for three seconds.
+// will get them once it is blank.
 func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
-	if m.tls == nil {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
-	defer cancel()
 	_, wanted, _ := net.SplitHostPort(address)
-	return slices.ContainsFunc(m.clusterPorts([]string{address}, nil), func(port string) bool {
+	return m.tls != nil && m.anyClusterPort(ctx, address, nil, func(ctx context.Context, port string) bool {
 		other, err := m.port.Probe(ctx, "", port)
-		_, at, _ := net.SplitHostPort(other.Gossip) // another replica may run on the same host
+		_, at, _ := net.SplitHostPort(other.Gossip) // Another replica may run on the same host.
 		return err == nil && at == wanted && other.GossipKey != ""
 	})
 }

@@ -38,19 +38,15 @@ func nameKey(fingerprint string) string {
 
 // diagnoseLockoutAt returns the first result of diagnoseLockout for the replicas on the host of a gossip
 // address. It may block for three seconds.
-func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) string {
-	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
-	defer cancel()
-	for _, port := range m.clusterPorts([]string{address}, m.peers.All()) {
-		if !gossipListensOnHost(ctx, m.host, port, []string{address}) {
-			continue
+func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) (why string) {
+	m.anyClusterPort(ctx, address, m.peers.All(), func(ctx context.Context, port string) bool {
+		if gossipListensOnHost(ctx, m.host, port, []string{address}) {
+			other, _ := m.port.Probe(ctx, "", port)
+			why = m.diagnoseLockout(ctx, port, other)
 		}
-		other, _ := m.port.Probe(ctx, "", port)
-		if why := m.diagnoseLockout(ctx, port, other); why != "" {
-			return why
-		}
-	}
-	return ""
+		return why != ""
+	})
+	return why
 }
 
 // gossipListensOnHost reports whether one of the gossip addresses has the host of another address, and
