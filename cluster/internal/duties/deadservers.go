@@ -130,12 +130,7 @@ func (l *Leader) deadNonvoters() []string {
 // RemoveDeadServer removes a server if it is still dead and the cluster can do without it.
 func (l *Leader) RemoveDeadServer(ctx context.Context, id string) {
 	err := l.removeServer(id, func() error {
-		if voters := l.servers.Voters(); voters[id] {
-			if _, removable := l.cfg.deadVoterLimit(len(voters), len(l.deadVoters(ctx))); !removable {
-				return errNoReplacement
-			}
-		}
-		if err := l.detector.CheckDead(ctx, id); err != nil {
+		if err := l.checkRemovable(ctx, id); err != nil {
 			return err
 		}
 		return l.servers.CheckQuorumWithout(ctx, id)
@@ -147,7 +142,24 @@ func (l *Leader) RemoveDeadServer(ctx context.Context, id string) {
 	l.log.Warn("removed a dead replica; it rejoins if it comes back", "name", l.directory.NameOf(id), "id", id)
 }
 
-var errNoReplacement = errors.New("no other replica votes in its place")
+// checkRemovable returns an error unless the server is still dead and, if it votes, deadVoterLimit
+// allows its removal. It probes each server at most once.
+func (l *Leader) checkRemovable(ctx context.Context, id string) error {
+	voters := l.servers.Voters()
+	if !voters[id] {
+		return l.detector.CheckDead(ctx, id)
+	}
+	dead := l.deadVoters(ctx)
+	if !slices.Contains(dead, id) {
+		return peers.ErrNotDead
+	}
+	if _, removable := l.cfg.deadVoterLimit(len(voters), len(dead)); !removable {
+		return errNoReplacement
+	}
+	return nil
+}
+
+var errNoReplacement = errors.New("no other voter has replaced it")
 
 // makeRoomFor removes one unresponsive voter, if there is any, before the replica with the given id
 // is promoted. The promotion then raises fault tolerance instead of the size of the quorum, so the

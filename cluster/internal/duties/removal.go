@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -128,7 +129,7 @@ func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, er
 			continue
 		}
 		first = append(first, id)
-		if remaining := len(voters) - len(first); len(answering) > remaining/2 {
+		if len(answering) >= servers.Quorum(len(voters)-len(first)) {
 			return first, nil
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -111,7 +112,7 @@ func successor(voters int, answers map[string]answer) (best string, ok bool) {
 			best = id
 		}
 	}
-	return best, agree > voters/2
+	return best, agree >= servers.Quorum(voters)
 }
 
 // look asks a replica whether it leads. It blocks for probeTimeout at most.

@@ -145,13 +145,13 @@ func (d *FailureDetector) SeenByGossip(id string) bool { return d.gossipState(id
 // CheckDead probes the replica with the given id and returns an error unless it is dead.
 func (d *FailureDetector) CheckDead(ctx context.Context, id string) error {
 	if seen := d.Probe(ctx, id); seen.State != Dead {
-		return fmt.Errorf("%w: %s", errNotDead, seen.Health)
+		return fmt.Errorf("%w: %s", ErrNotDead, seen.Health)
 	}
 	return nil
 }
 
-// errNotDead means that a replica is alive, or may only be paused or cut off.
-var errNotDead = errors.New("the replica is not known to be dead")
+// ErrNotDead means that a replica is alive, or may only be paused or cut off.
+var ErrNotDead = errors.New("the replica is not known to be dead")
 
 // About returns what the replicas with these ids have told this one lately.
 func (d *FailureDetector) About(ids []string) map[string]Stats { return d.heard.about(ids) }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
@@ -183,7 +184,7 @@ func (t tally) decided() bool { return t.confirmed() || t.open == 0 }
 // answersNeeded returns how many other voters form a majority together with the leader, whose id is given. The leader
 // need not be a voter.
 func answersNeeded(voters map[string]bool, leader string) int {
-	need := len(voters)/2 + 1
+	need := servers.Quorum(len(voters))
 	if voters[leader] {
 		need--
 	}

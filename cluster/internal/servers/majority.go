@@ -9,6 +9,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
+// Quorum returns how many of the given number of voters form a majority.
+func Quorum(voters int) int { return voters/2 + 1 }
+
 // CheckQuorumWithout returns an error unless the cluster could commit entries without the server with the given id. It
 // asks the other voters, as CheckMajority does.
 func (c *Configuration) CheckQuorumWithout(ctx context.Context, id string) error {
@@ -37,7 +40,7 @@ func (c *Configuration) CheckMajority(
 
 // checkMajority returns an error unless the voters that answer are a majority of all voters.
 func checkMajority(voters, answering int) error {
-	need := voters/2 + 1
+	need := Quorum(voters)
 	if answering >= need {
 		return nil
 	}
