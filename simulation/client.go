@@ -1,0 +1,172 @@
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+)
+
+// requestTimeout bounds an HTTP request. It is longer than any operation on the cluster may take.
+const requestTimeout = time.Minute
+
+// Client uses the HTTP API of one replica. It opens a connection for each request, so that a request never suffers from
+// a fault that was over before it began.
+type Client struct {
+	// TLS makes the client use HTTPS, and Token is sent as a bearer token. Set them before the first request.
+	TLS   *tls.Config
+	Token string
+
+	from    *simnet.Process
+	replica *Replica
+}
+
+// NewClient returns a client that runs on the given machine until that loses power.
+func (w *World) NewClient(from *simnet.Machine, to *Replica) *Client {
+	return &Client{from: from.NewProcess(), replica: to}
+}
+
+// Response is a complete HTTP response.
+type Response struct {
+	Code   int
+	Header http.Header
+	Body   []byte
+}
+
+// Err returns nil for status 200, and otherwise an *api.Error with the message and reason in the body.
+func (r Response) Err() error {
+	if r.Code == http.StatusOK {
+		return nil
+	}
+	failure := &api.Error{Code: r.Code}
+	if json.Unmarshal(r.Body, failure) != nil {
+		failure.Reason = string(r.Body)
+	}
+	failure.Message = cmp.Or(failure.Message, http.StatusText(r.Code))
+	return failure
+}
+
+// Index returns the index to pass to the next blocking read, or 0 if the response has none.
+func (r Response) Index() uint64 {
+	index, _ := strconv.ParseUint(r.Header.Get("X-Raftlookup-Index"), 10, 64)
+	return index
+}
+
+// Leader returns the name of the leader that the replica knew when it served a read, or "".
+func (r Response) Leader() string { return r.Header.Get("X-Raftlookup-Leader") }
+
+// Do sends a request. target is a path with an optional query. Do returns an error only if there is no response.
+func (c *Client) Do(ctx context.Context, method, target string, body io.Reader) (Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	scheme := "http://"
+	if c.TLS != nil {
+		scheme = "https://"
+	}
+	request, err := http.NewRequestWithContext(ctx, method, scheme+c.replica.HTTPAddress()+target, body)
+	if err != nil {
+		return Response{}, err
+	}
+	if c.Token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.Token)
+	}
+	transport := &http.Transport{DialContext: c.from.DialContext, TLSClientConfig: c.TLS, DisableKeepAlives: true}
+	defer transport.CloseIdleConnections() // This also abandons a dial that is still in progress.
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return Response{}, err
+	}
+	content, err := io.ReadAll(response.Body)
+	return Response{response.StatusCode, response.Header, content}, errors.Join(err, response.Body.Close())
+}
+
+// Get sends a GET request. It returns an error unless the status is 200.
+func (c *Client) Get(target string) (Response, error) { return c.Send(http.MethodGet, target, nil) }
+
+// Post sends a POST request without a body. It returns an error unless the status is 200.
+func (c *Client) Post(target string) error {
+	_, err := c.Send(http.MethodPost, target, nil)
+	return err
+}
+
+// Send is like Do, but returns an error unless the status is 200.
+func (c *Client) Send(method, target string, body io.Reader) (Response, error) {
+	response, err := c.Do(c.replica.world.ctx, method, target, body)
+	if err == nil {
+		err = response.Err()
+	}
+	if err != nil {
+		return response, fmt.Errorf("%s %s at %s: %w", method, target, c.replica, err)
+	}
+	return response, nil
+}
+
+// GetJSON sends a GET request and decodes the response.
+func (c *Client) GetJSON(target string, into any) error {
+	response, err := c.Get(target)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(response.Body, into)
+}
+
+// Status returns the response of /cluster/status.
+func (c *Client) Status() (status api.Status, err error) {
+	err = c.GetJSON("/cluster/status", &status)
+	return status, err
+}
+
+// Ready returns nil if /readyz reports that the replica is ready.
+func (c *Client) Ready() error {
+	_, err := c.Get("/readyz")
+	return err
+}
+
+// Topics returns the names of all topics.
+func (c *Client) Topics() ([]string, error) {
+	var all struct{ Topics []string }
+	err := c.GetJSON("/topics", &all)
+	return all.Topics, err
+}
+
+// Lookup returns the sorted broadcast addresses of a topic's producers. An unknown topic has none.
+func (c *Client) Lookup(topic string) ([]string, error) {
+	response, err := c.Do(c.replica.world.ctx, http.MethodGet, "/lookup?topic="+url.QueryEscape(topic), nil)
+	if err != nil {
+		return nil, err
+	}
+	return response.Producers()
+}
+
+// Producers returns the sorted broadcast addresses in a response of /lookup or /nodes.
+func (r Response) Producers() ([]string, error) {
+	if r.Code == http.StatusNotFound {
+		return nil, nil
+	}
+	if err := r.Err(); err != nil {
+		return nil, err
+	}
+	var listing struct {
+		Producers []struct {
+			BroadcastAddress string `json:"broadcast_address"`
+		}
+	}
+	err := json.Unmarshal(r.Body, &listing)
+	var addresses []string
+	for _, p := range listing.Producers {
+		addresses = append(addresses, p.BroadcastAddress)
+	}
+	slices.Sort(addresses)
+	return addresses, err
+}

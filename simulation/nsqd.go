@@ -1,0 +1,202 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+)
+
+// pingInterval is how often nsqd pings its lookupds.
+const pingInterval = 15 * time.Second
+
+// Nsqd models how nsqd treats its lookupds. It sends each change and each PING to one lookupd after another. After an
+// error it closes that connection, reconnects with the next command, and then registers everything again.
+//
+// It carries no messages and does not ask lookupds for the channels of a new topic. Its HTTP API has only /ping,
+// /topic/create and /channel/create.
+type Nsqd struct {
+	Machine *simnet.Machine
+
+	world   *World
+	process *simnet.Process
+	stop    context.CancelFunc
+	stopped chan struct{}
+	// wake has a value while commands may be queued.
+	wake chan struct{}
+
+	mu sync.Mutex
+	// registered holds "topic" for each topic and "topic channel" for each channel.
+	registered map[string]bool
+	queue      []string
+}
+
+// StartNsqd starts an nsqd on a machine. Its broadcast address is the machine's hostname, and lookupds are TCP
+// addresses, such as those from Replica.TCPAddress.
+func (w *World) StartNsqd(m *simnet.Machine, lookupds ...string) *Nsqd {
+	w.Logf("start nsqd %s with %v", m.Name(), lookupds)
+	n := &Nsqd{
+		Machine:    m,
+		world:      w,
+		process:    m.NewProcess(),
+		stopped:    make(chan struct{}),
+		wake:       make(chan struct{}, 1),
+		registered: make(map[string]bool),
+	}
+	listener, err := n.process.Listen("tcp", fmt.Sprint(":", nsqdHTTPPort))
+	w.Must(err)
+	var ctx context.Context
+	ctx, n.stop = context.WithCancel(w.ctx)
+	server := &http.Server{Handler: n.handler(), ReadHeaderTimeout: requestTimeout}
+	w.Go(func(context.Context) { _ = server.Serve(listener) })
+	w.Go(func(context.Context) {
+		defer close(n.stopped)
+		defer func() { _ = server.Close() }()
+		n.run(ctx, lookupds)
+	})
+	return n
+}
+
+// TCPAddresses returns the addresses to give an nsqd that connects to every replica.
+func (c Cluster) TCPAddresses() []string {
+	var addresses []string
+	for _, r := range c {
+		addresses = append(addresses, r.TCPAddress())
+	}
+	return addresses
+}
+
+// Name returns the nsqd's broadcast address.
+func (n *Nsqd) Name() string { return n.Machine.Name() }
+
+// Stop closes the nsqd's connections, as SIGTERM does. To make it vanish silently, power its machine off first.
+func (n *Nsqd) Stop() {
+	n.world.Logf("stop nsqd %s", n.Name())
+	n.stop()
+	<-n.stopped
+}
+
+// Create creates a topic and, unless channel is "", one of its channels. Like nsqd, it tells the lookupds in the
+// background.
+func (n *Nsqd) Create(topic, channel string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, name := range []string{topic, strings.TrimSpace(topic + " " + channel)} {
+		if !n.registered[name] {
+			n.registered[name] = true
+			n.enqueue("REGISTER " + name)
+		}
+	}
+}
+
+// Delete deletes a channel or, if channel is "", a topic with all its channels.
+func (n *Nsqd) Delete(topic, channel string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	target := strings.TrimSpace(topic + " " + channel)
+	// The reverse order puts a topic's channels before the topic.
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(n.registered))) {
+		if name == target || strings.HasPrefix(name, target+" ") {
+			delete(n.registered, name)
+			n.enqueue("UNREGISTER " + name)
+		}
+	}
+}
+
+// Registrations returns "topic" for each topic and "topic channel" for each channel, sorted.
+func (n *Nsqd) Registrations() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Sorted(maps.Keys(n.registered))
+}
+
+// enqueue hands a command to run. The caller holds n.mu.
+func (n *Nsqd) enqueue(command string) {
+	n.queue = append(n.queue, command)
+	select {
+	case n.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run is nsqd's lookup loop.
+func (n *Nsqd) run(ctx context.Context, lookupds []string) {
+	sessions := make([]*Session, len(lookupds))
+	defer func() {
+		for _, s := range sessions {
+			if s != nil {
+				s.Close()
+			}
+		}
+	}()
+	for i, address := range lookupds {
+		sessions[i] = n.send(ctx, nil, address)
+	}
+	ticker := time.NewTicker(pingInterval)
+	defer ticker.Stop()
+	for {
+		commands := []string{"PING"}
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		case <-n.wake:
+			n.mu.Lock()
+			commands = n.queue
+			n.queue = nil
+			n.mu.Unlock()
+		}
+		for _, command := range commands {
+			for i, address := range lookupds {
+				sessions[i] = n.send(ctx, sessions[i], address, command)
+			}
+		}
+	}
+}
+
+// send sends commands to one lookupd, after connecting if s is nil. It returns the session, or nil if that has failed.
+func (n *Nsqd) send(ctx context.Context, s *Session, address string, commands ...string) *Session {
+	if s == nil {
+		var err error
+		if s, err = Identify(ctx, n.process.Host(), address); err != nil {
+			n.logError(ctx, address, err)
+			return nil
+		}
+		var again []string
+		for _, name := range n.Registrations() {
+			again = append(again, "REGISTER "+name)
+		}
+		commands = append(again, commands...)
+	}
+	for _, command := range commands {
+		if err := s.Command(command); err != nil {
+			n.logError(ctx, address, err)
+			s.Close()
+			return nil
+		}
+	}
+	return s
+}
+
+func (n *Nsqd) logError(ctx context.Context, address string, err error) {
+	if ctx.Err() == nil {
+		n.world.log.add(n.world.Elapsed(), n.Name(), fmt.Sprintf("lookupd %s: %v", address, err))
+	}
+}
+
+func (n *Nsqd) handler() http.Handler {
+	create := func(_ http.ResponseWriter, r *http.Request) {
+		n.Create(r.URL.Query().Get("topic"), r.URL.Query().Get("channel"))
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprint(w, "OK") })
+	mux.HandleFunc("POST /topic/create", create)
+	mux.HandleFunc("POST /channel/create", create)
+	return mux
+}

@@ -1,0 +1,85 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+	"testing/synctest"
+)
+
+// Result is the outcome of a simulation.
+type Result struct {
+	// Failures is empty if the simulation passed.
+	Failures []string
+	// Log interleaves the test's actions with the output of every replica. Each line starts with the virtual time.
+	Log string
+}
+
+// Run calls body with an empty world inside a new synctest bubble, and afterwards stops whatever is still running. If
+// anything has failed, it prints the complete log and fails the test.
+//
+// The seed fixes the network's random draws and World.Rand. It does not fix the goroutine schedule or the libraries'
+// own randomness, so a failure may take several runs to recur.
+func Run(t *testing.T, seed uint64, body func(*World)) {
+	t.Helper()
+	result := Try(t, seed, body)
+	if len(result.Failures) == 0 && !t.Failed() {
+		return
+	}
+	t.Logf("log of seed %d:\n%s", seed, result.Log)
+	for _, failure := range result.Failures {
+		t.Error(failure)
+	}
+	t.FailNow()
+}
+
+// Try is like Run, but returns the outcome instead of failing the test. A search uses it to rerun variants of a failing
+// schedule.
+func Try(t *testing.T, seed uint64, body func(*World)) Result {
+	t.Helper()
+	dir, err := tempDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+
+	var (
+		log      record
+		watchdog watchdog
+	)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer func() {
+			// synctest.Test panics if goroutines are still blocked when the simulation is over.
+			if p := recover(); p != nil {
+				log.fail(fmt.Sprintf("%v\n\n%s", p, watchdog.describeGoroutines()))
+			}
+		}()
+		synctest.Test(t, func(t *testing.T) {
+			defer watchdog.beat()()
+			w := newWorld(t, seed, dir, &log)
+			w.call(func() { body(w) })
+			w.call(w.close)
+		})
+	}()
+	if err := watchdog.watch(done); err != nil {
+		log.fail(err.Error()) // A bubble cannot be killed, so its goroutines stay behind.
+	}
+	return log.result()
+}
+
+// tempDir creates a directory in memory if the machine offers that, because syncs to a disk would dominate the run
+// time.
+func tempDir() (string, error) {
+	dir, inMemory := os.MkdirTemp("/dev/shm", "raftlookupd-simulation-")
+	if inMemory == nil {
+		return dir, nil
+	}
+	dir, err := os.MkdirTemp("", "raftlookupd-simulation-")
+	if err != nil {
+		return "", errors.Join(inMemory, err)
+	}
+	return dir, nil
+}

@@ -1,0 +1,126 @@
+package simulation
+
+import (
+	"fmt"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// beatInterval is how often, in virtual time, the bubble tells the watchdog that its clock is moving.
+	beatInterval = 20 * time.Millisecond
+	// checkInterval is how often, in real time, the watchdog looks.
+	checkInterval = time.Second
+	// blockedChecks is the number of consecutive checks at which nothing in the bubble can run before the watchdog
+	// gives up. One is not enough, because the bubble may be waiting for a global lock that another test holds.
+	blockedChecks = 3
+	// busyChecks is the number of checks without a beat after which the watchdog assumes an endless loop.
+	busyChecks = 60
+)
+
+// watchdog notices from outside a bubble that its clock has stopped. Virtual time advances only when every goroutine is
+// durably blocked, which excludes waiting for a sync.Mutex or for real I/O, so a lock that is held across a sleep hangs
+// the bubble.
+type watchdog struct {
+	beats atomic.Uint64
+	// bubble is how stack traces label the bubble's goroutines.
+	bubble atomic.Pointer[string]
+}
+
+var bubbleLabel = regexp.MustCompile(`synctest bubble \d+\]`)
+
+// beat must be called inside the bubble. It reports the passing of virtual time until stop is called.
+func (d *watchdog) beat() (stop func()) {
+	header := make([]byte, 256)
+	label := string(bubbleLabel.Find(header[:runtime.Stack(header, false)]))
+	d.bubble.Store(&label)
+	stopped := make(chan struct{})
+	go func() {
+		ticker := time.NewTicker(beatInterval)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ticker.C:
+				d.beats.Add(1)
+			case <-stopped:
+				return
+			}
+		}
+	}()
+	return func() { close(stopped) }
+}
+
+// watch must be called outside the bubble. It returns nil when done is closed, or an error when the clock has stopped.
+func (d *watchdog) watch(done <-chan struct{}) error {
+	ticker := time.NewTicker(checkInterval)
+	defer ticker.Stop()
+	var last uint64
+	for still, blocked := 0, 0; ; {
+		select {
+		case <-done:
+			return nil
+		case <-ticker.C:
+		}
+		if beats := d.beats.Load(); beats != last || d.bubble.Load() == nil {
+			last, still, blocked = beats, 0, 0
+			continue
+		}
+		still++
+		blocked++
+		if slices.ContainsFunc(d.goroutines(), isBusy) {
+			blocked = 0
+		}
+		switch {
+		case blocked >= blockedChecks:
+			return fmt.Errorf("virtual time has stopped: a goroutine waits for a sync.Mutex (use await.Mutex for a "+
+				"lock that is held across a wait) or for something outside the bubble\n\n%s", d.describeGoroutines())
+		case still >= busyChecks:
+			return fmt.Errorf("virtual time has stopped: a goroutine loops without sleeping\n\n%s",
+				d.describeGoroutines())
+		}
+	}
+}
+
+// goroutines returns the stack of each goroutine in the bubble.
+func (d *watchdog) goroutines() []string {
+	label := d.bubble.Load()
+	if label == nil {
+		return nil
+	}
+	all := make([]byte, 1<<20)
+	for {
+		if n := runtime.Stack(all, true); n < len(all) {
+			return slices.DeleteFunc(strings.Split(string(all[:n]), "\n\n"), func(stack string) bool {
+				return !strings.Contains(headerOf(stack), *label)
+			})
+		}
+		all = make([]byte, 2*len(all))
+	}
+}
+
+// describeGoroutines returns the stacks in the bubble, beginning with those that keep its clock from advancing.
+func (d *watchdog) describeGoroutines() string {
+	var culprits, others []string
+	for _, stack := range d.goroutines() {
+		if strings.Contains(headerOf(stack), "(durable)") {
+			others = append(others, stack)
+		} else {
+			culprits = append(culprits, stack)
+		}
+	}
+	return strings.Join(append(culprits, others...), "\n\n")
+}
+
+// headerOf returns a stack's first line, such as "goroutine 7 [select (durable), synctest bubble 1]:".
+func headerOf(stack string) string {
+	header, _, _ := strings.Cut(stack, "\n")
+	return header
+}
+
+var busyState = regexp.MustCompile(`\[(running|runnable|syscall|preempted|GC )`)
+
+func isBusy(stack string) bool { return busyState.MatchString(headerOf(stack)) }
