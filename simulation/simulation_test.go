@@ -119,3 +119,23 @@ func TestKilledDaemonDoesNotStopCleanly(t *testing.T) {
 		}
 	})
 }
+
+func TestLookupctl(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		newcomer := w.AddReplica("r4")
+		w.Must(newcomer.Start())
+		w.Await("r4 is ready", newcomer.Ready)
+		_, err := w.Lookupctl(newcomer.Machine, "join", "r1")
+		w.Must(err)
+		w.Await("r4 has joined", append(c, newcomer).Healthy)
+
+		if out, err := c[0].Lookupctl("status"); err != nil || !strings.Contains(out, "r4") {
+			w.Errorf("status printed %q, error %v", out, err)
+		}
+		if _, err := c[0].Lookupctl("lookup", "unknown"); err == nil {
+			w.Errorf("the lookup of an unknown topic succeeded")
+		}
+	})
+}
