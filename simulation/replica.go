@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/config"
@@ -256,6 +257,7 @@ func (r *Replica) checkSockets() {
 // Recover runs "raftlookupd recover" on the data path, with -yes if confirm is true, and returns its output.
 func (r *Replica) Recover(confirm bool) (string, error) {
 	r.world.Logf("raftlookupd recover at %s, -yes=%v", r, confirm)
+	time.Sleep(time.Millisecond) // Snapshots are named after the millisecond, and work takes no virtual time.
 	var out strings.Builder
 	err := daemon.Recover(&out, r.DataPath(), confirm, (&output{replica: r}).logger(slog.LevelInfo))
 	return out.String(), err

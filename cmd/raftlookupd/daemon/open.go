@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // openLimit is how long a stop waits for the replica to open. Opening reads the disk, which may hang.
@@ -66,11 +66,22 @@ const standaloneLimit = 5 * time.Second
 // Whatever starts an nsqlookupd expects it to serve as soon as /ping responds.
 func (d *Daemon) delayClients(ctx context.Context) {
 	replica := d.replica
-	wait := sync.OnceFunc(func() {
+	// This is a sync.Once with a lock that may be held across a wait.
+	var (
+		waiting await.Mutex
+		done    bool
+	)
+	wait := func() {
+		waiting.Lock()
+		defer waiting.Unlock()
+		if done {
+			return
+		}
+		done = true
 		ctx, cancel := context.WithTimeout(ctx, standaloneLimit)
 		defer cancel()
 		replica.AwaitStandalone(ctx)
-	})
+	}
 	d.tcpPort = &delayedListener{Listener: d.tcpPort, wait: wait}
 	d.httpPort = &delayedListener{Listener: d.httpPort, wait: wait}
 }
