@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -65,12 +66,13 @@ func flipBits(t *testing.T, source *State) {
 	t.Helper()
 	snap, want := snapshot(t, source), ask(source, sampleTopics)
 	accepted := 0
+	buffered := bufio.NewReaderSize(nil, 1<<20) // Restore reuses this instead of allocating its own.
 	for bit := range len(snap) * 8 {
 		bad := slices.Clone(snap)
 		bad[bit/8] ^= 1 << (bit % 8)
 		r := New()
-		err := r.Restore(bytes.NewReader(bad))
-		if err != nil {
+		buffered.Reset(bytes.NewReader(bad))
+		if err := r.Restore(buffered); err != nil {
 			if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrTooNew) {
 				t.Fatalf("bit %d: %v", bit, err)
 			}

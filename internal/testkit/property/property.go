@@ -1,0 +1,24 @@
+// Package property configures property tests that use pgregory.net/rapid.
+package property
+
+import (
+	"flag"
+	"os"
+	"strings"
+)
+
+// FixSeed makes the property tests of a package repeatable by default. TestMain calls it first.
+//
+// Any -rapid flag or RAPID_ environment variable restores rapid's own behavior, so a long run such
+// as -rapid.checks=10000 explores new random cases.
+func FixSeed() {
+	flag.Parse()
+	configured := false
+	flag.Visit(func(f *flag.Flag) { configured = configured || strings.HasPrefix(f.Name, "rapid.") })
+	for _, variable := range os.Environ() {
+		configured = configured || strings.HasPrefix(variable, "RAPID_")
+	}
+	if !configured {
+		_ = flag.Set("rapid.seed", "1") // This fails only if the package does not use rapid.
+	}
+}
