@@ -243,7 +243,8 @@ func TestSignIn(t *testing.T) {
 	p.Type("#token", "rl_secret\n")
 	p.Shows("#summary", "All is well")
 	if got := p.Eval(
-		`[localStorage.length, sessionStorage.length, document.cookie, location.href.includes("secret"), document.documentElement.outerHTML.includes("rl_secret")]`); got != "0,0,,false,false" {
+		`[localStorage.length, sessionStorage.length, document.cookie, location.href.includes("secret"),
+		document.documentElement.outerHTML.includes("rl_secret")]`); got != "0,0,,false,false" {
 		t.Errorf("the token is kept: %s", got)
 	}
 }

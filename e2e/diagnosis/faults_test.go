@@ -51,8 +51,8 @@ func TestLinks(t *testing.T) {
 		// an election.
 		{"a replica has other keys", "problem other_keys r3", 0, (*scene).changeKeys, nil},
 		{"a certificate has expired", "problem certificate r3", 0, func(s *scene) error {
-			return errors.Join(s.Security.Reissue(func(p *fleet.Papers) { p.Expired = "r3" }), s.restart(3))
-		}, func(s *scene) error { return s.Security.Reissue(func(p *fleet.Papers) { p.Expired = "" }) }},
+			return errors.Join(s.Security.Reissue(func(p *fleet.Credentials) { p.Expired = "r3" }), s.restart(3))
+		}, func(s *scene) error { return s.Security.Reissue(func(p *fleet.Credentials) { p.Expired = "" }) }},
 		{"a clock is outside the validity of the certificates", "problem wrong_clock r3", 0, func(s *scene) error {
 			err := setClock(3, -20*365*24*time.Hour)(s)
 			// Restart the peers, because only new connections are rejected.

@@ -104,7 +104,9 @@ func newScene(t *testing.T) *scene {
 	s := &scene{Fleet: harness.NewFleet(t, 3), ctx: t.Context(), tools: t.TempDir()}
 	for name, script := range map[string]string{
 		"sudo": `exec "$@"`, "pidof": `echo "$PID"`, "timedatectl": "", "iostat": "", "journalctl": "echo TLS",
-		"systemctl": `case "$1 $2" in "stop raftlookupd" | "restart raftlookupd") kill "$PID"; kill -CONT "$PID"; while kill -0 "$PID"; do sleep 0.1; done;; esac 2>/dev/null; true`,
+		"systemctl": `case "$1 $2" in "stop raftlookupd" | "restart raftlookupd")
+			kill "$PID"; kill -CONT "$PID"; while kill -0 "$PID"; do sleep 0.1; done;;
+		esac 2>/dev/null; true`,
 	} {
 		if err := os.WriteFile(filepath.Join(s.tools, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
 			t.Fatal(err)

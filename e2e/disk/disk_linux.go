@@ -14,23 +14,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Disk is an ext4 file system of its own.
+// Disk is a private ext4 file system.
 type Disk struct {
-	Dir string // mount point as seen from here
+	Dir string // mount point, as seen from this process
 
-	size  int64
-	shell *exec.Cmd
-	tell  io.WriteCloser
-	hears *bufio.Scanner
+	size   int64
+	shell  *exec.Cmd
+	stdin  io.WriteCloser
+	stdout *bufio.Scanner
 
 	mu     sync.Mutex // held while the shell runs a command
-	frozen int        // number of Freeze calls without a Thaw
+	frozen int        // Freeze calls without a matching Thaw
 
-	using sync.Mutex // held while the disk has to be mounted, and while it is not; locked after mu
+	// using keeps Fill and LosePower apart, because the latter unmounts the disk. Lock it after mu.
+	using sync.Mutex
 }
 
-// script runs commands on the image $0 that is mounted at $1. It ignores the signals of a terminal, because a file
-// system that stays frozen can never be unmounted.
+// script runs commands on the image $0, which is mounted at $1. It ignores terminal signals,
+// because a file system that is left frozen can never be unmounted.
 const script = `
 trap '' INT TERM HUP
 while read -r command; do eval "$command" 2>&1 && echo done || echo failed; done
@@ -42,7 +43,7 @@ const (
 	thaw  = `fsfreeze -u "$1"`
 )
 
-// New makes a disk of size bytes, with its files below dir. They take only the space that is written.
+// New creates a disk of size bytes, backed by a sparse file below dir.
 func New(dir string, size int64) (*Disk, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -68,22 +69,23 @@ func New(dir string, size int64) (*Disk, error) {
 	if err := d.shell.Start(); err != nil {
 		return nil, err
 	}
-	d.tell, d.hears = in, bufio.NewScanner(out)
+	d.stdin = in
+	d.stdout = bufio.NewScanner(out)
 	d.Dir = fmt.Sprintf("/proc/%d/root%s", d.shell.Process.Pid, at)
-	if err := d.order(mount); err != nil {
+	if err := d.run(mount); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
 }
 
-// order makes the shell run a command. The caller holds the lock.
-func (d *Disk) order(command string) error {
-	if _, err := fmt.Fprintln(d.tell, command); err != nil {
+// run makes the shell run a command. The caller must hold d.mu.
+func (d *Disk) run(command string) error {
+	if _, err := fmt.Fprintln(d.stdin, command); err != nil {
 		return err
 	}
 	var said []string
-	for d.hears.Scan() {
-		switch line := d.hears.Text(); line {
+	for d.stdout.Scan() {
+		switch line := d.stdout.Text(); line {
 		case "done":
 			return nil
 		case "failed":
@@ -92,10 +94,10 @@ func (d *Disk) order(command string) error {
 			said = append(said, line)
 		}
 	}
-	return fmt.Errorf("%s: the shell has ended: %s", command, strings.Join(said, "; "))
+	return fmt.Errorf("%s: the shell has exited: %s", command, strings.Join(said, "; "))
 }
 
-// Freeze makes every write hang until Thaw was called as often as Freeze.
+// Freeze makes every write hang until each Freeze has had its Thaw.
 func (d *Disk) Freeze() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -103,10 +105,10 @@ func (d *Disk) Freeze() error {
 	if d.frozen > 1 {
 		return nil
 	}
-	return d.order(`fsfreeze -f "$1"`)
+	return d.run(`fsfreeze -f "$1"`)
 }
 
-// Thaw ends a Freeze, unless a loss of power has ended it.
+// Thaw undoes one Freeze, unless LosePower has already done so.
 func (d *Disk) Thaw() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -117,10 +119,10 @@ func (d *Disk) Thaw() error {
 	if d.frozen > 0 {
 		return nil
 	}
-	return d.order(thaw)
+	return d.run(thaw)
 }
 
-// Fill uses up the free space until free is called. free is never nil.
+// Fill uses up all free space until free is called. free is never nil.
 func (d *Disk) Fill() (free func() error, err error) {
 	d.using.Lock()
 	defer d.using.Unlock()
@@ -135,13 +137,14 @@ func (d *Disk) Fill() (free func() error, err error) {
 	free = func() error {
 		d.using.Lock()
 		defer d.using.Unlock()
-		if err := os.Remove(f.Name()); !errors.Is(err, os.ErrNotExist) { // it may be gone with the power
+		// The file may have been lost in a power failure.
+		if err := os.Remove(f.Name()); !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 		return nil
 	}
 	var end int64
-	// The bound keeps it from filling the machine's own disk, if this one could not be mounted again.
+	// The bound on end keeps this from filling the host's disk if a remount has failed.
 	for piece := d.size; piece >= 1<<10 && end < d.size; {
 		switch err := unix.Fallocate(int(f.Fd()), 0, end, piece); {
 		case errors.Is(err, unix.ENOSPC):
@@ -155,8 +158,8 @@ func (d *Disk) Fill() (free func() error, err error) {
 	return free, nil
 }
 
-// LosePower discards what was written and not synced, as a power loss does. No process may have a file open on the
-// disk.
+// LosePower discards all writes that have not been synced, as a power failure would. No process may
+// have a file open on the disk.
 func (d *Disk) LosePower() error {
 	const (
 		shutdown   = 0x8004587d // EXT4_IOC_SHUTDOWN (linux/fs/ext4/ext4.h)
@@ -164,9 +167,10 @@ func (d *Disk) LosePower() error {
 	)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.frozen > 0 { // no later Thaw could reach it
+	// Thaw first, because that is impossible after the shutdown.
+	if d.frozen > 0 {
 		d.frozen = 0
-		if err := d.order(thaw); err != nil {
+		if err := d.run(thaw); err != nil {
 			return err
 		}
 	}
@@ -180,13 +184,14 @@ func (d *Disk) LosePower() error {
 	if err := errors.Join(err, dir.Close()); err != nil {
 		return fmt.Errorf("cut the power of a disk: %w", err)
 	}
-	return errors.Join(d.order(`umount "$1"`), d.order(mount))
+	return errors.Join(d.run(`umount "$1"`), d.run(mount))
 }
 
-// Close unmounts the disk once no process uses it. Its image stays.
+// Close unmounts the disk as soon as no process uses it. The image is kept.
 func (d *Disk) Close() error {
-	err := d.tell.Close()
-	for d.hears.Scan() { // until the shell has ended
+	err := d.stdin.Close()
+	// Drain the output until the shell exits.
+	for d.stdout.Scan() {
 	}
 	return errors.Join(err, d.shell.Wait())
 }

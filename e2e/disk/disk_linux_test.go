@@ -15,9 +15,9 @@ func disk(t *testing.T) *Disk {
 	d, err := New(t.TempDir(), 64<<20)
 	if err != nil {
 		if os.Getenv("E2E_STRICT") == "1" {
-			t.Fatalf("no disk can be made, and E2E_STRICT=1: %v", err)
+			t.Fatalf("cannot create a disk, and E2E_STRICT=1: %v", err)
 		}
-		t.Skip("no disk can be made: ", err)
+		t.Skip("cannot create a disk: ", err)
 	}
 	t.Cleanup(func() {
 		if err := d.Close(); err != nil {
@@ -64,7 +64,7 @@ func TestFill(t *testing.T) {
 	}
 	path := filepath.Join(d.Dir, "file")
 	if err := write(path, true); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("a full disk takes a file (%v)", err)
+		t.Errorf("a full disk accepted a write (%v)", err)
 	}
 	if err := errors.Join(free(), write(path, true)); err != nil {
 		t.Error(err)
@@ -95,11 +95,11 @@ func TestFillWhilePowerIsLost(t *testing.T) {
 	}
 }
 
-// TestFillTakesNoMoreThanTheDisk mounts another file system over the disk, as if the disk could not be mounted. Fill
-// must not fill that one.
+// TestFillTakesNoMoreThanTheDisk mounts a larger file system over the disk, as if the disk's own
+// mount had failed. Fill must not fill that one.
 func TestFillTakesNoMoreThanTheDisk(t *testing.T) {
 	d := disk(t)
-	if err := d.order(`mount -t tmpfs -o size=128m none "$1"`); err != nil {
+	if err := d.run(`mount -t tmpfs -o size=128m none "$1"`); err != nil {
 		t.Fatal(err)
 	}
 	free, err := d.Fill()
@@ -124,7 +124,7 @@ func TestFreeze(t *testing.T) {
 	go func() { written <- write(filepath.Join(d.Dir, "file"), true) }()
 	select {
 	case err := <-written:
-		t.Errorf("a frozen disk takes a file (%v)", err)
+		t.Errorf("a frozen disk accepted a write (%v)", err)
 		written <- err
 	case <-time.After(100 * time.Millisecond):
 	}

@@ -28,7 +28,7 @@ func TestLeaderClockOutsideCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := fleet.Until(ctx, stepTimeout, func() error {
-		return errors.Join(f.AllVote(ctx), f.FormatInForce(ctx))
+		return errors.Join(f.AllVote(ctx), f.FormatActive(ctx))
 	}); err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ func newScene(t *testing.T, replicas int, args ...string) *scene {
 	t.Helper()
 	s := &scene{T: t, Fleet: harness.NewFleet(t, replicas, args...), ctx: t.Context()}
 	s.must(s.Form(s.ctx))
-	_, err := fleet.Until(s.ctx, recoveryTimeout, func() error { return s.FormatInForce(s.ctx) })
+	_, err := fleet.Until(s.ctx, recoveryTimeout, func() error { return s.FormatActive(s.ctx) })
 	s.must(err)
 	s.watch = s.Watch(s.ctx)
 	return s

@@ -11,12 +11,13 @@ import (
 
 const (
 	checkEvery = time.Second
-	// mayFail is how many checks in a row a replica may fail before it loses its connections.
+	// mayFail is the number of consecutive failed health checks that a replica survives without
+	// losing its connections.
 	mayFail = 1
 )
 
-// Balancer is a load balancer for nsqds. It spreads connections over the replicas. A replica that is not ready gets
-// none, and loses those that it has.
+// Balancer is a TCP load balancer for nsqds. It spreads connections over the ready replicas, and
+// closes the connections of a replica that stops being ready.
 type Balancer struct {
 	fleet    *Fleet
 	listener net.Listener
@@ -24,11 +25,11 @@ type Balancer struct {
 
 	mu    sync.Mutex
 	next  int
-	fails map[*Replica]int // failed checks in a row
+	fails map[*Replica]int // consecutive failed health checks
 	conns map[net.Conn]*Replica
 }
 
-// Balance starts a balancer, which ends with the context.
+// Balance starts a balancer that runs until ctx is canceled or Close is called.
 func (f *Fleet) Balance(ctx context.Context) (*Balancer, error) {
 	listener, err := f.Lab.Listen()
 	if err != nil {
@@ -53,16 +54,16 @@ func (f *Fleet) Balance(ctx context.Context) (*Balancer, error) {
 	return b, nil
 }
 
-// Address returns the address for nsqds.
+// Address returns the address that nsqds connect to.
 func (b *Balancer) Address() string { return b.listener.Addr().String() }
 
-// Close ends all connections.
+// Close stops the balancer and closes all its connections.
 func (b *Balancer) Close() {
 	b.listener.Close()
 	b.all.Wait()
 }
 
-// check asks a replica whether it is ready, and closes its connections if not.
+// check polls a replica's readiness, and closes its connections when it fails.
 func (b *Balancer) check(ctx context.Context, r *Replica) {
 	for ctx.Err() == nil {
 		err := b.fleet.succeed(ctx, "GET", r.url(), "/readyz", nil)
@@ -94,7 +95,7 @@ func (b *Balancer) choose() (*Replica, error) {
 	return nil, errors.New("no replica is ready")
 }
 
-// carry copies data between a client and a replica until one of them closes its connection.
+// carry copies data between a client and a replica until either closes its connection.
 func (b *Balancer) carry(ctx context.Context, client net.Conn) {
 	defer client.Close()
 	r, err := b.choose()

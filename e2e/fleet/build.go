@@ -9,12 +9,13 @@ import (
 	"path/filepath"
 )
 
-// Built is the variable with a directory that has all programs already, so that each package of
-// tests need not build them.
+// Built names the environment variable that points to a directory of prebuilt programs, so that
+// each suite does not have to build them again.
 const Built = "E2E_PROGRAMS"
 
-// Build puts raftlookupd, lookupctl and the programs of NSQ into dir. The caller must be in the module e2e. root is
-// the directory of raftlookupd's module, and flags are for building it, such as -race.
+// Build puts raftlookupd, lookupctl and NSQ's programs into dir. The working directory must be
+// inside the e2e module, and root is the root of the repository. flags, such as -race, apply to
+// raftlookupd only. Without flags, Build uses the prebuilt programs if there are any.
 func Build(dir, root string, flags ...string) (Programs, error) {
 	p := Programs{
 		Raftlookupd: filepath.Join(dir, "raftlookupd"),
@@ -29,7 +30,7 @@ func Build(dir, root string, flags ...string) (Programs, error) {
 	}
 	var env []string
 	if len(flags) > 0 {
-		env = append(env, "CGO_ENABLED=1") // -race needs it
+		env = append(env, "CGO_ENABLED=1") // required by -race
 	}
 	return p, errors.Join(run(".", nil, "build", "-o", dir, "tool"),
 		run(root, nil, "build", "-o", dir, "./cmd/lookupctl"),
@@ -46,7 +47,7 @@ func run(dir string, env []string, args ...string) error {
 	return nil
 }
 
-// link makes the files of one directory appear in another one, on the same file system or not.
+// link hard-links the files of one directory into another, or copies them if that fails.
 func link(from, to string) error {
 	files, err := os.ReadDir(from)
 	for _, f := range files {

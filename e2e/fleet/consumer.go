@@ -13,14 +13,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// Consumer is an nsq_to_file of one channel, which finds its nsqds through the replicas. Topic is its first topic.
+// Consumer is an nsq_to_file process that consumes one channel and discovers its nsqds through
+// lookupds. Topic is the first of its topics.
 type Consumer struct {
 	*netlab.Node
 	Process        *netlab.Process
 	Topic, Channel string
 }
 
-// AddConsumer starts a consumer that knows all replicas and asks one of them every five seconds.
+// AddConsumer starts a consumer that polls one of the fleet's replicas every five seconds.
 func (f *Fleet) AddConsumer(topic, channel string) (*Consumer, error) {
 	var addresses []string
 	for _, r := range f.Replicas {
@@ -29,7 +30,8 @@ func (f *Fleet) AddConsumer(topic, channel string) (*Consumer, error) {
 	return f.NewConsumer("c-"+channel, channel, []string{topic}, addresses)
 }
 
-// NewConsumer starts a consumer of several topics that asks the lookupds at these HTTP addresses.
+// NewConsumer starts a consumer of several topics that polls the lookupds at the given HTTP
+// addresses.
 func (f *Fleet) NewConsumer(name, channel string, topics, addresses []string) (*Consumer, error) {
 	node, err := f.Lab.Add(name)
 	if err != nil {
@@ -65,7 +67,7 @@ func (c *Consumer) Messages() ([]string, error) {
 	return all, err
 }
 
-// Publish sends the nsqd a message without spaces.
+// Publish publishes a message, which must not contain whitespace because Messages splits on it.
 func (n *Nsqd) Publish(ctx context.Context, topic, message string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
 		"http://"+n.IP+":"+nsqdHTTP+"/pub?topic="+url.QueryEscape(topic), strings.NewReader(message))

@@ -1,6 +1,8 @@
-// Package fleet runs replicas of raftlookupd and nsqds in a netlab. Each has a node of its own, with default ports and
-// timeouts.
+// Package fleet runs raftlookupd replicas, nsqds and consumers in a netlab. Each program has its
+// own node and uses its default ports and timeouts.
 //
-// Watch records what every replica answers to /lookup, and Until measures the time until a condition holds. The package
-// judges nothing. A fleet owns no goroutine; a Watcher owns one per replica until Stop.
+// The package observes but does not assert, and does not import package testing, so that both the
+// test suites and the torture command can use it. A Watcher records when a replica fails to list an
+// nsqd, and Until measures how long a condition takes to become true. A Fleet owns no goroutines; a
+// Watcher owns one per replica until it is stopped.
 package fleet

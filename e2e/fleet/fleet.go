@@ -14,33 +14,35 @@ import (
 )
 
 const (
-	// formPatience is the time for forming a cluster on a busy machine.
-	formPatience = 60 * time.Second
-	// requestTimeout bounds each request to a replica, because a paused one accepts connections and does not answer.
+	// formTimeout is enough to form a cluster on a busy machine.
+	formTimeout = 60 * time.Second
+	// requestTimeout bounds each request to a replica, because a paused one accepts connections but
+	// never responds.
 	requestTimeout = time.Second
 	nsqdTimeout    = 20 * time.Second
 )
 
-// Programs has the paths of the programs.
+// Programs holds the paths of the built programs.
 type Programs struct {
 	Raftlookupd, Lookupctl, Nsqd, Nsqadmin, NsqToFile, Nsqlookupd string
 }
 
-// Fleet is a cluster with nsqds.
+// Fleet is a cluster and its nsqds in one lab.
 type Fleet struct {
 	Lab      *netlab.Lab
 	Replicas []*Replica
 	Nsqds    []*Nsqd
-	Security *Security // nil without Secure
+	Security *Security // nil unless Secure was called
 
-	named    bool // see UseNames
+	named    bool // set by UseNames
 	programs Programs
 	client   *http.Client
-	patient  *http.Client // for nsqds, which may ask several replicas before they answer
+	// patient has a longer timeout, for nsqds, which may query several replicas before they
+	// respond.
+	patient *http.Client
 }
 
-// Start makes a cluster of n replicas, named r1 and so on, and returns when all are ready and agree on a leader. args
-// are flags of every replica.
+// Start is New followed by Form.
 func Start(ctx context.Context, lab *netlab.Lab, programs Programs, n int, args ...string) (*Fleet, error) {
 	f, err := New(lab, programs, n, args...)
 	if err != nil {
@@ -49,7 +51,8 @@ func Start(ctx context.Context, lab *netlab.Lab, programs Programs, n int, args 
 	return f, f.Form(ctx)
 }
 
-// New prepares a cluster of n replicas, named r1 and so on, and starts none.
+// New prepares n replicas named r1, r2 and so on, without starting them. args are passed to every
+// replica.
 func New(lab *netlab.Lab, programs Programs, n int, args ...string) (*Fleet, error) {
 	f := &Fleet{Lab: lab, programs: programs, client: lab.Client(requestTimeout), patient: lab.Client(nsqdTimeout)}
 	var addresses []string
@@ -72,28 +75,28 @@ func New(lab *netlab.Lab, programs Programs, n int, args ...string) (*Fleet, err
 // Programs returns the programs that the fleet runs.
 func (f *Fleet) Programs() Programs { return f.programs }
 
-// Configure adds flags to the next start of every replica.
+// Configure adds flags to every replica, effective from its next start.
 func (f *Fleet) Configure(args ...string) {
 	for _, r := range f.Replicas {
 		r.args = append(r.args, args...)
 	}
 }
 
-// Form starts the replicas, and returns when all are ready and agree on a leader.
+// Form starts the replicas and waits until all are ready and agree on a leader.
 func (f *Fleet) Form(ctx context.Context) error {
 	for _, r := range f.Replicas {
 		if err := r.Start(); err != nil {
 			return err
 		}
 	}
-	_, err := Until(ctx, formPatience, func() error {
+	_, err := Until(ctx, formTimeout, func() error {
 		_, err := f.Leader(ctx)
 		return err
 	})
 	return err
 }
 
-// Close closes the HTTP connections. The programs end with the lab.
+// Close closes the fleet's idle HTTP connections. Closing the lab stops the programs.
 func (f *Fleet) Close() {
 	f.client.CloseIdleConnections()
 	f.patient.CloseIdleConnections()
@@ -111,14 +114,14 @@ func (f *Fleet) Leader(ctx context.Context) (*Replica, error) {
 			return nil, err
 		}
 		if i > 0 && s.Leader != leader || s.Leader == "" {
-			return nil, fmt.Errorf("%s says that %q leads, another that %q does", r.Name(), s.Leader, leader)
+			return nil, fmt.Errorf("%s reports leader %q, another replica %q", r.Name(), s.Leader, leader)
 		}
 		leader = s.Leader
 	}
 	return f.replica(leader)
 }
 
-// AllVote returns nil if every replica is ready and votes.
+// AllVote checks that every replica is ready and is a voter or the leader.
 func (f *Fleet) AllVote(ctx context.Context) error {
 	for _, r := range f.Replicas {
 		if err := r.Ready(ctx); err != nil {
@@ -135,9 +138,9 @@ func (f *Fleet) AllVote(ctx context.Context) error {
 	return nil
 }
 
-// FormatInForce returns nil if the newest format of log entries that any replica knows is in force at each of them. A
-// cluster of one version gets there soon after it has formed.
-func (f *Fleet) FormatInForce(ctx context.Context) error {
+// FormatActive checks that every replica has activated the newest log format that any member
+// supports. A cluster that runs a single version gets there shortly after it forms.
+func (f *Fleet) FormatActive(ctx context.Context) error {
 	for _, r := range f.Replicas {
 		s, err := r.Status(ctx)
 		if err != nil {
@@ -145,7 +148,7 @@ func (f *Fleet) FormatInForce(ctx context.Context) error {
 		}
 		for _, m := range s.Members {
 			if m.LogLevel > s.Registry.LogLevel {
-				return fmt.Errorf("%s: format %d is in force, a member knows %d",
+				return fmt.Errorf("%s: log format %d is active, but a member supports %d",
 					r.Name(), s.Registry.LogLevel, m.LogLevel)
 			}
 		}
@@ -162,9 +165,9 @@ func (f *Fleet) replica(name string) (*Replica, error) {
 	return nil, fmt.Errorf("there is no replica %q", name)
 }
 
-// Lead makes a replica the leader, and returns when all replicas report that.
+// Lead transfers leadership to r and waits until all replicas report it.
 func (f *Fleet) Lead(ctx context.Context, r *Replica) error {
-	_, err := Until(ctx, formPatience, func() error {
+	_, err := Until(ctx, formTimeout, func() error {
 		leader, err := f.Leader(ctx)
 		if err == nil && leader != r {
 			err = errors.Join(leader.Transfer(ctx, r), fmt.Errorf("%s leads, not %s", leader.Name(), r.Name()))
@@ -185,7 +188,7 @@ func (f *Fleet) Others(but ...*Replica) []*Replica {
 	return others
 }
 
-// Nodes returns the nodes of replicas.
+// Nodes returns the node of each replica.
 func Nodes(replicas ...*Replica) []*netlab.Node {
 	var nodes []*netlab.Node
 	for _, r := range replicas {
@@ -194,7 +197,7 @@ func Nodes(replicas ...*Replica) []*netlab.Node {
 	return nodes
 }
 
-// Isolate returns the links between a replica and all others, without those to nsqds.
+// Isolate returns the links between r and the other replicas. Its links to nsqds are not included.
 func (f *Fleet) Isolate(r *Replica) netlab.Links {
 	return netlab.Around(r.Node, Nodes(f.Replicas...)...)
 }

@@ -10,13 +10,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// Default ports of nsqd.
+// These are nsqd's default ports.
 const (
 	nsqdTCP  = 4150
 	nsqdHTTP = "4151"
 )
 
-// Nsqd is a real nsqd. It has the topic "events", which all nsqds have, and one of its own.
+// Nsqd is a real nsqd. Unless it comes from PrepareNsqd, it has the topic Common and one topic of
+// its own.
 type Nsqd struct {
 	*netlab.Node
 	Process *netlab.Process
@@ -28,19 +29,20 @@ type Nsqd struct {
 // Common is the topic that every nsqd of a fleet has.
 const Common = "events"
 
-// Key returns the name of the nsqd in /lookup and /nodes.
+// Key returns the nsqd's producer key, broadcast_address:tcp_port.
 func (n *Nsqd) Key() string { return fmt.Sprintf("%s:%d", n.PeerIP(), nsqdTCP) }
 
 // Own returns the topic that only this nsqd has.
 func (n *Nsqd) Own() string { return "of-" + n.Node.Name }
 
-// Create creates a topic at the nsqd, which registers it at its replicas. It blocks until the nsqd has asked its
-// replicas for the topic's channels.
+// Create creates a topic on the nsqd, which registers it with its replicas. It blocks while the
+// nsqd queries them for the topic's channels.
 func (n *Nsqd) Create(ctx context.Context, topic string) error {
 	return n.Post(ctx, "/topic/create?topic="+url.QueryEscape(topic))
 }
 
-// AddNsqd starts an nsqd that knows these replicas, and creates its topics. It does not wait until the nsqd is listed.
+// AddNsqd starts an nsqd that connects to the given replicas, creates its topics, and adds it to
+// the fleet. It does not wait until the nsqd is listed.
 func (f *Fleet) AddNsqd(ctx context.Context, replicas ...*Replica) (*Nsqd, error) {
 	var addresses []string
 	for _, r := range replicas {
@@ -53,7 +55,7 @@ func (f *Fleet) AddNsqd(ctx context.Context, replicas ...*Replica) (*Nsqd, error
 	return n, err
 }
 
-// NewNsqd does the same with addresses of replicas, and does not add the nsqd to the fleet.
+// NewNsqd is like AddNsqd, but takes TCP addresses and does not add the nsqd to the fleet.
 func (f *Fleet) NewNsqd(ctx context.Context, name string, addresses ...string) (*Nsqd, error) {
 	n, err := f.PrepareNsqd(name, addresses...)
 	if err != nil {
@@ -62,8 +64,9 @@ func (f *Fleet) NewNsqd(ctx context.Context, name string, addresses ...string) (
 	if err := n.Start(); err != nil {
 		return nil, err
 	}
-	_, err = Until(ctx, formPatience, func() error {
-		// Before that, nsqd cannot ask for the channels of a new topic (nsqio/nsq, nsqd/nsqd.go, GetTopic).
+	_, err = Until(ctx, formTimeout, func() error {
+		// Until it has their peer info, nsqd cannot query its lookupds for a new topic's channels
+		// (nsqio/nsq, nsqd/nsqd.go, GetTopic).
 		if strings.Count(n.Process.Tail(100), "peer info") < len(addresses) {
 			return fmt.Errorf("%s has not reached all its replicas", name)
 		}
@@ -77,7 +80,8 @@ func (f *Fleet) NewNsqd(ctx context.Context, name string, addresses ...string) (
 	return n, err
 }
 
-// PrepareNsqd returns an nsqd with these lookupd addresses, which is not started and not part of the fleet.
+// PrepareNsqd returns an nsqd with the given lookupd addresses, without starting it or adding it to
+// the fleet.
 func (f *Fleet) PrepareNsqd(name string, addresses ...string) (*Nsqd, error) {
 	node, err := f.Lab.Add(name)
 	if err != nil {
@@ -90,7 +94,7 @@ func (f *Fleet) PrepareNsqd(name string, addresses ...string) (*Nsqd, error) {
 	return n, nil
 }
 
-// Post sends a request to the nsqd's HTTP API that must succeed.
+// Post sends a request to the nsqd's HTTP API, and returns an error unless the status is 200.
 func (n *Nsqd) Post(ctx context.Context, path string) error {
 	a, err := ask(ctx, n.fleet.patient, http.MethodPost, "http://"+n.IP+":"+nsqdHTTP, path)
 	if err == nil && a.Status != http.StatusOK {
@@ -99,7 +103,7 @@ func (n *Nsqd) Post(ctx context.Context, path string) error {
 	return err
 }
 
-// Start starts the nsqd at its present address, and does not wait.
+// Start starts the nsqd at its current address, without waiting for it.
 func (n *Nsqd) Start() (err error) {
 	program, args := n.fleet.trusting(n.fleet.programs.Nsqd, append(n.args, "-broadcast-address", n.PeerIP()))
 	n.Process, err = n.Node.Start("nsqd", program, args...)

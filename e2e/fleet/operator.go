@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Lookupctl runs lookupctl with the address of this replica, and returns its output.
+// Lookupctl runs lookupctl against the replica and returns its standard output.
 func (r *Replica) Lookupctl(ctx context.Context, args ...string) ([]byte, error) {
 	access := []string{"--addr", r.url()}
 	if s := r.fleet.Security; s != nil {
@@ -14,7 +14,7 @@ func (r *Replica) Lookupctl(ctx context.Context, args ...string) ([]byte, error)
 	return r.fleet.Lab.Run(ctx, r.fleet.programs.Lookupctl, append(access, args...)...)
 }
 
-// Lack returns nil if the cluster has no member of that name, according to each of the replicas.
+// Lack checks that none of the replicas has the named one in its Raft configuration.
 func Lack(ctx context.Context, name string, replicas ...*Replica) error {
 	for _, r := range replicas {
 		s, err := r.Status(ctx)
@@ -30,11 +30,11 @@ func Lack(ctx context.Context, name string, replicas ...*Replica) error {
 	return nil
 }
 
-// SpareName returns the name of the replica that Spare makes.
+// SpareName returns the name that the next call of Spare will use.
 func (f *Fleet) SpareName() string { return fmt.Sprint("r", len(f.Replicas)+1) }
 
-// Spare makes one more replica, which is not started and not part of the fleet. It forms a cluster of its own until it
-// is told to join another.
+// Spare prepares one more replica, without starting it or adding it to the fleet. Once started, it
+// forms its own cluster until it is told to join another.
 func (f *Fleet) Spare() (*Replica, error) {
 	node, err := f.Lab.Add(f.SpareName())
 	if err != nil {

@@ -18,43 +18,43 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// Default ports of the programs.
+// These are raftlookupd's default ports.
 const (
 	replicaTCP  = "4160"
 	replicaHTTP = "4161"
 	clusterPort = "4162"
-	// GossipPort is for TCP and UDP.
+	// GossipPort is used for both TCP and UDP.
 	GossipPort = 4163
 )
 
-// Replica is one raftlookupd.
+// Replica is one raftlookupd, or an nsqlookupd if it comes from Stock.
 type Replica struct {
 	*netlab.Node
-	Process *netlab.Process // of its last start
-	Program string          // for its next start; the fleet's if empty
+	Process *netlab.Process // from the most recent start
+	Program string          // binary for the next start; empty for the fleet's raftlookupd
 
 	fleet *Fleet
 	args  []string
-	at    []string // flags with addresses
+	at    []string // the flags that contain addresses
 
-	secured atomic.Bool // its process demands TLS
+	secured atomic.Bool // whether the running process requires TLS
 }
 
-// Name returns the name of the replica, which is also that of its node.
+// Name returns the replica's name, which is also its node's name.
 func (r *Replica) Name() string { return r.Node.Name }
 
-// Start starts the replica, and does not wait.
+// Start starts the replica without waiting for it.
 func (r *Replica) Start() error { return r.StartAs(cmp.Or(r.Program, r.fleet.programs.Raftlookupd)) }
 
-// StartAs starts another program on the replica's data path, with more flags. Only the fleet's own
-// program gets the flags of Security.
+// StartAs starts program on the replica's data path, with additional flags. Only the fleet's own
+// raftlookupd gets the security flags.
 func (r *Replica) StartAs(program string, more ...string) (err error) {
 	args, s := slices.Concat(r.at, r.args, more), r.fleet.Security
 	r.secured.Store(s != nil && program == r.fleet.programs.Raftlookupd)
 	if r.secured.Load() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if err := s.equip(r); err != nil {
+		if err := s.writeFiles(r); err != nil {
 			return err
 		}
 		args = append(args, secureFlags...)
@@ -63,7 +63,8 @@ func (r *Replica) StartAs(program string, more ...string) (err error) {
 	return err
 }
 
-// Readdress updates the addresses in the flags of the next start. Names stay.
+// Readdress updates the replica's flags, from its next start, with the current addresses of all
+// replicas. It does nothing if the fleet uses names.
 func (r *Replica) Readdress() {
 	if r.fleet.named {
 		return
@@ -78,14 +79,14 @@ func (r *Replica) Readdress() {
 // DataPath returns the data path of the replica.
 func (r *Replica) DataPath() string { return filepath.Join(r.Dir, "data") }
 
-// Answer is an answer of an HTTP server.
+// Answer is an HTTP response whose body has been read.
 type Answer struct {
 	Status int
 	Header http.Header
 	Body   []byte
 }
 
-// ask sends a request. base is the URL of the server.
+// ask sends a request for path to the server at the URL base.
 func ask(ctx context.Context, client *http.Client, method, base, path string) (Answer, error) {
 	req, err := http.NewRequestWithContext(ctx, method, base+path, nil)
 	if err != nil {
@@ -100,7 +101,8 @@ func ask(ctx context.Context, client *http.Client, method, base, path string) (A
 	return Answer{Status: resp.StatusCode, Header: resp.Header, Body: body}, err
 }
 
-// succeed sends a request that must be answered 200, and decodes the answer into out unless that is nil.
+// succeed sends a request and returns an error unless the status is 200. It decodes the body into
+// out, unless out is nil.
 func (f *Fleet) succeed(ctx context.Context, method, base, path string, out any) error {
 	a, err := ask(ctx, f.client, method, base, path)
 	switch {
@@ -127,7 +129,8 @@ func (r *Replica) url() string {
 // TCP returns the address that nsqds connect to.
 func (r *Replica) TCP() string { return r.IP + ":" + replicaTCP }
 
-// Dial connects to the port for nsqds, through TLS if the replica has it, as a proxy beside an nsqd does.
+// Dial connects to the replica's TCP port. If the replica requires TLS it uses that, as a sidecar
+// proxy next to an nsqd would.
 func (r *Replica) Dial(ctx context.Context) (net.Conn, error) {
 	conn, err := r.fleet.Lab.Dial(ctx, "tcp", r.TCP())
 	if err != nil || !r.secured.Load() {
@@ -141,17 +144,17 @@ func (r *Replica) Dial(ctx context.Context) (net.Conn, error) {
 	return secured, nil
 }
 
-// Get sends a GET request, and returns the answer whatever its status.
+// Get sends a GET with a one-second timeout, and returns the response whatever its status.
 func (r *Replica) Get(ctx context.Context, path string) (Answer, error) {
 	return ask(ctx, r.fleet.client, http.MethodGet, r.url(), path)
 }
 
-// Ask sends a request, and returns the answer whatever its status. It blocks until ctx ends, for 20 s at most.
+// Ask is like Get, but takes any method and waits for up to 20 s.
 func (r *Replica) Ask(ctx context.Context, method, path string) (Answer, error) {
 	return ask(ctx, r.fleet.patient, method, r.url(), path)
 }
 
-// Stream returns the body of an endless answer. The caller closes it, or ends ctx.
+// Stream returns the body of a streaming response. The caller must close it or cancel ctx.
 func (r *Replica) Stream(ctx context.Context, path string, header http.Header) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url()+path, nil)
 	if err != nil {
@@ -169,20 +172,20 @@ func (r *Replica) Stream(ctx context.Context, path string, header http.Header) (
 	return resp.Body, nil
 }
 
-// Post sends a request that must be answered 200.
+// Post sends a POST and returns an error unless the status is 200.
 func (r *Replica) Post(ctx context.Context, path string) error {
 	return r.fleet.succeed(ctx, http.MethodPost, r.url(), path, nil)
 }
 
-// Ready returns nil if the replica is ready.
+// Ready checks that the replica is running and that /readyz returns 200.
 func (r *Replica) Ready(ctx context.Context) error {
 	if r.Process.HasExited() {
-		return fmt.Errorf("%s has ended: %s", r.Name(), r.Process.Tail(3))
+		return fmt.Errorf("%s has exited: %s", r.Name(), r.Process.Tail(3))
 	}
 	return r.fleet.succeed(ctx, http.MethodGet, r.url(), "/readyz", nil)
 }
 
-// Status is the part of /cluster/status that tests need.
+// Status is the subset of /cluster/status that tests read.
 type Status struct {
 	ID           string
 	Role         string
@@ -197,16 +200,16 @@ type Status struct {
 	Registry     struct {
 		Index       uint64
 		Fingerprint string
-		LogLevel    uint64 `json:"log_level"` // format of log entries in force, also in older releases
+		LogLevel    uint64 `json:"log_level"` // the active log format; older releases report it too
 	}
 	Members []struct {
 		Name, Role string
 		ID         string
-		LogLevel   uint64 `json:"log_level"` // that the member knows
+		LogLevel   uint64 `json:"log_level"` // the newest log format that the member supports
 	}
 }
 
-// Status asks for /cluster/status.
+// Status requests /cluster/status.
 func (r *Replica) Status(ctx context.Context) (Status, error) {
 	var s Status
 	err := r.fleet.succeed(ctx, http.MethodGet, r.url(), "/cluster/status", &s)
@@ -218,7 +221,7 @@ func (r *Replica) Create(ctx context.Context, topic string) error {
 	return r.Post(ctx, "/topic/create?topic="+url.QueryEscape(topic))
 }
 
-// ReadLinearizably returns nil if a linearizable read of an existing topic succeeds.
+// ReadLinearizably checks that a linearizable lookup of an existing topic succeeds.
 func (r *Replica) ReadLinearizably(ctx context.Context, topic string) error {
 	path := "/lookup?consistency=linearizable&topic=" + url.QueryEscape(topic)
 	return r.fleet.succeed(ctx, http.MethodGet, r.url(), path, nil)
@@ -231,7 +234,7 @@ func (r *Replica) Producers(ctx context.Context, topic string) (int, error) {
 	return len(rows.Producers), err
 }
 
-// Transfer makes another replica the leader.
+// Transfer asks the cluster to transfer leadership to another replica.
 func (r *Replica) Transfer(ctx context.Context, to *Replica) error {
 	return r.Post(ctx, "/cluster/transfer?name="+url.QueryEscape(to.Name()))
 }

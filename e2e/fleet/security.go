@@ -25,8 +25,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// secureFlags demand TLS and a token from clients, and TLS from other replicas. The files are in the replica's
-// directory.
+// secureFlags require TLS and a token from clients, and mutual TLS from other replicas. The files
+// are in the replica's working directory.
 var secureFlags = []string{
 	"-tls-cert", "server.pem", "-tls-key", "server-key.pem", "-tls-root-ca-file", "ca.pem",
 	"-tls-required", "-auth-file", "auth.toml",
@@ -34,27 +34,29 @@ var secureFlags = []string{
 	"-cluster-tls-key", "peer-key.pem",
 }
 
-// Papers describe the certificates of the replicas, and what the replicas accept. There are two CAs, 0 and 1.
-type Papers struct {
-	Signer  int      // the CA that signs certificates
-	Trusted []int    // CAs that the replicas trust
-	Tokens  []string // of clients
-	Expired string   // name of the replica whose certificate for other replicas has expired; "" for none
+// Credentials describes which certificates the replicas present, and which CAs and tokens they
+// accept. There are two CAs, numbered 0 and 1.
+type Credentials struct {
+	Signer  int      // the CA that signs the certificates
+	Trusted []int    // the CAs that the replicas trust
+	Tokens  []string // the client tokens that the replicas accept
+	Expired string   // the replica whose peer certificate has expired, if any
 }
 
-// Security has the secrets of a fleet whose replicas demand TLS and a token. Its clients always trust both CAs, because
-// programs of NSQ read their CAs only when they start. Its methods may be called from any goroutine.
+// Security holds the secrets of a fleet whose replicas require TLS and a token. Clients always
+// trust both CAs, because NSQ's programs read their CAs only at startup. It is safe for concurrent
+// use.
 type Security struct {
 	fleet *Fleet
-	dir   string // files of clients
+	dir   string // holds the clients' files
 	cas   [2]authority
-	roots *x509.CertPool // that clients trust
+	roots *x509.CertPool // the CAs that clients trust
 
-	mu     sync.Mutex // held while a replica gets its files and starts
-	papers Papers
-	token  string // that clients send
-	former string // the previous token of the clients
-	shown  map[*Replica]certificates
+	mu          sync.Mutex // held while a replica's files are written and it starts
+	credentials Credentials
+	token       string // the token that clients send
+	former      string // the token that they sent before
+	issued      map[*Replica]certificates
 }
 
 type authority struct {
@@ -62,17 +64,17 @@ type authority struct {
 	pem []byte
 }
 
-// certificates are the newest ones of a replica.
+// certificates are the ones most recently issued to a replica.
 type certificates struct{ server, peer certs.Pair }
 
-// Secure makes the replicas demand TLS and tokens, and makes all clients use both. Call it before the first replica
-// starts.
+// Secure makes the replicas require TLS and tokens, and all clients use them. Call it before the
+// first replica starts.
 func (f *Fleet) Secure() error {
 	s := &Security{
-		fleet: f,
-		dir:   filepath.Join(filepath.Dir(f.Replicas[0].Dir), "clients"),
-		roots: x509.NewCertPool(),
-		shown: map[*Replica]certificates{},
+		fleet:  f,
+		dir:    filepath.Join(filepath.Dir(f.Replicas[0].Dir), "clients"),
+		roots:  x509.NewCertPool(),
+		issued: map[*Replica]certificates{},
 	}
 	if err := os.MkdirAll(s.dir, 0o755); err != nil {
 		return err
@@ -92,15 +94,15 @@ func (f *Fleet) Secure() error {
 		t.TLSClientConfig = &tls.Config{RootCAs: s.roots}
 		client.Transport = authorizer{t, s}
 	}
-	s.papers = Papers{Trusted: []int{0}, Tokens: []string{NewToken()}}
+	s.credentials = Credentials{Trusted: []int{0}, Tokens: []string{NewToken()}}
 	f.Security = s
-	return errors.Join(os.WriteFile(s.caFile(), both, 0o644), s.Use(s.papers.Tokens[0]))
+	return errors.Join(os.WriteFile(s.caFile(), both, 0o644), s.Use(s.credentials.Tokens[0]))
 }
 
 func (s *Security) caFile() string    { return filepath.Join(s.dir, "ca.pem") }
 func (s *Security) tokenFile() string { return filepath.Join(s.dir, "token") }
 
-// NewToken returns a token, and adds it to the secrets that no log may contain.
+// NewToken returns a random token, and registers it with logscan as a secret.
 func NewToken() string {
 	token := "rl_" + strings.ToLower(rand.Text())
 	logscan.Keep(token)
@@ -110,15 +112,15 @@ func NewToken() string {
 // sharedKey matches the keys in a replica's keys.json.
 var sharedKey = regexp.MustCompile(`"([A-Za-z0-9+/]{43}=)"`)
 
-// KeepKeys adds the present keys of the replica to the secrets that no log may contain.
+// KeepKeys registers the replica's current shared keys with logscan as secrets.
 func (r *Replica) KeepKeys() {
-	text, _ := os.ReadFile(filepath.Join(r.DataPath(), "keys.json")) // a new replica has none
+	text, _ := os.ReadFile(filepath.Join(r.DataPath(), "keys.json")) // a new replica has no keys yet
 	for _, key := range sharedKey.FindAllSubmatch(text, -1) {
 		logscan.Keep(string(key[1]))
 	}
 }
 
-// Use makes all clients send another token.
+// Use makes all clients send token from now on.
 func (s *Security) Use(token string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,7 +128,7 @@ func (s *Security) Use(token string) error {
 	return replaceFile(s.tokenFile(), []byte(token+"\n"))
 }
 
-// authorizer adds the current token to requests without one.
+// authorizer adds the current token to HTTPS requests that have none.
 type authorizer struct {
 	*http.Transport
 	security *Security
@@ -144,14 +146,15 @@ func (a authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return a.Transport.RoundTrip(r)
 }
 
-// equip writes all files of a replica, with new certificates for its present addresses. The caller holds mu.
-func (s *Security) equip(r *Replica) error {
-	signer, issued := s.cas[s.papers.Signer], time.Now()
+// writeFiles writes all of a replica's security files, with new certificates for its current
+// addresses. The caller must hold mu.
+func (s *Security) writeFiles(r *Replica) error {
+	signer, issued := s.cas[s.credentials.Signer], time.Now()
 	server, err := signer.Issue(certs.Leaf{Name: r.Name(), Hosts: []string{r.Name(), r.IP, r.PeerIP()}}, issued)
 	if err != nil {
 		return err
 	}
-	if s.papers.Expired == r.Name() {
+	if s.credentials.Expired == r.Name() {
 		issued = issued.Add(-2 * certs.LeafValidity)
 	}
 	peer, err := signer.Issue(certs.Leaf{Name: r.Name(), Hosts: []string{certs.RoleOf("raftlookupd")}}, issued)
@@ -159,17 +162,19 @@ func (s *Security) equip(r *Replica) error {
 		return err
 	}
 	var trusted, auth bytes.Buffer
-	for _, ca := range s.papers.Trusted {
+	for _, ca := range s.credentials.Trusted {
 		trusted.Write(s.cas[ca].pem)
 	}
-	for i, token := range s.papers.Tokens {
+	for i, token := range s.credentials.Tokens {
 		fmt.Fprintf(&auth,
-			"[[entry]]\nname = \"client %d\"\ntoken_sha256 = \"%x\"\nmay = [\"read\", \"write\", \"admin\", \"debug\"]\n", i, sha256.Sum256([]byte(token)))
+			"[[entry]]\nname = \"client %d\"\ntoken_sha256 = \"%x\"\n"+
+				"may = [\"read\", \"write\", \"admin\", \"debug\"]\n",
+			i, sha256.Sum256([]byte(token)))
 	}
 	fmt.Fprintf(&auth, "[[entry]]\nname = \"programs of NSQ\"\nnetwork = %q\nmay = [\"read\"]\n", netlab.Network)
 	logscan.Keep(string(server.Key))
 	logscan.Keep(string(peer.Key))
-	s.shown[r] = certificates{server, peer}
+	s.issued[r] = certificates{server, peer}
 	return errors.Join(
 		replaceFile(filepath.Join(r.Dir, "ca.pem"), trusted.Bytes()),
 		replaceFile(filepath.Join(r.Dir, "server-key.pem"), server.Key),
@@ -186,79 +191,81 @@ func replaceFile(path string, text []byte) error {
 	return os.Rename(path+".new", path)
 }
 
-// Papers returns the current papers.
-func (s *Security) Papers() Papers {
+// Credentials returns the current credentials.
+func (s *Security) Credentials() Credentials {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.papers
+	return s.credentials
 }
 
-// Reissue changes the papers, and writes the files of all replicas again.
-func (s *Security) Reissue(change func(*Papers)) error {
+// Reissue applies change to the credentials and rewrites the files of all replicas.
+func (s *Security) Reissue(change func(*Credentials)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	change(&s.papers)
+	change(&s.credentials)
 	var errs []error
-	for r := range s.shown {
-		errs = append(errs, s.equip(r))
+	for r := range s.issued {
+		errs = append(errs, s.writeFiles(r))
 	}
 	return errors.Join(errs...)
 }
 
-// SecretFiles returns the names of the files that each replica has in its directory.
+// SecretFiles returns the names of the security files in each replica's directory.
 func SecretFiles() []string {
 	return slices.DeleteFunc(slices.Clone(secureFlags), func(s string) bool { return filepath.Ext(s) == "" })
 }
 
-// Spoil replaces one of SecretFiles of a replica by invalid text, until the next Reissue or start.
-func (s *Security) Spoil(r *Replica, file string) error {
+// Corrupt overwrites one of a replica's SecretFiles with invalid content, until the next Reissue or
+// start.
+func (s *Security) Corrupt(r *Replica, file string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return replaceFile(filepath.Join(r.Dir, file), []byte("[broken\n"))
 }
 
-// HangUp makes all replicas read their files again (SIGHUP). It leaves out replicas that do not answer, because SIGHUP
-// may end a process that has just begun.
-func (s *Security) HangUp(ctx context.Context) {
+// Reload sends SIGHUP to make the replicas reread their files. It skips replicas that do not
+// respond, because SIGHUP can kill a process that is still starting.
+func (s *Security) Reload(ctx context.Context) {
 	for _, r := range s.equipped() {
 		p := r.Process
 		if _, err := r.Get(ctx, "/ping"); err == nil {
-			_ = p.Signal(syscall.SIGHUP) // fails only if it has ended
+			_ = p.Signal(syscall.SIGHUP) // fails only if the process has exited
 		}
 	}
 }
 
-// equipped returns all replicas that have ever been started.
+// equipped returns every replica that has been started with security files.
 func (s *Security) equipped() []*Replica {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var all []*Replica
-	for r := range s.shown {
+	for r := range s.issued {
 		all = append(all, r)
 	}
 	return all
 }
 
-// InForce returns nil if every running replica uses the current papers. The others read them when they start.
+// InForce checks that every running replica uses the current credentials. The others will read them
+// when they start.
 func (s *Security) InForce(ctx context.Context) error {
-	papers := s.Papers()
+	credentials := s.Credentials()
 	for _, r := range s.equipped() {
 		if r.Process.HasExited() || !r.secured.Load() {
 			continue
 		}
 		s.mu.Lock()
-		given, former := s.shown[r], s.former
+		given, former := s.issued[r], s.former
 		s.mu.Unlock()
-		if err := errors.Join(s.shows(ctx, r, replicaHTTP, given, given.server),
-			s.shows(ctx, r, clusterPort, given, given.peer)); err != nil {
+		if err := errors.Join(s.presents(ctx, r, replicaHTTP, given, given.server),
+			s.presents(ctx, r, clusterPort, given, given.peer)); err != nil {
 			return err
 		}
-		for _, token := range papers.Tokens {
+		for _, token := range credentials.Tokens {
 			if err := s.accepts(ctx, r, token, true); err != nil {
 				return err
 			}
 		}
-		if former != "" && !slices.Contains(papers.Tokens, former) {
+		if former != "" && !slices.Contains(credentials.Tokens, former) {
 			if err := s.accepts(ctx, r, former, false); err != nil {
 				return err
 			}
@@ -267,8 +274,8 @@ func (s *Security) InForce(ctx context.Context) error {
 	return nil
 }
 
-// shows returns nil if a port of a replica presents a certificate.
-func (s *Security) shows(ctx context.Context, r *Replica, port string, given certificates, want certs.Pair) error {
+// presents checks that a replica's port presents the wanted certificate.
+func (s *Security) presents(ctx context.Context, r *Replica, port string, given certificates, want certs.Pair) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	own, err := tls.X509KeyPair(given.peer.Cert, given.peer.Key)
@@ -280,18 +287,18 @@ func (s *Security) shows(ctx context.Context, r *Replica, port string, given cer
 		return err
 	}
 	defer raw.Close()
-	// compared below
+	// Verification is skipped because the certificate is compared directly below.
 	conn := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{own}})
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return fmt.Errorf("port %s of %s: %w", port, r.Name(), err)
 	}
 	if block, _ := pem.Decode(want.Cert); !bytes.Equal(block.Bytes, conn.ConnectionState().PeerCertificates[0].Raw) {
-		return fmt.Errorf("port %s of %s shows an old certificate", port, r.Name())
+		return fmt.Errorf("port %s of %s presents an old certificate", port, r.Name())
 	}
 	return nil
 }
 
-// accepts returns nil if a replica accepts a token, or refuses it, as wanted.
+// accepts checks that a replica accepts token if want is true, and rejects it otherwise.
 func (s *Security) accepts(ctx context.Context, r *Replica, token string, want bool) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url()+"/topics", nil)
 	if err != nil {
@@ -304,12 +311,12 @@ func (s *Security) accepts(ctx context.Context, r *Replica, token string, want b
 	}
 	defer resp.Body.Close()
 	if is := resp.StatusCode != http.StatusUnauthorized; is != want {
-		return fmt.Errorf("%s accepts a token: %v, and should: %v", r.Name(), is, want)
+		return fmt.Errorf("%s accepts a token: %v, want %v", r.Name(), is, want)
 	}
 	return nil
 }
 
-// trusting returns the command line for a program of NSQ that trusts the replicas' certificates.
+// trusting wraps the command line of an NSQ program so that it trusts the replicas' CAs.
 func (f *Fleet) trusting(program string, args []string) (string, []string) {
 	if f.Security == nil {
 		return program, args

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// StartStock starts n real nsqlookupds, which do not know each other.
+// StartStock starts a fleet of n independent nsqlookupds instead of replicas.
 func StartStock(ctx context.Context, lab *netlab.Lab, programs Programs, n int) (*Fleet, error) {
 	f := &Fleet{Lab: lab, programs: programs, client: lab.Client(requestTimeout), patient: lab.Client(nsqdTimeout)}
 	for i := range n {
@@ -21,7 +21,7 @@ func StartStock(ctx context.Context, lab *netlab.Lab, programs Programs, n int) 
 		}
 		f.Replicas = append(f.Replicas, r)
 	}
-	_, err := Until(ctx, formPatience, func() error {
+	_, err := Until(ctx, formTimeout, func() error {
 		for _, r := range f.Replicas {
 			if err := f.succeed(ctx, http.MethodGet, r.url(), "/topics", nil); err != nil {
 				return err
@@ -32,7 +32,7 @@ func StartStock(ctx context.Context, lab *netlab.Lab, programs Programs, n int) 
 	return f, err
 }
 
-// Stock makes a real nsqlookupd, which is not started and not part of the fleet.
+// Stock prepares a real nsqlookupd, without starting it or adding it to the fleet.
 func (f *Fleet) Stock(name string) (*Replica, error) {
 	node, err := f.Lab.Add(name)
 	if err != nil {

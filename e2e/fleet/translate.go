@@ -7,7 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// UseNames starts a name server, and makes the replicas announce and join names from their next start on.
+// UseNames starts a DNS server, and makes the replicas advertise and join by name from their next
+// start.
 func (f *Fleet) UseNames() (*netlab.NameServer, error) {
 	var names []string
 	for _, r := range f.Replicas {
@@ -20,8 +21,8 @@ func (f *Fleet) UseNames() (*netlab.NameServer, error) {
 	return f.Lab.ServeNames()
 }
 
-// Translate puts each replica behind a 1:1 NAT, before the first start. The replicas join each
-// other by hostnames, which lead to the outer addresses, and are given no other address.
+// Translate puts each replica behind a 1:1 NAT. Call it before the first start. The replicas are
+// given only each other's hostnames, which resolve to the outer addresses.
 func (f *Fleet) Translate() error {
 	outer, err := f.Lab.Translate(Nodes(f.Replicas...)...)
 	hosts, names := "127.0.0.1 localhost\n", make([]string, 0, len(f.Replicas))

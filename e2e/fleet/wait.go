@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Interval is the time between two checks of a condition.
+// Interval is the polling interval of Until and of a Watcher.
 const Interval = 20 * time.Millisecond
 
-// Hold waits for d, or until ctx ends.
+// Hold waits for d. It returns ctx's error if ctx is done first.
 func Hold(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -21,8 +21,8 @@ func Hold(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Until calls check each Interval until it returns nil, and returns how long that took. If it takes longer than within,
-// Until returns the last error of check.
+// Until polls check until it returns nil, and returns how long that took. After the timeout within,
+// it also returns check's last error.
 func Until(ctx context.Context, within time.Duration, check func() error) (time.Duration, error) {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, within)

@@ -11,41 +11,41 @@ import (
 	"time"
 )
 
-// nodesEvery is the number of requests for /lookup per request for /nodes, which costs more.
+// nodesEvery is the number of /lookup requests per /nodes request, which is more expensive.
 const nodesEvery = 5
 
-// Watcher asks every replica for /lookup of the common topic each Interval, and less often for /nodes, which has the
-// topics of each nsqd. It records when an nsqd is missing that should be listed. Only answers of 200 and 404 count,
-// because consumers ask the next replica after any other.
+// Watcher polls every replica for /lookup of the common topic, and less often for /nodes, which
+// lists each nsqd's own topic too. It records every period in which an expected nsqd is missing.
+// Only 200 and 404 responses count, because after any other a consumer tries the next replica.
 type Watcher struct {
 	fleet *Fleet
 	start time.Time
 	stop  func()
 
 	mu       sync.Mutex
-	since    map[*Nsqd]time.Time // when the nsqd had to be listed
-	ended    map[*Nsqd]time.Time // when the nsqd no longer had to be listed
-	seen     map[*Nsqd]time.Time // when a replica last listed the nsqd
+	since    map[*Nsqd]time.Time // when each nsqd became expected
+	ended    map[*Nsqd]time.Time // when it stopped being expected
+	seen     map[*Nsqd]time.Time // when a replica last listed it
 	gaps     map[place]*gap
 	absences []Absence
-	polls    int // answers of 200 and 404
+	polls    int // responses that counted
 }
 
-// place identifies a listing in which an nsqd may be missing: /lookup or /nodes of a replica.
+// place is one nsqd's entry in one listing, /lookup or /nodes, of one replica.
 type place struct {
 	nsqd    *Nsqd
 	replica *Replica
 	listing string
 }
 
-// gap is an absence that has not ended.
+// gap is an absence that is still going on.
 type gap struct{ first, last time.Time }
 
-// Absence is a period in which a replica did not list an nsqd that it should have listed.
+// Absence is a period in which a replica did not list an expected nsqd.
 type Absence struct {
 	Nsqd, Replica, Listing string
-	After                  time.Duration // time since the watcher started
-	Length                 time.Duration // from the first answer without the nsqd to the first answer with it
+	After                  time.Duration // start, relative to the watcher's start
+	Length                 time.Duration // from the first response without the nsqd to the first with it
 }
 
 func (a Absence) String() string {
@@ -53,7 +53,7 @@ func (a Absence) String() string {
 		a.Nsqd, a.Listing, a.Replica, a.Length.Seconds(), a.After.Seconds())
 }
 
-// Watch starts a watcher, which expects no nsqds yet.
+// Watch starts a watcher that does not expect any nsqds yet.
 func (f *Fleet) Watch(ctx context.Context) *Watcher {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &Watcher{
@@ -72,10 +72,10 @@ func (f *Fleet) Watch(ctx context.Context) *Watcher {
 	return w
 }
 
-// Expect waits until the nsqds are listed everywhere. From then on, an absence of any of them is recorded.
+// Expect waits until the nsqds are listed everywhere, and records their absences from then on.
 func (w *Watcher) Expect(ctx context.Context, nsqds ...*Nsqd) error {
 	for _, n := range nsqds {
-		if _, err := Until(ctx, formPatience, func() error { return w.fleet.listedEverywhere(ctx, n) }); err != nil {
+		if _, err := Until(ctx, formTimeout, func() error { return w.fleet.listedEverywhere(ctx, n) }); err != nil {
 			return err
 		}
 		w.mu.Lock()
@@ -85,7 +85,7 @@ func (w *Watcher) Expect(ctx context.Context, nsqds ...*Nsqd) error {
 	return nil
 }
 
-// Release ends the expectation that an nsqd is listed.
+// Release stops expecting an nsqd to be listed.
 func (w *Watcher) Release(n *Nsqd) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -115,7 +115,7 @@ func (w *Watcher) follow(ctx context.Context, r *Replica) {
 	}
 }
 
-// look sends one request, and records the answer.
+// look sends one request and records the response.
 func (w *Watcher) look(ctx context.Context, r *Replica, listing, path string) {
 	asked := time.Now()
 	a, err := r.Get(ctx, path)
@@ -129,7 +129,7 @@ func (w *Watcher) look(ctx context.Context, r *Replica, listing, path string) {
 	w.note(r, listing, rows, asked, time.Now())
 }
 
-// listed is the body of /lookup and of /nodes.
+// listed is the body of /lookup or /nodes.
 type listed struct {
 	Producers []struct {
 		BroadcastAddress string   `json:"broadcast_address"`
@@ -138,7 +138,7 @@ type listed struct {
 	} `json:"producers"`
 }
 
-// has reports whether the nsqd is listed, in /nodes with all its topics.
+// has reports whether the nsqd is listed. In /nodes it must have both of its topics.
 func (l listed) has(n *Nsqd, listing string) bool {
 	for _, p := range l.Producers {
 		if fmt.Sprintf("%s:%d", p.BroadcastAddress, p.TCPPort) == n.Key() {
@@ -148,7 +148,7 @@ func (l listed) has(n *Nsqd, listing string) bool {
 	return false
 }
 
-// note records an answer. asked is the time of the request, and now that of the answer.
+// note records a response that was requested at asked and received at now.
 func (w *Watcher) note(r *Replica, listing string, rows listed, asked, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -185,11 +185,11 @@ func (w *Watcher) close(at place, end time.Time) {
 	})
 }
 
-// Sightings has the results of a Watcher.
+// Sightings holds the results of a Watcher.
 type Sightings struct {
 	Start    time.Time
 	Absences []Absence // longest first
-	Polls    int       // answers that count
+	Polls    int       // number of 200 and 404 responses
 }
 
 // Longest returns the length of the longest absence.
@@ -209,7 +209,8 @@ func (s Sightings) Missing() int {
 	return len(names)
 }
 
-// Stop ends the watcher and returns its results. An absence that has not ended counts up to its last answer.
+// Stop stops the watcher and returns its results. An ongoing absence is counted up to its last
+// response.
 func (w *Watcher) Stop() Sightings {
 	w.stop()
 	w.mu.Lock()
@@ -221,7 +222,7 @@ func (w *Watcher) Stop() Sightings {
 	return Sightings{Start: w.start, Absences: w.absences, Polls: w.polls}
 }
 
-// listedEverywhere returns nil if every replica lists the nsqd with its topics.
+// listedEverywhere checks that every replica lists the nsqd with its topics.
 func (f *Fleet) listedEverywhere(ctx context.Context, n *Nsqd) error {
 	for _, r := range f.Replicas {
 		for _, path := range []string{"/lookup?topic=" + Common, "/nodes"} {

@@ -8,21 +8,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestWatcherNotes gives a watcher a fixed list of answers.
+// TestWatcherNotes feeds a watcher fixed responses and checks the absences that it reports.
 func TestWatcherNotes(t *testing.T) {
 	const with = `{"producers":[{"broadcast_address":"10.99.0.4","tcp_port":4150,"topics":["events","of-n1"]}]}`
 	const without = `{"producers":[]}`
 	const partly = `{"producers":[{"broadcast_address":"10.99.0.4","tcp_port":4150,"topics":["events"]}]}`
 	type answer struct {
-		at      int // second of the request and the answer
+		at      int // time of the request and response, in seconds
 		listing string
 		body    string
 	}
 	for _, c := range []struct {
 		name     string
-		release  int // second, 0 never
+		release  int // in seconds; 0 for never
 		answers  []answer
-		absences []int // seconds, the longest first
+		absences []int // lengths in seconds, longest first
 	}{
 		{"always there", 0, []answer{{10, "/lookup", with}, {11, "/nodes", with}}, nil},
 		{"missing before it is expected", 0, []answer{{1, "/lookup", without}, {10, "/lookup", with}}, nil},

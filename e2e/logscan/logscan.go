@@ -1,5 +1,6 @@
-// Package logscan finds what no log of a replica may contain: panics, data races and secrets. Tests register the
-// secrets that they make. The log of each replica that ends is searched for all of them.
+// Package logscan searches replica logs for what they must never contain: panics, data races and
+// secrets. Tests register the secrets that they create, and every replica's log is searched for all
+// of them.
 package logscan
 
 import (
@@ -13,11 +14,11 @@ import (
 
 var (
 	failure = regexp.MustCompile(`panic: |fatal error: |WARNING: DATA RACE`)
-	// secret also finds tokens of lookupctl and private keys that no test has registered.
+	// secret matches lookupctl tokens and private keys even if no test has registered them.
 	secret = regexp.MustCompile(`PRIVATE KEY-----|\brl_[a-z2-7]{26}`)
 )
 
-// shortest is the length from which on a text counts as a secret, because a log may contain short words.
+// shortest is the minimum length of a secret. Shorter strings may occur in a log by chance.
 const shortest = 16
 
 var secrets struct {
@@ -25,8 +26,8 @@ var secrets struct {
 	all []string
 }
 
-// Keep registers secrets of this run: each line of the text, such as a token, a gossip key or the file of a private
-// key. Later scans look for them as they are, in hexadecimal digits, in base64, and escaped as in a URL.
+// Keep registers each line of text, such as a token, a gossip key or a private key file, as a
+// secret. Find then looks for it verbatim, in hex, in base64 and URL-escaped.
 func Keep(text string) {
 	secrets.Lock()
 	defer secrets.Unlock()
@@ -43,20 +44,23 @@ func Keep(text string) {
 	}
 }
 
-// IsFailure reports whether a line that Find has returned is a panic or a data race, not a secret.
+// IsFailure reports whether a line returned by Find shows a panic or a data race rather than a
+// secret.
 func IsFailure(line string) bool { return failure.MatchString(line) }
 
-// Find returns the lines of a log that it must not contain.
+// Find returns the forbidden lines in log.
 func Find(log string) (found []string) {
 	secrets.Lock()
 	defer secrets.Unlock()
-	var present []string // most logs have none, and their lines need not be searched one by one
+	// Find the secrets that occur at all first. Usually there are none, which saves checking each
+	// line.
+	var present []string
 	for _, secret := range secrets.all {
 		if strings.Contains(log, secret) {
 			present = append(present, secret)
 		}
 	}
-	for line := range strings.Lines(log) { // of any length, unlike those of a bufio.Scanner
+	for line := range strings.Lines(log) { // unlike bufio.Scanner, handles lines of any length
 		is := IsFailure(line) || secret.MatchString(line)
 		for _, secret := range present {
 			is = is || strings.Contains(line, secret)

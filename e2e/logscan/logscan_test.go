@@ -14,7 +14,7 @@ func TestFind(t *testing.T) {
 		"WARNING: DATA RACE": true,
 		"GET /topics?access_token=a%2Btoken%2Fof-20-signs": true,
 		"token=a+token/of-20-signs":                        true,
-		"key 308187020100301306072a8648ce3d020106":         true, // of the key file, in hexadecimal digits
+		"key 308187020100301306072a8648ce3d020106":         true, // the key, in hex
 		"MIGHAgEAMBMGByqGSM49AgEG":                         true,
 		"created rl_abcdefghijklmnopqrstuvwxyz":            true,
 		"-----BEGIN PRIVATE KEY-----":                      true,

@@ -5,14 +5,14 @@ import (
 	"fmt"
 )
 
-// peers is a second network on the bridge. A node has an address there after Move. Node.IP stays the same, and clients
-// reach a server by it wherever the node moves.
+// peers is the prefix of a second network on the bridge, in which Move assigns addresses. Node.IP
+// never changes, so clients can use it wherever the node moves.
 const peers = "10.98"
 
-// Network contains all addresses of every lab.
+// Network is the CIDR block that contains every lab address.
 const Network = "10.98.0.0/15"
 
-// NewAddress returns an address that no node has had.
+// NewAddress returns an address that no node has used yet.
 func (l *Lab) NewAddress() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -20,7 +20,7 @@ func (l *Lab) NewAddress() string {
 	return fmt.Sprintf("%s.%d.%d", peers, l.moves/250, 1+l.moves%250)
 }
 
-// PeerIP returns the address of the node for other nodes.
+// PeerIP returns the address at which other nodes should reach n.
 func (n *Node) PeerIP() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -30,7 +30,7 @@ func (n *Node) PeerIP() string {
 	return n.IP
 }
 
-// Move gives the node another address in place of its last one. Connections of the old address hang from then on.
+// Move replaces the node's peer address. Connections to the old address hang from then on.
 func (n *Node) Move(address string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -44,5 +44,5 @@ func (n *Node) Move(address string) error {
 		ip("-n", n.namespace, "route", "replace", peers+".0.0/16", "dev", "eth0", "src", address))...)
 }
 
-// mac returns the hardware address of the node's interface, which stays when the node moves.
+// mac returns the hardware address for a node, which does not change when the node moves.
 func mac(number int) string { return fmt.Sprintf("02:00:00:00:00:%02x", number) }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// answers reports whether a node gets an answer from an address.
+// answers reports whether a request from the node to address gets a response.
 func answers(t *testing.T, from *Node, address string) bool {
 	t.Helper()
 	p := start(t, from, "asker", askFor+"=http://"+address+":82/")
@@ -29,7 +29,8 @@ func TestMove(t *testing.T) {
 		if err := b.Move(step.here); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, func() error { // a caches for a while that the address did not exist
+		// Retry, because a has cached that the address did not resolve.
+		eventually(t, func() error {
 			if b.PeerIP() != step.here || !answers(t, a, step.here) || !answers(t, a, b.IP) {
 				return fmt.Errorf("no answer from %s or %s", step.here, b.IP)
 			}

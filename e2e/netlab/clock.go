@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// SetUptime puts programs that start later into a time namespace, where their monotonic clocks differ from the
-// machine's by ahead.
+// SetUptime runs programs started from now on in a time namespace whose monotonic clocks are ahead
+// of the host's by the given amount.
 func (n *Node) SetUptime(ahead time.Duration) { n.ahead = ahead }
 
-// withUptime returns the command line that runs a program with the node's monotonic clocks.
+// withUptime wraps a command line so that it runs with the node's monotonic clocks.
 func (n *Node) withUptime(program string, args []string) (string, []string) {
 	if n.ahead == 0 {
 		return program, args

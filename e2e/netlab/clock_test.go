@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// clocks returns the wall clock of the node's server, and the uptime that a new program reads.
+// clocks returns the wall clock of the node's server, and the uptime as a new program sees it.
 func clocks(t *testing.T, l *Lab, n *Node) (wall time.Time, up time.Duration) {
 	t.Helper()
 	client := l.Client(time.Second)

@@ -7,22 +7,22 @@ import (
 	"slices"
 )
 
-// Link is the traffic from one node to another, or a part of it.
+// Link selects all or part of the traffic from one node to another.
 type Link struct {
 	From, To *Node
 	Protocol string // tcp or udp; all if empty
-	Port     int    // destination; all if 0
-	Percent  int    // share of the packets that are lost at random; all if 0
-	MTU      int    // only packets longer than this are lost; all if 0
+	Port     int    // destination port; all if 0
+	Percent  int    // share of packets to drop at random; all if 0
+	MTU      int    // drop only packets longer than this; all if 0
 }
 
-// Links are cut and healed together.
+// Links is a set of links that are cut and healed together.
 type Links []Link
 
 // OneWay returns the traffic from a to b.
 func OneWay(a, b *Node) Links { return Links{{From: a, To: b}} }
 
-// Between returns the traffic of two nodes in both directions.
+// Between returns the traffic between two nodes in both directions.
 func Between(a, b *Node) Links { return Links{{From: a, To: b}, {From: b, To: a}} }
 
 // Around returns the traffic between a node and each of the others.
@@ -45,16 +45,18 @@ func Among(nodes ...*Node) Links {
 	return links
 }
 
-// Only returns the part of the links that goes to one port. Port 0 means all ports, and "" all protocols.
+// Only narrows the links to one protocol and destination port. "" means all protocols, and 0 all
+// ports.
 func (links Links) Only(protocol string, port int) Links {
 	part := slices.Clone(links)
 	for i := range part {
-		part[i].Protocol, part[i].Port = protocol, port
+		part[i].Protocol = protocol
+		part[i].Port = port
 	}
 	return part
 }
 
-// Losing returns the links with a share of their packets lost at random.
+// Losing narrows the links to a random share of their packets.
 func (links Links) Losing(percent int) Links {
 	part := slices.Clone(links)
 	for i := range part {
@@ -63,8 +65,8 @@ func (links Links) Losing(percent int) Links {
 	return part
 }
 
-// Above returns the part of the links that is in packets longer than mtu bytes. Cutting it makes an MTU
-// black hole.
+// Above narrows the links to packets longer than mtu bytes. Cutting the result creates an MTU black
+// hole.
 func (links Links) Above(mtu int) Links {
 	part := slices.Clone(links)
 	for i := range part {
@@ -73,8 +75,8 @@ func (links Links) Above(mtu int) Links {
 	return part
 }
 
-// Cut silently drops the packets of the links until heal is called. Cuts may overlap: a link works again once every cut
-// of it is healed.
+// Cut silently drops the links' packets until heal is called. Cuts may overlap: a link works again
+// once every cut that includes it has been healed.
 func (l *Lab) Cut(links Links) (heal func() error, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,8 +92,8 @@ func (l *Lab) Cut(links Links) (heal func() error, err error) {
 	return heal, l.refilter(links)
 }
 
-// refilter writes the filter of each receiver of the links. Packets are dropped where they arrive, because a filter at
-// the sender would return an error to it.
+// refilter rewrites the packet filter of each link's receiver. Packets are dropped on arrival,
+// because a filter at the sender would return an error to the sending program.
 func (l *Lab) refilter(links Links) error {
 	done := map[*Node]bool{}
 	var errs []error
@@ -104,7 +106,7 @@ func (l *Lab) refilter(links Links) error {
 	return errors.Join(errs...)
 }
 
-// rules returns the whole filter of a node. nft replaces the old one by it in one step.
+// rules returns a node's complete filter, as a script that nft applies atomically.
 func (l *Lab) rules(n *Node) []byte {
 	var rules bytes.Buffer
 	rules.WriteString("table inet lab {}\ndelete table inet lab\n")

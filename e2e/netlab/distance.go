@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// Distance makes each packet from and to the node arrive later by oneWay. Call it before the node has programs. The
-// round trip between two such nodes takes four times oneWay.
+// Distance delays every packet to and from the node by oneWay, so a round trip between two such
+// nodes takes four times that. Call it before starting programs on the node.
 func (l *Lab) Distance(n *Node, oneWay time.Duration) error {
 	port := "port" + strings.TrimPrefix(n.IP, subnet)
-	if err := ip("-n", n.namespace, "link", "delete", "eth0"); err != nil { // and with it its other end
+	// Deleting one end of a veth pair deletes the other too.
+	if err := ip("-n", n.namespace, "link", "delete", "eth0"); err != nil {
 		return err
 	}
 	near, err1 := tap(n.namespace, "eth0")
@@ -19,23 +20,23 @@ func (l *Lab) Distance(n *Node, oneWay time.Duration) error {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	n.taps = []*os.File{near, far} // from here on Close ends the relays
+	n.taps = []*os.File{near, far} // Close stops the relays by closing these
 	go relay(near, far, oneWay)
 	go relay(far, near, oneWay)
 	return errors.Join(ip("-n", n.namespace, "link", "set", "eth0", "address", n.mac), n.connect(l.hub, port))
 }
 
-// frame is an Ethernet frame on its way.
+// frame is an Ethernet frame in flight.
 type frame struct {
 	data []byte
 	due  time.Time
 }
 
-// relay delivers frames after a delay, until one of the interfaces is closed.
+// relay forwards frames after a delay, until one of the interfaces is closed.
 func relay(from, to *os.File, after time.Duration) {
 	const (
 		largest = 2048 // more than the MTU of 1500
-		most    = 4096 // further frames are lost, as in a router
+		most    = 4096 // frames beyond this are dropped, as in a router
 	)
 	frames := make(chan frame, most)
 	defer close(frames)

@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tap makes an interface in a namespace. Its frames are read from and written to the file. It ends with the file.
+// tap creates a TAP interface in a namespace. Its frames are read and written through the file, and
+// closing the file removes it.
 func tap(namespace, name string) (*os.File, error) {
 	request, err := unix.NewIfreq(name)
 	if err != nil {
@@ -25,7 +26,7 @@ func tap(namespace, name string) (*os.File, error) {
 		if fd >= 0 {
 			_ = unix.Close(fd)
 		}
-		return nil, fmt.Errorf("make the interface %s: %w", name, err)
+		return nil, fmt.Errorf("create interface %s: %w", name, err)
 	}
 	return os.NewFile(uintptr(fd), name), nil
 }

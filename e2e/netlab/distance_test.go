@@ -27,7 +27,7 @@ func TestDistance(t *testing.T) {
 			if !answers(t, far[0], n.IP) {
 				return errors.New("no answer in time")
 			}
-			took, roundTrips := time.Since(begin), 2 // for the connection and the request
+			took, roundTrips := time.Since(begin), 2 // one to connect, one for the request
 			if want := time.Duration(roundTrips) * 4 * oneWay; n != far[0] && took < want {
 				t.Errorf("an answer takes %v, want %v", took, want)
 			}

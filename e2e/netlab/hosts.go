@@ -1,15 +1,16 @@
 package netlab
 
-// etc is the folder from which `ip netns exec` takes the files that replace those in /etc.
+// etc is the directory whose files `ip netns exec` mounts over those in /etc.
 const etc = "/etc/netns"
 
-// SetHosts gives programs that start later a hostname, which is the name of the node, and a file /etc/hosts.
+// SetHosts gives programs started from now on the node's name as their hostname, and hosts as their
+// /etc/hosts.
 func (n *Node) SetHosts(hosts string) error {
 	n.named = true
 	return n.etcFile("hosts", hosts)
 }
 
-// withHostname returns the command line that runs a program with the node's hostname.
+// withHostname wraps a command line so that it runs with the node's hostname.
 func (n *Node) withHostname(program string, args []string) (string, []string) {
 	if !n.named {
 		return program, args

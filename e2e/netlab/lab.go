@@ -17,8 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// subnet is the network of every lab. Labs may use the same addresses, because each bridge is in a namespace of its
-// own.
+// Every lab uses the same subnet. That is safe because each bridge has its own namespace.
 const (
 	subnet     = "10.99.0."
 	hubAddress = subnet + "254"
@@ -27,20 +26,20 @@ const (
 
 // Lab is a bridge with its nodes.
 type Lab struct {
-	prefix string // of the names of its namespaces
-	hub    string // the namespace with the bridge
-	dir    string // for the files of its nodes
+	prefix string // common prefix of the lab's namespace names
+	hub    string // the namespace that holds the bridge
+	dir    string // parent of the nodes' directories
 
 	mu    sync.Mutex
 	nodes []*Node
-	links map[int]Links // cut links, by the number of the cut
+	links map[int]Links // active cuts by number
 	cuts  int           // number of cuts made so far
 	moves int
-	names *NameServer // nil before ServeNames
+	names *NameServer // nil until ServeNames is called
 }
 
-// New makes a lab. Open labs of a process must have different names. The nodes write below dir. New first removes what
-// killed processes have left behind.
+// New creates a lab whose nodes keep their files below dir. The name must be unique among the open
+// labs of this process. New first removes any labs that killed processes have left behind.
 func New(name, dir string) (*Lab, error) {
 	if err := Sweep(); err != nil {
 		return nil, err
@@ -68,7 +67,7 @@ func (l *Lab) makeHub() error {
 		ip("-n", l.hub, "route", "add", peers+".0.0/16", "dev", "br0"))
 }
 
-// Add makes a node.
+// Add creates a node.
 func (l *Lab) Add(name string) (*Node, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,7 +88,7 @@ func (l *Lab) Add(name string) (*Node, error) {
 	if err := ip("netns", "add", n.namespace); err != nil {
 		return nil, err
 	}
-	l.nodes = append(l.nodes, n) // from here on Close removes it
+	l.nodes = append(l.nodes, n) // so that Close removes it even if the rest fails
 	var err error
 	if l.names != nil {
 		err = l.useNames()
@@ -97,7 +96,7 @@ func (l *Lab) Add(name string) (*Node, error) {
 	return n, errors.Join(err, n.wire(l.hub, fmt.Sprint("port", number)))
 }
 
-// Close ends all programs and removes the namespaces. Files stay.
+// Close kills all programs and removes the namespaces. It leaves the files.
 func (l *Lab) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -111,25 +110,27 @@ func (l *Lab) Close() error {
 	return remove(func(name string) bool { return strings.HasPrefix(name, l.prefix) })
 }
 
-// Dial connects to an address of the lab from its bridge.
+// Dial connects from the lab's bridge to an address in the lab.
 func (l *Lab) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	var dialer net.Dialer
 	inside := within(l.hub, func() { conn, err = dialer.DialContext(ctx, network, address) })
 	return conn, errors.Join(inside, err)
 }
 
-// Listen accepts connections of the nodes at the lab's bridge.
+// Listen returns a listener on the lab's bridge that the nodes can connect to.
 func (l *Lab) Listen() (listener net.Listener, err error) {
 	inside := within(l.hub, func() { listener, err = net.Listen("tcp", hubAddress+":0") })
 	return listener, errors.Join(inside, err)
 }
 
-// Run runs a program at the lab's bridge, and returns its output. The error has its last line on stderr.
+// Run runs a program on the lab's bridge and returns its standard output. An error includes the
+// last line of standard error.
 func (l *Lab) Run(ctx context.Context, program string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", l.hub, program}, args...)...)
 	cmd.SysProcAttr = subprocess.DieWithParent()
 	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	err := cmd.Run()
 	if err != nil {
 		lines := strings.Split(strings.TrimSpace(stderr.String()), "\n")
@@ -148,7 +149,7 @@ func (l *Lab) Client(timeout time.Duration) *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: 16}, Timeout: timeout}
 }
 
-// ip runs the command ip.
+// ip runs the ip command.
 func ip(args ...string) error {
 	out, err := exec.Command("ip", args...).CombinedOutput()
 	if err != nil {

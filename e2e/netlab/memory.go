@@ -10,16 +10,17 @@ import (
 	"strings"
 )
 
-// groups is where the kernel's memory controller is (version 1 of control groups).
+// groups is the mount point of the cgroup v1 memory controller.
 const groups = "/sys/fs/cgroup/memory"
 
-// CheckMemory returns nil if LimitMemory works here.
+// CheckMemory reports why LimitMemory cannot work on this host, or nil.
 func CheckMemory() error {
 	_, err := ownGroup()
 	return err
 }
 
-// LimitMemory lets the process use size more bytes than now, until end is called. Beyond that the kernel kills it.
+// LimitMemory lets the process allocate at most size more bytes until end is called. The kernel
+// kills it if it exceeds that.
 func (p *Process) LimitMemory(size int64) (end func() error, err error) {
 	me, err := self()
 	if err != nil {
@@ -45,7 +46,7 @@ func (p *Process) LimitMemory(size int64) (end func() error, err error) {
 	return end, errors.Join(limit, move(group))
 }
 
-// ownGroup returns the control group of this process, which programs that it starts inherit.
+// ownGroup returns the memory cgroup of this process, which its children inherit.
 func ownGroup() (string, error) {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
@@ -53,15 +54,15 @@ func ownGroup() (string, error) {
 			return filepath.Join(groups, path), nil
 		}
 	}
-	return "", errors.Join(errors.New("there is no memory controller of version 1 at "+groups), err)
+	return "", errors.Join(errors.New("no cgroup v1 memory controller at "+groups), err)
 }
 
-// sweepGroups removes the groups of processes that have ended.
+// sweepGroups removes the cgroups that exited processes have left behind.
 func sweepGroups() error {
 	all, err := filepath.Glob(filepath.Join(groups, mark+"-*"))
 	for _, group := range all {
 		if abandoned(filepath.Base(group)) {
-			// another process may sweep at the same time
+			// Another process may be sweeping at the same time.
 			if gone := os.Remove(group); !errors.Is(gone, os.ErrNotExist) {
 				err = errors.Join(err, gone)
 			}

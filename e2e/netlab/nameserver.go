@@ -11,25 +11,26 @@ import (
 	"sync/atomic"
 )
 
-// NameFault says how a NameServer treats questions.
+// NameFault determines how a NameServer responds to queries.
 type NameFault int32
 
-// The faults of a NameServer.
+// These are the behaviors of a NameServer.
 const (
-	NamesRight   NameFault = iota // it knows all nodes
-	NamesSilent                   // it does not answer
-	NamesUnknown                  // it knows no node
-	NamesSwapped                  // it answers with the address of another node
+	NamesRight   NameFault = iota // resolves every node
+	NamesSilent                   // does not respond
+	NamesUnknown                  // returns NXDOMAIN
+	NamesSwapped                  // returns another node's address
 )
 
-// NameServer tells programs of the nodes the addresses of nodes. It is the only name server that they ask.
+// NameServer is a DNS server that resolves node names. It is the only one that the nodes' programs
+// use.
 type NameServer struct {
 	lab    *Lab
 	socket net.PacketConn
 	fault  atomic.Int32
 }
 
-// ServeNames starts a name server for programs that nodes start later. It ends with the lab.
+// ServeNames starts a DNS server for the programs started from now on. It stops with the lab.
 func (l *Lab) ServeNames() (*NameServer, error) {
 	s := &NameServer{lab: l}
 	var err error
@@ -40,12 +41,12 @@ func (l *Lab) ServeNames() (*NameServer, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.names = s
-	go s.serve() // until the socket closes
+	go s.serve() // exits when the socket is closed
 	return s, l.useNames()
 }
 
-// useNames makes programs that nodes start later ask the lab's name server. Programs at the bridge
-// know all nodes without it, as clients. The caller holds the lock.
+// useNames points the nodes' resolv.conf at the lab's DNS server. Programs on the bridge get a
+// hosts file instead, so DNS faults do not affect them. The caller must hold l.mu.
 func (l *Lab) useNames() (err error) {
 	hosts := "127.0.0.1 localhost\n"
 	for _, n := range l.nodes {
@@ -55,7 +56,7 @@ func (l *Lab) useNames() (err error) {
 	return errors.Join(err, (&Node{namespace: l.hub}).etcFile("hosts", hosts))
 }
 
-// SetFault changes how the next questions are treated.
+// SetFault changes how the server responds from now on.
 func (s *NameServer) SetFault(f NameFault) { s.fault.Store(int32(f)) }
 
 func (s *NameServer) serve() {
@@ -73,7 +74,8 @@ func (s *NameServer) serve() {
 	}
 }
 
-// answer returns the answer to a message with one question (RFC 1035, section 4), or nil if it is none.
+// answer returns the response to a query with one question (RFC 1035, section 4), or nil if message
+// is malformed.
 func (s *NameServer) answer(message []byte, fault NameFault) []byte {
 	const header, address, internet, noSuchName = 12, 1, 1, 3
 	var labels []string
@@ -85,7 +87,7 @@ func (s *NameServer) answer(message []byte, fault NameFault) []byte {
 		}
 		labels, at = append(labels, string(message[at+1:end])), end
 	}
-	end := at + 5 // the name's last byte, the type and the class
+	end := at + 5 // the name's terminator, the type and the class
 	if end > len(message) {
 		return nil
 	}
@@ -102,7 +104,8 @@ func (s *NameServer) answer(message []byte, fault NameFault) []byte {
 	}
 	out = append(out, message[header:end]...)
 	if answers > 0 {
-		for _, field := range []uint16{0xc000 | header, address, internet, 0, 1, 4} { // kept for a second
+		// This is one A record with a TTL of one second.
+		for _, field := range []uint16{0xc000 | header, address, internet, 0, 1, 4} {
 			out = binary.BigEndian.AppendUint16(out, field)
 		}
 		out = append(out, ip.AsSlice()...)
@@ -110,7 +113,7 @@ func (s *NameServer) answer(message []byte, fault NameFault) []byte {
 	return out
 }
 
-// addressOf returns the address of a node for other nodes, or a wrong one.
+// addressOf returns the named node's peer address, or what the fault replaces it with.
 func (s *NameServer) addressOf(name string, fault NameFault) (ip netip.Addr, known bool) {
 	s.lab.mu.Lock()
 	defer s.lab.mu.Unlock()
@@ -126,7 +129,7 @@ func (s *NameServer) addressOf(name string, fault NameFault) (ip netip.Addr, kno
 	return ip, false
 }
 
-// etcFile gives programs that start later another file in /etc.
+// etcFile replaces a file in /etc for the programs started from now on.
 func (n *Node) etcFile(name, content string) error {
 	dir := filepath.Join(etc, n.namespace)
 	if err := os.MkdirAll(dir, 0o755); err != nil {

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// With serveAt the test program serves HTTP in a node, and with askFor it sends a request from one.
+// These environment variables turn the test binary into an HTTP server or client inside a node.
 const serveAt, askFor = "NETLAB_SERVE", "NETLAB_ASK"
 
 func TestMain(m *testing.M) {
@@ -44,7 +44,7 @@ func ask(url string) int {
 	return 0
 }
 
-// lab returns a lab with servers on the ports 80 and 81 of each node.
+// lab returns a lab in which each node runs servers on ports 80 and 81.
 func lab(t *testing.T, names ...string) (*Lab, []*Node) {
 	t.Helper()
 	if err := Check(); err != nil {
@@ -138,7 +138,7 @@ func eventually(t *testing.T, check func() error) {
 	}
 }
 
-// reaches reports whether a node gets an answer from a port of another.
+// reaches reports whether a request from one node to a port of another gets a response.
 func reaches(t *testing.T, from, to *Node, port int) bool {
 	t.Helper()
 	p := start(t, from, "asker", fmt.Sprintf("%s=http://%s:%d/", askFor, to.IP, port))
@@ -154,8 +154,8 @@ func TestCuts(t *testing.T) {
 	for _, test := range []struct {
 		name       string
 		links      Links
-		ab, ba, ac bool // does a reach b on port 80, b a, a c
-		other      bool // does a reach b on port 81
+		ab, ba, ac bool // whether a reaches b, b reaches a, and a reaches c, on port 80
+		other      bool // whether a reaches b on port 81
 	}{
 		{"nothing", nil, true, true, true, true},
 		{"two nodes", Between(a, b), false, false, true, false},
@@ -209,7 +209,8 @@ func TestProcess(t *testing.T) {
 	if err := p.Pause(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() error { // some threads may run for a moment more
+	// Some threads may keep running for a moment.
+	eventually(t, func() error {
 		if get(client, nodes[0], 80) == nil {
 			return errors.New("a paused server answers")
 		}
@@ -229,7 +230,7 @@ func TestProcess(t *testing.T) {
 
 func TestSweepRemovesOnlyLeftovers(t *testing.T) {
 	l, _ := lab(t)
-	// the pid of this process, but of an earlier process with the same pid
+	// The first name belongs to an earlier process that had this process's PID.
 	dead := process{pid: os.Getpid(), start: "1"}.prefix() + "x-hub"
 	gone := process{pid: 1 << 30, start: "1"}.prefix() + "x-hub"
 	for _, name := range []string{dead, gone} {

@@ -10,25 +10,25 @@ import (
 	"time"
 )
 
-// Node is a namespace with one address.
+// Node is a network namespace that stands for one machine.
 type Node struct {
 	Name, IP string
-	Dir      string // its programs write below it
+	Dir      string // working directory of its programs
 
 	namespace string
 	mac       string
-	moved     string        // see Move
-	named     bool          // it has a hostname of its own
-	ahead     time.Duration // of its monotonic clocks
-	slowings  int           // active calls of Slow
-	taps      []*os.File    // see Distance
-	log       *os.File      // replaces the log files of its programs
-	syncs     *syncs        // nil before MaySlowSyncs
+	moved     string        // the address assigned by Move
+	named     bool          // set by SetHosts
+	ahead     time.Duration // set by SetUptime
+	slowings  int           // number of active Slow calls
+	taps      []*os.File    // created by Distance
+	log       *os.File      // set by LogTo
+	syncs     *syncs        // set by MaySlowSyncs
 	mu        sync.Mutex
 	processes []*Process
 }
 
-// wire connects the node to the hub's bridge by a pair of interfaces, and gives it its address.
+// wire connects the node to the hub's bridge with a veth pair.
 func (n *Node) wire(hub, port string) error {
 	if err := ip("link", "add", "name", port, "netns", hub, "type", "veth", "peer", "name",
 		"eth0", "address", n.mac, "netns", n.namespace); err != nil {
@@ -37,7 +37,7 @@ func (n *Node) wire(hub, port string) error {
 	return n.connect(hub, port)
 }
 
-// connect makes the node's interface and its port at the bridge ready.
+// connect configures and brings up the node's interface and its port on the bridge.
 func (n *Node) connect(hub, port string) error {
 	return errors.Join(
 		ip("-n", hub, "link", "set", port, "master", "br0", "up"),
@@ -47,11 +47,12 @@ func (n *Node) connect(hub, port string) error {
 		ip("-n", n.namespace, "route", "add", peers+".0.0/16", "dev", "eth0"))
 }
 
-// LogTo makes programs that start later write their output to f; nil ends that.
+// LogTo sends the output of programs started from now on to f instead of their log files. nil
+// restores the default.
 func (n *Node) LogTo(f *os.File) { n.log = f }
 
-// command returns a command that runs in the node. The program replaces `ip netns exec`, so it has the process id of
-// the command.
+// command returns a command that runs in the node. `ip netns exec` execs the program, so the
+// command's PID is the program's.
 func (n *Node) command(program string, args ...string) *exec.Cmd {
 	return exec.Command("ip", append([]string{"netns", "exec", n.namespace, program}, args...)...)
 }
@@ -66,7 +67,7 @@ func (n *Node) filter(rules []byte) error {
 	return nil
 }
 
-// close ends the node's programs and its relays.
+// close kills the node's programs and stops its relays.
 func (n *Node) close() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -15,16 +15,18 @@ type Process struct {
 	*subprocess.Process
 
 	mu     sync.Mutex
-	pauses int // active pauses
+	pauses int // number of active pauses
 }
 
-// Start starts a program. Its log is <dir of the node>/<name>.log. It ends with the lab, or with the calling process.
+// Start starts a program that logs to <name>.log in the node's directory. It is killed when the lab
+// is closed or the calling process exits.
 func (n *Node) Start(name, program string, args ...string) (*Process, error) {
 	program, args = n.withUptime(n.withHostname(program, args))
 	cmd := n.command(program, args...)
 	cmd.Dir = n.Dir
 	if n.log != nil {
-		cmd.Stdout, cmd.Stderr = n.log, n.log
+		cmd.Stdout = n.log
+		cmd.Stderr = n.log
 	}
 	started, err := n.launch(func() (*subprocess.Process, error) { return subprocess.StartLogged(name, cmd) })
 	if err != nil {
@@ -45,8 +47,8 @@ func (p *Process) Signal(sig syscall.Signal) error {
 	return nil
 }
 
-// Pause stops the process until Resume. Its connections stay open, and nothing is read from them. Pauses may overlap:
-// the process goes on once all have ended.
+// Pause suspends the process until Resume. Its connections stay open but are not read. Pauses nest:
+// the process continues once every Pause has had its Resume.
 func (p *Process) Pause() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -57,7 +59,7 @@ func (p *Process) Pause() error {
 	return nil
 }
 
-// Resume ends a pause.
+// Resume undoes one Pause.
 func (p *Process) Resume() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,7 +69,7 @@ func (p *Process) Resume() error {
 	return p.Signal(syscall.SIGCONT)
 }
 
-// Stop asks the process to end (SIGTERM), and returns its exit code.
+// Stop sends SIGTERM, waits for the process to exit, and returns its exit code.
 func (p *Process) Stop(ctx context.Context) (int, error) {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return 0, err
@@ -76,6 +78,6 @@ func (p *Process) Stop(ctx context.Context) (int, error) {
 	case <-p.Exited:
 		return p.Cmd.ProcessState.ExitCode(), nil
 	case <-ctx.Done():
-		return 0, fmt.Errorf("%s does not end: %w", p.Name, ctx.Err())
+		return 0, fmt.Errorf("%s did not exit: %w", p.Name, ctx.Err())
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// Slow limits the node to rate bytes a second towards addresses of Move, until end is called. Packets that would wait
-// longer than most are lost. Of several calls, the first one counts until all have ended.
+// Slow limits the node's traffic to addresses assigned by Move to rate bytes per second, until end
+// is called. Packets that would be queued for longer than most are dropped. If calls overlap, the
+// first one's limit applies until all have ended.
 func (n *Node) Slow(rate int, most time.Duration) (end func() error, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -25,14 +26,14 @@ func (n *Node) Slow(rate int, most time.Duration) (end func() error, err error) 
 		return end, nil
 	}
 	return end, errors.Join(
-		n.tc("qdisc add dev eth0 root handle 1: htb"), // traffic without a filter is not limited
+		n.tc("qdisc add dev eth0 root handle 1: htb"), // unclassified traffic is not limited
 		n.tc("class add dev eth0 parent 1: classid 1:1 htb rate 10gbit"),
 		n.tc(fmt.Sprintf("qdisc add dev eth0 parent 1:1 tbf rate %dbps burst 1600 latency %dms",
 			rate, most.Milliseconds())),
 		n.tc("filter add dev eth0 parent 1: protocol ip u32 match ip dst "+peers+".0.0/16 flowid 1:1"))
 }
 
-// tc changes the queue of packets that the node sends.
+// tc runs the tc command in the node's namespace.
 func (n *Node) tc(command string) error {
 	out, err := exec.Command("tc", append([]string{"-n", n.namespace}, strings.Fields(command)...)...).CombinedOutput()
 	if err != nil {

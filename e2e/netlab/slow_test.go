@@ -26,7 +26,8 @@ func TestSlow(t *testing.T) {
 	if err := errors.Join(err1, err2, first()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() error { // the first packets need not wait
+	// The first packets fit into the burst allowance.
+	eventually(t, func() error {
 		if answers(t, a, address) {
 			return errors.New("a slow node answers in time")
 		}

@@ -11,11 +11,12 @@ import (
 	"strings"
 )
 
-// namespaces is the folder in which ip keeps the names of namespaces.
+// namespaces is the directory in which ip keeps named namespaces.
 const namespaces = "/run/netns"
 
-// Check returns nil if labs can be made here. ErrNotPermitted means that this user or kernel cannot, and any other
-// error that a program is missing. Calls of one process must not overlap.
+// Check reports why labs cannot be created on this host, or nil. The error wraps ErrNotPermitted if
+// the user or kernel does not allow it; otherwise a program is missing. Check must not be called
+// concurrently within a process.
 func Check() error {
 	var missing []error
 	for program, pkg := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
@@ -42,13 +43,13 @@ func Check() error {
 	return nil
 }
 
-// ErrNotPermitted means that this user or this kernel cannot make network namespaces.
-var ErrNotPermitted = errors.New("network namespaces cannot be made here")
+// ErrNotPermitted means that the user or the kernel does not allow creating network namespaces.
+var ErrNotPermitted = errors.New("network namespaces cannot be created here")
 
-// process identifies a process. Process ids are used again, but not with the same start time.
+// process identifies a process by PID and start time, because PIDs are reused.
 type process struct {
 	pid   int
-	start string // in clock ticks since the machine started
+	start string // in clock ticks since boot
 }
 
 const mark = "netlab"
@@ -57,9 +58,9 @@ func (p process) prefix() string { return fmt.Sprintf("%s-%d-%s-", mark, p.pid, 
 
 func self() (process, error) { return running(os.Getpid()) }
 
-// running returns the process with that id (proc(5), /proc/pid/stat).
+// running identifies the process that currently has the given PID, from /proc/PID/stat (proc(5)).
 func running(pid int) (process, error) {
-	const startTime = 20 // the field, counted from the one after the program's name in parentheses
+	const startTime = 20 // field number, counted from the end of the process name
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return process{}, err
@@ -71,7 +72,8 @@ func running(pid int) (process, error) {
 	return process{pid: pid, start: fields[startTime-1]}, nil
 }
 
-// owner returns the process that has made a name, or false if no lab has.
+// owner returns the process that created a namespace or directory name, or false if the name is not
+// a lab's.
 func owner(name string) (process, bool) {
 	parts := strings.SplitN(name, "-", 4)
 	if len(parts) < 4 || parts[0] != mark {
@@ -81,17 +83,18 @@ func owner(name string) (process, bool) {
 	return process{pid: pid, start: parts[2]}, err == nil
 }
 
-// TempDir makes a directory for the files of this process's labs. The caller removes it. If the process is killed, a
-// later Sweep does.
+// TempDir creates a directory for this process's labs. The caller should remove it; if the process
+// is killed first, a later Sweep does.
 func TempDir() (string, error) {
 	me, err := self()
 	if err != nil {
-		return os.MkdirTemp("", mark) // a later Sweep will not remove it, but no lab can be made either
+		// Sweep cannot recognize this name, but without /proc there are no labs either.
+		return os.MkdirTemp("", mark)
 	}
 	return os.MkdirTemp("", me.prefix())
 }
 
-// Sweep removes the namespaces and files of labs whose process has ended.
+// Sweep removes the namespaces, cgroups and directories that exited processes have left behind.
 func Sweep() error {
 	dirs, err := filepath.Glob(filepath.Join(os.TempDir(), mark+"-*"))
 	errs := []error{err, sweepGroups()}
@@ -103,7 +106,7 @@ func Sweep() error {
 	return errors.Join(append(errs, remove(abandoned))...)
 }
 
-// abandoned reports whether the process that has made a name has ended.
+// abandoned reports whether the process that created name has exited.
 func abandoned(name string) bool {
 	made, ok := owner(name)
 	if !ok {
@@ -113,7 +116,7 @@ func abandoned(name string) bool {
 	return errors.Is(err, fs.ErrNotExist) || err == nil && now != made
 }
 
-// RemoveOwn removes all labs of this process, which a signal is about to end.
+// RemoveOwn removes all of this process's namespaces. It is meant for signal handlers.
 func RemoveOwn() error {
 	me, err := self()
 	if err != nil {
@@ -122,7 +125,7 @@ func RemoveOwn() error {
 	return remove(func(name string) bool { return strings.HasPrefix(name, me.prefix()) })
 }
 
-// remove deletes namespaces, and with them their interfaces.
+// remove deletes the selected namespaces, and with them their interfaces.
 func remove(which func(name string) bool) error {
 	entries, err := os.ReadDir(namespaces)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -135,7 +138,7 @@ func remove(which func(name string) bool) error {
 		}
 		errs = append(errs, os.RemoveAll(filepath.Join(etc, e.Name())))
 		if err := ip("netns", "delete", e.Name()); err != nil {
-			// Another process may sweep at the same time.
+			// Another process may be sweeping at the same time.
 			if _, gone := os.Stat(namespaces + "/" + e.Name()); !errors.Is(gone, fs.ErrNotExist) {
 				errs = append(errs, err)
 			}

@@ -7,14 +7,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// syncs delays the calls of fsync and fdatasync of a node's programs.
+// syncs delays the fsync and fdatasync calls of a node's programs.
 type syncs struct {
 	mu      sync.Mutex
 	by      time.Duration
 	changed chan struct{} // closed when by changes
 }
 
-// MaySlowSyncs lets SlowSyncs affect programs that start later. An error means that this user or kernel cannot.
+// MaySlowSyncs makes SlowSyncs apply to the programs started from now on. It returns an error if
+// the user or kernel does not allow that.
 func (n *Node) MaySlowSyncs() error {
 	if err := checkSyncs(); err != nil {
 		return err
@@ -23,8 +24,8 @@ func (n *Node) MaySlowSyncs() error {
 	return nil
 }
 
-// SlowSyncs makes each fsync and fdatasync of the node's programs take longer, until end is called. Several delays add
-// up. Without MaySlowSyncs it does nothing.
+// SlowSyncs adds a delay to each fsync and fdatasync of the node's programs, until end is called.
+// Overlapping delays add up. It has no effect without MaySlowSyncs.
 func (n *Node) SlowSyncs(by time.Duration) (end func()) {
 	if n.syncs == nil {
 		return func() {}
@@ -33,7 +34,7 @@ func (n *Node) SlowSyncs(by time.Duration) (end func()) {
 	return func() { n.syncs.delay(-by) }
 }
 
-// launch starts a program whose syncs can be delayed, after MaySlowSyncs.
+// launch calls start, under the sync filter if MaySlowSyncs has been called.
 func (n *Node) launch(start func() (*subprocess.Process, error)) (*subprocess.Process, error) {
 	if n.syncs == nil {
 		return start()
@@ -45,10 +46,11 @@ func (s *syncs) delay(by time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	close(s.changed)
-	s.by, s.changed = s.by+by, make(chan struct{})
+	s.by = s.by + by
+	s.changed = make(chan struct{})
 }
 
-// wait returns when a call that begins now may go on.
+// wait blocks for the current delay, following any changes to it, or until p exits.
 func (s *syncs) wait(p *subprocess.Process) {
 	for begin := time.Now(); ; {
 		s.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// From linux/seccomp.h; golang.org/x/sys/unix lacks them.
+// These constants come from linux/seccomp.h, because golang.org/x/sys/unix lacks them.
 const (
 	retUserNotif = 0x7fc00000
 	retAllow     = 0x7fff0000
@@ -20,7 +20,7 @@ const (
 	flagContinue = 1
 )
 
-// notice is struct seccomp_notif: a call that waits for an answer.
+// notice is struct seccomp_notif, which describes a blocked system call.
 type notice struct {
 	id         uint64
 	pid, flags uint32
@@ -35,7 +35,7 @@ type reply struct {
 	flags uint32
 }
 
-// checkSyncs returns nil if syncs can be delayed here.
+// checkSyncs reports why syncs cannot be delayed on this host, or nil.
 func checkSyncs() error {
 	failed := make(chan error)
 	onOwnThread(func() {
@@ -48,8 +48,9 @@ func checkSyncs() error {
 	return <-failed
 }
 
-// start starts a program whose syncs wait for s. A program has the seccomp filter of the thread that starts it. The
-// kernel ends it with that thread (see subprocess.DieWithParent).
+// start launches a program whose syncs are delayed by s. A child inherits the seccomp filter of the
+// thread that starts it, and is killed when that thread exits (see subprocess.DieWithParent), so
+// the thread is kept until the program has exited.
 func (s *syncs) start(launch func() (*subprocess.Process, error)) (p *subprocess.Process, err error) {
 	started := make(chan struct{})
 	onOwnThread(func() {
@@ -72,14 +73,14 @@ func (s *syncs) start(launch func() (*subprocess.Process, error)) (p *subprocess
 	return p, err
 }
 
-// onOwnThread runs f on a thread that runs nothing else and then ends. It has no child, because a child would end with
-// it. onOwnThread returns when it has found the thread.
+// onOwnThread runs f on a dedicated thread that exits afterwards. It picks a thread without child
+// processes, because they would be killed with it, and returns as soon as it has found one.
 func onOwnThread(f func()) {
 	found := make(chan struct{})
 	go func() {
 		runtime.LockOSThread()
 		if children, err := os.ReadFile("/proc/thread-self/children"); err == nil && len(children) > 0 {
-			onOwnThread(f) // on another one, because this one is locked
+			onOwnThread(f) // lands on another thread, because this one is locked
 			runtime.UnlockOSThread()
 			close(found)
 			return
@@ -90,28 +91,29 @@ func onOwnThread(f func()) {
 	<-found
 }
 
-// filterSyncs makes the syncs of this thread, and of programs that it starts, wait for an answer through a file.
+// filterSyncs installs a seccomp filter that blocks the syncs of this thread and its future
+// children until they are released through the returned file.
 func filterSyncs() (*os.File, error) {
 	filter := []unix.SockFilter{
-		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // the number of the system call
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // load the system call number
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FDATASYNC, Jt: 2},
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FSYNC, Jt: 1},
 		{Code: unix.BPF_RET | unix.BPF_K, K: retAllow},
 		{Code: unix.BPF_RET | unix.BPF_K, K: retUserNotif},
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	// Go's signals for preemption must not restart a call that waits.
+	// WAIT_KILLABLE_RECV keeps Go's preemption signals from restarting a blocked call.
 	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags,
 		uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
 		return nil, fmt.Errorf("%w: filter system calls: %w", ErrNotPermitted, errno)
 	}
-	err := unix.SetNonblock(int(fd), true) // so that reads of the file end when it is closed
+	err := unix.SetNonblock(int(fd), true) // so that Close interrupts a read
 	return os.NewFile(fd, "seccomp"), err
 }
 
-// serve lets each sync go on after its delay, until the program has ended.
+// serve releases each blocked sync after its delay, until calls is closed.
 func (s *syncs) serve(calls *os.File, p *subprocess.Process) {
 	raw, err := calls.SyscallConn()
 	for err == nil {
@@ -121,7 +123,8 @@ func (s *syncs) serve(calls *os.File, p *subprocess.Process) {
 			go func() {
 				s.wait(p)
 				answer := reply{id: n.id, flags: flagContinue}
-				_ = raw.Control(func(fd uintptr) { // fails if the program has ended
+				// Control fails if the program has exited.
+				_ = raw.Control(func(fd uintptr) {
 					_, _, _ = unix.Syscall(unix.SYS_IOCTL, fd, notifSend, uintptr(unsafe.Pointer(&answer)))
 				})
 			}()
@@ -129,7 +132,7 @@ func (s *syncs) serve(calls *os.File, p *subprocess.Process) {
 	}
 }
 
-// receive reports whether a call was waiting.
+// receive fetches a blocked call into n, and reports whether there was one.
 func receive(fd uintptr, n *notice) bool {
 	ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
 	if err != nil || ready == 0 {

@@ -43,7 +43,7 @@ func TestSlowSyncs(t *testing.T) {
 	end := a.SlowSyncs(time.Hour)
 	p := write("later")
 	if p.HasExited() {
-		t.Error("it has not waited")
+		t.Error("the sync did not block")
 	}
 	end()
 	ends(p)
@@ -51,8 +51,9 @@ func TestSlowSyncs(t *testing.T) {
 	write("killed").Kill()
 }
 
-// TestSlowSyncsEndNoOther holds that the end of a program with slow syncs ends no other program of this process.
-func TestSlowSyncsEndNoOther(t *testing.T) {
+// TestSlowSyncsKillNoOtherProgram checks that the exit of a program with slow syncs does not kill
+// this process's other children.
+func TestSlowSyncsKillNoOtherProgram(t *testing.T) {
 	l, nodes := lab(t, "a")
 	slow, err := l.Add("slow")
 	if err == nil {
@@ -75,7 +76,7 @@ func TestSlowSyncsEndNoOther(t *testing.T) {
 	}
 	for _, p := range others {
 		if p.HasExited() {
-			t.Fatal("a program has ended with another")
+			t.Fatal("an unrelated program was killed")
 		}
 	}
 }

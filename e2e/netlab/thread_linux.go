@@ -8,15 +8,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// within runs f on a thread in a namespace. A socket stays in the namespace in which it was made, whichever thread uses
-// it later. f must not start goroutines that make sockets.
+// within runs f on a thread that has entered a network namespace. A socket stays in the namespace
+// in which it was created, whichever thread uses it later. f must not create sockets from other
+// goroutines.
 func within(namespace string, f func()) error {
 	there, err := os.Open(namespaces + "/" + namespace)
 	if err != nil {
 		return err
 	}
 	defer there.Close()
-	here, err := os.Open("/proc/thread-self/ns/net") // all threads but those of within are in the same
+	// All threads outside within share one namespace, so it does not matter which one opens this.
+	here, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err
 	}
@@ -28,7 +30,8 @@ func within(namespace string, f func()) error {
 	}
 	f()
 	if err := unix.Setns(int(here.Fd()), unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("leave %s: %w", namespace, err) // still locked: the thread ends with its goroutine
+		// Leave the thread locked, so that it exits with its goroutine instead of being reused.
+		return fmt.Errorf("leave %s: %w", namespace, err)
 	}
 	runtime.UnlockOSThread()
 	return nil

@@ -6,9 +6,9 @@ import (
 	"fmt"
 )
 
-// Translate puts each of the nodes behind a 1:1 NAT, as clouds and branch offices have them. It
-// returns the outer address of each node. From then on these nodes reach each other only there, and
-// none of them has that address itself. Other nodes and Lab.Client still use Node.IP.
+// Translate puts each of the nodes behind a 1:1 NAT, as is common in clouds, and returns their
+// outer addresses. From then on these nodes reach each other only at those addresses, which none of
+// them has on an interface. Other nodes and Lab.Client still use Node.IP.
 func (l *Lab) Translate(nodes ...*Node) (outer []string, err error) {
 	var in, out, inner bytes.Buffer
 	for _, n := range nodes {
@@ -20,7 +20,8 @@ func (l *Lab) Translate(nodes ...*Node) (outer []string, err error) {
 		fmt.Fprintf(&inner, "  iifname eth0 ip saddr %s drop\n", n.IP)
 	}
 	hub := &Node{Name: "hub", namespace: l.hub}
-	const forward = "echo 1 > /proc/sys/net/ipv4/ip_forward; for f in /proc/sys/net/ipv4/conf/*/send_redirects; do echo 0 > $f; done"
+	const forward = "echo 1 > /proc/sys/net/ipv4/ip_forward; " +
+		"for f in /proc/sys/net/ipv4/conf/*/send_redirects; do echo 0 > $f; done"
 	if text, failed := hub.command("sh", "-c", forward).CombinedOutput(); failed != nil {
 		err = errors.Join(err, fmt.Errorf("forward at the hub: %w: %s", failed, text))
 	}

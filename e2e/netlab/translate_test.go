@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Behind a NAT, a node reaches another one only at its outer address, and comes from an outer address itself.
+// TestTranslate checks that a node behind a NAT reaches another only at its outer address, and is
+// seen with its own outer address.
 func TestTranslate(t *testing.T) {
 	l, nodes := lab(t, "a", "b", "c")
 	a, b, c := nodes[0], nodes[1], nodes[2]

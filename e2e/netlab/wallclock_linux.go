@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// readClock replaces clock_gettime of the vDSO, with which Go and libc read clocks. It asks the kernel, and adds
-// seconds to the wall clock.
+// readClock is machine code that replaces the vDSO's clock_gettime, through which Go and libc read
+// clocks. It makes the real system call and adds an offset to the wall clock.
 var readClock = []byte{
 	0xb8, 228, 0, 0, 0, // mov eax, SYS_clock_gettime
 	0x0f, 0x05, // syscall
@@ -24,8 +24,8 @@ var readClock = []byte{
 	0xc3, // ret
 }
 
-// SetWallClock makes the wall clock of this process differ from the machine's by ahead. After an error the caller may
-// try again.
+// SetWallClock sets the process's wall clock ahead of the host's by the given amount. It can fail
+// transiently, so callers should retry.
 func (p *Process) SetWallClock(ahead time.Duration) error {
 	if runtime.GOARCH != "amd64" {
 		return errors.ErrUnsupported
@@ -33,7 +33,7 @@ func (p *Process) SetWallClock(ahead time.Duration) error {
 	if err := p.Pause(); err != nil {
 		return err
 	}
-	defer p.Resume() // fails only if it has ended meanwhile
+	defer p.Resume() // fails only if the process has exited
 	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", p.Pid()), os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (p *Process) SetWallClock(ahead time.Duration) error {
 	return err
 }
 
-// clockCode returns where the process has clock_gettime.
+// clockCode returns the address range of clock_gettime in the process.
 func (p *Process) clockCode(memory *os.File) (begin, end uint64, err error) {
 	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", p.Pid()))
 	if err != nil {
@@ -79,12 +79,13 @@ func (p *Process) clockCode(memory *os.File) (begin, end uint64, err error) {
 				return begin + s.Value, begin + s.Value + s.Size, nil
 			}
 		}
-		return 0, 0, errors.Join(err, errors.New("the vDSO has none"))
+		return 0, 0, errors.Join(err, errors.New("the vDSO has no clock_gettime"))
 	}
-	return 0, 0, errors.New("it has no vDSO")
+	return 0, 0, errors.New("the process has no vDSO")
 }
 
-// outside returns nil if no thread of a paused process runs, or is inside a piece of code.
+// outside checks that all threads of a paused process have stopped, and that none is executing in
+// the given address range.
 func (p *Process) outside(begin, end uint64) error {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/syscall", p.Pid()))
 	for _, thread := range threads {
@@ -92,16 +93,17 @@ func (p *Process) outside(begin, end uint64) error {
 		if failed != nil {
 			return failed
 		}
-		fields := strings.Fields(string(text)) // the last is the program counter, if it does not run (proc(5))
+		// For a stopped thread, the last field is the program counter (proc(5)).
+		fields := strings.Fields(string(text))
 		if len(fields) < 2 {
-			return fmt.Errorf("a thread of %s still runs", p.Name)
+			return fmt.Errorf("a thread of %s is still running", p.Name)
 		}
 		var at uint64
 		if _, err := fmt.Sscanf(fields[len(fields)-1], "0x%x", &at); err != nil {
 			return err
 		}
 		if begin <= at && at < end {
-			return fmt.Errorf("a thread of %s reads a clock", p.Name)
+			return fmt.Errorf("a thread of %s is reading a clock", p.Name)
 		}
 	}
 	return err

@@ -65,7 +65,7 @@ func newPair(t *testing.T, topics []string, spareNsqds int, flags ...string) *pa
 func awaitFormed(t *testing.T, f *fleet.Fleet) {
 	t.Helper()
 	must(t, await(t.Context(), stepTimeout, func() error {
-		return errors.Join(f.AllVote(t.Context()), f.FormatInForce(t.Context()))
+		return errors.Join(f.AllVote(t.Context()), f.FormatActive(t.Context()))
 	}))
 }
 

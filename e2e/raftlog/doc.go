@@ -1,3 +1,2 @@
-// Package raftlog opens the log of a replica that is not running, to read it or to make it long. It starts no
-// goroutine.
+// Package raftlog opens the Raft log of a stopped replica, to read it or to pad it with entries.
 package raftlog

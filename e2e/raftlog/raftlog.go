@@ -12,17 +12,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// lockWait is the time for a killed process to release the lock.
+// lockWait is how long to wait for a killed process to release the file lock.
 const lockWait = 5 * time.Second
 
-// Open opens the log in a data path.
+// Open opens the Raft log in a data path.
 func Open(dataPath string, readOnly bool) (*raftboltdb.BoltStore, error) {
 	return raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dataPath, "raft.db"),
-		// as raftlookupd opens it
+		// These options match raftlookupd's own.
 		BoltOptions: &bbolt.Options{ReadOnly: readOnly, Timeout: lockWait, NoFreelistSync: true}})
 }
 
-// Last returns the newest entry in a data path.
+// Last returns the newest log entry in a data path.
 func Last(dataPath string) (entry raft.Log, err error) {
 	store, err := Open(dataPath, true)
 	if err != nil {
@@ -36,8 +36,8 @@ func Last(dataPath string) (entry raft.Log, err error) {
 	return entry, err
 }
 
-// Lengthen adds entries that change nothing to the newest of the logs in these data paths, which must be those of a
-// majority. The other replicas get the entries once there is a leader.
+// Lengthen appends empty entries to the most up-to-date log among dataPaths, which must belong to a
+// majority of the replicas. The others receive the entries once a leader is elected.
 func Lengthen(entries int, dataPaths ...string) error {
 	var newest raft.Log
 	var at string

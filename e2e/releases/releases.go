@@ -1,4 +1,5 @@
-// Package releases builds earlier releases of raftlookupd from the repository's history.
+// Package releases builds earlier releases of raftlookupd and of NSQ, and caches the binaries
+// across test runs.
 package releases
 
 import (

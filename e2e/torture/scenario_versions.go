@@ -39,7 +39,7 @@ func upgrade(r *run, ctx context.Context) error {
 			return err
 		}
 	}
-	if _, err := fleet.Until(ctx, recoverPatience, func() error { return r.scene.FormatInForce(ctx) }); err != nil {
+	if _, err := fleet.Until(ctx, recoverPatience, func() error { return r.scene.FormatActive(ctx) }); err != nil {
 		return err
 	}
 	back := fault.Draw(r.scene, r.chance, []string{"f16"})

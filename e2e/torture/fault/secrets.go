@@ -50,12 +50,12 @@ type officer struct {
 }
 
 // step changes the papers, and waits until every running replica uses them. Other faults end meanwhile.
-func (o officer) step(ctx context.Context, change func(*fleet.Papers)) error {
+func (o officer) step(ctx context.Context, change func(*fleet.Credentials)) error {
 	if err := o.Security.Reissue(change); err != nil {
 		return err
 	}
 	if o.tells {
-		o.Security.HangUp(ctx)
+		o.Security.Reload(ctx)
 	}
 	_, err := fleet.Until(ctx, o.Longest+changePatience, func() error { return o.Security.InForce(ctx) })
 	return err
@@ -63,11 +63,11 @@ func (o officer) step(ctx context.Context, change func(*fleet.Papers)) error {
 
 // replaceCA gives the replicas both CAs, then certificates of the new one, and then only the new one.
 func (o officer) replaceCA(ctx context.Context) error {
-	next := 1 - o.Security.Papers().Signer
-	for _, change := range []func(*fleet.Papers){
-		func(p *fleet.Papers) { p.Trusted = []int{0, 1} },
-		func(p *fleet.Papers) { p.Signer = next },
-		func(p *fleet.Papers) { p.Trusted = []int{next} },
+	next := 1 - o.Security.Credentials().Signer
+	for _, change := range []func(*fleet.Credentials){
+		func(p *fleet.Credentials) { p.Trusted = []int{0, 1} },
+		func(p *fleet.Credentials) { p.Signer = next },
+		func(p *fleet.Credentials) { p.Trusted = []int{next} },
 	} {
 		if err := o.step(ctx, change); err != nil {
 			return err
@@ -91,12 +91,12 @@ func (o officer) replaceKeys(ctx context.Context, first int) error {
 // replaceToken makes the replicas accept both tokens until the clients use the new one.
 func (o officer) replaceToken(ctx context.Context) error {
 	token := fleet.NewToken()
-	err := o.step(ctx, func(p *fleet.Papers) { p.Tokens = append(p.Tokens[:1:1], token) })
+	err := o.step(ctx, func(p *fleet.Credentials) { p.Tokens = append(p.Tokens[:1:1], token) })
 	if err == nil {
 		err = errors.Join(o.Security.Use(token), fleet.Hold(ctx, requestsEnd))
 	}
 	if err == nil {
-		err = o.step(ctx, func(p *fleet.Papers) { p.Tokens = []string{token} })
+		err = o.step(ctx, func(p *fleet.Credentials) { p.Tokens = []string{token} })
 	}
 	return err
 }
@@ -109,15 +109,15 @@ func (o officer) spoil(victim *fleet.Replica, r *rand.Rand) Fault {
 		What:     fmt.Sprintf("break %s of %s", file, victim.Name()),
 		Replicas: []string{"officer"},
 		Begin: func(ctx context.Context) (func() error, error) {
-			end := func() error { return o.step(context.Background(), func(*fleet.Papers) {}) }
+			end := func() error { return o.step(context.Background(), func(*fleet.Credentials) {}) }
 			p := victim.Process
 			complaints := func() int { return strings.Count(p.Tail(math.MaxInt), "cannot reload") }
 			before := complaints()
-			if err := o.Security.Spoil(victim, file); err != nil {
+			if err := o.Security.Corrupt(victim, file); err != nil {
 				return end, err
 			}
 			if o.tells {
-				o.Security.HangUp(ctx)
+				o.Security.Reload(ctx)
 			}
 			_, err := fleet.Until(ctx, o.Longest+changePatience, func() error {
 				if p.HasExited() || complaints() > before { // a restart gives it valid files
@@ -132,7 +132,9 @@ func (o officer) spoil(victim *fleet.Replica, r *rand.Rand) Fault {
 
 // expire restarts a replica whose certificate for the others has expired. They refuse it until it gets another one.
 func (o officer) expire(victim *fleet.Replica) Fault {
-	certify := func(expired string) func(*fleet.Papers) { return func(p *fleet.Papers) { p.Expired = expired } }
+	certify := func(expired string) func(*fleet.Credentials) {
+		return func(p *fleet.Credentials) { p.Expired = expired }
+	}
 	return Fault{
 		What:     "start " + victim.Name() + " with an expired certificate",
 		Replicas: []string{victim.Name()},
