@@ -225,7 +225,7 @@ func (m *machine) checkLogs() {
 func await(t *testing.T, check func() error) {
 	t.Helper()
 	deadline := time.Now().Add(settleTimeout)
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
+	for pause := 100 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		err := check()
 		if err == nil {
 			return

@@ -67,9 +67,8 @@ func installSteps(t *testing.T) installation {
 func (s *site) configure(names ...string) {
 	s.t.Helper()
 	for _, name := range names {
-		s.on(name).run(installSteps(s.t).configure)
 		// The tests share a few cores, so the replicas need the timeout for machines that pause.
-		s.on(name).run("echo RAFTLOOKUPD_RAFT_TIMEOUT=1s >>/etc/default/raftlookupd")
+		s.on(name).run(installSteps(s.t).configure + "echo RAFTLOOKUPD_RAFT_TIMEOUT=1s >>/etc/default/raftlookupd")
 	}
 }
 
@@ -117,20 +116,22 @@ func newCluster(t *testing.T, others ...string) *site {
 func (s *site) awaitVoters(names ...string) {
 	s.t.Helper()
 	const filter = `.ready, .leader != "", .voting.able, (.members | map(.name) | sort | .[])`
-	for _, name := range names {
-		s.admin.prints(fmt.Sprintf("lookupctl --addr %s -o json status | jq -r '%s'", name, filter),
-			fmt.Sprintf("true true %d %s", len(names), strings.Join(names, " ")))
-	}
+	s.awaitAll(names, "status", filter, fmt.Sprintf("true true %d %s", len(names), strings.Join(names, " ")))
 }
 
 // awaitOrders waits until each lookupd lists the channel billing and exactly these nsqds for orders.
 func (s *site) awaitOrders(lookupds []string, nsqds ...string) {
 	s.t.Helper()
 	const filter = `(.channels[] | select(. == "billing")), (.producers | map(.broadcast_address) | sort | .[])`
-	for _, name := range lookupds {
-		s.admin.prints(fmt.Sprintf("lookupctl --addr %s -o json lookup orders | jq -r '%s'", name, filter),
-			"billing "+strings.Join(nsqds, " "))
-	}
+	s.awaitAll(lookupds, "lookup orders", filter, "billing "+strings.Join(nsqds, " "))
+}
+
+// awaitAll waits until a lookupctl command, passed through a jq filter, prints want for every host.
+func (s *site) awaitAll(hosts []string, command, filter, want string) {
+	s.t.Helper()
+	script := fmt.Sprintf("for h in %s; do lookupctl --addr $h -o json %s; done | jq -r '%s'",
+		strings.Join(hosts, " "), command, filter)
+	s.admin.prints(script, strings.Join(slices.Repeat([]string{want}, len(hosts)), " "))
 }
 
 // awaitLookupds waits until nsqd1 is configured with exactly these lookupd hosts.
