@@ -263,7 +263,8 @@ func startCrashNodeOn(t testing.TB, dir string, with crashOptions) *crashNode {
 	if _, err := s.CloseGap(); err != nil {
 		t.Fatal(err)
 	}
-	n := &crashNode{t: t, stores: s, data: d, camera: c, registry: fsm.New(), s: plainraft.NewClient(t)}
+	network := plainraft.NewNetwork(t)
+	n := &crashNode{t: t, stores: s, data: d, camera: c, registry: fsm.New(), s: network.NewClient()}
 	o := plainraft.Options{
 		Log:       s.Log,
 		Stable:    s.Stable,
@@ -302,7 +303,7 @@ func startCrashNodeOn(t testing.TB, dir string, with crashOptions) *crashNode {
 			}
 		},
 	}
-	n.Node = plainraft.Start(t, o)
+	n.Node = network.Start(o)
 	return n
 }
 

@@ -1,7 +1,8 @@
-// Package librarybugs proves that the bugs of hashicorp/raft are there for which this project has
-// workarounds: the table in DESIGN.md of package cluster has a row for each. A test that fails says
-// that the library was mended, and that its workaround can go.
+// Package librarybugs demonstrates the bugs in hashicorp/raft that this project works around.
+// cluster/DESIGN.md lists them with their workarounds. When one of these tests fails, the library
+// has been fixed and the workaround can be removed.
 //
-// `make library-proofs` runs the tests, after go.mod has changed and at night. Without
-// LIBRARY_PROOFS=1 they are skipped, because nothing in this project can change their result.
+// The tests are skipped unless LIBRARY_PROOFS=1, because only a new version of the library can
+// change their results. `make library-proofs` runs them, and CI does so nightly and when go.mod
+// changes.
 package librarybugs

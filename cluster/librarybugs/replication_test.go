@@ -11,7 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
-// pipelines is the library's transport. It stores the pipelines that it creates, so that a test can close them.
+// pipelines wraps the library's transport, and keeps the pipelines that it creates so that a test
+// can close them.
 type pipelines struct {
 	*raft.NetworkTransport
 	mu  sync.Mutex
@@ -36,71 +37,68 @@ func (p *pipelines) close() {
 	}
 }
 
-// hashicorp/raft issue 612: after a refusal, the goroutines of a pipeline may wait for each other. The follower gets no
-// more entries then, though heartbeats go on, and the leader's Shutdown hangs (issue 611). The test repeats the refusal
-// until that happens; each time the chance is at least one half.
+// hashicorp/raft issue 612: after a follower rejects a request, the goroutines of a pipeline can
+// deadlock. The follower then gets heartbeats but no more entries, and the leader's Shutdown hangs
+// (issue 611). The test repeats the rejection until that happens, which it does with probability at
+// least 1/2 each time.
 func TestPlainPipelineStrandsAFollower(t *testing.T) {
-	proof(t)
-	p := &pipelines{}
-	a, b := plainraft.Pair(t, func(s raft.StreamLayer) raft.Transport {
-		p.NetworkTransport = plainraft.Transport(s, plainraft.CallTimeout)
-		return p
-	})
-	t.Cleanup(p.close)
-	caughtUp := func() bool { return b.Has(a) == nil }
-	stranded := false
-	for round := 0; round < 100 && !stranded; round++ {
-		plainraft.RefuseOnce(a, b)
-		if plainraft.BecomesTrue(time.Second, caughtUp) {
-			continue
+	proof(t, func(t *testing.T, network *plainraft.Network) {
+		p := &pipelines{}
+		a, b := plainraft.Pair(network, func(s raft.StreamLayer) raft.Transport {
+			p.NetworkTransport = plainraft.Transport(s, plainraft.CallTimeout)
+			return p
+		})
+		t.Cleanup(p.close)
+		caughtUp := func() bool { return b.Has(a) == nil }
+		stranded := false
+		for round := 0; round < 100 && !stranded; round++ {
+			plainraft.RefuseOnce(a, b)
+			if plainraft.BecomesTrue(time.Second, caughtUp) {
+				continue
+			}
+			// Make sure that another entry does not revive the pipeline.
+			a.Write()
+			stranded = !plainraft.BecomesTrue(2*time.Second, caughtUp)
 		}
-		a.Write() // a slow machine is no stranded follower: more entries, more time
-		stranded = !plainraft.BecomesTrue(2*time.Second, caughtUp)
-	}
-	if !stranded {
-		t.Fatal("the follower caught up each time: is the library's pipelining fixed?")
-	}
-	heard := b.LastContact()
-	eventually.True(t, eventually.Soon, "heartbeats go on", func() error {
-		if !b.LastContact().After(heard) || a.State() != raft.Leader {
-			return plainraft.ErrInjected
+		if !stranded {
+			t.Fatal("the follower caught up each time: is the library's pipelining fixed?")
 		}
-		return nil
-	})
-	stopped := make(chan struct{})
-	go func() { _ = a.Shutdown().Error(); close(stopped) }()
-	if plainraft.BecomesTrue(300*time.Millisecond, func() bool { return isClosed(stopped) }) {
-		t.Error("the leader's Shutdown returned, though its replicator hangs")
-	}
-	p.close() // that it is the pipeline's fault
-	eventually.True(t, eventually.Soon, "Shutdown returns once the pipeline is closed", func() error {
-		if !isClosed(stopped) {
-			return plainraft.ErrInjected
+		heard := b.LastContact()
+		eventually.True(t, eventually.Soon, "heartbeats continue", func() error {
+			if !b.LastContact().After(heard) || a.State() != raft.Leader {
+				return plainraft.ErrInjected
+			}
+			return nil
+		})
+		stopped := make(chan struct{})
+		go func() { _ = a.Shutdown().Error(); close(stopped) }()
+		if plainraft.BecomesTrue(300*time.Millisecond, func() bool { return isClosed(stopped) }) {
+			t.Error("the leader's Shutdown returned, though its replicator hangs")
 		}
-		return nil
+		// Closing the pipeline shows that it was the cause.
+		p.close()
+		eventually.True(t, eventually.Soon, "Shutdown returns once the pipeline is closed", func() error {
+			if !isClosed(stopped) {
+				return plainraft.ErrInjected
+			}
+			return nil
+		})
 	})
 }
 
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
-// hashicorp/raft issue 695: heartbeats bypass the main loop, and change the term at the same time as it. The follower
-// enters term 2 during a write of term 1. Afterwards it still acknowledges the entry to the leader of term 1.
+// hashicorp/raft issue 695: heartbeats bypass the main loop and change the term concurrently with
+// it. The follower enters term 2 during a write of term 1, and then still acknowledges the entry to
+// the leader of term 1.
 func TestPlainHeartbeatOvertakesAWrite(t *testing.T) {
-	proof(t)
-	saw := plainraft.HeartbeatDuringAWrite(t, plainraft.Wire)
-	if !saw.Answered || saw.Term != 2 {
-		t.Errorf(
-			"the heartbeat was answered: %v, term %d; it waited for the main loop: is the library's fast path fixed?",
-			saw.Answered, saw.Term)
-	}
-	if !saw.Entry.Success || saw.Entry.Term != 1 {
-		t.Errorf("the leader of term 1 was told %+v", saw.Entry)
-	}
+	proof(t, func(t *testing.T, network *plainraft.Network) {
+		saw := plainraft.HeartbeatDuringAWrite(network, plainraft.Wire)
+		if !saw.Answered || saw.Term != 2 {
+			t.Errorf(
+				"responded during the write: %v, term %d; is the library's heartbeat fast path fixed?",
+				saw.Answered, saw.Term)
+		}
+		if !saw.Entry.Success || saw.Entry.Term != 1 {
+			t.Errorf("the leader of term 1 was told %+v", saw.Entry)
+		}
+	})
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
-// crashing is the stable store of a process that crashes after the given number of writes for votes. It does not count
-// the separate writes of terms.
+// crashing is the stable store of a process that crashes after left writes for votes. Writes of the
+// current term are not counted.
 type crashing struct {
 	raft.StableStore
 	left int
@@ -35,18 +35,19 @@ func (c *crashing) SetUint64(key []byte, n uint64) error {
 	return c.Write(key, func() error { return c.StableStore.SetUint64(key, n) })
 }
 
-// staleVote reports whether a node votes for a stale candidate after a crash. The node has entries of term 3, and has
-// voted for a in that term. It crashes while it votes for b in term 4, after some of the writes. After the restart a,
-// whose log lacks the node's entries, asks for its vote in term 4, and must not get it.
-func staleVote(t *testing.T, parts int, wrap func(raft.StableStore) raft.StableStore) (granted bool) {
+// staleVote reports whether a crash makes a node vote for a candidate with a stale log. The node
+// has entries of term 3, and voted for a in that term. It crashes partway through voting for b in
+// term 4, after the given number of writes. After the restart, a asks for its vote in term 4 with a
+// log that lacks the node's entries.
+func staleVote(t *testing.T, network *plainraft.Network, writes int) (granted bool) {
 	log, disk := raft.NewInmemStore(), raft.NewInmemStore()
 	if err := errors.Join(log.StoreLogs(plainraft.EntriesOf(3, 1, 5)),
 		disk.SetUint64([]byte("CurrentTerm"), 3)); err != nil {
 		t.Fatal(err)
 	}
-	s := plainraft.NewClient(t)
+	s := network.NewClient()
 	ask := func(stable raft.StableStore, requests ...raft.RequestVoteRequest) (granted bool) {
-		node := plainraft.Start(t, plainraft.Options{Log: log, Stable: wrap(stable)})
+		node := network.Start(plainraft.Options{Log: log, Stable: stable})
 		defer node.Stop()
 		for _, r := range requests {
 			var answer raft.RequestVoteResponse
@@ -68,15 +69,17 @@ func staleVote(t *testing.T, parts int, wrap func(raft.StableStore) raft.StableS
 	if !ask(disk, request("a", 3, 5, 3)) {
 		t.Fatal("no vote for a in term 3")
 	}
-	ask(&crashing{disk, parts}, request("b", 4, 5, 3))
+	ask(&crashing{disk, writes}, request("b", 4, 5, 3))
 	return ask(disk, request("a", 4, 1, 1))
 }
 
-// hashicorp/raft issue 661: the crash leaves the new term with the old candidate. That one then gets a vote, though it
-// lacks entries that the node has acknowledged, and committed entries may be lost.
+// hashicorp/raft issue 661: a crash between the two writes of a vote pairs the new term with the
+// old candidate. That candidate then gets a vote although it lacks entries that the node has
+// acknowledged, so committed entries can be lost.
 func TestPlainVoteGoesToAStaleCandidate(t *testing.T) {
-	proof(t)
-	if !staleVote(t, 1, func(s raft.StableStore) raft.StableStore { return s }) {
-		t.Error("no vote for a stale candidate: does the library write a vote at once?")
-	}
+	proof(t, func(t *testing.T, network *plainraft.Network) {
+		if !staleVote(t, network, 1) {
+			t.Error("no vote for a stale candidate: does the library write a vote atomically now?")
+		}
+	})
 }

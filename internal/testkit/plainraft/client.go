@@ -10,26 +10,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// Client sends messages of Raft to a node, as another server would.
+// Client sends Raft requests to a Node, as another server would.
 type Client struct {
 	raft.Transport
 	t testing.TB
 }
 
-// NewClient returns a Client, which is closed at the end of the test.
-func NewClient(t testing.TB) Client {
-	t.Helper()
-	s := Client{Transport(Listen(t), eventually.Soon), t}
-	t.Cleanup(func() { CloseWire(s.Transport) })
+// NewClient returns a Client that is closed when the test ends.
+func (n *Network) NewClient() Client {
+	n.t.Helper()
+	s := Client{Transport(n.Listen(), eventually.Soon), n.t}
+	n.t.Cleanup(func() { CloseWire(s.Transport) })
 	return s
 }
 
-// HeaderOf returns the header of messages from the server with the given id.
+// HeaderOf returns the header of a request from the server with the given ID.
 func HeaderOf(id string) raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(id)}
 }
 
-// Append sends an AppendEntries. An error is one of the test. It may be called beside the test.
+// Append sends an AppendEntries, and fails the test on an error. It may be called from another
+// goroutine.
 func (s Client) Append(to *Node, r *raft.AppendEntriesRequest) raft.AppendEntriesResponse {
 	var answer raft.AppendEntriesResponse
 	if err := s.AppendEntries(to.ID, to.Address, r, &answer); err != nil {
@@ -38,7 +39,7 @@ func (s Client) Append(to *Node, r *raft.AppendEntriesRequest) raft.AppendEntrie
 	return answer
 }
 
-// EntriesOf returns commands of one term, from the index first to last.
+// EntriesOf returns command entries of one term, with the indexes from first to last inclusive.
 func EntriesOf(term, first, last uint64) []*raft.Log {
 	var all []*raft.Log
 	for i := first; i <= last; i++ {
@@ -50,17 +51,17 @@ func EntriesOf(term, first, last uint64) []*raft.Log {
 // IdleFSM is a state machine that does nothing.
 type IdleFSM struct{}
 
-// Apply implements raft.FSM and raft.FSMSnapshot.
+// Apply implements raft.FSM.
 func (IdleFSM) Apply(*raft.Log) any { return nil }
 
-// Snapshot implements raft.FSM and raft.FSMSnapshot.
+// Snapshot implements raft.FSM.
 func (IdleFSM) Snapshot() (raft.FSMSnapshot, error) { return IdleFSM{}, nil }
 
-// Restore implements raft.FSM and raft.FSMSnapshot.
+// Restore implements raft.FSM.
 func (IdleFSM) Restore(r io.ReadCloser) error { return r.Close() }
 
-// Persist implements raft.FSM and raft.FSMSnapshot.
+// Persist implements raft.FSMSnapshot.
 func (IdleFSM) Persist(s raft.SnapshotSink) error { return s.Close() }
 
-// Release implements raft.FSM and raft.FSMSnapshot.
+// Release implements raft.FSMSnapshot.
 func (IdleFSM) Release() {}

@@ -1,7 +1,7 @@
-// Package plainraft runs nodes of hashicorp/raft without the project's code. So a test shows what
-// the library does by itself, or what it does with one part of the project. It serves tests.
+// Package plainraft runs unmodified hashicorp/raft nodes for tests, to show what the library does by
+// itself or with a single part of this project plugged in.
 //
-//	node.go    Node
-//	client.go  Client, which plays another server
-//	faults.go  logs that fail or hang, and what tests of the library and of the project's workarounds share
+// A Network connects Nodes, and Clients that impersonate other servers. It is simulated, so tests can run
+// in a synctest bubble. FaultLog injects disk faults. RefuseOnce and HeartbeatDuringAWrite are scenarios
+// that the tests of a library bug and of its workaround share.
 package plainraft

@@ -3,9 +3,6 @@ package plainraft
 import (
 	"context"
 	"fmt"
-	"net"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// Node is a node of hashicorp/raft without the project's code, apart from the parts that a test chooses. It shows what
-// the library does by itself. Its log and votes are in memory, and remain after a stop.
+// Node is a hashicorp/raft server that uses the library's own parts unless Options replaces them.
+// By default its stores are in memory, and they outlive Stop.
 type Node struct {
 	*raft.Raft
 	t       testing.TB
@@ -27,10 +24,12 @@ type Node struct {
 	Log     *FaultLog
 }
 
-// Options are the parts that a test chooses. The zero value uses the library's own parts.
+// Options selects the parts of a Node. The zero value selects the library's own.
 type Options struct {
-	ID        raft.ServerID // "node" if empty
-	Wire      Wiring        // Wire if nil
+	// ID defaults to "node".
+	ID raft.ServerID
+	// Wire creates the transport. It defaults to the function Wire.
+	Wire      Wiring
 	Log       raft.LogStore
 	Stable    raft.StableStore
 	Snapshots raft.SnapshotStore
@@ -38,13 +37,13 @@ type Options struct {
 	Config    func(*raft.Config)
 }
 
-// Wiring makes a transport over a stream.
+// Wiring creates a transport on a stream.
 type Wiring func(raft.StreamLayer) raft.Transport
 
-// CallTimeout bounds each call of Transport, apart from the transfer of a snapshot.
+// CallTimeout is the request timeout of the transport that Wire returns.
 const CallTimeout = 2 * time.Second
 
-// Transport returns the library's own transport, whose calls fail after the timeout.
+// Transport returns the library's own transport with the given request timeout.
 func Transport(s raft.StreamLayer, timeout time.Duration) *raft.NetworkTransport {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  s,
@@ -54,60 +53,19 @@ func Transport(s raft.StreamLayer, timeout time.Duration) *raft.NetworkTransport
 	})
 }
 
-// Wire returns the library's own transport.
+// Wire is the Wiring for the library's own transport.
 func Wire(s raft.StreamLayer) raft.Transport {
 	return Transport(s, CallTimeout)
 }
 
-// Stream is a stream without greetings, whose addresses are host and port.
-type Stream struct {
-	net.Listener
-	spoken *atomic.Int64 // accepted connections that have sent data
+// Start starts a node that has no cluster. It never starts an election, and follows any leader.
+func (n *Network) Start(o Options) *Node {
+	n.t.Helper()
+	return startOn(n.t, n.Listen(), o)
 }
 
-// Dial implements raft.StreamLayer.
-func (Stream) Dial(a raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return net.DialTimeout("tcp", string(a), timeout)
-}
-
-// Accept implements net.Listener.
-func (s Stream) Accept() (net.Conn, error) {
-	c, err := s.Listener.Accept()
-	return &heardConn{Conn: c, spoken: s.spoken}, err
-}
-
-type heardConn struct {
-	net.Conn
-	spoken *atomic.Int64
-	once   sync.Once
-}
-
-func (c *heardConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if n > 0 {
-		c.once.Do(func() { c.spoken.Add(1) })
-	}
-	return n, err
-}
-
-// Listen opens a stream on this machine.
-func Listen(t testing.TB) Stream {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return Stream{l, new(atomic.Int64)}
-}
-
-// Start starts a node without a cluster. It campaigns for no election, and follows any leader.
-func Start(t testing.TB, o Options) *Node {
-	t.Helper()
-	return StartOn(t, Listen(t), o)
-}
-
-// StartOn does the same as Start, on a stream that is open.
-func StartOn(t testing.TB, s Stream, o Options) *Node {
+// startOn is Start on an existing Stream.
+func startOn(t testing.TB, s Stream, o Options) *Node {
 	t.Helper()
 	o = o.complete()
 	b := &Node{t: t, ID: o.ID, Address: raft.ServerAddress(s.Addr().String()), Log: &FaultLog{LogStore: o.Log}}
@@ -115,9 +73,11 @@ func StartOn(t testing.TB, s Stream, o Options) *Node {
 	c := raft.DefaultConfig()
 	c.LocalID = o.ID
 	c.HeartbeatTimeout = 100 * time.Millisecond
-	c.ElectionTimeout, c.LeaderLeaseTimeout = c.HeartbeatTimeout, c.HeartbeatTimeout
+	c.ElectionTimeout = c.HeartbeatTimeout
+	c.LeaderLeaseTimeout = c.HeartbeatTimeout
 	c.CommitTimeout = 5 * time.Millisecond
-	c.NoLegacyTelemetry, c.Logger = true, hclog.NewNullLogger()
+	c.NoLegacyTelemetry = true
+	c.Logger = hclog.NewNullLogger()
 	if o.Config != nil {
 		o.Config(c)
 	}
@@ -151,7 +111,7 @@ func (o Options) complete() Options {
 	return o
 }
 
-// Stop closes the node and its connections. It may be called twice.
+// Stop shuts down the node and closes its connections. It may be called more than once.
 func (b *Node) Stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), eventually.Soon)
 	defer cancel()
@@ -171,7 +131,8 @@ func CloseWire(wire raft.Transport) {
 	}
 }
 
-// Lead makes the node the only voter of a cluster with the given non-voters, and waits until it is the leader.
+// Lead bootstraps a cluster with this node as the only voter and the given non-voters, and waits
+// until this node is the leader.
 func (b *Node) Lead(nonvoters ...*Node) {
 	b.t.Helper()
 	servers := []raft.Server{{ID: b.ID, Address: b.Address}}
@@ -184,6 +145,7 @@ func (b *Node) Lead(nonvoters ...*Node) {
 	b.AwaitLead()
 }
 
+// AwaitLead waits until the node is the leader.
 func (b *Node) AwaitLead() {
 	b.t.Helper()
 	eventually.True(b.t, eventually.Soon, "the node leads", func() error {
@@ -202,7 +164,7 @@ func (b *Node) Write() {
 	}
 }
 
-// Has returns an error unless the node's log is as long as that of o.
+// Has returns an error unless the node's log ends at the same index as o's.
 func (b *Node) Has(o *Node) error {
 	if got, want := b.LastIndex(), o.LastIndex(); got != want {
 		return fmt.Errorf("the log of %s ends at %d, that of %s at %d", b.ID, got, o.ID, want)

@@ -1,4 +1,5 @@
-// Package raftleader starts servers of Raft for tests, which need neither disk nor network.
+// Package raftleader starts in-memory Raft servers for tests. They need neither a disk nor a
+// network, and run until the test ends.
 package raftleader
 
 import (
@@ -13,38 +14,38 @@ import (
 )
 
 const (
-	// leads is the timeout of a server that is to lead.
-	leads = 100 * time.Millisecond
-	// follows is that of a server that never campaigns.
-	follows = time.Hour
+	// leaderTimeout is the election timeout of a server that is meant to become the leader.
+	leaderTimeout = 100 * time.Millisecond
+	// followerTimeout is so long that a server never starts an election.
+	followerTimeout = time.Hour
 )
 
-// Server is a server of Raft. Its address is its id.
+// Server is a Raft server whose address is its ID.
 type Server struct {
 	*raft.Raft
 	network *raft.InmemTransport
 }
 
-// Start returns the leader of a cluster that has no other server. It runs until the end of the test.
+// Start returns the leader of a single-server cluster.
 func Start(t testing.TB, id raft.ServerID) *raft.Raft {
 	t.Helper()
 	return Cluster(t, &raft.MockFSM{}, id)[0].Raft
 }
 
-// Follower returns a server that knows the voters of its cluster, none for a new one. It reaches no
-// other server, and never campaigns.
+// Follower returns a server whose configuration lists the given voters, if any. It is not connected
+// to them, and never starts an election.
 func Follower(t testing.TB, id raft.ServerID, voters ...raft.ServerID) *raft.Raft {
 	t.Helper()
-	return start(t, id, &raft.MockFSM{}, follows, voters).Raft
+	return start(t, id, &raft.MockFSM{}, followerTimeout, voters).Raft
 }
 
-// Cluster returns the voters of a cluster, which run until the end of the test. The first one
-// leads, and has the state machine. No other one campaigns by itself.
+// Cluster returns the voters of a new cluster. The first is the leader and runs the given state
+// machine. The others never start an election by themselves.
 func Cluster(t testing.TB, machine raft.FSM, ids ...raft.ServerID) []*Server {
 	t.Helper()
-	all := []*Server{start(t, ids[0], machine, leads, ids)}
+	all := []*Server{start(t, ids[0], machine, leaderTimeout, ids)}
 	for _, id := range ids[1:] {
-		all = append(all, start(t, id, &raft.MockFSM{}, follows, ids))
+		all = append(all, start(t, id, &raft.MockFSM{}, followerTimeout, ids))
 	}
 	for i, s := range all {
 		s.Connect(all[:i]...)
@@ -58,15 +59,15 @@ func Cluster(t testing.TB, machine raft.FSM, ids ...raft.ServerID) []*Server {
 	return all
 }
 
-// Newcomer returns a server that is part of no cluster yet. It is connected with the given ones.
+// Newcomer returns a server that has no cluster yet, connected to the given servers.
 func Newcomer(t testing.TB, id raft.ServerID, others ...*Server) *Server {
 	t.Helper()
-	s := start(t, id, &raft.MockFSM{}, follows, nil)
+	s := start(t, id, &raft.MockFSM{}, followerTimeout, nil)
 	s.Connect(others...)
 	return s
 }
 
-// Connect connects a server with others.
+// Connect lets s and the other servers reach each other.
 func (s *Server) Connect(others ...*Server) {
 	for _, o := range others {
 		s.network.Connect(o.network.LocalAddr(), o.network)
@@ -74,7 +75,7 @@ func (s *Server) Connect(others ...*Server) {
 	}
 }
 
-// Disconnect ends the connections of a server with others.
+// Disconnect undoes Connect.
 func (s *Server) Disconnect(others ...*Server) {
 	for _, o := range others {
 		s.network.Disconnect(o.network.LocalAddr())
@@ -82,13 +83,17 @@ func (s *Server) Disconnect(others ...*Server) {
 	}
 }
 
-// start returns a server that campaigns when it has not heard of a leader for the timeout.
+// start returns a server with the given election timeout.
 func start(t testing.TB, id raft.ServerID, machine raft.FSM, timeout time.Duration, voters []raft.ServerID) *Server {
 	t.Helper()
 	_, network := raft.NewInmemTransport(raft.ServerAddress(id))
 	c := raft.DefaultConfig()
-	c.LocalID, c.NoLegacyTelemetry, c.Logger = id, true, hclog.NewNullLogger()
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = timeout, timeout, timeout
+	c.LocalID = id
+	c.NoLegacyTelemetry = true
+	c.Logger = hclog.NewNullLogger()
+	c.HeartbeatTimeout = timeout
+	c.ElectionTimeout = timeout
+	c.LeaderLeaseTimeout = timeout
 	store, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
 	var cluster raft.Configuration
 	for _, v := range voters {
