@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// minRate is the lowest average rate at which a message may arrive, in bytes per second. It only
+// MinRate is the lowest average rate at which a message may arrive, in bytes per second. It only
 // stops a peer from holding memory forever by dripping bytes: heartbeats alone need more.
-const minRate = 1 << 10
+const MinRate = 1 << 10
 
 // PacedReader reads messages from a connection with a deadline on progress instead of on the whole
 // message, so that a message of any size can cross a slow link. Between messages it has no deadline.
@@ -24,7 +24,7 @@ type PacedReader struct {
 func NewPacedReader(conn net.Conn) *PacedReader { return &PacedReader{conn: conn} }
 
 // Begin starts a message. Until End, a read fails if no byte arrives for stall, or if the message
-// falls behind minRate.
+// falls behind MinRate.
 func (p *PacedReader) Begin(stall time.Duration) {
 	*p = PacedReader{
 		conn:  p.conn,
@@ -42,7 +42,7 @@ func (p *PacedReader) End() {
 // Read implements io.Reader.
 func (p *PacedReader) Read(b []byte) (int, error) {
 	if p.stall > 0 {
-		due := p.begun.Add(2*p.stall + time.Duration(p.received)*(time.Second/minRate))
+		due := p.begun.Add(2*p.stall + time.Duration(p.received)*(time.Second/MinRate))
 		if silent := time.Now().Add(p.stall); silent.Before(due) {
 			due = silent
 		}

@@ -1,0 +1,138 @@
+package port
+
+import (
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+)
+
+func TestMisdirectedHandshakesAreRejected(t *testing.T) {
+	for name, c := range map[string]struct {
+		own    string
+		kind   byte
+		from   Peer
+		target string
+		want   string
+	}{
+		"another replica":                     {"c", KindRaft, Peer{"b", "c"}, "b", "meant for replica"},
+		"a replica of another cluster":        {"c", KindRaft, Peer{"b", "d"}, "x", "meant for replica"},
+		"the same ID in another cluster":      {"c", KindRaft, Peer{"b", "d"}, "a", "of cluster"},
+		"from the same ID in another cluster": {"c", KindRaft, Peer{"a", "d"}, "a", "of cluster"},
+		"unknown kind":                        {"c", 'X', Peer{"b", "c"}, "a", "unknown kind"},
+		"Raft from a newcomer":                {"c", KindRaft, Peer{"b", ""}, "a", "of no cluster"},
+		"journal from a newcomer":             {"c", KindJournal, Peer{"b", ""}, "a", "of no cluster"},
+		"Raft between newcomers":              {"", KindRaft, Peer{"b", ""}, "a", "of no cluster"},
+		"journal between newcomers":           {"", KindJournal, Peer{"b", ""}, "a", "of no cluster"},
+	} {
+		simulateCase(t, name, func(t *testing.T, n *testNetwork) {
+			to := n.start(replica{id: "a", cluster: c.own})
+			from := n.start(replica{id: c.from.ID, cluster: c.from.Cluster})
+			_, err := from.DialAddress(t.Context(), c.kind, c.target, to.address)
+			if !IsRejected(err) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got error %v, want a rejection with %q", err, c.want)
+			}
+		})
+	}
+}
+
+// A member's call completes its handshake before Serve. Raft has to wait, and so does a newcomer's call,
+// because only Raft knows whether the newcomer is really a server.
+func TestHandshakesBeforeServe(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind    byte
+		cluster string
+		waits   bool
+	}{
+		"a member's call":   {KindCall, "c", false},
+		"Raft":              {KindRaft, "c", true},
+		"a newcomer's call": {KindCall, "", true},
+	} {
+		simulateCase(t, name, func(t *testing.T, n *testNetwork) {
+			k := newKeys(true)
+			to := n.start(replica{id: "a", cluster: "c", keys: k, noServers: true, starting: true})
+			from := n.start(replica{id: "b", cluster: c.cluster, keys: k})
+			const startTime = HandshakeTimeout / 2
+			time.AfterFunc(startTime, to.serve)
+			began := time.Now()
+			conn := from.mustDial(t, c.kind, to)
+			if waited := time.Since(began) >= startTime; waited != c.waits {
+				t.Errorf("the handshake took %s", time.Since(began))
+			}
+			if err := echoes(conn); err != nil {
+				t.Errorf("the connection is not served after Serve: %v", err)
+			}
+		})
+	}
+}
+
+// After a failed start, calls that are waiting for Serve must not block Wait.
+func TestCloseBeforeServe(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		to := n.start(replica{id: "a", cluster: "c", starting: true})
+		conn := n.start(replica{id: "b", cluster: "c"}).mustDial(t, KindCall, to)
+		to.Close()
+		to.Wait()
+		if !isClosedByPeer(conn) {
+			t.Error("the connection is still open")
+		}
+	})
+}
+
+func TestNewcomerRemembersMisdirectedMembers(t *testing.T) {
+	member := request{from: Peer{"b", "c"}, hello: peers.Hello{Address: "192.0.2.1:4162"}}
+	newcomer, anonymous := member, member
+	newcomer.from.Cluster = ""
+	anonymous.hello.Address = ""
+	for name, c := range map[string]struct {
+		own  string
+		conn net.Conn
+		req  request
+		want int
+	}{
+		"a member":                   {"", new(tls.Conn), member, 1},
+		"this replica has a cluster": {"c", new(tls.Conn), member, 0},
+		"without TLS":                {"", new(net.TCPConn), member, 0},
+		"another newcomer":           {"", new(tls.Conn), newcomer, 0},
+		"no address":                 {"", new(tls.Conn), anonymous, 0},
+	} {
+		simulateCase(t, name, func(t *testing.T, n *testNetwork) {
+			p := n.start(replica{id: "a", cluster: c.own})
+			p.noteMisdirected(&trackedConn{Conn: c.conn, port: p.Port}, c.req)
+			if got := len(p.peers.Addresses("b")); got != c.want {
+				t.Errorf("%d addresses are known, want %d", got, c.want)
+			}
+		})
+	}
+}
+
+// An incomplete or unsupported handshake is closed in time. Only release 0.1.0 is told why.
+func TestBadHandshakesAreClosed(t *testing.T) {
+	const legacy = "J\x01\x01c\x01a\x01x"
+	for name, sent := range map[string]string{
+		"nothing":         "",
+		"truncated":       legacy[:5],
+		"unknown version": "R\x09",
+		"release 0.1.0":   legacy,
+	} {
+		simulateCase(t, name, func(t *testing.T, n *testNetwork) {
+			client, _ := n.newHost()
+			c := connect(t, client, n.start(replica{id: "a", cluster: "c"}).address)
+			_, _ = io.WriteString(c, sent)
+			_ = c.SetReadDeadline(time.Now().Add(2 * HandshakeTimeout))
+			response, err := io.ReadAll(c)
+			if errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Error("the connection is still open")
+			}
+			if told := strings.Contains(string(response), "upgrade it to 0.2.0 first"); told != (sent == legacy) {
+				t.Errorf("got response %q", response)
+			}
+		})
+	}
+}

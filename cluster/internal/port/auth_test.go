@@ -1,0 +1,113 @@
+package port
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+)
+
+// Once every server has the keys, both sides of a connection must prove that they hold one.
+func TestAuthentication(t *testing.T) {
+	optional, other, none := newKeys(false), newKeys(false), keys.Keys{Cluster: "c"}
+	required := optional
+	required.Required = true
+	rotating := required
+	rotating.Members = required.Members.With(other.Members.Keys[0])
+	for name, c := range map[string]struct {
+		dialer, accepter keys.Keys
+		ok               bool
+	}{
+		"same key":                            {required, required, true},
+		"dialer has none":                     {none, required, false},
+		"accepter has none":                   {required, none, false},
+		"dialer has another":                  {other, required, false},
+		"accepter has another":                {required, other, false},
+		"dialer has none, not yet required":   {none, optional, true},
+		"accepter has none, not yet required": {optional, none, true},
+		"accepter is ahead in a rotation":     {required, rotating, true},
+		"dialer is ahead in a rotation":       {rotating, required, true},
+	} {
+		simulateCase(t, name, func(t *testing.T, n *testNetwork) {
+			from := n.start(replica{id: "a", cluster: "c", keys: c.dialer})
+			to := n.start(replica{id: "b", cluster: "c", keys: c.accepter})
+			for _, kind := range []byte{KindRaft, KindJournal, KindCall} {
+				conn, err := from.dial(kind, to)
+				if err == nil {
+					err = echoes(conn)
+				}
+				if (err == nil) != c.ok || (err != nil && !strings.Contains(err.Error(), "does not prove")) {
+					t.Errorf("kind %c: got error %v", kind, err)
+				}
+			}
+		})
+	}
+}
+
+// A signature is valid for only one connection, one direction and one pair of replicas.
+func TestClaimIsUnique(t *testing.T) {
+	claims := []claim{
+		{'R', "c", "a", "b", "x", "y"},
+		{'J', "c", "a", "b", "x", "y"},
+		{'R', "d", "a", "b", "x", "y"},
+		{'R', "c", "b", "a", "x", "y"},
+		{'R', "c", "a", "b", "y", "x"},
+		{'R', "c", "a", "b", "x", "z"},
+	}
+	seen := make(map[string]bool)
+	for _, c := range claims {
+		for _, side := range []string{byDialer, byAccepter} {
+			seen[strings.Join(c.by(side), "\x00")] = true
+		}
+	}
+	if len(seen) != 2*len(claims) {
+		t.Errorf("got %d distinct strings for %d claims", len(seen), len(claims))
+	}
+}
+
+func TestUnauthenticatedConnectionsCloseOnceKeysAreRequired(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		k := newKeys(false)
+		to := n.start(replica{id: "a", cluster: "c", keys: k})
+		c := n.start(replica{id: "b", cluster: "c"}).mustDial(t, KindRaft, to)
+		to.DropUnauthenticated()
+		if err := echoes(c); err != nil {
+			t.Errorf("the connection was closed before every server had the keys: %v", err)
+		}
+		k.Required = true
+		setKeys(t, to.keys, k)
+		if echoes(c) == nil {
+			t.Error("the unauthenticated connection is still open")
+		}
+	})
+}
+
+// Once keys are required, what a newcomer claims about itself is not recorded. It could otherwise lock a
+// real replica out by claiming its ID with a high start number.
+func TestStrangersLeaveNoRecord(t *testing.T) {
+	for _, required := range []bool{false, true} {
+		simulate(t, func(t *testing.T, n *testNetwork) {
+			to := n.start(replica{id: "a", cluster: "c", keys: newKeys(required), noServers: true})
+			from := n.start(replica{id: "r1", starts: storage.Starts{Count: 1000, Nonces: []uint32{1}}})
+			from.mustDial(t, KindCall, to)
+			if known := to.peers.Get("r1"); (known.Start.Number > 0) == required {
+				t.Errorf("required %v: got record %+v", required, known)
+			}
+		})
+	}
+}
+
+// A newcomer may hold keys that have since been rotated. It accepts calls without authentication so that
+// it can receive the current keys, but it does not accept Raft.
+func TestNewcomerWithOutdatedKeys(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		newcomer := n.start(replica{id: "a", keys: newKeys(true)})
+		leader := n.start(replica{id: "b", cluster: "c", keys: newKeys(true), noServers: true})
+		for kind, ok := range map[byte]bool{KindCall: true, KindRaft: false} {
+			if _, err := leader.dial(kind, newcomer); (err == nil) != ok {
+				t.Errorf("kind %c: got error %v", kind, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,64 @@
+package raftnet
+
+import (
+	"errors"
+	"io"
+	"net"
+	"testing"
+	"time"
+)
+
+// A connection is busy from when it is opened, and from each request, until a response arrives.
+func TestConnectionIsBusyUntilItsResponse(t *testing.T) {
+	s := &stream{}
+	near, far := net.Pipe()
+	defer func() { _ = far.Close() }()
+	conn := s.track(near, "another")
+	defer func() { _ = conn.Close() }()
+	s.dropIdle("another")
+	if conn.SetDeadline(time.Time{}) != nil {
+		t.Error("the connection was closed before its first request")
+	}
+	go func() {
+		b := make([]byte, 1)
+		for range 2 {
+			_, _ = far.Read(b)
+		}
+		_, _ = far.Write(b)
+	}()
+	for i, step := range []struct {
+		do   func([]byte) (int, error)
+		busy bool
+	}{{conn.Write, true}, {conn.Write, true}, {conn.Read, false}} {
+		if _, err := step.do(make([]byte, 1)); err != nil || conn.busy.Load() != step.busy {
+			t.Errorf("step %d: busy %v, error %v", i, conn.busy.Load(), err)
+		}
+	}
+}
+
+// The library would read a response of any size into memory. The limit applies to each response
+// separately.
+func TestResponseSizeIsBounded(t *testing.T) {
+	near, far := net.Pipe()
+	c := new(stream).track(near, "f")
+	defer func() { _, _ = c.Close(), far.Close() }()
+	go func() {
+		request := make([]byte, 1)
+		for _, length := range []int{maxResponse, maxResponse, maxResponse + 1} {
+			_, _ = far.Read(request)
+			_, _ = far.Write(make([]byte, length))
+		}
+	}()
+	for range 2 {
+		if _, err := c.Write([]byte{0}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadFull(c, make([]byte, maxResponse)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, _ = c.Write([]byte{0})
+	if _, err := io.ReadFull(c, make([]byte, maxResponse+1)); !errors.Is(err, errResponseTooLong) {
+		t.Errorf("error %v", err)
+	}
+}

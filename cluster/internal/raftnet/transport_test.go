@@ -1,0 +1,166 @@
+package raftnet
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A follower has acknowledged the entries that it has accepted and that are committed.
+func TestAcknowledgedIndexIsRecorded(t *testing.T) {
+	entries := []*raft.Log{{Index: 8}, {Index: 9}}
+	for name, c := range map[string]struct {
+		req     raft.AppendEntriesRequest
+		success bool
+		want    uint64
+	}{
+		"entries": {raft.AppendEntriesRequest{
+			PrevLogEntry:      7,
+			Entries:           entries,
+			LeaderCommitIndex: 20,
+		}, true, 9},
+		"preceding entries": {raft.AppendEntriesRequest{PrevLogEntry: 7, LeaderCommitIndex: 20}, true, 7},
+		"not committed": {raft.AppendEntriesRequest{
+			PrevLogEntry:      7,
+			Entries:           entries,
+			LeaderCommitIndex: 8,
+		}, true, 8},
+		"a heartbeat": {raft.AppendEntriesRequest{}, true, 0},
+		"rejected entries": {raft.AppendEntriesRequest{
+			PrevLogEntry:      7,
+			Entries:           entries,
+			LeaderCommitIndex: 20,
+		}, false, 0},
+		"missing preceding entries": {raft.AppendEntriesRequest{PrevLogEntry: 7, LeaderCommitIndex: 20}, false, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, to := scripted(t, success(c.success, true))
+				c.req.RPCHeader = headerOf("me")
+				c.req.Term = 3
+				if err := w.AppendOnce("a", to, &c.req, new(raft.AppendEntriesResponse)); err != nil {
+					t.Fatal(err)
+				}
+				if got := w.peers.Get("a").Acked; got != c.want {
+					t.Errorf("acknowledged up to %d, want %d", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+// A response closes the channel from peers.Table.NextAnswer. A failed request does not.
+func TestResponseIsASignOfLife(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, to := scripted(t, success(true, true))
+		beat := &raft.AppendEntriesRequest{RPCHeader: headerOf("me"), Term: 3}
+		alive := w.peers.NextAnswer("a")
+		_ = w.call("a", func() error { return errInjected })
+		select {
+		case <-alive:
+			t.Error("a failed request counts as a sign of life")
+		default:
+		}
+		if err := w.AppendEntries("a", to, beat, new(raft.AppendEntriesResponse)); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-alive:
+		default:
+			t.Error("no sign of life after a response")
+		}
+	})
+}
+
+// Raft would adopt any term from a response, and no election could succeed after the largest one.
+func TestResponseWithAnImplausibleTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const last = math.MaxUint64
+		client, to := scripted(t, func(rpc raft.RPC) {
+			switch rpc.Command.(type) {
+			case *raft.AppendEntriesRequest:
+				rpc.Respond(&raft.AppendEntriesResponse{Term: last}, nil)
+			case *raft.RequestVoteRequest:
+				rpc.Respond(&raft.RequestVoteResponse{Term: last}, nil)
+			default:
+				rpc.Respond(&raft.RequestPreVoteResponse{Term: last}, nil)
+			}
+		})
+		client.attach(leadingRaft(t))
+		for name, err := range map[string]error{
+			"entries": client.AppendOnce("f", to, &raft.AppendEntriesRequest{RPCHeader: headerOf("a"), Term: 2},
+				new(raft.AppendEntriesResponse)),
+			"vote": client.RequestVote("f", to, &raft.RequestVoteRequest{RPCHeader: headerOf("a"), Term: 2},
+				new(raft.RequestVoteResponse)),
+			"pre-vote": client.RequestPreVote("f", to, &raft.RequestPreVoteRequest{RPCHeader: headerOf("a"), Term: 2},
+				new(raft.RequestPreVoteResponse)),
+		} {
+			if err == nil || !strings.Contains(err.Error(), "too far ahead") {
+				t.Errorf("%s: error %v", name, err)
+			}
+		}
+	})
+}
+
+// A failed request closes the idle connections to that replica, and no others.
+func TestFailedRequestDropsIdleConnections(t *testing.T) {
+	tr := newTestTransport(t, Config{})
+	add := func(id string, busy bool) *raftConn {
+		near, far := net.Pipe()
+		t.Cleanup(func() { _ = far.Close() })
+		c := tr.stream.track(near, id)
+		c.busy.Store(busy)
+		return c
+	}
+	idle, busy, other := add("a", false), add("a", true), add("b", false)
+	calls := 0
+	err := tr.call("a", func() error {
+		if calls++; calls < 3 {
+			// The pool handed out a connection that had been closed.
+			return fmt.Errorf("write: %w", net.ErrClosed)
+		}
+		return errInjected
+	})
+	if !errors.Is(err, errInjected) || calls != 3 {
+		t.Errorf("error %v after %d calls", err, calls)
+	}
+	for c, open := range map[*raftConn]bool{idle: false, busy: true, other: true} {
+		if is := c.SetDeadline(time.Time{}) == nil; is != open {
+			t.Errorf("busy %v: open %v, want %v", c.busy.Load(), is, open)
+		}
+		_ = c.Close()
+	}
+}
+
+// The library's pool still holds the connections that a failed request has closed.
+func TestRequestsSkipDroppedConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, to := scripted(t, success(true, true))
+		sendHeartbeat := func() {
+			beat := &raft.AppendEntriesRequest{RPCHeader: headerOf("me"), Term: 3}
+			if err := w.AppendEntries(raft.ServerID(to), to, beat, new(raft.AppendEntriesResponse)); err != nil {
+				t.Error(err)
+			}
+		}
+		var concurrent sync.WaitGroup
+		for range maxIdleConns {
+			concurrent.Go(sendHeartbeat)
+		}
+		concurrent.Wait()
+		_ = w.call(raft.ServerID(to), func() error { return errInjected })
+		if n := len(w.stream.conns); n != 0 {
+			t.Fatalf("%d idle connections are still open", n)
+		}
+		for range 2 * maxIdleConns {
+			sendHeartbeat()
+		}
+	})
+}
