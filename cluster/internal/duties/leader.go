@@ -109,7 +109,7 @@ type Leader struct {
 	log        *slog.Logger
 
 	*Seen
-	keys      *keys.Keeper
+	keys      *keys.Distributor
 	transfers *transferWatch
 	progress  *progressWatch
 	newcomers newcomers
@@ -156,7 +156,7 @@ func New(cfg Config) *Leader {
 		membership:  cfg.Membership,
 		log:         cfg.Log,
 		Seen:        cfg.Seen,
-		keys:        keys.NewKeeper(cfg.Keys, keyHolders{cfg.Data, cfg.Servers, cfg.Directory}, cfg.Client, cfg.TLS, cfg.Log),
+		keys:        keys.NewDistributor(cfg.Keys, keyHolders{cfg.Data, cfg.Servers, cfg.Directory}, cfg.Client, cfg.TLS, cfg.Log),
 		transfers: &transferWatch{
 			call:     cfg.Peers.ScaleTimeout(raftnet.Timeout),
 			failed:   cfg.Fail,

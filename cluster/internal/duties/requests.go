@@ -202,7 +202,7 @@ func (l *Leader) RemoveSelf(ctx context.Context, force bool) error {
 	return err
 }
 
-// Keyring has the leader change the keys of the cluster, see keys.Keeper.Change. It may block for seconds.
+// Keyring has the leader change the keys of the cluster, see keys.Distributor.Change. It may block for seconds.
 func (l *Leader) Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error) {
 	var k api.Keyring
 	answer, err := l.forwardToLeader(ctx, Request{Verb: verbKeyring, Action: action, Key: fingerprint})

@@ -9,38 +9,40 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// ErrPlain means that keys of gossip are not sent, because the connection is not encrypted.
+// ErrPlain means that gossip keys were withheld because the connection is not encrypted.
 var ErrPlain = errors.New("gossip keys travel only over TLS: start every replica with -cluster-tls")
 
-// Change changes the keys of the cluster, and returns what it has then. action is "" to change nothing, or one of:
-//   - rotate: every key is replaced by a new one, in steps; no effect while that is going on
-//   - install: a new key of gossip is made, and accepted by all; if it is the first one, it is used at once
-//   - use: the key of gossip with the fingerprint encrypts from now on
-//   - remove: the key of gossip with the fingerprint is accepted no more
+// Change applies an action of `lookupctl keyring`, and reports the resulting keys. It blocks until they
+// are durable on this replica. The actions are:
+//   - "": change nothing.
+//   - "rotate": replace every key with a new one, in steps. This has no effect during a rotation.
+//   - "install": add a new gossip key. If it is the first, gossip starts using it immediately.
+//   - "use": make the gossip key with the given fingerprint the primary key.
+//   - "remove": stop accepting the gossip key with the given fingerprint.
 //
-// A refusal is one that api.AsPermanent knows. Change blocks until the disk has the keys.
-func (k *Keeper) Change(action, fingerprint string) (api.Keyring, error) {
-	cluster := k.cluster.ClusterID()
-	if k.store.Get(cluster).Cluster == "" {
+// An action that is not allowed fails with an error that api.AsPermanent recognizes.
+func (d *Distributor) Change(action, fingerprint string) (api.Keyring, error) {
+	cluster := d.cluster.ClusterID()
+	if d.store.Get(cluster).Cluster == "" {
 		return api.Keyring{}, api.Errorf(api.ErrRefused,
 			"the cluster has no keys yet: its leader makes them now, so try again")
 	}
 	if action != "" {
-		k.stepping.Lock()
-		defer k.stepping.Unlock()
-		if err := k.store.Update(func(now Keys) (Keys, error) {
-			return k.changed(now, action, fingerprint)
+		d.stepping.Lock()
+		defer d.stepping.Unlock()
+		if err := d.store.Update(func(now Keys) (Keys, error) {
+			return d.changed(now, action, fingerprint)
 		}); err != nil {
 			return api.Keyring{}, err
 		}
 	}
-	return k.describe(k.store.Get(cluster)), nil
+	return d.describe(d.store.Get(cluster)), nil
 }
 
 // changed returns the keys after an action.
-func (k *Keeper) changed(now Keys, action, fingerprint string) (Keys, error) {
-	c := change{now: now, file: k.store.File(), encrypted: k.tls != certs.NoTLS}
-	for _, m := range k.describe(now).Waiting {
+func (d *Distributor) changed(now Keys, action, fingerprint string) (Keys, error) {
+	c := change{now: now, file: d.store.File(), encrypted: d.tls != certs.NoTLS}
+	for _, m := range d.describe(now).Waiting {
 		c.waiting = append(c.waiting, m.Name)
 	}
 	next, err := c.decide(action, fingerprint)
@@ -50,12 +52,16 @@ func (k *Keeper) changed(now Keys, action, fingerprint string) (Keys, error) {
 	return next, err
 }
 
-// change has the values that decide how the keys may change.
+// change holds the facts that decide whether an action is allowed.
 type change struct {
-	now       Keys
-	file      Ring     // of -gossip-key-file
-	encrypted bool     // replicas speak TLS, so that keys of gossip can travel
-	waiting   []string // names of the replicas that have not confirmed the present keys
+	now Keys
+	// file holds the keys from -gossip-key-file.
+	file Ring
+	// encrypted is set if the cluster port supports TLS, without which gossip keys cannot be
+	// distributed.
+	encrypted bool
+	// waiting names the replicas that have not confirmed the current keys.
+	waiting []string
 }
 
 func (c change) decide(action, fingerprint string) (Keys, error) {
@@ -66,7 +72,8 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 		if c.now.Rotating() {
 			return c.now, nil
 		}
-		if !c.encrypted && len(c.now.Gossip.Keys) > 0 { // TLS was turned off again
+		// Gossip keys without TLS mean that TLS has been turned off again.
+		if !c.encrypted && len(c.now.Gossip.Keys) > 0 {
 			return c.now, api.Errorf(api.ErrRefused, "%s", ErrPlain)
 		}
 		return c.now.Rotated(), nil
@@ -77,7 +84,8 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 			return next, api.Errorf(api.ErrRefused, "%s", ErrPlain)
 		}
 		if len(next.Gossip.Keys) == 0 {
-			next.Gossip = c.file // takes over from -gossip-key-file
+			// Keep the keys of -gossip-key-file, so that running replicas stay in touch.
+			next.Gossip = c.file
 		}
 		next.Gossip = next.Gossip.With(New())
 		return next, nil
@@ -101,10 +109,10 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 	return next, nil
 }
 
-// describe returns what the cluster has.
-func (k *Keeper) describe(now Keys) api.Keyring {
-	servers := k.cluster.OtherServers()
-	d := api.Keyring{
+// describe reports the keys, and how many replicas have installed and are using each.
+func (d *Distributor) describe(now Keys) api.Keyring {
+	servers := d.cluster.OtherServers()
+	report := api.Keyring{
 		Keys:      []api.SharedKey{},
 		Replicas:  len(servers) + 1,
 		Replacing: now.Rotating(),
@@ -113,25 +121,26 @@ func (k *Keeper) describe(now Keys) api.Keyring {
 	for _, ring := range []struct {
 		purpose api.KeyPurpose
 		of      func(Keys) Ring
-	}{{api.KeyOfMembers, func(k Keys) Ring {
-		return k.Members
-	}}, {api.KeyOfGossip, func(k Keys) Ring { return k.Gossip }}} {
+	}{
+		{api.KeyOfMembers, func(k Keys) Ring { return k.Members }},
+		{api.KeyOfGossip, func(k Keys) Ring { return k.Gossip }},
+	} {
 		for i, fingerprint := range ring.of(now).Fingerprints() {
-			is := api.SharedKey{Purpose: ring.purpose, Fingerprint: fingerprint, InUse: i == 0}
-			for _, has := range append(k.rounds.all(servers), now) {
+			key := api.SharedKey{Purpose: ring.purpose, Fingerprint: fingerprint, InUse: i == 0}
+			for _, has := range append(d.confirmations.all(servers), now) {
 				switch at := ring.of(has).Find(fingerprint); {
 				case at == 0:
-					is.UsedBy++
+					key.UsedBy++
 					fallthrough
 				case at > 0:
-					is.Installed++
+					key.Installed++
 				}
 			}
-			d.Keys = append(d.Keys, is)
+			report.Keys = append(report.Keys, key)
 		}
 	}
-	for _, id := range k.rounds.lacking(servers, now) {
-		d.Waiting = append(d.Waiting, api.KeysMissing{Name: k.cluster.NameOf(id), Reason: k.rounds.why(id)})
+	for _, id := range d.confirmations.lacking(servers, now) {
+		report.Waiting = append(report.Waiting, api.KeysMissing{Name: d.cluster.NameOf(id), Reason: d.confirmations.why(id)})
 	}
-	return d
+	return report
 }

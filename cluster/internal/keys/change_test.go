@@ -2,7 +2,7 @@ package keys
 
 import "testing"
 
-// Keys of gossip are not replaced without TLS, because the new ones could not travel.
+// Gossip keys cannot be rotated without TLS, because the new ones could not be distributed.
 func TestRotationNeedsTLS(t *testing.T) {
 	plain, secret := First("c"), First("c")
 	secret.Gossip = secret.Gossip.With(New())
@@ -11,7 +11,7 @@ func TestRotationNeedsTLS(t *testing.T) {
 		ok bool
 	}{
 		"TLS":                      {change{now: secret, encrypted: true}, true},
-		"no TLS any more":          {change{now: secret}, false},
+		"TLS turned off again":     {change{now: secret}, false},
 		"no TLS, and plain gossip": {change{now: plain}, true},
 	} {
 		if next, err := c.decide("rotate", ""); (err == nil) != c.ok || next.Rotating() != c.ok {

@@ -11,12 +11,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 )
 
-// ErrFile means that the file of -gossip-key-file is wrong.
+// ErrFile is wrapped by every error about the file of -gossip-key-file.
 var ErrFile = errors.New("-gossip-key-file")
 
-// ReadFile reads the keys of gossip that the operator has given, and reports whether they have
-// changed. They count until the cluster has some of its own. ReadFile logs an error if the cluster
-// has replaced them. An empty path means none.
+// ReadFile loads the operator's gossip keys from path, and reports whether they have changed. An
+// empty path means no keys. They apply until the cluster has gossip keys of its own, and ReadFile
+// logs an error if the cluster has since replaced them.
 func (s *Store) ReadFile(path string, log *slog.Logger) (changed bool, err error) {
 	given, err := readFile(path)
 	if err != nil {
@@ -31,8 +31,8 @@ func (s *Store) ReadFile(path string, log *slog.Logger) (changed bool, err error
 	return changed, nil
 }
 
-// readFile reads a file with one key a line, in base64. Gossip uses the first one, and accepts all.
-// Its errors have no secrets.
+// readFile parses a file with one base64 key per line, of which the first is the primary key. Its
+// errors contain no secrets.
 func readFile(path string) (Ring, error) {
 	var r Ring
 	if path == "" {
@@ -59,4 +59,12 @@ func readFile(path string) (Ring, error) {
 		return r, fmt.Errorf("%s has no key: write one into it with 'openssl rand -base64 32'", path)
 	}
 	return r, nil
+}
+
+// CheckFile returns the error that Store.ReadFile would return for path.
+func CheckFile(path string) error {
+	if _, err := readFile(path); err != nil {
+		return fmt.Errorf("%w: %w", ErrFile, err)
+	}
+	return nil
 }

@@ -22,8 +22,8 @@ func TestReadFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := readFile(path)
-		if want == "" && (err != nil || len(r.Keys) != 1) ||
-			want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		if (want == "" && (err != nil || len(r.Keys) != 1)) ||
+			(want != "" && (err == nil || !strings.Contains(err.Error(), want))) {
 			t.Errorf("%.60q: %d keys, %v, want %q", text, len(r.Keys), err, want)
 		}
 	}

@@ -1,31 +1,35 @@
 package keys
 
-import (
-	"log/slog"
-)
+import "log/slog"
 
-// Keys are the secrets of a cluster. The zero value has none.
+// Keys are the shared secrets of a cluster. Members authenticates replicas, and Gossip encrypts
+// gossip. The zero value holds no keys.
 type Keys struct {
 	Cluster string `json:"cluster_id"`
-	// Step counts the changes, so that a replica does not go back to older keys.
+	// Step is a version number, which keeps a replica from going back to older keys.
 	Step uint64 `json:"step"`
-	// Required means that every server has a key of Members, so that a replica without one is refused.
+	// Required is set once every server has a key of Members. From then on, replicas without one
+	// are rejected.
 	Required bool `json:"required,omitempty"`
 	Members  Ring `json:"members"`
 	Gossip   Ring `json:"gossip"`
 }
 
-// First returns the first keys of a cluster.
+// First generates the initial keys of a cluster.
 func First(cluster string) Keys { return Keys{Cluster: cluster, Step: 1, Members: Ring{}.With(New())} }
 
-// Next returns what follows once every server has confirmed k. more is false if that is k itself.
+// Next returns the step that follows once every server has confirmed k. more is false if there is
+// none.
 func (k Keys) Next() (next Keys, more bool) {
 	next = k
-	next.Required, next.Members, next.Gossip = true, k.Members.next(), k.Gossip.next()
+	next.Required = true
+	next.Members = k.Members.next()
+	next.Gossip = k.Gossip.next()
 	return k.Changed(next)
 }
 
-// Changed returns next as the step after k. more is false if it has the same content.
+// Changed numbers next as the step after k. If next has the same content as k, Changed returns k
+// and false.
 func (k Keys) Changed(next Keys) (_ Keys, more bool) {
 	next.Step = k.Step
 	if next.Equal(k) {
@@ -35,7 +39,8 @@ func (k Keys) Changed(next Keys) (_ Keys, more bool) {
 	return next, true
 }
 
-// Rotated returns the first step to replace all keys by new ones. Gossip stays plain if it is.
+// Rotated returns the first step of a rotation, which adds a new key to each ring. It leaves an
+// empty gossip ring empty.
 func (k Keys) Rotated() Keys {
 	k.Members = rotated(k.Members)
 	if len(k.Gossip.Keys) > 0 {
@@ -51,16 +56,16 @@ func rotated(r Ring) Ring {
 	return r
 }
 
-// Rotating reports whether keys are being replaced.
+// Rotating reports whether a rotation is in progress.
 func (k Keys) Rotating() bool { return k.Members.Sole+k.Gossip.Sole != "" }
 
-// Equal reports whether two clusters have the same keys, in the same step.
+// Equal reports whether k and other are the same keys, of the same cluster and step.
 func (k Keys) Equal(other Keys) bool {
 	return k.Cluster == other.Cluster && k.Step == other.Step && k.Required == other.Required &&
 		k.Members.equal(other.Members) && k.Gossip.equal(other.Gossip)
 }
 
-// LogValue implements slog.LogValuer. It has no secrets.
+// LogValue implements slog.LogValuer. It shows only fingerprints.
 func (k Keys) LogValue() slog.Value {
 	return slog.GroupValue(slog.Uint64("step", k.Step), slog.Any("members", k.Members), slog.Any("gossip", k.Gossip))
 }

@@ -10,17 +10,18 @@ import (
 	"testing"
 )
 
-// While the keys are replaced, replicas that are one step apart accept each other's signatures, and
+// During a rotation, replicas that are one step apart accept each other's signatures and can
 // decrypt each other's gossip.
-func TestRotationIsUnderstoodAtEachStep(t *testing.T) {
+func TestAdjacentRotationStepsAreCompatible(t *testing.T) {
 	first := Keys{Cluster: "c"}
-	first.Members, first.Gossip = first.Members.With(New()), first.Gossip.With(New())
+	first.Members = first.Members.With(New())
+	first.Gossip = first.Gossip.With(New())
 	before := first
 	steps := 0
 	for k := first.Rotated(); ; steps++ {
 		for _, pair := range [][2]Keys{{before, k}, {k, before}} {
 			if !pair[0].Verify(pair[1].Sign("text"), "text") {
-				t.Errorf("step %d: a signature is refused", steps)
+				t.Errorf("step %d: a signature was rejected", steps)
 			}
 			if pair[0].Gossip.Find(pair[1].Gossip.Keys[0].Fingerprint()) < 0 {
 				t.Errorf("step %d: gossip cannot be decrypted", steps)
@@ -30,12 +31,12 @@ func TestRotationIsUnderstoodAtEachStep(t *testing.T) {
 		if !more {
 			if k.Rotating() || !k.Required || len(k.Members.Keys) != 1 || len(k.Gossip.Keys) != 1 ||
 				k.Verify(first.Sign("text"), "text") {
-				t.Errorf("it ends with %+v", k)
+				t.Errorf("the rotation ended with %+v", k)
 			}
 			break
 		}
 		if steps > 9 {
-			t.Fatal("it does not end")
+			t.Fatal("the rotation does not end")
 		}
 		before, k = k, next
 	}
@@ -49,16 +50,15 @@ func TestSignature(t *testing.T) {
 	k.Members = k.Members.With(New())
 	signature := k.Sign("ab", "c")
 	if !k.Verify(signature, "ab", "c") {
-		t.Error("refused")
+		t.Error("a valid signature was rejected")
 	}
 	for _, other := range [][]string{{"a", "bc"}, {"abc"}, {"ab", "c", ""}, nil} {
 		if k.Verify(signature, other...) {
-			t.Errorf("it counts for %q", other)
+			t.Errorf("the signature is also valid for %q", other)
 		}
 	}
 }
 
-// No key appears in printed or logged values.
 func TestKeysAreNotPrinted(t *testing.T) {
 	key := New()
 	k := Keys{Cluster: "c", Gossip: Ring{}.With(key)}

@@ -10,20 +10,20 @@ import (
 	"slices"
 )
 
-// keyBytes is the length of the keys that New makes. AES-256 needs as many.
+// keyBytes is the length of generated keys, as AES-256 requires.
 const keyBytes = 32
 
-// Key is a secret. Its texts show only the Fingerprint, so that no log has it.
+// Key is a secret. It prints and logs as its fingerprint, so that it cannot leak into a log.
 type Key []byte
 
 // New returns a random key.
 func New() Key {
 	k := make(Key, keyBytes)
-	_, _ = rand.Read(k) // never fails
+	_, _ = rand.Read(k)
 	return k
 }
 
-// Fingerprint returns 8 hexadecimal digits that tell keys apart, and from which a key cannot be found.
+// Fingerprint returns 8 hexadecimal digits that identify the key without revealing it.
 func (k Key) Fingerprint() string {
 	sum := sha256.Sum256(k)
 	return hex.EncodeToString(sum[:4])
@@ -38,19 +38,20 @@ func (k Key) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(k.Fingerprint()
 // LogValue implements slog.LogValuer.
 func (k Key) LogValue() slog.Value { return slog.StringValue(k.Fingerprint()) }
 
-// Ring has the keys that every member accepts. Members use the first one.
+// Ring is a set of keys that every member accepts. The first one is the primary key, which members
+// sign or encrypt with. Methods that change a Ring return a copy.
 type Ring struct {
 	Keys []Key `json:"keys,omitempty"`
-	// Sole is the fingerprint of the key that is to replace all others, "" for none.
+	// Sole is set during a rotation, to the fingerprint of the key that will replace all others.
 	Sole string `json:"sole,omitempty"`
 }
 
-// Find returns the index of the key with a fingerprint, or -1.
+// Find returns the index of the key with the given fingerprint, or -1.
 func (r Ring) Find(fingerprint string) int {
 	return slices.IndexFunc(r.Keys, func(k Key) bool { return k.Fingerprint() == fingerprint })
 }
 
-// Fingerprints returns the fingerprints of the keys. It is not nil.
+// Fingerprints returns the fingerprints of the keys. The result is never nil.
 func (r Ring) Fingerprints() []string {
 	all := make([]string, 0, len(r.Keys))
 	for _, k := range r.Keys {
@@ -59,7 +60,7 @@ func (r Ring) Fingerprints() []string {
 	return all
 }
 
-// Used returns the fingerprint of the key that is used, "" for none.
+// Used returns the fingerprint of the primary key, or "" if the ring is empty.
 func (r Ring) Used() string {
 	if len(r.Keys) == 0 {
 		return ""
@@ -67,7 +68,7 @@ func (r Ring) Used() string {
 	return r.Keys[0].Fingerprint()
 }
 
-// With returns the ring with a further key, which is not used yet unless it is the only one.
+// With adds a key to the end of the ring, unless the ring already contains it.
 func (r Ring) With(k Key) Ring {
 	if r.Find(k.Fingerprint()) < 0 {
 		r.Keys = append(slices.Clone(r.Keys), k)
@@ -75,20 +76,21 @@ func (r Ring) With(k Key) Ring {
 	return r
 }
 
-// Using returns the ring with the key at index i in front.
+// Using makes the key at index i the primary key.
 func (r Ring) Using(i int) Ring {
 	first := r.Keys[i]
 	r.Keys = append([]Key{first}, slices.Delete(slices.Clone(r.Keys), i, i+1)...)
 	return r
 }
 
-// Without returns the ring without the key at index i.
+// Without removes the key at index i.
 func (r Ring) Without(i int) Ring {
 	r.Keys = slices.Delete(slices.Clone(r.Keys), i, i+1)
 	return r
 }
 
-// next returns the next step towards Sole, or the ring itself when there is none.
+// next returns the next step of a rotation: Sole first becomes the primary key, and then the only
+// one. Outside a rotation the ring is unchanged.
 func (r Ring) next() Ring {
 	switch i := r.Find(r.Sole); {
 	case i > 0:

@@ -10,25 +10,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// Store keeps the keys of this replica's cluster in its data path, or only in memory if it is a
-// new(Store). Its methods may be called from any goroutine.
+// Store holds this replica's copy of the cluster's keys, and persists it in the data path. The zero
+// Store keeps the keys in memory only. A Store is safe for concurrent use.
 type Store struct {
 	data    *storage.DataPath
 	writing await.Mutex
 	current atomic.Pointer[Keys]
 	file    atomic.Pointer[Ring]
 
+	// mu guards subscribers.
 	mu          sync.Mutex
 	subscribers []func()
-
-	// Changed is called after each change. It must not block, and may be nil.
-	Changed func()
-
-	// Differ says that the replica of the cluster that was called last has other keys than this one.
-	Differ atomic.Bool
 }
 
-// Open reads the keys of a data path. There are none yet in that of a new replica, or of one that was upgraded.
+// Open loads the keys from a data path. A new replica has none yet, and neither has one that was
+// just upgraded from a release without keys.
 func Open(data *storage.DataPath) (*Store, error) {
 	s := &Store{data: data}
 	var k Keys
@@ -40,17 +36,19 @@ func Open(data *storage.DataPath) (*Store, error) {
 		return nil, err
 	}
 	if !hasChecksum {
-		// The keys may not change for years, so the checksum is added now, or else at the next start.
+		// The keys may not change for years, so add the checksum now. If that fails, the next start
+		// tries again.
 		_ = s.save(k)
 	}
 	s.current.Store(&k)
 	return s, nil
 }
 
-// SetFile sets the keys of gossip that the operator has given. They count until the cluster has some of its own.
+// SetFile sets the operator's gossip keys, which apply until the cluster has gossip keys of its
+// own.
 func (s *Store) SetFile(r Ring) { s.file.Store(&r) }
 
-// File returns the ring of SetFile.
+// File returns the keys passed to SetFile.
 func (s *Store) File() Ring {
 	if r := s.file.Load(); r != nil {
 		return *r
@@ -58,7 +56,8 @@ func (s *Store) File() Ring {
 	return Ring{}
 }
 
-// Gossip returns the keys that gossip uses now, none if it is plain. It does not block.
+// Gossip returns the keys that gossip should use, or an empty ring if gossip is unencrypted. It
+// does not block.
 func (s *Store) Gossip() Ring {
 	if r := s.now().Gossip; len(r.Keys) > 0 {
 		return r
@@ -66,8 +65,8 @@ func (s *Store) Gossip() Ring {
 	return s.File()
 }
 
-// Get returns the keys of a cluster, or none if this replica does not have them. It does not block.
-// A new replica has the keys of the cluster that takes it in shortly before it is part of that.
+// Get returns the keys of the given cluster, or the zero Keys if this replica does not have them.
+// It does not block. A newcomer receives a cluster's keys shortly before it becomes a member.
 func (s *Store) Get(cluster string) Keys {
 	if k := s.now(); cluster != "" && k.Cluster == cluster {
 		return k
@@ -82,13 +81,11 @@ func (s *Store) now() Keys {
 	return Keys{}
 }
 
-// Update replaces the keys by the result of change, in the data path first. It blocks until the disk has them. After an
-// error nothing has changed. change gets the present keys, of whatever cluster, and one change runs at a time.
+// Update replaces the keys with the result of change, and blocks until they are durable. After an
+// error the keys are unchanged. Calls of change are serialized, and each gets the current keys,
+// whichever cluster those belong to.
 func (s *Store) Update(change func(Keys) (Keys, error)) error {
 	changed, err := s.update(change)
-	if changed && s.Changed != nil {
-		s.Changed()
-	}
 	if changed {
 		s.mu.Lock()
 		subscribers := s.subscribers

@@ -28,9 +28,9 @@ func TestStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := s.Update(func(Keys) (Keys, error) { return Keys{}, errors.New("no") }); err == nil {
-		t.Error("the error of a change is lost")
+		t.Error("Update did not return the error")
 	}
-	for name, s := range map[string]*Store{"at once": s, "after a restart": open()} {
+	for name, s := range map[string]*Store{"immediately": s, "after a restart": open()} {
 		if !s.Get("c").Equal(want) || !s.Get("").Equal(Keys{}) || !s.Get("other").Equal(Keys{}) {
 			t.Errorf("%s: %+v", name, s.Get("c"))
 		}

@@ -239,7 +239,7 @@ func TestNewStartClosesConnectionsThatAreBeingSaved(t *testing.T) {
 			}
 		}))})
 		handshake(first, "127.0.0.1:1")
-		file := data.Path(storage.BookFile)
+		file := data.Path(storage.PeersFile)
 		if err := errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "in the way"), 0o755)); err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,8 @@ import (
 	"slices"
 )
 
-// Sign returns a short text for these parts that cannot be made without a key of Members. It returns "" without a key.
+// Sign returns a signature of the parts, made with the primary key of Members. It returns "" if
+// there is no such key.
 func (k Keys) Sign(parts ...string) string {
 	if len(k.Members.Keys) == 0 {
 		return ""
@@ -16,17 +17,19 @@ func (k Keys) Sign(parts ...string) string {
 	return mac(k.Members.Keys[0], parts)
 }
 
-// Verify reports whether the text was made by Sign for these parts, with any key of Members.
+// Verify reports whether signature is a signature of the parts by any key of Members.
 func (k Keys) Verify(signature string, parts ...string) bool {
 	return slices.ContainsFunc(k.Members.Keys, func(key Key) bool {
 		return hmac.Equal([]byte(mac(key, parts)), []byte(signature))
 	})
 }
 
-// mac returns the first 120 bits of the HMAC of the parts, in 20 characters, so that gossip has room for it.
+// mac returns the HMAC of the parts, truncated to 120 bits (20 characters) so that it fits in
+// gossip metadata.
 func mac(key Key, parts []string) string {
 	h := hmac.New(sha256.New, key)
-	for _, part := range parts { // with its length, so that no two lists are signed alike
+	// Prefix each part with its length, so that different lists never hash alike.
+	for _, part := range parts {
 		_, _ = h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(part))))
 		_, _ = h.Write([]byte(part))
 	}

@@ -1,0 +1,164 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/logging"
+)
+
+// checkInterval is how often a Distributor checks whether a server lacks the current keys.
+const checkInterval = 200 * time.Millisecond
+
+// Distributor creates a cluster's keys, sends them to every server, and rotates them. Every replica
+// has one, but only the leader runs it.
+type Distributor struct {
+	store    *Store
+	cluster  Cluster
+	replicas Replicas
+	// tls is the TLS mode of the cluster port.
+	tls           certs.Use
+	log           *slog.Logger
+	confirmations confirmations
+	// stepping is held while the keys change, and from sending the keys to a newcomer until it has
+	// been added. Otherwise the cluster could take two steps in between, and lock the newcomer out.
+	stepping await.Mutex
+}
+
+// Cluster describes this replica's cluster to a Distributor. Its methods must not block.
+type Cluster interface {
+	// ClusterID returns "" if this replica has no cluster.
+	ClusterID() string
+	// OtherServers returns the IDs of all servers except this replica.
+	OtherServers() []string
+	NameOf(id string) string
+}
+
+// Replicas sends keys to other replicas.
+type Replicas interface {
+	// GiveKeys asks a replica to store k, and returns once the replica has made its keys durable.
+	// It returns those keys, which are either k or newer.
+	GiveKeys(ctx context.Context, id string, k Keys) (has Keys, err error)
+}
+
+// NewDistributor returns a Distributor for the keys in s.
+func NewDistributor(s *Store, c Cluster, r Replicas, tls certs.Use, log *slog.Logger) *Distributor {
+	d := &Distributor{store: s, cluster: c, replicas: r, tls: tls, log: log}
+	d.confirmations.reset()
+	return d
+}
+
+// Distribute sends the cluster's keys to every server, and takes the next step once all have
+// confirmed the previous one. It creates the first keys if there are none. It runs until ctx is
+// canceled.
+func (d *Distributor) Distribute(ctx context.Context) {
+	d.confirmations.reset()
+	repeats := logging.Repeats{Every: logging.RepeatEvery}
+	for ctx.Err() == nil {
+		again, err := d.round(ctx, &repeats)
+		if err != nil {
+			if _, ok := repeats.Pass(time.Now(), ""); ok {
+				d.log.Warn("the keys of the cluster are not stored, and will be tried again", "error", err)
+			}
+		}
+		if !again || err != nil {
+			await.Sleep(ctx, checkInterval)
+		}
+	}
+}
+
+// round sends the current keys to the servers that lack them, and advances the keys if all servers
+// have them. again reports whether it did, so that another round should follow immediately.
+func (d *Distributor) round(ctx context.Context, repeats *logging.Repeats) (again bool, err error) {
+	cluster := d.cluster.ClusterID()
+	if cluster == "" {
+		return false, nil
+	}
+	now := d.store.Get(cluster)
+	if len(now.Members.Keys) == 0 {
+		return true, d.replace(now, First(cluster))
+	}
+	var wg sync.WaitGroup
+	for _, id := range d.confirmations.lacking(d.cluster.OtherServers(), now) {
+		wg.Go(func() {
+			if err := d.give(ctx, id, now); err != nil && ctx.Err() == nil {
+				if _, ok := repeats.Pass(time.Now(), id); ok {
+					d.log.Warn("a replica has not got the newest keys of the cluster, and will be asked again",
+						"name", d.cluster.NameOf(id), "error", err)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	d.stepping.Lock()
+	defer d.stepping.Unlock()
+	next, more := d.next(now)
+	if !more || len(d.confirmations.lacking(d.cluster.OtherServers(), now)) > 0 || ctx.Err() != nil {
+		return false, nil
+	}
+	return true, d.replace(now, next)
+}
+
+// next returns the step that follows once every server has the current keys. If TLS is required,
+// every replica can receive a gossip key, so next also turns on gossip encryption.
+func (d *Distributor) next(now Keys) (next Keys, more bool) {
+	next, more = now.Next()
+	if !more && len(now.Gossip.Keys) == 0 && d.tls == certs.RequiresTLS {
+		next.Gossip = d.firstForGossip()
+		return now.Changed(next)
+	}
+	return next, more
+}
+
+// firstForGossip returns the cluster's first gossip keys: those of -gossip-key-file, or else a new
+// one.
+func (d *Distributor) firstForGossip() Ring {
+	if r := d.store.File(); len(r.Keys) > 0 {
+		return r
+	}
+	return Ring{}.With(New())
+}
+
+// Admit sends the keys to a newcomer. The keys do not change until done is called, which the caller
+// must do even after an error.
+func (d *Distributor) Admit(ctx context.Context, id string) (done func(), err error) {
+	d.stepping.Lock()
+	if cluster := d.cluster.ClusterID(); cluster != "" {
+		err = errors.New("the cluster has not created its keys yet")
+		if now := d.store.Get(cluster); now.Cluster != "" {
+			err = d.give(ctx, id, now)
+		}
+	}
+	return d.stepping.Unlock, err
+}
+
+// give sends the keys to one replica, and records the result.
+func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
+	has, err := d.replicas.GiveKeys(ctx, id, now)
+	switch {
+	case err != nil || has.Step <= now.Step:
+	// A previous leader gave this server newer keys but did not reach everyone. Adopt them.
+	case slices.Contains(d.cluster.OtherServers(), id):
+		err = d.replace(now, has)
+	default:
+		err = errors.New("it has newer keys than the leader: move its data path away, and start it with an empty one")
+	}
+	d.confirmations.set(id, has, err)
+	return err
+}
+
+// replace stores to, unless the stored keys have moved on from from.
+func (d *Distributor) replace(from, to Keys) error {
+	return d.store.Update(func(now Keys) (Keys, error) {
+		if now.Cluster == from.Cluster && !now.Equal(from) {
+			return now, nil
+		}
+		return to, nil
+	})
+}
