@@ -15,7 +15,7 @@ func TestCanRestart(t *testing.T) {
 	a.set("GET /cluster/nsqds",
 		ok(`{"nsqds":[{"broadcast_address":"web1","tcp_port":4150,"sessions":[{"replica":"r2"}]}]}`))
 	lookupctl(t, a, "can-restart", "r3").want(t, exitDone, "r3 is safe to stop.\n", "")
-	const reasons = "without it 1 voter is healthy, and changes need 2 (r3: gone)"
+	const reasons = "without it 1 voter is healthy, but quorum needs 2 (r3: gone)"
 	lookupctl(t, a, "can-restart", "r1").want(t, exitFailed, "", "lookupctl: r1 is not safe to stop: "+reasons+"\n")
 	lookupctl(t, a, "-o", "json", "can-restart", "r1", "--single").want(t, exitFailed,
 		`{"name":"r1","can":false,"leads":true,"reasons":["`+reasons+`"]}`+"\n",

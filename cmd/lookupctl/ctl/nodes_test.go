@@ -43,7 +43,7 @@ func TestConflicts(t *testing.T) {
 	const what = "the nsqds on m1 (10.0.0.1:5, at r1) and m2 (10.0.0.2:6, at r2) advertise the same address n1:4150, " +
 		"so consumers find only one of them; give each its own -broadcast-address"
 	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(),
-		"\nWARNING      nsqds on several machines announce the same address n1:4150") {
+		"\nWARNING      nsqds on different machines advertise the same address: n1:4150") {
 		t.Errorf("status prints\n%s", r.stdout.String())
 	}
 	lookupctl(t, a, "nodes").want(t, 0,

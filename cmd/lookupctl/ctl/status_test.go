@@ -115,8 +115,8 @@ Addresses    nsqd -, HTTP -
 NAME  ROLE  HEALTH  APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR
 
 PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there
-  Impact     it answers no lookups, and takes no nsqds
-  Fix        once it has what it waits for, it goes on by itself; to make it join a cluster that exists, with the address of one of its replicas: `+"`lookupctl --addr http://a join ADDRESS`"+`
+  Impact     it serves no lookups and accepts no nsqds
+  Fix        the replica keeps trying on its own; to make it join an existing cluster, pass the address of any member: `+"`lookupctl --addr http://a join ADDRESS`"+`
 
 r9 has not joined a cluster. 3 replicas, 1 is there.
 `, "")
