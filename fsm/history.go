@@ -3,6 +3,7 @@ package fsm
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
@@ -125,10 +126,39 @@ func (r *Registry) flushNotes() {
 }
 
 // History returns the records that match the filter up to this state, oldest first. The oldest
-// records may have been evicted since the state was built.
+// records may have been evicted since the state was built. The filter may name a producer by its
+// TCP or its HTTP port.
 func (s *State) History(f history.Filter) []history.Record {
 	f.UpTo = max(1, s.index) // 0 would mean no limit.
+	f.Producer = s.producerNamed(f.Producer)
 	return s.history.Find(f)
+}
+
+// producerNamed translates an nsqd's broadcast_address:http_port to broadcast_address:tcp_port, which
+// is how the history identifies it. It returns name unchanged if it has no port, already is a TCP
+// address in the history, or does not belong to any nsqd that is connected or has departed.
+func (s *State) producerNamed(name string) string {
+	var named history.Producer
+	if named.UnmarshalText([]byte(name)) != nil || named.Port == 0 ||
+		len(s.history.Find(history.Filter{Producer: name, Limit: 1})) > 0 {
+		return name
+	}
+	var found string
+	s.producers.Scan(func(p *producer) bool {
+		if p.key.Address == named.Address && p.primary().info.HTTPPort == named.Port {
+			found = p.key.String()
+		}
+		return found == ""
+	})
+	if found != "" {
+		return found
+	}
+	for _, r := range slices.Backward(s.history.Find(history.Filter{Producer: named.Address})) {
+		if r.Departure() && r.Nsqd.HTTPPort == named.Port {
+			return r.Producer.String()
+		}
+	}
+	return name
 }
 
 // appendRecords encodes the history for a snapshot. It adds a checksum, because the fingerprint

@@ -170,3 +170,27 @@ func TestBadRequesters(t *testing.T) {
 	}
 	malformed(t, "a command with a requester", EncodeCommands(LoseReplica("a", 1).AskedBy(Requester{Address: "a"})))
 }
+
+func TestHistoryFindsAnNsqdByEitherPort(t *testing.T) {
+	l := newTape(t)
+	a := l.journal("a")
+	session := a.identify(ProducerInfo{BroadcastAddress: "fd00::1", TCPPort: 4150, HTTPPort: 8080})
+	a.identify(ProducerInfo{BroadcastAddress: "fd00::1", TCPPort: 5150, HTTPPort: 5151})
+	check := func(state string, records int) {
+		t.Helper()
+		for name, want := range map[string]int{
+			"fd00::1:4150": records,
+			"fd00::1:8080": records,
+			"fd00::1":      records + 1,
+			"fd00::1:4151": 0,
+			"other:8080":   0,
+		} {
+			if got := l.r.State().History(history.Filter{Producer: name}); len(got) != want {
+				t.Errorf("%s, %s: got %+v, want %d records", state, name, got, want)
+			}
+		}
+	}
+	check("connected", 1)
+	a.send(CloseSession(session))
+	check("departed", 2)
+}
