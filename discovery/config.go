@@ -17,57 +17,63 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
 )
 
-// Consumer has the methods of *nsq.Consumer that Run calls. Handlers must be added before Run.
+// Consumer is the subset of *nsq.Consumer that Run uses. Add the consumer's handlers before you
+// call Run.
 type Consumer interface {
-	// ConnectToNSQD blocks until the connection is made or has failed. That may take the consumer's
-	// DialTimeout and ReadTimeout.
+	// ConnectToNSQD blocks until the connection succeeds or fails, which can take as long as the
+	// consumer's DialTimeout plus its ReadTimeout.
 	ConnectToNSQD(address string) error
-	// DisconnectFromNSQD does not block. A connection with messages in flight ends after them.
+	// DisconnectFromNSQD does not block. The connection closes once its in-flight messages are
+	// finished.
 	DisconnectFromNSQD(address string) error
 }
 
-// Config configures a Discovery. A zero duration means the default.
+// Config configures a Discovery or a Publishers. A zero duration selects the default.
 type Config struct {
 	// Addresses are the HTTP addresses of the replicas, or of stock nsqlookupds, as host, host:port
 	// or a URL. Without a scheme, an address means https if TLS is set and http otherwise, and its
 	// port defaults to 4161. A URL without a port means port 80 or 443. The address of a load
 	// balancer in front of several replicas is enough.
 	Addresses []string
-	// Topic is the consumer's topic. For Publishers it may be "".
+	// Topic is the topic to discover. It is required by New and optional for NewPublishers.
 	Topic string
 
-	// AlreadyConnected is nsq.ErrAlreadyConnected. Without it an existing connection counts as a failed
-	// attempt, which costs one line in the log.
+	// AlreadyConnected should be set to nsq.ErrAlreadyConnected, so that Run can recognize that
+	// error without importing go-nsq. If it is nil, an existing connection counts as a failed
+	// attempt and logs one warning.
 	AlreadyConnected error
-	// Token is sent as a Bearer token, unless it is "". Use it with https only, because others in the network can read
-	// it otherwise.
+	// Token, if not empty, is sent as a bearer token. Use it only with https, because plain HTTP
+	// exposes it to the network.
 	Token string
-	// TLS has the files for replicas with TLS. Without it the system's CAs count.
+	// TLS names the certificate files for connecting to the replicas. If it is zero, https
+	// addresses are verified against the system's CAs.
 	TLS Files
-	// Client sends the requests, for example through a proxy. It replaces TLS. It must have no Timeout, because that
-	// would end streams.
+	// Client, if not nil, sends all requests, for example through a proxy. It cannot be combined
+	// with TLS. Its Timeout must be zero, because a timeout would cut off the event stream.
 	Client *http.Client
-	Logger *slog.Logger // nil: no logging
+	// Logger receives connection events and errors. If it is nil, nothing is logged.
+	Logger *slog.Logger
 
-	// Linger is how long after a producer was last listed the consumer disconnects from it. The
-	// default is 45 s. A shorter time cuts healthy connections, because an nsqd that has lost its
+	// Linger is how long the consumer stays connected to a producer that is no longer listed. The
+	// default is 45 s. A shorter time closes healthy connections, because an nsqd that has lost its
 	// lookupd needs up to 30 s to register again. Linger must be well below the consumer's
-	// LookupdPollInterval (60 s by default): after that time go-nsq reconnects by itself, which
-	// recreates a deleted topic.
+	// LookupdPollInterval (60 s by default). After that interval go-nsq reconnects on its own,
+	// which recreates a deleted topic.
 	Linger time.Duration
-	// Silence is the time without data after which a stream is given up for another replica. The default is
-	// 2.5 s. The replica is asked for a heartbeat every two fifths of it. For replicas of release 0.1.0 it is at
-	// least 30 s, because they send one only every 10 s.
+	// Silence is how long a stream can go without data before Run fails over to another replica.
+	// The default is 2.5 s. Run requests heartbeats at two fifths of this interval. Replicas of
+	// release 0.1.0 always send a heartbeat every 10 s, so for them the limit is at least 30 s.
 	Silence time.Duration
-	// PollInterval is the time between two polls of an address without /watch, such as a stock nsqlookupd. The
-	// default is 15 s. It varies by a tenth, so that consumers do not poll all at once.
+	// PollInterval is how often Run polls a server that does not support /watch, such as
+	// nsqlookupd. The default is 15 s. It is jittered by 10%, so that consumers do not all poll at
+	// the same time.
 	PollInterval time.Duration
 }
 
 // defaultPort is the default HTTP port of raftlookupd and nsqlookupd.
 const defaultPort = "4161"
 
-// requestTimeout is the longest wait for the header of a stream, and for a whole answer to /lookup.
+// requestTimeout limits the wait for a stream's response header, and for a whole /lookup response.
 const requestTimeout = 5 * time.Second
 
 // Discovery finds the producers of a topic. Create one with New.
@@ -77,7 +83,7 @@ type Discovery struct {
 	log       *slog.Logger
 }
 
-// New returns a Discovery, or an error that lists all mistakes in the configuration. It starts no goroutine.
+// New returns a Discovery, or an error that lists every problem with cfg. It starts no goroutines.
 func New(cfg Config) (*Discovery, error) {
 	if cfg.Topic == "" {
 		return newDiscovery(cfg, errors.New("no topic"))
@@ -85,7 +91,8 @@ func New(cfg Config) (*Discovery, error) {
 	return newDiscovery(cfg)
 }
 
-// newDiscovery is New for any topic. errs are mistakes that were found before.
+// newDiscovery is like New, but accepts an empty topic. errs holds problems that the caller has
+// already found.
 func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 	d := &Discovery{cfg: cfg, log: cfg.Logger}
 	if len(cfg.Addresses) == 0 {
@@ -130,7 +137,7 @@ func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 	return d, nil
 }
 
-// baseURL returns the URL of an address. secure says that one without a scheme means https.
+// baseURL converts an address to a URL. If secure is true, the default scheme is https.
 func baseURL(address string, secure bool) (string, error) {
 	hasScheme := strings.Contains(address, "://")
 	if !hasScheme {
@@ -147,7 +154,7 @@ func baseURL(address string, secure bool) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("address: %w", err)
 	}
-	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
+	if (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
 		return "", fmt.Errorf("address %q is not like http://host:4161", address)
 	}
 	if !hasScheme && u.Port() == "" {
@@ -156,11 +163,11 @@ func baseURL(address string, secure bool) (string, error) {
 	return strings.TrimSuffix(u.String(), "/"), nil
 }
 
-// Run connects the consumer to the topic's producers until ctx ends, and returns the cause of that end. It may be
-// called for several consumers at once.
+// Run keeps the consumer connected to the topic's producers until ctx is canceled, and returns
+// context.Cause(ctx). It can be called concurrently for several consumers.
 //
-// Connections stay open after Run; stop the consumer to close them. After the end of ctx, Run still waits for each
-// ConnectToNSQD that is in progress.
+// Run waits for any ConnectToNSQD calls in progress before it returns. It leaves the connections
+// open; stop the consumer to close them.
 func (d *Discovery) Run(ctx context.Context, consumer Consumer) error {
 	views := make(chan view)
 	done := make(chan struct{})

@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// maxConnecting is the number of connections that are made at once. An nsqd that hangs blocks one of them
-	// for the consumer's ReadTimeout.
+	// maxConnecting is the maximum number of concurrent connection attempts. A hung nsqd occupies
+	// one of them for the consumer's ReadTimeout.
 	maxConnecting = 64
-	// A failed connection is tried again after firstRetry. That time doubles with each failure, up to lastRetry.
+	// A failed connection is retried with exponential backoff from firstRetry to lastRetry.
 	firstRetry = 250 * time.Millisecond
 	lastRetry  = 15 * time.Second
 )
@@ -30,25 +30,26 @@ type view struct {
 	since time.Time
 }
 
-// producer is the state of one address that the consumer is connected to, or must be.
+// producer is the state of one nsqd that the consumer is, or should be, connected to.
 type producer struct {
-	expires    time.Time // when to disconnect it; zero while it is listed
-	queued     bool      // it is in connector.queue
-	connecting bool      // ConnectToNSQD is in progress
-	failed     bool      // the last attempt has failed
+	expires    time.Time // when to disconnect; zero while it is listed
+	queued     bool      // It is in connector.queue.
+	connecting bool      // ConnectToNSQD is in progress.
+	failed     bool      // The last attempt failed.
 	delay      time.Duration
 	next       time.Time // earliest time of the next attempt
 }
 
 func (p *producer) missing() bool { return !p.expires.IsZero() }
 
-// outcome is the result of a ConnectToNSQD.
+// outcome is the result of a ConnectToNSQD call.
 type outcome struct {
 	address string
 	err     error
 }
 
-// connector keeps a consumer connected to the producers that views list. Only the goroutine of run uses its fields.
+// connector keeps a consumer connected to the producers in the latest view. Its fields belong to
+// the goroutine that calls run.
 type connector struct {
 	d          *Discovery
 	consumer   Consumer
@@ -72,7 +73,8 @@ func newConnector(d *Discovery, consumer Consumer) *connector {
 	return &connector{d: d, consumer: consumer, producers: make(map[string]*producer), outcomes: make(chan outcome)}
 }
 
-// run handles views and connects, until ctx has ended and no ConnectToNSQD is in progress.
+// run processes views until ctx is canceled, and then waits for the ConnectToNSQD calls in
+// progress.
 func (c *connector) run(ctx context.Context, views <-chan view) {
 	c.retry = time.NewTimer(0)
 	defer c.retry.Stop()
@@ -111,7 +113,7 @@ func (c *connector) update(v view, now time.Time) {
 		listed[address] = true
 		p := c.producers[address]
 		if p == nil || (p.missing() && !p.connecting && !p.queued) {
-			p = &producer{} // earlier failures do not count after it was missing
+			p = &producer{} // A producer that comes back starts without backoff.
 			c.producers[address] = p
 		}
 		p.expires = time.Time{}
@@ -176,8 +178,8 @@ func (c *connector) enqueue(address string, p *producer) {
 	}
 }
 
-// disconnect disconnects the consumer from an address. It must not be called while ConnectToNSQD is in progress for
-// the address, because go-nsq would read the connection while it is being set up.
+// disconnect disconnects the consumer from an nsqd. It must not be called while ConnectToNSQD is in
+// progress for that address, because that is a data race in go-nsq.
 func (c *connector) disconnect(address string) {
 	delete(c.producers, address)
 	if err := c.consumer.DisconnectFromNSQD(address); err != nil {
@@ -187,14 +189,14 @@ func (c *connector) disconnect(address string) {
 	c.d.log.Info("disconnected from nsqd: it is no longer listed", "nsqd", address)
 }
 
-// connect starts connections to queued addresses, up to maxConnecting at once.
+// connect starts connection attempts for queued addresses, up to maxConnecting at a time.
 func (c *connector) connect() {
 	for c.connecting < maxConnecting && len(c.queue) > 0 {
 		address := c.queue[0]
 		c.queue = c.queue[1:]
 		p := c.producers[address]
 		if p == nil || !p.queued {
-			continue // disconnected since, and perhaps listed and queued again
+			continue // The queue entry is stale, because the address was disconnected.
 		}
 		p.queued = false
 		if p.missing() {
@@ -206,7 +208,7 @@ func (c *connector) connect() {
 	}
 }
 
-// connected handles the result of a ConnectToNSQD.
+// connected handles the result of a ConnectToNSQD call.
 func (c *connector) connected(o outcome, now time.Time) {
 	c.connecting--
 	p := c.producers[o.address]
@@ -215,11 +217,13 @@ func (c *connector) connected(o outcome, now time.Time) {
 		defer c.expire(now) // It may have become due during the attempt.
 	}
 	already := c.d.cfg.AlreadyConnected
-	if o.err == nil || already != nil && errors.Is(o.err, already) {
+	if o.err == nil || (already != nil && errors.Is(o.err, already)) {
 		if o.err == nil {
 			c.d.log.Info("connected to nsqd", "nsqd", o.address)
 		}
-		p.failed, p.delay, p.next = false, 0, time.Time{}
+		p.failed = false
+		p.delay = 0
+		p.next = time.Time{}
 		return
 	}
 	if !p.failed {
@@ -231,7 +235,7 @@ func (c *connector) connected(o outcome, now time.Time) {
 	c.retryBy(p.next, now)
 }
 
-// retryBy makes run call retryAll at the given time, or earlier.
+// retryBy schedules a call to retryAll no later than at.
 func (c *connector) retryBy(at, now time.Time) {
 	if c.retryAt.IsZero() || at.Before(c.retryAt) {
 		c.retryAt = at
@@ -239,13 +243,14 @@ func (c *connector) retryBy(at, now time.Time) {
 	}
 }
 
-// retryAll queues the listed producers whose connection has failed and whose delay is over.
+// retryAll queues the listed producers whose connection failed and whose backoff has elapsed.
 func (c *connector) retryAll(now time.Time) {
 	c.retryAt = time.Time{}
 	for address, p := range c.producers {
 		switch {
 		case !p.failed || p.missing():
-		case now.Before(p.next): // at least firstRetry from now, so that many failures share one call
+		// Wait at least firstRetry, so that one call handles many failures.
+		case now.Before(p.next):
 			c.retryBy(latest(p.next, now.Add(firstRetry)), now)
 		default:
 			c.enqueue(address, p)

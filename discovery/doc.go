@@ -1,27 +1,32 @@
-// Package discovery connects a consumer of NSQ to the nsqds of a topic, within milliseconds of their registration.
-// It follows GET /watch of a raftlookupd replica instead of polling /lookup every minute. When that replica fails, it
-// follows another one. A stock nsqlookupd has no /watch, so it is polled, as consumers do by themselves.
+// Package discovery connects an NSQ consumer to the nsqds that have its topic, within milliseconds
+// of their registration. Instead of polling /lookup once a minute, it streams changes from a
+// raftlookupd replica's /watch endpoint, and fails over to another replica when that one is lost.
+// It also works with nsqlookupd, which it polls.
 //
-// The package does not consume messages. It tells an nsq.Consumer of go-nsq (v1.1.0) to connect and to disconnect,
-// and does nothing else with it. It does not import go-nsq.
+// The package does not consume messages and does not import go-nsq. It only tells an nsq.Consumer
+// (go-nsq v1.1.0) when to connect and disconnect. Create a [Discovery] with [New], and call
+// [Discovery.Run] instead of ConnectToNSQLookupds.
 //
-// For programs that publish, Publishers keeps a list of the nsqds that take messages, and tries one after another.
+// For programs that publish, [Publishers] tracks the nsqds that accept messages and fails over
+// between them.
 //
 // # Goroutines
 //
-// Run has one goroutine that follows a replica, and one for each address while it follows none. It
-// has up to 64 more, one for each ConnectToNSQD that is in progress. It waits for all of them
-// before it returns. Publishers has none of its own.
+// Discovery.Run uses one goroutine to follow a replica, and one per address while it is searching
+// for a replica. It also starts one for each ConnectToNSQD call in progress, up to 64. It waits for
+// all of them before it returns. Publishers starts no goroutines.
 //
 // # Guarantees
 //
-//   - The consumer is told to connect to each producer that a replica lists, at once and again every few seconds. So
-//     a lost connection is restored.
-//   - The consumer is told to disconnect from a producer once no response has listed it for Linger.
-//     Time during which replicas do not respond is not counted. So neither the restart of a replica,
-//     nor the loss of all replicas, nor an nsqd that registers again closes a connection.
-//   - A topic that is deleted or tombstoned in nsqadmin stays gone, provided that Linger elapses
-//     before the consumer's LookupdPollInterval, as it does with the defaults.
-//   - The methods of the consumer are never called concurrently for one address.
-//   - An answer may have 16 MiB, about 60,000 producers. A longer one is an error and is not kept in memory.
+//   - The consumer is told to connect to each listed producer immediately, and again every few
+//     seconds, which restores lost connections.
+//   - The consumer is told to disconnect from a producer once it has been unlisted for
+//     [Config.Linger]. Time during which replicas do not respond is not counted. Connections
+//     therefore survive a replica restart, the loss of all replicas, and an nsqd that registers
+//     again.
+//   - A topic that is deleted or tombstoned in nsqadmin is not recreated, provided that Linger
+//     elapses before the consumer's LookupdPollInterval, as it does with the defaults.
+//   - The consumer's methods are never called concurrently for the same address.
+//   - A response is limited to 16 MiB, or about 60,000 producers. A larger one is discarded as an
+//     error.
 package discovery

@@ -12,7 +12,8 @@ import (
 	"strconv"
 )
 
-// maxAnswer is the longest event, and the longest answer to /lookup, in bytes. 10,000 producers need about 2.5 MB.
+// maxAnswer limits the size of an event or a response, in bytes. 10,000 producers take about 2.5
+// MB.
 const maxAnswer = 16 << 20
 
 var errTooLong = errors.New("longer than 16 MiB")
@@ -36,7 +37,7 @@ func newEventReader(r io.Reader) *eventReader {
 	return &eventReader{lines: lines}
 }
 
-// next returns the next event, or an empty one for a comment. It blocks as the reader does.
+// next blocks until the next event arrives. It returns an empty event for a comment line.
 func (r *eventReader) next() (event, error) {
 	e := event{}
 	r.data = r.data[:0]
@@ -48,7 +49,7 @@ func (r *eventReader) next() (event, error) {
 		case len(line) == 0 && e.kind != "":
 			e.data = r.data
 			return e, nil
-		case len(line) > 0 && len(name) == 0: // a comment
+		case len(line) > 0 && len(name) == 0: // A line that starts with a colon is a comment.
 			return event{}, nil
 		case string(name) == "event":
 			e.kind = string(value)
@@ -62,8 +63,8 @@ func (r *eventReader) next() (event, error) {
 	return event{}, cmp.Or(r.lines.Err(), io.EOF)
 }
 
-// addressesIn returns the addresses of the producers in an answer to /lookup, or in a topic event. Invalid addresses
-// are left out.
+// addressesIn returns the producers' TCP addresses from a /lookup response or a topic event. It
+// skips invalid addresses.
 func addressesIn(data []byte) ([]string, error) {
 	var answer struct {
 		Producers []struct {

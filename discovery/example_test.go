@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/discovery"
 )
 
-// With go-nsq, newConsumer is nsq.NewConsumer followed by AddHandler, and already nsq.ErrAlreadyConnected;
-// examples/consumer is the whole program.
+// With go-nsq, newConsumer calls nsq.NewConsumer and AddHandler, and already is
+// nsq.ErrAlreadyConnected. See examples/consumer for a complete program.
 func Example() {
 	var newConsumer func(topic, channel string) discovery.Consumer
 	already := errors.New("already connected")
@@ -28,10 +28,11 @@ func Example() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	_ = d.Run(ctx, newConsumer("events", "archive")) // it ends with ctx; then stop the consumer
+	// Run returns when ctx is canceled. Stop the consumer afterwards.
+	_ = d.Run(ctx, newConsumer("events", "archive"))
 }
 
-// With go-nsq, newProducer calls nsq.NewProducer; examples/producer is the whole program.
+// With go-nsq, newProducer calls nsq.NewProducer. See examples/producer for a complete program.
 func ExamplePublishers() {
 	type producer interface {
 		Publish(topic string, body []byte) error

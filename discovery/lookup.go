@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// poll returns the answer of one server to /lookup, and an empty one after an error. It logs only the first of several
-// errors in a row.
+// poll returns one server's /lookup response, or an empty view on error. It logs only the first in
+// a series of errors.
 func (s *source) poll(ctx context.Context, srv *server) view {
 	a, err := s.lookup(ctx, srv.base)
 	if err != nil && !srv.failing && ctx.Err() == nil {
@@ -22,16 +22,16 @@ func (s *source) poll(ctx context.Context, srv *server) view {
 	return a
 }
 
-// isFresh reports whether an answer is at most 2 s old. Those of stock nsqlookupds, which have no such header, always
-// are.
+// isFresh reports whether a response is at most 2 s stale. A response from nsqlookupd has no
+// staleness header and always counts as fresh.
 func isFresh(h http.Header) bool {
 	const limit = 2 * time.Second
 	text := h.Get("X-Raftlookup-Last-Contact")
 	ms, err := strconv.Atoi(text)
-	return text == "" || err == nil && ms >= 0 && time.Duration(ms)*time.Millisecond <= limit
+	return text == "" || (err == nil && ms >= 0 && time.Duration(ms)*time.Millisecond <= limit)
 }
 
-// lookup sends the request that a consumer sends by itself (nsqio/go-nsq, consumer.go, queryLookupd).
+// lookup sends the same request as queryLookupd in go-nsq's consumer.go.
 func (s *source) lookup(ctx context.Context, base string) (view, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -41,7 +41,7 @@ func (s *source) lookup(ctx context.Context, base string) (view, error) {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	switch resp.StatusCode {
-	case http.StatusNotFound: // the topic does not exist yet
+	case http.StatusNotFound: // The topic does not exist yet.
 		return view{complete: isFresh(resp.Header)}, nil
 	case http.StatusOK:
 	default:
@@ -61,7 +61,7 @@ func (s *source) lookup(ctx context.Context, base string) (view, error) {
 // get sends a GET request for the topic. more is appended to the query.
 func (s *source) get(ctx context.Context, address, more, accept string) (*http.Response, error) {
 	query := "topic=" + url.QueryEscape(s.d.cfg.Topic) + more
-	if s.d.cfg.Topic == "" { // for programs that publish to any topic
+	if s.d.cfg.Topic == "" { // Publishers may have no topic.
 		query = strings.TrimPrefix(more, "&")
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address+"?"+query, nil)
@@ -78,6 +78,6 @@ func (s *source) get(ctx context.Context, address, more, accept string) (*http.R
 // statusError returns an error with the status and the beginning of the body.
 func statusError(resp *http.Response) error {
 	const enough = 200
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, enough)) // only for the log, so an error does not matter
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, enough)) // The text is only for the log.
 	return fmt.Errorf("it answers %s: %q", resp.Status, text)
 }

@@ -16,46 +16,48 @@ import (
 )
 
 const (
-	// publishersWait is how long a replica may hold a request while nothing changes. A replica whose machine has died
-	// is given up after that time and requestTimeout.
+	// publishersWait is the duration of a long poll. If the replica's machine dies, Run fails over
+	// after publishersWait plus requestTimeout.
 	publishersWait = 10 * time.Second
-	// publishersPause is the shortest time between two requests, because the nsqds of a large fleet
-	// change all the time.
+	// publishersPause is the minimum interval between requests, because a large fleet of nsqds
+	// changes constantly.
 	publishersPause = time.Second
-	// publishersStale is how old an answer may be.
+	// publishersStale is the maximum staleness of a response.
 	publishersStale = 5 * time.Second
-	// An nsqd that has failed is left out for firstAbsence. That time doubles with each failure, up to lastAbsence.
+	// A failed nsqd is deprioritized for a period that doubles with each failure, from firstAbsence
+	// to lastAbsence.
 	firstAbsence = time.Second
 	lastAbsence  = time.Minute
 )
 
-// ErrNoPublisher means that replicas list no nsqd that takes messages.
+// ErrNoPublisher is returned by Publish if the replicas list no nsqd that accepts messages.
 var ErrNoPublisher = errors.New("discovery: no nsqd takes messages")
 
-// Publishers knows the nsqds to which a program may send messages: live ones that no operator drains. Create one with
-// NewPublishers. Its methods may be called from any goroutine.
+// Publishers tracks the nsqds that a program can publish to, which are the ones that are alive and
+// not drained. Create one with NewPublishers and start Run. It is safe for concurrent use.
 type Publishers struct {
 	source  *source
-	replica int // position in source.order of the one that Run asks
+	replica int // index in source.order of the replica that Run is polling
 
 	mu     sync.Mutex
-	known  chan struct{} // closed after the first answer
-	having []string      // addresses of nsqds that have the topic, host:port
+	known  chan struct{} // closed after the first response
+	having []string      // TCP addresses of the nsqds that have the topic
 	others []string
-	absent map[string]absence // of nsqds that have failed
-	turn   int                // grows with each call of Addresses
+	absent map[string]absence // backoff of the nsqds that recently failed
+	turn   int                // round-robin counter, incremented by Addresses
 }
 
-// absence is the time for which an nsqd that has failed is left out.
+// absence is the period during which a failed nsqd is tried last.
 type absence struct {
 	length time.Duration
 	until  time.Time
 }
 
-// NewPublishers returns a Publishers, or an error that lists all mistakes in the configuration. It
-// uses the fields Addresses, Topic, Token, TLS, Client and Logger. Nsqds that have the topic
-// already are preferred, because consumers know them. With the topic "" all are alike. It starts no
-// goroutine.
+// NewPublishers returns a Publishers, or an error that lists every problem with cfg. It uses the
+// Addresses, Topic, Token, TLS, Client and Logger fields, and starts no goroutines.
+//
+// If Topic is set, nsqds that already have the topic are preferred, because consumers are already
+// connected to them. Otherwise all nsqds are treated equally.
 func NewPublishers(cfg Config) (*Publishers, error) {
 	d, err := newDiscovery(cfg)
 	if err != nil {
@@ -69,35 +71,40 @@ func NewPublishers(cfg Config) (*Publishers, error) {
 	}, nil
 }
 
-// Run keeps the list fresh until ctx ends, and returns the cause of that end. A change arrives
-// within about a second. While no replica answers, the list stays as it is. Call Run once.
+// Run keeps the list of nsqds up to date until ctx is canceled, and returns context.Cause(ctx).
+// Changes arrive within about a second. While no replica responds, the last list stays in use. Call
+// Run only once.
 func (p *Publishers) Run(ctx context.Context) error {
 	if p.source.d.cfg.Client == nil {
 		defer p.source.client.CloseIdleConnections()
 	}
-	after := "" // the query that waits for a change since the last answer
+	// after holds the query parameters that turn the next request into a long poll.
+	after := ""
 	for failed := 0; ctx.Err() == nil; {
 		from := p.source.order[p.replica]
 		next, err := p.ask(ctx, from.base, after)
 		switch {
 		case err == nil:
-			after, failed, from.failing = next, 0, false
+			after, failed = next, 0
+			from.failing = false
 			sleep(ctx, publishersPause)
 			continue
 		case ctx.Err() != nil:
 		case !from.failing:
 			p.source.d.log.Warn("cannot ask for the nsqds that take messages", "address", from.base, "error", err)
 		}
-		from.failing, after = true, ""
+		from.failing = true
+		after = ""
 		p.replica = (p.replica + 1) % len(p.source.order)
-		if failed++; failed%len(p.source.order) == 0 { // all of them have failed
+		if failed++; failed%len(p.source.order) == 0 { // Back off after each round in which all replicas failed.
 			sleep(ctx, min(firstDelay*time.Duration(failed), lastDelay)+rand.N(reconnectSpread))
 		}
 	}
 	return context.Cause(ctx)
 }
 
-// ask takes the list from a replica. It returns the query that waits for another one.
+// ask fetches the list from a replica. It returns the query parameters that wait for the next
+// change.
 func (p *Publishers) ask(ctx context.Context, base, after string) (next string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, publishersWait+requestTimeout)
 	defer cancel()
@@ -127,7 +134,7 @@ func (p *Publishers) ask(ctx context.Context, base, after string) (next string, 
 		publishersWait.String(), nil
 }
 
-// take replaces the list.
+// take replaces the list with the one in a /publishers response.
 func (p *Publishers) take(body []byte) error {
 	var answer struct {
 		Publishers []struct {
@@ -154,7 +161,9 @@ func (p *Publishers) take(body []byte) error {
 			absent[address] = a
 		}
 	}
-	p.having, p.others, p.absent = having, others, absent
+	p.having = having
+	p.others = others
+	p.absent = absent
 	select {
 	case <-p.known:
 	default:
@@ -163,10 +172,10 @@ func (p *Publishers) take(body []byte) error {
 	return nil
 }
 
-// Addresses returns the TCP addresses of the nsqds, host:port, in the order in which a program
-// should try them. Those that have the topic come first, beginning with another one at each call.
-// Those that have failed lately come last. It does not block, and returns none before the first
-// answer of a replica.
+// Addresses returns the nsqds' TCP addresses (host:port) in the order in which to try them. The
+// nsqds that have the topic come first, and the ones that recently failed come last. The order
+// rotates with each call to spread the load. Addresses does not block, and returns nothing until a
+// replica has responded.
 func (p *Publishers) Addresses() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -186,8 +195,8 @@ func (p *Publishers) Addresses() []string {
 	return append(well, failed...)
 }
 
-// Failed says that an nsqd has not taken a message. Addresses then returns it last for a while: a
-// second after the first failure, and up to a minute after several in a row.
+// Failed records that publishing to an nsqd failed. Addresses then lists that nsqd last for a
+// second, or for up to a minute after repeated failures. Publish calls Failed automatically.
 func (p *Publishers) Failed(address string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -195,17 +204,20 @@ func (p *Publishers) Failed(address string) {
 	p.absent[address] = absence{length, time.Now().Add(length)}
 }
 
-// Worked says that an nsqd has taken a message.
+// Worked records that publishing to an nsqd succeeded, which clears its failures. Publish calls
+// Worked automatically.
 func (p *Publishers) Worked(address string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.absent, address)
 }
 
-// Publish calls send with the address of one nsqd after another, until send returns nil or ctx
-// ends. It returns all errors of send, or ErrNoPublisher if there is no nsqd. Before the first
-// answer of a replica it waits for that. An nsqd may have taken a message although send has
-// returned an error, so consumers may get the message twice.
+// Publish calls send with each address from Addresses in turn, until a call succeeds or ctx is
+// canceled. If no call succeeds, it returns all of the errors joined, or ErrNoPublisher if there
+// are no nsqds. If no replica has responded yet, Publish waits for the first response.
+//
+// An nsqd can accept a message even though send returns an error, so consumers may receive
+// duplicates.
 func (p *Publishers) Publish(ctx context.Context, send func(address string) error) error {
 	select {
 	case <-p.known:

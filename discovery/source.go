@@ -11,18 +11,20 @@ import (
 )
 
 const (
-	// minStreamLife is how long a stream must have lasted not to count as a failure. So a server whose streams
-	// always end at once is not asked without a delay.
+	// minStreamLife is how long a stream must last to count as a success. This applies backoff to a
+	// server that accepts streams and closes them right away.
 	minStreamLife = 10 * time.Second
-	// reconnectSpread is the longest random delay after a lost stream. It spreads the clients of a lost replica.
+	// reconnectSpread is the maximum random delay after a stream is lost, so that a failed
+	// replica's clients do not all reconnect at once.
 	reconnectSpread = 50 * time.Millisecond
-	// attemptDelay is how long one server may take to answer before the next one is tried too, as in RFC 8305.
+	// attemptDelay is the head start that a server gets before the next one is tried in parallel,
+	// as in Happy Eyeballs (RFC 8305).
 	attemptDelay = 200 * time.Millisecond
-	// A server that cannot be followed is tried again after firstDelay. That time doubles each time, up to
-	// lastDelay. For a stock nsqlookupd the limit is PollInterval.
+	// A server that cannot be followed is retried with exponential backoff from firstDelay to
+	// lastDelay. For nsqlookupd, the upper limit is PollInterval instead.
 	firstDelay = 250 * time.Millisecond
 	lastDelay  = 2 * time.Second
-	// refreshInterval is the time after which an unchanged view is sent again, because the consumer may have lost a
+	// refreshInterval is how often an unchanged view is resent, in case the consumer has lost a
 	// connection.
 	refreshInterval = 10 * time.Second
 )
@@ -32,21 +34,21 @@ var (
 	errSilent  = errors.New("it is silent")
 )
 
-// source follows one replica at a time, and sends views of the producers. Only the goroutine of run uses its fields.
-// While tryServer runs for a server, that server belongs to its goroutine.
+// source follows one replica at a time and sends views of the producers. Its fields belong to the
+// goroutine that calls run, except that each tryServer goroutine owns its server while it runs.
 type source struct {
 	d      *Discovery
 	views  chan<- view
 	client *http.Client
-	order  []*server // in random order, so that clients spread over the servers
+	order  []*server // shuffled, to spread clients across the servers
 }
 
 // server is one of the configured addresses: a replica or a stock nsqlookupd.
 type server struct {
 	base    string
-	delay   time.Duration // before the last attempt
+	delay   time.Duration // current backoff
 	next    time.Time     // earliest time of the next attempt
-	failing bool          // its last answer to /lookup was an error
+	failing bool          // The last request failed.
 }
 
 func newSource(d *Discovery, views chan<- view) *source {
@@ -60,7 +62,7 @@ func newSource(d *Discovery, views chan<- view) *source {
 	return s
 }
 
-// run follows replicas, one after another, until ctx ends.
+// run follows one replica after another until ctx is canceled.
 func (s *source) run(ctx context.Context) {
 	if s.d.cfg.Client == nil {
 		defer s.client.CloseIdleConnections()
@@ -78,14 +80,15 @@ func (s *source) run(ctx context.Context) {
 			return
 		}
 		s.d.log.Warn("lost a replica; asking another", "replica", found.from.base, "error", err)
-		s.send(ctx, view{}) // not complete, so that no producer counts as missing
+		// An incomplete view pauses Linger during the failover.
+		s.send(ctx, view{})
 		s.moveToEnd(found.from, time.Since(began))
 		sleep(ctx, rand.N(reconnectSpread))
 	}
 }
 
-// moveToEnd makes a server the last one to be tried, after its stream has ended. life is how long the stream has
-// lasted.
+// moveToEnd moves a server whose stream has closed to the end of the order. life is how long the
+// stream lasted.
 func (s *source) moveToEnd(from *server, life time.Duration) {
 	i := slices.Index(s.order, from)
 	s.order = append(slices.Delete(s.order, i, i+1), from)
@@ -98,22 +101,23 @@ func (s *source) moveToEnd(from *server, life time.Duration) {
 	}
 }
 
-// failed doubles the delay of the next request to a server, up to limit.
+// failed doubles the server's backoff, up to limit, and schedules the next attempt with jitter.
 func (srv *server) failed(limit time.Duration) {
 	srv.delay = min(max(firstDelay, 2*srv.delay), limit)
 	srv.next = time.Now().Add(srv.delay - srv.delay/10 + rand.N(srv.delay/5+1))
 }
 
-// result is the result of an attempt to follow a server: a stream, or else the answer to /lookup.
+// result is the outcome of an attempt to follow a server: either a stream or a /lookup response.
 type result struct {
 	from *server
 	*stream
 	answer view
 }
 
-// find returns the first stream that has sent the topic, or nil when ctx ends. It tries the next server when those
-// before have failed, or have not answered within attemptDelay. Each server is tried again until one can be followed.
-// Meanwhile find sends views of their answers to /lookup.
+// find returns the first stream that delivers the topic's state, or nil if ctx is canceled. It
+// starts on the next server as soon as an earlier one fails or has not responded within
+// attemptDelay, and keeps retrying all of them. In the meantime, it sends views built from their
+// /lookup responses.
 func (s *source) find(ctx context.Context) *stream {
 	searching, stop := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -169,8 +173,8 @@ func (r pollResults) add(from *server, response view, servers int, now time.Time
 	return v
 }
 
-// tryServer tries to follow one server, and polls it, until it can be followed or searching ends. The stream ends with
-// ctx.
+// tryServer tries to open a stream from one server, and polls /lookup after each failure, until it
+// succeeds or searching is canceled. The stream itself lives until ctx is canceled.
 func (s *source) tryServer(ctx, searching context.Context, srv *server, results chan<- result) {
 	for {
 		sleep(searching, time.Until(srv.next))
@@ -202,7 +206,7 @@ func (s *source) tryServer(ctx, searching context.Context, srv *server, results 
 	}
 }
 
-// sleep waits for d, or until ctx ends.
+// sleep waits for d or until ctx is canceled.
 func sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -212,7 +216,7 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// send sends a view to the connector. It blocks until the connector takes it or ctx ends.
+// send blocks until the connector receives the view or ctx is canceled.
 func (s *source) send(ctx context.Context, v view) {
 	select {
 	case s.views <- v:

@@ -10,17 +10,18 @@ import (
 )
 
 const (
-	// maxStale is sent as max_stale. A replica refuses or ends the stream when it has had no leader for longer.
+	// maxStale is the value of the max_stale parameter. A replica that has been without a leader
+	// for longer rejects or closes the stream.
 	maxStale = "2s"
 	// oldReplicaTimeout replaces Silence for replicas of release 0.1.0, which always send a heartbeat every 10 s.
 	oldReplicaTimeout = 30 * time.Second
 )
 
-// stream is a replica's answer to /watch.
+// stream is an open /watch response from a replica.
 type stream struct {
 	from    *server
 	events  *eventReader
-	ctx     context.Context // of the request
+	ctx     context.Context // the request's context
 	end     func(error)
 	body    io.Closer
 	silence *time.Timer
@@ -33,12 +34,18 @@ func (t *stream) close() {
 	_ = t.body.Close()
 }
 
-// open returns a stream that has sent the topic. Until then the end of searching cancels the request, and later that of
-// ctx. open never resumes a stream, because one event contains everything about the topic.
+// open returns a stream that has delivered the topic's state. Canceling searching aborts the
+// request until then; afterwards, only ctx does. open never resumes an earlier stream, because a
+// single event carries the topic's whole state.
 func (s *source) open(ctx, searching context.Context, srv *server) (*stream, error) {
 	ctx, end := context.WithCancelCause(ctx)
 	leave := context.AfterFunc(searching, func() { end(context.Cause(searching)) })
-	t := &stream{from: srv, ctx: ctx, end: end, silence: time.AfterFunc(requestTimeout, func() { end(errSilent) })}
+	t := &stream{
+		from:    srv,
+		ctx:     ctx,
+		end:     end,
+		silence: time.AfterFunc(requestTimeout, func() { end(errSilent) }),
+	}
 	err := s.begin(t)
 	if !leave() && err == nil {
 		err = context.Cause(searching)
@@ -56,7 +63,7 @@ func (s *source) open(ctx, searching context.Context, srv *server) (*stream, err
 }
 
 func (s *source) begin(t *stream) error {
-	// Five heartbeats in the time of two Silences, so that one may be late.
+	// With two and a half heartbeats per Silence, one late heartbeat does not cause a failover.
 	beat := s.d.cfg.Silence * 2 / 5
 	resp, err := s.get(t.ctx, t.from.base+"/watch", "&max_stale="+maxStale+"&heartbeat="+beat.String(),
 		"text/event-stream")
@@ -98,11 +105,11 @@ func (t *stream) next() (news bool, err error) {
 		t.now = view{complete: true}
 		return true, nil
 	}
-	return false, nil // a heartbeat, or a resync, after which the topic is sent again
+	return false, nil // This is a heartbeat, or a resync that a topic event will follow.
 }
 
-// follow sends a view after each event about the topic and after refreshInterval. It returns the error that has ended
-// the stream.
+// follow sends a view after each event about the topic, and at every refreshInterval. It returns
+// the error that closed the stream.
 func (s *source) follow(ctx context.Context, t *stream) error {
 	for {
 		s.send(ctx, t.now)
@@ -116,7 +123,7 @@ func (s *source) follow(ctx context.Context, t *stream) error {
 	}
 }
 
-// cause returns the cause of the end of ctx, or err if ctx has not ended.
+// cause returns context.Cause(ctx) if ctx is canceled, and err otherwise.
 func cause(ctx context.Context, err error) error {
 	if why := context.Cause(ctx); why != nil {
 		return why
@@ -124,7 +131,8 @@ func cause(ctx context.Context, err error) error {
 	return err
 }
 
-// timeoutReader restarts the timer silence at each Read, so that the stream ends when no data arrives within limit.
+// timeoutReader resets the silence timer on each Read, so that the stream is closed if no data
+// arrives within limit.
 type timeoutReader struct {
 	from    io.Reader
 	silence *time.Timer

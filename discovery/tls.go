@@ -11,16 +11,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
 )
 
-// Files names PEM files for replicas with TLS. They are read again for each connection, so they may
-// be replaced at any time.
+// Files names the PEM files for connecting to replicas over TLS. The files are reread for each
+// connection, so they can be rotated without a restart.
 type Files struct {
-	// CA has the CAs that the certificates of the replicas are signed by. Without it, those of the system count.
+	// CA contains the CA certificates that sign the replicas' certificates. If it is empty, the
+	// system's CAs are used.
 	CA string
-	// Cert and Key are the certificate that this client shows, and its private key. Both may be "".
+	// Cert and Key are the client certificate and its private key, for mutual TLS. Set both or
+	// neither.
 	Cert, Key string
 }
 
-// config reads the files.
+// config loads the files.
 func (f Files) config() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.CA != "" {
@@ -43,8 +45,8 @@ func (f Files) config() (*tls.Config, error) {
 	return c, nil
 }
 
-// newClient returns a client that connects with the files. It uses no proxy if there are any,
-// because http.Transport would speak TLS through a proxy without them.
+// newClient returns an HTTP client that uses the files. If any file is set, the client ignores
+// proxy settings, because http.Transport bypasses DialTLSContext for proxied requests.
 func (f Files) newClient() *http.Client {
 	dialer := &net.Dialer{Timeout: requestTimeout}
 	transport := &http.Transport{

@@ -1,4 +1,5 @@
-// Command consumer prints the messages of a topic. It connects to a new nsqd as soon as a replica knows it.
+// Command consumer prints the messages of a topic. It connects to each new nsqd as soon as that
+// nsqd registers.
 package main
 
 import (
@@ -24,12 +25,15 @@ func main() {
 	flag.Parse()
 
 	config := nsq.NewConfig()
-	config.MaxInFlight = 10_000 // above what one nsqd may send at once, so that a new one gets its share immediately
+	// Keep this above what one nsqd can have in flight, so that a new nsqd gets its share
+	// immediately.
+	config.MaxInFlight = 10_000
 	consumer, err := nsq.NewConsumer(*topic, *channel, config)
 	if err != nil {
 		log.Fatal(err)
 	}
-	consumer.AddHandler(nsq.HandlerFunc(func(m *nsq.Message) error { // before Run
+	// Handlers must be added before Run.
+	consumer.AddHandler(nsq.HandlerFunc(func(m *nsq.Message) error {
 		fmt.Printf("%s\n", m.Body)
 		return nil
 	}))
@@ -45,7 +49,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	_ = d.Run(ctx, consumer) // instead of ConnectToNSQLookupds
+	// Run replaces consumer.ConnectToNSQLookupds.
+	_ = d.Run(ctx, consumer)
 	consumer.Stop()
 	<-consumer.StopChan
 }

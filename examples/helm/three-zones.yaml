@@ -1,22 +1,22 @@
-# One replica in each of three zones, so that two of three are left when a zone fails:
+# One replica in each of three zones, so that the cluster keeps quorum if a zone fails:
 #   helm install raftlookupd deploy/helm -n nsq --create-namespace -f examples/helm/three-zones.yaml
 # Give every nsqd the addresses of all three replicas, which `helm install` prints.
 nsqlookupd:
-  # A replica never starts in a zone that has one already.
+  # Never schedule two replicas in the same zone.
   topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: topology.kubernetes.io/zone
     whenUnsatisfiable: DoNotSchedule
 
-  # Choose one with volumeBindingMode: WaitForFirstConsumer. Others may make all volumes in one zone.
+  # Use a storage class with volumeBindingMode: WaitForFirstConsumer. Otherwise all volumes may end up in one zone.
   persistence:
     storageClass: "-"
 
   backup:
     enabled: true
 
-  # Consumers with the address raftlookupd.nsq:4161/?nearest=1 read from the nsqds of their zone. List the networks of
-  # each zone's pods. If your pods have none of their own for each zone, remove this, and let consumers name their zone. See
+  # Consumers that use raftlookupd.nsq:4161/?nearest=1 read from the nsqds in their own zone. List each zone's pod
+  # networks here. If your zones share a pod network, remove this and have consumers pass their zone instead. See
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/zones.md
   networks:
     file: |

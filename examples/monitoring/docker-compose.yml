@@ -1,10 +1,10 @@
-# Prometheus with the alerts of deploy/monitoring, and Grafana with its dashboard, for the replicas of ../../docker-compose.yml.
-# Give both files to every command, from the top folder:
+# Adds Prometheus and Grafana to ../../docker-compose.yml, with the alerts and dashboard from deploy/monitoring.
+# Run from the repository root, and pass both files to every command:
 #   make image
 #   docker compose -f docker-compose.yml -f examples/monitoring/docker-compose.yml --profile nsq up -d
 # Then open http://127.0.0.1:3000/d/raftlookupd for the dashboard, and http://127.0.0.1:9090/alerts for the alerts.
 services:
-  # deploy/monitoring/prometheus.yaml knows the replicas by these names.
+  # deploy/monitoring/prometheus.yaml scrapes the replicas under these names.
   r1: {networks: {nsq: {aliases: [lookup1]}}}
   r2: {networks: {nsq: {aliases: [lookup2]}}}
   r3: {networks: {nsq: {aliases: [lookup3]}}}
@@ -15,7 +15,7 @@ services:
     volumes: ["./deploy/monitoring:/etc/prometheus:ro"]
     ports: ["127.0.0.1:9090:9090"]
     networks: [nsq]
-  blackbox: # asks nsqds whether they answer, for Prometheus
+  blackbox: # probes the nsqds for Prometheus
     image: prom/blackbox-exporter:v0.27.0
     networks: [nsq]
   grafana:

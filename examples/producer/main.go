@@ -1,4 +1,4 @@
-// Command producer sends each line of its input to one of the nsqds that take messages.
+// Command producer publishes each line of standard input to an available nsqd.
 package main
 
 import (
@@ -18,14 +18,14 @@ import (
 )
 
 func main() {
-	topic := flag.String("topic", "events", "where to send the lines of the input")
+	topic := flag.String("topic", "events", "topic to publish to")
 	replicas := flag.String("replicas", "http://127.0.0.1:4161", "HTTP addresses of replicas, comma-separated")
 	flag.Parse()
 
 	publishers, err := discovery.NewPublishers(discovery.Config{
 		Addresses: strings.Split(*replicas, ","),
 		Topic:     *topic,
-		Logger:    slog.Default(), // says which replica does not answer
+		Logger:    slog.Default(), // logs replicas that do not respond
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -33,9 +33,10 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	go publishers.Run(ctx)
-	log.Printf("waiting for lines of the input, to send them to the topic %s", *topic)
+	log.Printf("publishing lines from standard input to topic %s", *topic)
 
-	pool := map[string]*nsq.Producer{} // by address; guard it if several goroutines publish
+	// One producer per nsqd. Add a lock if several goroutines publish.
+	pool := map[string]*nsq.Producer{}
 	send := func(address string, message []byte) (err error) {
 		if pool[address] == nil {
 			if pool[address], err = nsq.NewProducer(address, nsq.NewConfig()); err != nil {

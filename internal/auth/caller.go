@@ -14,31 +14,31 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// Credentials is what is known of a client.
+// Credentials holds everything that can identify a client.
 type Credentials struct {
-	Token       string            // "" for none
-	Certificate *x509.Certificate // verified; nil for none
+	Token       string            // empty if the client sent none
+	Certificate *x509.Certificate // already verified, or nil
 	Address     netip.Addr
 }
 
-// Caller is a client with the entries that match it.
+// Caller is an identified client, with the auth file entries that match it.
 type Caller struct {
 	entries     []*Entry
-	certificate string // common name of the client's certificate; "" for none
+	certificate string // common name of the client certificate, if any
 }
 
-// UnauthorizedError means that a client has to show who it is, or that its token is not valid.
+// UnauthorizedError means that the client must authenticate, or that its token is invalid.
 type UnauthorizedError struct{ text string }
 
 func (e *UnauthorizedError) Error() string { return e.text }
 
-// ForbiddenError means that a known client may not do what it has asked for.
+// ForbiddenError means that an authenticated client lacks a permission.
 type ForbiddenError struct{ text string }
 
 func (e *ForbiddenError) Error() string { return e.text }
 
-// Identify returns the Caller for a client. It returns an UnauthorizedError for a token that is
-// unknown or has expired. All tokens are compared in constant time.
+// Identify returns the Caller for a client. It returns an UnauthorizedError if the token is unknown
+// or expired. Tokens are compared in constant time.
 func (f *File) Identify(c Credentials, now time.Time) (Caller, error) {
 	entries := *f.Current()
 	var caller Caller
@@ -83,7 +83,7 @@ func (e *Entry) Kind() string {
 	return [...]string{"token", "certificate", "network", Anonymous}[e.rank()]
 }
 
-// describe names an entry for people, such as: token "ci".
+// describe names an entry in an error message, as in: token "ci".
 func (e *Entry) describe() string {
 	if e.Name == Anonymous {
 		return "a client without a token"
@@ -91,7 +91,7 @@ func (e *Entry) describe() string {
 	return fmt.Sprintf("%s %q", e.Kind(), e.Name)
 }
 
-// String names the caller for people. If several entries match, it names the most particular one.
+// String names the caller in an error message, using the most specific entry that matches.
 func (c Caller) String() string {
 	e := c.entry()
 	if e.Name == Anonymous && c.certificate != "" {
@@ -100,7 +100,8 @@ func (c Caller) String() string {
 	return e.describe()
 }
 
-// Name returns the name of the most particular entry that matches the caller, or Anonymous if none does.
+// Name returns the name of the most specific entry that matches the caller, or Anonymous if none
+// does.
 func (c Caller) Name() string { return c.entry().Name }
 
 func (c Caller) entry() *Entry {
@@ -110,6 +111,7 @@ func (c Caller) entry() *Entry {
 	return slices.MinFunc(c.entries, func(a, b *Entry) int { return a.rank() - b.rank() })
 }
 
+// rank orders entries from most specific (token) to least specific (anonymous).
 func (e *Entry) rank() int {
 	switch {
 	case e.digest != nil:
@@ -122,8 +124,9 @@ func (e *Entry) rank() int {
 	return 3
 }
 
-// May returns an error unless the caller has a permission, for each of the topics if there are any. It is an
-// UnauthorizedError for a client that has shown neither token nor certificate, and else a ForbiddenError.
+// May returns nil if the caller has the permission, for all of the given topics. Otherwise it
+// returns an UnauthorizedError if the caller lacks the permission entirely and matches no token or
+// certificate entry, and a ForbiddenError in all other cases.
 func (c Caller) May(permission string, topics ...string) error {
 	if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return slices.Contains(e.May, permission) }) {
 		text := fmt.Sprintf("%s may not do this: it needs the permission %s", c, permission)
@@ -142,8 +145,8 @@ func (c Caller) May(permission string, topics ...string) error {
 	return nil
 }
 
-// Visible returns a function that reports whether the caller has a permission for a topic. It is
-// nil if that holds for all topics.
+// Visible returns a function that reports whether the caller has the permission for a topic. It
+// returns nil if the caller has it for all topics.
 func (c Caller) Visible(permission string) func(topic string) bool {
 	var patterns []string
 	for _, e := range c.entries {
@@ -157,7 +160,7 @@ func (c Caller) Visible(permission string) func(topic string) bool {
 	}
 	return func(topic string) bool {
 		return slices.ContainsFunc(patterns, func(pattern string) bool {
-			is, _ := path.Match(pattern, topic) // the pattern was checked
+			is, _ := path.Match(pattern, topic) // Patterns are validated when the file is parsed.
 			return is
 		})
 	}

@@ -16,10 +16,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/tomltext"
 )
 
-// Anonymous is the name of the entry that holds for every client.
+// Anonymous is the name of the entry that applies to every client.
 const Anonymous = "anonymous"
 
-// The permissions.
+// These are the permissions that an entry can grant.
 const (
 	Read  = "read"
 	Write = "write"
@@ -27,28 +27,30 @@ const (
 	Debug = "debug"
 )
 
-// Entry is a group of clients and what they may do.
+// Entry identifies a group of clients and lists their permissions.
 type Entry struct {
 	Name        string   `toml:"name"`
-	TokenSHA256 string   `toml:"token_sha256,omitempty"` // in hexadecimal digits
-	Certificate string   `toml:"certificate,omitempty"`  // common name, or a DNS name, of a client certificate
+	TokenSHA256 string   `toml:"token_sha256,omitempty"` // hex-encoded
+	Certificate string   `toml:"certificate,omitempty"`  // common name or DNS name in a client certificate
 	Network     string   `toml:"network,omitempty"`      // such as 10.0.0.0/8
 	May         []string `toml:"may"`
-	Topics      []string `toml:"topics,omitempty"` // patterns of topics that it may read and write; none for all
+	Topics      []string `toml:"topics,omitempty"` // patterns that limit read and write; empty means all
 	NotAfter    Moment   `toml:"not_after,omitempty"`
 
-	digest  []byte       // of TokenSHA256; nil for none
-	network netip.Prefix // of Network
+	digest  []byte       // decoded TokenSHA256, or nil
+	network netip.Prefix // parsed Network
 }
 
-// Moment is a time in an auth file. Without a zone it is in UTC, so that it is the same at all replicas.
+// Moment is a timestamp in an auth file. A timestamp without a zone is in UTC, so that all replicas
+// agree on it.
 type Moment struct{ time.Time }
 
 // UnmarshalTOML implements toml.Unmarshaler.
 func (m *Moment) UnmarshalTOML(value any) (err error) {
 	switch v := value.(type) {
 	case time.Time:
-		// package toml takes the zone of the machine
+		// The TOML decoder uses the machine's zone for a timestamp without one, so reinterpret it
+		// as UTC.
 		if m.Time = v; strings.HasSuffix(v.Location().String(), "-local") {
 			_, offset := v.Zone()
 			m.Time = v.Add(time.Duration(offset) * time.Second).UTC()
@@ -62,20 +64,20 @@ func (m *Moment) UnmarshalTOML(value any) (err error) {
 	return errors.New("write a time like 2027-12-31 or 2027-12-31T18:00:00Z, without quotes")
 }
 
-// File holds the rules of an auth file. Its methods may be called from any goroutine.
+// File holds the entries of an auth file. It is safe for concurrent use.
 type File struct {
 	reload.File[[]Entry]
 }
 
-// Open reads an auth file. The error lists everything that is wrong with it.
+// Open reads an auth file. The error lists every problem in it.
 func Open(path string) (*File, error) {
 	f := &File{File: reload.File[[]Entry]{What: "auth file", Path: path, Parse: Parse}}
 	_, err := f.Reload()
 	return f, err
 }
 
-// Parse returns the entries of an auth file, in their order. The error lists what is wrong, with
-// the numbers of the lines.
+// Parse returns the entries of an auth file in order. The error lists every problem with its line
+// number.
 func Parse(text string) ([]Entry, error) {
 	var file struct {
 		Entries []Entry `toml:"entry"`
@@ -111,10 +113,12 @@ func Parse(text string) ([]Entry, error) {
 	return file.Entries, found.Err()
 }
 
-// item matches an item of a list that is written as one text. A character class such as [a,b] belongs to its item.
+// item matches one item of a comma- or space-separated string. It does not split a character class
+// such as [a,b].
 var item = regexp.MustCompile(`(?:\[[^\]]*\]|[^\s,])+`)
 
-// items returns the items of a list, some of which may be lists themselves, such as "ci-*, ab-*".
+// items flattens a list whose elements may themselves be comma- or space-separated, such as "read,
+// write".
 func items(list []string) []string {
 	var all []string
 	for _, text := range list {
@@ -123,7 +127,7 @@ func items(list []string) []string {
 	return all
 }
 
-// Check returns an error if the entry could not be part of an auth file. It brings the fields into their usual form.
+// Check normalizes the entry's fields, and returns an error if the entry is invalid.
 func (e *Entry) Check() error {
 	if problems := e.prepare(); len(problems) > 0 {
 		return fmt.Errorf("entry %q: %s", e.Name, strings.Join(problems, "; "))
@@ -131,7 +135,7 @@ func (e *Entry) Check() error {
 	return nil
 }
 
-// prepare sets the fields that are derived from others, and returns what is wrong.
+// prepare normalizes the entry, sets its derived fields, and returns its problems.
 func (e *Entry) prepare() (problems []string) {
 	for _, text := range []*string{&e.Name, &e.TokenSHA256, &e.Certificate, &e.Network} {
 		*text = strings.TrimSpace(*text)
@@ -147,7 +151,11 @@ func (e *Entry) prepare() (problems []string) {
 			given++
 		}
 	}
-	if want := map[bool]int{true: 0, false: 1}[e.Name == Anonymous]; given != want {
+	want := 1
+	if e.Name == Anonymous {
+		want = 0
+	}
+	if given != want {
 		problems = append(problems,
 			"it needs one of token_sha256, certificate and network; only the entry named anonymous has none")
 	}
@@ -182,8 +190,8 @@ func (e *Entry) prepare() (problems []string) {
 	return problems
 }
 
-// patterns splits the items of topics that are lists themselves. An item that can match nothing stays
-// as it is: splitting "{a,b,c}-*" would grant topic b, and dropping "" could leave an empty list,
+// patterns is like items, for topic patterns. It keeps an element that can match nothing unchanged,
+// because splitting "{a,b,c}-*" would grant topic b, and dropping "" could leave an empty list,
 // which grants all topics.
 func patterns(topics []string) []string {
 	var all []string
@@ -203,7 +211,7 @@ func hasForeignSyntax(pattern string) bool {
 	return strings.ContainsAny(pattern, "{}|()$%/") && !strings.Contains(pattern, "[")
 }
 
-// Warnings describes the patterns of the entry that can match no topic.
+// Warnings describes the entry's patterns that cannot match any topic.
 func (e *Entry) Warnings() []string {
 	var warnings []string
 	for _, pattern := range e.Topics {
@@ -215,7 +223,7 @@ func (e *Entry) Warnings() []string {
 	return warnings
 }
 
-// Warnings describes what is accepted in the file but probably not meant.
+// Warnings describes the parts of the file that are valid but probably unintended.
 func (f *File) Warnings() []string {
 	var warnings []string
 	for _, e := range *f.Current() {

@@ -18,7 +18,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
 )
 
-// Validity of what Authority makes.
+// These are the lifetimes of new CA and leaf certificates.
 const (
 	AuthorityValidity = 10 * 365 * 24 * time.Hour
 	LeafValidity      = 365 * 24 * time.Hour
@@ -27,7 +27,7 @@ const (
 // backdate makes a new certificate valid on machines whose clocks are behind.
 const backdate = time.Hour
 
-// Authority is a CA. Its keys, and those that it makes, are ECDSA keys on P-256.
+// Authority is a certificate authority. It uses and generates ECDSA P-256 keys.
 type Authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -36,7 +36,7 @@ type Authority struct {
 // Pair is a certificate with its private key, in PEM form.
 type Pair struct{ Cert, Key []byte }
 
-// NewAuthority makes a CA with the given common name.
+// NewAuthority creates a self-signed CA with the given common name.
 func NewAuthority(name string, now time.Time) (*Authority, Pair, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: name},
@@ -55,7 +55,7 @@ func NewAuthority(name string, now time.Time) (*Authority, Pair, error) {
 	return a, pair, err
 }
 
-// ReadAuthority returns the CA of a pair that NewAuthority has made.
+// ReadAuthority loads a CA from a pair that NewAuthority returned.
 func ReadAuthority(p Pair) (*Authority, error) {
 	pair, err := tls.X509KeyPair(p.Cert, p.Key)
 	if err != nil {
@@ -68,13 +68,14 @@ func ReadAuthority(p Pair) (*Authority, error) {
 	return &Authority{pair.Leaf, key}, nil
 }
 
-// Leaf describes a certificate that is no CA.
+// Leaf describes a certificate for a replica or a client.
 type Leaf struct {
 	Name  string   // common name
-	Hosts []string // DNS names, IP addresses and URIs that it is valid for; empty for a client
+	Hosts []string // DNS names, IP addresses and URIs; empty for a client
 }
 
-// Issue makes a certificate, which is valid for a server if it has Hosts, and always for a client.
+// Issue creates a key and a certificate. The certificate is always valid for client authentication,
+// and also for server authentication if l has Hosts.
 func (a *Authority) Issue(l Leaf, now time.Time) (Pair, error) {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: l.Name},
@@ -98,7 +99,7 @@ func (a *Authority) Issue(l Leaf, now time.Time) (Pair, error) {
 	return sign(template, a)
 }
 
-// sign makes a key, and a certificate for it. Without a CA it signs itself.
+// sign generates a key and a certificate for it. If by is nil, the certificate is self-signed.
 func sign(template *x509.Certificate, by *Authority) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -124,7 +125,7 @@ func sign(template *x509.Certificate, by *Authority) (Pair, error) {
 	}, nil
 }
 
-// Parse returns the certificates of a PEM file, which may have keys too.
+// Parse returns the certificates in a PEM file, ignoring any keys.
 func Parse(text []byte) ([]*x509.Certificate, error) { return pemfile.Certificates(string(text)) }
 
 // Hosts returns the DNS names, IP addresses and URIs that a certificate is valid for, as in Leaf.

@@ -8,8 +8,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
 )
 
-// Client reads the files and returns a configuration for tls.Client. CA has the CAs of servers, and
-// is "" for those of the system. Cert and Key are for servers that ask for a certificate.
+// Client loads the files and returns a configuration for tls.Client. It verifies servers against
+// CA, or against the system's CAs if CA is empty. It presents Cert to servers that ask for a client
+// certificate.
 func (f Files) Client() (*tls.Config, error) {
 	read, _, err := f.read()
 	if err != nil {
@@ -31,7 +32,8 @@ func (f Files) Client() (*tls.Config, error) {
 	return c, nil
 }
 
-// DialTLS connects to a server. It is an http.Transport's DialTLSContext, and reads the files each time.
+// DialTLS connects to a server, rereading the files each time. It can serve as the DialTLSContext
+// of an http.Transport.
 func (f Files) DialTLS(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := f.Client()
 	if err != nil {

@@ -1,3 +1,3 @@
-// Package certs loads certificates, keys and CAs for crypto/tls, and loads them again when their files change. It also
-// explains why a handshake failed. It starts no goroutine.
+// Package certs issues certificates, loads them for crypto/tls, and reloads them when their files
+// change. It also explains failed handshakes to operators. It starts no goroutines.
 package certs

@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// warnBefore has the times before the end of a certificate at which Expiry warns. The first is the end itself.
+// warnBefore lists how long before a certificate expires each warning is due. The first element
+// stands for the expiry itself.
 var warnBefore = []time.Duration{1, 24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 * time.Hour}
 
-// Expiry warns of the end of a certificate: 30 days, 7 days and one day before, and when it is
-// over. The zero value is ready.
+// Expiry produces one warning each at 30 days, 7 days and one day before a certificate expires, and
+// one when it has expired. The zero value is ready to use.
 type Expiry struct {
-	end    time.Time     // of the certificate that was warned of
-	warned time.Duration // the shortest of warnBefore so far; 0 for none
+	end    time.Time     // expiry time of the certificate being tracked
+	warned time.Duration // most urgent threshold reported so far, or 0
 }
 
-// Check returns a warning if one is due for a certificate that ends then, or "".
+// Check returns the warning that is due for a certificate that expires at end, or "".
 func (e *Expiry) Check(end, now time.Time) string {
 	if !end.Equal(e.end) {
 		*e = Expiry{end: end}

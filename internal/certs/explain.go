@@ -14,18 +14,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// FlagNames has the names of options, for the reasons of refused connections.
+// FlagNames holds the flag names and advice that explanations of failed handshakes use for one kind
+// of port.
 type FlagNames struct {
-	CA         string // file of the CAs that sign the certificates of the other side
-	Cert       string // certificate of this replica
-	ClientAuth string // demands certificates of clients
-	MinVersion string // lowest version of TLS
-	TLSOnly    string // why plain connections are refused, and what to do
-	Distrusted string // what a client needs to trust Cert
-	NoTLS      string // what to do about a server without TLS
+	CA         string // flag for the CAs that sign the other side's certificates
+	Cert       string // flag for this replica's certificate
+	ClientAuth string // flag that requires client certificates
+	MinVersion string // flag for the minimum TLS version
+	TLSOnly    string // why plaintext connections are rejected, and what to do
+	Distrusted string // what to do if a client does not trust Cert
+	NoTLS      string // what to do if a server does not use TLS
 }
 
-// The flag names of the client ports and of the cluster port.
+// ForClients applies to the client ports, and ForReplicas to the cluster port.
 var (
 	ForClients = FlagNames{
 		CA:         "-tls-root-ca-file",
@@ -49,8 +50,8 @@ var (
 // CauseInterrupted is the cause that Explain returns when the client hung up or timed out.
 const CauseInterrupted = "interrupted"
 
-// Explain returns why the handshake of a listener with a client failed, and what to do, on one
-// line. cause is one of a few words for that, for counting.
+// Explain describes in one line why a handshake with a client failed and how to fix it. cause is
+// one of a few fixed words, suitable as a metric label.
 func (w FlagNames) Explain(err error) (cause, reason string) {
 	var bad *tls.CertificateVerificationError
 	if errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0 {
@@ -64,7 +65,7 @@ func (w FlagNames) Explain(err error) (cause, reason string) {
 		strings.Contains(text, "remote error: tls: bad certificate"),
 		strings.Contains(text, "remote error: tls: unknown certificate"),
 		strings.Contains(text, "remote error: tls: expired certificate"),
-		strings.Contains(text, "bad record MAC"): // OpenSSL sends that alert in plain
+		strings.Contains(text, "bad record MAC"): // OpenSSL sends its alert unencrypted.
 		return "distrusted", "the client does not trust this replica's certificate: " + w.Distrusted
 	case strings.Contains(text, "unsupported versions"):
 		return "version", "the client speaks only older versions of TLS than " + w.MinVersion + " allows"
@@ -75,8 +76,8 @@ func (w FlagNames) Explain(err error) (cause, reason string) {
 	}
 }
 
-// ExplainServer returns why the handshake with a server failed, and what to do, on one line.
-// speaksTLS is false if the server has not begun one.
+// ExplainServer describes in one line why a handshake with a server failed and how to fix it.
+// speaksTLS is false if the server never started a handshake.
 func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 	var bad *tls.CertificateVerificationError
 	var record tls.RecordHeaderError
@@ -93,23 +94,23 @@ func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 	return err.Error(), true
 }
 
-// HasExpired reports whether the handshake with a server failed because one side takes the
-// certificate of the other as expired or not valid yet: theirs is that of the server, ours the own
-// one.
+// HasExpired reports whether a handshake with a server failed because a certificate is expired or
+// not yet valid. theirs refers to the server's certificate, and ours to this replica's.
 func HasExpired(err error) (theirs, ours bool) {
 	var invalid x509.CertificateInvalidError
 	alert := alertOf(err)
-	return errors.As(err, &invalid) && invalid.Reason == x509.Expired, alert != nil &&
-		strings.Contains(alert.Error(), "expired certificate")
+	theirs = errors.As(err, &invalid) && invalid.Reason == x509.Expired
+	ours = alert != nil && strings.Contains(alert.Error(), "expired certificate")
+	return theirs, ours
 }
 
-// IsAlert reports whether the other side has refused a TLS connection.
+// IsAlert reports whether err is a TLS alert from the other side.
 func IsAlert(err error) bool { return alertOf(err) != nil }
 
-// alertOf returns the reason that the other side has sent, or nil.
+// alertOf returns the TLS alert that the other side sent, or nil.
 func alertOf(err error) error {
 	var op *net.OpError
-	if errors.As(err, &op) && op.Op == "remote error" { // of crypto/tls
+	if errors.As(err, &op) && op.Op == "remote error" { // crypto/tls reports alerts with this Op.
 		return op.Err
 	}
 	return nil
@@ -118,10 +119,10 @@ func alertOf(err error) error {
 func isInterrupted(err error) bool {
 	var timeout net.Error
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, os.ErrDeadlineExceeded) ||
-		platform.IsReset(err) || errors.As(err, &timeout) && timeout.Timeout()
+		platform.IsReset(err) || (errors.As(err, &timeout) && timeout.Timeout())
 }
 
-// rule returns which rule a certificate breaks, and what to do.
+// rule describes why a certificate failed verification and how to fix it.
 func (w FlagNames) rule(err error) string {
 	var invalid x509.CertificateInvalidError
 	var authority x509.UnknownAuthorityError

@@ -14,13 +14,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// Obstacle says why a replica cannot speak TLS with another one. The zero value says that it can.
+// Obstacle describes why this replica cannot establish TLS with another one. The zero value means
+// that there is no problem.
 type Obstacle struct {
-	What string // is wrong
-	Do   string // about it
+	What string // the problem
+	Do   string // the fix
 }
 
-// String returns the obstacle as one sentence, or "".
+// String returns the problem and its fix as one sentence, or "" for the zero value.
 func (o Obstacle) String() string {
 	if o.What == "" {
 		return ""
@@ -29,19 +30,21 @@ func (o Obstacle) String() string {
 }
 
 const (
-	// obstacleWait bounds Obstacle. The other side refuses a certificate within a round trip.
+	// obstacleWait limits the time that Obstacle takes. A peer rejects a certificate within one
+	// round trip.
 	obstacleWait = 2 * time.Second
 
 	needsPair = "this one needs the CA of that cluster (-cluster-tls-ca), and a certificate that this CA has signed (-cluster-tls-cert, -cluster-tls-key)"
 )
 
-// Obstacle shakes hands with the replica whose cluster port has an address (host:port), and returns
-// what is wrong. It returns none if no replica speaks TLS there. p may be nil, for a replica
-// without certificate. Obstacle may block for two seconds.
+// Obstacle attempts a handshake with the cluster port at address and diagnoses any failure. It
+// returns the zero value if the handshake succeeds, or if the server is not a replica that uses
+// TLS. p is nil if this replica has no certificate. Obstacle can block for two seconds.
 func (p *Peers) Obstacle(ctx context.Context, h host.Host, address string) Obstacle {
 	ctx, cancel := context.WithTimeout(ctx, obstacleWait)
 	defer cancel()
-	// trusts no certificate
+	// Without a certificate of our own, trust nothing, so that the error carries the peer's
+	// certificate.
 	with := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: x509.NewCertPool(), ServerName: RoleOf("")}
 	if p != nil {
 		with = p.Client()
@@ -62,13 +65,13 @@ func (p *Peers) Obstacle(ctx context.Context, h host.Host, address string) Obsta
 	return Obstacle{}
 }
 
-// obstacleOf returns what is wrong when this replica refuses the certificate of another.
+// obstacleOf diagnoses this replica's rejection of another replica's certificate.
 func (p *Peers) obstacleOf(address string, refused *tls.CertificateVerificationError) Obstacle {
 	leaf := refused.UnverifiedCertificates[0]
 	var authority x509.UnknownAuthorityError
 	switch {
 	case !slices.ContainsFunc(leaf.DNSNames, func(name string) bool { return strings.HasPrefix(name, RoleOf("")) }):
-		return Obstacle{} // another server
+		return Obstacle{} // The server is not a replica.
 	case p == nil:
 		return Obstacle{fmt.Sprintf("the replica at %s speaks TLS with others, and this one has no certificate",
 			address),
@@ -81,7 +84,8 @@ func (p *Peers) obstacleOf(address string, refused *tls.CertificateVerificationE
 		address, Describe(leaf)), ForReplicas.rule(refused.Err)}
 }
 
-// shakeHands connects to an address with TLS, and waits until the other side has judged the certificate of this one.
+// shakeHands opens a TLS connection and waits for the server's verdict on the client certificate,
+// which in TLS 1.3 arrives after the handshake.
 func shakeHands(ctx context.Context, h host.Host, address string, with *tls.Config) error {
 	c, err := h.DialTLS(ctx, "tcp", address, with)
 	if err != nil {
@@ -90,7 +94,7 @@ func shakeHands(ctx context.Context, h host.Host, address string, with *tls.Conf
 	defer func() { _ = c.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
 	if secure, ok := c.(*tls.Conn); ok {
-		_ = secure.CloseWrite() // the other side then hangs up, or has refused the certificate
+		_ = secure.CloseWrite() // The server then either closes or has already sent an alert.
 	}
 	_, err = io.ReadFull(c, make([]byte, 1))
 	return err

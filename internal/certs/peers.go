@@ -13,25 +13,26 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// Peers holds the TLS settings of connections between replicas. Each side shows a certificate that
-// a common CA has signed, and that has the DNS name of RoleOf. Addresses are not checked, because
-// they may change. The methods may be called from any goroutine.
+// Peers holds the mutual TLS settings for connections between replicas. Each side presents a
+// certificate that is signed by a shared CA and contains the DNS name from RoleOf. Addresses are
+// not verified, because they can change. Peers is safe for concurrent use.
 type Peers struct {
-	Required bool          // plain connections are refused
-	Counters *counters.Set // counts failed handshakes; nil for none
+	Required bool          // Plaintext connections are rejected.
+	Counters *counters.Set // counts failed handshakes; may be nil
 
 	files Files
 	role  string
 
 	reloading sync.Mutex
-	sum       [sha256.Size]byte // of the files that current was made from
+	sum       [sha256.Size]byte // checksum of the files that current was built from
 	current   atomic.Pointer[tls.Config]
 }
 
-// Use says how a replica uses TLS with others. Replicas tell each other the number.
+// Use is a replica's -cluster-tls mode. The numeric values are part of the protocol between
+// replicas.
 type Use uint8
 
-// What -cluster-tls says.
+// These correspond to -cluster-tls=off, prefer and require.
 const (
 	NoTLS Use = iota
 	PrefersTLS
@@ -46,7 +47,7 @@ func (u Use) String() string {
 	return [...]string{"off", "prefer", "require"}[u]
 }
 
-// Use returns NoTLS for nil.
+// Use returns the replica's TLS mode. It returns NoTLS if p is nil.
 func (p *Peers) Use() Use {
 	switch {
 	case p == nil:
@@ -57,17 +58,19 @@ func (p *Peers) Use() Use {
 	return PrefersTLS
 }
 
-// RoleOf returns the DNS name that the certificates of a cluster's replicas have. cluster is -cluster-tls-name.
+// RoleOf returns the DNS name that marks a certificate as belonging to a replica. cluster is the
+// value of -cluster-tls-name.
 func RoleOf(cluster string) string { return "replica." + cluster }
 
-// NewPeers reads the files of a replica, all of which must be given.
+// NewPeers loads a replica's certificate, key and CA. All three files are required.
 func NewPeers(files Files, cluster string) (*Peers, error) {
 	p := &Peers{files: files, role: RoleOf(cluster)}
 	_, err := p.Reload()
 	return p, err
 }
 
-// Server returns the configuration for accepted connections. Each handshake uses the files as they were read last.
+// Server returns the configuration for incoming connections. Each handshake uses the most recently
+// loaded files.
 func (p *Peers) Server() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -84,8 +87,8 @@ func (p *Peers) Client() *tls.Config {
 		MinVersion: tls.VersionTLS13,
 		RootCAs:    now.ClientCAs,
 		ServerName: p.role,
-		// Certificates would leave out one that the server does not trust, and then the server
-		// could not tell what is wrong.
+		// With the Certificates field, crypto/tls would withhold a certificate that the server does
+		// not trust, and the server could not report what is wrong with it.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return &now.Certificates[0], nil
 		},
@@ -95,8 +98,8 @@ func (p *Peers) Client() *tls.Config {
 // Leaf returns the certificate of this replica.
 func (p *Peers) Leaf() *x509.Certificate { return p.current.Load().Certificates[0].Leaf }
 
-// Reload reads the files again and reports whether they have changed. After an error the settings
-// of before stay in use.
+// Reload rereads the files and reports whether they changed. On error, the previous settings stay
+// in use.
 func (p *Peers) Reload() (changed bool, err error) {
 	p.reloading.Lock()
 	defer p.reloading.Unlock()
@@ -120,7 +123,8 @@ func (p *Peers) Reload() (changed bool, err error) {
 	return true, nil
 }
 
-// checkRole refuses clients with a certificate of the CA that are no replicas.
+// checkRole rejects a client whose certificate is signed by the CA but does not belong to a
+// replica.
 func (p *Peers) checkRole(c tls.ConnectionState) error {
 	if err := c.PeerCertificates[0].VerifyHostname(p.role); err != nil {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: c.PeerCertificates, Err: err}
@@ -128,8 +132,8 @@ func (p *Peers) checkRole(c tls.ConnectionState) error {
 	return nil
 }
 
-// check returns why other replicas with the same CAs would refuse the certificate. It accepts an expired one, of which
-// Expiry warns.
+// check returns an error if replicas with the same CAs would reject the certificate. It accepts an
+// expired certificate, which Expiry reports instead.
 func (p *Peers) check(l *loaded) error {
 	between := x509.NewCertPool()
 	for _, der := range l.pair.Certificate[1:] {

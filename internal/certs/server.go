@@ -16,9 +16,9 @@ import (
 
 // Files names PEM files.
 type Files struct {
-	Cert string // the certificate, and the intermediate ones that others need to check it
-	Key  string // of Cert
-	CA   string // certificates that those of the other side are checked against; "" for none
+	Cert string // certificate, followed by any intermediates
+	Key  string // private key for Cert
+	CA   string // CAs that verify the other side; may be empty
 }
 
 // Warnings describes the parts of the certificate and CA files that cannot be used.
@@ -32,25 +32,27 @@ func (f Files) Warnings() []string {
 	return warnings
 }
 
-// Server holds the TLS settings of a listener. Its methods may be called from any goroutine.
+// Server holds the TLS settings of a listener. It is safe for concurrent use.
 type Server struct {
 	files      Files
 	clientAuth tls.ClientAuthType
 	minVersion uint16
 
 	reloading sync.Mutex
-	sum       [sha256.Size]byte // of the files that current was made from
+	sum       [sha256.Size]byte // checksum of the files that current was built from
 	current   atomic.Pointer[tls.Config]
 }
 
-// NewServer reads the files of a listener. minVersion is one of crypto/tls, such as tls.VersionTLS12.
+// NewServer loads the files for a listener. minVersion is a crypto/tls constant such as
+// tls.VersionTLS12.
 func NewServer(files Files, clientAuth tls.ClientAuthType, minVersion uint16) (*Server, error) {
 	s := &Server{files: files, clientAuth: clientAuth, minVersion: minVersion}
 	_, err := s.Reload()
 	return s, err
 }
 
-// Config returns a configuration for tls.Server. Each handshake uses the files as they were read last.
+// Config returns a configuration for tls.Server. Each handshake uses the most recently loaded
+// files.
 func (s *Server) Config() *tls.Config {
 	return &tls.Config{
 		MinVersion: s.minVersion,
@@ -60,8 +62,8 @@ func (s *Server) Config() *tls.Config {
 	}
 }
 
-// Reload reads the files again and reports whether they have changed. After an error the settings
-// of before stay in use.
+// Reload rereads the files and reports whether they changed. On error, the previous settings stay
+// in use.
 func (s *Server) Reload() (changed bool, err error) {
 	s.reloading.Lock()
 	defer s.reloading.Unlock()
@@ -79,11 +81,12 @@ func (s *Server) Reload() (changed bool, err error) {
 	return true, nil
 }
 
-// Leaf returns the certificate that the listener shows.
+// Leaf returns the certificate that the listener presents.
 func (s *Server) Leaf() *x509.Certificate { return s.current.Load().Certificates[0].Leaf }
 
-// CAFile returns the first of the files whose CAs make a client trust the certificate, as an
-// absolute path. It returns "" if the CAs of the system do, and if none of the files does.
+// CAFile returns the absolute path of the first file that contains a CA for the listener's
+// certificate. It returns "" if the system's CAs already trust the certificate, or if none of the
+// files does.
 func (s *Server) CAFile(files ...string) string {
 	pair := s.current.Load().Certificates[0]
 	with := x509.VerifyOptions{Intermediates: x509.NewCertPool()}
@@ -101,7 +104,7 @@ func (s *Server) CAFile(files ...string) string {
 		}
 		var err error
 		if with.Roots, err = pemfile.ReadPool(file); err != nil {
-			continue // Reload tells of it
+			continue // Reload reports unreadable files.
 		}
 		if _, err = pair.Leaf.Verify(with); err != nil {
 			continue
@@ -113,14 +116,15 @@ func (s *Server) CAFile(files ...string) string {
 	return ""
 }
 
-// loaded is what Files have.
+// loaded holds the parsed contents of Files.
 type loaded struct {
 	pair  tls.Certificate
 	roots *x509.CertPool    // nil without a CA file
-	sum   [sha256.Size]byte // of the files
+	sum   [sha256.Size]byte // checksum of the files
 }
 
-// load reads and parses the files. It returns nil if their checksum is still the former one, and after an error.
+// load reads and parses the files. It returns nil on error, and if their checksum still equals
+// former.
 func (f Files) load(former [sha256.Size]byte) (*loaded, error) {
 	c, sum, err := f.read()
 	if err != nil || sum == former {
@@ -154,7 +158,7 @@ func (f Files) read() (c contents, sum [sha256.Size]byte, err error) {
 		read, err := pemfile.Read(file.path)
 		errs = append(errs, err)
 		*file.to = read
-		_, _ = fmt.Fprintf(hash, "%d\n%s", len(read.Text), read.Text) // a hash accepts everything
+		_, _ = fmt.Fprintf(hash, "%d\n%s", len(read.Text), read.Text) // Writing to a hash cannot fail.
 	}
 	return c, [sha256.Size]byte(hash.Sum(nil)), errors.Join(errs...)
 }

@@ -1,5 +1,5 @@
-// Package nsqdapi sends requests to the HTTP API of nsqds, as nsqadmin does. It has no state and
-// starts no goroutines. An nsqd is named by its HTTP address, host:port.
+// Package nsqdapi is a client for the HTTP API of nsqd. It has no state and starts no goroutines.
+// Each method identifies the nsqd by its HTTP address (host:port).
 package nsqdapi
 
 import (
@@ -14,22 +14,22 @@ import (
 	"net/url"
 )
 
-// lookupdsPath is the list of lookupds at which an nsqd registers.
+// lookupdsPath is the route that reads and sets an nsqd's lookupd addresses.
 const lookupdsPath = "/config/nsqlookupd_tcp_addresses"
 
-// maxAnswer is more than any answer that is read here, in bytes.
+// maxAnswer limits the size of a response, in bytes.
 const maxAnswer = 1 << 20
 
-// Client sends requests with HTTP, which NewHTTP makes.
+// Client sends requests to nsqds. Create its HTTP field with NewHTTP.
 type Client struct{ HTTP *http.Client }
 
-// Info is what an nsqd says of itself.
+// Info is the subset of an nsqd's /info response that identifies it.
 type Info struct {
 	BroadcastAddress string `json:"broadcast_address"`
 	TCPPort          int    `json:"tcp_port"`
 }
 
-// Error is an answer whose status is not 200.
+// Error is returned for a response whose status is not 200.
 type Error struct {
 	Nsqd    string
 	Status  int
@@ -44,27 +44,27 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Info asks an nsqd for its broadcast address.
+// Info returns an nsqd's broadcast address and TCP port.
 func (c Client) Info(ctx context.Context, nsqd string) (Info, error) {
 	var i Info
 	err := c.do(ctx, http.MethodGet, nsqd, "/info", nil, nil, &i)
 	return i, err
 }
 
-// CreateChannel creates a channel of a topic that the nsqd has. It succeeds if the channel exists already.
+// CreateChannel creates a channel in an existing topic. It succeeds if the channel already exists.
 func (c Client) CreateChannel(ctx context.Context, nsqd, topic, channel string) error {
 	return c.do(ctx, http.MethodPost, nsqd, "/channel/create", url.Values{"topic": {topic}, "channel": {channel}},
 		nil, nil)
 }
 
-// Lookupds returns the TCP addresses of the lookupds at which the nsqd registers.
+// Lookupds returns the TCP addresses of the lookupds that the nsqd registers with.
 func (c Client) Lookupds(ctx context.Context, nsqd string) ([]string, error) {
 	var addresses []string
 	err := c.do(ctx, http.MethodGet, nsqd, lookupdsPath, nil, nil, &addresses)
 	return append([]string{}, addresses...), err
 }
 
-// SetLookupds replaces these addresses until the nsqd restarts.
+// SetLookupds replaces the nsqd's lookupd addresses. The change lasts until the nsqd restarts.
 func (c Client) SetLookupds(ctx context.Context, nsqd string, addresses []string) error {
 	body, err := json.Marshal(addresses)
 	if err != nil {
@@ -73,14 +73,14 @@ func (c Client) SetLookupds(ctx context.Context, nsqd string, addresses []string
 	return c.do(ctx, http.MethodPut, nsqd, lookupdsPath, nil, body, nil)
 }
 
-// do sends a request and decodes the answer into into, which may be nil.
+// do sends a request and decodes the response into into unless that is nil.
 func (c Client) do(ctx context.Context, method, nsqd, path string, query url.Values, body []byte, into any) error {
 	target := url.URL{Scheme: "http", Host: nsqd, Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("nsqd %s: %w", nsqd, err)
 	}
-	// With this header, nsqd before 1.0 leaves out the envelope around its answers.
+	// This header makes nsqd versions before 1.0 omit the envelope around their responses.
 	req.Header.Set("Accept", "application/vnd.nsq; version=1.0")
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
@@ -99,7 +99,7 @@ func (c Client) do(ctx context.Context, method, nsqd, path string, query url.Val
 		var fields struct {
 			Message string `json:"message"`
 		}
-		_ = json.Unmarshal(answer, &fields) // without a message, the status says enough
+		_ = json.Unmarshal(answer, &fields) // Without a message, the error falls back to the status.
 		return &Error{nsqd, resp.StatusCode, cmp.Or(fields.Message, resp.Status)}
 	}
 	if into != nil && json.Unmarshal(answer, into) != nil {

@@ -18,12 +18,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// idleTimeout is how long a connection to an nsqd stays open without a request.
+// idleTimeout is how long an unused connection to an nsqd stays open.
 const idleTimeout = 5 * time.Second
 
-// NewHTTP returns a client for nsqds. It speaks TLS with those that require it, whose plain port
-// names the other one. It accepts the certificates of CAs that the system trusts, and of those in
-// files.CA. It shows files.Cert to nsqds that ask for a certificate. The files are read at each
+// NewHTTP returns an HTTP client for nsqds. If an nsqd requires TLS, the client retries on the
+// HTTPS port that the nsqd's error names. It trusts the system's CAs and those in files.CA, and
+// presents files.Cert if the nsqd asks for a client certificate. The files are reread for each
 // handshake.
 func NewHTTP(h host.Host, files certs.Files, timeout time.Duration) *http.Client {
 	return &http.Client{
@@ -42,7 +42,7 @@ func NewHTTP(h host.Host, files certs.Files, timeout time.Duration) *http.Client
 	}
 }
 
-// settings returns the TLS settings of a client with these files.
+// settings loads the client's TLS configuration from files.
 func settings(files certs.Files) (*tls.Config, error) {
 	c, err := certs.Files{Cert: files.Cert, Key: files.Key}.Client()
 	if err != nil || files.CA == "" {
@@ -57,7 +57,7 @@ func settings(files certs.Files) (*tls.Config, error) {
 		return nil, fmt.Errorf("use CA file %s: %w", f.Path, err)
 	}
 	if c.RootCAs, err = x509.SystemCertPool(); err != nil {
-		c.RootCAs = x509.NewCertPool() // the system has none
+		c.RootCAs = x509.NewCertPool() // There are no system CAs.
 	}
 	for _, ca := range more {
 		c.RootCAs.AddCert(ca)
@@ -65,10 +65,10 @@ func settings(files certs.Files) (*tls.Config, error) {
 	return c, nil
 }
 
-// tlsRequired is the message of an nsqd that refuses a plain request.
+// tlsRequired is the error code with which an nsqd rejects a plain HTTP request.
 const tlsRequired = "TLS_REQUIRED"
 
-// follower sends a request again, to the HTTPS port, when an nsqd refuses it for the lack of TLS.
+// follower resends a request to the HTTPS port if an nsqd rejects it with TLS_REQUIRED.
 type follower struct{ *http.Transport }
 
 // RoundTrip implements http.RoundTripper.
@@ -82,7 +82,7 @@ func (f follower) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	var refusal struct { // nsqio/nsq, nsqd/http.go
+	var refusal struct { // See nsqd/http.go in nsqio/nsq.
 		Message string `json:"message"`
 		Port    uint16 `json:"https_port"`
 	}
@@ -91,8 +91,9 @@ func (f follower) RoundTrip(r *http.Request) (*http.Response, error) {
 		return answer, nil
 	}
 	again := r.Clone(r.Context())
-	again.URL.Scheme, again.URL.Host, again.Host = "https",
-		net.JoinHostPort(r.URL.Hostname(), strconv.Itoa(int(refusal.Port))), ""
+	again.URL.Scheme = "https"
+	again.URL.Host = net.JoinHostPort(r.URL.Hostname(), strconv.Itoa(int(refusal.Port)))
+	again.Host = ""
 	if r.GetBody != nil {
 		if again.Body, err = r.GetBody(); err != nil {
 			return nil, err

@@ -1,5 +1,5 @@
-// Package snapfile reads and writes files that hold a saved registry. A file has a header, which describes the
-// registry, and a body. A checksum covers both.
+// Package snapfile reads and writes registry backups. A file consists of a header that describes
+// the registry, a body, and a checksum over both:
 //
 //	"raftlookupd-snapshot 1\n"
 //	the Header as JSON, at most 16 KiB, and "\n"
@@ -7,17 +7,17 @@
 //	a length of 0
 //	SHA-256 of everything before it
 //
-// Nothing may follow. The package does not interpret the body, which package fsm writes and reads.
+// No data may follow the checksum. The body is opaque here; package fsm defines it.
 //
-// It starts no goroutine. Only one goroutine at a time may use a Writer or a Reader. Both block as the writer or
-// reader below them does.
+// The package starts no goroutines. Writer and Reader are not safe for concurrent use, and block
+// whenever the underlying writer or reader does.
 //
 // Guarantees:
 //
-//   - A Reader returns io.EOF only if every byte of the file is what was written, and nothing follows. Until then
-//     neither the header nor the body may be trusted.
+//   - A Reader returns io.EOF only if the whole file is intact. Do not trust the header or the body
+//     until then.
 //   - An incomplete file is always detected.
-//   - No file causes a panic, or needs more memory than a few buffers.
-//   - A later version may add fields to the header without a new format number. Any change that an older reader
-//     would misunderstand needs the next number.
+//   - No input causes a panic or needs more than a few fixed-size buffers.
+//   - A later version may add fields to the header without changing the format number. Any
+//     change that an older reader would misinterpret requires a new number.
 package snapfile

@@ -12,39 +12,39 @@ const (
 	format    = 1
 	maxHeader = 16 << 10
 	maxChunk  = 64 << 10
-	maxFirst  = len(magic) + 10 // bytes of the first line
+	maxFirst  = len(magic) + 10 // maximum length of the first line
 )
 
-// The errors of a Reader. They are wrapped with details.
+// A Reader returns these errors, wrapped with details.
 var (
-	// ErrDamaged means that the file differs from what was written: altered, cut short or lengthened.
+	// ErrDamaged means that the file was altered, truncated or extended after it was written.
 	ErrDamaged = errors.New("the file is damaged, use another copy")
 	// ErrNotSnapshot means that the file is not a snapshot.
 	ErrNotSnapshot = errors.New("the file is not a snapshot of raftlookupd, use one that a replica has written")
-	// ErrTooNew means that the file has the format of a newer version.
+	// ErrTooNew means that the file uses a format from a newer release.
 	ErrTooNew = errors.New("the file was written by a newer version of raftlookupd, upgrade this one")
 )
 
-// Header describes the registry in a file. As JSON it must have at most 16 KiB.
+// Header describes the registry in a file. Its JSON encoding must not exceed 16 KiB.
 type Header struct {
 	Format      int       `json:"format"` // set by the Writer
 	ClusterID   string    `json:"cluster_id"`
-	Index       uint64    `json:"index"`       // of the last log entry in the registry
-	Fingerprint string    `json:"fingerprint"` // the registry's, 32 hex digits
-	TakenAt     time.Time `json:"taken_at"`    // to the second, UTC
+	Index       uint64    `json:"index"`       // last log index that the registry includes
+	Fingerprint string    `json:"fingerprint"` // 32 hex digits
+	TakenAt     time.Time `json:"taken_at"`    // UTC, truncated to the second
 	TakenBy     string    `json:"taken_by"`    // name of the replica
-	Version     string    `json:"version"`     // of the program
+	Version     string    `json:"version"`     // release that wrote the file
 	Topics      int       `json:"topics"`
 	Channels    int       `json:"channels"`
 	Producers   int       `json:"producers"`
-	Sessions    int       `json:"sessions"` // without orphans
+	Sessions    int       `json:"sessions"` // excludes orphans
 }
 
 // encode returns the first two lines of the file.
 func (h Header) encode() []byte {
 	h.Format = format
 	h.TakenAt = h.TakenAt.UTC().Truncate(time.Second)
-	line, _ := json.Marshal(h) // such a struct always marshals
+	line, _ := json.Marshal(h) // Marshaling a Header cannot fail.
 	return fmt.Appendf(nil, "%s%d\n%s\n", magic, format, line)
 }
 

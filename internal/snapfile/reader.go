@@ -13,15 +13,16 @@ import (
 	"strings"
 )
 
-// Reader reads the body of a file. Header and body may be trusted only after Read has returned io.EOF.
-// Errors are ErrDamaged, ErrNotSnapshot, ErrTooNew, or those of the reader below.
+// Reader reads the body of a snapshot file. Do not trust the header or the body until Read has
+// returned io.EOF. Any other error wraps ErrDamaged, ErrNotSnapshot, ErrTooNew or an error from the
+// underlying reader.
 type Reader struct {
 	Header Header
 
 	src  *bufio.Reader
-	sum  hash.Hash // of all that has been read
-	left int       // unread bytes of the chunk
-	err  error     // the first error, or io.EOF; later calls of Read return it
+	sum  hash.Hash // checksum of the bytes read so far
+	left int       // unread bytes in the current chunk
+	err  error     // first error or io.EOF; Read keeps returning it
 }
 
 // NewReader reads the header of a file.
@@ -41,7 +42,7 @@ func NewReader(r io.Reader) (*Reader, error) {
 	return f, nil
 }
 
-// first reads and checks the first line, which has the magic and the format number.
+// first reads and checks the first line, which holds the magic string and the format number.
 func (f *Reader) first() error {
 	line, err := f.line(maxFirst)
 	if err != nil && !errors.Is(err, ErrDamaged) {
@@ -62,8 +63,8 @@ func (f *Reader) first() error {
 	return err
 }
 
-// line reads a line of at most limit bytes, and returns it without its newline. With an error it returns the bytes
-// before it. The line is valid until the next read.
+// line reads a line of at most limit bytes and returns it without the newline. On error, it also
+// returns the bytes read so far. The slice is valid until the next read.
 func (f *Reader) line(limit int) ([]byte, error) {
 	line, err := f.src.ReadSlice('\n')
 	f.sum.Write(line)
@@ -94,7 +95,7 @@ func (f *Reader) Read(p []byte) (int, error) {
 	return n, f.err
 }
 
-// next returns the length of the next chunk, or io.EOF after a correct end of the file.
+// next returns the length of the next chunk, or io.EOF at the end of a valid file.
 func (f *Reader) next() (int, error) {
 	var length [lengthBytes]byte
 	if err := f.whole(length[:]); err != nil {
@@ -110,7 +111,7 @@ func (f *Reader) next() (int, error) {
 	return int(n), nil
 }
 
-// end checks the checksum, and that nothing follows. It returns io.EOF if the file is correct.
+// end verifies the checksum and that no data follows it. It returns io.EOF if the file is valid.
 func (f *Reader) end() error {
 	want := f.sum.Sum(nil)
 	var sum [sha256.Size]byte
@@ -138,8 +139,8 @@ func (f *Reader) whole(b []byte) error {
 	return nil
 }
 
-// cut returns ErrDamaged for an unexpected end of the file, and wraps other errors. It does not wrap io.EOF, because
-// callers take that for the correct end.
+// cut converts an unexpected end of file to ErrDamaged, and wraps other errors. It never wraps
+// io.EOF, because callers treat that as success.
 func cut(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: it is cut short", ErrDamaged)

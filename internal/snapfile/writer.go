@@ -7,15 +7,15 @@ import (
 	"io"
 )
 
-// Writer writes a file. The file is complete only after Close has returned nil.
+// Writer writes a snapshot file. The file is complete only after Close has returned nil.
 type Writer struct {
-	dst   io.Writer // writes to the sum, too
+	dst   io.Writer // writes to both the file and sum
 	sum   hash.Hash
-	chunk []byte // the next chunk: room for its length, and its bytes so far
-	err   error  // the first error; later calls return it
+	chunk []byte // pending chunk, starting with room for its length
+	err   error  // first error; later calls keep returning it
 }
 
-// lengthBytes is the size of a chunk's length.
+// lengthBytes is the size of a chunk's length prefix.
 const lengthBytes = 4
 
 // NewWriter writes the header of a file to w, and returns a Writer for its body.
@@ -43,12 +43,13 @@ func (f *Writer) Write(p []byte) (int, error) {
 	return written, nil
 }
 
-// Close writes the end of the file. Call it once, after the last Write. It does not close the writer below.
+// Close writes the trailer. Call it once, after the last Write. It does not close the underlying
+// writer.
 func (f *Writer) Close() error {
 	if len(f.chunk) > lengthBytes {
 		f.flush()
 	}
-	f.flush() // the chunk of no bytes
+	f.flush() // An empty chunk ends the body.
 	f.put(f.sum.Sum(nil))
 	return f.err
 }

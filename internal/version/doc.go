@@ -1,5 +1,5 @@
-// Package version holds the version of the programs and the form in which they print it.
+// Package version defines and formats the version of raftlookupd and lookupctl.
 //
-// The version is a constant, not a value that the linker sets. So a plain `go build ./cmd/...` in a
-// clone reports the same one as `make build`. Each release needs a commit that changes it.
+// The version is a constant rather than a linker flag, so that a plain `go build ./cmd/...` reports
+// the same version as `make build`. Each release therefore needs a commit that changes it.
 package version

@@ -1,23 +1,24 @@
-// Package reference writes docs/reference/flags.md, docs/reference/lookupctl.md and both manual pages, and tests all
-// documents. `make docs` writes the pages, and the same test compares them:
+// Package reference generates the command references and man pages, and tests all documentation.
+// `make docs` regenerates these pages, and TestPagesAreUpToDate fails if they are stale:
 //
-//	raftlookupd.tmpl  + internal/config  ->  docs/reference/flags.md      ->  docs/man/raftlookupd.8
-//	lookupctl.tmpl    + cmd/lookupctl/ctl     ->  docs/reference/lookupctl.md  ->  docs/man/lookupctl.1
+//	raftlookupd.tmpl + internal/config    ->  docs/reference/flags.md,     docs/man/raftlookupd.8
+//	lookupctl.tmpl   + cmd/lookupctl/ctl  ->  docs/reference/lookupctl.md, docs/man/lookupctl.1
 //
-// The template has Markdown, of which go-md2man makes the manual page. cobra/doc would write a file
-// for each command, and repeat all flags in each. Manual pages have no date, so they change only
-// when their content does.
+// The templates produce Markdown, which go-md2man converts to man pages. cobra/doc is not used,
+// because it writes one file per command and repeats the global flags in each. The man pages have no
+// date, so they change only when their content does.
 //
-// docs/reference/http.md and docs/reference/json.md are written by hand, because meanings and
-// advice need a writer. Tests here and in cmd/raftlookupd/daemon compare their routes, parameters,
-// fields, messages and limits with the code.
+// docs/reference/http.md and docs/reference/json.md are written by hand. Tests in this package and in
+// cmd/raftlookupd/daemon check their routes, parameters, fields, error codes and limits against the
+// code.
 //
-// docs/reference/surface.txt lists what programs may rely on. It is made of these pages, the settings, the commands and
-// package discovery. It only grows, so a test fails for what the code lacks. A line that may go is removed by hand.
+// docs/reference/surface.txt lists the public interface. It is derived from those pages, the
+// settings, the commands and package discovery. Regenerating it only adds lines, and a test fails if
+// the code stops providing one. A line can only be removed by hand.
 //
-// Other tests hold for all documents: flags, variables, commands, links and anchors exist. Each
-// page is two links away from README.md, and repeats no other. Help texts name a page by its URL or
-// as an installed file, because their readers may have no clone.
+// Other tests apply to every document. They check that flags, variables, commands, links and anchors
+// exist, that each page is within two links of README.md, and that no page duplicates another. Help
+// texts must refer to a page by URL or installed path, because their readers may not have a clone.
 //
-// The package is part of no program, starts no goroutine, and writes no file itself.
+// The package is not linked into any program.
 package reference

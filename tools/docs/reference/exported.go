@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// exportedNames returns what the Go package in a folder exports, with types and without the names of parameters.
+// exportedNames lists the exported API of the Go package in dir, with types but without parameter
+// names.
 func exportedNames(dir string) ([]string, error) {
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
@@ -35,7 +36,7 @@ func exportedNames(dir string) ([]string, error) {
 	return lines, nil
 }
 
-// declared returns a line for each name in a declaration that has only exported ones.
+// declared returns a line for each name in a declaration that has been filtered by ast.FileExports.
 func declared(d ast.Decl) []string {
 	if f, is := d.(*ast.FuncDecl); is {
 		receiver := ""
@@ -61,8 +62,8 @@ func declared(d ast.Decl) []string {
 	return lines
 }
 
-// members returns a line for a type, and one for each field of a struct. An interface has one line
-// with all its methods, because a new one breaks those who implement it.
+// members returns a line for a type and one for each struct field. An interface gets a single line
+// with all of its methods, because adding a method breaks its implementations.
 func members(s *ast.TypeSpec) []string {
 	name := "type " + s.Name.Name + " "
 	switch t := s.Type.(type) {
@@ -108,9 +109,9 @@ func signature(f *ast.FuncType) string {
 	return strings.TrimPrefix(source(f), "func")
 }
 
-// source returns an expression as Go code on one line.
+// source formats an expression as one line of Go.
 func source(e ast.Expr) string {
 	var b bytes.Buffer
-	_ = printer.Fprint(&b, token.NewFileSet(), e) // a buffer takes everything
+	_ = printer.Fprint(&b, token.NewFileSet(), e) // Writing to a buffer cannot fail.
 	return strings.Join(strings.Fields(b.String()), " ")
 }

@@ -2,7 +2,7 @@ package reference
 
 import (
 	"bytes"
-	_ "embed" // the templates
+	_ "embed" // for the templates
 	"fmt"
 	"io"
 	"os"
@@ -26,8 +26,8 @@ var (
 	lookupctlText string
 )
 
-// Pages returns the generated pages by their paths from root, the repository's directory. The error says
-// which part of a template the code no longer matches.
+// Pages returns the generated pages, keyed by their path relative to the repository root. It
+// returns an error if a template does not match the code.
 func Pages(root string) (map[string]string, error) {
 	pages := map[string]string{}
 	for _, p := range []struct{ path, text string }{
@@ -61,21 +61,22 @@ func Pages(root string) (map[string]string, error) {
 
 var section = regexp.MustCompile(`(?m)^\.SH .*`)
 
-// manual returns a page in man(7)'s language, with section titles in capitals, as is usual. md2man writes plain
-// dashes, which some terminals show as typographic hyphens, so that a command copied from the manual would not run.
+// manual converts Markdown to a man page with uppercase section titles. It escapes dashes, because
+// some terminals render md2man's plain dashes as typographic hyphens, which breaks copied commands.
 func manual(markdown []byte) string {
 	page := section.ReplaceAllFunc(md2man.Render(markdown), bytes.ToUpper)
 	return strings.NewReplacer(`\-`, `\-`, "-", `\-`).Replace(string(page))
 }
 
-// lookupctl returns lookupctl's root command with all commands that it has when it runs.
+// lookupctl returns lookupctl's command tree, including the help command that cobra adds at run
+// time.
 func lookupctl() *cobra.Command {
 	root := ctl.New()
 	root.InitDefaultHelpCmd()
 	return root
 }
 
-// functions returns what the templates may call.
+// functions returns the functions that are available to the templates.
 func functions(root string) template.FuncMap {
 	return template.FuncMap{
 		"options":     config.Options,

@@ -25,15 +25,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// surfacePath is the list of all that programs, scripts and files may rely on. It has a line for
-// each thing, and only grows.
+// surfacePath is the list of everything that programs, scripts and files can rely on, one item per
+// line. The list only grows.
 const surfacePath = "docs/reference/surface.txt"
 
 const surfaceHead = `# What programs, scripts and files may rely on, one thing on each line. "make docs" adds what is new. A test fails when the code lacks
 # one of these lines, so a line is never removed, unless the promise in docs/compatibility.md allows it.
 `
 
-// printed has a value of each type that lookupctl prints with -o json.
+// printed holds a value of each type that lookupctl prints with -o json.
 var printed = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channels{}, ctl.Lookup{},
 	ctl.Nodes{}, ctl.Event{}, history.Record{},
 	ctl.Changed{}, ctl.Draining{}, ctl.Imported{}, ctl.Topology{}, ctl.Applied{}, ctl.Enrolled{},
@@ -42,8 +42,8 @@ var printed = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channels{},
 	ctl.TLSStatus{}, api.Keyring{}, ctl.Token{},
 	ctl.Entries{}, ctl.Version{}, doctor.Report{}, doctor.Restart{}, conformance.Verdict{}}
 
-// surface returns the lines for what there is. pages has the generated pages. The other pages are
-// read below root; tests compare them with the code.
+// surface lists the current public interface. pages holds the generated pages. The handwritten
+// pages are read from root, and other tests keep them in sync with the code.
 func surface(root string, pages map[string]string) ([]string, error) {
 	lines := append(settings(), commands(lookupctl())...)
 	for _, p := range []struct{ path, program string }{{"docs/reference/flags.md", "raftlookupd"},
@@ -64,7 +64,7 @@ func surface(root string, pages map[string]string) ([]string, error) {
 	return slices.Compact(lines), err
 }
 
-// surfacePage returns the committed list, with what is new.
+// surfacePage returns the committed list merged with any new items.
 func surfacePage(root string, pages map[string]string) (string, error) {
 	lines, err := surface(root, pages)
 	if err != nil {
@@ -86,8 +86,8 @@ func committedSurface(root string) ([]string, error) {
 	}), err
 }
 
-// settings returns the flags of raftlookupd with their variables, keys and defaults. A default in
-// words depends on the machine.
+// settings lists raftlookupd's flags with their environment variables, file keys and defaults. It
+// skips defaults that are described in words, because those depend on the machine.
 func settings() []string {
 	var lines []string
 	for _, o := range config.Options() {
@@ -108,7 +108,7 @@ func settings() []string {
 	return lines
 }
 
-// commands returns a command of lookupctl and all below it, with their flags.
+// commands lists a lookupctl command and its subcommands, with their flags.
 func commands(c *cobra.Command) []string {
 	lines := []string{c.CommandPath()}
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
@@ -129,7 +129,7 @@ func commands(c *cobra.Command) []string {
 
 var listItem = regexp.MustCompile("(?m)^- `([0-9A-Z_]+)`:")
 
-// listed returns the exit codes and the variables in the lists of a page.
+// listed extracts the exit codes and environment variables from the bulleted lists in a page.
 func listed(page, program string) []string {
 	var lines []string
 	for _, item := range listItem.FindAllStringSubmatch(page, -1) {
@@ -144,12 +144,12 @@ func listed(page, program string) []string {
 
 // tableRow is a row of a table in a page.
 type tableRow struct {
-	section string // the heading above it
+	section string // the nearest heading above the table
 	first   string // title of the first column
 	cells   []string
 }
 
-// tables returns the rows of all tables in a page, without code marks.
+// tables returns the rows of all tables in a page, with backquotes removed.
 func tables(page string) []tableRow {
 	var rows []tableRow
 	var is tableRow
@@ -178,7 +178,8 @@ func tables(page string) []tableRow {
 
 var example = regexp.MustCompile(`(?m)^    (\{.*\})`)
 
-// routes returns the routes with their parameters, events and fields, the headers, and the messages of errors.
+// routes extracts the routes, parameters, events, fields, headers and error codes from the HTTP
+// reference.
 func routes(page string) []string {
 	var lines []string
 	for _, r := range tables(page) {
@@ -222,7 +223,7 @@ func fieldsIn(value any, path string) []string {
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(v)) {
 			shown := name
-			if strings.Contains(name, ":") { // of /debug, which has the names of topics
+			if strings.Contains(name, ":") { // The keys in /debug contain topic names.
 				shown = "*"
 			}
 			lines = append(lines, fieldsIn(v[name], path+"."+shown)...)
@@ -246,7 +247,7 @@ func fieldsIn(value any, path string) []string {
 	return lines
 }
 
-// documents returns the fields of what each command of lookupctl prints with -o json.
+// documents lists the fields that each lookupctl command prints with -o json.
 func documents(page string) []string {
 	types := map[string]reflect.Type{"status": reflect.TypeFor[api.Status]()}
 	for _, value := range printed {
@@ -266,7 +267,7 @@ func documents(page string) []string {
 	return lines
 }
 
-// fieldsOf returns the fields of a type as JSON, with their types.
+// fieldsOf lists the fields in a type's JSON encoding, with their types.
 func fieldsOf(is reflect.Type, path string) []string {
 	switch {
 	case is.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
