@@ -8,38 +8,76 @@ import (
 	"sync"
 )
 
-// Ports are chosen below 32768, where Linux begins to take ports for outgoing connections. So no
-// connection takes a port between its choice and its use, nor between a stop and a restart.
+// Ports lie below 32768, where Linux's ephemeral range begins. An outgoing connection therefore
+// cannot take a port before its program starts, or while the program restarts.
 const (
-	firstPort = 20000
-	portCount = 12000
+	firstPort  = 20000
+	blockSize  = 50
+	blockCount = 240
 )
 
-var ports = struct {
-	mu   sync.Mutex
-	next int
-}{next: os.Getpid() * 101 % portCount} // far from another test process
+// allocator hands out ports from blocks that it has reserved. It reserves a block by listening on
+// the block's first port for as long as the process lives. Test binaries that run at the same time
+// thus never get the same port, not even one whose program is currently stopped.
+type allocator struct {
+	mu        sync.Mutex
+	nextBlock int
+	reserved  []net.Listener
 
-// FreeAddresses returns n times 127.0.0.1:port where neither TCP nor UDP is in use. It returns no
-// port twice before it has tried all.
-func FreeAddresses(n int) ([]string, error) {
-	ports.mu.Lock()
-	defer ports.mu.Unlock()
-	var free []string
-	for range portCount {
-		address := fmt.Sprintf("127.0.0.1:%d", firstPort+ports.next)
-		ports.next = (ports.next + 1) % portCount
-		if IsFree(address) {
-			free = append(free, address)
-		}
-		if len(free) == n {
-			return free, nil
-		}
-	}
-	return nil, errors.New("no free port")
+	// ports lists the usable ports of all reserved blocks, and next is an index into it.
+	ports []int
+	next  int
 }
 
-// IsFree reports whether an address can be listened on with TCP and with UDP.
+// The search starts at a block that depends on the PID, so that a test binary is unlikely to reuse
+// the ports of the one that ran just before it.
+var ports = allocator{nextBlock: os.Getpid() % blockCount}
+
+// FreeAddresses returns n loopback addresses whose ports are free for both TCP and UDP. No other
+// process that uses this package gets the same ports, and this process gets a port a second time
+// only after all have been used.
+func FreeAddresses(n int) ([]string, error) { return ports.take(n) }
+
+func (a *allocator) take(n int) ([]string, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var free []string
+	for wrapped := false; len(free) < n; a.next++ {
+		if a.next == len(a.ports) && !a.reserveBlock() {
+			if wrapped || len(a.ports) == 0 {
+				return nil, errors.New("no free port")
+			}
+			wrapped = true
+			a.next = 0
+		}
+		if address := loopback(a.ports[a.next]); IsFree(address) {
+			free = append(free, address)
+		}
+	}
+	return free, nil
+}
+
+// reserveBlock adds another block to a.ports, and reports false if all blocks are taken.
+func (a *allocator) reserveBlock() bool {
+	for range blockCount {
+		first := firstPort + a.nextBlock*blockSize
+		a.nextBlock = (a.nextBlock + 1) % blockCount
+		listener, err := net.Listen("tcp", loopback(first))
+		if err != nil {
+			continue
+		}
+		a.reserved = append(a.reserved, listener)
+		for port := first + 1; port < first+blockSize; port++ {
+			a.ports = append(a.ports, port)
+		}
+		return true
+	}
+	return false
+}
+
+func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
+
+// IsFree reports whether address can be listened on with both TCP and UDP.
 func IsFree(address string) bool {
 	l, err := net.Listen("tcp", address)
 	if err != nil {

@@ -42,3 +42,22 @@ func TestFreeAddresses(t *testing.T) {
 		t.Errorf("addresses %q, %v", free, err)
 	}
 }
+
+// Two allocators stand for two test binaries that start their search at the same block, and that
+// have not started programs on their ports yet.
+func TestAllocatorsShareNoPort(t *testing.T) {
+	var first, second allocator
+	seen := make(map[string]bool)
+	for _, a := range []*allocator{&first, &second, &first, &second} {
+		addresses, err := a.take(blockSize)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, address := range addresses {
+			if seen[address] {
+				t.Fatalf("%s was handed out twice", address)
+			}
+			seen[address] = true
+		}
+	}
+}
