@@ -100,14 +100,17 @@ func (l *Lab) Add(name string) (*Node, error) {
 func (l *Lab) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// The prefix does not identify the lab's namespaces, because another lab's name may extend it.
+	own := map[string]bool{l.hub: true}
 	for _, n := range l.nodes {
 		n.close()
+		own[n.namespace] = true
 	}
 	l.nodes = nil
 	if l.names != nil {
 		_ = l.names.socket.Close()
 	}
-	return remove(func(name string) bool { return strings.HasPrefix(name, l.prefix) })
+	return remove(func(name string) bool { return own[name] })
 }
 
 // Dial connects from the lab's bridge to an address in the lab.

@@ -138,12 +138,17 @@ func eventually(t *testing.T, check func() error) {
 	}
 }
 
-// reaches reports whether a request from one node to a port of another gets a response.
-func reaches(t *testing.T, from, to *Node, port int) bool {
+// reaches reports whether a request from one node to a port of another gets a response. If one is
+// expected it retries, because a busy machine can exceed the request's short timeout.
+func reaches(t *testing.T, from, to *Node, port int, expected bool) bool {
 	t.Helper()
-	p := start(t, from, "asker", fmt.Sprintf("%s=http://%s:%d/", askFor, to.IP, port))
-	<-p.Exited
-	return p.Cmd.ProcessState.ExitCode() == 0
+	for retries := 10; ; retries-- {
+		p := start(t, from, "asker", fmt.Sprintf("%s=http://%s:%d/", askFor, to.IP, port))
+		<-p.Exited
+		if ok := p.Cmd.ProcessState.Success(); ok || !expected || retries == 0 {
+			return ok
+		}
+	}
 }
 
 func TestCuts(t *testing.T) {
@@ -170,7 +175,8 @@ func TestCuts(t *testing.T) {
 		if err != nil {
 			t.Fatal(test.name, err)
 		}
-		got := []bool{reaches(t, a, b, 80), reaches(t, b, a, 80), reaches(t, a, c, 80), reaches(t, a, b, 81)}
+		got := []bool{reaches(t, a, b, 80, test.ab), reaches(t, b, a, 80, test.ba), reaches(t, a, c, 80, test.ac),
+			reaches(t, a, b, 81, test.other)}
 		if want := []bool{test.ab, test.ba, test.ac, test.other}; !slices.Equal(got, want) {
 			t.Errorf("%s: a to b, b to a, a to c, another port: %v, want %v", test.name, got, want)
 		}
@@ -180,7 +186,7 @@ func TestCuts(t *testing.T) {
 		if err := heal(); err != nil {
 			t.Fatal(test.name, err)
 		}
-		if !reaches(t, a, b, 80) {
+		if !reaches(t, a, b, 80, true) {
 			t.Errorf("%s: still cut when healed", test.name)
 		}
 	}
@@ -193,10 +199,10 @@ func TestCutsOverlap(t *testing.T) {
 	if err := errors.Join(err1, err2, one()); err != nil {
 		t.Fatal(err)
 	}
-	if reaches(t, nodes[0], nodes[1], 80) || !reaches(t, nodes[0], nodes[1], 81) {
+	if reaches(t, nodes[0], nodes[1], 80, false) || !reaches(t, nodes[0], nodes[1], 81, true) {
 		t.Error("healing one cut has healed the other, or not itself")
 	}
-	if err := two(); err != nil || !reaches(t, nodes[0], nodes[1], 80) {
+	if err := two(); err != nil || !reaches(t, nodes[0], nodes[1], 80, true) {
 		t.Errorf("still cut when both are healed (%v)", err)
 	}
 }
@@ -257,5 +263,20 @@ func TestSweepRemovesOnlyLeftovers(t *testing.T) {
 	}
 	if len(named(l.hub)) == 0 {
 		t.Error("a lab that is in use is gone")
+	}
+}
+
+func TestCloseSparesALabWithALongerName(t *testing.T) {
+	short, _ := lab(t)
+	long, err := New(strings.ToLower(t.Name())+"-long", t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer long.Close()
+	if err := short.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if len(named(long.hub)) == 0 {
+		t.Error("closing one lab removed the other")
 	}
 }
