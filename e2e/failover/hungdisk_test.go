@@ -78,7 +78,7 @@ func TestDiskHangsWithTheLogOnIt(t *testing.T) {
 		r.Launch(t)
 	}
 	for leader := c.WaitForLeader(t); leader != sick; leader = c.WaitForLeader(t) {
-		if err := leader.Post("/cluster/transfer?to=" + sick.Name); err != nil {
+		if err := leader.Post("/cluster/transfer?name=" + sick.Name); err != nil {
 			t.Log(err)
 		}
 	}
