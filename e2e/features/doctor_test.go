@@ -1,12 +1,17 @@
 package features
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // TestDoctor injects faults and checks that `lookupctl doctor` reports each one. can-restart must
@@ -32,6 +37,22 @@ func TestDoctor(t *testing.T) {
 			return nil
 		})
 	}
+	// finds waits for a finding of the given kind whose description mentions all the names.
+	finds := func(kind string, names ...string) {
+		t.Helper()
+		harness.Eventually(t, harness.Timeout, func() error {
+			out, failed := lead.TryLookupctl(t, "-o", "json", "doctor")
+			var report struct{ Findings []api.Finding }
+			err := json.Unmarshal([]byte(out), &report)
+			for _, f := range report.Findings {
+				omits := func(name string) bool { return !strings.Contains(f.What, name) }
+				if f.Kind == kind && !slices.ContainsFunc(names, omits) {
+					return nil
+				}
+			}
+			return errors.Join(fmt.Errorf("no finding %s about %v in %s", kind, names, out), failed, err)
+		})
+	}
 	says("0 problems, 0 warnings", "doctor")
 
 	n := harness.StartNsqdFor(t, others[0].TCP)
@@ -54,9 +75,9 @@ func TestDoctor(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	says("nsqds on different machines advertise the same address: twice:4150 is claimed by web1 (", "doctor")
+	finds(findings.NsqdAddress, "twice:4150", "web1", "web2")
 
 	_ = others[1].Cmd.Process.Signal(syscall.SIGKILL)
-	says(others[1].Name+" is down", "doctor")
+	finds(findings.Down, others[1].Name)
 	says("without it 1 voter is healthy, but quorum needs 2", "can-restart", others[0].Name)
 }

@@ -1,19 +1,34 @@
 package slow
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// advised matches the first -raft-timeout that lookupctl doctor mentions, which is the recommended
-// one.
+// advised matches the -raft-timeout in a finding's advice.
 var advised = regexp.MustCompile(`-raft-timeout (\d+(?:\.\d+)?m?s)\b`)
+
+// doctorFindings returns the findings of one kind that lookupctl doctor reports for r.
+func doctorFindings(t *testing.T, r *fleet.Replica, kind string) ([]api.Finding, error) {
+	// doctor exits nonzero when it finds a problem, so its error matters only if there is no report.
+	out, failed := r.Lookupctl(t.Context(), "-o", "json", "doctor")
+	var report struct{ Findings []api.Finding }
+	if err := json.Unmarshal(out, &report); err != nil {
+		return nil, errors.Join(failed, err)
+	}
+	return slices.DeleteFunc(report.Findings, func(f api.Finding) bool { return f.Kind != kind }), nil
+}
 
 // TestSlowLinks runs replicas with a round-trip time of 400 ms. lookupctl doctor must recommend a
 // -raft-timeout with which they elect a leader and keep it under writes.
@@ -30,12 +45,15 @@ func TestSlowLinks(t *testing.T) {
 	start(t, f)
 	var timeout string
 	within(t, "doctor names a timeout", func() error {
-		said, err := f.Replicas[0].Lookupctl(t.Context(), "doctor") // exits nonzero when it finds problems
-		found := advised.FindSubmatch(said)
-		if found == nil {
-			return fmt.Errorf("it names none: %s %v", said, err)
+		found, err := doctorFindings(t, f.Replicas[0], findings.ShortTimeout)
+		if len(found) == 0 {
+			return errors.Join(err, errors.New("no such finding"))
 		}
-		timeout = string(found[1])
+		advice := advised.FindStringSubmatch(found[0].Do)
+		if advice == nil {
+			return fmt.Errorf("no timeout in %q", found[0].Do)
+		}
+		timeout = advice[1]
 		return nil
 	})
 	if t.Failed() {

@@ -1,11 +1,11 @@
 package slow
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // pathMTU is the size of the largest packet that gets through an MTU black hole.
@@ -78,9 +80,12 @@ func awaitListed(t *testing.T, topic string, replicas ...*fleet.Replica) {
 func awaitMTUFinding(t *testing.T, r *fleet.Replica, want bool) {
 	t.Helper()
 	within(t, fmt.Sprintf("doctor suggests the MTU: %v", want), func() error {
-		said, err := r.Lookupctl(t.Context(), "doctor") // exits nonzero when it finds problems
-		if bytes.Contains(said, []byte("suspect the MTU")) != want {
-			return fmt.Errorf("%s %v", said, err)
+		stalled, err := doctorFindings(t, r, findings.ReplicationStalled)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(stalled, func(f api.Finding) bool { return strings.Contains(f.What, "MTU") }) != want {
+			return fmt.Errorf("findings: %+v", stalled)
 		}
 		return nil
 	})
