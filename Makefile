@@ -47,12 +47,13 @@ lint: $(GOLANGCI) ## lint and type-check all modules, and check the links and ge
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	go test -C tools -count=1 ./...
 
-# The suites mostly wait, so several run at a time.
-E2EPACKAGES ?= 2
+# The suites mostly wait, so several run at a time. go test starts them in the order given, so the
+# longest come first.
+E2EPACKAGES ?= 4
+E2ESUITES   ?= ./faults ./failover ./features ./diagnosis ./upgrade ./parity ./manual ./...
 e2e: ## test the real binaries with real NSQ programs; some tests need root and `make test-tools`
-	go build -C e2e -o $(CURDIR)/bin/e2e/ tool
-	go build -o bin/e2e/ ./cmd/...
-	E2E_PROGRAMS=$(CURDIR)/bin/e2e go test -C e2e -count=1 -p $(E2EPACKAGES) -timeout 30m ./...
+	go run -C e2e ./cmd/prepare $(CURDIR)/bin/e2e
+	E2E_PROGRAMS=$(CURDIR)/bin/e2e go test -C e2e -count=1 -p $(E2EPACKAGES) -timeout 30m $(E2ESUITES)
 
 torture: ## inject faults into a real cluster for five minutes; needs root (TORTUREFLAGS='-seed 3')
 	go run -C e2e ./cmd/torture -minutes 5 $(TORTUREFLAGS)

@@ -3,4 +3,4 @@
 source "$(dirname "$0")/common.bash"
 
 cd e2e
-E2E_LONG=1 go test -count=1 -run '^TestGoInstall$' ./...
+E2E_LONG=1 go test -count=1 -run '^TestGoInstall$' ./features

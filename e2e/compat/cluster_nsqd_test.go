@@ -51,5 +51,6 @@ func TestClusterNsqds(t *testing.T) {
 	c.WaitConverged(t)
 }
 
-// goneWithin is how soon after an nsqd exits every replica must have removed it.
-const goneWithin = time.Second
+// goneWithin is how soon after an nsqd exits every replica must have removed it. It is well below
+// the cluster's 10 s grace period, which must not apply to an nsqd that disconnects.
+const goneWithin = 5 * time.Second

@@ -43,7 +43,7 @@ func TestConformance(t *testing.T) {
 				case "1.3.0":
 					l = harness.StartNsqlookupd(t, short...)
 				default:
-					l = harness.NewLookupd(t, "nsqlookupd", olderProgram(t, column, "nsqlookupd"), short)
+					l = harness.NewLookupd(t, "nsqlookupd", harness.OlderNSQ(t, column, "nsqlookupd"), short)
 					l.Start(t)
 				}
 				verdicts[i] = runConformance(t, l, "--write", "--slow")
@@ -87,17 +87,6 @@ func TestConformanceSources(t *testing.T) {
 			t.Errorf("%s: no %s in %s, %v", c.ID, name, file, err)
 		}
 	}
-}
-
-// olderProgram builds a program from an earlier release of NSQ and returns its path.
-func olderProgram(t *testing.T, version, name string) string {
-	t.Helper()
-	bin := harness.Program(name + "-" + version)
-	if err := harness.GoBuild(filepath.Join("..", "older", version), bin,
-		"github.com/nsqio/nsq/apps/"+name); err != nil {
-		t.Fatal(err)
-	}
-	return bin
 }
 
 // runConformance runs the conformance checks against l. All required checks must pass, and they

@@ -31,11 +31,17 @@ func TestInactiveAndTombstone(t *testing.T) {
 	}
 }
 
-// checkTook fails the test unless about lifetime has passed since start.
-func checkTook(t *testing.T, what string, start time.Time) {
+// waitForExpiry polls expired until it returns nil, for a lifetime that began at some time between
+// start and now. It fails the test if the expiry was observed too early, or if a check that began
+// too late still did not observe it. Delays in the test itself can therefore not fail it.
+func waitForExpiry(t *testing.T, what string, start time.Time, expired func() error) {
 	t.Helper()
-	if took := time.Since(start); took < lifetime-precision || took > lifetime+precision+slack {
-		t.Errorf("%s took %v, want %v and little more", what, took, lifetime)
+	deadline := time.Now().Add(lifetime + precision + slack)
+	if err := harness.Poll(time.Until(deadline), expired); err != nil {
+		t.Fatalf("%s: %v", what, err)
+	}
+	if took := time.Since(start); took < lifetime-precision {
+		t.Errorf("%s took only %v, want %v", what, took, lifetime)
 	}
 }
 
@@ -62,8 +68,7 @@ func testInactive(t *testing.T, l *harness.Lookupd) {
 			t.Fatal(err)
 		}
 	}
-	harness.Eventually(t, harness.Timeout, gone)
-	checkTook(t, "becoming inactive", lastPing)
+	waitForExpiry(t, "becoming inactive", lastPing, gone)
 	if err := stillKnown(l, topic, key); err != nil {
 		t.Error(err)
 	}
@@ -112,7 +117,7 @@ func testTombstone(t *testing.T, l *harness.Lookupd) {
 			t.Error(check)
 		}
 	}
-	harness.Eventually(t, harness.Timeout, func() error {
+	waitForExpiry(t, "expiry of the tombstone", start, func() error {
 		if time.Since(lastPing) > lifetime/5 {
 			lastPing = time.Now()
 			if err := c.ExpectOK("PING"); err != nil {
@@ -121,7 +126,6 @@ func testTombstone(t *testing.T, l *harness.Lookupd) {
 		}
 		return l.HasProducers(topic, key)
 	})
-	checkTook(t, "the tombstone", start)
 	if err := hasTombstone(l, topic, false); err != nil {
 		t.Error(err)
 	}

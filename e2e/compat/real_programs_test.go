@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
 // world is a lookupd with two nsqds and an nsqadmin connected to it.
@@ -23,9 +24,9 @@ type world struct {
 func TestRealPrograms(t *testing.T) {
 	t.Parallel()
 	t.Run("1.3.0", func(t *testing.T) { testPrograms(t, harness.Program("nsqd"), harness.Program("nsqadmin")) })
-	for _, version := range []string{"1.2.0", "1.2.1"} {
+	for _, version := range releases.OlderNSQ() {
 		t.Run(version, func(t *testing.T) {
-			testPrograms(t, olderProgram(t, version, "nsqd"), olderProgram(t, version, "nsqadmin"))
+			testPrograms(t, harness.OlderNSQ(t, version, "nsqd"), harness.OlderNSQ(t, version, "nsqadmin"))
 		})
 	}
 }

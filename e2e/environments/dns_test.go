@@ -21,6 +21,7 @@ const dnsBound = 8 * time.Second
 // TestDNSFailure checks that replicas that know each other by name can elect a leader, stop and
 // restart while DNS is down or returns wrong answers.
 func TestDNSFailure(t *testing.T) {
+	t.Parallel()
 	for name, fault := range map[string]netlab.NameFault{
 		"silent":  netlab.NamesSilent,
 		"unknown": netlab.NamesUnknown,

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
-	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
 // stepTimeout is enough for one step of a test on a busy machine.
@@ -57,9 +55,8 @@ func TestGivenHostnameIsLoopback(t *testing.T) {
 // replica is behind a 1:1 NAT and joins the others by hostname, which 0.2.0 advertises only when
 // given flags.
 func TestUpgradeBehindNAT(t *testing.T) {
-	program, err := releases.Build("../../releases", "../..", releases.Cache(os.TempDir()), releases.Second)
-	harness.Needs(t, err)
 	f := harness.NewFleet(t, 3)
+	program := harness.Release(t, harness.SecondRelease)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

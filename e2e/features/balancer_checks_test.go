@@ -34,6 +34,7 @@ listen two
 // TestHAProxyHealthChecks checks that health checks with a PROXY header succeed and are not counted
 // as nsqds rejected by -allow-nsqd.
 func TestHAProxyHealthChecks(t *testing.T) {
+	t.Parallel()
 	harness.SkipForNsqlookupd(t)
 	bin, err := exec.LookPath("haproxy")
 	if err != nil {

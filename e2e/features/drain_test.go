@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/discovery"
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
 // producerPool is a pool of go-nsq producers that publishes continuously.
@@ -211,18 +210,11 @@ func TestDrain(t *testing.T) {
 	c.WaitConverged(t)
 }
 
-// formatOne is the last commit that supports only log format 1.
-const formatOne = "e77910299ae16fc4869b4f6db3f3efb2ae736da9"
-
 // TestUpgradeFromFormat1 upgrades a cluster from log format 1. A drain must be rejected until all
 // replicas support it, rather than crash the old ones.
 func TestUpgradeFromFormat1(t *testing.T) {
 	t.Parallel()
-	list := filepath.Join(t.TempDir(), "releases")
-	if err := os.WriteFile(list, []byte("format-1 "+formatOne+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	older := harness.ReleaseFrom(t, list, "format-1")
+	older := harness.Release(t, releases.Format1)
 	c := harness.PrepareCluster(t, 3, harness.DefaultTimeouts...)
 	for _, r := range c.Replicas {
 		r.Bin = older

@@ -7,6 +7,15 @@ import (
 	"time"
 )
 
+// Timeout is generous enough, on a busy machine, for events that normally take milliseconds.
+const Timeout = 15 * time.Second
+
+// These bound the pause between two checks of a condition.
+const (
+	pollInterval    = 10 * time.Millisecond
+	maxPollInterval = 100 * time.Millisecond
+)
+
 // Sleep waits for d, or until ctx is done.
 func Sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
@@ -17,28 +26,25 @@ func Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-const (
-	pollInterval = 10 * time.Millisecond
-	// Timeout is generous enough, on a busy machine, for events that normally take milliseconds.
-	Timeout = 15 * time.Second
-)
+// pauseAfter waits before the next check, the last one having begun at the given time. The pause
+// grows with the cost of the check, so that tests that are only waiting leave the CPU to the others.
+func pauseAfter(began time.Time) {
+	Sleep(context.Background(), min(max(5*time.Since(began), pollInterval), maxPollInterval))
+}
 
 // Poll calls check until it returns nil. After the timeout within, it returns check's last error.
+// That check began after the timeout, so a test that was not scheduled for a while still succeeds.
 func Poll(within time.Duration, check func() error) error {
-	deadline := time.NewTimer(within)
-	defer deadline.Stop()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for {
+	for deadline := time.Now().Add(within); ; {
+		began := time.Now()
 		err := check()
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-tick.C:
-		case <-deadline.C:
+		if began.After(deadline) {
 			return fmt.Errorf("not within %v: %w", within, err)
 		}
+		pauseAfter(began)
 	}
 }
 
@@ -50,20 +56,17 @@ func Eventually(t testing.TB, within time.Duration, check func() error) {
 	}
 }
 
-// Throughout calls check repeatedly for d, and fails the test on its first error.
+// Throughout calls check repeatedly for d, and fails the test on its first error. It calls check at
+// least once.
 func Throughout(t testing.TB, d time.Duration, check func() error) {
 	t.Helper()
-	end := time.NewTimer(d)
-	defer end.Stop()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	for start := time.Now(); ; {
+		began := time.Now()
 		if err := check(); err != nil {
 			t.Fatalf("after %v of %v: %v", time.Since(start), d, err)
 		}
-		select {
-		case <-tick.C:
-		case <-end.C:
+		pauseAfter(began)
+		if time.Since(start) >= d {
 			return
 		}
 	}

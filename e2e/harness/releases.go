@@ -1,8 +1,7 @@
 package harness
 
 import (
-	"errors"
-	"sync"
+	"path/filepath"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
@@ -18,27 +17,25 @@ const (
 // ReleasesFile is the path of the file that maps release tags to commits.
 const ReleasesFile = repoRoot + "/releases"
 
-var errRelease = errors.New("no older program to test with")
-
-// releaseBuilds prevents two tests of this process from building the same release at the same time.
-var releaseBuilds sync.Mutex
-
 // Release returns the path of an earlier release's raftlookupd, with its lookupctl in the same
 // directory. It is built from the git history on first use and kept in the user's cache.
 func Release(t testing.TB, tag string) string {
 	t.Helper()
-	return ReleaseFrom(t, ReleasesFile, tag)
-}
-
-// ReleaseFrom is like Release, but looks the tag up in list, which has the format of ReleasesFile.
-func ReleaseFrom(t testing.TB, list, tag string) string {
-	t.Helper()
 	SkipForNsqlookupd(t)
-	releaseBuilds.Lock()
-	defer releaseBuilds.Unlock()
-	bin, err := releases.Build(list, repoRoot, releases.Cache(Programs.Dir), tag)
+	bin, err := releases.Build(ReleasesFile, repoRoot, releases.Cache(), tag)
 	if err != nil {
-		t.Fatalf("%v: raftlookupd %s: %v", errRelease, tag, err)
+		t.Fatalf("build raftlookupd %s: %v", tag, err)
 	}
 	return bin
+}
+
+// OlderNSQ returns the path of nsqlookupd, nsqd or nsqadmin from an earlier version of NSQ. It is
+// cached in the same way as a Release.
+func OlderNSQ(t testing.TB, version, program string) string {
+	t.Helper()
+	dir, err := releases.BuildNSQ(repoRoot, releases.Cache(), version)
+	if err != nil {
+		t.Fatalf("build NSQ %s: %v", version, err)
+	}
+	return filepath.Join(dir, program)
 }

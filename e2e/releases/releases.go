@@ -9,85 +9,57 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 )
 
 const (
-	// First is the release whose greeting and gossip have no version.
+	// First is the release whose handshake and gossip carry no protocol version.
 	First = "v0.1.0"
 	// Second is the only release that can share a cluster with First.
 	Second = "v0.2.0"
 	// Last is the newest release. Its programs report their version as 0.2.0.
 	Last = "v0.3.0"
+
+	// Format1 is not a release, but can be built like one. It names the last commit that supports
+	// only log format 1.
+	Format1       = "format-1"
+	format1Commit = "e77910299ae16fc4869b4f6db3f3efb2ae736da9"
 )
 
 // All returns the tags of all releases, oldest first.
 func All() []string { return []string{First, Second, Last} }
 
-// ErrNoHistory means that the repository has no history.
+// ErrNoHistory means that the checkout lacks the commit of a release.
 var ErrNoHistory = errors.New(
-	"the repository's history is not here: clone with git, whole (in a shallow clone: git fetch --unshallow)")
+	"the git history is missing: use a full clone (in a shallow one, run git fetch --unshallow)")
 
-// Cache returns the folder for built programs: below the user's cache, or else below dir.
-func Cache(dir string) string {
-	if cache, err := os.UserCacheDir(); err == nil {
-		dir = cache
-	}
-	return filepath.Join(dir, "raftlookupd-e2e")
-}
-
-// Build returns the path of a release's raftlookupd below cache, with its lookupctl beside it. It
-// builds them if they are missing. root is the repository.
+// Build returns the path of a release's raftlookupd in cache, with its lookupctl in the same
+// directory, building them if necessary. list is the file that maps tags to commits, and root is
+// the root of the repository.
 func Build(list, root, cache, tag string) (string, error) {
 	commit, err := Commit(list, tag)
 	if err != nil {
 		return "", err
 	}
-	place := filepath.Join(cache,
-		fmt.Sprintf("%s-%s-%s-%s-all", commit, runtime.Version(), runtime.GOOS, runtime.GOARCH))
-	bin := filepath.Join(place, "raftlookupd")
-	if _, err := os.Stat(bin); err == nil {
-		return bin, nil
-	}
-	if err := os.MkdirAll(cache, 0o755); err != nil {
-		return "", err
-	}
-	work, err := os.MkdirTemp(cache, "build-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(work)
-	return bin, build(root, commit, work, place)
-}
-
-// build extracts a commit below work, builds it there, and moves the programs to place. The move is one step, because
-// another test process may do the same.
-func build(root, commit, work, place string) error {
-	source, built := filepath.Join(work, "source"), filepath.Join(work, "built")
-	if err := errors.Join(os.Mkdir(source, 0o755), os.Mkdir(built, 0o755)); err != nil {
-		return err
-	}
-	if err := extract(root, commit, source); err != nil {
-		return err
-	}
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", built, "./cmd/raftlookupd", "./cmd/lookupctl")
-	cmd.Dir, cmd.Env = source, append(os.Environ(), "GOWORK=off")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("go build of commit %.12s: %w\n%s", commit, err, out)
-	}
-	err := os.Rename(built, place)
-	if _, there := os.Stat(place); err != nil && there != nil {
-		return err
-	}
-	return nil
+	dir, err := cached(cache, commit, func(output string) error {
+		source, err := os.MkdirTemp(cache, "source-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(source)
+		if err := extract(root, commit, source); err != nil {
+			return err
+		}
+		return goBuild(source, output, "./cmd/raftlookupd", "./cmd/lookupctl")
+	})
+	return filepath.Join(dir, "raftlookupd"), err
 }
 
 // extract writes the files of a commit into a directory.
 func extract(root, commit, into string) error {
 	archive := filepath.Join(into, "source.tar")
 	git := exec.Command("git", "-C", root, "archive", "--format=tar", "-o", archive, commit)
-	// The checkout may belong to another user than the one that runs the tests.
+	// The checkout may be owned by a different user than the one running the tests.
 	git.Env = append(os.Environ(), "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory", "GIT_CONFIG_VALUE_0=*")
 	if out, err := git.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w (git archive %.12s: %w: %s)", ErrNoHistory, commit, err, strings.TrimSpace(string(out)))
@@ -98,8 +70,11 @@ func extract(root, commit, into string) error {
 	return os.Remove(archive)
 }
 
-// Commit reads the commit of a tag from the list.
+// Commit looks up the commit of tag in the file list.
 func Commit(list, tag string) (string, error) {
+	if tag == Format1 {
+		return format1Commit, nil
+	}
 	f, err := os.Open(list)
 	if err != nil {
 		return "", err
@@ -112,5 +87,5 @@ func Commit(list, tag string) (string, error) {
 			return fields[1], nil
 		}
 	}
-	return "", errors.Join(lines.Err(), fmt.Errorf("%s does not name it", filepath.Base(list)))
+	return "", errors.Join(lines.Err(), fmt.Errorf("%s does not list %s", filepath.Base(list), tag))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 
@@ -35,7 +34,7 @@ func downgrade(s *Scene, r *rand.Rand) Fault {
 
 // Release returns the program of a release.
 func Release(tag string) (string, error) {
-	return releases.Build("../releases", "..", releases.Cache(os.TempDir()), tag)
+	return releases.Build("../releases", "..", releases.Cache(), tag)
 }
 
 // Replace stops a replica as an operator does, and starts another program on its data path. An empty path stands for

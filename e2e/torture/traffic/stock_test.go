@@ -47,6 +47,7 @@ func TestStockLookupds(t *testing.T) {
 		{"raftlookupd", start, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			lab, err := netlab.New(c.name, t.TempDir())
 			if err != nil {
 				t.Fatal(err)
