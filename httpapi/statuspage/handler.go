@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 //go:embed page.html
@@ -30,7 +31,7 @@ type page struct {
 // Handler returns a handler that answers a browser's GET / with the page, and passes every other request on to next. A
 // browser is a client that accepts text/html.
 func Handler(next http.Handler) http.Handler {
-	p := build()
+	p := built()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
 		if !isRead || r.URL.Path != "/" || !strings.Contains(r.Header.Get("Accept"), "text/html") {
@@ -40,6 +41,9 @@ func Handler(next http.Handler) http.Handler {
 		p.serve(w, r)
 	})
 }
+
+// built returns the page, which is the same for every server of the process.
+var built = sync.OnceValue(build)
 
 func build() page {
 	html := strings.NewReplacer("{{style}}", style, "{{script}}", script).Replace(document)
