@@ -49,7 +49,8 @@ func TestAnnouncedAddresses(t *testing.T) {
 		}
 		var log bytes.Buffer
 		d := New(cfg, slog.New(slog.NewTextHandler(&log, nil)))
-		d.tcpPort, d.httpPort = listening(t), listening(t)
+		d.tcpPort = machine{t: t}.listening()
+		d.httpPort = machine{t: t}.listening()
 		n := d.clusterConfig().Network
 		if n.ClusterAdvertise != c.cluster || n.Gossip.Advertise != c.gossip || n.Clients.Host != c.clients {
 			t.Errorf("%s: %q, %q, %q; want %q, %q, %q",

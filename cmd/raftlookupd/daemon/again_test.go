@@ -35,47 +35,49 @@ func (r *running) becomes(role string) {
 
 // A daemon keeps its addresses when its replica joins, leaves, and joins again.
 func TestJoinAndLeaveInOneProcess(t *testing.T) {
-	first, second := start(t, testConfig(t, "r1")), start(t, testConfig(t, "r2"))
-	n, _ := first.identified(4150)
-	n.ok("REGISTER topic")
-	before := second.Addresses()
-	for range 2 {
-		second.post("/cluster/join?address=" + first.Addresses().Gossip)
-		second.becomes("voter")
-		eventually.True(t, soon, "the registry is there", func() error {
-			if !second.lists("topic", 4150) {
-				return errors.New("it is not")
+	inBubble(t, func(t *testing.T, m machine) {
+		first, second := m.start(testConfig(t, "r1")), m.start(testConfig(t, "r2"))
+		n, _ := first.identified(4150)
+		n.ok("REGISTER topic")
+		before := second.Addresses()
+		for range 2 {
+			second.post("/cluster/join?address=" + first.Addresses().Gossip)
+			second.becomes("voter")
+			eventually.True(t, soon, "the registry is there", func() error {
+				if !second.lists("topic", 4150) {
+					return errors.New("it is not")
+				}
+				return nil
+			})
+			second.post("/cluster/leave")
+			eventually.True(t, soon, "it has started again", func() error { // until then its ports may close any moment
+				s, err := second.status()
+				if err == nil && !strings.Contains(s.WaitingFor, "has left its cluster") {
+					err = fmt.Errorf("it is %s: %s", s.Role, s.WaitingFor)
+				}
+				return err
+			})
+			if code, body := second.get("/readyz"); code != http.StatusServiceUnavailable {
+				t.Errorf("readyz after it left: %d %s", code, body)
 			}
-			return nil
-		})
-		second.post("/cluster/leave")
-		eventually.True(t, soon, "it has started again", func() error { // until then its ports may close any moment
-			s, err := second.status()
-			if err == nil && !strings.Contains(s.WaitingFor, "has left its cluster") {
-				err = fmt.Errorf("it is %s: %s", s.Role, s.WaitingFor)
+			if got, _ := io.ReadAll(second.dial()); len(got) > 0 { // it hangs up, so that nsqds go elsewhere
+				t.Errorf("an nsqd was answered %q", got)
 			}
-			return err
-		})
-		if code, body := second.get("/readyz"); code != http.StatusServiceUnavailable {
-			t.Errorf("readyz after it left: %d %s", code, body)
 		}
-		if got, _ := io.ReadAll(second.dial()); len(got) > 0 { // it hangs up, so that nsqds go elsewhere
-			t.Errorf("an nsqd was answered %q", got)
+		if got := second.Addresses(); got != before {
+			t.Errorf("addresses %+v, were %+v", got, before)
 		}
-	}
-	if got := second.Addresses(); got != before {
-		t.Errorf("addresses %+v, were %+v", got, before)
-	}
-	code, body := answer(t, http.MethodPost, "http://"+first.Addresses().HTTP+"/cluster/leave")
-	if code != http.StatusConflict || !strings.Contains(body, `"message":"LEAVE_REFUSED","reason":"`) {
-		t.Errorf("the last one leaves: %d %s", code, body)
-	}
-	for path, want := range map[string]int{
-		"/cluster/remove?name=nobody":       http.StatusNotFound,
-		"/cluster/join?address=127.0.0.1:1": http.StatusConflict,
-	} {
-		if code, body := answer(t, http.MethodPost, "http://"+first.Addresses().HTTP+path); code != want {
-			t.Errorf("%s: %d %s", path, code, body)
+		code, body := first.send("/cluster/leave", "")
+		if code != http.StatusConflict || !strings.Contains(body, `"message":"LEAVE_REFUSED","reason":"`) {
+			t.Errorf("the last one leaves: %d %s", code, body)
 		}
-	}
+		for path, want := range map[string]int{
+			"/cluster/remove?name=nobody":       http.StatusNotFound,
+			"/cluster/join?address=127.0.0.1:1": http.StatusConflict,
+		} {
+			if code, body := first.send(path, ""); code != want {
+				t.Errorf("%s: %d %s", path, code, body)
+			}
+		}
+	})
 }

@@ -1,26 +1,10 @@
 package daemon
 
 import (
-	"io"
 	"net/http"
 	"strings"
 	"testing"
 )
-
-// send posts a body and returns the answer.
-func (r *running) send(path, body string) (code int, answer string) {
-	r.t.Helper()
-	response, err := client.Post("http://"+r.Addresses().HTTP+path, "application/octet-stream", strings.NewReader(body))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	raw, err := io.ReadAll(response.Body)
-	_ = response.Body.Close()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return response.StatusCode, string(raw)
-}
 
 // A snapshot can be restored in its own cluster and in another one.
 func TestSnapshotAndRestore(t *testing.T) {

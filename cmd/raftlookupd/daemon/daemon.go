@@ -53,7 +53,6 @@ type Daemon struct {
 	left      bool // the replica has left its cluster, and waits for lookupctl join
 	temporary bool // the data path is a folder for this start
 	pauses    *pause.Watch
-	openLimit time.Duration
 	certs     *certs.Server // for clients and nsqds; nil without TLS
 	peers     *certs.Peers  // for other replicas; nil without -cluster-tls
 	auth      *auth.File    // nil without an auth file
@@ -66,8 +65,7 @@ type Daemon struct {
 	conditions findings.Conditions
 	errorLog   findings.ErrorLog
 	// rereadConfig parses the configuration again. It is nil without a file, see WatchConfig.
-	rereadConfig       func() (config.Config, error)
-	restartCheckPeriod time.Duration
+	rereadConfig func() (config.Config, error)
 	// tlsClients remembers the clients that use plain HTTP or fail the TLS handshake.
 	tlsClients tlsclients.Tracker
 
@@ -90,12 +88,10 @@ func New(cfg config.Config, log *slog.Logger) *Daemon { return NewOn(host.Host{}
 // NewOn is like New for a daemon that runs on h, which may be a simulated machine.
 func NewOn(h host.Host, cfg config.Config, log *slog.Logger) *Daemon {
 	d := &Daemon{
-		host:               h,
-		cfg:                cfg,
-		openLimit:          openLimit,
-		networks:           &networks.File{},
-		reload:             make(chan struct{}, 1),
-		restartCheckPeriod: restartCheckPeriod,
+		host:     h,
+		cfg:      cfg,
+		networks: &networks.File{},
+		reload:   make(chan struct{}, 1),
 	}
 	d.log = d.errorLog.Watch(log)
 	d.addresses.Store(&api.Addresses{})

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -226,12 +225,4 @@ func freeAddresses(t testing.TB, n int) (all []string) {
 		all = append(all, l.Addr().String())
 	}
 	return all
-}
-
-// run runs a daemon that must fail at once, and returns its error.
-func run(t testing.TB, cfg config.Config) error {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), soon)
-	defer cancel()
-	return New(cfg, discard).Run(ctx)
 }

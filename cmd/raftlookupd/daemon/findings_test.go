@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -15,22 +14,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
-
-// launch runs a daemon until the test ends, and returns as soon as it listens.
-func launch(t *testing.T, d *Daemon) *running {
-	t.Helper()
-	ctx, stop := context.WithCancel(context.Background())
-	r := &running{Daemon: d, t: t, stop: stop, ended: make(chan error, 1)}
-	go func() { r.ended <- r.Run(ctx) }()
-	t.Cleanup(r.stopped)
-	eventually.True(t, soon, "the daemon listens", func() error {
-		if r.Addresses().HTTP == "" {
-			return fmt.Errorf("%s has no address", d.cfg.Name)
-		}
-		return nil
-	})
-	return r
-}
 
 // reports waits until the summary and the findings of the replica contain all parts.
 func (r *running) reports(parts ...string) (text string) {
@@ -54,17 +37,17 @@ func (r *running) reports(parts ...string) (text string) {
 
 // stoppedCluster forms a cluster of three, stops it, and returns the settings with which its
 // replicas start again at the same addresses.
-func stoppedCluster(t *testing.T) []config.Config {
-	t.Helper()
+func (m machine) stoppedCluster() []config.Config {
+	m.t.Helper()
 	var replicas []*running
 	for _, name := range []string{"r1", "r2", "r3"} {
-		cfg := testConfig(t, name)
+		cfg := testConfig(m.t, name)
 		cfg.RaftTimeout = 300 * time.Millisecond
 		cfg.BootstrapExpect = 3
 		if len(replicas) > 0 {
 			cfg.Join = []string{replicas[0].Addresses().Gossip}
 		}
-		replicas = append(replicas, launch(t, New(cfg, discard)))
+		replicas = append(replicas, m.launch(m.daemon(cfg)))
 	}
 	for _, r := range replicas {
 		r.reports("3 of 3 voters are healthy")
@@ -81,84 +64,86 @@ func stoppedCluster(t *testing.T) []config.Config {
 }
 
 func TestRecoverOnTwoSurvivorsIsASplitBrain(t *testing.T) {
-	t.Parallel()
-	configs := stoppedCluster(t)
-	var survivors []*running
-	for _, cfg := range configs[:2] {
-		if _, err := cluster.Recover(cfg.DataPath, false, discard); err != nil {
-			t.Fatal(err)
+	inBubble(t, func(t *testing.T, m machine) {
+		configs := m.stoppedCluster()
+		var survivors []*running
+		for _, cfg := range configs[:2] {
+			if _, err := cluster.Recover(cfg.DataPath, false, discard); err != nil {
+				t.Fatal(err)
+			}
+			cfg.Join = nil
+			survivors = append(survivors, m.launch(m.daemon(cfg)))
 		}
-		cfg.Join = nil
-		survivors = append(survivors, launch(t, New(cfg, discard)))
-	}
-	survivors[0].reports("split_brain", "split brain with r2:")
-	survivors[1].reports("split_brain", "split brain with r1:")
+		survivors[0].reports("split_brain", "split brain with r2:")
+		survivors[1].reports("split_brain", "split brain with r1:")
 
-	// An unrelated cluster at the same address is no split brain.
-	survivors[1].stopped()
-	unrelated := configs[1]
-	unrelated.DataPath = t.TempDir()
-	unrelated.Join = nil
-	unrelated.BootstrapExpect = 1
-	launch(t, New(unrelated, discard)).reports("All is well")
-	survivors[0].reports("All is well")
+		// An unrelated cluster at the same address is no split brain.
+		survivors[1].stopped()
+		unrelated := configs[1]
+		unrelated.DataPath = t.TempDir()
+		unrelated.Join = nil
+		unrelated.BootstrapExpect = 1
+		m.launch(m.daemon(unrelated)).reports("All is well")
+		survivors[0].reports("All is well")
+	})
 }
 
 func TestTwoEmptyVolumes(t *testing.T) {
-	t.Parallel()
-	configs := stoppedCluster(t)
-	configs[1].DataPath = t.TempDir()
-	configs[2].DataPath = t.TempDir()
-	var replicas []*running
-	for _, cfg := range configs {
-		replicas = append(replicas, launch(t, New(cfg, discard)))
-	}
-	replicas[0].reports("lookups fail", "r2 and r3 restarted without their data", "raftlookupd recover")
-	replicas[1].reports("the cluster of r1 has no leader", "raftlookupd recover")
+	inBubble(t, func(t *testing.T, m machine) {
+		configs := m.stoppedCluster()
+		configs[1].DataPath = t.TempDir()
+		configs[2].DataPath = t.TempDir()
+		var replicas []*running
+		for _, cfg := range configs {
+			replicas = append(replicas, m.launch(m.daemon(cfg)))
+		}
+		replicas[0].reports("lookups fail", "r2 and r3 restarted without their data", "raftlookupd recover")
+		replicas[1].reports("the cluster of r1 has no leader", "raftlookupd recover")
+	})
 }
 
 func TestFilesThatWouldStopARestart(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	write := func(name, text string) string {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+	inBubble(t, func(t *testing.T, m machine) {
+		dir := t.TempDir()
+		write := func(name, text string) string {
+			path := filepath.Join(dir, name)
+			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			return path
+		}
+		const key = "a2tra2tra2tra2tra2traw==\n"
+		keyFile := write("key", key)
+		settings := fmt.Sprintf("gossip_key_file = %q\n", keyFile)
+		cfg := testConfig(t, "r1")
+		d := m.daemon(cfg)
+		d.WatchConfig([]string{"-config", write("config.toml", settings)}, nil)
+		r := m.launch(d)
+
+		write("config.toml", "raft_timeout = fast\n")
+		r.reports("problem", "restart_blocked", "r1 would not start again", "config.toml, line 1")
+
+		write("config.toml", fmt.Sprintf("auth_file = %q\n", write("auth.toml", "token = hunter\n")))
+		if text := r.reports("auth.toml is invalid"); strings.Contains(text, "hunter") {
+			t.Errorf("the finding quotes the auth file: %s", text)
+		}
+
+		write("key", "no key\n")
+		write("config.toml", settings)
+		r.reports("-gossip-key-file")
+
+		write("key", key)
+		r.reports("All is well")
+
+		if err := os.WriteFile(filepath.Join(cfg.DataPath, "replica.json"), []byte("{"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return path
-	}
-	const key = "a2tra2tra2tra2tra2traw==\n"
-	keyFile := write("key", key)
-	settings := fmt.Sprintf("gossip_key_file = %q\n", keyFile)
-	cfg := testConfig(t, "r1")
-	d := New(cfg, discard)
-	d.restartCheckPeriod = 10 * time.Millisecond
-	d.WatchConfig([]string{"-config", write("config.toml", settings)}, nil)
-	r := launch(t, d)
+		r.reports("restart_blocked", "replica.json")
 
-	write("config.toml", "raft_timeout = fast\n")
-	r.reports("problem", "restart_blocked", "r1 would not start again", "config.toml, line 1")
-
-	write("config.toml", fmt.Sprintf("auth_file = %q\n", write("auth.toml", "token = hunter\n")))
-	if text := r.reports("auth.toml is invalid"); strings.Contains(text, "hunter") {
-		t.Errorf("the finding quotes the auth file: %s", text)
-	}
-
-	write("key", "no key\n")
-	write("config.toml", settings)
-	r.reports("-gossip-key-file")
-
-	write("key", key)
-	r.reports("All is well")
-
-	if err := os.WriteFile(filepath.Join(cfg.DataPath, "replica.json"), []byte("{"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	r.reports("restart_blocked", "replica.json")
-
-	// Permissions do not bind root, so the directory is made unwritable by removing it.
-	if err := os.RemoveAll(filepath.Join(cfg.DataPath, "snapshots")); err != nil {
-		t.Fatal(err)
-	}
-	r.reports("snapshot directory is not writable")
+		// Permissions do not bind root, so the directory is made unwritable by removing it.
+		if err := os.RemoveAll(filepath.Join(cfg.DataPath, "snapshots")); err != nil {
+			t.Fatal(err)
+		}
+		r.reports("snapshot directory is not writable")
+	})
 }

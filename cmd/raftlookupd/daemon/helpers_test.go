@@ -11,9 +11,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
@@ -33,6 +36,31 @@ func testConfig(t testing.TB, name string) config.Config {
 	return c
 }
 
+// machine is where a test runs its daemons and their clients.
+type machine struct {
+	t    testing.TB
+	host host.Host
+}
+
+// inBubble runs a test in virtual time, on a simulated machine. Tests that wait for a timeout use it. The others use
+// real sockets.
+func inBubble(t *testing.T, test func(*testing.T, machine)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(30 * time.Second) }) // memberlist's probes outlive the daemon.
+		test(t, machine{t: t, host: simnet.New(1).Add("machine", "10.0.0.1").Host()})
+	})
+}
+
+// start is like machine.start on the real machine.
+func start(t testing.TB, cfg config.Config) *running {
+	t.Helper()
+	return machine{t: t}.start(cfg)
+}
+
+// run is like machine.run on the real machine.
+func run(t testing.TB, cfg config.Config) error { return machine{t: t}.run(cfg) }
+
 // running is a daemon that a test has started.
 type running struct {
 	*Daemon
@@ -41,29 +69,56 @@ type running struct {
 	ended chan error
 }
 
-// start runs a daemon until the test ends or stops it. It returns when the daemon is ready.
-func start(t testing.TB, cfg config.Config) *running {
-	t.Helper()
+func (m machine) daemon(cfg config.Config) *Daemon { return NewOn(m.host, cfg, discard) }
+
+// run runs a daemon that is expected to fail by itself, and returns its error.
+func (m machine) run(cfg config.Config) error {
+	ctx, cancel := context.WithTimeout(context.Background(), soon)
+	defer cancel()
+	return m.daemon(cfg).Run(ctx)
+}
+
+// launch runs a daemon until the test ends or stops it. It returns as soon as the daemon is listening.
+func (m machine) launch(d *Daemon) *running {
+	m.t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
-	r := &running{New(cfg, discard), t, stop, make(chan error, 1)}
+	r := &running{Daemon: d, t: m.t, stop: stop, ended: make(chan error, 1)}
 	go func() { r.ended <- r.Run(ctx) }()
-	t.Cleanup(r.stopped)
-	eventually.True(t, soon, "daemon ready", func() error {
-		select {
-		case err := <-r.ended:
-			r.ended <- err
-			t.Fatalf("ended: %v", err)
-		default:
-		}
+	m.t.Cleanup(r.stopped)
+	r.await("the daemon is listening", func() error {
 		if r.Addresses().HTTP == "" {
-			return errors.New("does not listen")
+			return errors.New("it has no address")
 		}
+		return nil
+	})
+	return r
+}
+
+// start is like launch, but returns only when the daemon is ready.
+func (m machine) start(cfg config.Config) *running {
+	m.t.Helper()
+	r := m.launch(m.daemon(cfg))
+	r.await("the daemon is ready", func() error {
 		if code, body := r.get("/readyz"); code != http.StatusOK {
 			return fmt.Errorf("%d %s", code, body)
 		}
 		return nil
 	})
 	return r
+}
+
+// await waits for a condition, and fails the test if the daemon exits first.
+func (r *running) await(what string, condition func() error) {
+	r.t.Helper()
+	eventually.True(r.t, soon, what, func() error {
+		select {
+		case err := <-r.ended:
+			r.ended <- err
+			r.t.Fatalf("the daemon has exited: %v", err)
+		default:
+		}
+		return condition()
+	})
 }
 
 // stopped stops the daemon, which must end in time and without an error. It may be called more than once.
@@ -81,25 +136,35 @@ func (r *running) stopped() {
 	}
 }
 
-var client = &http.Client{Timeout: soon, Transport: &http.Transport{DisableKeepAlives: true}}
-
 func (r *running) get(path string) (code int, body string) {
 	r.t.Helper()
-	return answer(r.t, http.MethodGet, "http://"+r.Addresses().HTTP+path)
+	return r.request(http.MethodGet, path, "")
 }
 
+// post sends a POST request that must succeed.
 func (r *running) post(path string) {
 	r.t.Helper()
-	if code, body := answer(r.t, http.MethodPost, "http://"+r.Addresses().HTTP+path); code != http.StatusOK {
+	if code, body := r.send(path, ""); code != http.StatusOK {
 		r.t.Fatalf("POST %s: %d %s", path, code, body)
 	}
 }
 
-func answer(t testing.TB, method, url string) (code int, body string) {
-	t.Helper()
-	request, err := http.NewRequest(method, url, nil)
+// send sends a POST request and returns the response.
+func (r *running) send(path, content string) (code int, body string) {
+	r.t.Helper()
+	return r.request(http.MethodPost, path, content)
+}
+
+// request sends an HTTP request on a new connection. If there is no response, it returns 0 and the error's text.
+func (r *running) request(method, path, content string) (code int, body string) {
+	r.t.Helper()
+	request, err := http.NewRequest(method, "http://"+r.Addresses().HTTP+path, strings.NewReader(content))
 	if err != nil {
-		t.Fatal(err)
+		r.t.Fatal(err)
+	}
+	client := &http.Client{
+		Timeout:   soon,
+		Transport: &http.Transport{DialContext: r.host.DialContext, DisableKeepAlives: true},
 	}
 	response, err := client.Do(request)
 	if err != nil {
@@ -107,9 +172,20 @@ func answer(t testing.TB, method, url string) (code int, body string) {
 	}
 	raw, err := io.ReadAll(response.Body)
 	if err := errors.Join(err, response.Body.Close()); err != nil {
-		t.Fatal(err)
+		r.t.Fatal(err)
 	}
 	return response.StatusCode, string(raw)
+}
+
+// connect opens a connection that is closed when the test ends.
+func (r *running) connect(address string) net.Conn {
+	r.t.Helper()
+	c, err := r.host.DialContext(r.t.Context(), "tcp", address)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { _ = c.Close() })
+	return c
 }
 
 // nsqd is a client of the TCP protocol.
@@ -120,11 +196,7 @@ type nsqd struct {
 
 func (r *running) dial() *nsqd {
 	r.t.Helper()
-	c, err := net.Dial("tcp", r.Addresses().TCP)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	r.t.Cleanup(func() { _ = c.Close() })
+	c := r.connect(r.Addresses().TCP)
 	if err := c.SetDeadline(time.Now().Add(soon)); err != nil {
 		r.t.Fatal(err)
 	}
@@ -172,12 +244,12 @@ func (r *running) lists(topic string, port int) bool {
 }
 
 // listening returns a listener on a free port.
-func listening(t testing.TB) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+func (m machine) listening() net.Listener {
+	m.t.Helper()
+	l, err := m.host.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		t.Fatal(err)
+		m.t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = l.Close() })
+	m.t.Cleanup(func() { _ = l.Close() })
 	return l
 }

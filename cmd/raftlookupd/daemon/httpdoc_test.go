@@ -2,9 +2,7 @@ package daemon
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -184,58 +182,60 @@ func TestHTTPPageHasTheLimits(t *testing.T) {
 
 // A replica answers with the codes, messages and fields that the page has for the route.
 func TestHTTPPageSaysWhatAReplicaAnswers(t *testing.T) {
-	page := readHTTPPage(t)
-	r := start(t, testConfig(t, "r1"))
-	n, _ := r.identified(4150)
-	n.ok("REGISTER greetings archive")
-	for what, word := range map[string]string{
-		"GET /lookup":                                          "MISSING_ARG_TOPIC",
-		"GET /lookup?topic=nothing":                            "TOPIC_NOT_FOUND",
-		"GET /lookup?topic=%zz":                                "INVALID_REQUEST",
-		"GET /channels":                                        "MISSING_ARG_TOPIC",
-		"GET /nothing":                                         "NOT_FOUND",
-		"POST /lookup":                                         "METHOD_NOT_ALLOWED",
-		"POST /topic/create?topic=a*b":                         "INVALID_ARG_TOPIC",
-		"POST /topic/delete":                                   "MISSING_ARG_TOPIC",
-		"POST /topic/tombstone?topic=a":                        "MISSING_ARG_NODE",
-		"POST /producer/drain":                                 "MISSING_ARG_NODE",
-		"POST /producer/drain?node=a:1&undo=2":                 "INVALID_ARG_UNDO",
-		"GET /publishers?topic=a*b":                            "INVALID_ARG_TOPIC",
-		"POST /channel/create?topic=a":                         "MISSING_ARG_CHANNEL",
-		"POST /channel/create?topic=a&channel=*":               "INVALID_ARG_CHANNEL",
-		"POST /channel/delete?topic=*&channel=a":               "INVALID_ARG_TOPIC",
-		"POST /channel/delete?topic=greetings&channel=nothing": "CHANNEL_NOT_FOUND",
-		"GET /cluster/fingerprint?index=x":                     "INVALID_ARG_INDEX",
-		"GET /cluster/fingerprint?index=999999999":             "INDEX_NOT_REACHED",
-		"GET /cluster/history?kind=x":                          "INVALID_ARG_KIND",
-		"GET /cluster/history?limit=0":                         "INVALID_ARG_LIMIT",
-		"POST /cluster/join":                                   "MISSING_ARG_ADDRESS",
-		"POST /cluster/join?address=127.0.0.1:1":               "JOIN_REFUSED",
-		"POST /cluster/leave":                                  "LEAVE_REFUSED",
-		"POST /cluster/leave?force=perhaps":                    "INVALID_ARG_FORCE",
-		"POST /cluster/remove":                                 "MISSING_ARG_NAME",
-		"POST /cluster/remove?name=r9":                         "NO_SUCH_REPLICA",
-		"POST /cluster/remove?name=r1":                         "REMOVE_REFUSED",
-		"POST /cluster/transfer":                               "TRANSFER_REFUSED",
-		"POST /cluster/transfer?name=r9":                       "NO_SUCH_REPLICA",
-		"POST /cluster/keyring":                                "MISSING_ARG_ACTION",
-		"POST /cluster/keyring?action=use&key=x":               "KEYRING_REFUSED",
-		"POST /cluster/restore":                                "BAD_SNAPSHOT",
-		"POST /cluster/restore?force=2":                        "INVALID_ARG_FORCE",
-	} {
-		method, path, _ := strings.Cut(what, " ")
-		code, body := answer(t, method, "http://"+r.Addresses().HTTP+path)
-		route, _, _ := strings.Cut(what, "?")
-		if !strings.Contains(body, `"message":"`+word+`"`) {
-			t.Errorf("%s: %d %s, want %s", what, code, body, word)
-		} else if listed := fmt.Sprintf("`%d %s`",
-			code, word); !strings.Contains(page.section("### "+route)+page.section("## Errors"), listed) {
-			t.Errorf("%s answers %s, which http.md does not say", route, listed)
+	inBubble(t, func(t *testing.T, m machine) {
+		page := readHTTPPage(t)
+		r := m.start(testConfig(t, "r1"))
+		n, _ := r.identified(4150)
+		n.ok("REGISTER greetings archive")
+		for what, word := range map[string]string{
+			"GET /lookup":                                          "MISSING_ARG_TOPIC",
+			"GET /lookup?topic=nothing":                            "TOPIC_NOT_FOUND",
+			"GET /lookup?topic=%zz":                                "INVALID_REQUEST",
+			"GET /channels":                                        "MISSING_ARG_TOPIC",
+			"GET /nothing":                                         "NOT_FOUND",
+			"POST /lookup":                                         "METHOD_NOT_ALLOWED",
+			"POST /topic/create?topic=a*b":                         "INVALID_ARG_TOPIC",
+			"POST /topic/delete":                                   "MISSING_ARG_TOPIC",
+			"POST /topic/tombstone?topic=a":                        "MISSING_ARG_NODE",
+			"POST /producer/drain":                                 "MISSING_ARG_NODE",
+			"POST /producer/drain?node=a:1&undo=2":                 "INVALID_ARG_UNDO",
+			"GET /publishers?topic=a*b":                            "INVALID_ARG_TOPIC",
+			"POST /channel/create?topic=a":                         "MISSING_ARG_CHANNEL",
+			"POST /channel/create?topic=a&channel=*":               "INVALID_ARG_CHANNEL",
+			"POST /channel/delete?topic=*&channel=a":               "INVALID_ARG_TOPIC",
+			"POST /channel/delete?topic=greetings&channel=nothing": "CHANNEL_NOT_FOUND",
+			"GET /cluster/fingerprint?index=x":                     "INVALID_ARG_INDEX",
+			"GET /cluster/fingerprint?index=999999999":             "INDEX_NOT_REACHED",
+			"GET /cluster/history?kind=x":                          "INVALID_ARG_KIND",
+			"GET /cluster/history?limit=0":                         "INVALID_ARG_LIMIT",
+			"POST /cluster/join":                                   "MISSING_ARG_ADDRESS",
+			"POST /cluster/join?address=127.0.0.1:1":               "JOIN_REFUSED",
+			"POST /cluster/leave":                                  "LEAVE_REFUSED",
+			"POST /cluster/leave?force=perhaps":                    "INVALID_ARG_FORCE",
+			"POST /cluster/remove":                                 "MISSING_ARG_NAME",
+			"POST /cluster/remove?name=r9":                         "NO_SUCH_REPLICA",
+			"POST /cluster/remove?name=r1":                         "REMOVE_REFUSED",
+			"POST /cluster/transfer":                               "TRANSFER_REFUSED",
+			"POST /cluster/transfer?name=r9":                       "NO_SUCH_REPLICA",
+			"POST /cluster/keyring":                                "MISSING_ARG_ACTION",
+			"POST /cluster/keyring?action=use&key=x":               "KEYRING_REFUSED",
+			"POST /cluster/restore":                                "BAD_SNAPSHOT",
+			"POST /cluster/restore?force=2":                        "INVALID_ARG_FORCE",
+		} {
+			method, path, _ := strings.Cut(what, " ")
+			code, body := r.request(method, path, "")
+			route, _, _ := strings.Cut(what, "?")
+			if !strings.Contains(body, `"message":"`+word+`"`) {
+				t.Errorf("%s: %d %s, want %s", what, code, body, word)
+			} else if listed := fmt.Sprintf("`%d %s`",
+				code, word); !strings.Contains(page.section("### "+route)+page.section("## Errors"), listed) {
+				t.Errorf("%s answers %s, which http.md does not say", route, listed)
+			}
+			if row := fmt.Sprintf("| %d | `%s` |", code, word); !strings.Contains(page.section("## Messages"), row) {
+				t.Errorf("http.md has no message %s", row)
+			}
 		}
-		if row := fmt.Sprintf("| %d | `%s` |", code, word); !strings.Contains(page.section("## Messages"), row) {
-			t.Errorf("http.md has no message %s", row)
-		}
-	}
+	})
 }
 
 func TestHTTPPageHasExamplesLikeAnswers(t *testing.T) {
@@ -249,15 +249,7 @@ func TestHTTPPageHasExamplesLikeAnswers(t *testing.T) {
 		_, answers["GET "+path] = r.get(path + "?topic=greetings")
 	}
 	_, snapshot := r.get("/cluster/snapshot")
-	restored, err := client.Post("http://"+r.Addresses().HTTP+"/cluster/restore", "", strings.NewReader(snapshot))
-	if err != nil {
-		t.Fatal(err)
-	}
-	body, err := io.ReadAll(restored.Body)
-	if err := errors.Join(err, restored.Body.Close()); err != nil {
-		t.Fatal(err)
-	}
-	answers["POST /cluster/restore"] = string(body)
+	_, answers["POST /cluster/restore"] = r.send("/cluster/restore", snapshot)
 	for route, answer := range answers {
 		example := found("^    ({.*})$", page.section("### "+route))
 		if len(example) != 1 {

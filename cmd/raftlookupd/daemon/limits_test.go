@@ -30,14 +30,10 @@ func (r *running) refused(port, rule string) int {
 func (r *running) halfOpen(port, rule string, n, refused int, text string) (kept []net.Conn) {
 	r.t.Helper()
 	address := map[string]string{"HTTP": r.Addresses().HTTP, "TCP": r.Addresses().TCP}[port]
-	before, began := r.refused(port, rule), time.Now()
+	before := r.refused(port, rule)
 	var all []net.Conn
 	for range n {
-		c, err := net.Dial("tcp", address)
-		if err != nil {
-			r.t.Fatal(err)
-		}
-		r.t.Cleanup(func() { _ = c.Close() })
+		c := r.connect(address)
 		_, _ = io.WriteString(c, text) // a refused connection may be closed already
 		all = append(all, c)
 	}
@@ -48,12 +44,12 @@ func (r *running) halfOpen(port, rule string, n, refused int, text string) (kept
 		return nil
 	})
 	for _, c := range all {
-		_ = c.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
+		_ = c.SetReadDeadline(time.Now().Add(time.Millisecond))
 		if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
 			kept = append(kept, c)
 		}
 	}
-	if len(kept) != n-refused && time.Since(began) < handshakeTimeout {
+	if len(kept) != n-refused {
 		r.t.Errorf("%s: %d of %d connections are open, want %d", port, len(kept), n, n-refused)
 	}
 	return kept
@@ -63,34 +59,38 @@ func (r *running) halfOpen(port, rule string, n, refused int, text string) (kept
 const beginning = "\x16\x03\x01\x02"
 
 func TestHalfOpenHandshakesCount(t *testing.T) {
-	c := withCertificate(t, testConfig(t, "r1"))
-	c.Security.MaxConnectionsPerAddress = 10
-	r := start(t, c)
-	for _, port := range []string{"HTTP", "TCP"} {
-		for _, c := range r.halfOpen(port, "max-connections-per-address", 100, 90, beginning) {
-			_ = c.Close()
+	inBubble(t, func(t *testing.T, m machine) {
+		c := withCertificate(t, testConfig(t, "r1"))
+		c.Security.MaxConnectionsPerAddress = 10
+		r := m.start(c)
+		for _, port := range []string{"HTTP", "TCP"} {
+			for _, c := range r.halfOpen(port, "max-connections-per-address", 100, 90, beginning) {
+				_ = c.Close()
+			}
 		}
-	}
-	eventually.True(t, soon, "there is room again", func() error {
-		if code, body := r.get("/ping"); code != http.StatusOK {
-			return errors.New(body)
-		}
-		return nil
+		eventually.True(t, soon, "there is room again", func() error {
+			if code, body := r.get("/ping"); code != http.StatusOK {
+				return errors.New(body)
+			}
+			return nil
+		})
 	})
 }
 
 func TestHalfOpenHandshakesBehindAProxyCount(t *testing.T) {
-	c := withCertificate(t, testConfig(t, "r1"))
-	c.Security.MaxConnections, c.Security.MaxConnectionsPerAddress = 20, 5
-	c.Security.ProxyProtocolFrom = []string{"127.0.0.0/8"}
-	r := start(t, c)
-	header := func(client int) string {
-		return fmt.Sprintf("PROXY TCP4 203.0.113.%d 10.0.0.1 5000 4160\r\n%s", client, beginning)
-	}
-	for client := range 2 {
-		r.halfOpen("TCP", "max-connections-per-address", 15, 10, header(client))
-	}
-	r.halfOpen("TCP", "max-connections", 30, 20, "") // beside the 10 others; no client is known yet
+	inBubble(t, func(t *testing.T, m machine) {
+		c := withCertificate(t, testConfig(t, "r1"))
+		c.Security.MaxConnections, c.Security.MaxConnectionsPerAddress = 20, 5
+		c.Security.ProxyProtocolFrom = []string{"127.0.0.0/8"}
+		r := m.start(c)
+		header := func(client int) string {
+			return fmt.Sprintf("PROXY TCP4 203.0.113.%d 10.0.0.1 5000 4160\r\n%s", client, beginning)
+		}
+		for client := range 2 {
+			r.halfOpen("TCP", "max-connections-per-address", 15, 10, header(client))
+		}
+		r.halfOpen("TCP", "max-connections", 30, 20, "") // beside the 10 others; no client is known yet
+	})
 }
 
 // A refused nsqd is told so, and each kind of connection counts until it ends.

@@ -40,7 +40,7 @@ func (d *Daemon) open(ctx context.Context) error {
 		return o.err
 	case <-ctx.Done():
 	}
-	late := time.NewTimer(d.openLimit)
+	late := time.NewTimer(openLimit)
 	defer late.Stop()
 	select {
 	case o := <-done:
@@ -54,7 +54,7 @@ func (d *Daemon) open(ctx context.Context) error {
 		}
 	}()
 	return errors.Join(fmt.Errorf("open data path %s: told to stop, and not done %s later: check the disk",
-		d.cfg.DataPath, d.openLimit),
+		d.cfg.DataPath, openLimit),
 		d.clusterPort.Close())
 }
 

@@ -81,7 +81,7 @@ func (d *Daemon) checkSettings(cfg config.Config) error {
 
 // watchRestartability reports what would keep the replica from starting again, until ctx is canceled.
 func (d *Daemon) watchRestartability(ctx context.Context, checks []restartCheck) {
-	for await.Sleep(ctx, d.restartCheckPeriod) {
+	for await.Sleep(ctx, restartCheckPeriod) {
 		for _, check := range checks {
 			err := check.run()
 			if err != nil && await.Sleep(ctx, restartRecheck) {

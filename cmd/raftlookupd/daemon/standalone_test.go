@@ -1,38 +1,28 @@
 package daemon
 
 import (
-	"context"
-	"errors"
 	"net/http"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/config/datapath"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
 // The first response of a standalone replica is a success, on a new data path and after a restart.
 // Raft's own timeout is longer than standaloneLimit here, so the replica must not wait for it.
 func TestStandaloneServesItsFirstRequest(t *testing.T) {
-	cfg := testConfig(t, "r1")
-	cfg.RaftTimeout = 10 * time.Second
-	for range 2 {
-		ctx, stop := context.WithCancel(context.Background())
-		r := &running{New(cfg, discard), t, stop, make(chan error, 1)}
-		go func() { r.ended <- r.Run(ctx) }()
-		t.Cleanup(r.stopped)
-		eventually.True(t, soon, "daemon listens", func() error {
-			if r.Addresses().HTTP == "" {
-				return errors.New("it has no address")
+	inBubble(t, func(t *testing.T, m machine) {
+		cfg := testConfig(t, "r1")
+		cfg.RaftTimeout = 10 * time.Second
+		for range 2 {
+			r := m.launch(m.daemon(cfg))
+			if code, body := r.get("/topics"); code != http.StatusOK {
+				t.Fatalf("%d %s", code, body)
 			}
-			return nil
-		})
-		if code, body := r.get("/topics"); code != http.StatusOK {
-			t.Fatalf("%d %s", code, body)
+			r.stopped()
 		}
-		r.stopped()
-	}
+	})
 }
 
 // A start waits for the default directory only while the process that has it is stopping.
