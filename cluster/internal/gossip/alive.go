@@ -10,15 +10,16 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// nodeName returns the name of a replica's node in memberlist. It differs for each start, because memberlist counts the
-// incarnations of a node from 1 again.
+// nodeName returns the name of a replica's memberlist node. Each start gets a new name, because
+// memberlist restarts a node's incarnation numbers at 1.
 func nodeName(m Meta) string { return m.ID + "-" + strconv.FormatUint(m.Incarnation, 10) }
 
-// NotifyAlive implements memberlist.AliveDelegate. An error keeps a node out of the list, or an update of it.
+// NotifyAlive implements memberlist.AliveDelegate. Returning an error keeps a new node out of the
+// list, or discards an update to a listed one.
 //
-// memberlist calls it under its lock, for each message that a node is alive. Such messages come in packets, in the list
-// of another replica, and when this replica announces itself. What others say about this replica is left to memberlist,
-// which refutes it.
+// memberlist calls it under its lock for every alive message, whether from a packet, from another
+// replica's list or from this replica itself. Claims about this replica are passed through, so that
+// memberlist can refute them.
 func (g *Gossip) NotifyAlive(n *memberlist.Node) error {
 	if n.Name == g.name {
 		return nil
@@ -36,8 +37,8 @@ func (g *Gossip) NotifyAlive(n *memberlist.Node) error {
 	return g.members.checkRoom(n.Name, g.asListed(m).ID)
 }
 
-// checkNode returns what a node announces, or an error if no replica announces that. memberlist has replaced port 0 by
-// its own port.
+// checkNode decodes a node's announcement, and returns an error if no replica would make it. It
+// need not check the port, because memberlist has already replaced port 0 with its own.
 func checkNode(n *memberlist.Node) (Meta, netip.AddrPort, error) {
 	ip, ok := netip.AddrFromSlice(n.Addr)
 	ip = ip.Unmap()
@@ -55,19 +56,20 @@ func checkNode(n *memberlist.Node) (Meta, netip.AddrPort, error) {
 }
 
 const (
-	// maxNonServers is how many living nodes are listed that are not servers of this replica's cluster. New replicas
-	// are not servers until the leader has added them. More would also delay the detection of failures, because
-	// memberlist asks one node a second.
+	// maxNonServers bounds the live nodes that are not servers of this replica's cluster, such as
+	// newcomers that the leader has not added yet. A higher limit would delay failure detection,
+	// because memberlist probes one node per second.
 	maxNonServers = 32
-	// maxLives is how many living nodes are listed for one server. One that restarts is listed twice for some seconds.
+	// maxLives bounds the live nodes of one server. A restarting server has two for a few seconds.
 	maxLives = 4
-	// maxRecent bounds the nodes of each kind that are alive or have died within recently. memberlist lists dead nodes
-	// for about so long, and sends its list to the others.
-	maxRecent = 64
-	recently  = time.Minute
+	// maxRecent bounds the nodes, of one server or of all non-servers, that are alive or died
+	// within recentWindow. memberlist keeps dead nodes for about that long, and sends them to other
+	// replicas.
+	maxRecent    = 64
+	recentWindow = time.Minute
 )
 
-// checkRoom returns an error if the list has no room for a new node of the replica with that id.
+// checkRoom returns an error if there is no room for a new node of the replica with the given ID.
 func (ms *Members) checkRoom(node, id string) error {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -86,7 +88,7 @@ func (ms *Members) checkRoom(node, id string) error {
 		case other.Alive:
 			living++
 			recent++
-		case time.Since(other.Gone) < recently:
+		case time.Since(other.Gone) < recentWindow:
 			recent++
 		}
 	}
@@ -96,7 +98,8 @@ func (ms *Members) checkRoom(node, id string) error {
 	return nil
 }
 
-// forgetNonServers removes dead nodes that are no servers, beyond the newest maxRecent. The caller holds the lock.
+// forgetNonServers removes all but the maxRecent most recently deceased nodes that are not servers.
+// The caller must hold ms.mu.
 func (ms *Members) forgetNonServers() {
 	servers := ms.servers()
 	var dead []Member

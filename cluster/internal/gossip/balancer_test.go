@@ -2,16 +2,16 @@ package gossip
 
 import (
 	"io"
-	"net"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// startBalancer returns the address of a TCP proxy that passes connections to the nodes in turn.
-func startBalancer(t *testing.T, backends ...*Gossip) string {
+// startBalancer returns the address of a round-robin TCP proxy in front of the given nodes.
+func startBalancer(t *testing.T, h host.Host, backends ...*Gossip) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := h.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func startBalancer(t *testing.T, backends ...*Gossip) string {
 			}
 			go func() {
 				defer client.Close()
-				backend, err := net.Dial("tcp", backends[i%len(backends)].Address)
+				backend, err := h.DialContext(t.Context(), "tcp", backends[i%len(backends)].Address)
 				if err != nil {
 					return
 				}
@@ -37,29 +37,35 @@ func startBalancer(t *testing.T, backends ...*Gossip) string {
 	return l.Addr().String()
 }
 
-// New replicas that are behind the balancer too must not hide the cluster, or they would found another.
+// Newcomers behind the same load balancer must not hide the cluster, or they would found a second
+// one.
 func TestSurveyFindsTheClusterBehindABalancer(t *testing.T) {
-	var store keys.Store
-	store.SetFile(keys.Ring{}.With(keys.New()))
-	encrypted := startNode(t, "e", func(c *Callbacks) { c.Keys = &store })
-	plain, _ := startMember(t, "p", "prod")
-	for _, member := range []*Gossip{plain, encrypted} {
-		me := startNode(t, "me", nil)
-		me.AddSeeds(startBalancer(t, startNode(t, "blank", nil), me, member))
-		me.joinRound(t.Context())
-		if s := me.Survey(); s.Clusters()["prod"] == 0 && !s.NeedsKeys() {
-			t.Errorf("missed %s: %+v", member.name, s.Contacts)
+	simulate(t, func(t *testing.T, h host.Host) {
+		var store keys.Store
+		store.SetFile(keys.Ring{}.With(keys.New()))
+		encrypted := startNode(t, h, "e", func(c *Callbacks) { c.Keys = &store })
+		plain, _ := startMember(t, h, "p", "prod")
+		for _, member := range []*Gossip{plain, encrypted} {
+			me := startNode(t, h, "me", nil)
+			me.AddSeeds(startBalancer(t, h, startNode(t, h, "blank", nil), me, member))
+			me.joinRound(t.Context())
+			if s := me.Survey(); s.Clusters()["prod"] == 0 && !s.NeedsKeys() {
+				t.Errorf("missed %s: %+v", member.name, s.Contacts)
+			}
 		}
-	}
+	})
 }
 
-// The balancer passes the peek to the other member, and the next connection back to the caller.
+// The load balancer routes the peek to the other member, and the join that follows back to the
+// caller.
 func TestRejoinThroughABalancer(t *testing.T) {
-	me, _ := startMember(t, "me", "prod")
-	peer, _ := startMember(t, "peer", "prod")
-	me.AddSeeds(startBalancer(t, peer, me))
-	me.joinRound(t.Context())
-	if got := pool(me); got != "[me peer]" {
-		t.Errorf("pool %s", got)
-	}
+	simulate(t, func(t *testing.T, h host.Host) {
+		me, _ := startMember(t, h, "me", "prod")
+		peer, _ := startMember(t, h, "peer", "prod")
+		me.AddSeeds(startBalancer(t, h, peer, me))
+		me.joinRound(t.Context())
+		if got := pool(me); got != "[me peer]" {
+			t.Errorf("pool %s", got)
+		}
+	})
 }

@@ -18,7 +18,7 @@ const (
 // checkCluster returns an error for a node of a cluster that this replica neither belongs to nor has
 // reached at its own join addresses.
 func (g *Gossip) checkCluster(node string, m Meta) error {
-	own := g.ask.Describe().Cluster
+	own := g.callbacks.Describe().Cluster
 	if m.IsOf(own) || (own == "" && g.Survey().Clusters()[m.Cluster] > 0) {
 		return nil
 	}
@@ -31,7 +31,8 @@ func (g *Gossip) checkCluster(node string, m Meta) error {
 	}
 	g.foreign.add(node, m.Cluster)
 	if listed.Alive && (listed.Cluster == "" || own == "") {
-		// A blank neighbour has joined a cluster, perhaps one that it has founded with this replica.
+		// A neighbor that had no cluster has joined one, possibly one that it founded together with
+		// this replica.
 		return nil
 	}
 	return rejection
@@ -47,7 +48,7 @@ func (g *Gossip) shuns(node string) bool {
 	if cluster == "" {
 		return false
 	}
-	own := g.ask.Describe().Cluster
+	own := g.callbacks.Describe().Cluster
 	return own != "" && own != cluster
 }
 

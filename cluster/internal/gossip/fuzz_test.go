@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// mute is a guard that sends nothing, because invented messages may name any address.
+// mute is a guard that sends nothing, because fuzzed messages may name any address.
 type mute struct{ *guard }
 
 // WriteToAddress implements memberlist.NodeAwareTransport.
@@ -25,27 +25,27 @@ func (mute) DialAddressTimeout(memberlist.Address, time.Duration) (net.Conn, err
 	return nil, os.ErrDeadlineExceeded
 }
 
-// recorded is a connection with certain bytes, after which it ends.
-type recorded struct {
+// replayConn is a connection with fixed input. It ignores writes, and signals when it is closed.
+type replayConn struct {
 	net.Conn
 	in     io.Reader
 	closed chan struct{}
 }
 
 // Read implements net.Conn.
-func (r recorded) Read(p []byte) (int, error) { return r.in.Read(p) }
+func (r replayConn) Read(p []byte) (int, error) { return r.in.Read(p) }
 
 // Write implements net.Conn.
-func (r recorded) Write(p []byte) (int, error) { return len(p), nil }
+func (r replayConn) Write(p []byte) (int, error) { return len(p), nil }
 
 // Close implements net.Conn.
-func (r recorded) Close() error {
+func (r replayConn) Close() error {
 	r.closed <- struct{}{}
 	return nil
 }
 
-// FuzzMessages sends messages to a running memberlist, in packets and over connections, in each encoding of memberlist.
-// None may end it, fill its list, or change what it announces.
+// FuzzMessages feeds a running memberlist with packets and streams, in each of its encodings. No
+// input may crash it, overfill its list, or change what it announces.
 func FuzzMessages(f *testing.F) {
 	n := announcement(f, "b")
 	ping := message(f, pingMsg, struct{ SeqNo uint32 }{1})
@@ -68,23 +68,30 @@ func FuzzMessages(f *testing.F) {
 		log:     slog.New(slog.DiscardHandler),
 		name:    "a-1",
 		wake:    make(chan struct{}, 1),
-		ask: Callbacks{
+		callbacks: Callbacks{
 			Describe: func() Meta { return Meta{ID: "a", Name: "a", Incarnation: 1} },
 			Learn:    func(Member) {},
 		},
 	}
 	mc := memberlist.DefaultLANConfig()
-	mc.Name, mc.BindAddr, mc.BindPort, mc.AdvertiseAddr, mc.LogOutput = g.name, "127.0.0.1", 0, "127.0.0.1", io.Discard
-	mc.Delegate, mc.Events, mc.Alive, mc.TCPTimeout = g, g, g, time.Second
+	mc.Name = g.name
+	mc.BindAddr = "127.0.0.1"
+	mc.BindPort = 0
+	mc.AdvertiseAddr = "127.0.0.1"
+	mc.LogOutput = io.Discard
+	mc.Delegate = g
+	mc.Events = g
+	mc.Alive = g
+	mc.TCPTimeout = time.Second
 	transport, err := listen(host.Host{}, mc, func(string) bool { return false }, g.log)
 	if err != nil {
 		f.Fatal(err)
 	}
 	mc.Transport = mute{transport}
-	if g.List, err = memberlist.Create(mc); err != nil {
+	if g.list, err = memberlist.Create(mc); err != nil {
 		f.Fatal(err)
 	}
-	f.Cleanup(func() { _ = g.List.Shutdown() })
+	f.Cleanup(func() { _ = g.list.Shutdown() })
 	f.Fuzz(func(t *testing.T, data []byte) {
 		packed := deflated(t, data, 0)
 		for _, b := range [][]byte{data, packed, withCRC(packed), compound(data[:min(len(data), 1<<15)], ping),
@@ -94,17 +101,17 @@ func FuzzMessages(f *testing.F) {
 				From:      &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)},
 				Timestamp: time.Now(),
 			})
-			c := recorded{in: bytes.NewReader(b), closed: make(chan struct{}, 1)}
+			c := replayConn{in: bytes.NewReader(b), closed: make(chan struct{}, 1)}
 			c.Conn, _ = net.Pipe()
 			if err := transport.transport.(*memberlist.NetTransport).IngestStream(c); err != nil {
 				t.Fatal(err)
 			}
 			<-c.closed
 		}
-		if n := g.List.NumMembers(); n > 1+maxNonServers {
+		if n := g.list.NumMembers(); n > 1+maxNonServers {
 			t.Errorf("%d nodes are listed", n)
 		}
-		if m, err := decodeMeta(g.List.LocalNode().Meta); err != nil || m.Name != "a" {
+		if m, err := decodeMeta(g.list.LocalNode().Meta); err != nil || m.Name != "a" {
 			t.Errorf("it announces %+v, %v", m, err)
 		}
 	})

@@ -8,8 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,127 +18,160 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/host"
-	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
 const (
-	seedTimeout = 2 * time.Second // for each address; short, because a stop waits for it
-	leaveWait   = time.Second     // for the other replicas to hear of a change
-	// MaxSeeds is how many addresses are joined at once.
+	// seedTimeout bounds each exchange with a join address. It is short because shutdown waits for
+	// it.
+	seedTimeout = 2 * time.Second
+	// leaveWait bounds the wait for an update or a leave to be broadcast.
+	leaveWait = time.Second
+	// MaxSeeds bounds the number of addresses that are tried in one round.
 	MaxSeeds = 64
-	// DefaultPort is the port of -join addresses without one.
+	// DefaultPort is used for -join addresses that have no port.
 	DefaultPort = 4163
 )
 
-// Gossip is the connection of this replica to the others by gossip. Its methods may be called from any goroutine.
+// Gossip is this replica's participation in the gossip pool. It is safe for concurrent use.
 type Gossip struct {
 	host    host.Host
 	members *Members
 	log     *slog.Logger
-	List    *memberlist.Memberlist // joins, pings and lists nodes; Join may block for seconds
-	Address string                 // host:port at which others reach the gossip of this replica
-	Port    int                    // the port that it listens on
-	name    string                 // of its node in memberlist
-	at      netip.AddrPort         // Address
-	bound   netip.Addr             // the address that it listens on; invalid for all
+	list    *memberlist.Memberlist
+	// Address is the host:port at which other replicas reach this replica's gossip.
+	Address string
+	// Port is the port that gossip listens on.
+	Port int
+	// name is the name of this replica's memberlist node.
+	name string
+	// at is Address in parsed form.
+	at netip.AddrPort
+	// bound is the IP address that gossip listens on. It is the zero Addr if gossip listens on all.
+	bound netip.Addr
 
 	foreign  foreignNodes
 	guard    *guard
-	keyring  *memberlist.Keyring // see Rekey
+	keyring  *memberlist.Keyring
 	rekeying sync.Mutex
 
-	ask  Callbacks
-	deaf func() bool // see Config.Deaf
-	// Undecrypted counts messages with a wrong key.
+	callbacks Callbacks
+	deaf      func() bool
+	// Undecrypted counts the messages that could not be decrypted.
 	Undecrypted atomic.Uint64
-	wake        chan struct{} // see JoinSoon
+	// wake carries the signal from JoinSoon to KeepJoining.
+	wake chan struct{}
 
-	wrong atomic.Pointer[string] // see WrongPort; never nil
+	// problem holds the result of JoinProblem. It is never nil.
+	problem atomic.Pointer[string]
 
-	// updating is held during UpdateNode of memberlist. That call races with itself, and could send an older Meta last.
+	// updating serializes memberlist's UpdateNode. Concurrent calls could broadcast an older Meta
+	// last.
 	updating await.Mutex
 	// background owns the goroutines of UpdateSoon.
 	background await.Group
 
-	mu         sync.Mutex
-	seeds      []string // from -join
-	given      []string // from `lookupctl join`
-	remembered []string // where members of the cluster were before this start
+	mu sync.Mutex
+	// seeds are the addresses from -join.
+	seeds []string
+	// given are the addresses from `lookupctl join`.
+	given []string
+	// remembered are the addresses of the cluster's members before this start.
+	remembered []string
 
-	contacts []Contact // see Survey
-	surveyed time.Time // when the survey of contacts began
-	outdated time.Time // when a known replica last joined a cluster
+	// contacts is the result of the last survey, which began at the time surveyed.
+	contacts []Contact
+	surveyed time.Time
+	// outdated is when a known replica last joined a cluster, which invalidates earlier surveys.
+	outdated time.Time
 }
 
-// Config says where gossip listens, and where it looks for others.
+// Config holds the addresses that gossip listens on, advertises and joins.
 type Config struct {
-	Host      host.Host
-	Bind      string   // host:port to listen on; port 0 for any
-	Advertise string   // host or host:port at which others reach it; "" to find it out
-	Given     bool     // Advertise was configured, and is used even if it is the name of a loopback address
-	Join      []string // host[:port] of other replicas
+	Host host.Host
+	// Bind is the host:port to listen on. Port 0 picks a free one.
+	Bind string
+	// Advertise is the host or host:port at which other replicas reach this one. If it is empty,
+	// package cluster fills it in.
+	Advertise string
+	// Given is set if the operator configured Advertise. It is then used even if it names a
+	// loopback address.
+	Given bool
+	// Join lists the host[:port] addresses of other replicas.
+	Join []string
 
-	// Deaf makes gossip ignore the other replicas while it returns true. It is for tests, and may be nil.
+	// Deaf, if set, makes gossip ignore other replicas while it returns true. Only tests set it.
 	Deaf func() bool
 }
 
-// Callbacks connect gossip to its replica. All but Diagnose must return at once.
+// Callbacks connect gossip to the rest of the replica. The functions must not block unless stated
+// otherwise.
 type Callbacks struct {
-	Describe func() Meta            // returns what to tell the others
-	Learn    func(Member)           // receives each member before Members lists it; runs under memberlist's lock
-	Known    func(id string) string // returns the last known gossip address of a replica, "" for none
-	Keys     *keys.Store            // encrypts and signs gossip; may be nil
-	Servers  func() map[string]bool // returns the ids of Raft's servers; nil for none; runs under memberlist's lock
-	// Diagnose returns which of the addresses have a wrong port, "" for none. It runs when no
-	// replica answers there, and may block for seconds.
+	// Describe returns the metadata to announce.
+	Describe func() Meta
+	// Learn receives each new or changed member before Members lists it. It runs under memberlist's
+	// lock.
+	Learn func(Member)
+	// Known returns the last known gossip address of a replica, or "".
+	Known func(id string) string
+	// Keys encrypts and signs gossip. It may be nil.
+	Keys *keys.Store
+	// Servers returns the IDs of Raft's servers. It runs under memberlist's lock, and may be nil.
+	Servers func() map[string]bool
+	// Diagnose is called when no replica responds at the join addresses. It explains which of them
+	// name the wrong port, or returns "". It may block for seconds.
 	Diagnose func(ctx context.Context, addresses []string) string
-	// Migrating reports whether nsqlookupds run at the addresses, which explains why no replica
-	// answers there. It may block for seconds, and may be nil.
+	// Migrating reports whether nsqlookupd instances run at the join addresses, which explains why
+	// no replica responds there. It may block for seconds, and may be nil.
 	Migrating func(ctx context.Context) bool
 }
 
-// Start listens for gossip and lists the other replicas in ms. It does not join any; see KeepJoining. It may block on a
-// DNS lookup of the advertised host. The caller must call Close.
-func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, error) {
-	me := p.Describe()
+// Start listens for gossip, and keeps ms up to date with the replicas that it hears of. It does not
+// contact anyone; see KeepJoining. It may block on DNS lookups of the configured addresses. The
+// caller must call Close.
+func Start(cfg Config, callbacks Callbacks, ms *Members, log *slog.Logger) (*Gossip, error) {
+	me := callbacks.Describe()
 	if _, err := me.encode(); err != nil {
 		return nil, err
 	}
 	g := &Gossip{
-		host:    cfg.Host,
-		members: ms,
-		log:     log,
-		ask:     p,
-		name:    nodeName(me),
-		deaf:    cfg.Deaf,
-		wake:    make(chan struct{}, 1),
+		host:      cfg.Host,
+		members:   ms,
+		log:       log,
+		callbacks: callbacks,
+		name:      nodeName(me),
+		deaf:      cfg.Deaf,
+		wake:      make(chan struct{}, 1),
 	}
-	g.wrong.Store(new(string))
+	g.problem.Store(new(string))
 	mc := memberlist.DefaultLANConfig()
 	mc.Name = g.name
-	mc.Delegate, mc.Events, mc.Alive = g, g, g
+	mc.Delegate = g
+	mc.Events = g
+	mc.Alive = g
 	to := logging.HCLog(log, "gossip").StandardWriter(&hclog.StandardLoggerOptions{InferLevels: true})
-	mc.Logger = stdlog.New(&limitedLines{
+	mc.Logger = stdlog.New(&logLimiter{
 		to:          to,
 		lines:       logging.Repeats{Every: logging.RepeatEvery},
 		undecrypted: &g.Undecrypted,
 	}, "", 0)
-	keyring, err := memberlist.NewKeyring(nil, nil) // Rekey may fill it later
+	// Always create a keyring, so that Rekey can turn on encryption later.
+	keyring, err := memberlist.NewKeyring(nil, nil)
 	if err == nil {
 		err = install(keyring, g.ring())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("gossip keys: %w", err)
 	}
-	g.keyring, mc.Keyring = keyring, keyring
+	g.keyring = keyring
+	mc.Keyring = keyring
 	mc.DeadNodeReclaimTime = time.Second
 	mc.TCPTimeout = seedTimeout
 	if err := bind(mc, cfg); err != nil {
 		return nil, err
 	}
-	if p.Servers != nil {
-		ms.setServers(p.Servers)
+	if callbacks.Servers != nil {
+		ms.setServers(callbacks.Servers)
 	}
 	g.bound, _ = netip.ParseAddr(mc.BindAddr)
 	transport, err := listen(cfg.Host, mc, g.shuns, log)
@@ -155,11 +186,11 @@ func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, err
 		return nil, errors.Join(fmt.Errorf("start gossip: %w", err), transport.Shutdown())
 	}
 	g.guard = transport
-	g.List = list
+	g.list = list
 	g.Address = list.LocalNode().Address()
 	g.Port = mc.BindPort
-	if p.Keys != nil {
-		p.Keys.Subscribe(func() {
+	if callbacks.Keys != nil {
+		callbacks.Keys.Subscribe(func() {
 			g.Rekey()
 			g.UpdateSoon() // The metadata is signed with the keys.
 		})
@@ -167,61 +198,11 @@ func Start(cfg Config, p Callbacks, ms *Members, log *slog.Logger) (*Gossip, err
 	return g, nil
 }
 
-// WithPorts returns the addresses with DefaultPort added to those that have no port.
-func WithPorts(join []string) []string {
-	var out []string
-	for _, a := range join {
-		if _, _, err := net.SplitHostPort(a); err != nil {
-			a = net.JoinHostPort(strings.Trim(a, "[]"), strconv.Itoa(DefaultPort))
-		}
-		out = append(out, a)
-	}
-	return out
-}
-
-// bind sets the addresses to listen on and to advertise. It looks up the host to advertise, because memberlist wants an
-// IP address.
-func bind(mc *memberlist.Config, cfg Config) error {
-	host, port, err := SplitHostPort(cfg.Bind)
-	if err != nil {
-		return fmt.Errorf("gossip address: %w", err)
-	}
-	mc.BindAddr, mc.BindPort, mc.AdvertisePort = "", port, port
-	if host != "" { // memberlist listens on all interfaces if this is a name
-		ips := hostaddr.LookUp(context.Background(), cfg.Host, host)
-		if len(ips) == 0 {
-			return fmt.Errorf("gossip address %s has no IP address", host)
-		}
-		mc.BindAddr = ips[0].String()
-	}
-	host = cfg.Advertise
-	if h, p, err := SplitHostPort(cfg.Advertise); err == nil {
-		host, mc.AdvertisePort = h, p
-	}
-	ips := hostaddr.LookUp(context.Background(), cfg.Host, host)
-	if len(ips) == 0 {
-		return fmt.Errorf("gossip advertise address %s has no IP address: give -gossip-advertise-address one that has",
-			host)
-	}
-	mc.AdvertiseAddr = ips[0].String()
-	return nil
-}
-
-// SplitHostPort splits host:port, and returns an error unless the port is a number.
-func SplitHostPort(address string) (host string, port int, err error) {
-	host, p, err := net.SplitHostPort(address)
-	if err != nil {
-		return "", 0, err
-	}
-	port, err = strconv.Atoi(p)
-	return host, port, err
-}
-
-// Update sends the current Meta of this replica to the others. It may block for a second.
+// Update broadcasts this replica's current Meta. It may block for a second.
 func (g *Gossip) Update() {
 	g.updating.Lock()
 	defer g.updating.Unlock()
-	if err := g.List.UpdateNode(leaveWait); err != nil {
+	if err := g.list.UpdateNode(leaveWait); err != nil {
 		g.log.Warn("gossip: a change of this replica is not told yet", "error", err)
 	}
 }
@@ -229,84 +210,21 @@ func (g *Gossip) Update() {
 // UpdateSoon calls Update in the background.
 func (g *Gossip) UpdateSoon() { g.background.Go(g.Update) }
 
-// Close tells the others that this replica leaves, and stops listening. It may block for a second.
+// HealthScore returns memberlist's estimate of how degraded this node is. Zero is healthy.
+func (g *Gossip) HealthScore() int { return g.list.GetHealthScore() }
+
+// Close announces that this replica is leaving the pool, and stops listening. It may block for a
+// second.
 func (g *Gossip) Close() error {
-	if err := g.List.Leave(leaveWait); err != nil {
+	if err := g.list.Leave(leaveWait); err != nil {
 		g.log.Debug("gossip: no replica was told that this one leaves", "error", err)
 	}
 	defer g.background.Wait()
-	return g.List.Shutdown()
+	return g.list.Shutdown()
 }
 
-// NodeMeta implements memberlist.Delegate.
-func (g *Gossip) NodeMeta(int) []byte {
-	me := g.ask.Describe()
-	b, err := me.encode()
-	if err != nil {
-		return nil
-	}
-	if g.ask.Keys == nil || len(b) > maxUnsealed { // the others then know of it only by the cluster port
-		return b
-	}
-	return seal(b, g.ask.Keys.Get(me.Cluster).Sign(signed(g.name, g.at, b)...))
-}
-
-// NotifyMsg implements memberlist.Delegate. It does nothing, because replicas send no messages by gossip.
-func (*Gossip) NotifyMsg([]byte) {}
-
-// GetBroadcasts implements memberlist.Delegate. It returns none.
-func (*Gossip) GetBroadcasts(int, int) [][]byte { return nil }
-
-// LocalState implements memberlist.Delegate. It returns none.
-func (*Gossip) LocalState(bool) []byte { return nil }
-
-// MergeRemoteState implements memberlist.Delegate. It does nothing.
-func (*Gossip) MergeRemoteState([]byte, bool) {}
-
-// NotifyJoin implements memberlist.EventDelegate. It is called under memberlist's lock.
-func (g *Gossip) NotifyJoin(n *memberlist.Node) { g.observe(n) }
-
-// NotifyUpdate implements memberlist.EventDelegate.
-func (g *Gossip) NotifyUpdate(n *memberlist.Node) { g.observe(n) }
-
-// NotifyLeave implements memberlist.EventDelegate.
-func (g *Gossip) NotifyLeave(n *memberlist.Node) {
-	g.members.setGone(n.Name)
-	g.JoinSoon()
-}
-
-// observe hands a node that has appeared or changed on to Callbacks.Learn and to Members.
-func (g *Gossip) observe(n *memberlist.Node) {
-	m, err := decodeMeta(n.Meta)
-	if err != nil {
-		g.log.Warn("gossip: a node that is no replica of raftlookupd", "node", n.Name, "error", err)
-		return
-	}
-	if g.deaf != nil && g.deaf() && m.ID != g.ask.Describe().ID {
-		return
-	}
-	seen := Member{Meta: g.asListed(m), Node: n.Name, Gossip: n.Address(), Alive: true}
-	if before := g.members.node(n.Name); !before.Alive || before.Cluster != m.Cluster {
-		g.noteArrival(m)
-	}
-	g.ask.Learn(seen) // first, because Members wakes goroutines that dial the replica
-	g.members.Put(seen)
-}
-
-// noteArrival makes a blank replica look at its join addresses again, because another replica has
-// appeared or has joined a cluster.
-func (g *Gossip) noteArrival(m Meta) {
-	switch {
-	case g.ask.Describe().Cluster != "":
-	case m.Cluster != "":
-		g.outdateSurvey()
-	default:
-		g.JoinSoon()
-	}
-}
-
-// Answers reports whether the replica with this id answers a ping. It sends two, because a packet
-// may be lost, and blocks until both are answered or have timed out.
+// Answers reports whether the replica with the given ID responds to a ping. It sends two in case
+// one is lost, and blocks until both have completed or timed out.
 func (g *Gossip) Answers(id string) bool {
 	m, _ := g.members.Get(id)
 	address, err := netip.ParseAddrPort(m.Gossip)
@@ -317,7 +235,7 @@ func (g *Gossip) Answers(id string) bool {
 	answers := make(chan bool, times)
 	for range times {
 		go func() {
-			_, err := g.List.Ping(m.Node, net.UDPAddrFromAddrPort(address))
+			_, err := g.list.Ping(m.Node, net.UDPAddrFromAddrPort(address))
 			answers <- err == nil
 		}()
 	}

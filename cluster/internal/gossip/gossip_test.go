@@ -9,31 +9,37 @@ import (
 	"testing"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 )
 
-// After concurrent calls of Update, the other replicas have the latest Meta.
+// After concurrent calls of Update, the node announces the latest Meta.
 func TestUpdateSendsTheLatestMeta(t *testing.T) {
-	var changes atomic.Uint64
-	describe := func() Meta {
-		m := Meta{ID: "a", Name: "a", Format: changes.Add(1)}
-		runtime.Gosched()
-		return m
-	}
-	g := startNode(t, "a", func(c *Callbacks) { c.Describe = describe })
-	for range 100 {
-		var all sync.WaitGroup
-		for range 8 {
-			all.Go(g.Update)
+	simulate(t, func(t *testing.T, h host.Host) {
+		var changes atomic.Uint64
+		describe := func() Meta {
+			m := Meta{ID: "a", Name: "a", Format: changes.Add(1)}
+			runtime.Gosched()
+			return m
 		}
-		all.Wait()
-		if told, err := decodeMeta(g.List.LocalNode().Meta); err != nil || told.Format != changes.Load() {
-			t.Fatalf("the last of %d changes that is told is %d (%v)", changes.Load(), told.Format, err)
+		g := startNode(t, h, "a", func(c *Callbacks) { c.Describe = describe })
+		for range 100 {
+			var all sync.WaitGroup
+			for range 8 {
+				all.Go(g.Update)
+			}
+			all.Wait()
+			if announced, err := decodeMeta(g.list.LocalNode().Meta); err != nil || announced.Format != changes.Load() {
+				t.Fatalf("after %d changes, the node announces change %d (%v)", changes.Load(), announced.Format, err)
+			}
 		}
-	}
+	})
 }
 
-// Gossip does not start with a description that is too long to send. The others would not know the replica.
-func TestTooLongDescription(t *testing.T) {
+// Start fails if the Meta is too long to announce, because other replicas could never learn of this
+// one.
+func TestStartRejectsAnOversizedMeta(t *testing.T) {
 	describe := func() Meta { return Meta{ID: "a", Name: strings.Repeat("n", maxMeta)} }
 	g, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"},
 		Callbacks{Describe: describe, Learn: func(Member) {}}, NewMembers(), slog.New(slog.DiscardHandler))
@@ -46,6 +52,7 @@ func TestTooLongDescription(t *testing.T) {
 }
 
 func TestBind(t *testing.T) {
+	h := simnet.New(1).Add("machine", "10.0.0.1").Host()
 	for address, want := range map[string]string{
 		":1":          "",
 		"0.0.0.0:1":   "0.0.0.0",
@@ -54,13 +61,13 @@ func TestBind(t *testing.T) {
 		"[::1]:1":     "::1",
 	} {
 		mc := memberlist.DefaultLANConfig()
-		if err := bind(mc, Config{Bind: address, Advertise: "127.0.0.1"}); err != nil ||
+		if err := bind(mc, Config{Host: h, Bind: address, Advertise: "127.0.0.1"}); err != nil ||
 			mc.BindAddr != want || mc.BindPort != 1 {
 			t.Errorf("%s listens on %q port %d (%v), want %q port 1", address, mc.BindAddr, mc.BindPort, err, want)
 		}
 	}
 	if err := bind(memberlist.DefaultLANConfig(),
-		Config{Bind: "no.such.host.invalid:1", Advertise: "127.0.0.1"}); err == nil {
-		t.Error("a name without an address is taken")
+		Config{Host: h, Bind: "no.such.host.invalid:1", Advertise: "127.0.0.1"}); err == nil {
+		t.Error("accepted a name that does not resolve")
 	}
 }

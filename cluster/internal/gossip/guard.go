@@ -17,36 +17,40 @@ import (
 )
 
 const (
-	// maxStreams and maxStreamsFrom bound the incoming TCP connections at the same time, in all and
-	// from one IP address. A connection takes milliseconds, unless the client is slow. memberlist
-	// ends it 4 s after its beginning at the latest.
+	// maxStreams and maxStreamsFrom bound the concurrent inbound TCP connections, in total and per
+	// IP address. A connection normally lasts milliseconds, and memberlist closes it after at most
+	// 4 s.
 	maxStreams     = 64
 	maxStreamsFrom = 16
 )
 
-// guard is the transport of memberlist. It hands on only what a replica may have sent. Without it, 30 bytes could make
-// memberlist reserve 100 MB.
+// guard wraps memberlist's transport, and passes on only what a replica could have sent. Without
+// it, a 30-byte message could make memberlist allocate 100 MB.
 type guard struct {
 	transport
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 
-	gate    *gate.Gate
-	log     *slog.Logger
-	refused logging.Repeats        // lines about what came from an address
-	shuns   func(node string) bool // see Gossip.shuns
+	gate *gate.Gate
+	log  *slog.Logger
+	// rejections rate-limits the log messages about each source address.
+	rejections logging.Repeats
+	shuns      func(node string) bool
 
-	ending   chan struct{} // closed when nothing is handed on any more
-	ended    chan struct{} // closed when nothing comes in any more
+	// stopping is closed when the guard stops passing on traffic.
+	stopping chan struct{}
+	// stopped is closed when the underlying transport has shut down.
+	stopped  chan struct{}
 	shutdown sync.Once
 	running  sync.WaitGroup
 }
 
-// listen starts to listen at the address of mc, and makes the guard its transport. With port 0 it sets the port that it
-// has found. The caller must call Shutdown, or that of memberlist.
+// listen opens a guard on mc's bind address and installs it as mc.Transport. If the port is 0, it
+// stores the chosen port in mc. The caller must shut down either the guard or memberlist.
 func listen(h host.Host, mc *memberlist.Config, shuns func(node string) bool, log *slog.Logger) (*guard, error) {
 	inner, err := newTransport(h, mc)
-	for range 9 { // the port that was free for TCP may be taken for UDP
+	// A port that was chosen because it is free for TCP may be taken for UDP, so try again.
+	for range 9 {
 		if err == nil || mc.BindPort != 0 {
 			break
 		}
@@ -71,20 +75,20 @@ func listen(h host.Host, mc *memberlist.Config, shuns func(node string) bool, lo
 			MaxPerAddress: maxStreamsFrom,
 			Logger:        log,
 		}),
-		refused: logging.Repeats{Every: logging.RepeatEvery},
-		ending:  make(chan struct{}),
-		ended:   make(chan struct{}),
+		rejections: logging.Repeats{Every: logging.RepeatEvery},
+		stopping:   make(chan struct{}),
+		stopped:    make(chan struct{}),
 	}
 	g.running.Go(g.run)
 	mc.Transport = g
 	return g, nil
 }
 
-// run hands on packets and connections until Shutdown.
+// run passes on packets and connections until Shutdown.
 func (g *guard) run() {
 	for {
 		select {
-		case <-g.ended:
+		case <-g.stopped:
 			return
 		case p := <-g.transport.PacketCh():
 			g.pass(p)
@@ -96,45 +100,46 @@ func (g *guard) run() {
 			s := &stream{Conn: admitted, guard: g}
 			select {
 			case g.streams <- s:
-			case <-g.ending:
+			case <-g.stopping:
 				_ = s.Close()
 			}
 		}
 	}
 }
 
-// pass hands on the messages in a packet, each in a packet of its own.
+// pass splits a packet into its messages, and passes on each valid one as a packet of its own.
 func (g *guard) pass(p *memberlist.Packet) {
 	if len(p.Buf) > maxPacket {
-		g.refuse("packet", p.From, "it is longer than any that a replica sends")
+		g.reject("packet", p.From, "it is longer than any that a replica sends")
 		return
 	}
 	message, label, err := memberlist.RemoveLabelHeaderFromPacket(p.Buf)
 	if err != nil {
-		g.refuse("packet", p.From, err.Error())
+		g.reject("packet", p.From, err.Error())
 		return
 	}
 	parts, err := splitPacket(message, time.Now())
 	if err != nil {
-		g.refuse("packet", p.From, err.Error())
+		g.reject("packet", p.From, err.Error())
 	}
 	for _, part := range parts {
-		// A copy, because the buffer of each packet has 64 KiB, and memberlist may keep 2,048 packets.
+		// Copy the message, because the packet's buffer has 64 KiB and memberlist may queue 2,048
+		// packets.
 		b, err := memberlist.AddLabelHeaderToPacket(append([]byte(nil), part...), label)
 		if err != nil {
 			return
 		}
 		select {
 		case g.packets <- &memberlist.Packet{Buf: b, From: p.From, Timestamp: p.Timestamp}:
-		case <-g.ending:
+		case <-g.stopping:
 			return
 		}
 	}
 }
 
-// refuse logs that something was not handed on to memberlist, once a minute for each address.
-func (g *guard) refuse(what string, from net.Addr, reason string) {
-	if skipped, ok := g.refused.Pass(time.Now(), gate.AddressOf(from).String()); ok {
+// reject logs that a packet or connection was dropped, at most once per minute for each source.
+func (g *guard) reject(what string, from net.Addr, reason string) {
+	if skipped, ok := g.rejections.Pass(time.Now(), gate.AddressOf(from).String()); ok {
 		g.log.Warn("gossip: ignored a "+what, "from", from.String(), "reason", reason, "left_out", skipped)
 	}
 }
@@ -153,7 +158,8 @@ func (g *guard) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error
 	return g.transport.WriteToAddress(b, a)
 }
 
-// DialAddressTimeout implements memberlist.NodeAwareTransport. What the other end answers is checked too.
+// DialAddressTimeout implements memberlist.NodeAwareTransport. Responses are checked like inbound
+// streams.
 func (g *guard) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	if g.shuns(a.Name) {
 		return nil, errors.New("the node belongs to another cluster")
@@ -168,35 +174,40 @@ func (g *guard) DialAddressTimeout(a memberlist.Address, timeout time.Duration) 
 // Shutdown implements memberlist.Transport.
 func (g *guard) Shutdown() (err error) {
 	g.shutdown.Do(func() {
-		close(g.ending)
-		err = g.transport.Shutdown() // waits until run has taken what has come in
-		close(g.ended)
+		close(g.stopping)
+		// This blocks until run has drained the transport's channels.
+		err = g.transport.Shutdown()
+		close(g.stopped)
 	})
 	g.running.Wait()
 	return err
 }
 
-// stream is a TCP connection from which memberlist reads only what readStream returns.
+// stream is a TCP connection whose input is filtered by readStream.
 type stream struct {
 	net.Conn
 	guard *guard
-	in    io.Reader // nil until something was received
+	// in is the filtered input. It is nil until the first byte has arrived.
+	in io.Reader
 }
 
-// Read implements net.Conn. memberlist has set a deadline before.
+// Read implements net.Conn. memberlist has already set a deadline.
 func (s *stream) Read(p []byte) (int, error) {
 	if s.in == nil {
 		var first [1]byte
 		if n, err := s.Conn.Read(first[:]); n == 0 {
-			return 0, err // as of a port scan
+			// The peer sent nothing, as in a port scan.
+			return 0, err
 		}
 		in, err := readStream(io.MultiReader(strings.NewReader(string(first[:])), s.Conn), time.Now())
-		if errors.Is(err, errForeign) { // such as a replica that looks for this port, see Callbacks.Diagnose
+		// This may just be a replica that is diagnosing its join addresses; see Callbacks.Diagnose.
+		if errors.Is(err, errForeign) {
 			s.guard.log.Debug("gossip: ignored a connection", "from", s.RemoteAddr().String(), "reason", err)
 			in = strings.NewReader("")
 		} else if err != nil {
-			s.guard.refuse("connection", s.RemoteAddr(), err.Error())
-			in = strings.NewReader("") // memberlist then closes the connection, and logs nothing
+			s.guard.reject("connection", s.RemoteAddr(), err.Error())
+			// On EOF, memberlist closes the connection without logging.
+			in = strings.NewReader("")
 		}
 		s.in = in
 	}

@@ -9,8 +9,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 )
 
-// Rekey uses the present keys of Callbacks.Keys. With the first key gossip is encrypted, and plain
-// gossip is ignored from then on. It cannot become plain again before a restart.
+// Rekey installs the current gossip keys from Callbacks.Keys. Once there is a key, gossip is
+// encrypted and unencrypted gossip is ignored, until the replica restarts. Gossip calls Rekey
+// itself after each keys.Store.Update. Call it after the key file has changed.
 func (g *Gossip) Rekey() {
 	g.rekeying.Lock()
 	defer g.rekeying.Unlock()
@@ -19,15 +20,15 @@ func (g *Gossip) Rekey() {
 	}
 }
 
-// ring returns the present keys.
+// ring returns the current gossip keys.
 func (g *Gossip) ring() keys.Ring {
-	if g.ask.Keys == nil {
+	if g.callbacks.Keys == nil {
 		return keys.Ring{}
 	}
-	return g.ask.Keys.Gossip()
+	return g.callbacks.Keys.Gossip()
 }
 
-// install gives memberlist the keys of a ring. Without keys it changes nothing.
+// install makes memberlist's keyring match r. An empty ring changes nothing.
 func install(to *memberlist.Keyring, r keys.Ring) error {
 	if len(r.Keys) == 0 {
 		return nil
@@ -51,7 +52,8 @@ func install(to *memberlist.Keyring, r keys.Ring) error {
 	if first < 0 {
 		return nil
 	}
-	// RemoveKey writes into the slice that a decryption may be reading, unless it removes the last key.
+	// RemoveKey modifies a slice that a concurrent decryption may be reading, unless it removes the
+	// last key. So remove keys from the end, and then add the wanted ones back.
 	for _, key := range slices.Backward(have[first:]) {
 		if err := to.RemoveKey(key); err != nil {
 			return err

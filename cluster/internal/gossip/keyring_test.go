@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 func TestInstallKeys(t *testing.T) {
@@ -28,7 +29,7 @@ func TestInstallKeys(t *testing.T) {
 			}
 		}
 		have := ring.GetKeys()
-		if len(have) != len(want) || len(want) > 0 && !bytes.Equal(have[0], want[0]) {
+		if len(have) != len(want) || (len(want) > 0 && !bytes.Equal(have[0], want[0])) {
 			t.Errorf("step %d: %d keys, want %d", i, len(have), len(want))
 		}
 		for _, key := range have {
@@ -39,33 +40,35 @@ func TestInstallKeys(t *testing.T) {
 	}
 }
 
-// Replicas with the same key see each other, and others do not. A running replica can get its first key.
+// Only replicas with the same key see each other, and a running replica can receive its first key.
 func TestEncryptedGossip(t *testing.T) {
-	key := keys.Ring{}.With(keys.New())
-	start := func(id string, ring *keys.Store) *Gossip {
-		g, err := Start(Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, Callbacks{
-			Describe: func() Meta { return Meta{ID: id, Name: id} },
-			Learn:    func(Member) {},
-			Keys:     ring,
-		}, NewMembers(), slog.New(slog.DiscardHandler))
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T, h host.Host) {
+		key := keys.Ring{}.With(keys.New())
+		start := func(id string, ring *keys.Store) *Gossip {
+			g, err := Start(Config{Host: h, Bind: "127.0.0.1:0", Advertise: "127.0.0.1"}, Callbacks{
+				Describe: func() Meta { return Meta{ID: id, Name: id} },
+				Learn:    func(Member) {},
+				Keys:     ring,
+			}, NewMembers(), slog.New(slog.DiscardHandler))
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = g.Close() })
+			return g
 		}
-		t.Cleanup(func() { _ = g.Close() })
-		return g
-	}
-	var with, late keys.Store
-	with.SetFile(key)
-	a, b := start("a", &with), start("b", &late)
-	if _, err := b.List.Join([]string{a.Address}); err == nil {
-		t.Error("a replica without the key joined")
-	}
-	if a.Undecrypted.Load() == 0 {
-		t.Error("its message was not counted")
-	}
-	late.SetFile(key)
-	b.Rekey()
-	if _, err := b.List.Join([]string{a.Address}); err != nil || b.List.NumMembers() != 2 {
-		t.Errorf("with the key: %v", err)
-	}
+		var with, late keys.Store
+		with.SetFile(key)
+		a, b := start("a", &with), start("b", &late)
+		if _, err := b.list.Join([]string{a.Address}); err == nil {
+			t.Error("a replica without the key joined")
+		}
+		if a.Undecrypted.Load() == 0 {
+			t.Error("its message was not counted")
+		}
+		late.SetFile(key)
+		b.Rekey()
+		if _, err := b.list.Join([]string{a.Address}); err != nil || b.list.NumMembers() != 2 {
+			t.Errorf("with the key: %v", err)
+		}
+	})
 }

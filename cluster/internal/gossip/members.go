@@ -10,32 +10,39 @@ import (
 	"time"
 )
 
-// Members lists the replicas that gossip knows, this one included. Dead servers stay in the list for 24
-// hours, and other dead replicas for a minute. It has room for every server of the cluster and for some
-// others, see checkRoom. It is safe for concurrent use.
+// Members lists the replicas that gossip knows, including this one. Dead servers stay listed for 24
+// hours, and other dead replicas for a minute. There is always room for the cluster's servers, but
+// only limited room for others; see checkRoom. Members is safe for concurrent use.
 type Members struct {
-	Changed chan struct{} // receives a value after a change; it is for one reader
+	// Changed receives a value after each change. It supports only one receiver.
+	Changed chan struct{}
 
-	mu        sync.Mutex
-	nodes     map[string]Member      // by Member.Node
-	sightings []Member               // see setSightings
-	servers   func() map[string]bool // see Callbacks.Servers; never nil
+	mu sync.Mutex
+	// nodes is keyed by Member.Node.
+	nodes     map[string]Member
+	sightings []Member
+	// servers is Callbacks.Servers, but never nil.
+	servers func() map[string]bool
 }
 
 // Member is one replica as gossip describes it.
 type Member struct {
 	Meta
-	Node   string    // name of the node in memberlist: id-incarnation
-	Gossip string    // host:port of its gossip
-	Alive  bool      // it answers gossip
-	Gone   time.Time // when it stopped to answer; valid unless Alive
+	// Node is the name of the replica's memberlist node, which consists of its ID and incarnation.
+	Node string
+	// Gossip is the host:port of the replica's gossip.
+	Gossip string
+	// Alive is set unless memberlist has declared the node dead or it has left.
+	Alive bool
+	// Gone is when Alive became false.
+	Gone time.Time
 }
 
-// IsOf reports whether the member is part of a cluster, or of none. One with a known id may have
-// moved to another cluster, because raftlookupd recover makes a new one.
+// IsOf reports whether the replica belongs to the given cluster or to none. Even a known ID may
+// belong to another cluster, because `raftlookupd recover` creates a new one.
 func (m Meta) IsOf(cluster string) bool { return m.Cluster == "" || m.Cluster == cluster }
 
-// deadKept is how long dead replicas stay in the list.
+// deadKept is how long dead servers stay listed.
 const deadKept = 24 * time.Hour
 
 // NewMembers returns an empty list.
@@ -53,15 +60,15 @@ func (ms *Members) setServers(servers func() map[string]bool) {
 	ms.servers = servers
 }
 
-// Put adds or replaces a member. It removes members that have been dead for too long, or for
-// recently if the replica has a newer incarnation.
+// Put adds or replaces a member. It also removes members that have been dead for deadKept, and the
+// replica's own older incarnations that have been dead for recentWindow.
 func (ms *Members) Put(m Member) {
 	ms.mu.Lock()
 	ms.nodes[m.Node] = m
 	for name, other := range ms.nodes {
 		kept := deadKept
 		if other.ID == m.ID && other.Incarnation < m.Incarnation {
-			kept = recently
+			kept = recentWindow
 		}
 		if !other.Alive && time.Since(other.Gone) > kept {
 			delete(ms.nodes, name)
@@ -71,22 +78,23 @@ func (ms *Members) Put(m Member) {
 	ms.notify()
 }
 
-// setSightings replaces the replicas of other clusters that this one has found at its own addresses.
-// They take no part in gossip, and are listed so that the status can report the misconfiguration.
+// setSightings replaces the list of replicas of other clusters that were found at this replica's
+// join addresses. They take no part in gossip, and are listed only so that the status can report
+// the misconfiguration.
 func (ms *Members) setSightings(sightings []Member) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	ms.sightings = sightings[:min(len(sightings), maxNonServers)]
 }
 
-// node returns the member that has a node name, or the zero Member.
+// node returns the member with the given node name, or the zero Member.
 func (ms *Members) node(name string) Member {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	return ms.nodes[name]
 }
 
-// isServer reports whether an id is that of one of Raft's servers.
+// isServer reports whether an ID belongs to one of Raft's servers.
 func (ms *Members) isServer(id string) bool {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -105,7 +113,8 @@ func (ms *Members) lists(node string, address netip.AddrPort, m Meta) bool {
 func (ms *Members) setGone(node string) {
 	ms.mu.Lock()
 	if m, known := ms.nodes[node]; known && m.Alive {
-		m.Alive, m.Gone = false, time.Now()
+		m.Alive = false
+		m.Gone = time.Now()
 		ms.nodes[node] = m
 		ms.forgetNonServers()
 	}
@@ -113,7 +122,7 @@ func (ms *Members) setGone(node string) {
 	ms.notify()
 }
 
-// notify sends to Changed. It does not block.
+// notify signals Changed without blocking.
 func (ms *Members) notify() {
 	select {
 	case ms.Changed <- struct{}{}:
@@ -121,15 +130,15 @@ func (ms *Members) notify() {
 	}
 }
 
-// All returns one member for each id, sorted by name and id. Of several incarnations it returns the
-// newest that is alive, or the newest if all are dead.
+// All returns one member per ID, sorted by name and ID. Among several incarnations it picks the
+// newest live one, or the newest if all are dead.
 func (ms *Members) All() []Member {
 	ms.mu.Lock()
 	byID := make(map[string]Member)
 	ms.forgetDeparted()
 	for _, m := range append(slices.Collect(maps.Values(ms.nodes)), ms.sightings...) {
 		old, known := byID[m.ID]
-		if !known || m.Alive && !old.Alive || m.Alive == old.Alive && m.Incarnation > old.Incarnation {
+		if !known || (m.Alive && !old.Alive) || (m.Alive == old.Alive && m.Incarnation > old.Incarnation) {
 			byID[m.ID] = m
 		}
 	}
@@ -144,15 +153,15 @@ func (ms *Members) All() []Member {
 	return all
 }
 
-// forgetDeparted removes the nodes that are no servers and have been dead for a while. The caller holds
-// the lock.
+// forgetDeparted removes the non-servers that have been dead for recentWindow. The caller must hold
+// ms.mu.
 func (ms *Members) forgetDeparted() {
 	maps.DeleteFunc(ms.nodes, func(_ string, m Member) bool {
-		return !m.Alive && time.Since(m.Gone) > recently && !ms.servers()[m.ID]
+		return !m.Alive && time.Since(m.Gone) > recentWindow && !ms.servers()[m.ID]
 	})
 }
 
-// Get returns the member that All has for an id, and false without one.
+// Get returns the member that All would return for an ID, and reports whether there is one.
 func (ms *Members) Get(id string) (Member, bool) {
 	for _, m := range ms.All() {
 		if m.ID == id {

@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// lived returns an incarnation of a replica, as gossip reports it.
-func lived(id string, incarnation uint64) Member {
+// liveMember returns an incarnation of a replica as gossip would report it.
+func liveMember(id string, incarnation uint64) Member {
 	return Member{
 		Meta:  Meta{ID: id, Name: "n-" + id, Incarnation: incarnation},
 		Node:  fmt.Sprint(id, "-", incarnation),
@@ -19,14 +19,14 @@ func lived(id string, incarnation uint64) Member {
 	}
 }
 
-// Get returns the newest incarnation that is alive, or the newest if all are dead. Gossip may report the end of one and
-// the beginning of the next in any order.
+// Get returns the newest live incarnation, or the newest if all are dead. Gossip may report the
+// death of one and the arrival of the next in either order.
 func TestNewestIncarnationCounts(t *testing.T) {
-	a1, a2, b1 := lived("a", 1), lived("a", 2), lived("b", 1)
+	a1, a2, b1 := liveMember("a", 1), liveMember("a", 2), liveMember("b", 1)
 	for name, c := range map[string]struct {
 		put   []Member
 		gone  []Member
-		want  uint64 // the incarnation of a
+		want  uint64
 		alive bool
 	}{
 		"the newer comes last":           {[]Member{a1, a2}, nil, 2, true},
@@ -53,11 +53,11 @@ func TestNewestIncarnationCounts(t *testing.T) {
 		}
 	}
 	if _, known := NewMembers().Get("a"); known {
-		t.Error("it knows who never came")
+		t.Error("an empty list has a member")
 	}
 }
 
-// The newest incarnation of a dead replica stays in the list for a day.
+// The newest incarnation of a dead replica stays listed for a day.
 func TestDeadMembersAreRemoved(t *testing.T) {
 	ms := NewMembers()
 	nodes := func() (names []string) {
@@ -72,32 +72,32 @@ func TestDeadMembersAreRemoved(t *testing.T) {
 		m.Gone = m.Gone.Add(-by)
 		ms.nodes[node] = m
 	}
-	for _, m := range []Member{lived("a", 1), lived("a", 2), lived("b", 1)} {
+	for _, m := range []Member{liveMember("a", 1), liveMember("a", 2), liveMember("b", 1)} {
 		ms.Put(m)
 		ms.setGone(m.Node)
 		if m.Node == "a-1" {
-			age(m.Node, recently)
+			age(m.Node, recentWindow)
 		}
 	}
 	if m, _ := ms.Get("b"); time.Since(m.Gone) > eventually.Soon {
 		t.Errorf("b is gone since %s", m.Gone)
 	}
-	if ms.Put(lived("c", 1)); !slices.Equal(nodes(), []string{"a-2", "b-1", "c-1"}) {
-		t.Errorf("remembered are %v", nodes())
+	if ms.Put(liveMember("c", 1)); !slices.Equal(nodes(), []string{"a-2", "b-1", "c-1"}) {
+		t.Errorf("got nodes %v", nodes())
 	}
 	age("b-1", deadKept)
-	age("a-2", recently)
-	if ms.Put(lived("a", 3)); !slices.Equal(nodes(), []string{"a-3", "c-1"}) {
-		t.Errorf("remembered after a day are %v", nodes())
+	age("a-2", recentWindow)
+	if ms.Put(liveMember("a", 3)); !slices.Equal(nodes(), []string{"a-3", "c-1"}) {
+		t.Errorf("after a day, got nodes %v", nodes())
 	}
 }
 
-// Of dead replicas that were not part of the cluster, only the newest stay in the list. Those of the cluster all stay.
+// Only the most recently deceased non-servers stay listed, whereas all servers do.
 func TestDeadNonServersAreBounded(t *testing.T) {
 	ms := NewMembers()
 	ms.setServers(func() map[string]bool { return map[string]bool{"server": true} })
 	for i, id := range append([]string{"server"}, make([]string, 3*maxRecent)...) {
-		m := lived(cmp.Or(id, fmt.Sprint(i)), 1)
+		m := liveMember(cmp.Or(id, fmt.Sprint(i)), 1)
 		ms.Put(m)
 		ms.setGone(m.Node)
 	}

@@ -17,7 +17,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// The first byte of a message, which memberlist does not export (its net.go).
+// memberlist's message types, which it does not export (net.go). The type is a message's first
+// byte.
 const (
 	pingMsg     = 0
 	suspectMsg  = 3
@@ -35,24 +36,27 @@ const (
 )
 
 const (
-	// maxPacket bounds a packet. memberlist fills up to 1,402 bytes, the label and the encryption
-	// included, and then adds a checksum of 5.
+	// maxPacket bounds the size of a packet. memberlist fills up to 1,402 bytes, including the
+	// label and encryption overhead, and then adds a 5-byte checksum.
 	maxPacket = 1500
-	// maxNodes and maxStream bound a list of nodes that a replica sends over TCP. A node takes up
-	// to 700 bytes. A replica knows the servers of its cluster, maxNonServers others, and those
-	// that died within a minute.
+	// maxNodes and maxStream bound a member list sent over TCP, in nodes and in bytes. A node takes
+	// up to 700 bytes. A replica lists its cluster's servers, maxNonServers other nodes, and those
+	// that died in the last minute.
 	maxNodes  = 512
 	maxStream = 512 << 10
 )
 
-// Messages of memberlist, as far as a replica looks at them. The names of the fields are part of the format.
+// The parts of memberlist's messages that the guard inspects. The field names are part of the wire
+// format.
 type (
 	compressed struct {
-		Algo uint8 // 0 is LZW, the only one
+		// Algo is 0 for LZW, which is the only algorithm.
+		Algo uint8
 		Buf  []byte
 	}
-	claim struct{ Incarnation uint32 } // of a node that is alive, suspect or dead
-	// stateHeader is followed by so many nodeStates.
+	// claim is the part that alive, suspect and dead messages have in common.
+	claim struct{ Incarnation uint32 }
+	// stateHeader starts a push/pull message. It is followed by Nodes values of nodeState.
 	stateHeader struct {
 		Nodes        int
 		UserStateLen int
@@ -69,21 +73,22 @@ type (
 	}
 )
 
-// newestIncarnation returns the greatest incarnation of memberlist that is believed at that time: the seconds since
-// 1970. A replica counts from 1 at each start, and refutes what is wrong about it by a greater incarnation. No replica
-// could refute the greatest uint32. This limit grows, so that a second later there is a greater one.
+// newestIncarnation returns the highest memberlist incarnation that is accepted at the given time,
+// which is the Unix time in seconds. A node refutes a false claim about itself with a higher
+// incarnation, so a claim with the largest uint32 could never be refuted. Because this limit keeps
+// growing, any accepted claim can be refuted a second later.
 func newestIncarnation(now time.Time) uint32 {
-	const least = 1 << 20 // for a clock that is not set yet
-	// wall clock: it only has to grow over the years
-	return uint32(min(max(now.Unix(), least), math.MaxUint32-1))
+	// least applies while the clock has not been set.
+	const least = 1 << 20
+	return uint32(min(max(now.Unix(), least), math.MaxUint32-1)) //nolint:forbidigo // It only has to grow.
 }
 
-// errForeign means that a connection is from another program than a replica.
+// errForeign means that a connection comes from a program other than a replica.
 var errForeign = errors.New("no replica sends this")
 
-// splitPacket returns the messages in a packet that memberlist may see, each without checksum,
-// compression and label. It returns an error if no replica sends such a packet. An encrypted packet
-// begins with 0 or 1, and is returned as it is.
+// splitPacket unpacks a packet's checksum, compression and compound framing, and returns the
+// messages that memberlist may see. It also returns an error if the packet contains anything that a
+// replica would not send. An encrypted packet, which starts with 0 or 1, is returned unchanged.
 func splitPacket(b []byte, now time.Time) ([][]byte, error) {
 	if len(b) > 5 && b[0] == crcMsg {
 		if crc32.ChecksumIEEE(b[5:]) != binary.BigEndian.Uint32(b[1:]) {
@@ -105,15 +110,15 @@ func splitPacket(b []byte, now time.Time) ([][]byte, error) {
 		parts = splitCompound(b[1:])
 	}
 	all := len(parts)
-	parts = slices.DeleteFunc(parts, func(part []byte) bool { return !believable(part, now) })
+	parts = slices.DeleteFunc(parts, func(part []byte) bool { return !plausible(part, now) })
 	if len(parts) < all || all == 0 {
 		return parts, errors.New("it has a message that no replica sends")
 	}
 	return parts, nil
 }
 
-// splitCompound returns the messages of a compound message: their number, their lengths in two bytes each, and they
-// themselves. It leaves out those that are cut off.
+// splitCompound splits a compound message, which consists of a count, a two-byte length for each
+// part, and the parts. It omits truncated parts.
 func splitCompound(b []byte) (parts [][]byte) {
 	n := int(b[0])
 	lengths, rest := b[1:], b[min(len(b), 1+2*n):]
@@ -127,9 +132,9 @@ func splitCompound(b []byte) (parts [][]byte) {
 	return parts
 }
 
-// believable reports whether a replica may have sent a message in a packet. Replicas send no messages of users, and do
-// not nest compressed and compound ones.
-func believable(message []byte, now time.Time) bool {
+// plausible reports whether a replica could have sent a message in a packet. Replicas send no user
+// messages, and never nest compressed or compound ones.
+func plausible(message []byte, now time.Time) bool {
 	if len(message) == 0 {
 		return false
 	}
@@ -144,7 +149,8 @@ func believable(message []byte, now time.Time) bool {
 	return true
 }
 
-// inflate decodes a compressed message, and returns a reader of its content. That fails after limit bytes.
+// inflate decodes a compressed message, and returns a reader for its content that fails after limit
+// bytes.
 func inflate(dec *codec.Decoder, limit int64) (*bufio.Reader, error) {
 	var c compressed
 	if err := dec.Decode(&c); err != nil {
@@ -157,9 +163,9 @@ func inflate(dec *codec.Decoder, limit int64) (*bufio.Reader, error) {
 	return bufio.NewReader(&bounded{lzw.NewReader(bytes.NewReader(c.Buf), lzw.LSB, litWidth), limit}), nil
 }
 
-// readStream reads the beginning of what comes in over a TCP connection, and returns what
-// memberlist may read of it. A list of nodes is read as a whole. An encrypted message is returned
-// as it is, because only a holder of the key can make one that memberlist opens.
+// readStream checks the start of a TCP stream, and returns a reader for what memberlist may see of
+// it. A member list is read in full and filtered. An encrypted message is passed through, because
+// only a holder of the key can produce one that memberlist will open.
 func readStream(conn io.Reader, now time.Time) (io.Reader, error) {
 	in := bufio.NewReader(&bounded{conn, maxStream})
 	var out bytes.Buffer
@@ -192,8 +198,9 @@ func readStream(conn io.Reader, now time.Time) (io.Reader, error) {
 	return nil, fmt.Errorf("%w: its first byte is %d", errForeign, kind)
 }
 
-// copyState copies a list of nodes without those that no replica announces. memberlist would reserve memory for as many
-// nodes as the header says, and would refuse the whole list because of one with wrong versions.
+// copyState copies a member list, omitting implausible nodes. memberlist itself would allocate
+// memory for as many nodes as the header claims, and would reject the whole list if one node had
+// the wrong protocol versions.
 func copyState(out io.Writer, in io.Reader, now time.Time) error {
 	var handle codec.MsgpackHandle
 	dec, enc := codec.NewDecoder(in, &handle), codec.NewEncoder(out, &handle)
@@ -223,8 +230,9 @@ func copyState(out io.Writer, in io.Reader, now time.Time) error {
 	return err
 }
 
-// checkVersions returns an error unless a node speaks the protocol of all replicas, version 2. The
-// versions are those of memberlist (least, greatest, spoken) and of its delegate.
+// checkVersions returns an error unless a node speaks memberlist protocol 2, as all replicas do. v
+// holds the minimum, maximum and current version of memberlist's protocol, followed by the same for
+// the delegate.
 func checkVersions(v [6]uint8) error {
 	const spoken = memberlist.ProtocolVersion2Compatible
 	if v[0] < 1 || v[0] > spoken || v[1] < spoken || v[2] != spoken || v[3] != 0 || v[5] != 0 {
@@ -233,7 +241,7 @@ func checkVersions(v [6]uint8) error {
 	return nil
 }
 
-// bounded reads up to left bytes, and then fails.
+// bounded is a reader that fails after left bytes.
 type bounded struct {
 	io.Reader
 	left int64

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// aliveNode is the message of memberlist that a node is alive.
+// aliveNode is memberlist's alive message.
 type aliveNode struct {
 	Incarnation uint32
 	Node        string
@@ -22,7 +22,7 @@ type aliveNode struct {
 	Vsn         []uint8
 }
 
-// accusation is the message that a node is suspect or dead.
+// accusation is memberlist's suspect or dead message.
 type accusation struct {
 	Incarnation uint32
 	Node, From  string
@@ -44,7 +44,8 @@ func message(t testing.TB, kind byte, content ...any) []byte {
 	return out.Bytes()
 }
 
-// deflated returns the message compressed, followed by zeros zeros.
+// deflated returns a compressed message whose content is b followed by the given number of zero
+// bytes.
 func deflated(t testing.TB, b []byte, zeros int64) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -75,8 +76,8 @@ func withCRC(b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{crcMsg}, crc32.ChecksumIEEE(b)), b...)
 }
 
-// A packet inflates to no more than a replica sends, however often it is packed.
-func TestPackedPackets(t *testing.T) {
+// However a packet is nested and compressed, it never unpacks to more than a replica would send.
+func TestSplitPacket(t *testing.T) {
 	now := time.Now()
 	ping := message(t, pingMsg, struct{ SeqNo uint32 }{1})
 	honest := compound(ping, message(t, suspectMsg, accusation{1, "a-1", "b-1"}))
@@ -85,17 +86,17 @@ func TestPackedPackets(t *testing.T) {
 		parts  int
 		fails  bool
 	}{
-		"ping":               {ping, 1, false},
-		"all that is usual":  {withCRC(deflated(t, honest, 0)), 2, false},
-		"wrong checksum":     {append(withCRC(ping), 1), 0, true},
-		"a bomb":             {deflated(t, ping, 1<<17), 0, true},
-		"packed twice":       {deflated(t, deflated(t, ping, 0), 0), 0, true},
-		"packed in compound": {compound(ping, deflated(t, ping, 0)), 1, true},
-		"nested":             {compound(compound(ping), ping), 1, true},
-		"cut":                {honest[:len(honest)-1], 1, false},
-		"cut early":          {honest[:4], 0, true},
-		"empty":              {[]byte{compoundMsg, 0}, 0, true},
-		"of a user":          {[]byte{userMsg, 1}, 0, true},
+		"ping":                   {ping, 1, false},
+		"typical":                {withCRC(deflated(t, honest, 0)), 2, false},
+		"wrong checksum":         {append(withCRC(ping), 1), 0, true},
+		"a bomb":                 {deflated(t, ping, 1<<17), 0, true},
+		"compressed twice":       {deflated(t, deflated(t, ping, 0), 0), 0, true},
+		"compressed in compound": {compound(ping, deflated(t, ping, 0)), 1, true},
+		"nested":                 {compound(compound(ping), ping), 1, true},
+		"truncated":              {honest[:len(honest)-1], 1, false},
+		"truncated header":       {honest[:4], 0, true},
+		"empty":                  {[]byte{compoundMsg, 0}, 0, true},
+		"user message":           {[]byte{userMsg, 1}, 0, true},
 		"last incarnation": {compound(ping, message(t, suspectMsg, accusation{math.MaxUint32, "a-1", "b-1"})),
 			1, true},
 	} {

@@ -3,48 +3,67 @@ package gossip
 import (
 	"encoding/json"
 	"fmt"
-	"net"
-	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// maxMeta is how many bytes an encoded Meta may have. memberlist panics beyond its MetaMaxSize.
+// maxMeta bounds the size of an encoded Meta. memberlist panics if metadata exceeds its
+// MetaMaxSize.
 const maxMeta = 512
 
-// Meta describes a replica to the others. The JSON names are short, because it must fit into maxMeta bytes.
+// Meta is what a replica announces about itself. The JSON names are short so that it fits in
+// maxMeta bytes.
 type Meta struct {
-	ID          string `json:"i"`
-	Incarnation uint64 `json:"b"` // of two nodes with one id the greater one counts
+	ID string `json:"i"`
+	// Incarnation increases with each start. Of two nodes with the same ID, the higher one is
+	// current.
+	Incarnation uint64 `json:"b"`
 	Name        string `json:"n"`
-	Cluster     string `json:"c,omitempty"` // id of its cluster, "" for none
-	Version     string `json:"v,omitempty"` // of the program
-	Expect      int    `json:"e,omitempty"` // -bootstrap-expect
-	Reader      bool   `json:"r,omitempty"` // it never votes
-	Left        bool   `json:"a,omitempty"` // it has left its cluster, and must not be added to it
-	Host        string `json:"h"`           // of the ports TCP and HTTP
-	TCP         int    `json:"t"`           // port for nsqds
-	HTTP        int    `json:"p"`           // port for HTTP clients
-	ClusterHost string `json:"k"`           // of ClusterPort
-	ClusterPort int    `json:"l"`           // port for other replicas
-	Format      uint64 `json:"w,omitempty"` // newest format of log entries that it knows; 0 for release 0.1.0
-	Start       uint64 `json:"s,omitempty"` // Start and Nonce are its storage.Start
-	Nonce       uint32 `json:"o,omitempty"`
-	InForce     uint64 `json:"f,omitempty"` // format of log entries in force
+	// Cluster is the ID of the replica's cluster, or "" if it has none.
+	Cluster string `json:"c,omitempty"`
+	// Version is the version of raftlookupd.
+	Version string `json:"v,omitempty"`
+	// Expect is the value of -bootstrap-expect.
+	Expect int `json:"e,omitempty"`
+	// Reader is set if the replica must never be a voter.
+	Reader bool `json:"r,omitempty"`
+	// Left is set if the replica has left its cluster, and must not be added back.
+	Left bool `json:"a,omitempty"`
+	// Host, TCP and HTTP are where nsqds and HTTP clients reach the replica.
+	Host string `json:"h"`
+	TCP  int    `json:"t"`
+	HTTP int    `json:"p"`
+	// ClusterHost and ClusterPort are where other replicas reach its cluster port.
+	ClusterHost string `json:"k"`
+	ClusterPort int    `json:"l"`
+	// Format is the newest log entry format that the replica understands. It is 0 for release
+	// 0.1.0.
+	Format uint64 `json:"w,omitempty"`
+	// Start and Nonce are the fields of the replica's current storage.Start.
+	Start uint64 `json:"s,omitempty"`
+	Nonce uint32 `json:"o,omitempty"`
+	// InForce is the log entry format that the cluster is using, as far as the replica knows.
+	InForce uint64 `json:"f,omitempty"`
 
-	TLS certs.Use `json:"x,omitempty"` // at ClusterPort
+	// TLS is the TLS mode of the cluster port.
+	TLS certs.Use `json:"x,omitempty"`
 }
 
-// maxUnsealed is the part of it without the signature.
+// maxUnsealed is the largest encoded Meta that leaves room for a signature.
 const maxUnsealed = maxMeta - sealLength
 
-// encode returns m as JSON. If that has more than maxUnsealed bytes, it leaves out Start, Nonce, InForce, Version and
-// TLS, which a greeting tells too. It returns an error if the rest is too long.
+// encode returns m as JSON. If that exceeds maxUnsealed, it omits Start, Nonce, InForce, Version
+// and TLS, which the handshake on the cluster port also carries. It returns an error if the rest
+// exceeds maxMeta.
 func (m Meta) encode() ([]byte, error) {
 	b, err := json.Marshal(m)
-	if err == nil && len(b) > maxUnsealed { // a long name and long addresses must still fit
-		m.Start, m.Nonce, m.InForce, m.Version, m.TLS = 0, 0, 0, "", certs.NoTLS
+	if err == nil && len(b) > maxUnsealed {
+		m.Start = 0
+		m.Nonce = 0
+		m.InForce = 0
+		m.Version = ""
+		m.TLS = certs.NoTLS
 		b, err = json.Marshal(m)
 	}
 	if err != nil {
@@ -57,7 +76,8 @@ func (m Meta) encode() ([]byte, error) {
 	return b, nil
 }
 
-// decodeMeta decodes what encode returned. It returns an error without an id or a name, or if b is longer than maxMeta.
+// decodeMeta is the inverse of encode. It rejects input that is longer than maxMeta, or lacks an ID
+// or a name.
 func decodeMeta(b []byte) (Meta, error) {
 	var m Meta
 	if len(b) > maxMeta {
@@ -72,10 +92,11 @@ func decodeMeta(b []byte) (Meta, error) {
 	return m, nil
 }
 
-// ClusterAddress returns the host:port for other replicas, "" for none.
+// ClusterAddress returns the host:port of the replica's cluster port, or "" if it has none.
 func (m Meta) ClusterAddress() string { return JoinHostPort(m.ClusterHost, m.ClusterPort) }
 
-// Addresses returns all addresses of the replica. gossip is the host:port of its gossip, which Meta does not hold.
+// Addresses returns all of the replica's addresses. The caller supplies the gossip address, which
+// is not part of Meta.
 func (m Meta) Addresses(gossip string) api.Addresses {
 	return api.Addresses{
 		TCP:     JoinHostPort(m.Host, m.TCP),
@@ -83,12 +104,4 @@ func (m Meta) Addresses(gossip string) api.Addresses {
 		Cluster: m.ClusterAddress(),
 		Gossip:  gossip,
 	}
-}
-
-// JoinHostPort returns host:port, or "" if port is 0.
-func JoinHostPort(host string, port int) string {
-	if port == 0 {
-		return ""
-	}
-	return net.JoinHostPort(host, strconv.Itoa(port))
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A name and addresses that fit into the gossip of release 0.1.0 still fit.
-func TestGossipHasRoomForWhatFittedBefore(t *testing.T) {
+// A name and addresses that fit in the metadata of release 0.1.0 must still fit.
+func TestMetaOfTheFirstReleaseStillFits(t *testing.T) {
 	m := Meta{
 		ID:          strings.Repeat("f", 32),
 		Incarnation: 1 << 40,
@@ -26,7 +26,11 @@ func TestGossipHasRoomForWhatFittedBefore(t *testing.T) {
 			return
 		}
 		with := m
-		with.Format, with.Start, with.Nonce, with.InForce, with.TLS = 1, 12345, 1<<32-1, 1, 2
+		with.Format = 1
+		with.Start = 12345
+		with.Nonce = 1<<32 - 1
+		with.InForce = 1
+		with.TLS = 2
 		raw, err := with.encode()
 		if err != nil {
 			t.Fatalf("a name of %d: %v", n+1, err)
@@ -37,7 +41,7 @@ func TestGossipHasRoomForWhatFittedBefore(t *testing.T) {
 	}
 }
 
-// No input makes the decoder panic, or accept a Meta without an id.
+// No input may make the decoder panic or accept a Meta without an ID.
 func FuzzDecodeMeta(f *testing.F) {
 	f.Add([]byte(`{"i":"a","n":"a","k":"h","l":1}`))
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -10,29 +10,36 @@ import (
 )
 
 const (
-	// joinPauseMin and joinPauseMax bound the pause between two attempts to join while no replica has answered, or a
-	// server of Raft is not seen.
+	// joinPauseMin and joinPauseMax bound the backoff between join attempts while no replica has
+	// responded, or while a Raft server is missing from gossip.
 	joinPauseMin = 200 * time.Millisecond
 	joinPauseMax = 10 * time.Second
 	// blankPauseMax replaces joinPauseMax while this replica has no cluster, because whether it may join
 	// or found one depends on a recent survey.
 	blankPauseMax = 2 * time.Second
-	// joinInterval is the pause otherwise. The seeds are joined even when no server is missing,
-	// because after a partition two parts may each see all servers that they know.
+	// joinInterval is the pause when all is well. Joining continues even then, because after a
+	// partition each side may see all the servers that it knows about.
 	joinInterval = 10 * time.Second
 )
 
-// joinState is the result of an attempt to join.
+// joinState is what KeepJoining carries from one attempt to the next.
 type joinState struct {
-	found   bool // a seed has answered, or there is no other
-	missing bool // gossip does not see a server of Raft
-	blank   bool // this replica has no cluster
-	tries   int  // failed attempts in a row
+	// found is set if another replica responded, or if there is no address to try but this
+	// replica's own.
+	found bool
+	// missing is set if a Raft server is missing from gossip.
+	missing bool
+	// blank is set if this replica has no cluster.
+	blank bool
+	// tries counts the consecutive failed attempts.
+	tries int
 
-	locked string // which certificate or key is missing or wrong, and what to do; see fetchKeys
+	// locked is the last reported explanation of a missing or wrong key or certificate; see
+	// fetchKeys.
+	locked string
 }
 
-// next returns the pause before the next attempt, and the state to go on with.
+// next returns the pause before the next attempt, and the state for that attempt.
 func (s joinState) next() (time.Duration, joinState) {
 	if s.found && !s.missing && !s.blank {
 		s.tries = 0
@@ -60,11 +67,12 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 	var state joinState
 	var warned time.Time
 	for {
-		state.blank = g.ask.Describe().Cluster == ""
+		state.blank = g.callbacks.Describe().Cluster == ""
 		contacts := g.joinRound(ctx)
 		state.found = g.hasFound(contacts)
 		state.missing = len(g.unseen()) > 0
-		// Other blank replicas are no substitute for the cluster whose gossip this one cannot read.
+		// Finding other newcomers does not help if the cluster to join is one whose gossip this
+		// replica cannot decrypt.
 		lockedOut := !state.found || (state.blank && g.Survey().NeedsKeys())
 		if lockedOut && g.fetchKeys(ctx, fetch, contacts, &state) {
 			continue
@@ -76,11 +84,11 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 		case !lockedOut:
 			warned = time.Time{}
 			state.locked = ""
-			g.wrong.Store(new(string))
+			g.problem.Store(new(string))
 		case state.locked != "" || slices.ContainsFunc(contacts, Contact.encrypted):
 		// The warning is repeated because its reason changes: a name that did not resolve may now lead
 		// to a firewall.
-		case (state.blank || g.List.NumMembers() == 1) && time.Since(warned) >= time.Minute && ctx.Err() == nil:
+		case (state.blank || g.list.NumMembers() == 1) && time.Since(warned) >= time.Minute && ctx.Err() == nil:
 			warned = time.Now()
 			g.diagnose(ctx, contacts)
 		}
@@ -94,33 +102,33 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 // hasFound reports whether this replica is in touch with others, or has no address but its own to try.
 func (g *Gossip) hasFound(contacts []Contact) bool {
 	count := make(map[ContactState]int)
-	own := g.ask.Describe().Cluster
+	own := g.callbacks.Describe().Cluster
 	for _, c := range contacts {
 		if own == "" || c.Cluster == "" || c.Cluster == own {
 			count[c.State]++
 		}
 	}
-	return count[Answered] > 0 || count[Self] == len(contacts) || (count[Self] > 0 && g.List.NumMembers() > 1)
+	return count[Answered] > 0 || count[Self] == len(contacts) || (count[Self] > 0 && g.list.NumMembers() > 1)
 }
 
-// diagnose logs why no replica responds, and keeps the reason for WrongPort.
+// diagnose logs why no replica responds, and keeps the reason for JoinProblem.
 func (g *Gossip) diagnose(ctx context.Context, contacts []Contact) {
 	var err error
 	for _, c := range contacts {
 		err = errors.Join(err, c.Err)
 	}
-	if err == nil || (g.ask.Migrating != nil && g.ask.Migrating(ctx)) {
+	if err == nil || (g.callbacks.Migrating != nil && g.callbacks.Migrating(ctx)) {
 		return
 	}
 	addresses := addressesOf(contacts)
 	g.log.Warn("no replica answers at the addresses of -join: trying again", "addresses", addresses, "error", err)
-	wrong := g.ask.Diagnose(ctx, addresses)
+	wrong := g.callbacks.Diagnose(ctx, addresses)
 	if wrong != "" {
 		g.log.Error("-join names a wrong port: " + wrong)
 	} else if host, ok := errors.AsType[unknownHost](err); ok {
 		wrong = host.Error()
 	}
-	g.wrong.Store(&wrong)
+	g.problem.Store(&wrong)
 }
 
 func addressesOf(contacts []Contact) []string {
@@ -152,7 +160,7 @@ func (g *Gossip) sleep(ctx context.Context, wait time.Duration, state *joinState
 	}
 }
 
-// JoinSoon makes KeepJoining join within 0.2 s if a server of Raft is not seen, no replica has
+// JoinSoon makes KeepJoining try again within 0.2 s if a Raft server is missing, no replica has
 // responded, or this replica has no cluster. It does not block.
 func (g *Gossip) JoinSoon() {
 	select {
@@ -161,25 +169,28 @@ func (g *Gossip) JoinSoon() {
 	}
 }
 
-// WrongPort returns why joining fails: a wrong port, a missing key or certificate, or a host without an
-// IP address. It returns "" once a replica responds, and does not block.
-func (g *Gossip) WrongPort() string { return *g.wrong.Load() }
+// JoinProblem returns why joining fails: a wrong port, a missing key or certificate, or a host name
+// that does not resolve. It returns "" once a replica responds, and does not block.
+func (g *Gossip) JoinProblem() string { return *g.problem.Load() }
 
-// lacksKey is the reason when nothing else is known than that the others encrypt.
+// lacksKey is the explanation of last resort, when all that is known is that the other replicas
+// encrypt.
 const lacksKey = "gossip at the addresses of -join is encrypted with a key that this replica does not have: start it with the same -gossip-key-file as " +
 	"the others, or with -cluster-tls and a certificate of their CA"
 
-// lacksKeyAfter returns after how many failed attempts a replica says that it lacks a key. When a
-// cluster begins to encrypt, its replicas get the key one after another, so members wait for some
-// 13 s.
+// lacksKeyAfter returns the number of failed attempts after which a replica reports lacksKey. When
+// a cluster turns on encryption, its members receive the key one by one, so a member waits about 13
+// s.
 func lacksKeyAfter(member bool) int {
 	if member {
 		return 6
 	}
-	return 1 // the first attempt may be before the others can give keys
+	// The first attempt may come before the other replicas are ready to hand out keys.
+	return 1
 }
 
-// fetchKeys calls fetch, and keeps its reason for WrongPort. It reports whether there are newer keys.
+// fetchKeys calls fetch, and keeps its explanation for JoinProblem. It reports whether fetch found
+// newer keys.
 func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact, state *joinState) (newer bool) {
 	if fetch == nil {
 		return false
@@ -194,7 +205,7 @@ func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Con
 	}
 	if why != state.locked {
 		state.locked = why
-		g.wrong.Store(&why)
+		g.problem.Store(&why)
 		if why != "" {
 			g.log.Error("this replica cannot join: " + why)
 		}
@@ -202,9 +213,10 @@ func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Con
 	return newer
 }
 
-// refreshKeys looks for newer keys at the addresses whose gossip this replica cannot read, and reports
-// whether there are some. Replicas that were removed before a key rotation still find each other. A
-// failure is not reported, because such an address may as well belong to another cluster.
+// refreshKeys looks for newer keys at the addresses whose gossip this replica cannot decrypt, and
+// reports whether it found any. It is needed because replicas that were removed before a key
+// rotation still find each other. A failure is not reported, because such an address may just as
+// well belong to another cluster.
 func refreshKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact) (newer bool) {
 	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && fetch != nil {
 		newer, _ = fetch(ctx, addressesOf(encrypted))
@@ -216,9 +228,10 @@ func encryptedOf(contacts []Contact) []Contact {
 	return slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool { return !c.encrypted() })
 }
 
-// unseen returns the ids of the other servers of Raft that are not heard.
+// unseen returns the IDs of the other Raft servers that gossip does not list as alive in this
+// cluster.
 func (g *Gossip) unseen() (ids []string) {
-	me := g.ask.Describe()
+	me := g.callbacks.Describe()
 	for id := range g.members.servers() {
 		if m, known := g.members.Get(id); id != me.ID && !(known && m.Alive && m.IsOf(me.Cluster)) {
 			ids = append(ids, id)

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// JoinSoon ends the pause between two attempts to join, if gossip misses a server of Raft.
+// JoinSoon cuts the pause between join attempts short if a Raft server is missing or nobody has
+// responded.
 func TestJoinSoonEndsThePause(t *testing.T) {
 	for name, c := range map[string]struct {
 		nudged  bool
@@ -25,9 +26,9 @@ func TestJoinSoonEndsThePause(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				g := &Gossip{
-					ask:     Callbacks{Describe: func() Meta { return Meta{ID: "me"} }},
-					members: NewMembers(),
-					wake:    make(chan struct{}, 1),
+					callbacks: Callbacks{Describe: func() Meta { return Meta{ID: "me"} }},
+					members:   NewMembers(),
+					wake:      make(chan struct{}, 1),
 				}
 				g.members.setServers(func() map[string]bool {
 					if c.missing {
@@ -38,15 +39,15 @@ func TestJoinSoonEndsThePause(t *testing.T) {
 				if c.nudged {
 					time.AfterFunc(time.Second, g.JoinSoon)
 				}
-				start, facts := time.Now(), joinState{found: c.found, tries: 5}
-				if !g.sleep(t.Context(), joinPauseMax, &facts) || time.Since(start) != c.want ||
-					facts.tries != c.tries {
-					t.Errorf("slept for %s, %d tries", time.Since(start), facts.tries)
+				start, state := time.Now(), joinState{found: c.found, tries: 5}
+				if !g.sleep(t.Context(), joinPauseMax, &state) || time.Since(start) != c.want ||
+					state.tries != c.tries {
+					t.Errorf("slept for %s, %d tries", time.Since(start), state.tries)
 				}
 				ctx, cancel := context.WithCancel(t.Context())
 				cancel()
-				if g.sleep(ctx, joinPauseMax, &facts) {
-					t.Error("it goes on after the end")
+				if g.sleep(ctx, joinPauseMax, &state) {
+					t.Error("sleep returned true with a canceled context")
 				}
 			})
 		})
@@ -65,7 +66,8 @@ func TestJoinBackoff(t *testing.T) {
 	if waits[0] != joinPauseMin || waits[1] != 2*joinPauseMin || waits[8] != joinPauseMax || !slices.IsSorted(waits) {
 		t.Errorf("while a voter is missing: %v", waits)
 	}
-	f.missing, f.found = false, true
+	f.missing = false
+	f.found = true
 	if w, next := f.next(); w != joinInterval || next.tries != 0 {
 		t.Errorf("when all are seen: %s, %+v", w, next)
 	}

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// Addresses returns the join addresses (host:port): those of -join, and those of `lookupctl join`.
+// Addresses returns the join addresses (host:port) from both -join and `lookupctl join`.
 func (g *Gossip) Addresses() []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return appendNew(slices.Clone(g.seeds), g.given...)
 }
 
-// AddSeeds adds addresses (host:port) of -join.
+// AddSeeds adds addresses (host:port) from -join.
 func (g *Gossip) AddSeeds(addresses ...string) { g.add(&g.seeds, addresses) }
 
-// AddGiven adds addresses (host:port) of `lookupctl join`. They take precedence over those of -join.
+// AddGiven adds addresses (host:port) from `lookupctl join`. They take precedence over -join.
 func (g *Gossip) AddGiven(addresses ...string) { g.add(&g.given, addresses) }
 
 // Remember adds addresses (host:port) where members of this replica's cluster were seen. They may
@@ -43,14 +43,14 @@ func appendNew(list []string, addresses ...string) []string {
 // joinRound peeks at every address, joins those that lead to the right replicas, and returns what it
 // has found.
 func (g *Gossip) joinRound(ctx context.Context) []Contact {
-	if cluster := g.ask.Describe().Cluster; cluster != "" {
+	if cluster := g.callbacks.Describe().Cluster; cluster != "" {
 		return g.rejoin(ctx, cluster)
 	}
 	return g.joinAsBlank(ctx)
 }
 
-// joinAsBlank surveys the join addresses. It joins the clusters there, or the other blank replicas if
-// there is no cluster.
+// joinAsBlank is joinRound for a replica that has no cluster. It surveys the join addresses, and
+// joins the clusters that it finds there, or the other newcomers if it finds no cluster.
 func (g *Gossip) joinAsBlank(ctx context.Context) []Contact {
 	began := time.Now()
 	contacts := g.peekAll(ctx, g.Addresses(), func(Contact) {})
@@ -79,7 +79,7 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 	addresses := appendNew(slices.Clone(seeds), slices.Concat(g.given, g.remembered)...)
 	g.mu.Unlock()
 	for _, id := range g.unseen() {
-		if at := g.ask.Known(id); at != "" {
+		if at := g.callbacks.Known(id); at != "" {
 			addresses = appendNew(addresses, at)
 		}
 	}
@@ -93,7 +93,8 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 	})
 
 	// Another cluster at a remembered address is normal, because addresses are reused. It is worth
-	// reporting at a -join address, and under the id of one of our servers, as after `raftlookupd recover`.
+	// reporting at a -join address, or under the ID of one of our servers, as after `raftlookupd
+	// recover`.
 	var sightings []Member
 	for _, c := range contacts {
 		for _, m := range c.responder() {
@@ -130,7 +131,8 @@ func (g *Gossip) peekAll(ctx context.Context, addresses []string, found func(Con
 func (g *Gossip) join(c Contact) {
 	g.joinAddress(c.ip.String())
 
-	// A load balancer may have passed that connection to another replica than the peek, or to this one.
+	// A load balancer may have routed the join to a different replica than the peek, or back to
+	// this one.
 	found := c.responder()
 	missed := slices.IndexFunc(found, func(m Member) bool {
 		return m.Cluster == c.Cluster && m.Gossip != c.ip.String() && !g.members.node(m.Node).Alive
@@ -141,7 +143,7 @@ func (g *Gossip) join(c Contact) {
 }
 
 func (g *Gossip) joinAddress(address string) {
-	if _, err := g.List.Join([]string{address}); err != nil {
+	if _, err := g.list.Join([]string{address}); err != nil {
 		g.log.Debug("gossip: join failed", "address", address, "error", err)
 	}
 }

@@ -3,147 +3,128 @@ package gossip
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
-	"slices"
-	"sync/atomic"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// startMember starts a node whose cluster the test can change.
-func startMember(t *testing.T, id, cluster string) (*Gossip, *atomic.Value) {
-	var current atomic.Value
-	current.Store(cluster)
-	return startNode(t, id, func(c *Callbacks) {
-		c.Describe = func() Meta { return Meta{ID: id, Name: id, Incarnation: 1, Cluster: current.Load().(string)} }
-	}), &current
-}
-
-// pool returns the ids that memberlist takes for alive.
-func pool(g *Gossip) string {
-	var ids []string
-	for _, n := range g.List.Members() {
-		ids = append(ids, n.Name[:len(n.Name)-len("-1")])
-	}
-	slices.Sort(ids)
-	return fmt.Sprint(ids)
-}
-
-func awaitPool(t *testing.T, g *Gossip, want string) {
-	t.Helper()
-	eventually.True(t, 2*eventually.Soon, "the pool is "+want, func() error {
-		if got := pool(g); got != want {
-			return errors.New(got)
-		}
-		return nil
-	})
-}
-
 func TestPeek(t *testing.T) {
-	t.Parallel()
-	ring, other := keys.Ring{}.With(keys.New()), keys.Ring{}.With(keys.New())
-	var store keys.Store
-	store.SetFile(ring)
-	encrypted := startNode(t, "e", func(c *Callbacks) { c.Keys = &store })
-	plain, _ := startMember(t, "p", "prod")
-	me := startNode(t, "me", nil)
-	paused, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer paused.Close()
-	for name, c := range map[string]struct {
-		address string
-		ring    keys.Ring
-		state   ContactState
-		cluster string
-	}{
-		"a cluster":        {plain.Address, keys.Ring{}, Answered, "prod"},
-		"with its key":     {encrypted.Address, ring, Answered, ""},
-		"without its key":  {encrypted.Address, keys.Ring{}, Locked, ""},
-		"with another key": {encrypted.Address, other, Locked, ""},
-		"it has no key":    {plain.Address, ring, Locked, ""},
-		"its own address":  {fmt.Sprint("localhost:", me.Port), keys.Ring{}, Self, ""},
-		"nothing listens":  {"127.0.0.1:1", keys.Ring{}, Absent, ""},
-		"a paused process": {paused.Addr().String(), keys.Ring{}, Stalled, ""},
-	} {
-		got := me.Peek(t.Context(), c.address, c.ring)
-		if len(got) != 1 || got[0].State != c.state || got[0].Cluster != c.cluster {
-			t.Errorf("%s: %+v", name, got)
+	simulate(t, func(t *testing.T, h host.Host) {
+		ring, other := keys.Ring{}.With(keys.New()), keys.Ring{}.With(keys.New())
+		var store keys.Store
+		store.SetFile(ring)
+		encrypted := startNode(t, h, "e", func(c *Callbacks) { c.Keys = &store })
+		plain, _ := startMember(t, h, "p", "prod")
+		me := startNode(t, h, "me", nil)
+		paused, err := h.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if all := pool(me) + pool(plain) + pool(encrypted); all != "[me][p][e]" {
-		t.Errorf("peeking changed the pools: %s", all)
-	}
+		defer paused.Close()
+		for name, c := range map[string]struct {
+			address string
+			ring    keys.Ring
+			state   ContactState
+			cluster string
+		}{
+			"a cluster":        {plain.Address, keys.Ring{}, Answered, "prod"},
+			"with its key":     {encrypted.Address, ring, Answered, ""},
+			"without its key":  {encrypted.Address, keys.Ring{}, Locked, ""},
+			"with another key": {encrypted.Address, other, Locked, ""},
+			"it has no key":    {plain.Address, ring, Locked, ""},
+			"its own address":  {fmt.Sprint("localhost:", me.Port), keys.Ring{}, Self, ""},
+			"nothing listens":  {"127.0.0.1:1", keys.Ring{}, Absent, ""},
+			"a paused process": {paused.Addr().String(), keys.Ring{}, Stalled, ""},
+		} {
+			got := me.Peek(t.Context(), c.address, c.ring)
+			if len(got) != 1 || got[0].State != c.state || got[0].Cluster != c.cluster {
+				t.Errorf("%s: %+v", name, got)
+			}
+		}
+		if all := pool(me) + pool(plain) + pool(encrypted); all != "[me][p][e]" {
+			t.Errorf("peeking changed the pools: %s", all)
+		}
+	})
 }
 
 func TestMemberJoinsOnlyItsOwnCluster(t *testing.T) {
-	prod, _ := startMember(t, "prod1", "prod")
-	peer, _ := startMember(t, "prod2", "prod")
-	blank, _ := startMember(t, "blank", "")
-	remembered, _ := startMember(t, "stage", "stage")
-	listed, _ := startMember(t, "dev", "dev")
-	prod.Remember(peer.Address, blank.Address, remembered.Address)
-	prod.AddSeeds(blank.Address, listed.Address)
-	prod.joinRound(t.Context())
-	if all := pool(prod) + pool(blank) + pool(remembered) + pool(listed); all != "[prod1 prod2][blank][stage][dev]" {
-		t.Errorf("pools: %s", all)
-	}
-	_, reportsDev := prod.members.Get("dev")
-	_, reportsStage := prod.members.Get("stage")
-	if !reportsDev || reportsStage {
-		t.Errorf("reports the cluster at -join: %v, and at a remembered address: %v", reportsDev, reportsStage)
-	}
+	simulate(t, func(t *testing.T, h host.Host) {
+		prod, _ := startMember(t, h, "prod1", "prod")
+		peer, _ := startMember(t, h, "prod2", "prod")
+		blank, _ := startMember(t, h, "blank", "")
+		remembered, _ := startMember(t, h, "stage", "stage")
+		listed, _ := startMember(t, h, "dev", "dev")
+		prod.Remember(peer.Address, blank.Address, remembered.Address)
+		prod.AddSeeds(blank.Address, listed.Address)
+		prod.joinRound(t.Context())
+		if all := pool(prod) + pool(blank) + pool(remembered) +
+			pool(listed); all != "[prod1 prod2][blank][stage][dev]" {
+			t.Errorf("pools: %s", all)
+		}
+		_, reportsDev := prod.members.Get("dev")
+		_, reportsStage := prod.members.Get("stage")
+		if !reportsDev || reportsStage {
+			t.Errorf("reports the cluster at -join: %v, and at a remembered address: %v", reportsDev, reportsStage)
+		}
+	})
 }
 
 // Release 0.3.0 joins remembered addresses without looking first.
-func TestBeingContactedIsNoInvitation(t *testing.T) {
-	prod, _ := startMember(t, "prod", "prod")
-	blank, _ := startMember(t, "blank", "")
-	join(t, prod, blank)
-	join(t, blank, prod) // this merge has certainly happened when it returns
-	if got := pool(blank); got != "[blank]" || len(blank.Survey().Clusters()) > 0 {
-		t.Errorf("pool %s, reached %v", got, blank.Survey().Clusters())
-	}
-	blank.AddSeeds(prod.Address)
-	blank.joinRound(t.Context())
-	if got := pool(blank); got != "[blank prod]" || blank.Survey().Clusters()["prod"] != 1 {
-		t.Errorf("with -join: pool %s, reached %v", got, blank.Survey().Clusters())
-	}
+func TestNewcomerIgnoresAClusterThatContactsIt(t *testing.T) {
+	simulate(t, func(t *testing.T, h host.Host) {
+		prod, _ := startMember(t, h, "prod", "prod")
+		blank, _ := startMember(t, h, "blank", "")
+		join(t, prod, blank)
+		// This merge is certain to have happened by the time it returns.
+		join(t, blank, prod)
+		if got := pool(blank); got != "[blank]" || len(blank.Survey().Clusters()) > 0 {
+			t.Errorf("pool %s, reached %v", got, blank.Survey().Clusters())
+		}
+		blank.AddSeeds(prod.Address)
+		blank.joinRound(t.Context())
+		if got := pool(blank); got != "[blank prod]" || blank.Survey().Clusters()["prod"] != 1 {
+			t.Errorf("with -join: pool %s, reached %v", got, blank.Survey().Clusters())
+		}
+	})
 }
 
 func TestClustersSeparate(t *testing.T) {
-	t.Parallel()
-	a, clusterOfA := startMember(t, "a", "")
-	b, clusterOfB := startMember(t, "b", "")
-	join(t, a, b)
-	awaitPool(t, b, "[a b]")
-	a.AddSeeds(b.Address)
-	a.joinRound(t.Context())
-	clusterOfB.Store("stage")
-	b.Update()
-	eventually.True(t, eventually.Soon, "the survey is outdated", func() error {
-		if a.Survey().Current {
-			return errors.New("it still says that b is blank")
-		}
-		return nil
+	simulate(t, func(t *testing.T, h host.Host) {
+		a, clusterOfA := startMember(t, h, "a", "")
+		b, clusterOfB := startMember(t, h, "b", "")
+		join(t, a, b)
+		awaitPool(t, b, "[a b]")
+		a.AddSeeds(b.Address)
+		a.joinRound(t.Context())
+		clusterOfB.Store("stage")
+		b.Update()
+		eventually.True(t, eventually.Soon, "the survey is outdated", func() error {
+			if a.Survey().Current {
+				return errors.New("it still says that b is blank")
+			}
+			return nil
+		})
+		clusterOfA.Store("prod")
+		a.Update()
+		// a has stopped sending to b. This join stands in for b's own push/pull, which takes up to
+		// a minute.
+		join(t, b, a)
+		awaitPool(t, a, "[a]")
+		awaitPool(t, b, "[b]")
 	})
-	clusterOfA.Store("prod")
-	a.Update()
-	join(t, b, a) // a sends nothing to b any more. This stands for b's own push/pull, which takes up to a minute.
-	awaitPool(t, a, "[a]")
-	awaitPool(t, b, "[b]")
 }
 
 // Debian resolves a machine's own name to 127.0.1.1, where a replica with -gossip-address does not listen.
 func TestOwnNameResolvesToLoopback(t *testing.T) {
-	for bound, want := range map[string]ContactState{"10.0.0.1": Self, "127.0.0.2": Absent} {
-		me := &Gossip{Port: 1, bound: netip.MustParseAddr(bound)}
-		if got := me.Peek(t.Context(), "127.0.0.1:1", keys.Ring{}); got[0].State != want {
-			t.Errorf("bound to %s: %+v", bound, got)
+	simulate(t, func(t *testing.T, h host.Host) {
+		for bound, want := range map[string]ContactState{"10.0.0.1": Self, "127.0.0.2": Absent} {
+			me := &Gossip{host: h, Port: 1, bound: netip.MustParseAddr(bound)}
+			if got := me.Peek(t.Context(), "127.0.0.1:1", keys.Ring{}); got[0].State != want {
+				t.Errorf("bound to %s: %+v", bound, got)
+			}
 		}
-	}
+	})
 }

@@ -6,16 +6,16 @@ import (
 	"net/netip"
 )
 
-// An encoded Meta ends with its signature as the last field. That covers all bytes before, and so
-// also fields that a reader does not know.
+// The signature is appended to an encoded Meta as its last JSON field. It covers all preceding
+// bytes, including fields that the reader does not know.
 const (
 	sealStart, sealEnd = `,"g":"`, `"}`
 	signatureLength    = 20
-	// sealLength is how much longer a Meta gets.
+	// sealLength is the number of bytes that a signature adds.
 	sealLength = len(sealStart) + signatureLength + len(sealEnd) - 1
 )
 
-// seal adds a signature to an encoded Meta. An empty one changes nothing.
+// seal appends a signature to an encoded Meta, unless the signature is empty.
 func seal(meta []byte, signature string) []byte {
 	if signature == "" {
 		return meta
@@ -23,7 +23,7 @@ func seal(meta []byte, signature string) []byte {
 	return append(meta[:len(meta)-1:len(meta)-1], sealStart+signature+sealEnd...)
 }
 
-// unseal returns an encoded Meta as it was before seal, and its signature, "" for none.
+// unseal is the inverse of seal. The signature is empty if b has none.
 func unseal(b []byte) (meta []byte, signature string) {
 	start := len(b) - sealLength - 1
 	if start < 0 || !bytes.HasPrefix(b[start:], []byte(sealStart)) || !bytes.HasSuffix(b, []byte(sealEnd)) {
@@ -32,40 +32,45 @@ func unseal(b []byte) (meta []byte, signature string) {
 	return append(b[:start:start], '}'), string(b[start+len(sealStart) : len(b)-len(sealEnd)])
 }
 
-// signed returns what is signed of a node: its name, the host:port of its gossip, and its encoded Meta.
+// signed returns the strings that a node's signature covers: its name, its gossip address and its
+// encoded Meta.
 func signed(node string, address netip.AddrPort, meta []byte) []string {
 	return []string{"gossip", node, address.String(), string(meta)}
 }
 
-// errUnsigned refuses a node that says that it is part of the cluster.
+// errUnsigned rejects a node that claims to be a member without a valid signature.
 var errUnsigned = errors.New("it says that it is part of the cluster, but does not sign that with the cluster's keys")
 
-// verify returns an error if a node without the signature of the cluster's keys announces a replica of this cluster, or
-// announces a server as blank. Until every server has the keys it accepts all. A server may say that it is of another
-// cluster now, as after 'raftlookupd recover'; greetings on the cluster port decide whether to believe it.
+// verify requires a valid signature from a node that claims to belong to this cluster, or that
+// claims to be one of its servers without a cluster. It accepts every node until all servers have
+// the keys. A server may claim to be in another cluster now, as after `raftlookupd recover`; the
+// handshake on the cluster port decides whether that is true.
 func (g *Gossip) verify(node string, address netip.AddrPort, m Meta, raw []byte) error {
-	if g.ask.Keys == nil || g.members.lists(node, address, m) { // an old announcement may still be on its way
+	// An announcement that is already listed may still be circulating with a signature from before
+	// a key change.
+	if g.callbacks.Keys == nil || g.members.lists(node, address, m) {
 		return nil
 	}
 	cluster := m.Cluster
-	if cluster == "" && g.ask.Servers != nil && g.ask.Servers()[m.ID] {
-		cluster = g.ask.Describe().Cluster
+	if cluster == "" && g.callbacks.Servers != nil && g.callbacks.Servers()[m.ID] {
+		cluster = g.callbacks.Describe().Cluster
 	}
 	meta, signature := unseal(raw)
-	if k := g.ask.Keys.Get(cluster); k.Required && !k.Verify(signature, signed(node, address, meta)...) {
+	if k := g.callbacks.Keys.Get(cluster); k.Required && !k.Verify(signature, signed(node, address, meta)...) {
 		return errUnsigned
 	}
 	return nil
 }
 
-// asListed returns a Meta as Members may list it. That a server of this cluster is part of another one now is not
-// signed, and must not replace what is known of the server. So it is listed under an id of its own.
+// asListed returns m as Members should list it. The claim that one of this cluster's servers now
+// belongs to another cluster is unsigned, and must not overwrite what is known about that server,
+// so it is listed under a separate ID.
 func (g *Gossip) asListed(m Meta) Meta {
-	if g.ask.Keys == nil || g.ask.Servers == nil || m.Cluster == "" {
+	if g.callbacks.Keys == nil || g.callbacks.Servers == nil || m.Cluster == "" {
 		return m
 	}
-	own := g.ask.Describe().Cluster
-	if m.Cluster != own && g.ask.Keys.Get(own).Required && g.ask.Servers()[m.ID] {
+	own := g.callbacks.Describe().Cluster
+	if m.Cluster != own && g.callbacks.Keys.Get(own).Required && g.callbacks.Servers()[m.ID] {
 		m.ID += "." + m.Cluster
 	}
 	return m

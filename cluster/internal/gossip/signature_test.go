@@ -20,14 +20,14 @@ func TestSeal(t *testing.T) {
 		t.Errorf("%s, signature %s", meta, got)
 	}
 	for _, other := range []string{"", "{}", string(plain), `,"g":"` + signature + `"}`, `{"n":"` + signature + `"}`} {
-		if meta, got := unseal([]byte(other)); got != "" && other[0] == '{' || got == "" && string(meta) != other {
+		if meta, got := unseal([]byte(other)); (got != "" && other[0] == '{') || (got == "" && string(meta) != other) {
 			t.Errorf("%q: %s, signature %q", other, meta, got)
 		}
 	}
 }
 
-// Once every server has the cluster's keys, no program without them can announce a server, or change what is said about
-// one.
+// Once every server has the cluster's keys, a program without them can neither announce a server
+// nor change what is announced about one.
 func TestUnsignedAnnouncements(t *testing.T) {
 	store := func(k keys.Keys) *keys.Store {
 		s := new(keys.Store)
@@ -69,7 +69,7 @@ func TestUnsignedAnnouncements(t *testing.T) {
 			k.Required = required
 			g := &Gossip{
 				members: NewMembers(),
-				ask: Callbacks{
+				callbacks: Callbacks{
 					Keys:     store(k),
 					Servers:  func() map[string]bool { return map[string]bool{"server": true} },
 					Describe: func() Meta { return Meta{ID: "me", Cluster: "c"} },

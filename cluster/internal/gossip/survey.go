@@ -18,7 +18,8 @@ import (
 const (
 	// resolveTimeout bounds the DNS lookup of one address.
 	resolveTimeout = 5 * time.Second
-	// balancerPeeks is how many more connections look for a cluster behind a load balancer.
+	// balancerPeeks bounds the additional connections that look for a cluster behind a load
+	// balancer.
 	balancerPeeks = 8
 )
 
@@ -27,25 +28,38 @@ type ContactState int
 
 // The outcomes of a peek.
 const (
-	Silent   ContactState = iota // the machine or DNS does not respond, so anything may be there
-	Absent                       // no replica runs there: the connection is refused, or the name does not exist
-	Stalled                      // the connection is accepted, but no response arrives
-	Locked                       // a replica responds, but uses other gossip keys
-	Self                         // the address is this replica's own
-	Answered                     // another replica responded
+	// Silent means that the machine or DNS did not respond, so anything may be there.
+	Silent ContactState = iota
+	// Absent means that no replica runs there, for example because the connection was refused or
+	// the name does not exist.
+	Absent
+	// Stalled means that the connection was accepted but no response arrived.
+	Stalled
+	// Locked means that a replica responded but uses different gossip keys.
+	Locked
+	// Self means that the address is this replica's own.
+	Self
+	// Answered means that another replica responded.
+	Answered
 )
 
-// Contact describes what is at one IP address of a gossip address.
+// Contact describes what was found at one of the IP addresses that a join address resolves to.
 type Contact struct {
-	Address string // host:port, as it was configured
-	Given   bool   // the address came from `lookupctl join`
-	State   ContactState
-	Cluster string    // id of the cluster of the replica that responded; "" if it has none
-	Err     error     // why no replica responded
-	Since   time.Time // when the address was first seen in this state
+	// Address is the host:port as it was configured.
+	Address string
+	// Given is set if the address came from `lookupctl join`.
+	Given bool
+	State ContactState
+	// Cluster is the ID of the responding replica's cluster, or "" if it has none.
+	Cluster string
+	// Err is why no replica responded.
+	Err error
+	// Since is when the address was first seen in this state.
+	Since time.Time
 
-	ip      netip.AddrPort
-	members []Member // the living members that the replica there knows
+	ip netip.AddrPort
+	// members are the live members that the responding replica knows.
+	members []Member
 }
 
 // responds reports whether a replica is known to run at the address.
@@ -69,8 +83,8 @@ func (c Contact) responder() []Member {
 	return found
 }
 
-// mayHideCluster reports whether a blank replica responded at an address that it does not announce.
-// That may be a load balancer with other replicas behind it.
+// mayHideCluster reports whether a replica without a cluster responded at an address that it does
+// not announce. That address may be a load balancer with other replicas behind it.
 func (c Contact) mayHideCluster() bool {
 	announces := func(m Member) bool { return m.Gossip == c.ip.String() }
 	return c.Cluster == "" && len(c.members) > 0 && !slices.ContainsFunc(c.members, announces)
@@ -83,7 +97,8 @@ type Survey struct {
 	Current bool
 }
 
-// decisive returns the contacts that say which cluster to join. `lookupctl join` overrides -join.
+// decisive returns the contacts that determine which cluster to join. `lookupctl join` overrides
+// -join.
 func (s Survey) decisive() []Contact {
 	given := slices.DeleteFunc(slices.Clone(s.Contacts), func(c Contact) bool { return !c.Given })
 	if slices.ContainsFunc(given, func(c Contact) bool { return c.Cluster != "" || c.encrypted() }) {
@@ -149,8 +164,8 @@ func (g *Gossip) outdateSurvey() {
 	g.JoinSoon()
 }
 
-// Peek finds out what is at each IP address of a gossip address (host:port), using the given keys. It
-// changes nothing, here or there. It blocks for some seconds at most.
+// Peek finds out what is at each IP address of a gossip address (host:port), using the given keys.
+// It changes neither side's member list, and blocks for at most a few seconds.
 func (g *Gossip) Peek(ctx context.Context, address string, ring keys.Ring) []Contact {
 	return g.peekEach(ctx, address, ring, func(Contact) {})
 }
@@ -209,8 +224,8 @@ func (h unknownHost) Error() string {
 	return string(h) + " has no IP address, or the name servers do not answer"
 }
 
-// peekAt finds out what is at one IP address. A load balancer passes each connection to another
-// replica, so a blank one there is not taken for the whole answer.
+// peekAt finds out what is at one IP address. A load balancer routes each connection to a different
+// replica, so if one without a cluster responds there, peekAt tries again.
 func (g *Gossip) peekAt(ctx context.Context, address string, ip netip.AddrPort, ring keys.Ring) Contact {
 	c := g.peekOnce(ctx, address, ip, ring)
 	for i := 0; i < balancerPeeks && c.mayHideCluster() && time.Since(c.Since) < seedTimeout; i++ {
@@ -279,7 +294,8 @@ func (g *Gossip) isLoopbackAlias(ip netip.AddrPort) bool {
 	return int(ip.Port()) == g.Port && ip.Addr().IsLoopback() && !g.bound.IsLoopback()
 }
 
-// commonestCluster returns the cluster that most of the members belong to, or "" if all are blank.
+// commonestCluster returns the cluster that most of the members belong to, or "" if none has a
+// cluster.
 func commonestCluster(members []Member) (cluster string) {
 	counts := make(map[string]int)
 	for _, m := range members {

@@ -227,7 +227,7 @@ func (r Replica) ofGossip() []metrics.Reading {
 		}, "state"),
 		metrics.Gauge("raftlookupd_gossip_health_score",
 			"0 if this replica answers gossip in time, more if it is slow itself.",
-			metrics.Value(r.Gossip.List.GetHealthScore)),
+			metrics.Value(r.Gossip.HealthScore)),
 		metrics.Counter("raftlookupd_gossip_decrypt_failures_total", "Messages of gossip with a wrong key.",
 			metrics.Value(r.Gossip.Undecrypted.Load)),
 	}

@@ -35,7 +35,7 @@ func (m *Membership) Form(ctx context.Context) error {
 		if why == "" {
 			return nil
 		}
-		if wrong := m.gossip.WrongPort(); wrong != "" {
+		if wrong := m.gossip.JoinProblem(); wrong != "" {
 			why += "; " + wrong
 		}
 		reason := waitReason{reason: why}

@@ -10,32 +10,35 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// limitedLines limits the log lines of memberlist. Of the lines about one remote address, as of a
-// port scan, it passes on the first, and then one a minute. So it does for each kind of line about
-// a node that others describe wrongly, and for each kind of message that cannot be sent.
-type limitedLines struct {
+// logLimiter rate-limits memberlist's log. It passes one line per minute for each remote host,
+// which covers port scans, for each kind of ignored claim about a node, and for each kind of failed
+// send. Other lines are not limited.
+type logLimiter struct {
 	to    io.Writer
 	lines logging.Repeats
 
-	undecrypted *atomic.Uint64 // counts the lines about messages that cannot be decrypted; nil for none
+	// undecrypted, if set, counts the lines about messages that could not be decrypted.
+	undecrypted *atomic.Uint64
 }
 
-// fromAddress matches the host in the lines about a connection or packet (logging.go of memberlist).
+// fromAddress matches the remote host in lines about a connection or packet (logging.go in
+// memberlist).
 var fromAddress = regexp.MustCompile(`from=(\S+):\d+`)
 
-// aboutNode matches the lines about messages that memberlist does not believe (its state.go).
+// aboutNode matches lines about claims that memberlist ignores or refutes (state.go in memberlist).
 var aboutNode = regexp.MustCompile(`[Ii]gnoring (an )?alive message|Refuting an? \w+ message|Conflicting address`)
 
-// aboutSending matches the lines about messages that fail, such as probes, of which each would give one (its state.go).
+// aboutSending matches lines about failed sends, which memberlist logs for every probe (state.go in
+// memberlist).
 var aboutSending = regexp.MustCompile(
 	`Failed to send( indirect)?( UDP)? \w+|Failed fallback TCP ping|Push/Pull with|Was able to connect to`)
 
-// aboutKey matches the lines about messages that have a wrong key or none (net.go of memberlist,
-// which counts them nowhere).
+// aboutKey matches lines about messages with a wrong key or none (net.go in memberlist). memberlist
+// has no metric for those.
 var aboutKey = regexp.MustCompile(`could decrypt the message|Decrypt packet failed|state is (not )?encrypted`)
 
 // Write implements io.Writer.
-func (l *limitedLines) Write(line []byte) (int, error) {
+func (l *logLimiter) Write(line []byte) (int, error) {
 	if l.undecrypted != nil && aboutKey.Match(line) {
 		l.undecrypted.Add(1)
 	}

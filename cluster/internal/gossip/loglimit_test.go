@@ -8,11 +8,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// All lines of memberlist about one remote host, as during a port scan, give one line a minute. So
-// do those about nodes that are not believed, and about each kind of message that fails.
+// Lines about the same remote host are limited to one per minute, as are lines about each kind of
+// ignored claim and each kind of failed send.
 func TestLogLimit(t *testing.T) {
 	var out strings.Builder
-	log := limitedLines{to: &out, lines: logging.Repeats{Every: time.Minute}}
+	log := logLimiter{to: &out, lines: logging.Repeats{Every: time.Minute}}
 	for _, line := range []string{"[DEBUG] memberlist: Stream connection from=10.0.0.9:1000",
 		"[ERR] memberlist: no message from=10.0.0.9:1000",
 		"[DEBUG] memberlist: Stream connection from=10.0.0.9:1001", "[ERR] memberlist: no message from=10.0.0.9:1001",

@@ -1,0 +1,73 @@
+package gossip
+
+import "github.com/hashicorp/memberlist"
+
+// NodeMeta implements memberlist.Delegate.
+func (g *Gossip) NodeMeta(int) []byte {
+	me := g.callbacks.Describe()
+	b, err := me.encode()
+	if err != nil {
+		return nil
+	}
+	// Metadata that leaves no room for a signature goes out unsigned. A cluster that requires
+	// signatures then knows this replica only through the cluster port.
+	if g.callbacks.Keys == nil || len(b) > maxUnsealed {
+		return b
+	}
+	return seal(b, g.callbacks.Keys.Get(me.Cluster).Sign(signed(g.name, g.at, b)...))
+}
+
+// NotifyMsg implements memberlist.Delegate. Replicas send no user messages.
+func (*Gossip) NotifyMsg([]byte) {}
+
+// GetBroadcasts implements memberlist.Delegate.
+func (*Gossip) GetBroadcasts(int, int) [][]byte { return nil }
+
+// LocalState implements memberlist.Delegate.
+func (*Gossip) LocalState(bool) []byte { return nil }
+
+// MergeRemoteState implements memberlist.Delegate.
+func (*Gossip) MergeRemoteState([]byte, bool) {}
+
+// NotifyJoin implements memberlist.EventDelegate. It is called under memberlist's lock.
+func (g *Gossip) NotifyJoin(n *memberlist.Node) { g.observe(n) }
+
+// NotifyUpdate implements memberlist.EventDelegate.
+func (g *Gossip) NotifyUpdate(n *memberlist.Node) { g.observe(n) }
+
+// NotifyLeave implements memberlist.EventDelegate.
+func (g *Gossip) NotifyLeave(n *memberlist.Node) {
+	g.members.setGone(n.Name)
+	g.JoinSoon()
+}
+
+// observe passes a new or changed node to Callbacks.Learn and to Members.
+func (g *Gossip) observe(n *memberlist.Node) {
+	m, err := decodeMeta(n.Meta)
+	if err != nil {
+		g.log.Warn("gossip: a node that is no replica of raftlookupd", "node", n.Name, "error", err)
+		return
+	}
+	if g.deaf != nil && g.deaf() && m.ID != g.callbacks.Describe().ID {
+		return
+	}
+	seen := Member{Meta: g.asListed(m), Node: n.Name, Gossip: n.Address(), Alive: true}
+	if before := g.members.node(n.Name); !before.Alive || before.Cluster != m.Cluster {
+		g.noteArrival(m)
+	}
+	// Learn comes first, because Members wakes goroutines that dial the replica.
+	g.callbacks.Learn(seen)
+	g.members.Put(seen)
+}
+
+// noteArrival is called when another replica appears or joins a cluster. If this replica has no
+// cluster yet, it makes KeepJoining survey the join addresses again.
+func (g *Gossip) noteArrival(m Meta) {
+	switch {
+	case g.callbacks.Describe().Cluster != "":
+	case m.Cluster != "":
+		g.outdateSurvey()
+	default:
+		g.JoinSoon()
+	}
+}
