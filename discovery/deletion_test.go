@@ -18,7 +18,7 @@ func deleteTopic(net *fakeNet, consumer *fakeConsumer) {
 
 func expectForgotten(t *testing.T, consumer *fakeConsumer) {
 	t.Helper()
-	consumer.expect() // a new connection would have recreated the topic
+	consumer.expect() // A new connection would have recreated the topic.
 	consumer.set(func() {
 		if len(consumer.remembered) > 0 {
 			t.Errorf("go-nsq would reconnect to %v", consumer.remembered)
@@ -52,8 +52,8 @@ func TestDeletedTopicStaysDeletedAcrossFailover(t *testing.T) {
 	})
 }
 
-// The deletion falls at every phase of the polls, during which the last responses of the other
-// nsqlookupds still list the producer.
+// The deletion is tried at every phase of the polling cycle, while the other nsqlookupds' last
+// responses still list the producer.
 func TestDeletedTopicStaysDeletedWhenPolling(t *testing.T) {
 	for phase := range 17 {
 		synctest.Test(t, func(t *testing.T) {

@@ -18,10 +18,10 @@ const (
 	c = "c:4150"
 )
 
-// In a synctest bubble the clock stands still while any goroutine runs. So events that the tests
-// expect without a sleep happen at once.
+// These tests run in virtual time, so an event that a test expects without sleeping must happen
+// with no delay at all.
 
-func TestConnectsAtOnce(t *testing.T) {
+func TestConnectsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2", "r3")
 		net.lists(a, b)
@@ -35,11 +35,11 @@ func TestConnectsAtOnce(t *testing.T) {
 		if err := stop(); !errors.Is(err, context.Canceled) {
 			t.Errorf("Run returns %v", err)
 		}
-		consumer.expect() // and stays connected
+		consumer.expect() // It stays connected.
 	})
 }
 
-func TestATopicThatComesLater(t *testing.T) {
+func TestTopicCreatedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
 		consumer, _ := net.begin(t, nil)
@@ -49,7 +49,7 @@ func TestATopicThatComesLater(t *testing.T) {
 	})
 }
 
-func TestDisconnectsWhatIsGoneForGood(t *testing.T) {
+func TestDisconnectsAfterLinger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2")
 		net.lists(a, b)
@@ -57,10 +57,10 @@ func TestDisconnectsWhatIsGoneForGood(t *testing.T) {
 		consumer.expect("+"+a, "+"+b)
 		net.lists(a)
 		time.Sleep(44 * time.Second)
-		net.lists(a, b) // missing for a short time only
+		net.lists(a, b) // It was unlisted only briefly.
 		time.Sleep(50 * time.Second)
 		consumer.expect()
-		net.lists() // the topic is deleted
+		net.lists() // The topic is deleted.
 		time.Sleep(44 * time.Second)
 		consumer.expect()
 		time.Sleep(time.Second)
@@ -71,7 +71,7 @@ func TestDisconnectsWhatIsGoneForGood(t *testing.T) {
 }
 
 // A producer that the next replica does not list gets the whole Linger to register again.
-func TestALostReplicaDisconnectsNoNsqd(t *testing.T) {
+func TestFailoverKeepsConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2", "r3")
 		net.lists(a, b)
@@ -94,7 +94,7 @@ func TestALostReplicaDisconnectsNoNsqd(t *testing.T) {
 		consumer.expect()
 		time.Sleep(2 * time.Second)
 		consumer.expect("-" + b)
-		net.lists(a, c) // checks that the second replica is followed
+		net.lists(a, c) // This shows that the second replica is being followed.
 		consumer.expect("+" + c)
 	})
 }
@@ -112,7 +112,7 @@ func TestAllReplicasAreLost(t *testing.T) {
 		net.takeRequests()
 		time.Sleep(time.Hour)
 		consumer.expect()
-		if n := len(net.takeRequests()); n < 3*2*1700 || n > 3*2*1900 { // 6 a round, of about 2 s
+		if n := len(net.takeRequests()); n < 3*2*1700 || n > 3*2*1900 { // six requests per round of about 2 s
 			t.Errorf("%d requests in an hour", n)
 		}
 		net.set("r2", func(r *fakeReplica) { r.down = false })
@@ -125,8 +125,8 @@ func TestAllReplicasAreLost(t *testing.T) {
 	})
 }
 
-// A stream without data is given up.
-func TestASilentReplicaIsLeft(t *testing.T) {
+// A stream that delivers no data causes a failover.
+func TestFailoverFromSilentReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2")
 		net.lists(a)
@@ -144,8 +144,9 @@ func TestASilentReplicaIsLeft(t *testing.T) {
 	})
 }
 
-// Replicas that end each stream at once are asked with growing delays, and their lists of producers count.
-func TestStreamsThatDoNotLast(t *testing.T) {
+// Replicas that close each stream immediately are retried with backoff, and their producer lists
+// are still used.
+func TestShortLivedStreamsBackOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2")
 		net.lists(a)
@@ -159,7 +160,7 @@ func TestStreamsThatDoNotLast(t *testing.T) {
 		consumer.expect("+" + b)
 		net.takeRequests()
 		time.Sleep(time.Hour)
-		if n := len(net.takeRequests()); n < 2*1600 || n > 2*1900 { // 2 a round, of about 2 s
+		if n := len(net.takeRequests()); n < 2*1600 || n > 2*1900 { // two requests per round of about 2 s
 			t.Errorf("%d requests in an hour", n)
 		}
 	})
@@ -181,7 +182,8 @@ func TestRefusedReplicas(t *testing.T) {
 	})
 }
 
-// TestStockLookupds: a producer is connected at the next poll if any nsqlookupd lists it, and missing if none does.
+// With nsqlookupds, a producer is connected at the next poll if any of them lists it, and is
+// missing only if none does.
 func TestStockLookupds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "l1", "l2")
@@ -198,7 +200,7 @@ func TestStockLookupds(t *testing.T) {
 		net.set("l2", func(r *fakeReplica) { r.producers = nil })
 		time.Sleep(17 * time.Second)
 		consumer.expect("+" + c)
-		net.set("l2", func(r *fakeReplica) { r.status = 500 }) // it may list b
+		net.set("l2", func(r *fakeReplica) { r.status = 500 }) // l2 might still list b.
 		time.Sleep(10 * time.Minute)
 		consumer.expect()
 		net.set("l2", func(r *fakeReplica) { r.status = 0 })
@@ -208,10 +210,10 @@ func TestStockLookupds(t *testing.T) {
 		consumer.expect("-" + b)
 		net.takeRequests()
 		time.Sleep(time.Hour)
-		if n := len(net.takeRequests()); n < 4*200 || n > 4*280 { // 4 a round, of 15 s and a tenth
+		if n := len(net.takeRequests()); n < 4*200 || n > 4*280 { // four requests per round of 15 s, with 10% jitter
 			t.Errorf("%d requests in an hour", n)
 		}
-		net.set("l1", func(r *fakeReplica) { r.stock = false }) // replaced by a replica
+		net.set("l1", func(r *fakeReplica) { r.stock = false }) // A replica replaces the nsqlookupd.
 		time.Sleep(17 * time.Second)
 		if got := net.followed(); got != "l1" {
 			t.Errorf("%q is followed", got)
@@ -219,7 +221,7 @@ func TestStockLookupds(t *testing.T) {
 	})
 }
 
-func TestALostConnectionIsMadeAgain(t *testing.T) {
+func TestLostConnectionIsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
 		net.lists(a)
@@ -231,7 +233,7 @@ func TestALostConnectionIsMadeAgain(t *testing.T) {
 	})
 }
 
-func TestConnectionsThatFailAreTriedAgain(t *testing.T) {
+func TestFailedConnectionsAreRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, text := logged()
 		net := newNet(t, "r1")
@@ -251,13 +253,13 @@ func TestConnectionsThatFailAreTriedAgain(t *testing.T) {
 		if n := strings.Count(text(), "cannot connect"); n != 1 {
 			t.Errorf("%d lines in the log", n)
 		}
-		net.lists(a, b) // c is not tried while it is not listed
+		net.lists(a, b) // c is not retried while it is unlisted.
 		before := consumer.attemptsAt(c)
 		time.Sleep(30 * time.Second)
 		if n := consumer.attemptsAt(c) - before; n != 0 {
 			t.Errorf("%d attempts of one that is not listed", n)
 		}
-		net.lists(a, b, c) // c is tried at once when it is listed again, despite earlier failures
+		net.lists(a, b, c) // c is retried immediately, despite its earlier failures.
 		net.lists(a, b)
 		consumer.set(func() { delete(consumer.refuses, c) })
 		net.lists(a, b, c)
@@ -265,7 +267,8 @@ func TestConnectionsThatFailAreTriedAgain(t *testing.T) {
 	})
 }
 
-// An nsqd that hangs does not delay others. It is not connected twice, and not disconnected while ConnectToNSQD runs.
+// A hung nsqd does not delay the others. It is neither connected twice nor disconnected while
+// ConnectToNSQD is running.
 func TestConnectionsThatHang(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
@@ -293,7 +296,7 @@ func TestConnectionsThatHang(t *testing.T) {
 	})
 }
 
-// Many nsqds are connected once each, up to maxConnecting at the same time.
+// Each nsqd is connected once, with at most maxConnecting attempts in progress.
 func TestManyProducers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
@@ -321,7 +324,7 @@ func TestManyProducers(t *testing.T) {
 	})
 }
 
-// Without AlreadyConnected, existing connections cause no problem.
+// Existing connections are unaffected if Config.AlreadyConnected is not set.
 func TestWithoutAlreadyConnected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, text := logged()

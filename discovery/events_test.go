@@ -10,7 +10,7 @@ import (
 	"testing/iotest"
 )
 
-// readAll returns the events as texts, and the error after them.
+// readAll returns the events as strings, and the error that ended them.
 func readAll(r io.Reader) (all []string, err error) {
 	events := newEventReader(r)
 	for {
@@ -52,7 +52,7 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// endless is a line without an end. It counts the bytes that are read.
+// endless is a reader for a line that never ends. It counts the bytes read.
 type endless struct{ read int }
 
 func (e *endless) Read(b []byte) (int, error) {

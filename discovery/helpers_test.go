@@ -26,16 +26,16 @@ var (
 	errUnknown = errors.New("not connected")
 )
 
-// fakeConsumer behaves as an nsq.Consumer does.
+// fakeConsumer mimics an nsq.Consumer.
 type fakeConsumer struct {
 	t         *testing.T
 	mu        sync.Mutex
 	connected map[string]bool
 	busy      map[string]bool          // calls in progress
 	refuses   map[string]bool          // nsqds that cannot be reached
-	hangs     map[string]chan struct{} // nsqds that answer when this is closed
-	attempts  map[string]int           // including those to connected nsqds
-	calls     []string                 // that changed the connections
+	hangs     map[string]chan struct{} // nsqds that hang until the channel is closed
+	attempts  map[string]int           // includes attempts for nsqds that are already connected
+	calls     []string                 // calls that opened or closed a connection
 
 	// remembered holds the addresses that go-nsq would reconnect to by itself.
 	remembered map[string]bool
@@ -97,14 +97,14 @@ func (c *fakeConsumer) DisconnectFromNSQD(address string) error {
 	return nil
 }
 
-// set changes the behaviour of the consumer's nsqds.
+// set changes how the consumer's nsqds behave.
 func (c *fakeConsumer) set(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change()
 }
 
-// expect compares the calls since the last expect with those that are expected, in any order.
+// expect checks the calls made since the previous expect, in any order.
 func (c *fakeConsumer) expect(want ...string) {
 	c.t.Helper()
 	synctest.Wait()
@@ -125,26 +125,26 @@ func (c *fakeConsumer) attemptsAt(address string) int {
 	return c.attempts[address]
 }
 
-// fakeNet holds the replicas. It is the http.RoundTripper of the consumers.
+// fakeNet holds the fake replicas, and serves as the http.RoundTripper under test.
 type fakeNet struct {
 	t        *testing.T
 	mu       sync.Mutex
 	replicas map[string]*fakeReplica
 	requests []string
-	header   http.Header // of the last request
+	header   http.Header // headers of the last request
 }
 
 // fakeReplica is one replica, or a stock nsqlookupd. Its streams send a heartbeat every 10 s, unless it is mute.
 type fakeReplica struct {
 	net       *fakeNet
-	down      bool // it does not answer
-	stock     bool // no /watch
+	down      bool // It does not respond.
+	stock     bool // It is an nsqlookupd, without /watch.
 	mute      bool
-	hasty     bool   // its streams end at once
-	hangs     bool   // it accepts connections and sends nothing
-	modern    bool   // it sends heartbeats as often as the request says
-	contact   string // age of its answers in milliseconds; "" for no header
-	status    int    // of every answer, 0 for the correct one
+	hasty     bool   // It closes streams immediately.
+	hangs     bool   // It accepts connections and sends nothing.
+	modern    bool   // It honors the requested heartbeat interval.
+	contact   string // staleness header in milliseconds, or "" to omit it
+	status    int    // forced status for every response, or 0
 	producers []string
 	streams   map[*io.PipeWriter]bool
 }
@@ -212,7 +212,7 @@ func respond(r *http.Request, status int, kind string, body io.ReadCloser) *http
 	}
 }
 
-// answer returns the answer to /lookup, or the part of an event after its index.
+// answer returns the /lookup response, which is also the part of an event after its index.
 func (r *fakeReplica) answer(begin string) string {
 	var producers []string
 	for _, address := range r.producers {
@@ -230,7 +230,8 @@ func (r *fakeReplica) event() string {
 	return "id: 7\nevent: topic\ndata: " + r.answer(`{"topic":"t#ephemeral","index":7,`) + "\n\n"
 }
 
-// stream begins a stream, with a goroutine that ends with it. The caller holds the lock.
+// stream opens a stream, and starts a goroutine that exits when the stream closes. The caller must
+// hold the lock.
 func (r *fakeReplica) stream(ctx context.Context, every time.Duration) io.ReadCloser {
 	body, w := io.Pipe()
 	r.streams[w] = true
@@ -323,7 +324,7 @@ func (n *fakeNet) lists(producers ...string) {
 	}
 }
 
-// followed returns the replica that is followed, or "".
+// followed returns the name of the replica that has an open stream, or "".
 func (n *fakeNet) followed() string {
 	synctest.Wait()
 	n.mu.Lock()
@@ -351,7 +352,7 @@ func (n *fakeNet) takeRequests() []string {
 	return taken
 }
 
-// begin runs a Discovery of all replicas of the network, until the test ends.
+// begin runs a Discovery against all replicas until the test ends.
 func (n *fakeNet) begin(t *testing.T, change func(*Config)) (c *fakeConsumer, stop func() error) {
 	t.Helper()
 	cfg := Config{Topic: "t#ephemeral", AlreadyConnected: errAlready, Client: &http.Client{Transport: n}}
@@ -375,7 +376,7 @@ func (n *fakeNet) begin(t *testing.T, change func(*Config)) (c *fakeConsumer, st
 	return c, stop
 }
 
-// logged is a logger with its output.
+// logged is a logger that captures its output.
 func logged() (*slog.Logger, func() string) {
 	var mu sync.Mutex
 	var b bytes.Buffer

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// TestAddressesThatHang: addresses that hang delay neither the start nor the change to another
-// replica. The same holds for stock nsqlookupds.
+// Hung servers delay neither startup nor failover, whether they are replicas or nsqlookupds.
 func TestAddressesThatHang(t *testing.T) {
 	for _, stock := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -23,8 +22,8 @@ func TestAddressesThatHang(t *testing.T) {
 	}
 }
 
-// TestAHangingStreamIsLeft: a new producer is connected within 3 s after the followed replica has stopped sending.
-func TestAHangingStreamIsLeft(t *testing.T) {
+// A new producer is connected within 3 s after the followed replica stops sending.
+func TestFailoverFromHungStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2", "r3")
 		for name := range net.replicas {
@@ -49,7 +48,8 @@ func TestAHangingStreamIsLeft(t *testing.T) {
 	})
 }
 
-// TestAfterAnOutage: a new producer is connected within 3 s after one replica has returned, while another one hangs.
+// After an outage, a new producer is connected within 3 s of one replica returning, even if another
+// one hangs.
 func TestAfterAnOutage(t *testing.T) {
 	for _, outage := range []time.Duration{time.Second, 20 * time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -70,9 +70,9 @@ func TestAfterAnOutage(t *testing.T) {
 	}
 }
 
-// TestAStaleAnswerDisconnectsNoNsqd: a replica without a leader may not list all producers, so its
-// list disconnects none.
-func TestAStaleAnswerDisconnectsNoNsqd(t *testing.T) {
+// A replica without a leader may not list every producer, so its response must not cause a
+// disconnect.
+func TestStaleResponseKeepsConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
 		net.lists(a, b)

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// pool is a cluster whose replicas answer /publishers. It is the http.RoundTripper of the programs that publish.
+// pool is a fake cluster that serves /publishers. It is the http.RoundTripper under test.
 type pool struct {
 	t        *testing.T
 	mu       sync.Mutex
@@ -22,7 +22,7 @@ type pool struct {
 	changed  chan struct{}
 	having   []string // nsqds with the topic
 	others   []string
-	down     map[string]bool // replicas
+	down     map[string]bool // keyed by replica
 	requests int
 }
 
@@ -30,7 +30,7 @@ func newPool(t *testing.T) *pool {
 	return &pool{t: t, index: 7, changed: make(chan struct{}), down: map[string]bool{}}
 }
 
-// set changes the answer of all replicas.
+// set changes the response of all replicas.
 func (p *pool) set(having, others string) {
 	p.mu.Lock()
 	p.index++
@@ -110,14 +110,14 @@ func (p *pool) begin() *Publishers {
 	return list
 }
 
-// sorted returns the addresses without their order.
+// sorted returns the addresses in a canonical order.
 func sorted(list *Publishers) string {
 	all := list.Addresses()
 	slices.Sort(all)
 	return strings.ReplaceAll(strings.Join(all, " "), ":4150", "")
 }
 
-// A change arrives within the second that a program waits between two requests, and an idle cluster gets few of them.
+// A change arrives within publishersPause, and an idle cluster receives few requests.
 func TestPublishersFollowChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool(t)
@@ -138,7 +138,8 @@ func TestPublishersFollowChanges(t *testing.T) {
 	})
 }
 
-// Those that have the topic come first and take turns. One that has failed comes last, for longer each time.
+// nsqds that have the topic come first, in rotation. A failed nsqd comes last, for longer after
+// each failure.
 func TestPublishersOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool(t)
@@ -203,7 +204,7 @@ func TestPublish(t *testing.T) {
 	})
 }
 
-// The list outlives replicas that do not answer, and another one is asked at once.
+// The list survives an outage of all replicas, and failover to another replica is immediate.
 func TestPublishersWithoutReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool(t)
@@ -233,7 +234,7 @@ func TestPublishersWithoutReplicas(t *testing.T) {
 	})
 }
 
-func TestPublishWaitsForTheFirstAnswer(t *testing.T) {
+func TestPublishWaitsForTheFirstResponse(t *testing.T) {
 	list, err := NewPublishers(Config{Addresses: []string{"r1"}})
 	if err != nil {
 		t.Fatal(err)

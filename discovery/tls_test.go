@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestCutCA(t *testing.T) {
+func TestTruncatedCA(t *testing.T) {
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
 	whole := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))

@@ -17,7 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 )
 
-// sha256 of "secret", "old"
+// These are the SHA-256 digests of "secret" and "old".
 const rules = `
 [[entry]]
 name = "ci"
@@ -60,7 +60,7 @@ func open(t *testing.T, text string) (*File, string) {
 	return f, path
 }
 
-func TestWhatCallersMay(t *testing.T) {
+func TestPermissions(t *testing.T) {
 	f, _ := open(t, rules)
 	admin := &x509.Certificate{Subject: pkix.Name{CommonName: "admin"}}
 	bySAN := &x509.Certificate{DNSNames: []string{"x", "admin"}}
@@ -69,7 +69,7 @@ func TestWhatCallersMay(t *testing.T) {
 		who        Credentials
 		permission string
 		topics     []string
-		want       string // part of the error; "" for allowed
+		want       string // substring of the error, or "" if allowed
 		forbidden  bool
 	}{
 		"token":             {Credentials{Token: "secret"}, Read, nil, "", false},
@@ -124,7 +124,7 @@ func TestNetworks(t *testing.T) {
 	}
 }
 
-// A list may be written as one text, and blanks at the ends do not count.
+// A list can be written as a single string, and surrounding whitespace is ignored.
 func TestLists(t *testing.T) {
 	f, _ := open(t,
 		"\ufeff"+
@@ -160,7 +160,7 @@ func TestExpiredToken(t *testing.T) {
 	}
 }
 
-// A time without a zone is in UTC, so that all replicas refuse a token at the same moment.
+// A time without a zone is in UTC, so that a token expires at the same moment on all replicas.
 func TestTimeWithoutAZone(t *testing.T) {
 	want := time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)
 	for _, text := range []string{"2030-01-02", "2030-01-02T00:00:00", "2030-01-02T05:00:00+05:00",
@@ -171,7 +171,7 @@ func TestTimeWithoutAZone(t *testing.T) {
 		}
 	}
 	var m Moment
-	// as on a machine east of UTC
+	// Simulate a machine east of UTC.
 	if err := m.UnmarshalTOML(time.Date(2030, 1, 2, 0, 0, 0, 0, time.FixedZone("date-local", 5*3600))); err != nil ||
 		!m.Equal(want) {
 		t.Error(m, err)
@@ -216,9 +216,10 @@ func TestBadFiles(t *testing.T) {
 	}
 }
 
-// A file of 100,000 clients is below the limit on files, and does not stay in memory many times over.
+// A file with 100,000 clients fits within the file size limit, and its memory use stays
+// proportionate.
 func TestManyClients(t *testing.T) {
-	const share = 10 // a tenth of the clients stands for all, because the race detector makes each slow
+	const share = 10 // Test a tenth of the clients and extrapolate, to save time.
 	const clients, most = 100_000 / share, 150 << 20 / share
 	var text strings.Builder
 	for i := range clients {

@@ -56,7 +56,7 @@ func connected(t *testing.T) (here, there net.Conn) {
 	return here, there
 }
 
-// shake does a handshake of a client with the listener, and returns the error of each side.
+// shake runs a handshake between a client and the listener, and returns each side's error.
 func shake(t *testing.T, s *Server, client *tls.Config) (server, dialer error) {
 	t.Helper()
 	here, there := connected(t)
@@ -71,7 +71,7 @@ func shake(t *testing.T, s *Server, client *tls.Config) (server, dialer error) {
 		_ = here.Close()
 	}()
 	c := tls.Client(there, client)
-	_, dialer = c.Read(make([]byte, 1)) // TLS 1.3 tells a client of a refused certificate only then
+	_, dialer = c.Read(make([]byte, 1)) // In TLS 1.3, a client learns of a rejection only when it reads.
 	_ = there.Close()
 	return <-done, dialer
 }
@@ -86,7 +86,7 @@ func clientOf(t *testing.T, ca []byte, pair *Pair) *tls.Config {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// As it is, whatever CAs the server names.
+		// Present the certificate regardless of which CAs the server asks for.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &loaded, nil }
 	}
 	return c
@@ -145,7 +145,7 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// Both sides know that a certificate counts as expired, and whose it is.
+// Both sides can tell that a certificate has expired, and whose it is.
 func TestHasExpired(t *testing.T) {
 	ca, root := authority(t, "ours")
 	good, expired, future := issue(t, ca, time.Now(), "lookup1"),
@@ -228,7 +228,7 @@ func TestReload(t *testing.T) {
 	}
 }
 
-// A client is told of the first file that it needs.
+// CAFile returns the first file that a client needs to trust the certificate.
 func TestCAFile(t *testing.T) {
 	ca, root := authority(t, "ca")
 	_, other := authority(t, "other")
@@ -264,7 +264,7 @@ func TestExpiry(t *testing.T) {
 	end := time.Now().Add(100 * 24 * time.Hour)
 	var e Expiry
 	for _, c := range []struct {
-		days float64 // before the end
+		days float64 // days until expiry
 		want string
 	}{
 		{31, ""}, {30, "expires in 720 hours"}, {29, ""}, {7, "expires in 168 hours"}, {6, ""},

@@ -13,7 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 )
 
-// serve accepts connections until the test ends, and reads each one to its end. with is nil for a port without TLS.
+// serve accepts and drains connections until the test ends. If with is nil, the port does not use
+// TLS.
 func serve(t *testing.T, with *tls.Config) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -38,7 +39,7 @@ func serve(t *testing.T, with *tls.Config) (address string) {
 	return address
 }
 
-// A new replica with a wrong certificate, or without one, is told which one it needs.
+// A new replica with a wrong or missing certificate is told what it needs.
 func TestObstacle(t *testing.T) {
 	ours, other, now := certstest.New(t, "ours"), certstest.New(t, "other"), time.Now()
 	port := serve(t, ours.Peers(t, true).Server())
@@ -63,7 +64,7 @@ func TestObstacle(t *testing.T) {
 	for name, c := range map[string]struct {
 		peers *certs.Peers
 		at    string
-		want  string // "" for no obstacle
+		want  string // empty if there is no problem
 	}{
 		"right": {ours.Peers(t, true), port, ""},
 		"none":  {nil, port, "this one has no certificate: start this one with -cluster-tls=require"},
@@ -83,7 +84,7 @@ func TestObstacle(t *testing.T) {
 	}
 }
 
-// serverOf returns the settings of an HTTPS server that is no replica.
+// serverOf returns the settings of an HTTPS server that is not a replica.
 func serverOf(t *testing.T, ca certstest.Authority) *tls.Config {
 	t.Helper()
 	f := ca.Replica(t)

@@ -9,7 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 )
 
-// A replica does not start with a certificate that others would refuse, unless time alone is the reason.
+// A replica does not start with a certificate that its peers would reject, unless it has merely
+// expired.
 func TestPeersCheckTheirOwnCertificate(t *testing.T) {
 	ca, now := certstest.New(t, "ours"), time.Now()
 	role := certs.RoleOf(certstest.Cluster)
@@ -34,7 +35,7 @@ func TestPeersCheckTheirOwnCertificate(t *testing.T) {
 	}
 }
 
-func TestPeersKeepWhatTheyHave(t *testing.T) {
+func TestPeersKeepSettingsAfterFailedReload(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	f := ca.Replica(t)
 	p, err := certs.NewPeers(f, certstest.Cluster)

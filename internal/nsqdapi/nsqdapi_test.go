@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// The e2e tests use the client with real nsqds. This one is about answers that they do not give.
-func TestAnswers(t *testing.T) {
+// The end-to-end tests cover real nsqds. This test covers responses that a real nsqd does not send.
+func TestUnusualResponses(t *testing.T) {
 	var asked string
 	status, body := http.StatusOK, ""
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

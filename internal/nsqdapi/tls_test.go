@@ -19,8 +19,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// The e2e tests do this with a real nsqd. This one is about nsqds with other answers, and about
-// what a client may not trust.
+// The end-to-end tests cover a real nsqd with TLS. This test covers unusual responses and untrusted
+// certificates.
 func TestNsqdsThatRequireTLS(t *testing.T) {
 	var asked string
 	secure := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -58,7 +58,8 @@ func TestNsqdsThatRequireTLS(t *testing.T) {
 	if err := set(certs.Files{CA: ca}); err == nil || !strings.Contains(err.Error(), "-https-address") {
 		t.Errorf("without a port: %v", err)
 	}
-	for _, refusal = range []string{`{"message":"FORBIDDEN"}`, "FORBIDDEN"} { // of a proxy
+	// A proxy may send these responses.
+	for _, refusal = range []string{`{"message":"FORBIDDEN"}`, "FORBIDDEN"} {
 		if err := set(certs.Files{CA: ca}); !errors.As(err, new(*Error)) ||
 			!strings.Contains(err.Error(), "FORBIDDEN") && !strings.Contains(err.Error(), "403") {
 			t.Errorf("%s: %v", refusal, err)

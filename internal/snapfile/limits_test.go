@@ -11,7 +11,7 @@ import (
 	"testing/iotest"
 )
 
-// seal returns a file with a first line, a header's line, and the given bytes before the checksum.
+// seal builds a file from a first line, a header line and raw bytes, and appends a valid checksum.
 func seal(header, chunks string) []byte {
 	text := "raftlookupd-snapshot 1\n" + header + "\n" + chunks
 	sum := sha256.Sum256([]byte(text))
@@ -103,7 +103,7 @@ func TestWriterThatFails(t *testing.T) {
 	}
 }
 
-// An error of the reader below does not mean that the file is damaged.
+// An error from the underlying reader must not be reported as damage.
 func TestReaderThatFails(t *testing.T) {
 	file := small(t)
 	for n := range len(file) + 1 {
@@ -114,7 +114,7 @@ func TestReaderThatFails(t *testing.T) {
 	}
 }
 
-func TestReadOfNothing(t *testing.T) {
+func TestZeroLengthRead(t *testing.T) {
 	f, err := NewReader(bytes.NewReader(small(t)))
 	if err != nil {
 		t.Fatal(err)
@@ -130,7 +130,7 @@ func TestReadOfNothing(t *testing.T) {
 	}
 }
 
-// FuzzRead reads arbitrary bytes, unchanged and as the body and the header of a complete file.
+// FuzzRead reads arbitrary bytes as a file, and also as the header and the body of a valid file.
 func FuzzRead(f *testing.F) {
 	f.Add(small(f), "", "")
 	f.Add([]byte("raftlookupd-snapshot 2\n"), `{"format":1,"index":3}`, chunk(3, "abc")+chunk(0, ""))
@@ -147,7 +147,7 @@ func FuzzRead(f *testing.F) {
 			if len(body) > len(file) {
 				t.Errorf("%d bytes out of %d", len(body), len(file))
 			}
-			// A complete file must be damaged after any change.
+			// Any change to a valid file must be detected.
 			for _, i := range []int{0, len(file) / 2, len(file) - 1} {
 				file[i] ^= 1
 				if err := refused(file); err != nil {

@@ -113,7 +113,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// refused checks that a file is refused with one of the three errors, and that the error does not match io.EOF.
+// refused checks that reading a file fails with one of the package's three errors, and not with
+// io.EOF.
 func refused(file []byte) error {
 	_, _, err := readBytes(file)
 	known := errors.Is(err, ErrDamaged) || errors.Is(err, ErrNotSnapshot) || errors.Is(err, ErrTooNew)
@@ -123,7 +124,7 @@ func refused(file []byte) error {
 	return nil
 }
 
-// small returns a file that is short enough to change each of its bytes.
+// small returns a file that is short enough to corrupt each byte in turn.
 func small(t testing.TB) []byte { return write(t, sample(), "a body of some bytes") }
 
 func TestEveryFlippedBitIsFound(t *testing.T) {
@@ -180,7 +181,7 @@ func TestRemovedAndSwappedChunksAreFound(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoSnapshot(t *testing.T) {
+func TestNotASnapshot(t *testing.T) {
 	rest := golden[strings.Index(golden, "\n"):]
 	for text, want := range map[string]error{
 		"":                                       ErrDamaged,

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestStringHasNsqlookupdsForm(t *testing.T) {
+func TestStringMatchesNsqlookupdFormat(t *testing.T) {
 	got, want := String("raftlookupd"), "raftlookupd v"+Binary+" (built w/"+runtime.Version()+")"
 	if got != want {
 		t.Errorf("String = %q, want %q", got, want)
@@ -30,7 +30,7 @@ func TestInstalledVersion(t *testing.T) {
 			t.Errorf("%+v is built as %s, want %s", main, got, want)
 		}
 	}
-	// git describes a checkout
+	// For a checkout, the version comes from git and has no checksum.
 	if got := built(&debug.BuildInfo{Main: debug.Module{Version: "v9.9.9"}}); got != Binary || built(nil) != Binary {
 		t.Errorf("a checkout is built as %s", got)
 	}

@@ -46,7 +46,7 @@ func TestAddresses(t *testing.T) {
 }
 
 // The flag overrides the environment, which overrides the default.
-func TestWhichAddress(t *testing.T) {
+func TestAddressPrecedence(t *testing.T) {
 	a := serve(t, routes{"GET /topics": ok(`{"topics":["a"]}`)})
 	b := serve(t, routes{"GET /topics": ok(`{"topics":["b"]}`)})
 	env := []string{"LOOKUPCTL_ADDR=" + a.URL}

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// declaring serves a registry with the topics same, changed and old. An nsqd has changed with its channel used.
+// declaring serves a registry with the topics "same", "changed" and "old". One nsqd has the topic
+// "changed" and its channel "used".
 func declaring(t *testing.T) *fake {
 	t.Helper()
 	return serve(t, routes{
@@ -21,7 +22,7 @@ func declaring(t *testing.T) *fake {
 		"GET /debug": ok(
 			`{"client::":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],"topic:changed:":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],"channel:changed:used":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151},{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}]}`),
 		"POST /topic/create":   ok(""),
-		"POST /topic/delete":   reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), // deleted meanwhile
+		"POST /topic/delete":   reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), // as if someone else had just deleted it
 		"POST /channel/create": ok(""),
 		"POST /channel/delete": ok(""),
 	})
@@ -63,7 +64,7 @@ func TestApply(t *testing.T) {
 		t.Errorf("a dry run posted %q", calls)
 	}
 	lookupctl(t, a, "apply", "-f", file).want(t, 0, undeclared+"2 created, 0 deleted\n", "")
-	// it does not know the first
+	// The server does not support /topics/apply, so lookupctl falls back to single requests.
 	created := []string{"/topics/apply", "/topic/create?topic=new", "/channel/create?channel=c&topic=new"}
 	if calls := a.asked("POST"); !slices.Equal(calls, created) {
 		t.Errorf("posted %q", calls)
@@ -76,7 +77,7 @@ func TestApply(t *testing.T) {
 	}
 }
 
-// A replica that knows requests for many topics gets one to read, and one to change.
+// With a replica that supports bulk requests, apply needs one to read the topics and one to write.
 func TestApplyInOneRequest(t *testing.T) {
 	a, file := declaring(t), writeFile(t, declaredTopics)
 	a.set("GET /topics?channels=true&consistency=linearizable",
@@ -97,12 +98,14 @@ func TestApplyInOneRequest(t *testing.T) {
 		t.Errorf("%s%sposted\n%s", r.stdout.String(), r.stderr.String(), body)
 	}
 	lookupctl(t, a, "export").want(t, 0, "[topics]\nchanged = [\"old\", \"used\"]\nold = []\nsame = [\"a\"]\n", "")
-	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 3 || len(posts) != 1 { // one is for what nsqds have
+	// The extra GET is for /debug, which shows what each nsqd has.
+	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 3 || len(posts) != 1 {
 		t.Errorf("asked %q, posted %q", gets, posts)
 	}
 }
 
-// An nsqd that has a topic without a declared channel gets it, because it asks only when it creates a topic.
+// apply creates a declared channel on each nsqd that has the topic, because an nsqd fetches
+// channels only when it creates a topic.
 func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	nsqd, gone := serve(t, routes{"POST /channel/create": ok("")}), strings.TrimPrefix(dead(t), "http://")
 	row := func(address string) string {
@@ -126,7 +129,7 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	}
 }
 
-func TestApplyOfWhatIsThere(t *testing.T) {
+func TestApplyWithNothingToCreate(t *testing.T) {
 	a := declaring(t)
 	a.set("GET /debug", ok(`{}`))
 	exported := lookupctl(t, a, "export").stdout.String()
@@ -141,7 +144,7 @@ func TestApplyOfWhatIsThere(t *testing.T) {
 		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages\n")
 }
 
-func TestApplyThatFails(t *testing.T) {
+func TestApplyErrors(t *testing.T) {
 	a, file := declaring(t), writeFile(t, declaredTopics)
 	for text, want := range map[string]string{
 		"":                      "missing [topics] table; nothing was changed",

@@ -13,7 +13,7 @@ import (
 
 const applied = `{"message":"APPLIED","changes":2}`
 
-func TestApplyRepeatsAStalledBatch(t *testing.T) {
+func TestApplyRetriesAStalledBatch(t *testing.T) {
 	for name, stall := range map[string]http.HandlerFunc{
 		"slow body":     reply(400, `{"message":"INVALID_REQUEST"}`),
 		"slow header":   reply(408, "REQUEST_TIMEOUT"),

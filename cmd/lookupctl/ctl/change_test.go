@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// forChange returns the error of a change that was refused because there is no leader.
+// forChange extends the NO_LEADER error text with the advice that lookupctl adds for a write to
+// path.
 func forChange(text, path string) string {
 	look := map[string]string{"/topic/create": "topics", "/topic/delete": "topics", "/topic/tombstone": "nodes",
 		"/channel/create": "channels TOPIC", "/channel/delete": "channels TOPIC"}[path]
@@ -26,7 +27,7 @@ func TestNotCommitted(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotThere(t *testing.T) {
+func TestMissingTargets(t *testing.T) {
 	a := serve(t, routes{
 		"GET /topics": ok(`{"topics":["t","u"]}`),
 		"GET /channels?consistency=linearizable&topic=t": ok(`{"channels":["x"]}`),
@@ -47,7 +48,8 @@ func TestWhatIsNotThere(t *testing.T) {
 		"topic tombstone u n2":       "no nsqd has topic u",
 	} {
 		code := 1
-		if strings.HasPrefix(args, "topic") { // clean-up scripts run twice
+		// The topic commands only warn, so that cleanup scripts stay idempotent.
+		if strings.HasPrefix(args, "topic") {
 			code, want = 0, "warning: "+want
 		}
 		lookupctl(t, a, strings.Fields(args)...).want(t, code, "", "lookupctl: "+want+"\n")
@@ -63,7 +65,7 @@ func TestWhatIsNotThere(t *testing.T) {
 	lookupctl(t, a, "topic", "tombstone", "t1", "n2:4150").want(t, 0, "tombstoned n2:4150 for topic t1\n", "")
 }
 
-func TestDeletingWhatNsqdsHaveWarns(t *testing.T) {
+func TestDeleteWarnsIfNsqdsStillHaveIt(t *testing.T) {
 	a := serve(t, routes{
 		"GET /topics":          ok(`{"topics":["t1"]}`),
 		"GET /channels":        ok(`{"channels":["held","free"]}`),

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// asks has a command line for each verb that asks a replica, with its first call.
+// asks maps a command line for each online command to the main request that it sends.
 func asks() map[string]string {
 	return map[string]string{
 		"status":                 "GET /cluster/status",
@@ -33,8 +33,8 @@ func asks() map[string]string {
 	}
 }
 
-// each runs every verb against a server that answers every route alike. It compares the line on stderr, in which CALL
-// is the verb's first call.
+// each runs every command that is not in skip against a server that handles the command's request
+// with h. It expects the error line that want returns for that request's method and path.
 func each(t *testing.T, h http.HandlerFunc, skip string, want func(action, path string) string) {
 	t.Helper()
 	whole := snapshotFile(t)
@@ -63,7 +63,7 @@ func prefix(args string) string {
 	return ""
 }
 
-func TestRefusals(t *testing.T) {
+func TestErrorResponses(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"message":"NO_LEADER"}`:                                  "http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'",
 		`{"message":"CLOSED"}`:                                     "http://a returned CLOSED: the replica is shutting down; choose another replica with --addr",
@@ -85,7 +85,7 @@ func TestRefusals(t *testing.T) {
 	})
 }
 
-func TestGarbage(t *testing.T) {
+func TestMalformedResponses(t *testing.T) {
 	for body, shown := range map[string]string{
 		"":                       "an empty body",
 		"OK":                     `"OK"`,
@@ -107,7 +107,7 @@ func TestGarbage(t *testing.T) {
 	}
 }
 
-func TestHugeAnswers(t *testing.T) {
+func TestOversizedResponses(t *testing.T) {
 	endless := func(w http.ResponseWriter, _ *http.Request) {
 		for {
 			if _, err := io.WriteString(w, strings.Repeat(" ", 1<<10)); err != nil {
@@ -118,7 +118,7 @@ func TestHugeAnswers(t *testing.T) {
 	each(t, endless, "snapshot watch", func(_, path string) string {
 		return "http://a returned more than 1000 B for " + path + "; check that this is a raftlookupd HTTP address"
 	})
-	// Only the beginning of an error is read.
+	// lookupctl reads only the start of an error response.
 	each(t, func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(500)
 		endless(w, r)
@@ -132,12 +132,12 @@ const (
 	doubt  = "; the change may still be applied; check with 'lookupctl status' before retrying"
 )
 
-// onceOnly reports whether lookupctl may send the request only once.
+// onceOnly reports whether the request is not idempotent, and so must never be resent.
 func onceOnly(method, path string) bool {
 	return method == "POST" && strings.HasPrefix(path, "/cluster/")
 }
 
-func TestNoAnswer(t *testing.T) {
+func TestNoResponse(t *testing.T) {
 	each(t, hangUp, "", func(method, path string) string {
 		if onceOnly(method, path) {
 			return "no response: http://a: connection closed before the response was complete" + doubt
@@ -160,8 +160,8 @@ func TestNoAnswer(t *testing.T) {
 	})
 }
 
-// The error of a refusal without a leader or a cluster contains the reason.
-func TestRefusalsAreExplained(t *testing.T) {
+// NO_LEADER and NOT_READY errors include the cause, taken from the replica's status.
+func TestUnavailableErrorsIncludeTheCause(t *testing.T) {
 	const members = `,"members":[{"name":"r1","id":"1","role":"voter","alive":true},{"name":"r2","id":"2","role":"voter"},{"name":"r3","id":"3","role":"voter"}]`
 	for name, c := range map[string]struct {
 		message, status, want string
@@ -179,7 +179,8 @@ func TestRefusalsAreExplained(t *testing.T) {
 			a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1",` + c.status + `}`),
 				"GET /topics": reply(503, `{"message":"`+c.message+`"}`)})
 			lookupctl(t, a, "topics").want(t, 1, "", "lookupctl: http://a returned "+c.message+": "+c.want)
-			r := lookupctl(t, a, "--addr", a.URL, "--addr", dead(t), "topics") // which wraps the refusal
+			// The cause must survive when the error is wrapped because another replica is down.
+			r := lookupctl(t, a, "--addr", a.URL, "--addr", dead(t), "topics")
 			if !strings.Contains(r.stderr.String(), strings.TrimSpace(c.want)+" (no response: http://") {
 				t.Errorf("with another replica that is silent: %s", r.stderr.String())
 			}
@@ -187,8 +188,8 @@ func TestRefusalsAreExplained(t *testing.T) {
 	}
 }
 
-// A replica without a cluster may have kept the change for the cluster that it will join.
-func TestKeptOrDropped(t *testing.T) {
+// A replica that is not in a cluster may have queued the write until it joins one.
+func TestQueuedWriteIsReportedAsInDoubt(t *testing.T) {
 	for pending, want := range map[string]string{
 		"0": "",
 		"1": "; the change may still be applied; check with 'lookupctl topics' before retrying",

@@ -37,7 +37,7 @@ func TestTimeout(t *testing.T) {
 	})
 }
 
-func TestTheFirstThatAnswersServes(t *testing.T) {
+func TestFailover(t *testing.T) {
 	gone := dead(t)
 	refused := gone + ": dial tcp " + strings.TrimPrefix(gone, "http://") + ": connect: connection refused"
 	for args, call := range asks() {
@@ -52,7 +52,7 @@ func TestTheFirstThatAnswersServes(t *testing.T) {
 				t.Errorf("%s: exit code %d, %s", args, r.code, r.stderr.String())
 			}
 		}
-		// If no replica serves, the error names those that do not answer.
+		// If all replicas fail, the error also names the ones that did not respond.
 		b.set(call, reply(503, `{"message":"NO_LEADER"}`))
 		r := &run{names: []string{b.host(), "b"}}
 		r.do(t, append([]string{"--addr", gone, "--addr", b.URL}, strings.Fields(args)...)...)
@@ -66,7 +66,7 @@ func TestTheFirstThatAnswersServes(t *testing.T) {
 }
 
 // A request that may have taken effect is not sent to another replica.
-func TestNothingIsDoneTwice(t *testing.T) {
+func TestClusterChangesAreNotResent(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for _, h := range []http.HandlerFunc{hangUp, hang, reply(503, `{"message":"NOT_COMMITTED"}`),
 			reply(500, ""), reply(504, "")} {
@@ -93,8 +93,9 @@ func TestOldEnvelope(t *testing.T) {
 		"lookupctl: http://a returned INVALID_TOPIC: check that this is a raftlookupd HTTP address, and see the server's log\n")
 }
 
-// A dial that ends before the request does has sent nothing.
-func TestDialEndsBeforeTheRequest(t *testing.T) {
+// The dial must time out before the request does, because only a dial error proves that nothing was
+// sent.
+func TestDialTimesOutBeforeTheRequest(t *testing.T) {
 	for _, timeout := range []time.Duration{time.Millisecond, time.Second, time.Hour} {
 		if dial := dialTimeout(timeout); dial <= 0 || dial > timeout/2 || dial > maxDial {
 			t.Errorf("%s: %s", timeout, dial)

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// A transfer may take any time, but not stand still.
-func TestTransferThatStandsStill(t *testing.T) {
+// A transfer can take any amount of time as long as it makes progress.
+func TestIdleTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, moved, stop := withIdleTimeout(t.Context(), time.Second)
 		defer stop()
@@ -42,7 +42,7 @@ func TestTransferThatStandsStill(t *testing.T) {
 	})
 }
 
-// cutAfter sends that many bytes, and closes the connection.
+// cutAfter sends the first n bytes of body and closes the connection.
 func cutAfter(body string, n int) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
@@ -50,7 +50,7 @@ func cutAfter(body string, n int) http.HandlerFunc {
 	}
 }
 
-// stallAfter sends that many bytes, and then nothing.
+// stallAfter sends the first n bytes of body and hangs.
 func stallAfter(body string, n int) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, body[:n])

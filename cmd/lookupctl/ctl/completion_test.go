@@ -39,8 +39,8 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// A shell shows what lookupctl offers as it is.
-func TestNamesForAShell(t *testing.T) {
+// Shells print completions verbatim, so unsafe names must be left out.
+func TestCompletionOmitsUnsafeNames(t *testing.T) {
 	hostile := func(address string) string {
 		return `{"broadcast_address":"` + address + `","tcp_port":1,"http_port":2,"topics":[]}`
 	}

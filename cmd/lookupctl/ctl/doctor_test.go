@@ -40,7 +40,8 @@ func TestDoctor(t *testing.T) {
 	})
 }
 
-// After a rolling restart, nsqds lack connections without ever having been cut off completely.
+// After a rolling restart, nsqds can be missing connections even though none of them lost all of
+// its connections.
 func TestDoctorAllowsForReconnecting(t *testing.T) {
 	const started = `{"records":[{"kind":"replica_started","time":"2026-01-01T12:00:00Z"}]}`
 	a := serve(t, routes{

@@ -48,7 +48,7 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// stats returns what an nsqd answers that has received and has left so many messages.
+// stats returns an nsqd /stats handler with the given received and remaining message counts.
 func stats(received, left string) http.HandlerFunc {
 	return ok(`{"topics":[{"topic_name":"orders","depth":0,"message_count":` + received +
 		`,"channels":[{"channel_name":"c","depth":` + left + `,"client_count":1}]}]}`)
@@ -98,7 +98,7 @@ func TestDrainGivesUp(t *testing.T) {
 	})
 }
 
-// An interruption ends the wait, and leaves no doubt about the drain.
+// Interrupting --wait must not suggest that the drain itself is in doubt.
 func TestDrainIsInterrupted(t *testing.T) {
 	nsqd := serve(t, routes{"GET /stats": stats("9", "5")})
 	ctx, cancel := context.WithCancel(t.Context())

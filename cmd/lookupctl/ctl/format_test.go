@@ -40,7 +40,7 @@ func TestHumanBytes(t *testing.T) {
 	}
 }
 
-func TestSpan(t *testing.T) {
+func TestCompactDuration(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		24 * time.Hour:     "24 h",
 		90 * time.Minute:   "90 min",

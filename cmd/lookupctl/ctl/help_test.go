@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestEveryCommandTeaches(t *testing.T) {
+func TestEveryCommandHasHelpAndExamples(t *testing.T) {
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
 		if c.Short == "" || len(c.Long) <= len(c.Short) || !strings.Contains(c.Example, "lookupctl") {
@@ -28,7 +28,7 @@ func TestEveryCommandTeaches(t *testing.T) {
 }
 
 // lookupctl accepts each line of its examples.
-func TestExamplesAreUnderstood(t *testing.T) {
+func TestExamplesParse(t *testing.T) {
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
 		for line := range strings.Lines(c.Example) {

@@ -17,7 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
 
-// patience is how long a test waits for what should come at once.
+// patience is how long a test waits for something that should happen immediately.
 const patience = 20 * time.Second
 
 // simulatedHosts maps each test that is running in inBubble to its machine.
@@ -51,10 +51,10 @@ func listen(t *testing.T) net.Listener {
 	return l
 }
 
-// routes holds the answers of a fake server, by "METHOD /path?query" or "METHOD /path".
+// routes maps "METHOD /path?query" or "METHOD /path" to a fake server's handler.
 type routes map[string]http.HandlerFunc
 
-// fake is a server with given answers.
+// fake is an HTTP server with canned responses that records its requests.
 type fake struct {
 	*httptest.Server
 	mu     sync.Mutex
@@ -86,14 +86,14 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h(w, r)
 }
 
-// set changes an answer.
+// set replaces the handler of a route.
 func (f *fake) set(route string, h http.HandlerFunc) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.routes[route] = h
 }
 
-// asked returns the calls of one method.
+// asked returns the URIs of the requests received with the given method.
 func (f *fake) asked(method string) []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -117,7 +117,7 @@ func reply(code int, body string) http.HandlerFunc {
 
 func ok(body string) http.HandlerFunc { return reply(http.StatusOK, body) }
 
-// inOrder gives these answers one after another, and the last one for ever.
+// inOrder uses each handler for one request, and the last one for all remaining requests.
 func inOrder(all ...http.HandlerFunc) http.HandlerFunc {
 	var mu sync.Mutex
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -131,13 +131,14 @@ func inOrder(all ...http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// hang answers nothing until the client leaves, which a server notices once it has read the body.
+// hang blocks until the client disconnects. It reads the body first, because the server does not
+// notice a disconnect before that.
 func hang(_ http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body)
 	<-r.Context().Done()
 }
 
-// hangUp closes the connection.
+// hangUp closes the connection without responding.
 func hangUp(w http.ResponseWriter, _ *http.Request) {
 	if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
 		_ = conn.Close()
@@ -154,19 +155,19 @@ func dead(t *testing.T) string {
 	return "http://" + l.Addr().String()
 }
 
-// run is one run of lookupctl.
+// run holds the inputs and results of one lookupctl invocation.
 type run struct {
 	ctx      context.Context
 	env      []string
 	stdin    io.Reader
 	settings func(*settings)
-	names    []string // texts and what they are replaced with in the output, in turn
+	names    []string // old/new pairs to replace in the output before comparing
 	stdout   output.Text
 	stderr   output.Text
 	code     int
 }
 
-// do runs lookupctl, quickly.
+// do runs lookupctl with short polling intervals and a fixed clock.
 func (r *run) do(t *testing.T, args ...string) *run {
 	t.Helper()
 	if r.ctx == nil {
@@ -187,7 +188,7 @@ func (r *run) do(t *testing.T, args ...string) *run {
 	return r
 }
 
-// want compares the outcome.
+// want checks the exit code and the complete output.
 func (r *run) want(t *testing.T, code int, stdout, stderr string) {
 	t.Helper()
 	names := strings.NewReplacer(r.names...)
@@ -202,14 +203,14 @@ func (r *run) want(t *testing.T, code int, stdout, stderr string) {
 	}
 }
 
-// lookupctl runs it against one fake, which is called a in the output.
+// lookupctl runs a command against one fake server, whose address appears as "a" in the output.
 func lookupctl(t *testing.T, a *fake, args ...string) *run {
 	t.Helper()
 	r := &run{names: []string{a.host(), "a"}}
 	return r.do(t, append([]string{"--addr", a.URL}, args...)...)
 }
 
-// statusJSON is a cluster of three: r1 leads, r2 votes and is behind, r3 is gone.
+// statusJSON describes a cluster of three: r1 is the leader, r2 is a lagging voter, and r3 is down.
 const statusJSON = `{"name":"r1","id":"1","version":"0.1.0","cluster_id":"c1","role":"leader","leader":"r1","term":3,` +
 	`"ready":true,"reason":"","waiting_for":"","commit_index":123,"applied_index":123,"last_contact_ms":0,` +
 	`"addresses":{"tcp":"h1:4160","http":"h1:4161","cluster":"h1:4162","gossip":"h1:4163"},` +
@@ -219,5 +220,5 @@ const statusJSON = `{"name":"r1","id":"1","version":"0.1.0","cluster_id":"c1","r
 	`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,"version":"0.1.0","addresses":{"tcp":"h1:4160","http":"h1:4161"}},` +
 	`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,"version":"0.1.0","addresses":{"tcp":"h2:4160","http":"h2:4161"}}]}`
 
-// noTLS is the output for a member without cluster_tls.
+// noTLS is the tail of a member's JSON when TLS and the other optional fields are unset.
 const noTLS = `,"led_ms":0,"cluster_tls":{"mode":"","certificate":"","issuer":"","not_after":"0001-01-01T00:00:00Z","plain":0},"key":"","write_ms":0,"round_trip_ms":0,"cannot_lead":""`

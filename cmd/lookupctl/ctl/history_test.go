@@ -19,7 +19,7 @@ const (
 		`"unlisted":true,"replica":"r1","address":"10.0.0.3:40000","caller":""}`
 )
 
-// inZone returns the time of a line as the machine's zone shows it.
+// inZone formats an RFC 3339 time in the local zone, as history prints it.
 func inZone(t *testing.T, text string) string {
 	t.Helper()
 	at, err := time.Parse(time.RFC3339, text)
@@ -72,8 +72,8 @@ func TestHistoryFollows(t *testing.T) {
 	}
 }
 
-// Each kind has a sentence for people.
-func TestSentences(t *testing.T) {
+// Each kind of record has its own description.
+func TestDescribeRecord(t *testing.T) {
 	seen := map[string]bool{}
 	for i, name := range history.Kinds() {
 		r := history.Record{

@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// oldLookupd returns an nsqlookupd of before 1.0, with topics that the other one lacks.
+// oldLookupd returns a pre-1.0 nsqlookupd with topics that newLookupd lacks.
 func oldLookupd(t *testing.T) *fake {
 	t.Helper()
 	envelope := func(data string) http.HandlerFunc {
@@ -39,7 +39,8 @@ func newLookupd(t *testing.T) *fake {
 	})
 }
 
-// cluster has topic shared with channel x, and n1 and n2 for it, n2 tombstoned.
+// cluster returns a replica that has the topic "shared" with channel x. Both n1 and n2 have
+// registered it, and n2 is tombstoned.
 func cluster(t *testing.T) *fake {
 	t.Helper()
 	return serve(t, routes{
@@ -73,7 +74,8 @@ func TestImport(t *testing.T) {
 	slices.Sort(calls)
 	if got, want := strings.Join(calls, " "),
 		"/channel/create?channel=o&topic=old /channel/create?channel=y&topic=shared "+
-			// it does not know the last two
+			// The server does not support /topics/apply, so lookupctl falls back to single
+			// requests.
 			"/topic/create?topic=new /topic/create?topic=old /topic/tombstone?node=n1%3A4151&topic=shared /topics/apply /topics/apply"; got != want {
 		t.Errorf("posted %s, want %s", got, want)
 	}
@@ -87,7 +89,8 @@ func TestImport(t *testing.T) {
 	}
 }
 
-// A replica that knows requests for many gets one for all topics, and one for all channels.
+// With a replica that supports bulk requests, import sends one for all topics and one for all
+// channels.
 func TestImportInOneRequest(t *testing.T) {
 	a := cluster(t)
 	a.set("POST /topics/apply", ok(`{"message":"APPLIED","changes":2}`))
@@ -106,7 +109,7 @@ func TestImportJSON(t *testing.T) {
 		`"tombstones":{"found":2,"created":1,"already":0,"skipped":{"not_registered":1}}}`+"\n", "")
 }
 
-func TestImportSkipsWhatIsRefused(t *testing.T) {
+func TestImportSkipsInvalidNames(t *testing.T) {
 	a := cluster(t)
 	a.set("POST /topic/create?topic=new", reply(400, `{"message":"INVALID_ARG_TOPIC"}`))
 	r := lookupctl(t, a, "import", "--from", newLookupd(t).URL)
@@ -116,7 +119,7 @@ func TestImportSkipsWhatIsRefused(t *testing.T) {
 	}
 }
 
-// import repeats a request that was refused because there was no leader.
+// import retries a request that failed because there was no leader.
 func TestImportRetries(t *testing.T) {
 	a := cluster(t)
 	lost := reply(503, `{"message":"NO_LEADER"}`)
@@ -132,7 +135,7 @@ tombstones  2      1        0         1 for nsqds not registered in this cluster
 	}
 }
 
-func TestImportThatFails(t *testing.T) {
+func TestImportErrors(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a, gone := cluster(t), dead(t)
 		r := &run{names: []string{gone, "GONE", strings.TrimPrefix(gone, "http://"), "GONE"}}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// statusOfR4 returns a status of r4 with what matters to join and leave.
+// statusOfR4 serves a status for r4 with the fields that join and leave use.
 func statusOfR4(id, cluster, role, more string) http.HandlerFunc {
 	return ok(fmt.Sprintf(`{"name":"r4","id":%q,"cluster_id":%q,"role":%q,"leader":"r1"%s}`, id, cluster, role, more))
 }
@@ -42,7 +42,8 @@ func TestJoin(t *testing.T) {
 		{"at once", status(blank, statusOfR4("4", "c1", "voter", votersJSON)), votes, "contacted h:4163\n"},
 		{"leads already", status(blank, statusOfR4("4", "c1", "leader", votersJSON)),
 			strings.Replace(votes, "a voter", "the leader", 1), "contacted h:4163\n"},
-		// A replica that led its own cluster has joined when it is in another one.
+		// A replica that formed its own cluster has joined only once its cluster ID or replica ID
+		// changes.
 		{"restarts", status(statusOfR4("0", "c0", "leader", ""), statusOfR4("0", "c0", "leader", ""),
 			statusOfR4("0", "c0", "leader", ""),
 			statusOfR4("4", "", "none", ""), statusOfR4("4", "c1", "voter", votersJSON)),
@@ -74,7 +75,7 @@ func TestJoin(t *testing.T) {
 		"contacted h:4163\n")
 }
 
-func TestJoinThatFails(t *testing.T) {
+func TestJoinErrors(t *testing.T) {
 	blank := statusOfR4("4", "", "none", `,"waiting_for":"a leader to take it in"`)
 	refusedByCluster := statusOfR4("4", "", "none",
 		`,"reason":"is refused by the cluster that it is to join","waiting_for":"r1 refuses this replica: its name is taken"`)

@@ -23,7 +23,7 @@ func TestLeave(t *testing.T) {
 	for _, c := range []struct {
 		name, stdout string
 		args         string
-		after        http.HandlerFunc // of r1
+		after        http.HandlerFunc // r1's status after it has left
 		others       http.HandlerFunc
 	}{
 		{"out", "r1 has left cluster c1\n" + table + "h2:4161\nr3       voter   gone     h2:4161\n", "leave",
@@ -61,7 +61,7 @@ func TestLeave(t *testing.T) {
 	}
 }
 
-func TestLeaveThatFails(t *testing.T) {
+func TestLeaveErrors(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a := serve(t, routes{
 			"GET /cluster/status": ok(statusJSON),

@@ -2,7 +2,7 @@ package ctl
 
 import "testing"
 
-// members shows what the replica finds, in its words.
+// members prints the replica's findings verbatim.
 func TestFindings(t *testing.T) {
 	a := serve(t,
 		routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","leader":"r1","members":[{"name":"r1","role":"leader","alive":true,"health":"healthy","write_ms":1},` +

@@ -31,7 +31,7 @@ Drained: gone:4150, not connected (no reason given).
 `, "")
 }
 
-// status and nodes mark an nsqd whose address another machine has too.
+// status and nodes flag nsqds on different machines that advertise the same address.
 func TestConflicts(t *testing.T) {
 	conflicting := strings.Replace(statusJSON, `"pending":0}`,
 		`"pending":0,"conflicts":[{"producer":"n1:4150","claims":[`+

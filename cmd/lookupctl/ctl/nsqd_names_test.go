@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestWaysToWriteANode(t *testing.T) {
+func TestMatchNodes(t *testing.T) {
 	node := func(address, hostname, remote string, tcp, http int) Node {
 		p := Producer{
 			BroadcastAddress: address,

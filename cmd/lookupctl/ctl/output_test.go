@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestClean(t *testing.T) {
+func TestSanitize(t *testing.T) {
 	for text, want := range map[string]string{
 		"plain ünïcode":     "plain ünïcode",
 		"a\nb\tc":           "a b c",
@@ -26,8 +26,8 @@ func TestClean(t *testing.T) {
 	}
 }
 
-// Only a terminal gets colours.
-func TestColours(t *testing.T) {
+// Colors are used only on a terminal.
+func TestColors(t *testing.T) {
 	if newProgram(nil, nil, &bytes.Buffer{}, nil).color {
 		t.Error("a buffer gets colours")
 	}
@@ -55,12 +55,12 @@ func TestColours(t *testing.T) {
 	}
 }
 
-// brokenPipe refuses all writes.
+// brokenPipe fails every write.
 type brokenPipe struct{}
 
 func (brokenPipe) Write([]byte) (int, error) { return 0, os.ErrClosed }
 
-func TestOutputThatCannotBeWritten(t *testing.T) {
+func TestUnwritableOutput(t *testing.T) {
 	a := serve(t, routes{"GET /topics": ok(`{"topics":["a"]}`), "GET /cluster/status": ok(statusJSON)})
 	for _, args := range [][]string{{"topics"}, {"-o", "json", "topics"}, {"status"},
 		{"-o", "json", "status"}, {"version"}, {"completion", "bash"}} {

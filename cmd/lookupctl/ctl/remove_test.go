@@ -41,8 +41,8 @@ func TestRemoveAndTransfer(t *testing.T) {
 	}
 }
 
-// A removed replica stays in the lists of nsqds, and a new one is not in them.
-func TestRemoveNamesEnroll(t *testing.T) {
+// nsqds keep a removed replica in their lookupd addresses, so remove suggests enroll.
+func TestRemoveSuggestsEnroll(t *testing.T) {
 	a := serve(t, routes{
 		"POST /cluster/remove?name=r3": ok(`{"message":"REMOVED","id":"3"}`),
 		"GET /cluster/nsqds":           ok(`{"nsqds":[{"broadcast_address":"n1"}]}`),

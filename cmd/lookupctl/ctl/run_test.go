@@ -41,15 +41,15 @@ func TestInterruption(t *testing.T) {
 	}
 }
 
-func TestLastOfTheEnvironmentCounts(t *testing.T) {
+func TestLastEnvironmentValueWins(t *testing.T) {
 	p := &program{env: []string{"A=1", "AB=3", "A=2"}}
 	if got := p.getenv("A"); got != "2" {
 		t.Error(got)
 	}
 }
 
-// The default is two minutes.
-func TestPatienceOfLongVerbs(t *testing.T) {
+// Slow commands default to a two-minute timeout unless --timeout is given.
+func TestLongTimeout(t *testing.T) {
 	for want, args := range map[time.Duration][]string{2 * time.Minute: nil, time.Second: {"--timeout", "1s"}} {
 		p := newProgram(nil, nil, nil, nil)
 		root := p.root()

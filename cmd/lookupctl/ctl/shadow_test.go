@@ -9,7 +9,7 @@ import (
 
 const shadowNodes = `{"producers":[{"remote_address":"%R","hostname":"h","broadcast_address":"n1","tcp_port":4150,"http_port":4151,"version":"1.3.0","topics":["t"],"tombstones":[false]}]}`
 
-// shadowed serves topic t with these channels and an nsqd that is connected from that address.
+// shadowed serves topic t with the given channels and one nsqd that is connected from remote.
 func shadowed(t *testing.T, remote string, channels string) *fake {
 	t.Helper()
 	nodes := strings.ReplaceAll(shadowNodes, "%R", remote)
@@ -55,8 +55,8 @@ func TestShadow(t *testing.T) {
 	})
 }
 
-// A change reaches both sides, but one was asked before.
-func TestShadowForgivesWhatPasses(t *testing.T) {
+// A change that reaches one side just before it is polled is not a difference.
+func TestShadowIgnoresTransientDifferences(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
 		b.set("GET /channels?topic=t",
@@ -70,7 +70,7 @@ func TestShadowForgivesWhatPasses(t *testing.T) {
 	})
 }
 
-// The time is over after the first poll, but not known yet whether its difference lasts.
+// If the time runs out while a difference is too recent to judge, shadow keeps polling.
 func TestShadowWaitsUntilItIsDecided(t *testing.T) {
 	a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
 	b.set("GET /channels?topic=t", inOrder(ok(`{"channels":[]}`), ok(`{"channels":[]}`), ok(`{"channels":["x"]}`)))
@@ -79,7 +79,7 @@ func TestShadowWaitsUntilItIsDecided(t *testing.T) {
 	}
 }
 
-func TestShadowWithoutAnswers(t *testing.T) {
+func TestShadowWithFailedPolls(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a, b := shadowed(t, "r:1", `"x"`), shadowed(t, "r:2", `"x"`)
 		if r := compare(t, a, dead(t)); r.code != 1 || r.stdout.String() != "" ||

@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
-func TestInspectOfWhatIsBad(t *testing.T) {
+func TestInspectInvalidFiles(t *testing.T) {
 	whole := string(snapshotBytes(t, "body"))
 	for text, want := range map[string]error{
 		whole[:40]:                 snapfile.ErrDamaged,

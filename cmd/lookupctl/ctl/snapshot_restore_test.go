@@ -43,7 +43,7 @@ kept: not in the file, but held by live nsqds
 	if calls := a.asked("POST"); strings.Join(calls, " ") != "/cluster/restore /cluster/restore?force=true" {
 		t.Errorf("posted %q", calls)
 	}
-	// If a replica refuses the file half-way, the next one gets all of it.
+	// If a replica rejects the upload partway, the next replica receives the whole file.
 	got = nil
 	b := serve(t, routes{"POST /cluster/restore": func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.CopyN(io.Discard, r.Body, 10)
@@ -58,7 +58,7 @@ kept: not in the file, but held by live nsqds
 func TestRestoreDryRun(t *testing.T) {
 	path := snapshotFile(t)
 	a := serve(t, routes{"POST /cluster/restore": ok(restoredJSON)})
-	// A replica of an earlier release has no preview, and must not restore the file instead.
+	// An older release has no preview route, and must not restore the file instead.
 	if r := lookupctl(t, a, "snapshot", "restore", "--dry-run", path); r.code != 1 {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
@@ -79,7 +79,7 @@ channels  0        1        0
 	}
 }
 
-func TestRestoreThatFails(t *testing.T) {
+func TestRestoreErrors(t *testing.T) {
 	path := snapshotFile(t)
 	a := serve(t, routes{
 		"POST /cluster/restore": reply(409,
@@ -90,7 +90,7 @@ func TestRestoreThatFails(t *testing.T) {
 	a.set("POST /cluster/restore", ok("{}"))
 	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
 		"lookupctl: restore snapshot: http://a returned \"{}\" for /cluster/restore; check that this is a raftlookupd HTTP address\n")
-	// A damaged file is not even sent.
+	// A damaged file is never uploaded.
 	whole, err := os.ReadFile(path)
 	if err == nil {
 		whole[len(whole)-1] ^= 1

@@ -13,7 +13,7 @@ func TestSaveWithRetention(t *testing.T) {
 		older  = "registry-20240101T000000Z.snap"
 		saved  = "registry-20240229T120000Z.snap"
 		future = "registry-20990101T000000Z.snap"
-		// Files that other programs or people put into the directory.
+		// Unrelated files in the directory must be left alone.
 		foreign = "registry-20200101T000000.5Z.snap registry-20200101T000000Z.snap.gz"
 	)
 	healthy := saves(t, ok(string(snapshotBytes(t, "body"))))

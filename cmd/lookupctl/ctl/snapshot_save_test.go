@@ -63,7 +63,7 @@ Contents     1 topic, 2 channels, 3 producers from 4 sessions
 	(&run{}).do(t, "--addr", a.URL, "snapshot", "save", "-").want(t, 0, string(whole), "saved 200.2 KiB at index 42\n")
 }
 
-func TestSaveThatFails(t *testing.T) {
+func TestSaveErrors(t *testing.T) {
 	whole := string(snapshotBytes(t, "body"))
 	const bad = "lookupctl: save snapshot: the downloaded file is not a valid snapshot: "
 	const again = "; try again, or choose another replica with --addr\n"
@@ -99,7 +99,7 @@ func TestSaveThatFails(t *testing.T) {
 }
 
 // After a lost connection, save must not append the snapshot of another replica.
-func TestSaveMixesNoReplicas(t *testing.T) {
+func TestSaveDoesNotMixReplicas(t *testing.T) {
 	whole, dir := string(snapshotBytes(t, "body")), t.TempDir()
 	a, b := saves(t, cutAfter(whole, 100)), saves(t, ok(whole))
 	r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", dir+"/x.snap")
@@ -112,7 +112,7 @@ func TestSaveMixesNoReplicas(t *testing.T) {
 	}
 }
 
-func TestSaveOverwritesNothing(t *testing.T) {
+func TestSaveDoesNotOverwrite(t *testing.T) {
 	a := saves(t, ok(string(snapshotBytes(t, "body"))))
 	path := filepath.Join(t.TempDir(), "x.snap")
 	if err := os.WriteFile(path, []byte("precious"), 0o600); err != nil {

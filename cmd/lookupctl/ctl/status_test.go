@@ -44,7 +44,7 @@ Addresses    nsqd h1:4160, HTTP h1:4161
 			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":192000,"leaving":false,"addresses":{"tcp":"","http":"","cluster":"","gossip":""}`+noTLS+`}],"findings":[]}`+"\n", "")
 }
 
-// An operator sees which replicas have a registry that has differed from the leader's.
+// status and members show which replicas have diverged from the leader.
 func TestDivergences(t *testing.T) {
 	a := serve(t,
 		routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","leader":"r1","divergences":2,"members":[
@@ -63,7 +63,7 @@ func TestDivergences(t *testing.T) {
 	}
 }
 
-// An operator sees that a replica answers with more than what a majority has committed.
+// status shows when lookups include uncommitted changes.
 func TestStatusOfAnOverlay(t *testing.T) {
 	a := serve(t, routes{
 		"GET /cluster/status": ok(

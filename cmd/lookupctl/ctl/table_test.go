@@ -20,7 +20,7 @@ func TestTableLinesUp(t *testing.T) {
 	}
 }
 
-// A name of thousands of characters makes only its own row that wide.
+// A very long name widens only its own row.
 func TestLongNameInATable(t *testing.T) {
 	long := strings.Repeat("x", 3000)
 	var pg page

@@ -33,7 +33,7 @@ func TestTLSStatus(t *testing.T) {
 	} {
 		plain := "0"
 		if name == "off" || name == "older" {
-			plain = "1" // with r2
+			plain = "1" // the connection to r2
 		}
 		s := serve(t, routes{
 			"GET /cluster/status": ok(`{"name":"r1","id":"r1","role":"voter","members":[` +

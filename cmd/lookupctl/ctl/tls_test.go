@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// secureServer answers /topics over TLS with the certificate of a replica in dir, and demands a client certificate.
+// secureServer serves /topics over TLS with a replica's certificate from dir, and requires a client
+// certificate.
 func secureServer(t *testing.T, dir, name string) *httptest.Server {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, name+".pem"), filepath.Join(dir, name+"-key.pem"))
@@ -42,7 +43,7 @@ func secureServer(t *testing.T, dir, name string) *httptest.Server {
 	return s
 }
 
-// today returns a run with the present time, because certificates are checked against it.
+// today returns a run that uses the real clock, which crypto/tls checks certificates against.
 func today() *run { return &run{settings: func(s *settings) { s.clock = time.Now }} }
 
 func TestTLS(t *testing.T) {
@@ -90,7 +91,7 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-func TestCertificatesAreMadeAgain(t *testing.T) {
+func TestCertificatesAreReissued(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "certs")
 	path := func(name string) string { return filepath.Join(dir, name) }
 	if r := today().do(t, "tls", "init", "lookup1", "lookup2", "--client", "admin", "--dir", dir); r.code != 0 {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestWrongUsage(t *testing.T) {
+func TestUsageErrors(t *testing.T) {
 	for _, c := range []struct{ args, want, help string }{
 		{"", "missing command", ""},
 		{"statsu", `unknown command "statsu", did you mean status?`, ""},

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// threeReplicas returns a cluster whose replicas answer requests for the fingerprint with these handlers.
+// threeReplicas returns a cluster whose replicas serve /cluster/fingerprint with the given
+// handlers.
 func threeReplicas(t *testing.T, r1, r2, r3 http.HandlerFunc, r3alive bool) (a, b, c *fake) {
 	t.Helper()
 	b, c = serve(t, routes{"GET /cluster/fingerprint": r2}), serve(t, routes{"GET /cluster/fingerprint": r3})
@@ -25,7 +26,7 @@ func threeReplicas(t *testing.T, r1, r2, r3 http.HandlerFunc, r3alive bool) (a, 
 	return a, b, c
 }
 
-// printed answers with the fingerprint at any index.
+// printed serves the fingerprint fp for any index.
 func printed(fp string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, `{"index":`+r.URL.Query().Get("index")+`,"fingerprint":"`+fp+`"}`)
@@ -85,7 +86,7 @@ func TestVerify(t *testing.T) {
 		`{"name":"r3","id":"3","http":"c","index":7,"fingerprint":"f","verdict":"same"}]}`+"\n", "")
 }
 
-// A replica that the others hear, and this machine does not, is healthy. The output does not advise to remove it.
+// A replica that only this machine cannot reach is healthy, so verify must not suggest removing it.
 func TestVerifyFromElsewhere(t *testing.T) {
 	a := serve(t, routes{
 		"GET /cluster/fingerprint": printed("f"),
@@ -99,7 +100,7 @@ func TestVerifyFromElsewhere(t *testing.T) {
 			"so run verify inside the replicas' network, such as on a replica's machine or in its container\n")
 }
 
-// verify calls a replica what members calls it.
+// verify describes an unresponsive replica in the same words as members.
 func TestVerifyWhileOneIsPaused(t *testing.T) {
 	a := serve(t, routes{
 		"GET /cluster/fingerprint": printed("f"),
@@ -111,7 +112,7 @@ func TestVerifyWhileOneIsPaused(t *testing.T) {
 		"lookupctl: could not compare all replicas at index 7: restart or remove r2 (does not answer)\n")
 }
 
-func TestVerifyOfNothing(t *testing.T) {
+func TestVerifyWithNothingToCompare(t *testing.T) {
 	a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1"}`)})
 	lookupctl(t, a, "verify").want(t, 1, "",
 		"lookupctl: r1 has not applied any entries since it started, so there is nothing to compare; "+
@@ -121,7 +122,7 @@ func TestVerifyOfNothing(t *testing.T) {
 		"lookupctl: there are no members to compare; check that the replica is in a cluster with 'lookupctl status'\n")
 }
 
-// Behind a load balancer all replicas announce one HTTP address. Asking there would compare a
+// Behind a load balancer, all replicas advertise the same HTTP address. Using it would compare a
 // replica with whichever one the balancer picks, possibly itself.
 func TestVerifyBypassesASharedAddress(t *testing.T) {
 	r2 := serve(t, routes{"GET /cluster/fingerprint": printed("x")})

@@ -15,18 +15,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
 
-// world is the registry that a fake replica shows.
+// world is the registry that a fake replica serves.
 type world struct {
 	index  int
 	topics map[string]string // the channels of each topic, as JSON
 	nodes  string            // as JSON
 }
 
-// show makes the fake answer /nodes and /watch as a replica with that registry does.
+// show makes the fake serve w from /nodes and /watch.
 func (f *fake) show(w world) {
 	f.set("GET /nodes", ok(`{"producers":[`+w.nodes+`]}`))
 	f.set("GET /watch", func(rw http.ResponseWriter, r *http.Request) {
-		if !r.URL.Query().Has("heartbeat") { // else the ids would not name the cluster
+		// Without a heartbeat, a real replica would leave the cluster out of its event IDs.
+		if !r.URL.Query().Has("heartbeat") {
 			http.Error(rw, `{"message":"INVALID_REQUEST"}`, http.StatusBadRequest)
 			return
 		}
@@ -169,7 +170,7 @@ func TestWatchOfAnIdleRegistryIsCheap(t *testing.T) {
 	}
 }
 
-func TestWatchGoesOnElsewhere(t *testing.T) {
+func TestWatchFailsOver(t *testing.T) {
 	a, b := serve(t, routes{}), serve(t, routes{})
 	a.show(world{index: 5, topics: map[string]string{"t1": ""}})
 	b.show(world{index: 5, topics: map[string]string{"t1": ""}})
@@ -189,8 +190,8 @@ func TestWatchGoesOnElsewhere(t *testing.T) {
 	w.shows("- topic t1")
 }
 
-// watch must not combine the answers of two replicas.
-func TestWatchMixesNoReplicas(t *testing.T) {
+// watch must not combine responses from two replicas.
+func TestWatchDoesNotMixReplicas(t *testing.T) {
 	a, b := serve(t, routes{}), serve(t, routes{})
 	a.show(world{index: 5, topics: map[string]string{"only at a": ""}})
 	a.set("GET /nodes", reply(http.StatusServiceUnavailable, `{"message":"CLOSED"}`))
@@ -201,7 +202,8 @@ func TestWatchMixesNoReplicas(t *testing.T) {
 	w.shows("- topic t1")
 }
 
-// A replica sends only changes since the last event. Release 0.1.0 does not know the event ids of newer releases.
+// watch resumes from the last event ID, and starts over if the replica rejects that ID, as release
+// 0.1.0 does.
 func TestWatchResumes(t *testing.T) {
 	const topic, ready = "id: c1-3\nevent: topic\ndata: {\"topic\":%q,\"channels\":[\"c\"]}\n\n", "id: c1-%d\nevent: ready\ndata: {}\n\n"
 	all := fmt.Sprintf(topic+topic+ready, "a", "b", 3)
@@ -228,7 +230,7 @@ func TestWatchResumes(t *testing.T) {
 	})
 }
 
-// events returns printed lines without their times.
+// events strips the timestamps from printed lines.
 func events(printed string) string {
 	lines := strings.Split(printed, "\n")
 	for i, line := range lines {
@@ -237,7 +239,7 @@ func events(printed string) string {
 	return strings.Join(lines, "\n")
 }
 
-func TestWatchEndsWithItsOutput(t *testing.T) {
+func TestWatchExitsWhenOutputFails(t *testing.T) {
 	a := serve(t, routes{})
 	a.show(world{index: 1})
 	var stderr output.Text

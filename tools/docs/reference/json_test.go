@@ -14,8 +14,8 @@ import (
 
 var jsonRow = regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|")
 
-// docs/reference/json.md is written by hand. It has a line for each command, and below the name of each type
-// that a command prints a line for each field.
+// docs/reference/json.md is written by hand. It must have a row for each command, and for each
+// field of each type that a command prints.
 func TestJSONPageHasCommandsAndFields(t *testing.T) {
 	raw, err := os.ReadFile(filepath.Join(root, "docs/reference/json.md"))
 	if err != nil {

@@ -24,10 +24,10 @@ var (
 	word      = regexp.MustCompile(`[\p{L}\p{N}]+`)
 )
 
-// site holds the Markdown files of the repository, by their paths from its root.
+// site holds the repository's Markdown files, keyed by their path from the root.
 type site map[string]string
 
-// readSite reads the Markdown files, and calls other with each other text.
+// readSite reads the Markdown files, and passes every other text file to other.
 func readSite(t *testing.T, other func(path, text string)) site {
 	t.Helper()
 	s := site{}
@@ -65,7 +65,7 @@ func readSite(t *testing.T, other func(path, text string)) site {
 	return s
 }
 
-// anchors returns the names that GitHub gives to the headings of a page.
+// anchors returns the anchors that GitHub generates for a page's headings.
 func anchors(text string) []string {
 	var all []string
 	times := map[string]int{}
@@ -79,7 +79,7 @@ func anchors(text string) []string {
 	return all
 }
 
-// links returns the targets of a page's links within the repository: paths from its root, some with an anchor.
+// links returns a page's links within the repository, as paths from the root with optional anchors.
 func (s site) links(page string) []string {
 	var all []string
 	text := code.ReplaceAllString(fenced.ReplaceAllString(s[page], ""), "")
@@ -96,7 +96,7 @@ func (s site) links(page string) []string {
 	return all
 }
 
-// check returns an error if a target of a link does not exist.
+// check returns an error if a link's target does not exist.
 func (s site) check(target string) error {
 	file, anchor, hasAnchor := strings.Cut(target, "#")
 	if _, err := os.Stat(filepath.Join(root, file)); err != nil && s[file] == "" {
@@ -108,7 +108,7 @@ func (s site) check(target string) error {
 	return nil
 }
 
-// TestLinks also checks the pages that programs, comments and alerts name.
+// TestLinks also checks the pages that are mentioned in programs, comments and alerts.
 func TestLinks(t *testing.T) {
 	type mention struct{ in, target string }
 	var mentions []mention
@@ -166,7 +166,7 @@ func TestBrokenLinksAreFound(t *testing.T) {
 	}
 }
 
-// far returns the pages that no chain of two links leads to from README.md.
+// far returns the pages that are more than two links away from README.md.
 func (s site) far() []string {
 	near := map[string]bool{"README.md": true}
 	for range 2 {
@@ -186,7 +186,7 @@ func (s site) far() []string {
 	return far
 }
 
-func TestEachPageIsTwoStepsAway(t *testing.T) {
+func TestEachPageIsWithinTwoLinks(t *testing.T) {
 	for _, page := range readSite(t, func(string, string) {}).far() {
 		t.Errorf("from README.md, %s is more than two links away: link it in docs/README.md", page)
 	}
@@ -196,11 +196,11 @@ func TestEachPageIsTwoStepsAway(t *testing.T) {
 	}
 }
 
-// repetitions returns what two pages have in common: twenty words in a row, without code and headings.
+// repetitions returns the runs of twenty words that two pages share, ignoring code and headings.
 func (s site) repetitions() []string {
 	const length = 20
 	var all []string
-	first := map[string]string{} // page by words
+	first := map[string]string{} // the first page on which each run appears
 	for _, page := range slices.Sorted(maps.Keys(s)) {
 		text := heading.ReplaceAllString(code.ReplaceAllString(fenced.ReplaceAllString(s[page], ""), ""), "")
 		words := word.FindAllString(link.ReplaceAllString(text, "]"), -1)
@@ -231,8 +231,8 @@ func TestPagesDoNotRepeatEachOther(t *testing.T) {
 	}
 }
 
-// TestExcerpts holds that Go code in documents is part of an example, or a whole one. make lint
-// compiles the examples, and a test of e2e runs them.
+// Go code in a document must be an excerpt of an example program. make lint compiles the examples,
+// and an end-to-end test runs them.
 func TestExcerpts(t *testing.T) {
 	trim := regexp.MustCompile(`(?m)^\s+`)
 	var examples string
@@ -258,8 +258,7 @@ func TestExcerpts(t *testing.T) {
 	}
 }
 
-// TestCompatibilityIsTested compares the versions that docs/compatibility.md names with those that
-// the end-to-end tests use.
+// The versions that docs/compatibility.md lists must be the ones that the end-to-end tests use.
 func TestCompatibilityIsTested(t *testing.T) {
 	page := readSite(t, func(string, string) {})["docs/compatibility.md"]
 	modules, err := os.ReadFile(root + "/e2e/go.mod")

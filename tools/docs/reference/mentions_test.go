@@ -18,7 +18,7 @@ import (
 )
 
 // Documents mention only flags, variables and commands that exist.
-func TestDocumentsMentionWhatThereIs(t *testing.T) {
+func TestDocumentsMentionOnlyExistingNames(t *testing.T) {
 	known := knownNames()
 	read := 0
 	for _, top := range []string{"README.md", "CONTRIBUTING.md", "SECURITY.md", "Dockerfile",
@@ -113,7 +113,8 @@ func (n names) unknown(line string) []string {
 	return bad
 }
 
-// understood returns an error if lookupctl does not accept the command line. A comment may follow after two spaces.
+// understood returns an error if lookupctl would reject the command line. It ignores a comment
+// after two spaces.
 func understood(line string) error {
 	line, _, _ = strings.Cut(line, "  ")
 	args := strings.Fields(line)
@@ -133,7 +134,7 @@ func understood(line string) error {
 	return nil
 }
 
-func TestStrangersAreFound(t *testing.T) {
+func TestUnknownNamesAreFound(t *testing.T) {
 	known := knownNames()
 	for line, want := range map[string]int{
 		"`-join` and `--addr`, `-race`":                                      0,

@@ -96,7 +96,7 @@ type emergency struct{ Wrong, First string }
 
 var linked = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
 
-// emergencies returns the rows that name a command to run first.
+// emergencies returns the rows of that table that name a command to run first.
 func emergencies(path string) ([]emergency, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -117,9 +117,10 @@ func emergencies(path string) ([]emergency, error) {
 	return found, nil
 }
 
-// refused returns a table row of flags that raftlookupd refuses, and what it answers.
+// refused returns a table row with invalid flags and the error that raftlookupd prints for them.
 func refused(flags ...string) (string, error) {
-	// The defaults of these two depend on the machine. They come first, so that the example's own value wins.
+	// Pin the two defaults that depend on the machine. They come first so that the example can
+	// override them.
 	_, err := config.Parse(append([]string{"-name=lookup1", "-broadcast-address=lookup1"}, flags...), nil, io.Discard)
 	if err == nil {
 		return "", fmt.Errorf("raftlookupd takes %s", flags)
@@ -127,7 +128,7 @@ func refused(flags ...string) (string, error) {
 	return fmt.Sprintf("| `%s` | %s |", strings.Join(flags, " "), strings.ReplaceAll(err.Error(), "\n", "; ")), nil
 }
 
-// helpText returns the text of the constant …Help in a file of cmd/raftlookupd.
+// helpText returns the value of the …Help constant in a file of cmd/raftlookupd.
 func helpText(path string) (string, error) {
 	source, err := os.ReadFile(path)
 	if err != nil {

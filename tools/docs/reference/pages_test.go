@@ -49,13 +49,13 @@ func firstDifference(got, want string) string {
 	return "it is longer"
 }
 
-func TestRefusedFlagsAreRefused(t *testing.T) {
+func TestRefusedFailsForValidFlags(t *testing.T) {
 	if row, err := refused("-log-level=info"); err == nil {
 		t.Errorf("no error for a flag that raftlookupd takes, but %q", row)
 	}
 }
 
-// The variables stand in the template, because no code lists them.
+// The template lists the environment variables by hand, so check it against the source.
 func TestLookupctlPageHasTheEnvironment(t *testing.T) {
 	paths, err := filepath.Glob(filepath.Join(root, "cmd/lookupctl/ctl/*.go"))
 	if err != nil || len(paths) == 0 {

@@ -13,18 +13,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 )
 
-// document matches the path of a page, with all that belongs to its URL or folder.
+// document matches the path or URL of a Markdown page.
 var document = regexp.MustCompile(`[\w:/.-]+\.md\b`)
 
-// placeless returns the pages that a text names without a place outside of the repository: a URL or an installed file.
+// placeless returns the pages that text refers to by a repository path, instead of by URL or
+// installed path.
 func placeless(text string) []string {
 	return slices.DeleteFunc(document.FindAllString(text, -1), func(page string) bool {
 		return strings.HasPrefix(page, "https://") || strings.HasPrefix(page, "/usr/share/doc/raftlookupd/")
 	})
 }
 
-// Those who read a help text or a manual page may have no clone of the repository.
-func TestHelpNamesPagesWithTheirPlace(t *testing.T) {
+// Readers of a help text or man page may not have a clone of the repository.
+func TestHelpLinksWorkWithoutAClone(t *testing.T) {
 	texts := map[string]string{}
 	for path, text := range write(t) {
 		if strings.HasPrefix(path, "docs/man/") {

@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
 )
 
-// tool is the path of a program that a test can do without.
+// tool returns the path of an optional program that a test uses.
 func tool(t *testing.T, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)

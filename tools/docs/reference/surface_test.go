@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// What a program may rely on stays. A new thing is added by make docs (TestPagesAreUpToDate).
-func TestNothingIsTakenAway(t *testing.T) {
+// Nothing may be removed from the public interface. make docs adds new items to the list.
+func TestNothingIsRemoved(t *testing.T) {
 	committed, err := committedSurface(root)
 	if err != nil || len(committed) < 1000 {
 		t.Fatalf("%d lines are committed, %v", len(committed), err)
@@ -23,7 +23,7 @@ func TestNothingIsTakenAway(t *testing.T) {
 	}
 }
 
-// The list has a line of each kind.
+// The list must contain an item of each kind, so that no extractor silently finds nothing.
 func TestSurfaceHasEveryKind(t *testing.T) {
 	present, err := surface(root, write(t))
 	if err != nil {

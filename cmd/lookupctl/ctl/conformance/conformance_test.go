@@ -19,7 +19,7 @@ import (
 
 var everything = Options{Write: true, Slow: true}
 
-// failed returns the ids of the checks that do not hold.
+// failed returns the IDs of the checks that did not pass.
 func (v Verdict) failed() (ids []string) {
 	for _, c := range v.Checks {
 		if c.Outcome == Fail || c.Outcome == Differs {
@@ -86,7 +86,7 @@ func TestFaultsAreFound(t *testing.T) {
 	}
 }
 
-// nonsense is a program that answers everything, and everything wrong.
+// nonsense returns a server that responds incorrectly to everything.
 func nonsense(t *testing.T) Target {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -169,7 +169,7 @@ func TestInterruptedRunCleansUp(t *testing.T) {
 	})
 }
 
-func TestNoAnswer(t *testing.T) {
+func TestNoResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startFake(t, "")
 		none := f.target()

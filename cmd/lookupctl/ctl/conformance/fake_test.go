@@ -22,10 +22,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/simnet"
 )
 
-// fake is a small nsqlookupd that can have a fault.
+// fake is a minimal nsqlookupd with an optional injected fault.
 type fake struct {
 	fault    string
-	lifetime time.Duration // of tombstones
+	lifetime time.Duration // tombstone lifetime
 	host     host.Host
 	tcp      net.Listener
 	http     *httptest.Server
@@ -33,9 +33,9 @@ type fake struct {
 
 	mu       sync.Mutex
 	sessions map[*session]bool
-	topics   map[string]map[*session]time.Time // nsqds, and when they were tombstoned
+	topics   map[string]map[*session]time.Time // each topic's nsqds, with their tombstone times
 	channels map[[2]string]map[*session]bool
-	foreign  []string // names that were changed, and are no names of the checks
+	foreign  []string // modified topics that do not belong to the checks
 }
 
 type session struct {
@@ -113,7 +113,7 @@ func (f *fake) left() []string {
 
 func (f *fake) has(fault string) bool { return f.fault == fault }
 
-// serve serves a connection until it ends or has an error.
+// serve handles a connection until it closes or a command fails.
 func (f *fake) serve(c net.Conn) {
 	defer func() { _ = c.Close() }()
 	answer := func(text string) {
@@ -287,7 +287,7 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// route returns the status, and an object, nil, or the message of an error.
+// route returns the status and the body, which is an object, nil or an error code.
 func (f *fake) route(r *http.Request) (int, any) {
 	reads := []string{"/ping", "/info", "/topics", "/nodes", "/debug", "/lookup", "/channels", "/debug/pprof/cmdline"}
 	changes := []string{"/topic/create", "/topic/delete", "/topic/tombstone", "/channel/create", "/channel/delete"}

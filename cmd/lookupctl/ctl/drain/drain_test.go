@@ -57,7 +57,7 @@ func TestAskFails(t *testing.T) {
 	}
 }
 
-// An nsqd may be stopped after it was empty several times in a row, without a new message.
+// An nsqd is safe to stop after several consecutive polls find it empty and without new messages.
 func TestWatch(t *testing.T) {
 	full := []Topic{{Name: "t", Messages: 1}}
 	var w Watch
@@ -69,7 +69,7 @@ func TestWatch(t *testing.T) {
 		{Left{Received: 5}, false, false},
 		{Left{Received: 5}, false, false},
 		{Left{Received: 5}, false, false},
-		{Left{Received: 6}, false, true}, // a client has sent one more
+		{Left{Received: 6}, false, true}, // A client published another message.
 		{Left{Received: 6}, false, false},
 		{Left{Received: 6}, false, false},
 		{Left{Received: 6}, true, false},
@@ -82,7 +82,8 @@ func TestWatch(t *testing.T) {
 		}
 	}
 	w = Watch{}
-	for i := range quietLooks + 1 { // one that has never had a message
+	// An nsqd that never had a message is treated the same way.
+	for i := range quietLooks + 1 {
 		if done := w.Add(Left{}); done != (i == quietLooks) {
 			t.Errorf("look %d at an unused nsqd: done %v", i, done)
 		}

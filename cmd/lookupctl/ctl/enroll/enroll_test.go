@@ -16,11 +16,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-// fakeNsqd connects at once to the addresses that it is given, except unreachable ones.
+// fakeNsqd connects immediately to every address that it is given, except the unreachable ones.
 type fakeNsqd struct {
 	addresses   []string
 	unreachable string
-	lists       []string // that it was given
+	lists       []string // the address lists that it received, in order
 }
 
 func (f *fakeNsqd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -36,7 +36,8 @@ func (f *fakeNsqd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(f.addresses)
 }
 
-// connected returns the connections of the nsqd that the cluster knows. The address of each replica is also its name.
+// connected returns the nsqd's connections as the cluster reports them. Each replica's address is
+// also its name.
 func (f *fakeNsqd) connected(context.Context) ([]api.Nsqd, error) {
 	n := api.Nsqd{BroadcastAddress: "n1", TCPPort: 4150, HTTPPort: 4151}
 	for _, a := range f.addresses {
@@ -49,7 +50,7 @@ func TestEnroll(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, unreachable string
 		keep                bool
-		lists               string // that the nsqd gets
+		lists               string // the address lists that the nsqd should receive
 		after               string
 		fails               string
 	}{

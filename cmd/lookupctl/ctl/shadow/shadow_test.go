@@ -17,7 +17,7 @@ func topics(names ...string) Answers {
 	return a
 }
 
-func TestDifferencesThatPassDoNotCount(t *testing.T) {
+func TestTransientDifferencesDoNotCount(t *testing.T) {
 	var c Comparison
 	for poll, cluster := range []Answers{topics("a"), topics("a"), topics("a", "b"),
 		topics("a", "b", "c"), topics("a", "b")} {
@@ -33,7 +33,7 @@ func TestDifferencesThatPassDoNotCount(t *testing.T) {
 	}
 }
 
-func TestDifferencesThatLastCount(t *testing.T) {
+func TestPersistentDifferencesCount(t *testing.T) {
 	var c Comparison
 	missing := Difference{Fact{Path: "/topics", Topic: "b"}, Nsqlookupd, at(1), time.Time{}}
 	extra := Difference{Fact{Path: "/topics", Topic: "c"}, Raftlookupd, at(3), time.Time{}}
@@ -60,7 +60,7 @@ func TestDifferencesThatLastCount(t *testing.T) {
 	}
 }
 
-// What the last poll has found counts, because no later poll has shown that it passed.
+// A difference found by the last poll counts, because no later poll can show that it was transient.
 func TestUndecidedDifferencesCountAtTheEnd(t *testing.T) {
 	var c Comparison
 	c.Add(topics("a"), topics(), at(0))
@@ -80,7 +80,7 @@ func TestConclusive(t *testing.T) {
 	}
 }
 
-// A tombstone hides an nsqd from one side sooner or longer than from the other.
+// A tombstone starts and expires at different times on the two sides.
 func TestTombstonesAreNotCompared(t *testing.T) {
 	listed := Fact{Path: "/lookup", Topic: "t", Nsqd: "n1:4151", Detail: "version 1.3.0"}
 	hidden := Fact{Path: "/nodes", Topic: "t", Nsqd: "n1:4151", Detail: Tombstoned}
