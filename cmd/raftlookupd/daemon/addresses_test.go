@@ -56,7 +56,7 @@ func TestAnnouncedAddresses(t *testing.T) {
 			t.Errorf("%s: %q, %q, %q; want %q, %q, %q",
 				name, n.ClusterAdvertise, n.Gossip.Advertise, n.Clients.Host, c.cluster, c.gossip, c.clients)
 		}
-		d.warnOfUnspecified()
+		d.warnAboutUnspecified()
 		var warned []string
 		for line := range strings.Lines(log.String()) {
 			_, text, _ := strings.Cut(line, `msg="`)
@@ -69,7 +69,7 @@ func TestAnnouncedAddresses(t *testing.T) {
 }
 
 // A replica goes without the ports for others if it is to have none, and if nobody has chosen those ports.
-func TestListenAlone(t *testing.T) {
+func TestFallBackToLoopback(t *testing.T) {
 	for line, alone := range map[string]bool{
 		"": true, "-tcp-address=127.0.0.1:0 -bootstrap-expect=1 -name=x": true,
 		"-join=a": false, "-bootstrap-expect=3": false, "-bootstrap-expect=0": false, "-reader": false,
@@ -81,9 +81,9 @@ func TestListenAlone(t *testing.T) {
 		}
 		d := New(cfg, discard)
 		inUse := errors.New("in use")
-		l, err := d.listenAlone(nil, inUse)
-		if alone != (err == nil) || alone != (d.closed == inUse.Error()) || !alone && !errors.Is(err, inUse) {
-			t.Errorf("%q: %v, closed %q", line, err, d.closed)
+		l, err := d.fallBackToLoopback(nil, inUse)
+		if alone != (err == nil) || alone != (d.whyUnreachable == inUse.Error()) || !alone && !errors.Is(err, inUse) {
+			t.Errorf("%q: %v, closed %q", line, err, d.whyUnreachable)
 		}
 		if l == nil {
 			continue

@@ -8,7 +8,11 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
 // openLimit is how long a stop waits for the replica to open. Opening reads the disk, which may hang.
@@ -96,4 +100,53 @@ type delayedListener struct {
 func (l *delayedListener) Accept() (net.Conn, error) {
 	l.wait()
 	return l.Listener.Accept()
+}
+
+func (d *Daemon) clusterConfig() cluster.Config {
+	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // It has been validated.
+	return cluster.Config{
+		Name:      d.cfg.Name,
+		NameGiven: d.cfg.Given("name"),
+		DataPath:  d.cfg.DataPath,
+		Host:      d.host,
+		Version:   version.Binary,
+
+		Network:         d.network(),
+		BootstrapExpect: d.cfg.BootstrapExpect,
+		Reader:          d.cfg.Reader,
+		Left:            d.left,
+		Limits: cluster.Limits{
+			RegisterWindow:   d.cfg.RegisterWindow,
+			Overlay:          d.cfg.Reads.WithoutQuorum == api.WithoutQuorumOverlay,
+			Topics:           d.cfg.Security.MaxTopics,
+			ChannelsPerTopic: d.cfg.Security.MaxChannelsPerTopic,
+			Registrations:    d.cfg.Security.MaxRegistrationsPerNsqd,
+			Counters:         &d.counters,
+		},
+		Settings:        d.cfg.Settings,
+		Logger:          d.log,
+		Conditions:      &d.conditions,
+		Errors:          &d.errorLog,
+		ReadsNeedLeader: level != consistency.Local,
+		Paused:          d.pauses.Since,
+	}
+}
+
+// describe adds to the replica's report what it does not know itself: about its certificate for
+// clients, and the channels of nsqds.
+func (d *Daemon) describe(s *findings.Report) {
+	s.Lacking = d.channels.Load().Lacking()
+	if d.certs != nil {
+		s.HTTPUntil = d.certs.Leaf().NotAfter
+		s.HTTPFrom = d.certs.Leaf().NotBefore
+		plain, failed := d.tlsClients.Recent()
+		s.ClientTLS = api.ClientTLS{
+			Enabled:             true,
+			Required:            d.cfg.Security.Required != "false",
+			CertificateRequired: d.cfg.Security.RequiresClientCertificate(),
+			ObservedMS:          s.UptimeMS,
+			Plain:               plain,
+			Failed:              failed,
+		}
+	}
 }

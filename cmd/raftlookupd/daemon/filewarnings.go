@@ -26,7 +26,7 @@ func FileWarnings(cfg config.Config) []string {
 // fileWarnings describes the parts of the loaded files that have no effect.
 func (d *Daemon) fileWarnings() []string {
 	peerFiles := certs.Files{Cert: d.cfg.ClusterTLS.Cert, CA: d.cfg.ClusterTLS.CA}
-	warnings := slices.Concat(d.files().Warnings(), peerFiles.Warnings(), d.networks.Warnings())
+	warnings := slices.Concat(d.clientTLSFiles().Warnings(), peerFiles.Warnings(), d.networks.Warnings())
 	if d.auth != nil {
 		warnings = append(warnings, d.auth.Warnings()...)
 	}

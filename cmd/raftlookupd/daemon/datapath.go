@@ -21,16 +21,16 @@ const (
 	handoverCheck = 20 * time.Millisecond
 )
 
-// alone reports whether this replica is to have no others: it names none, and waits for none.
-func (d *Daemon) alone() bool {
+// standalone reports whether this replica is to have no others: it names none, and waits for none.
+func (d *Daemon) standalone() bool {
 	return len(d.cfg.Join) == 0 && d.cfg.BootstrapExpect == 1 && !d.cfg.Reader
 }
 
-// choosePlace sets the data path if none was given. The caller must call remove, which releases the
+// chooseDataPath sets the data path if none was given. The caller must call remove, which releases the
 // directory, or deletes it if it is temporary.
-func (d *Daemon) choosePlace(ctx context.Context) (remove func(), err error) {
+func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) {
 	remove = func() {}
-	if d.chosen("data-path", d.cfg.DataPath, config.Default("").DataPath) {
+	if d.isSet("data-path", d.cfg.DataPath, config.Default("").DataPath) {
 		return remove, nil
 	}
 	for begin := time.Now(); ; {
@@ -38,10 +38,10 @@ func (d *Daemon) choosePlace(ctx context.Context) (remove func(), err error) {
 		if err != nil {
 			return remove, err
 		}
-		d.cfg.DataPath, d.temporary = places.Choose(d.alone())
+		d.cfg.DataPath, d.temporary = places.Choose(d.standalone())
 		patience := handoverPatience(places.At(d.cfg.DataPath))
 		if !d.temporary {
-			if release, ok := datapath.Claim(d.cfg.DataPath); ok || !d.alone() {
+			if release, ok := datapath.Claim(d.cfg.DataPath); ok || !d.standalone() {
 				context.AfterFunc(ctx, release)
 				d.log.Info("no -data-path is given: the data is in " + d.cfg.DataPath)
 				return release, nil

@@ -1,0 +1,48 @@
+package daemon
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"strconv"
+
+	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+)
+
+// sharesHTTPAddress reports whether other replicas announce the same HTTP address as this one, as they do
+// behind a load balancer. It blocks for up to half a second.
+func (d *Daemon) sharesHTTPAddress() bool {
+	status := d.replica.Status(context.Background())
+	return status.SharesHTTPAddress(status.ID)
+}
+
+// nsqds returns the name of an nsqd for each IP address from which one is connected.
+func (d *Daemon) nsqds() map[netip.Addr]string {
+	names := make(map[netip.Addr]string)
+	state, err := d.replica.ReadFresh(context.Background(), consistency.Local, "")
+	if err != nil {
+		return names
+	}
+	for _, p := range state.Producers() {
+		if address, err := netip.ParseAddrPort(p.RemoteAddress); err == nil {
+			names[address.Addr().Unmap()] = net.JoinHostPort(p.BroadcastAddress, strconv.Itoa(p.HTTPPort))
+		}
+	}
+	return names
+}
+
+// channelsOf returns what package channelcheck creates at nsqds: the channels of each topic. It
+// returns nil if that is off. The read is linearizable, so that no channel comes back that has been
+// deleted.
+func (d *Daemon) channelsOf() func(context.Context) (channels func(topic string) []string, err error) {
+	if !d.cfg.Nsqds.CreateChannels {
+		return nil
+	}
+	return func(ctx context.Context) (func(string) []string, error) {
+		state, err := d.replica.ReadFresh(ctx, consistency.Linearizable, "")
+		if err != nil {
+			return nil, err
+		}
+		return state.ChannelNames, nil
+	}
+}
