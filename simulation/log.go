@@ -76,7 +76,8 @@ type panicGuard struct {
 	replica *Replica
 }
 
-// Enabled implements slog.Handler. It accepts every level, because the cluster port's server logs panics at debug level.
+// Enabled implements slog.Handler. It accepts every level, because the cluster port's server logs
+// panics at debug level.
 func (panicGuard) Enabled(context.Context, slog.Level) bool { return true }
 
 // Handle implements slog.Handler.

@@ -18,7 +18,8 @@ func (w *World) Lookupctl(on *simnet.Machine, args ...string) (string, error) {
 	code := ctl.RunOn(w.ctx, process.Host(), args, nil, strings.NewReader(""), &stdout, &stderr)
 	w.log.add(w.Elapsed(), "ctl", fmt.Sprintf("exit code %d\n%s%s", code, &stdout, &stderr))
 	if code != 0 {
-		return stdout.String(), fmt.Errorf("lookupctl exited with code %d: %s", code, strings.TrimSpace(stderr.String()))
+		return stdout.String(), fmt.Errorf("lookupctl exited with code %d: %s",
+			code, strings.TrimSpace(stderr.String()))
 	}
 	return stdout.String(), nil
 }

@@ -25,7 +25,7 @@ func TestWrongPorts(t *testing.T) {
 		return errors.Join(
 			hasLogged(n.Process, "parsing response - E_BAD_PROTOCOL nsqds must connect to "+l.TCP),
 			hasLogged(admin.Process, "this port is for nsqds: HTTP is at "+l.HTTP),
-			hasLogged(l.Process, "it is an nsqd, and this port is for HTTP: nsqds must connect to "+l.TCP),
+			hasLogged(l.Process, "an nsqd connected to the HTTP port: nsqds must connect to "+l.TCP),
 			hasLogged(l.Process, "this port is for nsqds: HTTP is at "+l.HTTP))
 	})
 }

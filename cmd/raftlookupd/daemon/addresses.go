@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
 
-// network returns the addresses of the replica.
+// network returns the replica's listener and the addresses that it advertises.
 func (d *Daemon) network() cluster.Network {
 	n := cluster.Network{
 		Listener:      d.clusterPort,
@@ -44,7 +44,8 @@ func (d *Daemon) network() cluster.Network {
 	return n
 }
 
-// migration returns this process's migration from nsqlookupds. A restart of the replica continues it.
+// migration returns the migration from nsqlookupd. There is one per process, so it continues when
+// the replica restarts.
 func (d *Daemon) migration() *predecessor.Migration {
 	if d.replica != nil {
 		return d.replica.Migration()
@@ -59,10 +60,10 @@ func (d *Daemon) migration() *predecessor.Migration {
 	return predecessor.NewMigration(finder, d.cfg.BootstrapExpect, d.log, &d.conditions)
 }
 
-// advertiseAddress returns the address at which other replicas reach a listener: the one that was given
-// for it, or else the IP address that it is bound to, or else the broadcast address if that was
-// explicitAddress. An address is "" if it was not given. announced returns "" if the replica must find the
-// address.
+// advertiseAddress returns the address at which other replicas reach a listener. In order of
+// preference, that is the explicit advertise address, the IP address that the listener is bound to,
+// or the explicit broadcast address. An address that was not set is "", and a result of "" leaves
+// the choice to the replica.
 func advertiseAddress(given, bound, broadcast string) string {
 	host, _, err := net.SplitHostPort(bound)
 	if given == "" && err == nil && hostaddr.IsLiteral(host) && !hostaddr.IsUnspecified(host) {
@@ -71,11 +72,11 @@ func advertiseAddress(given, bound, broadcast string) string {
 	return cmp.Or(given, broadcast)
 }
 
-// isSet reports whether a setting was chosen, be it the default. preset is what the setting is if it was not.
+// isSet reports whether the user has set an option, even if to its default value, which is preset.
 func (d *Daemon) isSet(name, value, preset string) bool { return value != preset || d.cfg.Given(name) }
 
-// explicitAddress returns the address to announce of a setting if it was chosen, and "" otherwise. An address
-// such as 0.0.0.0 is no choice.
+// explicitAddress returns an option's address if the user has set it, and "" otherwise. An
+// unspecified address such as 0.0.0.0 counts as not set.
 func (d *Daemon) explicitAddress(name, address, preset string) string {
 	if !d.isSet(name, address, preset) || hostaddr.IsUnspecified(address) {
 		return ""
@@ -91,7 +92,8 @@ func (d *Daemon) broadcast() string {
 	return d.cfg.BroadcastAddress
 }
 
-// warnAboutUnspecified says which addresses to announce name no machine.
+// warnAboutUnspecified logs a warning for each advertise address that is unspecified, such as
+// 0.0.0.0.
 func (d *Daemon) warnAboutUnspecified() {
 	for _, a := range []struct{ flag, address, from, instead string }{
 		{"-broadcast-address", d.cfg.BroadcastAddress, "", d.broadcast()},
@@ -101,8 +103,9 @@ func (d *Daemon) warnAboutUnspecified() {
 			"an address of this machine"},
 	} {
 		if hostaddr.IsUnspecified(a.address) && a.address != a.from {
-			d.log.Warn(a.flag+" is "+a.address+", where no other machine can reach this one: announcing "+a.instead,
-				"do", "leave "+a.flag+" out, or give it a name or an address of this machine")
+			d.log.Warn(a.flag+" is "+a.address+", which other machines cannot connect to; advertising "+
+				a.instead+" instead",
+				"do", "omit "+a.flag+", or set it to a hostname or IP address of this machine")
 		}
 	}
 }

@@ -13,14 +13,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// A given address is announced as it is, also when it is the hostname, which is the default. ""
-// means that the replica finds one.
+// An explicit address is advertised unchanged, even if it equals the default, which is the
+// hostname. An expected address of "" means that the replica chooses one.
 func TestAnnouncedAddresses(t *testing.T) {
 	hostname := host.Host{}.Hostname()
 	for name, c := range map[string]struct {
 		args                     []string
 		cluster, gossip, clients string
-		warned                   string // flags with spaces between them
+		// warned lists the flags that must get a warning, separated by spaces.
+		warned string
 	}{
 		"nothing is given":          {nil, "", "", hostname, ""},
 		"the hostname for the port": {[]string{"-cluster-advertise-address=" + hostname}, hostname, "", hostname, ""},
@@ -38,7 +39,8 @@ func TestAnnouncedAddresses(t *testing.T) {
 		"0.0.0.0, and others": {[]string{"-broadcast-address=0.0.0.0", "-join=a"}, "",
 			"", hostname, "-broadcast-address"},
 		"0.0.0.0 for the ports": {[]string{"-cluster-advertise-address=[::]:4162",
-			"-gossip-advertise-address=0.0.0.0"}, "", "", hostname, "-cluster-advertise-address -gossip-advertise-address"},
+			"-gossip-advertise-address=0.0.0.0"}, "", "", hostname,
+			"-cluster-advertise-address -gossip-advertise-address"},
 		"0.0.0.0 for one, and a name": {[]string{"-broadcast-address=b", "-cluster-advertise-address=0.0.0.0"},
 			"b", "b", "b", "-cluster-advertise-address"},
 	} {
@@ -68,7 +70,8 @@ func TestAnnouncedAddresses(t *testing.T) {
 	}
 }
 
-// A replica goes without the ports for others if it is to have none, and if nobody has chosen those ports.
+// When a cluster port is in use, only a standalone replica with default cluster addresses falls
+// back to loopback.
 func TestFallBackToLoopback(t *testing.T) {
 	for line, alone := range map[string]bool{
 		"": true, "-tcp-address=127.0.0.1:0 -bootstrap-expect=1 -name=x": true,

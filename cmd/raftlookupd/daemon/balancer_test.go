@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Load balancers check a port by connecting to it. These are the bytes of HAProxy 2.6 for a server
-// with send-proxy and with send-proxy-v2, those of other releases, and none.
+// checks holds what load balancers send when they check a port: the PROXY headers of HAProxy 2.6
+// with send-proxy and send-proxy-v2, those of other releases, and nothing at all.
 var checks = map[string]string{
 	"its own address":  "PROXY TCP4 127.0.0.1 127.0.0.1 45374 4160\r\n",
 	"version 1, local": "PROXY UNKNOWN\r\n",
@@ -17,14 +17,15 @@ var checks = map[string]string{
 	"no header":        "",
 }
 
-func TestChecksOfBalancersAreNotRefused(t *testing.T) {
+func TestLoadBalancerChecksAreNotRejected(t *testing.T) {
 	for _, proxies := range [][]string{nil, {"127.0.0.0/8"}} {
 		c := testConfig(t, "r1")
-		c.Security.AllowNsqd, c.Security.ProxyProtocolFrom = []string{"10.0.0.0/8"}, proxies
+		c.Security.AllowNsqd = []string{"10.0.0.0/8"}
+		c.Security.ProxyProtocolFrom = proxies
 		r := start(t, c)
 		for name, header := range checks {
 			if header != "" && proxies == nil {
-				continue // it is no header for such a port
+				continue // Without -proxy-protocol-from, a header is just invalid input.
 			}
 			if answer := r.sent(header); answer != "" {
 				t.Errorf("%s, proxies %v: the answer to a check is %q", name, proxies, answer)
@@ -46,7 +47,7 @@ func TestChecksOfBalancersAreNotRefused(t *testing.T) {
 	}
 }
 
-// sent sends a text to the port for nsqds, ends the sending side, and returns the answer.
+// sent sends text to the TCP port, half-closes the connection, and returns the response.
 func (r *running) sent(text string) string {
 	r.t.Helper()
 	nc, err := net.Dial("tcp", r.Addresses().TCP)
@@ -57,7 +58,7 @@ func (r *running) sent(text string) string {
 	if _, err := io.WriteString(nc, text); err == nil {
 		err = nc.(*net.TCPConn).CloseWrite()
 		if err != nil && !errors.Is(err, net.ErrClosed) {
-			r.t.Log(err) // the replica may have closed it first
+			r.t.Log(err) // The replica may have closed the connection first.
 		}
 	}
 	answer, _ := io.ReadAll(nc)

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// cpuTime returns the processor time of this process, client included.
+// cpuTime returns the CPU time of this process, which includes the client.
 func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
@@ -23,7 +23,7 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkRegister registers a new topic each time, at a cluster of one.
+// BenchmarkRegister registers a new topic in each iteration, at a standalone replica.
 func BenchmarkRegister(b *testing.B) {
 	n, _ := start(b, testConfig(b, "r1")).identified(4150)
 	began, i := cpuTime(b), 0
@@ -34,7 +34,7 @@ func BenchmarkRegister(b *testing.B) {
 	b.ReportMetric(float64(cpuTime(b)-began)/float64(b.N), "cpu-ns/op")
 }
 
-// BenchmarkLookup asks for one topic on one connection.
+// BenchmarkLookup looks up one topic repeatedly over one connection.
 func BenchmarkLookup(b *testing.B) {
 	r := start(b, testConfig(b, "r1"))
 	n, _ := r.identified(4150)

@@ -16,7 +16,7 @@ func (d *Daemon) sharesHTTPAddress() bool {
 	return status.SharesHTTPAddress(status.ID)
 }
 
-// nsqds returns the name of an nsqd for each IP address from which one is connected.
+// nsqds maps the IP address of each connected nsqd to its HTTP address.
 func (d *Daemon) nsqds() map[netip.Addr]string {
 	names := make(map[netip.Addr]string)
 	state, err := d.replica.ReadFresh(context.Background(), consistency.Local, "")
@@ -31,9 +31,9 @@ func (d *Daemon) nsqds() map[netip.Addr]string {
 	return names
 }
 
-// channelsOf returns what package channelcheck creates at nsqds: the channels of each topic. It
-// returns nil if that is off. The read is linearizable, so that no channel comes back that has been
-// deleted.
+// channelsOf returns the function from which package channelcheck learns which channels to create
+// at nsqds, or nil if creating them is disabled. The read is linearizable, so that a deleted
+// channel is never created again.
 func (d *Daemon) channelsOf() func(context.Context) (channels func(topic string) []string, err error) {
 	if !d.cfg.Nsqds.CreateChannels {
 		return nil

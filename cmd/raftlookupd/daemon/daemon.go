@@ -31,30 +31,38 @@ import (
 	"github.com/raftlookupd/raftlookupd/tcpproto"
 )
 
-// stopLimit bounds the time that a stop takes.
+// stopLimit is how long Run waits for a shutdown to complete.
 const stopLimit = 22 * time.Second
 
-// Daemon is one raftlookupd.
+// Daemon is one raftlookupd process: a replica and its servers.
 type Daemon struct {
 	cfg       config.Config
 	host      host.Host
 	log       *slog.Logger
 	addresses atomic.Pointer[api.Addresses]
-	left      bool // the replica has left its cluster, and waits for lookupctl join
-	temporary bool // the data path is a folder for this start
+	// left is true if the replica has left its cluster and is waiting for lookupctl join.
+	left bool
+	// temporary is true if the data path is a temporary directory that is deleted on exit.
+	temporary bool
 	pauses    *pause.Watch
-	certs     *certs.Server // for clients and nsqds; nil without TLS
-	peers     *certs.Peers  // for other replicas; nil without -cluster-tls
-	auth      *auth.File    // nil without an auth file
-	networks  *networks.File
-	reload    chan struct{} // has a token when Reload was called
-	counters  counters.Set
-	metrics   *prometheus.Registry // of this start of the replica
+	// certs is the certificate of the TCP and HTTP ports, or nil without TLS.
+	certs *certs.Server
+	// peers is the certificate of the cluster port, or nil without -cluster-tls.
+	peers *certs.Peers
+	// auth is nil without an auth file.
+	auth     *auth.File
+	networks *networks.File
+	// reload holds a value while a call of Reload is pending.
+	reload   chan struct{}
+	counters counters.Set
+	// metrics is replaced whenever the replica restarts.
+	metrics *prometheus.Registry
 
 	// conditions holds the faults that this replica reports to the cluster as findings.
 	conditions findings.Conditions
 	errorLog   findings.ErrorLog
-	// rereadConfig parses the configuration again. It is nil without a file, see WatchConfig.
+	// rereadConfig parses the configuration again. It is nil if there is no configuration file; see
+	// WatchConfig.
 	rereadConfig func() (config.Config, error)
 	// tlsClients remembers the clients that use plain HTTP or fail the TLS handshake.
 	tlsClients tlsclients.Tracker
@@ -82,12 +90,13 @@ func NewOn(h host.Host, cfg config.Config, log *slog.Logger) *Daemon {
 	return d
 }
 
-// Addresses returns where the daemon can be reached. Its fields are empty before the daemon listens.
+// Addresses returns the addresses at which the daemon can be reached. They are empty until the
+// replica has opened.
 func (d *Daemon) Addresses() api.Addresses { return *d.addresses.Load() }
 
-// Run starts the daemon and blocks until it has stopped, because ctx has ended or because it cannot go on. It returns
-// nil after a clean stop. If a stop takes longer than stopLimit, Run returns an error, and what hangs ends with the
-// process. Call it once.
+// Run starts the daemon and blocks until ctx is canceled or the daemon fails. It returns nil after
+// a clean shutdown. If the shutdown takes longer than stopLimit, Run returns an error and leaves
+// the stuck goroutines to the process's exit. Run must be called only once.
 func (d *Daemon) Run(ctx context.Context) error {
 	ended := make(chan error, 1)
 	go func() { ended <- d.run(ctx) }()
@@ -102,14 +111,15 @@ func (d *Daemon) Run(ctx context.Context) error {
 	case err := <-ended:
 		return err
 	case <-late.C:
-		return fmt.Errorf("not stopped within %s", stopLimit)
+		return fmt.Errorf("shutdown did not complete within %s", stopLimit)
 	}
 }
 
-// FileError means that a file which the settings name is wrong, so that another start fails too.
+// FileError means that a file named in the configuration is missing or invalid, so restarting the
+// daemon will not help.
 type FileError struct{ error }
 
-// Unwrap returns what is wrong.
+// Unwrap returns the underlying error.
 func (e FileError) Unwrap() error { return e.error }
 
 func (d *Daemon) run(ctx context.Context) error {
@@ -139,10 +149,10 @@ func (d *Daemon) run(ctx context.Context) error {
 	}
 }
 
-// watchPauses starts to watch for pauses of this process, until end is called.
+// watchPauses runs the pause detector until end is called.
 func (d *Daemon) watchPauses() (end func()) {
 	d.pauses = pause.New(d.host, func(gap time.Duration) {
-		d.log.Warn("this process was paused: nsqds that hang up now are kept for the grace", "for", gap)
+		d.log.Warn("this process was paused; nsqds that disconnect now stay listed for -replica-grace", "for", gap)
 	})
 	ctx, stop := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
@@ -153,11 +163,11 @@ func (d *Daemon) watchPauses() (end func()) {
 	}
 }
 
-// errRestart means that the daemon must run again, because its replica has left or joined a cluster.
-var errRestart = errors.New("the daemon restarts")
+// errRestart means that the replica has left or joined a cluster and must be opened again.
+var errRestart = errors.New("the replica must restart")
 
-// runOnce opens the replica and serves until ctx ends, something fails, or the replica must restart. Then it returns
-// errRestart.
+// runOnce opens the replica and serves until ctx is canceled or something fails. It returns
+// errRestart if the replica must restart.
 func (d *Daemon) runOnce(ctx context.Context, hostname string) (err error) {
 	if err := d.listen(); err != nil {
 		return err
@@ -175,10 +185,13 @@ func (d *Daemon) runOnce(ctx context.Context, hostname string) (err error) {
 	defer func() {
 		switch closing := d.replica.Close(); {
 		case closing == nil:
-		case err == nil || errors.Is(err, errRestart): // its ports and its data path may still be in use
+		// Do not restart after a failed Close, because the ports and the data path may still be in
+		// use.
+		case err == nil || errors.Is(err, errRestart):
 			err = closing
-		default: // err is what the user must see
-			d.log.Warn("the replica was not closed well", "error", closing)
+		// Return the original error, which matters more to the user.
+		default:
+			d.log.Warn("replica did not shut down cleanly", "error", closing)
 		}
 	}()
 	addresses := d.replica.Addresses()

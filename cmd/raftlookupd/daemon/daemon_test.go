@@ -17,7 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
-// What an nsqd registers over TCP is in the answers over HTTP at once.
+// What an nsqd registers over TCP is immediately visible over HTTP.
 func TestRoundTrip(t *testing.T) {
 	r := start(t, testConfig(t, "r1"))
 	n, greeting := r.identified(4150)
@@ -136,7 +136,7 @@ func TestTwoDaemons(t *testing.T) {
 	}
 }
 
-// After a clean stop the registrations are back before their nsqds are.
+// After a clean restart, registrations are listed before their nsqds have reconnected.
 func TestRestartKeepsRegistrations(t *testing.T) {
 	cfg := testConfig(t, "r1")
 	r := start(t, cfg)
@@ -176,7 +176,7 @@ func TestPortInUse(t *testing.T) {
 			t.Errorf("%s: error %v", flag, err)
 		}
 	}
-	start(t, cfg) // nothing is left behind
+	start(t, cfg) // The failed starts have released everything.
 }
 
 func TestDataPathInUse(t *testing.T) {
@@ -198,7 +198,8 @@ func TestFailedStartReleasesThePorts(t *testing.T) {
 	for name, failing := range map[string]config.Config{"data path": noData, "port": noPort} {
 		t.Run(name, func(t *testing.T) {
 			addresses := freeAddresses(t, 2)
-			failing.TCPAddress, failing.HTTPAddress = addresses[0], addresses[1]
+			failing.TCPAddress = addresses[0]
+			failing.HTTPAddress = addresses[1]
 			if err := run(t, failing); err == nil {
 				t.Fatal("it started")
 			}
@@ -213,7 +214,7 @@ func TestFailedStartReleasesThePorts(t *testing.T) {
 	}
 }
 
-// freeAddresses returns addresses that are not in use.
+// freeAddresses returns n addresses that were free a moment ago.
 func freeAddresses(t testing.TB, n int) (all []string) {
 	t.Helper()
 	for range n {

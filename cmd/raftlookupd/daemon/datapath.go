@@ -13,21 +13,23 @@ import (
 
 const (
 	// handoverWait is how long a start waits for another process to release the data path. That
-	// process may be the last start of this replica, which closes its ports first.
+	// process may be this replica's previous one, which closes its ports before it releases the
+	// data path.
 	handoverWait = 3 * time.Second
-	// signalWait is how long a start waits for a process that is not stopping. A script may have
-	// sent it a signal just now.
+	// signalWait is how long a start waits for a process that is not shutting down yet, because a
+	// script may have only just sent it a signal.
 	signalWait    = 200 * time.Millisecond
 	handoverCheck = 20 * time.Millisecond
 )
 
-// standalone reports whether this replica is to have no others: it names none, and waits for none.
+// standalone reports whether the replica is configured to run alone: it joins nobody and waits for
+// nobody.
 func (d *Daemon) standalone() bool {
 	return len(d.cfg.Join) == 0 && d.cfg.BootstrapExpect == 1 && !d.cfg.Reader
 }
 
-// chooseDataPath sets the data path if none was given. The caller must call remove, which releases the
-// directory, or deletes it if it is temporary.
+// chooseDataPath picks a data path if -data-path is not set. The caller must call remove, which
+// releases the directory, or deletes it if it is temporary.
 func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) {
 	remove = func() {}
 	if d.isSet("data-path", d.cfg.DataPath, config.Default("").DataPath) {
@@ -43,7 +45,7 @@ func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) 
 		if !d.temporary {
 			if release, ok := datapath.Claim(d.cfg.DataPath); ok || !d.standalone() {
 				context.AfterFunc(ctx, release)
-				d.log.Info("no -data-path is given: the data is in " + d.cfg.DataPath)
+				d.log.Info("-data-path is not set; storing data in " + d.cfg.DataPath)
 				return release, nil
 			}
 			d.temporary = true // Another process has started at the same moment.
@@ -57,12 +59,14 @@ func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) 
 	if d.cfg.DataPath, err = datapath.Temporary(); err != nil {
 		return remove, err
 	}
-	d.log.Warn(fmt.Sprintf("no -data-path is given, and %s cannot be used: the data is in %s, and a restart forgets it",
+	d.log.Warn(fmt.Sprintf(
+		"-data-path is not set and %s is unavailable; storing data in %s, where it will be lost on restart",
 		wanted, d.cfg.DataPath))
 	return func() { _ = os.RemoveAll(d.cfg.DataPath) }, nil
 }
 
-// handoverPatience returns how long a start waits for a directory that it cannot use now.
+// handoverPatience returns how long a start waits for an unavailable directory before it uses a
+// temporary one.
 func handoverPatience(place datapath.Place) time.Duration {
 	switch {
 	case place.Claimed:

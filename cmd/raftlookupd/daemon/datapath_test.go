@@ -14,13 +14,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Without a data path, the first replica of a directory keeps its data there. A second one serves
-// too, forgets everything at its end, and says so.
+// Without -data-path, the first replica in a working directory keeps its data there. A second one
+// also starts, but uses a temporary directory and reports that as a finding.
 func TestNoDataPath(t *testing.T) {
 	t.Chdir(t.TempDir())
 	temporary := t.TempDir()
 	t.Setenv("TMPDIR", temporary)
-	t.Setenv("TMP", temporary) // on Windows
+	t.Setenv("TMP", temporary) // Windows uses this variable.
 	t.Setenv(datapath.Variable, "")
 	without := func(name string) config.Config {
 		c := testConfig(t, name)
@@ -35,7 +35,8 @@ func TestNoDataPath(t *testing.T) {
 		t.Error(err)
 	}
 	second := start(t, without("r2"))
-	if found := second.findings(); len(found) != 1 || found[0].Kind != findings.TempDataPath || found[0].Where[0] != "r2" {
+	if found := second.findings(); len(found) != 1 || found[0].Kind != findings.TempDataPath ||
+		found[0].Where[0] != "r2" {
 		t.Errorf("findings %v", found)
 	}
 	if left := temporaryFolders(t); left != 1 {
@@ -61,7 +62,8 @@ func temporaryFolders(t *testing.T) int {
 	return len(all)
 }
 
-// findings returns those of /cluster/status about the replica's place, because a busy machine has slow disks.
+// findings returns the replica's findings about its data path and ports. It ignores the others,
+// because a busy machine may report a slow disk.
 func (r *running) findings() (found []api.Finding) {
 	r.t.Helper()
 	_, body := r.get("/cluster/status")

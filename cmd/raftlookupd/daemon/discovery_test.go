@@ -17,7 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// dialed is a consumer that notes the nsqds that it is told to connect to.
+// dialed is a consumer that records the nsqds that it is told to connect to.
 type dialed chan string
 
 func (d dialed) ConnectToNSQD(address string) error {
@@ -30,7 +30,7 @@ func (d dialed) ConnectToNSQD(address string) error {
 
 func (d dialed) DisconnectFromNSQD(string) error { return nil }
 
-// reasons is a log that passes on the reasons why a replica cannot be asked.
+// reasons is a log writer that passes each line to a channel.
 type reasons chan string
 
 func (r reasons) Write(line []byte) (int, error) {
@@ -41,11 +41,12 @@ func (r reasons) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Package discovery follows a replica that demands TLS, a client certificate and a token. It reads
-// the files again, so that one that was wrong can be put right.
+// Package discovery can follow a replica that requires TLS, a client certificate and a token. It
+// rereads its files, so a wrong CA file can be corrected without a restart.
 func TestDiscoveryOverTLS(t *testing.T) {
 	c := withCertificate(t, testConfig(t, "r1"))
-	c.Security.Required, c.Security.ClientAuth = "true", "require-verify"
+	c.Security.Required = "true"
+	c.Security.ClientAuth = "require-verify"
 	c.Security.AuthFile = filepath.Join(t.TempDir(), "auth.toml")
 	rules := fmt.Sprintf("[[entry]]\nname = \"consumer\"\ntoken_sha256 = \"%x\"\nmay = [\"read\"]\n",
 		sha256.Sum256([]byte("secret")))

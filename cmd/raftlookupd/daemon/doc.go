@@ -1,19 +1,19 @@
-// Package daemon runs a raftlookupd: the replica (package cluster) with nsqlookupd's TCP protocol (tcpproto) and HTTP
-// API (httpapi), on the listeners that it opens. Only this package connects the three. The program and the tests of
-// whole replicas use it.
+// Package daemon assembles a raftlookupd from a replica (package cluster), nsqlookupd's TCP protocol (package tcpproto)
+// and the HTTP API (package httpapi). No other package connects the three.
 //
-// A start has four steps, and a replica that has left or joined a cluster repeats them with the same ports:
+// A Daemon starts in four steps, and repeats them on the same ports when its replica has left or joined a cluster:
 //
-//   - listen opens all TCP ports, so that one in use is reported at once. While a large log is read, connections wait in
-//     the kernel's queue.
-//   - open starts the replica. That comes first, because the servers tell clients its name, its id and its ports.
-//   - build makes the servers.
-//   - serve runs them. It ends the connections of nsqds first and then the HTTP requests, so that no change comes in
-//     while the replica closes. Sessions stay in the registry.
+//  1. It opens its TCP ports, so that a port conflict is reported immediately. While a large log is being read,
+//     connections wait in the kernel's backlog.
+//  2. It opens the replica. This precedes the servers, because they report the replica's name, ID and ports.
+//  3. It builds the servers.
+//  4. It serves. At shutdown it disconnects nsqds and then drains HTTP requests, so that no change arrives while the
+//     replica is closing. The nsqds' sessions stay in the registry.
 //
-// nsqlookupd needs no folder and only two ports. So a replica that is to have no others goes
-// without its own, if it must: its data is in a temporary folder (place.go), and its ports for
-// replicas are on loopback (addresses.go). The status tells that for as long as it runs.
+// nsqlookupd needs only two ports and no data directory, and a standalone replica must start wherever nsqlookupd would.
+// If necessary it therefore keeps its data in a temporary directory, or moves its cluster ports to loopback. It reports
+// either as a finding for as long as it runs.
 //
-// Run owns every goroutine that it starts, and returns when all of them have ended. A process may run several daemons.
+// A Daemon reaches the network and syncs its files only through a host.Host, and a process may run several daemons. Run
+// waits for the goroutines that it starts, except those that a hung disk may block.
 package daemon

@@ -15,9 +15,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// A member of a cluster fails at each step of its start in turn, while its peer keeps calling it. Run
-// must return the cause and nothing else, and leave the ports and the data path free.
-func TestEachStartFailureEndsTheDaemon(t *testing.T) {
+// A cluster member fails at each step of its start in turn, while its peer keeps calling it. Run
+// must return only the cause, and must release the ports and the data path.
+func TestDaemonExitsAfterEachStartFailure(t *testing.T) {
 	inBubble(t, func(t *testing.T, m machine) {
 		first := m.start(testConfig(t, "r1"))
 		cfg := testConfig(t, "r2")

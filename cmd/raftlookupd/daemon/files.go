@@ -17,13 +17,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
-// loadFiles reads the auth file, the networks file, and the certificates of the ports, if there are any.
+// loadFiles reads the certificates, the auth file and the networks file, as far as they are
+// configured.
 func (d *Daemon) loadFiles() (err error) {
 	if c := d.cfg.ClusterTLS; c.Mode == api.TLSPrefer || c.Mode == api.TLSRequire {
 		if d.peers, err = certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name); err != nil {
 			return fmt.Errorf("set up TLS between replicas: %w", err)
 		}
-		d.peers.Required, d.peers.Counters = c.Mode == api.TLSRequire, &d.counters
+		d.peers.Required = c.Mode == api.TLSRequire
+		d.peers.Counters = &d.counters
 	}
 	if d.cfg.Security.AuthFile != "" {
 		if d.auth, err = auth.Open(d.cfg.Security.AuthFile); err != nil {
@@ -38,7 +40,8 @@ func (d *Daemon) loadFiles() (err error) {
 	if d.cfg.Security.Cert == "" {
 		return nil
 	}
-	loaded, err := certs.NewServer(d.clientTLSFiles(), clientAuth(d.cfg.Security), minVersion(d.cfg.Security.MinVersion))
+	loaded, err := certs.NewServer(d.clientTLSFiles(), clientAuth(d.cfg.Security),
+		minVersion(d.cfg.Security.MinVersion))
 	if err != nil {
 		return fmt.Errorf("set up TLS: %w", err)
 	}
@@ -46,12 +49,13 @@ func (d *Daemon) loadFiles() (err error) {
 	return nil
 }
 
-// clientTLSFiles returns the files with which this replica and NSQ's programs know each other.
+// clientTLSFiles returns the TLS files of the TCP and HTTP ports. The daemon also uses them when it
+// calls nsqds.
 func (d *Daemon) clientTLSFiles() certs.Files {
 	return certs.Files{Cert: d.cfg.Security.Cert, Key: d.cfg.Security.Key, CA: d.cfg.Security.CA}
 }
 
-// clientAuth returns what crypto/tls does with the certificates of clients.
+// clientAuth translates -tls-client-auth-policy into a policy of crypto/tls.
 func clientAuth(c config.Security) tls.ClientAuthType {
 	switch {
 	case c.ClientAuth == "require-verify":
@@ -59,7 +63,7 @@ func clientAuth(c config.Security) tls.ClientAuthType {
 	case c.ClientAuth == "require" && c.CA == "":
 		return tls.RequireAnyClientCert
 	case c.ClientAuth == "require":
-		return tls.RequireAndVerifyClientCert // with a CA at hand, an unknown certificate is worth nothing
+		return tls.RequireAndVerifyClientCert // If there is a CA, an unverified certificate is rejected.
 	case c.CA != "":
 		return tls.VerifyClientCertIfGiven
 	case c.ClientAuth == "request":
@@ -77,22 +81,22 @@ func minVersion(name string) uint16 {
 	}[name]
 }
 
-// Reload reads the certificates, the auth file and the networks file again. It does not wait, and
-// may be called from any goroutine.
+// Reload makes the daemon reread its certificates, gossip keys, auth file and networks file. It
+// does not wait, and is safe for concurrent use.
 func (d *Daemon) Reload() {
 	select {
 	case d.reload <- struct{}{}:
-	default: // one reload is due already
+	default: // A reload is already pending.
 	}
 }
 
-// certificate is a certificate in use that is read from files.
+// certificate is a certificate that can be reloaded from its files.
 type certificate interface {
 	Reload() (changed bool, err error)
 	Leaf() *x509.Certificate
 }
 
-// peerCertificate is the certificate that a replica shows to others.
+// peerCertificate is the certificate that a replica presents to other replicas.
 type peerCertificate struct {
 	*certs.Peers
 	replica *cluster.Replica
@@ -101,7 +105,7 @@ type peerCertificate struct {
 // Reload implements certificate.
 func (c peerCertificate) Reload() (changed bool, err error) { return c.replica.Reload() }
 
-// clientCertificate is the certificate that a replica shows to clients.
+// clientCertificate is the certificate that a replica presents to clients and nsqds.
 type clientCertificate struct {
 	*certs.Server
 	daemon *Daemon
@@ -109,20 +113,21 @@ type clientCertificate struct {
 
 // Reload implements certificate.
 func (c clientCertificate) Reload() (changed bool, err error) {
-	defer c.daemon.publishCAFile() // also when only the CA's file has changed
+	defer c.daemon.publishCAFile() // The CA file may have changed even if the certificate has not.
 	return c.Server.Reload()
 }
 
-// publishCAFile tells the status page which file lookupctl needs to trust this replica.
+// publishCAFile tells the status page which CA file lookupctl needs in order to trust this replica.
 func (d *Daemon) publishCAFile() {
 	if d.certs != nil {
-		// the last is its own CA if it is self-signed
+		// The certificate itself is a candidate, because it is its own CA if it is self-signed.
 		file := d.certs.CAFile(d.cfg.Security.CA, d.cfg.ClusterTLS.CA, d.cfg.Security.Cert)
 		d.http.CAFile.Store(&file)
 	}
 }
 
-// watchCertificate returns a source that also warns before the certificate expires.
+// watchCertificate returns a source that reloads a certificate, and warns when the certificate is
+// about to expire.
 func (d *Daemon) watchCertificate(what, file string, c certificate) reload.Source {
 	var expiry certs.Expiry
 	return reload.Source{
@@ -143,7 +148,7 @@ func (d *Daemon) watchCertificate(what, file string, c certificate) reload.Sourc
 	}
 }
 
-// watchFiles reloads files when they change and when Reload is called, until ctx ends.
+// watchFiles reloads files when they change and when Reload is called, until ctx is canceled.
 func (d *Daemon) watchFiles(ctx context.Context) error {
 	var sources []reload.Source
 	if d.certs != nil {
@@ -152,7 +157,7 @@ func (d *Daemon) watchFiles(ctx context.Context) error {
 				clientCertificate{d.certs, d}))
 	}
 	switch {
-	case d.peers != nil: // Replica.Reload reads the gossip keys too
+	case d.peers != nil: // Replica.Reload also reads the gossip keys.
 		sources = append(sources,
 			d.watchCertificate("certificate of the cluster port", d.cfg.ClusterTLS.Cert,
 				peerCertificate{d.peers, d.replica}))

@@ -13,8 +13,8 @@ import (
 // maxFileWarnings bounds the log lines for a generated file that repeats one mistake.
 const maxFileWarnings = 20
 
-// FileWarnings returns what a start would warn about in the files that the settings name. It returns
-// nothing if they cannot be loaded.
+// FileWarnings returns the warnings that a start would log about the files named in cfg. It returns
+// nil if the files cannot be loaded.
 func FileWarnings(cfg config.Config) []string {
 	d := New(cfg, slog.New(slog.DiscardHandler))
 	if d.loadFiles() != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// reports waits until the summary and the findings of the replica contain all parts.
+// reports waits until the replica's summary and findings contain all the given strings, and returns
+// their text.
 func (r *running) reports(parts ...string) (text string) {
 	r.t.Helper()
 	eventually.True(r.t, 2*soon, fmt.Sprintf("the status has %q", parts), func() error {
@@ -35,8 +36,8 @@ func (r *running) reports(parts ...string) (text string) {
 	return text
 }
 
-// stoppedCluster forms a cluster of three, stops it, and returns the settings with which its
-// replicas start again at the same addresses.
+// stoppedCluster forms a cluster of three and stops it. It returns configurations that restart the
+// replicas at the same addresses.
 func (m machine) stoppedCluster() []config.Config {
 	m.t.Helper()
 	var replicas []*running
@@ -77,7 +78,7 @@ func TestRecoverOnTwoSurvivorsIsASplitBrain(t *testing.T) {
 		survivors[0].reports("split_brain", "split brain with r2:")
 		survivors[1].reports("split_brain", "split brain with r1:")
 
-		// An unrelated cluster at the same address is no split brain.
+		// An unrelated cluster at the same address is not a split brain.
 		survivors[1].stopped()
 		unrelated := configs[1]
 		unrelated.DataPath = t.TempDir()
@@ -140,7 +141,7 @@ func TestFilesThatWouldStopARestart(t *testing.T) {
 		}
 		r.reports("restart_blocked", "replica.json")
 
-		// Permissions do not bind root, so the directory is made unwritable by removing it.
+		// Permissions do not apply to root, so make the directory unwritable by removing it.
 		if err := os.RemoveAll(filepath.Join(cfg.DataPath, "snapshots")); err != nil {
 			t.Fatal(err)
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// soon is how long a test waits for what should take milliseconds.
+// soon is how long a test waits for something that should take milliseconds.
 const soon = 15 * time.Second
 
 var discard = slog.New(slog.DiscardHandler)
@@ -28,9 +28,13 @@ var discard = slog.New(slog.DiscardHandler)
 func testConfig(t testing.TB, name string) config.Config {
 	t.Helper()
 	c := config.Default(name)
-	c.TCPAddress, c.HTTPAddress, c.BroadcastAddress = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1"
-	c.ClusterAddress, c.GossipAddress = "127.0.0.1:0", "127.0.0.1:0"
-	c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "127.0.0.1", "127.0.0.1"
+	c.TCPAddress = "127.0.0.1:0"
+	c.HTTPAddress = "127.0.0.1:0"
+	c.BroadcastAddress = "127.0.0.1"
+	c.ClusterAddress = "127.0.0.1:0"
+	c.GossipAddress = "127.0.0.1:0"
+	c.ClusterAdvertiseAddress = "127.0.0.1"
+	c.GossipAdvertiseAddress = "127.0.0.1"
 	c.DataPath = t.TempDir()
 	c.RaftTimeout = 50 * time.Millisecond
 	return c
@@ -121,7 +125,8 @@ func (r *running) await(what string, condition func() error) {
 	})
 }
 
-// stopped stops the daemon, which must end in time and without an error. It may be called more than once.
+// stopped stops the daemon, and fails the test unless it exits in time and without an error. It may
+// be called more than once.
 func (r *running) stopped() {
 	r.t.Helper()
 	r.stop()
@@ -203,7 +208,8 @@ func (r *running) dial() *nsqd {
 	return &nsqd{c, r.t}
 }
 
-// identified returns an nsqd that has sent IDENTIFY, and the answer to that.
+// identified connects as an nsqd with the given TCP port, and returns the connection and the
+// response to IDENTIFY.
 func (r *running) identified(port int) (*nsqd, string) {
 	r.t.Helper()
 	n := r.dial()
@@ -212,7 +218,7 @@ func (r *running) identified(port int) (*nsqd, string) {
 	return n, n.say("  V1IDENTIFY\n" + string(binary.BigEndian.AppendUint32(nil, uint32(len(body)))) + body)
 }
 
-// say sends text, and returns the next answer.
+// say sends text and returns the next response.
 func (n *nsqd) say(text string) string {
 	n.t.Helper()
 	if _, err := io.WriteString(n, text); err != nil {
@@ -236,7 +242,7 @@ func (n *nsqd) ok(command string) {
 	}
 }
 
-// lists reports whether a lookup of the topic shows the nsqd of that TCP port.
+// lists reports whether a lookup of the topic includes the nsqd with the given TCP port.
 func (r *running) lists(topic string, port int) bool {
 	r.t.Helper()
 	code, body := r.get("/lookup?topic=" + topic)

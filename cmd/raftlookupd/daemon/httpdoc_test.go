@@ -17,7 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// httpPage is docs/reference/http.md. It is written by hand, and these tests compare it with the code.
+// httpPage is docs/reference/http.md. That page is not generated, so these tests compare it with
+// the code.
 type httpPage struct{ text string }
 
 func readHTTPPage(t *testing.T) httpPage {
@@ -29,14 +30,15 @@ func readHTTPPage(t *testing.T) httpPage {
 	return httpPage{string(raw)}
 }
 
-// section returns the text below a heading, up to the next heading; "" when the page has no such heading.
+// section returns the text between a heading and the next one, or "" if the page has no such
+// heading.
 func (p httpPage) section(heading string) string {
 	_, text, _ := strings.Cut(p.text, "\n"+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n#")
 	return text
 }
 
-// found returns the first group of each match, sorted and once.
+// found returns the first group of each match, sorted and without duplicates.
 func found(pattern, text string) []string {
 	var all []string
 	for _, match := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(text, -1) {
@@ -46,7 +48,7 @@ func found(pattern, text string) []string {
 	return slices.Compact(all)
 }
 
-// same compares what the page lists with what the code has. Both are sorted.
+// same reports the differences between the names on the page and the names in the code.
 func same(t *testing.T, what string, page, code []string) {
 	t.Helper()
 	for _, name := range code {
@@ -64,7 +66,7 @@ func same(t *testing.T, what string, page, code []string) {
 	}
 }
 
-// sources returns the Go code of directories, without tests.
+// sources returns the Go code in the given directories, without tests.
 func sources(t *testing.T, dirs ...string) string {
 	t.Helper()
 	var all strings.Builder
@@ -110,13 +112,15 @@ func TestHTTPPageHasTheRoutes(t *testing.T) {
 		found(`(?:\.get\(|\.Get\(|values\[)"([a-z_]+)"`, sources(t, "httpapi")))
 }
 
-// Each word that the code can answer is in the table of messages, or in an example of an answer.
+// Every message code in the sources appears in the table of messages or in an example response.
 func TestHTTPPageHasTheMessages(t *testing.T) {
 	page := readHTTPPage(t)
 	code := sources(t, "httpapi", "internal/api", "cmd/raftlookupd/daemon", "cluster", "cluster/internal/*")
 	words := found(`"([A-Z]{4,}|[A-Z]+(?:_[A-Z]+)+)"`, code)
 	words = slices.DeleteFunc(words, func(w string) bool {
-		// nsqds are told so; the HTTP API takes no text that is too long; it says what was refused; HTTP is a port.
+		// These never reach an HTTP client. ISOLATED goes only to nsqds, INVALID_ARGUMENT needs a
+		// longer name than the API accepts, REFUSED always gets a prefix, and HTTP is the name of a
+		// port.
 		return w == "ISOLATED" || w == "INVALID_ARGUMENT" || w == "REFUSED" || w == "HTTP"
 	})
 	listed := found("^\\| \\d+ \\| `([A-Z_]+)` \\|", page.section("## Messages"))
@@ -142,7 +146,7 @@ func TestHTTPPageHasTheFieldsOfStatus(t *testing.T) {
 			f := t.Field(i)
 			tag, option, _ := strings.Cut(f.Tag.Get("json"), ",")
 			name := prefix + tag
-			if option == "omitempty" && !slices.Contains(documented, name) { // the status may lack it
+			if option == "omitempty" && !slices.Contains(documented, name) { // Optional fields need not be documented.
 				continue
 			}
 			if f.Anonymous {
@@ -151,7 +155,7 @@ func TestHTTPPageHasTheFieldsOfStatus(t *testing.T) {
 			}
 			fields = append(fields, name)
 			switch {
-			// as the first ones; no fields
+			// A member's addresses are documented with the replica's own, and a time has no fields.
 			case name == "members[].addresses" || f.Type == reflect.TypeFor[time.Time]():
 			case f.Type.Kind() == reflect.Struct:
 				visit(f.Type, name+".")
@@ -180,8 +184,8 @@ func TestHTTPPageHasTheLimits(t *testing.T) {
 	}
 }
 
-// A replica answers with the codes, messages and fields that the page has for the route.
-func TestHTTPPageSaysWhatAReplicaAnswers(t *testing.T) {
+// A replica responds with the status codes and messages that the page lists for each route.
+func TestHTTPPageListsTheErrorsOfEachRoute(t *testing.T) {
 	inBubble(t, func(t *testing.T, m machine) {
 		page := readHTTPPage(t)
 		r := m.start(testConfig(t, "r1"))
@@ -238,7 +242,7 @@ func TestHTTPPageSaysWhatAReplicaAnswers(t *testing.T) {
 	})
 }
 
-func TestHTTPPageHasExamplesLikeAnswers(t *testing.T) {
+func TestHTTPPageExamplesMatchResponses(t *testing.T) {
 	page := readHTTPPage(t)
 	r := start(t, testConfig(t, "r1"))
 	n, _ := r.identified(4150)
@@ -257,7 +261,7 @@ func TestHTTPPageHasExamplesLikeAnswers(t *testing.T) {
 			continue
 		}
 		has, shown := shape(t, answer), shape(t, example[0])
-		if route == "GET /debug" { // the example has one of several registrations
+		if route == "GET /debug" { // The example shows only one of several registrations.
 			maps.DeleteFunc(has, func(name string, _ bool) bool { return !shown[name] })
 		}
 		if !maps.Equal(has, shown) {
@@ -266,7 +270,7 @@ func TestHTTPPageHasExamplesLikeAnswers(t *testing.T) {
 	}
 }
 
-// shape returns the paths of all values of a JSON text, each with its type.
+// shape returns the path and the type of each value in a JSON document.
 func shape(t *testing.T, text string) map[string]bool {
 	t.Helper()
 	var value any

@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// refused returns how many connections a port has refused by a rule.
+// refused returns the number of connections that a port has rejected because of a rule.
 func (r *running) refused(port, rule string) int {
 	for _, v := range r.counters.List() {
 		if v.Values == [2]string{strings.ToLower(port), rule} {
@@ -25,8 +25,9 @@ func (r *running) refused(port, rule string) int {
 	return 0
 }
 
-// halfOpen makes n connections to a port that send only the text. It returns those that are open once the rule has
-// refused the others. That must be long before the time for a handshake is over.
+// halfOpen opens n connections to a port and sends only text on each. It waits until the rule has
+// rejected the expected number of them, which must happen before the handshake timeout, and returns
+// the rest.
 func (r *running) halfOpen(port, rule string, n, refused int, text string) (kept []net.Conn) {
 	r.t.Helper()
 	address := map[string]string{"HTTP": r.Addresses().HTTP, "TCP": r.Addresses().TCP}[port]
@@ -34,7 +35,7 @@ func (r *running) halfOpen(port, rule string, n, refused int, text string) (kept
 	var all []net.Conn
 	for range n {
 		c := r.connect(address)
-		_, _ = io.WriteString(c, text) // a refused connection may be closed already
+		_, _ = io.WriteString(c, text) // A rejected connection may already be closed.
 		all = append(all, c)
 	}
 	eventually.True(r.t, handshakeTimeout, "the others are refused", func() error {
@@ -55,7 +56,7 @@ func (r *running) halfOpen(port, rule string, n, refused int, text string) (kept
 	return kept
 }
 
-// beginning is the first bytes of a TLS handshake.
+// beginning holds the first bytes of a TLS handshake.
 const beginning = "\x16\x03\x01\x02"
 
 func TestHalfOpenHandshakesCount(t *testing.T) {
@@ -80,7 +81,8 @@ func TestHalfOpenHandshakesCount(t *testing.T) {
 func TestHalfOpenHandshakesBehindAProxyCount(t *testing.T) {
 	inBubble(t, func(t *testing.T, m machine) {
 		c := withCertificate(t, testConfig(t, "r1"))
-		c.Security.MaxConnections, c.Security.MaxConnectionsPerAddress = 20, 5
+		c.Security.MaxConnections = 20
+		c.Security.MaxConnectionsPerAddress = 5
 		c.Security.ProxyProtocolFrom = []string{"127.0.0.0/8"}
 		r := m.start(c)
 		header := func(client int) string {
@@ -89,12 +91,15 @@ func TestHalfOpenHandshakesBehindAProxyCount(t *testing.T) {
 		for client := range 2 {
 			r.halfOpen("TCP", "max-connections-per-address", 15, 10, header(client))
 		}
-		r.halfOpen("TCP", "max-connections", 30, 20, "") // beside the 10 others; no client is known yet
+		// These connections send no header, so only the overall limit applies. Ten connections are
+		// already open.
+		r.halfOpen("TCP", "max-connections", 30, 20, "")
 	})
 }
 
-// A refused nsqd is told so, and each kind of connection counts until it ends.
-func TestConnectionsCountUntilTheyEnd(t *testing.T) {
+// An nsqd over the limit gets an error response. Both nsqd connections and blocking reads count
+// until they close.
+func TestConnectionsCountUntilTheyClose(t *testing.T) {
 	c := testConfig(t, "r1")
 	c.Security.MaxConnections = 1
 	r := start(t, c)

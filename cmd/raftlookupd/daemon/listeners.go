@@ -16,16 +16,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/tcpproto"
 )
 
-// handshakeTimeout bounds the first byte of a connection, and its TLS handshake. It is that of nsqd's protocol magic.
+// handshakeTimeout bounds the wait for a connection's first byte, and its TLS handshake. It equals
+// the timeout for an nsqd's protocol magic.
 const handshakeTimeout = 5 * time.Second
 
-// loopback is where a replica listens for others that cannot come.
+// loopback is where a standalone replica listens when its default cluster ports are in use.
 const loopback = "127.0.0.1"
 
-// listeners are opened before anything else, so that a port that is in use costs nothing.
+// listeners holds the daemon's TCP ports. They are opened before the replica, so that a port
+// conflict is reported without first reading the log.
 type listeners struct {
 	tcpPort, httpPort, clusterPort net.Listener
-	whyUnreachable                 string // why other replicas cannot reach this one, "" if they can; see fallBackToLoopback
+	// whyUnreachable is the error that made the replica fall back to loopback, or "". See
+	// fallBackToLoopback.
+	whyUnreachable string
 }
 
 func (d *Daemon) listen() error {
@@ -34,7 +38,7 @@ func (d *Daemon) listen() error {
 		to            *net.Listener
 		what, address string
 	}{
-		{&d.tcpPort, "for nsqd on -tcp-address", d.cfg.TCPAddress},
+		{&d.tcpPort, "for nsqds on -tcp-address", d.cfg.TCPAddress},
 		{&d.httpPort, "for HTTP on -http-address", d.cfg.HTTPAddress},
 		{&d.clusterPort, "for replicas on -cluster-address", d.cfg.ClusterAddress},
 	} {
@@ -61,9 +65,10 @@ func (l listeners) close() error {
 	return errors.Join(errs...)
 }
 
-// fallBackToLoopback returns what net.Listen has returned for the cluster port, unless that port or the
-// one for gossip is in use and the replica needs neither: it is to have no others, and both have
-// their default addresses. Then it listens where no other replica can connect, and sets closed.
+// fallBackToLoopback takes the result of listening on the cluster port, and normally returns it
+// unchanged. A standalone replica with default cluster and gossip addresses needs neither port,
+// however. If one of them is in use, it listens on a free loopback port instead, and sets
+// whyUnreachable.
 func (d *Daemon) fallBackToLoopback(made net.Listener, err error) (net.Listener, error) {
 	preset := config.Default("")
 	if !d.standalone() || d.isSet("cluster-address", d.cfg.ClusterAddress, preset.ClusterAddress) ||
@@ -77,7 +82,7 @@ func (d *Daemon) fallBackToLoopback(made net.Listener, err error) (net.Listener,
 		_ = made.Close()
 	}
 	d.whyUnreachable = err.Error()
-	d.log.Warn("no other replica can join this one, because it cannot use a port for replicas", "error", err)
+	d.log.Warn("no other replica can join this one, because the cluster or gossip port is unavailable", "error", err)
 	return d.host.Listen("tcp", loopback+":0")
 }
 
@@ -94,10 +99,11 @@ func (d *Daemon) checkGossipPort(address string) error {
 	return errors.Join(err, stream.Close())
 }
 
-// keepPorts writes the ports in use into the configuration, so that they stay the same after a restart.
+// keepPorts writes the actual ports into the configuration, so that a port of 0 does not change
+// when the replica restarts.
 func (d *Daemon) keepPorts() {
-	d.cfg.TCPAddress, d.cfg.HTTPAddress = withPort(d.cfg.TCPAddress, portOf(d.tcpPort)),
-		withPort(d.cfg.HTTPAddress, portOf(d.httpPort))
+	d.cfg.TCPAddress = withPort(d.cfg.TCPAddress, portOf(d.tcpPort))
+	d.cfg.HTTPAddress = withPort(d.cfg.HTTPAddress, portOf(d.httpPort))
 	if d.whyUnreachable != "" {
 		return
 	}
@@ -105,20 +111,21 @@ func (d *Daemon) keepPorts() {
 	d.cfg.GossipAddress = withPort(d.cfg.GossipAddress, d.replica.GossipPort())
 }
 
-// withPort returns the address with another port.
+// withPort replaces the port of an address.
 func withPort(address string, port int) string {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
-		return address // does not happen, because a listener has that address
+		return address // This cannot happen, because a listener has accepted the address.
 	}
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
 func portOf(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 
-// tcpListener returns the listener for nsqds.
+// tcpListener wraps the TCP port with its limits, TLS and the PROXY protocol.
 func (d *Daemon) tcpListener() net.Listener {
-	proxies, required := prefixes(d.cfg.Security.ProxyProtocolFrom), d.cfg.Security.Required
+	proxies := prefixes(d.cfg.Security.ProxyProtocolFrom)
+	required := d.cfg.Security.Required
 	l := d.withLimits(d.tcpPort, gate.Config{
 		Name:    "TCP",
 		Allow:   prefixes(d.cfg.Security.AllowNsqd),
@@ -132,20 +139,23 @@ func (d *Daemon) tcpListener() net.Listener {
 	})
 }
 
-// httpListener returns the listener for HTTP.
+// httpListener wraps the HTTP port with its limits and TLS, and with an error response for nsqds
+// that connect to it by mistake.
 func (d *Daemon) httpListener() net.Listener {
 	nsqds := d.Addresses().TCP
 	l := wrongport.HTTP(d.withLimits(d.httpPort, gate.Config{Name: "HTTP"}), tcpproto.WrongPort(nsqds),
-		"it is an nsqd, and this port is for HTTP: nsqds must connect to "+nsqds,
+		"an nsqd connected to the HTTP port: nsqds must connect to "+nsqds,
 		gate.NewRefusals("HTTP", d.log, nil, nil))
 	return d.withTLS(l, dualport.Config{Name: "HTTP"})
 }
 
-// withLimits returns a listener that accepts as many connections as are allowed. It is below TLS and
-// the PROXY protocol, so that connections count before they have sent anything.
+// withLimits returns a listener that enforces the connection limits. It sits below TLS and the
+// PROXY protocol, so that a connection counts before it has sent anything.
 func (d *Daemon) withLimits(l net.Listener, c gate.Config) net.Listener {
-	c.Max, c.MaxPerAddress = d.cfg.Security.MaxConnections, d.cfg.Security.MaxConnectionsPerAddress
-	c.Logger, c.Counters = d.log, &d.counters
+	c.Max = d.cfg.Security.MaxConnections
+	c.MaxPerAddress = d.cfg.Security.MaxConnectionsPerAddress
+	c.Logger = d.log
+	c.Counters = &d.counters
 	return gate.New(c).Listen(l)
 }
 
@@ -158,16 +168,18 @@ func (d *Daemon) withTLS(l net.Listener, c dualport.Config) net.Listener {
 	if d.certs != nil {
 		c.TLS = d.certs.Config()
 	}
-	c.Timeout, c.Logger, c.FlagNames = handshakeTimeout, d.log, certs.ForClients
+	c.Timeout = handshakeTimeout
+	c.Logger = d.log
+	c.FlagNames = certs.ForClients
 	c.FlagNames.TLSOnly = "-tls-required=" + d.cfg.Security.Required +
-		" refuses that, though nsqd speaks no TLS here by itself: run a TLS client beside it, " +
+		" rejects plain connections, but nsqd cannot use TLS on this port: run a TLS proxy next to nsqd, " +
 		"or set -tls-required=true, which only redirects HTTP"
 	c.Counters = &d.counters
 	c.OnFailure = d.tlsClients.RecordFailure
 	return dualport.New(l, c)
 }
 
-// prefixes returns networks that have been validated.
+// prefixes parses networks that package config has already validated.
 func prefixes(networks []string) gate.Networks {
 	var all gate.Networks
 	for _, network := range networks {

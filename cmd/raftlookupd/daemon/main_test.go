@@ -6,8 +6,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// memberlist's Shutdown does not wait for all of its goroutines: those that probe end with their
-// timeouts.
+// TestMain checks for leaked goroutines. It ignores memberlist's probes, which outlive Shutdown
+// until they time out.
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"),

@@ -5,31 +5,35 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// registerMetrics adds the metrics of the replica and of the certificates to the registry. The servers add their own.
-// Prometheus counts times in seconds (wall clock: people read them).
+// registerMetrics registers the metrics of the replica and the expiry times of its certificates.
+// The servers register their own.
 func (d *Daemon) registerMetrics() {
 	cluster.RegisterMetrics(d.metrics, d.replica)
 	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_after_timestamp_seconds",
-		"When a certificate in use expires: that for clients, or that for other replicas.", func(show metrics.Show) {
+		"Expiry time of each certificate in use, for clients and for other replicas.", func(show metrics.Show) {
 			if d.certs != nil {
-				show(float64(d.certs.Leaf().NotAfter.Unix()), "clients")
+				show(float64(d.certs.Leaf().NotAfter.Unix()),
+					"clients") //nolint:forbidigo // Prometheus uses Unix time.
 			}
 			if d.peers != nil {
-				show(float64(d.peers.Leaf().NotAfter.Unix()), "replicas")
+				show(float64(d.peers.Leaf().NotAfter.Unix()),
+					"replicas") //nolint:forbidigo // Prometheus uses Unix time.
 			}
 		}, "usage"))
 }
 
-// registerCertificateStart adds the metric from which alerts compute a certificate's lifetime
-// (wall clock: Prometheus counts seconds since 1970).
+// registerCertificateStart registers the metric from which alerts compute a certificate's total
+// lifetime.
 func (d *Daemon) registerCertificateStart() {
 	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_before_timestamp_seconds",
-		"When a certificate in use became valid.", func(show metrics.Show) {
+		"Start of the validity period of each certificate in use.", func(show metrics.Show) {
 			if d.certs != nil {
-				show(float64(d.certs.Leaf().NotBefore.Unix()), "clients")
+				show(float64(d.certs.Leaf().NotBefore.Unix()),
+					"clients") //nolint:forbidigo // Prometheus uses Unix time.
 			}
 			if d.peers != nil {
-				show(float64(d.peers.Leaf().NotBefore.Unix()), "replicas")
+				show(float64(d.peers.Leaf().NotBefore.Unix()),
+					"replicas") //nolint:forbidigo // Prometheus uses Unix time.
 			}
 		}, "usage"))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// scrape returns the values at /metrics by name and labels, as Prometheus writes them.
+// scrape returns the values at /metrics, keyed by name and labels in Prometheus's text format.
 func (r *running) scrape() map[string]string {
 	r.t.Helper()
 	code, body := r.get("/metrics")
@@ -29,7 +29,8 @@ func (r *running) scrape() map[string]string {
 	return values
 }
 
-// metricsAfter holds the metrics after the steps of TestMetrics. The value "" stands for any but 0.
+// metricsAfter holds the expected values after the steps of TestMetrics. The value "" matches
+// anything but 0.
 var metricsAfter = map[string]string{
 	"raftlookupd_ready":                                                       "1",
 	"raftlookupd_has_leader":                                                  "1",
@@ -63,13 +64,13 @@ var metricsAfter = map[string]string{
 	`raftlookupd_gossip_members{state="alive"}`:                               "1",
 	`raftlookupd_finding{kind="slow_disk",replica="r1"}`:                      "0",
 	`raftlookupd_limit_rejections_total{limit="max-topics",listener="tcp"}`:   "0",
-	// The libraries have two registries in one process.
+	// These come from the two global go-metrics registries that the libraries use.
 	"memberlist_alive_messages_total":          "",
 	"raft_fsm_apply_duration_seconds_count":    "",
 	"raft_boltdb_store_duration_seconds_count": "",
 }
 
-// missing returns the wanted values that are absent.
+// missing returns an error for each wanted value that is absent or different.
 func missing(all, want map[string]string) error {
 	var errs []error
 	for name, value := range want {
@@ -100,8 +101,8 @@ func TestMetrics(t *testing.T) {
 
 var metricName = regexp.MustCompile(`\b(?:raftlookupd|raft|memberlist|process)_[a-z0-9_]+`)
 
-// named returns the metrics that a file mentions. Those of histograms and of /metrics/topics come
-// without what follows the name.
+// named returns the metrics that a file mentions, without the suffixes of histograms, and the
+// file's text.
 func named(t *testing.T, path string) (names []string, text string) {
 	t.Helper()
 	raw, err := os.ReadFile("../../../" + path)
@@ -117,12 +118,13 @@ func named(t *testing.T, path string) (names []string, text string) {
 	return names, string(raw)
 }
 
-// Each metric that deploy/monitoring and the documentation name exists, and the documentation names all metrics.
-func TestMonitoringNamesWhatThereIs(t *testing.T) {
+// Every metric that deploy/monitoring or the documentation mentions exists, and every metric is
+// documented.
+func TestMonitoringMatchesTheMetrics(t *testing.T) {
 	r := start(t, withCertificate(t, testConfig(t, "r1")))
 	_, body := r.get("/metrics")
 	known := found(`^# TYPE (\S+)`, body)
-	known = append(known, "raftlookupd_replica_lag_entries") // it has no value in a cluster of one
+	known = append(known, "raftlookupd_replica_lag_entries") // A cluster of one does not export it.
 	for _, file := range []string{"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json",
 		"docs/monitoring.md"} {
 		names, _ := named(t, file)

@@ -13,7 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// A replica reads its networks file, and again when it has changed. Its streams translate addresses as its lookups do.
+// A replica reads its networks file, and rereads it after a change. Watch streams translate
+// addresses just as lookups do.
 func TestNetworksFile(t *testing.T) {
 	c := testConfig(t, "r1")
 	c.Security.NetworksFile = filepath.Join(t.TempDir(), "networks.toml")

@@ -15,11 +15,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
-// openLimit is how long a stop waits for the replica to open. Opening reads the disk, which may hang.
+// openLimit is how long a shutdown waits for the replica to finish opening. Opening reads the disk,
+// which may hang.
 const openLimit = 10 * time.Second
 
-// open opens the replica. If ctx ends meanwhile, it waits for openLimit and then closes the cluster port, because a
-// disk that hangs may keep the process alive. A replica that opens later is closed.
+// open opens the replica. If ctx is canceled meanwhile, open waits up to openLimit. It then closes
+// the cluster port itself, because a hung disk may keep the process and its sockets alive. If the
+// replica opens after that, it is closed immediately.
 func (d *Daemon) open(ctx context.Context) error {
 	type opened struct {
 		replica *cluster.Replica
@@ -57,13 +59,14 @@ func (d *Daemon) open(ctx context.Context) error {
 			_ = o.replica.Close()
 		}
 	}()
-	return errors.Join(fmt.Errorf("open data path %s: told to stop, and not done %s later: check the disk",
-		d.cfg.DataPath, openLimit),
+	return errors.Join(
+		fmt.Errorf("open data path %s: still not finished %s after shutdown was requested: check the disk",
+			d.cfg.DataPath, openLimit),
 		d.clusterPort.Close())
 }
 
-// standaloneLimit is how long clients wait for a standalone replica to become ready. After that it
-// responds anyway, so that its status can say what is wrong.
+// standaloneLimit is how long clients wait for a standalone replica to become ready. After that the
+// daemon serves them anyway, so that its status can report the problem.
 const standaloneLimit = 5 * time.Second
 
 // delayClients makes a standalone replica accept its first connection only when it is ready.
@@ -103,7 +106,7 @@ func (l *delayedListener) Accept() (net.Conn, error) {
 }
 
 func (d *Daemon) clusterConfig() cluster.Config {
-	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // It has been validated.
+	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // Package config has validated it.
 	return cluster.Config{
 		Name:      d.cfg.Name,
 		NameGiven: d.cfg.Given("name"),
@@ -132,8 +135,8 @@ func (d *Daemon) clusterConfig() cluster.Config {
 	}
 }
 
-// describe adds to the replica's report what it does not know itself: about its certificate for
-// clients, and the channels of nsqds.
+// describe adds what only the daemon knows to the replica's report: the state of TLS on the client
+// ports, and the nsqds that lack channels.
 func (d *Daemon) describe(s *findings.Report) {
 	s.Lacking = d.channels.Load().Lacking()
 	if d.certs != nil {

@@ -9,7 +9,30 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster"
 )
 
-// Recover writes to out what a data path has. With yes it also makes its replica the only one of a new cluster.
+// dryRunText is a format that takes the replica's name and its data path.
+const dryRunText = `Recovery makes %s the only replica of a new cluster with this registry. Changes
+that only the other replicas have are lost, and no replica can join the new
+cluster with its old data.
+
+First stop the other replicas and move their data paths away. Otherwise a
+majority of them would keep the old cluster running: a split brain. If several
+replicas survived, recover the one with the longest log: the highest term, then
+the highest entry.
+
+Nothing was changed. To recover, run: raftlookupd recover -data-path %s -yes
+`
+
+// recoveredText is a format that takes the replica's name.
+const recoveredText = `Replica %s is now the only member of a new cluster. Next:
+  1. Make sure that no other replica of the old cluster is running. A majority
+     of them would keep that cluster alive.
+  2. Start %[1]s as usual.
+  3. On each other machine, move the data path away and start the replica as
+     usual. It joins as a new member.
+`
+
+// Recover writes a summary of a data path to out. If yes is true, it also makes that replica the
+// only member of a new cluster.
 func Recover(out io.Writer, dataPath string, yes bool, log *slog.Logger) error {
 	s, err := cluster.Recover(dataPath, !yes, log)
 	if err != nil {
@@ -17,23 +40,13 @@ func Recover(out io.Writer, dataPath string, yes bool, log *slog.Logger) error {
 	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "Data path %s: replica %s (id %.8s…) of cluster %.8s….\n", dataPath, s.Name, s.ID, s.Cluster)
-	fmt.Fprintf(&text,
-		"Its log ends at term %d, entry %d. The registry there has topics: %d, channels: %d, producers: %d.\n",
+	fmt.Fprintf(&text, "Its log ends at term %d, entry %d. Its registry has topics: %d, channels: %d, producers: %d.\n",
 		s.LastTerm, s.LastIndex, s.Registry.Topics, s.Registry.Channels, s.Registry.Producers)
 	fmt.Fprintf(&text, "The cluster's other replicas: %s.\n\n", otherServers(s))
 	if yes {
-		fmt.Fprintf(&text, "Replica %s is now the only one of a new cluster. Next:\n"+
-			"  1. make sure that no other replica of the old cluster runs: a majority of them would continue it;\n"+
-			"  2. start %[1]s as usual;\n"+
-			"  3. on each other machine, move the data path away and start the replica as usual: it joins as a new one.\n", s.Name)
+		fmt.Fprintf(&text, recoveredText, s.Name)
 	} else {
-		fmt.Fprintf(&text,
-			"Recovery makes %s the only replica of a new cluster with this registry. Changes that only the other\n"+
-				"replicas have are lost, and no replica can join the new cluster with its old data.\n\n"+
-				"First stop the other replicas and move their data paths away, because a majority of them would continue the old\n"+
-				"cluster beside the new one. If several replicas survived, recover the one with the longest log: the highest term,\n"+
-				"then the highest entry.\n\n"+
-				"Nothing was changed. To recover, run: raftlookupd recover -data-path %s -yes\n", s.Name, dataPath)
+		fmt.Fprintf(&text, dryRunText, s.Name, dataPath)
 	}
 	_, err = io.WriteString(out, text.String())
 	return err

@@ -50,7 +50,8 @@ func TestJoinAndLeaveInOneProcess(t *testing.T) {
 				return nil
 			})
 			second.post("/cluster/leave")
-			eventually.True(t, soon, "it has started again", func() error { // until then its ports may close any moment
+			// Wait for the restart, because until then the ports may close at any moment.
+			eventually.True(t, soon, "it has started again", func() error {
 				s, err := second.status()
 				if err == nil && !strings.Contains(s.WaitingFor, "has left its cluster") {
 					err = fmt.Errorf("it is %s: %s", s.Role, s.WaitingFor)
@@ -60,7 +61,8 @@ func TestJoinAndLeaveInOneProcess(t *testing.T) {
 			if code, body := second.get("/readyz"); code != http.StatusServiceUnavailable {
 				t.Errorf("readyz after it left: %d %s", code, body)
 			}
-			if got, _ := io.ReadAll(second.dial()); len(got) > 0 { // it hangs up, so that nsqds go elsewhere
+			// The replica must close the connection, so that the nsqd goes elsewhere.
+			if got, _ := io.ReadAll(second.dial()); len(got) > 0 {
 				t.Errorf("an nsqd was answered %q", got)
 			}
 		}

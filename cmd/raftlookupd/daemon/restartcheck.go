@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// restartCheckPeriod is the time between two checks of whether a restart would succeed.
+	// restartCheckPeriod is the interval between checks of whether a restart would succeed.
 	restartCheckPeriod = 5 * time.Second
-	// restartRecheck is the time after which a failed check is repeated before it is reported,
-	// because a certificate and its key are replaced one after the other.
+	// restartRecheck is the delay before a failed check is repeated. A single failure is not
+	// reported, because a certificate and its key are replaced one after the other.
 	restartRecheck = time.Second
 )
 
@@ -47,8 +47,8 @@ func (d *Daemon) restartChecks() []restartCheck {
 		{
 			subject: "settings",
 			run:     func() error { return d.checkSettings(cfg) },
-			do: "repair the file before " + findings.Replica + " restarts; to check it there, as the replica's user " +
-				"and with its configuration file or flags: `lookupctl doctor FILE`",
+			do: "fix the file before " + findings.Replica + " restarts; to check it, run `lookupctl doctor FILE` on " +
+				"that machine, as the replica's user and with its configuration file or flags",
 		},
 		{
 			subject: "data path",

@@ -20,7 +20,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/tcpproto"
 )
 
-// httpDrain is how long HTTP requests in progress may take when the daemon stops.
+// httpDrain is how long a shutdown waits for HTTP requests that are in progress.
 const httpDrain = 2 * time.Second
 
 func (d *Daemon) buildServers(hostname string) {
@@ -53,7 +53,7 @@ func (d *Daemon) buildServers(hostname string) {
 		Logger:     d.log,
 		Counters:   &d.counters,
 	}))
-	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // it has been validated
+	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // Package config has validated it.
 	d.http = httpapi.New(httpapi.Config{
 		Consistency: level,
 		Auth:        d.auth,
@@ -77,8 +77,9 @@ func (d *Daemon) buildServers(hostname string) {
 	d.publishCAFile()
 }
 
-// plainRequestRecorder returns the function that records plain HTTP clients. It is nil without a
-// certificate, when every client is plain and recording them would only slow down lookups.
+// plainRequestRecorder returns the function that records clients that use plain HTTP. It returns
+// nil without a certificate, because every client is plain then, and recording them would only slow
+// down lookups.
 func (d *Daemon) plainRequestRecorder() func(*http.Request) {
 	if d.certs == nil {
 		return nil
@@ -86,8 +87,8 @@ func (d *Daemon) plainRequestRecorder() func(*http.Request) {
 	return d.tlsClients.RecordPlain
 }
 
-// serve runs the servers until ctx ends or something fails. Then it stops them: first the connections of nsqds, so that
-// no more changes come in.
+// serve runs the servers until ctx is canceled or something fails, and then stops them. It
+// disconnects nsqds first, so that no more changes arrive.
 func (d *Daemon) serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return d.tcp.Serve(d.tcpListener()) })

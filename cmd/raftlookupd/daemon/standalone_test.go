@@ -9,8 +9,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config/datapath"
 )
 
-// The first response of a standalone replica is a success, on a new data path and after a restart.
-// Raft's own timeout is longer than standaloneLimit here, so the replica must not wait for it.
+// A standalone replica's first response is a success, both on a new data path and after a restart.
+// The Raft timeout is longer than standaloneLimit here, so the replica must not wait for an
+// election timeout.
 func TestStandaloneServesItsFirstRequest(t *testing.T) {
 	inBubble(t, func(t *testing.T, m machine) {
 		cfg := testConfig(t, "r1")
@@ -25,7 +26,7 @@ func TestStandaloneServesItsFirstRequest(t *testing.T) {
 	})
 }
 
-// A start waits for the default directory only while the process that has it is stopping.
+// A start waits long for the default directory only if the process that holds it is shutting down.
 func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv(datapath.Variable, "")
@@ -44,7 +45,9 @@ func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	}
 	first.stopped()
 
-	cfg.DataPath = "./raftlookupd.data/" // It holds only the replica's lock, as one that is stopping does.
+	// With an explicit path the daemon holds only the replica's lock, just like one that is
+	// shutting down.
+	cfg.DataPath = "./raftlookupd.data/"
 	start(t, cfg)
 	if got := patience(); got != handoverWait {
 		t.Errorf("waits %s for a stopping replica", got)

@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// Clients that say nothing, or nothing more, must not keep the daemon.
+// Clients that stay silent, or stop in the middle of a request, must not block a shutdown.
 func TestStopWithSilentClients(t *testing.T) {
 	inBubble(t, func(t *testing.T, m machine) {
 		r := m.start(testConfig(t, "r1"))
@@ -46,7 +46,7 @@ func TestStopWithSilentClients(t *testing.T) {
 	})
 }
 
-// A context that has ended already is a clean stop, too.
+// Run with a canceled context is a clean shutdown.
 func TestStopBeforeTheStart(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -55,8 +55,8 @@ func TestStopBeforeTheStart(t *testing.T) {
 	}
 }
 
-// When the replica cannot go on, neither can the daemon: here its log has a change of a kind that
-// only a newer version knows.
+// If the replica fails, the daemon exits with its error. Here the log contains a kind of change
+// that only a newer version knows.
 func TestReplicaThatFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, m machine) {
 		cfg := testConfig(t, "r1")
@@ -76,7 +76,7 @@ func TestReplicaThatFails(t *testing.T) {
 		}
 		entry.Index++
 		entry.Type = raft.LogCommand
-		entry.Extensions = nil // The checksum is optional, and is that of the previous entry.
+		entry.Extensions = nil // The checksum is optional, and this one belongs to the previous entry.
 		entry.Data = fsm.EncodeCommands(fsm.Change{Kind: 99})
 		if err := store.StoreLog(&entry); err != nil {
 			t.Fatal(err)

@@ -33,8 +33,9 @@ func withCertificate(t *testing.T, c config.Config) config.Config {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	c.Security.Cert, c.Security.Key, c.Security.CA = filepath.Join(dir, "cert"), filepath.Join(dir, "key"),
-		filepath.Join(dir, "ca")
+	c.Security.Cert = filepath.Join(dir, "cert")
+	c.Security.Key = filepath.Join(dir, "key")
+	c.Security.CA = filepath.Join(dir, "ca")
 	if err := errors.Join(os.WriteFile(c.Security.Cert, pair.Cert, 0o600),
 		os.WriteFile(c.Security.Key, pair.Key, 0o600), os.WriteFile(c.Security.CA, root.Cert, 0o600)); err != nil {
 		t.Fatal(err)
@@ -44,7 +45,7 @@ func withCertificate(t *testing.T, c config.Config) config.Config {
 
 var trustAll = &tls.Config{InsecureSkipVerify: true}
 
-func TestTLSOnTheClientsPorts(t *testing.T) {
+func TestTLSOnTheClientPorts(t *testing.T) {
 	for required, want := range map[string]struct {
 		plainHTTP int
 		plainTCP  bool
@@ -83,7 +84,9 @@ func TestTLSOnTheClientsPorts(t *testing.T) {
 				if secure {
 					nc = tls.Client(nc, trustAll)
 				}
-				_, _ = io.WriteString(nc, "  V1REGISTER t\n") // refused, because an nsqd must identify itself first
+				// A replica that serves the connection responds with E_INVALID, because IDENTIFY
+				// must come first.
+				_, _ = io.WriteString(nc, "  V1REGISTER t\n")
 				answer, _ := io.ReadAll(nc)
 				_ = nc.Close()
 				if served := strings.Contains(string(answer), "E_INVALID"); served != (secure || want.plainTCP) {
@@ -94,8 +97,9 @@ func TestTLSOnTheClientsPorts(t *testing.T) {
 	}
 }
 
-// The log names the setting, because in nsqd tcp-https is a weaker value.
-func TestRefusedNsqdIsToldOf(t *testing.T) {
+// When a plain connection is rejected, the log names the setting, because tcp-https is less strict
+// in nsqd than here.
+func TestRejectedPlainNsqdIsLogged(t *testing.T) {
 	for _, required := range []string{"all", "tcp-https"} {
 		c := withCertificate(t, testConfig(t, "r1"))
 		c.Security.Required = required
@@ -114,14 +118,14 @@ func TestRefusedNsqdIsToldOf(t *testing.T) {
 		if err := errors.Join(nc.Close(), l.Close(), d.httpPort.Close(), d.clusterPort.Close()); err != nil {
 			t.Error(err)
 		}
-		if !strings.Contains(log.String(), "-tls-required="+required+" refuses") ||
+		if !strings.Contains(log.String(), "-tls-required="+required+" rejects") ||
 			!strings.Contains(log.String(), "-tls-required=true") {
 			t.Errorf("the log does not say what to do:\n%s", log.String())
 		}
 	}
 }
 
-func TestBrokenCertificateAtTheStart(t *testing.T) {
+func TestInvalidCertificateFailsTheStart(t *testing.T) {
 	c := withCertificate(t, testConfig(t, "r1"))
 	c.Security.Key = c.Security.CA
 	if err := New(c, discard).Run(t.Context()); err == nil || !strings.Contains(err.Error(), c.Security.Key) {
@@ -129,7 +133,7 @@ func TestBrokenCertificateAtTheStart(t *testing.T) {
 	}
 }
 
-// The status page adds this file to the commands that it shows.
+// The status page adds the right CA file to the lookupctl commands that it shows.
 func TestCAForCommands(t *testing.T) {
 	c := withCertificate(t, testConfig(t, "r1"))
 	r := start(t, c)
