@@ -18,8 +18,9 @@ import (
 // AdmissionPeriod is how often the leader compares Raft's servers with the members that gossip reports.
 const AdmissionPeriod = 500 * time.Millisecond
 
-// reconcileMembers adds the members that gossip reports to Raft's servers, as non-voters. Autopilot makes voters of
-// them. It looks after each change that gossip reports, and every AdmissionPeriod, until the context ends.
+// reconcileMembers adds the members that gossip reports to Raft as non-voters, which autopilot
+// later promotes. It runs after each gossip change and every AdmissionPeriod, until ctx is
+// canceled.
 func (l *Leader) reconcileMembers(ctx context.Context) {
 	t := time.NewTicker(AdmissionPeriod)
 	defer t.Stop()
@@ -36,8 +37,8 @@ func (l *Leader) reconcileMembers(ctx context.Context) {
 	}
 }
 
-// ReconcileMember adds a member to the cluster if it is not part of it yet. It returns why the member has to wait, or
-// the zero Admission. It may block for seconds.
+// ReconcileMember adds a gossip member to the cluster if it is not a server yet. It returns the
+// reason if the member has to wait, and the zero Admission otherwise. It may block for seconds.
 func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission {
 	servers := l.servers.All()
 	c := candidate{Member: m, self: m.ID == l.data.ID, leaving: l.isLeaving(m)}
@@ -94,18 +95,22 @@ func (l *Leader) prepareAdmission(ctx context.Context, m gossip.Member, namesake
 	return nil
 }
 
-// candidate is a member that gossip reports.
+// candidate is a gossip member that the leader considers for admission.
 type candidate struct {
 	gossip.Member
-	self    bool // it is the leader itself
-	server  bool // it is one of Raft's servers already
-	leaving bool // see isLeaving
+	// self is true if the member is the leader itself.
+	self bool
+	// server is true if the member is already in Raft's configuration.
+	server bool
+	// leaving holds the result of Leader.isLeaving.
+	leaving bool
 }
 
-// waits reports whether the member wants to be part of the cluster and is not yet.
+// waits reports whether the member wants to join the cluster and has not been added yet.
 func (c candidate) waits() bool { return c.Alive && !c.Left && !c.self && !c.server && !c.leaving }
 
-// isLeaving reports whether the leader has removed the member because it leaves, and gossip does not report that yet.
+// isLeaving reports whether the leader removed the member at its own request, and gossip has not
+// caught up with that yet.
 func (l *Leader) isLeaving(m gossip.Member) bool {
 	removed, ok := l.Leaving.Load(m.ID)
 	if ok && !stillLeaves(m, removed.(uint64)) {
@@ -115,11 +120,12 @@ func (l *Leader) isLeaving(m gossip.Member) bool {
 	return ok
 }
 
-// stillLeaves reports whether gossip does not know yet that the member, which was removed in the given incarnation,
-// leaves. With another incarnation the replica has started again, and may be added.
+// stillLeaves reports whether gossip still shows a member as it was before it left. removed is the
+// incarnation in which it left. A different incarnation means that the replica has restarted and
+// may be added again.
 func stillLeaves(m gossip.Member, removed uint64) bool { return !m.Left && m.Incarnation == removed }
 
-// refusal returns why a member may not be part of the cluster, or "". Waiting does not change it.
+// refusal returns the reason why a member can never be added as it is, or "" if there is none.
 func (l *Leader) refusal(m gossip.Member) string {
 	if m.Cluster != "" && m.Cluster != l.data.Cluster() {
 		return l.foreign(m)
@@ -136,14 +142,14 @@ func (l *Leader) refusal(m gossip.Member) string {
 	return v.Explain(known, said)
 }
 
-// afterProbe decides whether a member is added now, or has to wait. answered says that it has answered the leader under
-// its own id. Nothing else counts as a sign of life, because gossip still reports a replica for a while after it was
-// killed and removed.
+// afterProbe decides whether to add a member now. answered is true if the member responded to the
+// leader's probe under its own ID. That is the only acceptable sign of life, because gossip keeps
+// reporting a replica for a while after it was killed and removed.
 func afterProbe(answered bool, state peers.State) (add bool, waits Admission) {
 	switch {
 	case answered:
 		return true, Admission{}
-	case state == peers.Dead: // gossip has not noticed yet
+	case state == peers.Dead: // Gossip has not noticed the death yet.
 		return false, Admission{}
 	}
 	return false, Admission{Delayed: "it does not answer at its cluster port"}

@@ -8,20 +8,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// checkpointInterval is how many log entries lie between two checkpoints. The registry remembers its fingerprints for
-// longer than that, so that it can compare them.
+// checkpointInterval is the number of log entries between checkpoints. The registry keeps its
+// fingerprints for more entries than this, so it can always compare a checkpoint.
 const checkpointInterval = 1024
 
-// idleCheckpoint is how long the log may go without an entry. The checkpoint that ends that time is
-// a write on every replica, so that a disk that has become slow is known before it matters, and one
-// that has recovered too.
+// idleCheckpoint is the longest that the log may go without an entry. The checkpoint forces a write
+// on every replica, which reveals a disk that has become slow, or has recovered, before it matters.
 const idleCheckpoint = 30 * time.Second
 
-// checkpoints commits the registry's fingerprint every checkpointInterval entries, and every
-// idleCheckpoint without an entry, until the context ends.
+// checkpoints commits the registry's fingerprint every checkpointInterval entries, and after
+// idleCheckpoint without entries. It runs until ctx is canceled.
 func (l *Leader) checkpoints(ctx context.Context) {
 	newest := l.registry.Head().Index()
-	clock := checkpointClock{last: newest, newest: newest} // establish has just committed one
+	// The term began with a checkpoint, so count from here.
+	clock := checkpointClock{last: newest, newest: newest}
 	await.Tick(ctx, time.Second, func(step time.Duration) {
 		if s := l.registry.Head(); clock.due(s.Index(), step) {
 			l.ProposeCommands(fsm.Checkpoint(s.Index(), s.Fingerprint()))
@@ -31,13 +31,16 @@ func (l *Leader) checkpoints(ctx context.Context) {
 
 // checkpointClock decides when a checkpoint is due.
 type checkpointClock struct {
-	last   uint64        // index of the last checkpoint
-	newest uint64        // index of the registry
-	idle   time.Duration // since newest has changed
+	// last is the registry's index at the last checkpoint.
+	last uint64
+	// newest is the registry's index at the last call of due.
+	newest uint64
+	// idle is how long newest has been unchanged.
+	idle time.Duration
 }
 
-// due reports whether a checkpoint is due at the given index, a time after the last call. If so,
-// that index becomes the last one.
+// due reports whether a checkpoint is due at the given index, and if so records it as taken. step
+// is the time since the previous call.
 func (c *checkpointClock) due(index uint64, step time.Duration) bool {
 	if c.idle += step; index != c.newest {
 		c.newest, c.idle = index, 0

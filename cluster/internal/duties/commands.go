@@ -17,8 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// errFormat means that an entry has a format that is not in force yet. Its sender encodes it again from the
-// journal, and knows the format by then.
+// errFormat means that an entry uses a format that is not in force yet. The sender retries by
+// encoding the entry again from its journal, and will have learned the format by then.
 var errFormat = errors.New("the entry has a format that is not in force")
 
 // checkFormat returns errFormat for an entry whose format is not in force.
@@ -35,7 +35,8 @@ func checkFormat(entry []byte, inForce uint64) error {
 
 // Propose implements journal.Proposer for the entries of this and other replicas. It blocks for EnqueueWait at most.
 func (l *Leader) Propose(entry []byte) func(context.Context) error {
-	if !l.leadership.Term().Own { // Raft would refuse it too, but only when its main loop gets to it
+	// Raft would reject the entry too, but only once its main loop gets to it.
+	if !l.leadership.Term().Own {
 		l.transfers.observe(raft.ErrNotLeader)
 		return func(context.Context) error { return raft.ErrNotLeader }
 	}
@@ -45,8 +46,8 @@ func (l *Leader) Propose(entry []byte) func(context.Context) error {
 	return l.apply(entry)
 }
 
-// ProposeFor proposes a batch of another replica. It refuses an incarnation that the replica cannot
-// have, because that would lock the replica out for ever.
+// ProposeFor proposes a batch that another replica has forwarded. It rejects an implausible
+// incarnation, because committing one would lock that replica out forever.
 func (l *Leader) ProposeFor(h fsm.Header, entry []byte) func(context.Context) error {
 	if known, _ := l.registry.Head().Replica(h.Replica); !storage.CanFollow(known.Incarnation, h.Incarnation) {
 		return rpc.Failed(fmt.Errorf("%w: incarnation %d cannot follow %d",
@@ -55,7 +56,7 @@ func (l *Leader) ProposeFor(h fsm.Header, entry []byte) func(context.Context) er
 	return l.Propose(entry)
 }
 
-// apply proposes an entry without a look at its format.
+// apply proposes an entry without checking its format.
 func (l *Leader) apply(entry []byte) func(context.Context) error {
 	future := l.raft.Apply(entry, EnqueueWait)
 	return func(ctx context.Context) error {
@@ -65,8 +66,8 @@ func (l *Leader) apply(entry []byte) func(context.Context) error {
 	}
 }
 
-// outcomeOf waits until an entry is applied, and returns nil or the reason why the registry refused it. Any other error
-// means that the entry may still be committed.
+// outcomeOf waits until an entry is applied. It returns nil, or the registry's reason for rejecting
+// the entry. After any other error the entry may still be committed.
 func outcomeOf(ctx context.Context, future raft.ApplyFuture) error {
 	if err := await.Future(ctx, future); err != nil {
 		return err
@@ -77,9 +78,9 @@ func outcomeOf(ctx context.Context, future raft.ApplyFuture) error {
 	return nil
 }
 
-// ProposeCommands commits the leader's commands, in as many log entries as needed. It blocks until they are applied. It
-// returns false if that has failed. The caller then decides again from the registry's new state, and so does a new
-// leader. A command that is committed twice has no effect the second time.
+// ProposeCommands commits the leader's own commands, in as many log entries as they need, and
+// blocks until they are applied. If it returns false, the caller (or the next leader) decides again
+// from the registry's current state. Commands are idempotent, so committing one twice is harmless.
 func (l *Leader) ProposeCommands(changes ...fsm.Change) bool {
 	for len(changes) > 0 {
 		n := commandsThatFit(changes)
@@ -96,7 +97,7 @@ func (l *Leader) ProposeCommands(changes ...fsm.Change) bool {
 	return true
 }
 
-// commandsThatFit returns how many of the commands go into one log entry. That is at least one.
+// commandsThatFit returns how many of the commands fit into one log entry, which is at least one.
 func commandsThatFit(changes []fsm.Change) int {
 	size := 0
 	for i, c := range changes {
@@ -108,7 +109,7 @@ func commandsThatFit(changes []fsm.Change) int {
 	return len(changes)
 }
 
-// RefusedEntry is the state machine's response to an entry that the registry refused as a whole.
+// RefusedEntry is the FSM's response to an entry that the registry rejected as a whole.
 type RefusedEntry struct{ Err error }
 
 // EnqueueWait is how long Propose waits for Raft's main loop to accept an entry. That loop may be

@@ -12,12 +12,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// configTimeout is how long a change of Raft's configuration may take to be committed, on slow disks too.
+// configTimeout bounds the commit of a configuration change. It allows for slow disks.
 const configTimeout = requestTimeout
 
-// reconfigure changes Raft's configuration, unless check returns an error. check may be nil. Changes are made one at a
-// time, so that what check has seen still holds. (The library can tie a change to the index of a configuration, but
-// does not tell the index of the present one.)
+// reconfigure changes Raft's configuration unless check, which may be nil, returns an error.
+//
+// Changes are serialized, so that whatever check saw still holds when the change is made. The
+// library can make a change conditional on a configuration index, but it does not expose the
+// current one.
 func (l *Leader) reconfigure(check func() error, change func() raft.IndexFuture) error {
 	l.reconfiguring.Lock()
 	defer l.reconfiguring.Unlock()
@@ -48,8 +50,9 @@ func (l *Leader) removeLocked(id string) error {
 	return awaitCommit(l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout))
 }
 
-// pilotRaft checks autopilot's decisions again, because they rest on a state that is up to a second old. Promoting a
-// server that was removed since then would add it again, as a dead voter.
+// pilotRaft validates autopilot's decisions again before it passes them to Raft, because they are
+// based on state that is up to a second old. Promoting a server that was removed in the meantime
+// would add it back as a dead voter.
 type pilotRaft struct {
 	*raft.Raft
 	leader *Leader
@@ -58,10 +61,11 @@ type pilotRaft struct {
 // PilotRaft returns the Raft that autopilot uses.
 func (l *Leader) PilotRaft() autopilot.Raft { return pilotRaft{l.raft, l} }
 
-// errNotNonvoter means that a server cannot be promoted, because it votes already or is no server any more.
+// errNotNonvoter means that a server cannot be promoted, because it already votes or has been
+// removed.
 var errNotNonvoter = errors.New("it is not a non-voter of this cluster")
 
-// checkNonvoter returns errNotNonvoter unless id is that of a non-voter.
+// checkNonvoter returns errNotNonvoter unless the server with the given ID is a non-voter.
 func checkNonvoter(servers map[string]raft.Server, id string) error {
 	if s, in := servers[id]; !in || s.Suffrage != raft.Nonvoter {
 		return errNotNonvoter
@@ -69,9 +73,9 @@ func checkNonvoter(servers map[string]raft.Server, id string) error {
 	return nil
 }
 
-// AddVoter implements autopilot.Raft. It promotes a non-voter if it answers, and a majority of all
-// voters does with it. For any other id it does nothing, because autopilot asks again for a replica
-// that it has just promoted.
+// AddVoter implements autopilot.Raft. It promotes a non-voter if that server responds and the
+// enlarged set of voters has a responsive majority. For any other ID it does nothing, because
+// autopilot may ask again for a replica that it has just promoted.
 func (p pilotRaft) AddVoter(
 	id raft.ServerID,
 	address raft.ServerAddress,
@@ -99,14 +103,15 @@ func (p pilotRaft) AddVoter(
 	return settled{err}
 }
 
-// DemoteVoter implements autopilot.Raft. It makes a non-voter of a voter if a majority of the others answers.
+// DemoteVoter implements autopilot.Raft. It demotes a voter if a majority of the remaining voters
+// responds.
 func (p pilotRaft) DemoteVoter(id raft.ServerID, _ uint64, timeout time.Duration) raft.IndexFuture {
 	return settled{p.leader.reconfigure(func() error {
 		return p.leader.servers.CheckQuorumWithout(context.Background(), string(id))
 	}, func() raft.IndexFuture { return p.Raft.DemoteVoter(id, 0, timeout) })}
 }
 
-// settled is a future that has its result already.
+// settled is a future whose result is already known.
 type settled struct{ err error }
 
 // Error implements raft.Future.

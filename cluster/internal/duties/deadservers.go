@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// cleanupPeriod is how often dead servers are looked for when Config.DeadAfter is 0.
+	// cleanupPeriod is how often to check for dead servers when Config.DeadAfter is 0.
 	cleanupPeriod = 500 * time.Millisecond
 	// shrinkAfter is how long an odd number of voters keeps two dead ones. It outlasts a restart,
 	// because the smaller cluster tolerates fewer failures until both are back.
@@ -24,12 +24,13 @@ const (
 	minVoters = 3
 )
 
-// deadAges holds, by id, how long each dead voter has been dead, as this replica has seen it. Every replica measures
-// that, so that a new leader goes on where the old one was.
+// deadAges maps the ID of each dead server to how long this replica has seen it dead. Every replica
+// tracks these ages, so that a new leader continues where the previous one stopped.
 type deadAges map[string]time.Duration
 
-// older returns the ages after a step, for the voters that are dead now. hasLeader says that a leader was known during
-// the step. Otherwise the ages do not grow, because a replica that is cut off takes all others for dead.
+// advance returns the ages of the currently dead servers after step has elapsed. Ages grow only if
+// a leader was known throughout the step, because a partitioned replica sees all the others as
+// dead.
 func (a deadAges) advance(step time.Duration, hasLeader bool, dead []string) deadAges {
 	next := make(deadAges, len(dead))
 	for _, id := range dead {
@@ -42,7 +43,8 @@ func (a deadAges) advance(step time.Duration, hasLeader bool, dead []string) dea
 	return next
 }
 
-// oldest returns the id of the voter that has been dead for longest, or "" if none has reached the limit.
+// oldest returns the ID of the server that has been dead the longest, or "" if none has reached the
+// limit.
 func (a deadAges) oldest(limit time.Duration) string {
 	var oldest string
 	for id, age := range a {
@@ -53,15 +55,17 @@ func (a deadAges) oldest(limit time.Duration) string {
 	return oldest
 }
 
-// deadServerCleanup decides which dead voter to remove. The zero value is ready.
+// deadServerCleanup decides which dead server to remove. The zero value is ready for use.
 type deadServerCleanup struct {
-	ages                 deadAges
-	hadLeader, wasLeader bool // at the last step a leader was known, and this replica was the leader
+	ages deadAges
+	// hadLeader and wasLeader record whether, at the previous step, a leader was known and this
+	// replica was that leader.
+	hadLeader, wasLeader bool
 }
 
-// step returns the id of the voter to remove, or "". step is the time since the last call, and limit the age at which a
-// voter may be removed. dead has the ids of the voters that are dead now. It returns "" at the first step after an
-// election, because the new leader may not have applied everything yet.
+// step advances the ages by step, and returns the ID of a server that has been dead for at least
+// limit, or "". dead lists the servers that are dead now. The first step after an election returns
+// "", because the new leader may not have applied the whole log yet.
 func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader bool, dead []string) (oldest string) {
 	c.ages = c.ages.advance(step, c.hadLeader && hasLeader, dead)
 	if c.wasLeader && isLeader {

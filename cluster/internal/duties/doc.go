@@ -1,38 +1,31 @@
-// Package duties holds what the leader of a cluster has to do for it.
+// Package duties implements the work that the leader does for the cluster.
 //
-//	term.go           Run: establishes each term, and runs the duties below until the term ends
-//	admission.go      adds new replicas as non-voters, a few at a time (newcomers.go); refusals.go tells them why not
-//	takeover.go       frees the name of a dead replica for a new one
-//	promotion.go      makes voters of non-voters, with hashicorp/raft-autopilot
-//	loss.go           declares replicas lost that do not answer heartbeats
-//	format.go         puts a format of log entries in force once all servers know it
-//	checkpoint.go     commits the registry's fingerprint, so that replicas notice if theirs differs
-//	tombstones.go     ends tombstones after their lifetime
-//	connected.go      transfers leadership to a voter that reaches more of the others, or commits much faster (quickest.go)
-//	progress.go       steps aside if entries do not commit (stall.go), and finds MTU black holes (links.go)
-//	reach.go          asks the voters which of the others they reach
-//	deadservers.go    removes dead voters and non-voters
-//	expiry.go         expires orphans after the grace
-//	forget.go         removes unheld ephemeral names and abandoned drains
-//	requests.go       carries out what other replicas ask the leader for: removal.go, transfer.go
-//	transferwatch.go  closes the replica if a transfer of leadership never ends
-//	configuration.go  changes Raft's configuration, one change at a time
-//	commands.go       proposes log entries
+// Every replica has a Leader. While the replica leads, Leader.Run:
 //
-// Package cluster creates a Leader and runs Run, WatchOrphans, ForgetUnused and CleanUpDeadServers as tasks on every
-// replica. The last three measure ages on followers too, so that a new leader goes on where the old one was. Only the
-// leader acts on them.
+//   - adds new replicas as non-voters, a few at a time, and promotes them with hashicorp/raft-autopilot;
+//   - declares replicas lost when they stop responding to heartbeats;
+//   - raises the log entry format once every server supports the newer one;
+//   - distributes the cluster's keys;
+//   - commits checkpoints, with which replicas detect a diverged registry;
+//   - clears expired tombstones;
+//   - hands leadership to a voter with better links or a faster disk, and steps aside if entries do not
+//     commit although heartbeats arrive.
 //
-// Some terms of this package:
+// WatchOrphans, ForgetUnused and CleanUpDeadServers also run on followers, where they only measure ages.
+// A new leader therefore continues where the previous one stopped.
 //
-//	orphan          the session of an nsqd that has lost its replica; it stays listed for the grace, so that there is
-//	                no gap until the nsqd has registered at another one
-//	checkpoint      a log entry with the fingerprint, a hash, of the leader's registry
-//	format          of log entries: the kinds of changes that they may have; newer versions add some
-//	reader          a replica that was started not to vote
+// Any replica accepts requests to remove a replica, transfer leadership or change keys, and forwards
+// them to the leader. Changes of Raft's configuration are serialized, and each is checked against the
+// voters that respond at that moment. A rejected request changes nothing.
 //
-// Each decision is a function of plain values, with a table test. The loops around them only gather the values and
-// carry out the result.
+// The package uses these terms:
 //
-// The package does not serve clients, and does not know how this replica became part of its cluster.
+//   - An orphan is the session of an nsqd that has lost its replica. It stays listed for the grace
+//     period, which gives the nsqd time to register at another replica.
+//   - A checkpoint is a log entry that contains the fingerprint (a hash) of the leader's registry.
+//   - The format of log entries determines which kinds of changes they may contain.
+//   - A reader is a replica that was started never to vote.
+//
+// Most decisions are pure functions with table tests. The loops around them gather the inputs and act
+// on the result.
 package duties

@@ -9,27 +9,30 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// orphanAges holds how long this replica has seen each group of orphans. Every replica measures that, so that a new
-// leader goes on where the old one was.
+// orphanAges holds how long this replica has seen each group of orphans. Every replica tracks these
+// ages, so that a new leader continues where the previous one stopped.
 type orphanAges map[fsm.OrphanGroup]time.Duration
 
-// orphanTick describes one step of time.
+// orphanTick describes one interval of WatchOrphans.
 type orphanTick struct {
 	step   time.Duration
 	groups []fsm.OrphanGroup
-	// hasLeader says that a leader was known during the whole step. Otherwise no orphan ages, because no replica
-	// accepts nsqds.
+	// hasLeader is true if a leader was known throughout the interval. Orphans do not age
+	// otherwise, because their nsqds cannot register anywhere.
 	hasLeader bool
-	// isolated says that no leader was known for the isolation timeout. Then this replica has closed the connections of
-	// its nsqds, and they get the whole grace again to come back.
+	// isolated is true if no leader has been known for the isolation timeout. This replica has then
+	// disconnected its nsqds, so they get a full grace period again to come back.
 	isolated bool
-	// isLeader says that this replica was the leader in one term during the whole step. Groups of format 0 age only
-	// then, because they do not tell new orphans from old ones.
+	// isLeader is true if this replica led in a single term throughout the interval. Groups in log
+	// format 0 age only then, because that format cannot distinguish new orphans from old ones.
 	isLeader bool
-	returned map[string]bool // ids of the replicas that came back, so that their groups of format 0 are new ones
+	// returned holds the IDs of the lost replicas that came back. Their groups in format 0 start
+	// aging from zero.
+	returned map[string]bool
 }
 
-// older returns the ages after a step, for the groups that exist now. A group that is new to this replica has age 0.
+// advance returns the ages of the current groups after one tick. A group that this replica sees for
+// the first time has age 0.
 func (a orphanAges) advance(tick orphanTick) orphanAges {
 	next := make(orphanAges, len(tick.groups))
 	for _, g := range tick.groups {
@@ -49,8 +52,8 @@ func (a orphanAges) advance(tick orphanTick) orphanAges {
 	return next
 }
 
-// due returns the commands that expire the groups that have reached the grace, in the order of groups. format is the
-// format of log entries that is in force.
+// due returns the commands that expire the groups whose age has reached the grace period, in the
+// order of groups. format is the log entry format in force.
 func (a orphanAges) due(grace time.Duration, format uint64, groups []fsm.OrphanGroup) []fsm.Change {
 	var changes []fsm.Change
 	for _, g := range groups {
@@ -65,13 +68,13 @@ func (a orphanAges) due(grace time.Duration, format uint64, groups []fsm.OrphanG
 	return changes
 }
 
-// returned collects the ids of lost replicas that came back. The zero value is ready.
+// returned collects the IDs of lost replicas that came back. The zero value is ready for use.
 type returned struct {
 	mu  sync.Mutex
 	ids map[string]bool
 }
 
-// Note adds an id.
+// Note records that the replica with the given ID came back.
 func (r *returned) Note(id string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -81,7 +84,7 @@ func (r *returned) Note(id string) {
 	r.ids[id] = true
 }
 
-// Take returns the ids that were added since the last call.
+// Take returns the IDs noted since the previous call.
 func (r *returned) Take() map[string]bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -90,22 +93,26 @@ func (r *returned) Take() map[string]bool {
 	return ids
 }
 
-// orphanExpiry measures the ages of orphans. The zero value is ready.
+// orphanExpiry tracks the ages of orphans across ticks. The zero value is ready for use.
 type orphanExpiry struct {
-	ages      orphanAges
-	hadLeader bool   // a leader was known at the last step
-	term      uint64 // in which this replica was the leader then, or 0
+	ages orphanAges
+	// hadLeader is true if a leader was known at the previous step.
+	hadLeader bool
+	// term is the term in which this replica led at the previous step, or 0.
+	term uint64
 }
 
-// step updates the ages. hasLeader says that a leader is known now, and term is the term in which this replica is the
-// leader, or 0. step sets hasLeader and isLeader of the tick from these values and those of the last step.
+// step advances the ages by one tick. hasLeader is true if a leader is known now, and term is the
+// term in which this replica leads, or 0. step derives tick.hasLeader and tick.isLeader from these
+// arguments and their previous values.
 func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, term uint64) {
 	tick.hasLeader, tick.isLeader = e.hadLeader && hasLeader, term != 0 && term == e.term
 	e.ages = e.ages.advance(tick)
 	e.hadLeader, e.term = hasLeader, term
 }
 
-// WatchOrphans measures the ages of orphans until the context ends, and expires them while this replica is the leader.
+// WatchOrphans tracks the ages of orphans, and expires them while this replica leads. It runs until
+// ctx is canceled.
 func (l *Leader) WatchOrphans(ctx context.Context) error {
 	var watch orphanExpiry
 	await.Tick(ctx, await.Period(l.cfg.ReplicaGrace), func(step time.Duration) {

@@ -12,21 +12,22 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// KnownFormat is the newest format of log entries that this version knows.
+// KnownFormat is the newest log entry format that this version supports.
 const KnownFormat = fsm.MaxFormat
 
-// RaiseEvery is how often the leader tries to raise the format. It is short, because in format 0 the nsqds of a replica
-// that fails are unlisted.
+// RaiseEvery is how often the leader tries to raise the log entry format. It is short because, in
+// format 0, the nsqds of a failed replica disappear from lookups.
 const RaiseEvery = 200 * time.Millisecond
 
-// serverFormat is the format of log entries that a server knows.
+// serverFormat is the newest log entry format that a server supports.
 type serverFormat struct {
-	format  uint64
-	current bool // the server is alive and has not been started with another version since it said so
+	format uint64
+	// current is true if the server is alive and has not restarted since it reported the format.
+	current bool
 }
 
-// formatToRaise returns the format that can be put in force now, or 0 for none. Every server has to know it, because a
-// replica stops at a log entry of a kind that it does not know.
+// formatToRaise returns the newer format that can be put in force now, or 0 if there is none. Every
+// server must support it, because a replica stops at a log entry that it cannot decode.
 func formatToRaise(inForce uint64, servers []serverFormat) uint64 {
 	common := uint64(KnownFormat)
 	for _, s := range servers {
@@ -41,7 +42,7 @@ func formatToRaise(inForce uint64, servers []serverFormat) uint64 {
 	return common
 }
 
-// serverFormat returns the format that the server with the given id knows.
+// serverFormat returns the format that the server with the given ID supports.
 func (l *Leader) serverFormat(id string) serverFormat {
 	if id == l.data.ID {
 		return serverFormat{l.knownFormat(), true}
@@ -51,13 +52,14 @@ func (l *Leader) serverFormat(id string) serverFormat {
 	return serverFormat{known.Format, formatIsCurrent(known, m) && l.detector.LivenessOf(id).State == peers.Alive}
 }
 
-// formatIsCurrent reports whether a replica's format in the book is still true. It is not if gossip reports a later
-// start, because that may be one of another version.
+// formatIsCurrent reports whether the format in a replica's record can still be trusted. It cannot
+// if gossip reports a later incarnation, which may run a different version.
 func formatIsCurrent(known peers.Record, m gossip.Member) bool {
 	return !m.Alive || m.Incarnation <= known.Incarnation
 }
 
-// raiseFormat puts each format of log entries in force once every server knows it, until the context ends.
+// raiseFormat puts a newer log entry format in force as soon as every server supports it. It runs
+// until ctx is canceled.
 func (l *Leader) raiseFormat(ctx context.Context) {
 	look := func(time.Duration) {
 		inForce := l.registry.Head().Format()
@@ -87,10 +89,11 @@ func (l *Leader) raise(ctx context.Context, format uint64) {
 	l.log.Info("raised the format of log entries, because every replica knows it", "format", format)
 }
 
-// tooOld returns why a replica that knows log entries up to the given format may not join the cluster, or "".
+// tooOld returns why a replica that supports formats up to the given one may not join, or "" if it
+// may.
 func tooOld(format, inForce uint64, version string) string {
 	switch {
-	case format == 0: // release 0.1.0
+	case format == 0: // Release 0.1.0 reports no format.
 		return fmt.Sprintf("its version (%s) cannot be part of a cluster with this one: upgrade it to 0.2.0 first",
 			version)
 	case format >= inForce:

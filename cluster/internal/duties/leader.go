@@ -124,13 +124,13 @@ type Leader struct {
 	Leaving sync.Map
 }
 
-// Seen is what each replica notes of the log for the time when it leads.
+// Seen holds what every replica records from the log in case it becomes the leader.
 type Seen struct {
 	Tombstones *tombstones
 	Returned   returned
 }
 
-// NewSeen returns a Seen of an empty log.
+// NewSeen returns the Seen for an empty log.
 func NewSeen() *Seen { return &Seen{Tombstones: newTombstones()} }
 
 // New returns a Leader. It starts no goroutines.

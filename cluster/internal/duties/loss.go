@@ -10,8 +10,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// markLost declares replicas lost that do not answer Raft's heartbeats, until the context ends. The sessions of a lost
-// replica become orphans, and expire after the grace.
+// markLost declares a replica lost when it stops responding to Raft's heartbeats. The sessions of a
+// lost replica become orphans and expire after the grace period. markLost runs until ctx is
+// canceled.
 func (l *Leader) markLost(ctx context.Context) {
 	t := time.NewTicker(l.cfg.RaftTimeout)
 	defer t.Stop()
@@ -32,8 +33,8 @@ func (l *Leader) markLost(ctx context.Context) {
 	}
 }
 
-// newlyLost returns the replicas of the registry that have to be declared lost: those in silent, and those that are no
-// servers any more. It leaves out those that are lost already.
+// newlyLost returns the replicas in the registry that must now be declared lost, because they are
+// listed in silent or have been removed from Raft's configuration.
 func newlyLost(known []fsm.Replica, silent []string, servers map[string]raft.Server) []fsm.Replica {
 	return slices.DeleteFunc(known, func(k fsm.Replica) bool {
 		_, in := servers[k.ID]

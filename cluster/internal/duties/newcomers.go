@@ -9,30 +9,32 @@ import (
 )
 
 const (
-	// maxNewcomers is how many new replicas the leader brings up to date at the same time. The others wait.
+	// maxNewcomers is how many new replicas may be catching up at the same time.
 	maxNewcomers = 8
 	// maxAdded is how many new replicas the leader adds within newcomerTime.
 	maxAdded = 30
-	// newcomerTime is for how long a new replica that does not catch up keeps the others waiting.
+	// newcomerTime is how long a new replica that does not catch up counts against maxNewcomers.
 	newcomerTime = time.Minute
 )
 
-// newcomers limits how fast the cluster grows, because each new replica gets the whole log, and the leader keeps
-// calling it. Its methods may be called from any goroutine.
+// newcomers limits how fast the cluster grows, because the leader must send the whole log to each
+// new replica and keeps retrying if it is down. It is safe for concurrent use.
 type newcomers struct {
-	mu     sync.Mutex
-	behind map[string]time.Time // when those were added that have not caught up yet, by id
-	added  []time.Time          // when each was added
+	mu sync.Mutex
+	// behind maps the ID of each new replica that has not caught up to the time when it was added.
+	behind map[string]time.Time
+	// added holds the times of recent additions.
+	added []time.Time
 }
 
-// reset forgets the replicas that have not caught up, because a new term begins.
+// reset forgets the replicas that have not caught up. It is called at the start of a term.
 func (n *newcomers) reset() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.behind)
 }
 
-// waits returns why a further replica has to wait, or "".
+// waits returns why the next replica has to wait, or "" if it may be added.
 func (n *newcomers) waits(now time.Time) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -59,7 +61,8 @@ func (n *newcomers) add(id string, now time.Time) {
 	n.added = append(n.added, now)
 }
 
-// settle forgets the replicas that have caught up, and those that were added newcomerTime ago. It returns the latter.
+// settle stops tracking the replicas that have caught up or have run out of time. It returns the
+// IDs of the replicas that ran out of time.
 func (n *newcomers) settle(now time.Time, caughtUp func(id string) bool) (late []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -75,8 +78,8 @@ func (n *newcomers) settle(now time.Time, caughtUp func(id string) bool) (late [
 	return late
 }
 
-// settleNewcomers makes room for further new replicas. It removes those that have stopped to answer before they had
-// caught up. If they come back, they are added again.
+// settleNewcomers makes room for more new replicas. It removes a new replica that died before it
+// caught up. If that replica comes back, it is added again.
 func (l *Leader) settleNewcomers(ctx context.Context) {
 	servers, last := l.servers.All(), l.applied.Load()
 	late := l.newcomers.settle(time.Now(), func(id string) bool {
@@ -103,6 +106,6 @@ func (l *Leader) settleNewcomers(ctx context.Context) {
 	}
 }
 
-// isCaughtUp reports whether a replica that has acknowledged the entries up to acked has all but a few of those up to
-// last.
+// isCaughtUp reports whether a replica that has acknowledged index acked is within healthyLag
+// entries of index last.
 func isCaughtUp(acked, last uint64) bool { return acked > 0 && acked+healthyLag >= last }

@@ -15,20 +15,21 @@ import (
 )
 
 const (
-	// SilentTimeouts is after how many Raft timeouts without an answer a voter counts as unreachable.
+	// SilentTimeouts is the number of Raft timeouts without a response after which a voter counts
+	// as unreachable.
 	SilentTimeouts = 10
-	// slowDiskPoll is how often the leader looks whether its disk has become slow.
+	// slowDiskPoll is how often the leader checks whether its disk has become slow.
 	slowDiskPoll = 100 * time.Millisecond
-	// transferPauseMin and transferPauseMax limit the time between two transfers by watchPlacement. It doubles with
-	// each, so that links that come and go do not move leadership for ever.
+	// transferPauseMin and transferPauseMax bound the backoff between transfers by watchPlacement.
+	// The backoff doubles with each transfer, so that flapping links do not keep moving leadership.
 	transferPauseMin = 10 * time.Second
 	transferPauseMax = 10 * time.Minute
 )
 
-// bestConnected returns the id of the voter that should lead instead of the leader. That is the one that reaches the
-// most voters, and of several the one with the longest log. It has to reach more voters than the leader does, and to be
-// at most healthyLag entries behind last, the end of the leader's log. reached has the voters that the leader reaches,
-// and answers what they answered. ok is false if there is no such voter.
+// bestConnected returns the voter that reaches the most voters, if it reaches more of them than the
+// leader does. The longest log breaks ties. A candidate must be within healthyLag entries of last,
+// the leader's last index. reached lists the voters that the leader reaches, and answers holds
+// their responses.
 func bestConnected(
 	leader string,
 	reached, voters []string,
@@ -49,7 +50,8 @@ func bestConnected(
 	return best, ok
 }
 
-// countReached returns how many of the voters the replica with the given id reaches, itself included if it votes.
+// countReached returns how many voters the replica with the given ID reaches, counting itself if it
+// votes.
 func countReached(id string, reached, voters []string) (n int) {
 	for _, v := range voters {
 		if v == id || slices.Contains(reached, v) {
@@ -61,17 +63,24 @@ func countReached(id string, reached, voters []string) (n int) {
 
 // transferLimiter decides when watchPlacement may transfer leadership.
 type transferLimiter struct {
-	minTerm time.Duration // how long this replica has to have been the leader
+	// minTerm is how long this replica must have led before it transfers leadership.
+	minTerm time.Duration
 
-	term   uint64        // in which this replica is the leader, or 0
-	since  time.Time     // when that term began
-	choice string        // of the last step, or ""
-	moved  time.Time     // the last transfer, or zero
-	pause  time.Duration // how long no other may follow that one
+	// term is the term in which this replica leads, or 0.
+	term uint64
+	// since is when term began.
+	since time.Time
+	// choice is the successor passed to the previous step, or "".
+	choice string
+	// moved is the time of the last transfer, or zero.
+	moved time.Time
+	// pause is the current backoff after moved.
+	pause time.Duration
 }
 
-// step gets the present term, or 0 if this replica is not the leader, and the voter that is better connected, or "". It
-// reports whether to transfer leadership to that voter now. For that the choice has to be the same twice in a row.
+// step reports whether to transfer leadership to choice now, which requires the same choice twice
+// in a row. term is the term in which this replica leads, or 0. choice is a better placed voter, or
+// "".
 func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	if term != t.term {
 		t.term, t.since, t.choice = term, now, ""
@@ -91,17 +100,20 @@ func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	return true
 }
 
-// placementClock decides when watchPlacement looks for a better place.
+// placementClock decides when watchPlacement searches for a better placed voter.
 type placementClock struct {
-	looked  time.Time // the last time
-	wasSlow bool      // at that time this replica's disk was slow
+	// looked is the time of the last search.
+	looked time.Time
+	// wasSlow is true if this replica's disk was slow at the last search.
+	wasSlow bool
 }
 
-// due reports whether to look now. slow says that this replica's disk is slow, and found that there
-// was a choice the last time. silent is after which time a voter counts as unreachable.
+// due reports whether to search now. slow is true if this replica's disk is slow, and found is true
+// if the last search found a candidate. silent is the time after which a voter counts as
+// unreachable.
 //
-// With a slow disk the leader looks at once, to see whether there is a choice, and again, to see
-// whether that stays the same.
+// When the disk becomes slow, the leader searches immediately. If that finds a candidate, it
+// searches again right away to confirm the choice.
 func (c *placementClock) due(now time.Time, silent time.Duration, slow, found bool) bool {
 	soon := slow && (!c.wasSlow || found)
 	if !soon && now.Sub(c.looked) < silent/3 {
@@ -111,10 +123,11 @@ func (c *placementClock) due(now time.Time, silent time.Duration, slow, found bo
 	return true
 }
 
-// watchPlacement transfers leadership to a voter in a better place, until the context ends: see BetterPlaced.
+// watchPlacement transfers leadership whenever BetterPlaced finds a better voter. It runs until ctx
+// is canceled.
 func (l *Leader) watchPlacement(ctx context.Context) {
 	silent := min(SilentTimeouts*l.cfg.RaftTimeout, l.cfg.IsolationTimeout/3)
-	limiter := &l.limiter // it remembers the transfers of earlier terms
+	limiter := &l.limiter // The backoff carries over from earlier terms.
 	limiter.step(time.Now(), l.leadership.Term().Led(), "")
 	var clock placementClock
 	await.Tick(ctx, slowDiskPoll, func(time.Duration) {
@@ -123,7 +136,7 @@ func (l *Leader) watchPlacement(ctx context.Context) {
 			return
 		}
 		choice, why := "", ""
-		limiter.minTerm = silent // by then each voter has had the time to answer
+		limiter.minTerm = silent // Give every voter time to respond first.
 		if slow {
 			limiter.minTerm = 0
 		}
@@ -148,19 +161,20 @@ func (l *Leader) watchPlacement(ctx context.Context) {
 	})
 }
 
-// BetterPlaced returns the id of the voter that should lead instead of this replica, and why, or "".
+// BetterPlaced returns the ID of a voter that would make a better leader than this replica, and the
+// reason. It returns "" if there is none. It blocks for about a second at most.
 //
-// A voter that the leader does not reach cannot register its nsqds, although another voter may
-// reach it. So the voter should lead that reaches most voters. One that is down is reached by none,
-// so it does not move leadership. Of voters that reach equally many, a much quicker one should
-// lead: see quickest.
+// A voter that the leader cannot reach is unable to register its nsqds, even though another voter
+// may reach it. The voter that reaches the most voters should therefore lead. Nobody reaches a
+// voter that is down, so that does not move leadership. Among equally connected voters, one that
+// commits much faster should lead; see quickest.
 //
-// A voter with which the leader cannot exchange large packets counts as not reached, and then the
-// others must pass probes too.
+// A voter whose link to the leader drops large packets counts as unreachable. In that case the
+// candidates must prove their own links with large probes too.
 //
-// BetterPlaced asks the other voters only if one of them is not reached for the time silent, or if
-// commits are slow. A voter that answers a request instead counts as reached, because one that
-// takes a snapshot answers no heartbeats. BetterPlaced blocks for about a second at most.
+// BetterPlaced queries the other voters only if one of them has been unreachable for the duration
+// silent, or if commits are slow. A voter that responds to an RPC counts as reachable, because it
+// does not respond to heartbeats while it installs a snapshot.
 func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Duration) (id, why string) {
 	others := l.servers.OtherVoters()
 	var reached, unheard []string

@@ -15,17 +15,18 @@ import (
 const (
 	pilotInterval  = time.Second
 	pilotReconcile = time.Second
-	// stableTime is how long a new replica has to be healthy before it gets a vote.
+	// stableTime is how long a new replica must be healthy before it is promoted to a voter.
 	stableTime = 2 * time.Second
 	// healthyLag is how many entries a healthy replica may be behind.
 	healthyLag = 2048
 
-	// nodeReader is the type of a replica that was started not to vote.
+	// nodeReader is autopilot's node type for a replica that was started as a reader.
 	nodeReader autopilot.NodeType = "reader"
 )
 
-// pilot connects autopilot to this replica. Autopilot gives a vote to non-voters that have caught up and are stable,
-// unless they are readers. It does not remove dead servers: CleanUpDeadServers does that.
+// pilot adapts this replica to autopilot, which promotes non-voters once they have caught up and
+// are stable. Readers are never promoted. Autopilot does not remove dead servers;
+// CleanUpDeadServers does.
 type pilot struct {
 	leader *Leader
 	*autopilot.StablePromoter
@@ -49,8 +50,8 @@ func (p pilot) AutopilotConfig() *autopilot.Config {
 // NotifyState implements autopilot.ApplicationIntegration.
 func (pilot) NotifyState(*autopilot.State) {}
 
-// RemoveFailedServer implements autopilot.ApplicationIntegration. It is never called, because the configuration does
-// not ask for it.
+// RemoveFailedServer implements autopilot.ApplicationIntegration. It is never called, because
+// autopilot's own cleanup is disabled.
 func (pilot) RemoveFailedServer(*autopilot.Server) {}
 
 // KnownServers implements autopilot.ApplicationIntegration.
@@ -98,8 +99,8 @@ func (p pilot) FetchServerStats(
 	return stats
 }
 
-// autopilotContact returns the last contact of a peer for autopilot. ms is peers.Stats.LastContactMS. A negative one
-// stands for never, but autopilot would take it for healthy.
+// autopilotContact converts peers.Stats.LastContactMS for autopilot. A negative value means that
+// there was never any contact, which autopilot would mistake for a healthy server.
 func autopilotContact(ms int64) time.Duration {
 	if ms < 0 {
 		return time.Hour
@@ -107,7 +108,7 @@ func autopilotContact(ms int64) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// GetNodeTypes implements autopilot.Promoter. It keeps the types of KnownServers.
+// GetNodeTypes implements autopilot.Promoter. It returns the types that KnownServers assigned.
 func (p pilot) GetNodeTypes(_ *autopilot.Config, s *autopilot.State) map[raft.ServerID]autopilot.NodeType {
 	types := make(map[raft.ServerID]autopilot.NodeType)
 	for id, server := range s.Servers {
@@ -116,8 +117,9 @@ func (p pilot) GetNodeTypes(_ *autopilot.Config, s *autopilot.State) map[raft.Se
 	return types
 }
 
-// CalculatePromotionsAndDemotions implements autopilot.Promoter. Readers get no vote, and a voter that was restarted as
-// a reader loses its own. If such a voter is the leader, a healthy voter that is no reader takes over first.
+// CalculatePromotionsAndDemotions implements autopilot.Promoter. It never promotes a reader, and it
+// demotes a voter that was restarted as a reader. If that voter is the leader, leadership first
+// moves to a healthy voter that is not a reader.
 func (p pilot) CalculatePromotionsAndDemotions(c *autopilot.Config, s *autopilot.State) autopilot.RaftChanges {
 	changes := p.StablePromoter.CalculatePromotionsAndDemotions(c, s)
 	changes.Promotions = slices.DeleteFunc(changes.Promotions, func(id raft.ServerID) bool {
@@ -134,7 +136,7 @@ func (p pilot) CalculatePromotionsAndDemotions(c *autopilot.Config, s *autopilot
 		}
 	}
 	if leader, known := s.Servers[s.Leader]; !known || leader.Server.NodeType != nodeReader {
-		changes.Leader = "" // the present leader stays
+		changes.Leader = "" // Keep the current leader.
 	}
 	return changes
 }

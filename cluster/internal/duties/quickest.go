@@ -8,17 +8,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// minSpeedup is how many times as fast another voter has to commit to be worth an election.
+// minSpeedup is how many times faster another voter must commit to justify an election.
 const minSpeedup = 3
 
-// never is the time of a commit that is not possible.
+// never is the estimated duration of a commit that cannot succeed.
 const never time.Duration = math.MaxInt64
 
-// commits returns how long a commit takes if the replica of this answer leads, and the given voters
-// follow. These are all other voters, or all but one that cannot help. answers has what is known of
-// their disks. It returns never if the replica does not reach enough of them.
+// commits estimates how long a commit would take if the replica that sent a were the leader.
+// followers has one element for each other voter, and answers supplies their disk latencies.
+// commits returns never if the replica reaches too few followers for a quorum.
 //
-// The leader writes an entry before it sends it. The entry is committed when enough followers have written it too.
+// The leader writes an entry before it sends it, and the entry is committed once enough followers
+// have written it too.
 func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer) time.Duration {
 	var acks []int64
 	for _, id := range followers {
@@ -37,10 +38,10 @@ func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer)
 	return time.Duration(a.WriteMS+acks[need-1]) * time.Millisecond
 }
 
-// quickest returns the voter that should lead instead of a slow leader. It has to commit much
-// faster, and without the help of the leader, whose log may be longer and whose disk may hang. It
-// may be at most healthyLag entries behind last, the end of the leader's log. mine is the leader's
-// own answer, and others has the ids of all other voters. ok is false if there is no such voter.
+// quickest returns the voter that should replace a slow leader. That voter must commit minSpeedup
+// times faster without counting on the leader, whose log may be longer and whose disk may hang. It
+// must also be within healthyLag entries of last, the leader's last index. mine describes the
+// leader, and others lists all other voters.
 func quickest(mine reachAnswer, others []string, answers map[string]reachAnswer, last uint64) (best string, ok bool) {
 	now := mine.commits(others, answers)
 	least := now / minSpeedup
@@ -52,7 +53,7 @@ func quickest(mine reachAnswer, others []string, answers map[string]reachAnswer,
 		if !answered || a.TripsMS == nil || a.LastIndex+healthyLag < last {
 			continue
 		}
-		// One more that never answers stands for the leader.
+		// The empty ID stands for the leader, which is assumed not to respond.
 		rest := append(slices.DeleteFunc(slices.Clone(others), func(o string) bool { return o == id }), "")
 		if takes := a.commits(rest, answers); takes < least || takes == least && !ok {
 			best, ok, least = id, true, takes

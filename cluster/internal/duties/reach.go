@@ -29,10 +29,11 @@ const (
 // reachAnswer lists the voters that a replica reaches, out of those that a leader has asked about. It
 // must stay small enough for one packet, because it has to pass a link that drops large ones.
 type reachAnswer struct {
-	Reached   []string         `json:"reached"`    // ids
-	LastIndex uint64           `json:"last_index"` // of the replica's log
-	WriteMS   int64            `json:"write_ms"`   // storage.DiskWatch.WriteTime
-	TripsMS   map[string]int64 `json:"trips_ms"`   // round trips to those reached, by id; nil from an older release
+	Reached   []string `json:"reached"`    // Reached holds replica IDs.
+	LastIndex uint64   `json:"last_index"` // LastIndex is the end of the replica's log.
+	WriteMS   int64    `json:"write_ms"`   // WriteMS is storage.DiskWatch.WriteTime.
+	// TripsMS maps each ID in Reached to its round-trip time. Older releases do not send it.
+	TripsMS map[string]int64 `json:"trips_ms"`
 
 	// Release 0.3.0 does not send the remaining fields.
 	LastTerm uint64 `json:"last_term,omitempty"`
@@ -50,7 +51,7 @@ func (a reachAnswer) compareLog(b reachAnswer) int {
 	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), byIndex)
 }
 
-// ownReach returns the reachAnswer of this replica, which reaches the voters given.
+// ownReach returns the reachAnswer for this replica, given the voters that it reaches.
 func (l *Leader) ownReach(reached []string) reachAnswer {
 	a := reachAnswer{
 		Reached:   reached,

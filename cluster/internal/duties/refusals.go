@@ -15,17 +15,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// Admission says why a replica is not part of the cluster yet. It is zero for one that is, or that does not want to be.
+// Admission explains why a replica has not been added to the cluster. It is zero for a replica that
+// is a server already or does not want to join.
 type Admission struct {
-	refused string // why the leader refuses it; waiting does not help
-	Delayed string // why the leader has not added it yet
+	// refused is the reason for a rejection that waiting will not fix.
+	refused string
+	// Delayed is the reason why the leader has not added the replica yet.
+	Delayed string
 }
 
-// admissions holds the Admission of each replica that has to wait, by id. It is not modified once it is stored.
+// admissions maps the ID of each waiting replica to its Admission. It is immutable once published.
 type admissions map[string]Admission
 
-// reconcileAll calls ReconcileMember for every member that gossip reports, and stores the results for ServeAdmission.
-// lines limits how often each member is logged.
+// reconcileAll calls ReconcileMember for every gossip member, and publishes the results for
+// ServeAdmission. lines rate-limits the log messages about each member.
 func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 	waiting := make(admissions)
 	l.settleNewcomers(ctx)
@@ -36,10 +39,10 @@ func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 		return true
 	})
 	members := l.members.All()
-	// so that each gets a turn
+	// Shuffle the members so that none starves while admissions are rate-limited.
 	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	for _, m := range members {
-		if ctx.Err() != nil { // the next term waits for this one
+		if ctx.Err() != nil { // The next term's duties wait for this loop to return.
 			return
 		}
 		a := l.ReconcileMember(ctx, m)
@@ -59,8 +62,8 @@ func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 	l.admissions.Store(&waiting)
 }
 
-// ServeAdmission handles the request of a replica, with its id in the query, why it is not part of the cluster. A
-// follower answers only with the leader's id and name.
+// ServeAdmission tells the replica whose ID is in the query why it has not been added to the
+// cluster. A follower responds only with the leader's ID and name.
 func (l *Leader) ServeAdmission(w http.ResponseWriter, req *http.Request) {
 	term := l.leadership.Term()
 	a := rpc.AdmissionAnswer{Leader: term.Leader, Name: l.directory.NameOf(term.Leader)}
@@ -88,8 +91,8 @@ func (l *Leader) unreachable(ctx context.Context, id string) string {
 		"it is added to the cluster, but the leader cannot connect to its cluster port (%s): open that port, or set -cluster-advertise-address", api.OneLine(err))
 }
 
-// foreign returns why a replica of another cluster is refused. If this replica was started with -join but has formed a
-// cluster by itself, the advice is to change this one.
+// foreign returns the reason for rejecting a member of another cluster. If this replica formed a
+// cluster by itself despite -join, the advice is to fix this replica instead.
 func (l *Leader) foreign(m gossip.Member) string {
 	if why := l.membership.JoinsOtherCluster(); why != "" {
 		return fmt.Sprintf("it is of another cluster, %.8s…; this replica waits: %s", m.Cluster, why)

@@ -12,13 +12,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Remove removes a dead replica from the cluster and returns its id. name or id may be "". It blocks
-// until the leader has responded, for requestTimeout at most. If its error is a refusal
+// Remove removes a dead replica from the cluster and returns its ID. Either name or id may be
+// empty. It blocks until the leader responds, for requestTimeout at most. If the error is permanent
 // (api.AsPermanent), nothing was changed.
 //
-// It never removes a second replica: the voters that respond are a quorum with the dead one, so they
-// are also a quorum without it. Removing a former member succeeds, because the leader may have been
-// quicker than the operator.
+// Remove never needs to remove a second replica: if the responsive voters are a quorum with the
+// dead one, they are also a quorum without it. Removing a former member succeeds, because the
+// leader may have been quicker than the operator.
 func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, err error) {
 	if id != "" {
 		_, member := l.servers.All()[id]
@@ -43,8 +43,8 @@ func (l *Leader) formerMember(name string) string {
 	return ""
 }
 
-// checkTarget returns a refusal unless the id is that of a server, and belongs to the given name. name may be "".
-// actual is the server's own name.
+// checkTarget returns a permanent error unless the ID is known (in) and belongs to the requested
+// name, if one was given. actual is the name that the ID really has.
 func checkTarget(name, id string, in bool, actual string) error {
 	switch {
 	case !in:
@@ -136,15 +136,19 @@ func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, er
 	return nil, noQuorum
 }
 
-// removal has the values that decide whether a replica may be removed. The others must keep a majority besides.
+// removal holds the facts that decide whether a replica may be removed. The caller also checks that
+// the remaining voters have a quorum.
 type removal struct {
-	name   string
-	keeps  string // why it does not count as dead, or "" if it does or leaves by itself
-	votes  bool
-	voters int // of the cluster
+	name string
+	// keeps explains why the replica does not count as dead. It is empty if the replica is dead or
+	// is leaving voluntarily.
+	keeps string
+	votes bool
+	// voters is the number of voters in the cluster.
+	voters int
 }
 
-// check returns a refusal if the replica must not be removed.
+// check returns a permanent error if the replica must not be removed.
 func (r removal) check() error {
 	switch {
 	case r.keeps != "":

@@ -16,17 +16,25 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// Request asks the leader to change the cluster. Any replica accepts one from its clients and passes it to the leader.
+// Request asks the leader to change the cluster. Any replica accepts such requests from its clients
+// and forwards them to the leader.
 type Request struct {
-	Verb string `json:"verb"` // one of the verbs below
-	ID   string `json:"id"`   // of the replica to remove, or to transfer leadership to
-	// of the same replica, if its id is not known; the leader chooses one if both are ""
-	Name    string `json:"name"`
-	From    string `json:"from"`    // for a transfer: the id of the leader that is to be replaced
-	Leaving bool   `json:"leaving"` // for a removal: the replica has asked for it itself
-	Force   bool   `json:"force"`   // for a replica that leaves: remove dead voters first if too few would remain
-	Action  string `json:"action"`  // on the keys, see Leader.Keyring
-	Key     string `json:"key"`     // its fingerprint
+	Verb string `json:"verb"`
+	// ID identifies the replica to remove, or to transfer leadership to.
+	ID string `json:"id"`
+	// Name identifies that replica if ID is empty. If both are empty, the leader picks its
+	// successor.
+	Name string `json:"name"`
+	// From is the ID of the leader that a transfer is meant to replace.
+	From string `json:"from"`
+	// Leaving is true if the replica has requested its own removal.
+	Leaving bool `json:"leaving"`
+	// Force lets a leaving replica have dead voters removed first, if it could not leave otherwise.
+	Force bool `json:"force"`
+	// Action is the keyring operation. See Leader.Keyring.
+	Action string `json:"action"`
+	// Key is the fingerprint of the key that Action applies to.
+	Key string `json:"key"`
 }
 
 const (
@@ -39,29 +47,35 @@ const (
 	verbKeyring = "keyring"
 
 	// RequestsPath is the path of ServeRequest.
-	RequestsPath   = "/orders"
-	requestTimeout = 5 * time.Second // with all retries, so that an election may happen meanwhile
+	RequestsPath = "/orders"
+	// requestTimeout bounds a request including its retries. It leaves time for an election.
+	requestTimeout = 5 * time.Second
 	requestRetry   = 50 * time.Millisecond
-	maxRequest     = 4 << 10 // bytes
+	// maxRequest bounds the size of an encoded Request in bytes.
+	maxRequest = 4 << 10
 )
 
-// reply is the leader's answer to a Request.
+// reply is the leader's response to a Request.
 type reply struct {
-	Kind   string `json:"kind"` // "" if the request is done, or one of the kinds below
+	// Kind is empty on success, and otherwise one of the kind constants.
+	Kind   string `json:"kind"`
 	Reason string `json:"reason"`
-	ID     string `json:"id"` // of the replica that was removed, or that is the new leader; or the api.Keyring as JSON
+	// ID identifies the removed replica or the new leader. For a keyring request it holds an
+	// api.Keyring as JSON.
+	ID string `json:"id"`
 }
 
 const (
 	kindRefused   = "refused"
 	kindNoReplica = "no such replica"
-	kindFailed    = "failed" // it may be done or not, and has to be repeated
+	// kindFailed means that the outcome is unknown, so the request must be retried.
+	kindFailed = "failed"
 )
 
-// errNotDone means that a request has failed, and may be done nevertheless.
+// errNotDone means that a request failed, although it may still have taken effect.
 var errNotDone = errors.New("the leader could not carry out the request")
 
-// replyOf turns the result of Handle into a reply.
+// replyOf encodes the result of Leader.handle.
 func replyOf(id string, err error) reply {
 	refusal, refused := api.AsPermanent(err)
 	switch {
@@ -75,7 +89,8 @@ func replyOf(id string, err error) reply {
 	return reply{Kind: kindFailed, Reason: err.Error()}
 }
 
-// result returns what replyOf was called with. All errors but refusals become errNotDone.
+// result is the inverse of replyOf, except that every error that is not permanent becomes
+// errNotDone.
 func (r reply) result() (id string, err error) {
 	switch r.Kind {
 	case "":
@@ -88,9 +103,9 @@ func (r reply) result() (id string, err error) {
 	return "", fmt.Errorf("%w: %s", errNotDone, r.Reason)
 }
 
-// forwardToLeader has the leader carry out a request, and returns the id of the replica that was removed, or that is
-// the new leader. It repeats the request until the leader has answered, for requestTimeout at most. A request that is
-// repeated has no effect the second time.
+// forwardToLeader has the leader execute a request, and returns the ID of the removed replica or
+// the new leader. It retries until it gets a definite result, for requestTimeout at most. Requests
+// are idempotent.
 func (l *Leader) forwardToLeader(ctx context.Context, r Request) (id string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -120,8 +135,8 @@ func (l *Leader) tryForward(ctx context.Context, r Request) (id string, err erro
 	}
 }
 
-// handle carries out a request on the leader, and returns the id that forwardToLeader returns. On a follower it returns
-// raft.ErrNotLeader. It may block for seconds.
+// handle executes a request on the leader, and returns the result for forwardToLeader. On a
+// follower it returns raft.ErrNotLeader. It may block for seconds.
 func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 	if !l.leadership.Term().Own {
 		return "", raft.ErrNotLeader
@@ -153,13 +168,13 @@ func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 		l.data.Name, r.Verb)
 }
 
-// isTransferred reports whether a transfer away from a leader has happened already, because another replica is the
-// leader now. Then the answer to the first request was lost.
+// isTransferred reports whether leadership has already moved away from r.From. That happens when a
+// transfer is retried because its response was lost.
 func (r Request) isTransferred(leader string) bool {
 	return r.ID == "" && r.From != "" && r.From != leader
 }
 
-// sendRequest sends a request to the replica with the given id, and returns the result.
+// sendRequest sends a request to the replica with the given ID and returns the result.
 func sendRequest(ctx context.Context, c *rpc.Client, id string, r Request) (result string, err error) {
 	body, err := json.Marshal(r)
 	if err != nil {
@@ -195,14 +210,16 @@ func (l *Leader) TransferAway(ctx context.Context) error {
 	return err
 }
 
-// RemoveSelf has the leader remove this replica from the cluster, because it leaves. With force, dead voters are
-// removed first if too few would remain otherwise. RemoveSelf may block for seconds.
+// RemoveSelf asks the leader to remove this replica, which is leaving the cluster. With force, dead
+// voters are removed first if the rest would otherwise lack a quorum. RemoveSelf may block for
+// seconds.
 func (l *Leader) RemoveSelf(ctx context.Context, force bool) error {
 	_, err := l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: l.data.ID, Leaving: true, Force: force})
 	return err
 }
 
-// Keyring has the leader change the keys of the cluster, see keys.Distributor.Change. It may block for seconds.
+// Keyring asks the leader to change the cluster's keys, and returns their fingerprints. It may
+// block for seconds.
 func (l *Leader) Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error) {
 	var k api.Keyring
 	answer, err := l.forwardToLeader(ctx, Request{Verb: verbKeyring, Action: action, Key: fingerprint})

@@ -10,12 +10,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// takeoverAfter is how long a replica has to be dead before a new one gets its name. A restart usually takes less, and
-// the new one may be another machine that has the same name by mistake.
+// takeoverAfter is how long a replica must be dead before a new one may take its name. A restart is
+// usually quicker, and the new replica may be a different machine that was given the name by
+// mistake.
 const takeoverAfter = 3 * time.Second
 
-// decideTakeover decides whether a new replica may have the name of a server. given says that it may, and refused that
-// it needs another name. If both are false it has to wait, because the server may come back.
+// decideTakeover decides whether a new replica may take the name of an existing server. given means
+// that it may, and refused that it needs another name. If both are false it must wait, because the
+// server may come back.
 func decideTakeover(holder peers.Liveness, now time.Time) (given, refused bool) {
 	return holder.State == peers.Dead && now.Sub(holder.Since) >= takeoverAfter, holder.State == peers.Alive
 }
@@ -41,7 +43,7 @@ func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]s
 	return dead, Admission{}
 }
 
-// nameTaken says that a new replica has the name of a living one, and what to do about it.
+// nameTaken returns the message for a new replica that has the name of a live one.
 func nameTaken(name, holder string, at api.Addresses) string {
 	return fmt.Sprintf(
 		"the name %s is taken: replica %.8s… of that name is alive, at %s; start the new one with another -name",

@@ -9,11 +9,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// duty is a task of the leader. Its context ends with the term, and the duty returns then.
+// duty is a task of the leader. It must return when its context is canceled at the end of the term.
 type duty func(context.Context)
 
-// lead runs the duties in each term in which this replica is the leader, as soon as establish has returned true. They
-// have all returned before the next term begins. Lead runs until the context ends.
+// lead runs the duties in every term in which this replica leads, once establish has returned true.
+// All duties of one term return before those of the next term start. lead runs until ctx is
+// canceled.
 func lead(
 	ctx context.Context,
 	of *servers.Leadership,
@@ -47,21 +48,21 @@ func leadOnce(
 	running.Wait()
 }
 
-// Run carries out the leader's duties whenever this replica is the leader, until the context ends.
+// Run performs the leader's duties whenever this replica leads, until ctx is canceled.
 func (l *Leader) Run(ctx context.Context) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { l.progress.run(ctx) })
 	pilot := l.newPilot()
 	lead(ctx, l.leadership, l.establish,
-		l.reconcileMembers, // adds new replicas
-		l.markLost,         // declares replicas lost that do not answer
-		l.raiseFormat,      // puts a newer format of log entries in force
-		l.keys.Distribute,  // gives every server the cluster's keys
-		l.checkpoints,      // commits fingerprints
-		l.clearTombstones,  // ends old tombstones
-		l.watchPlacement,   // transfers leadership to a voter with better links or a faster disk
-		func(ctx context.Context) { // gives votes to new replicas
+		l.reconcileMembers,
+		l.markLost,
+		l.raiseFormat,
+		l.keys.Distribute,
+		l.checkpoints,
+		l.clearTombstones,
+		l.watchPlacement,
+		func(ctx context.Context) { // Autopilot promotes new replicas to voters.
 			pilot.Start(ctx)
 			<-ctx.Done()
 			<-pilot.Stop()
@@ -69,13 +70,13 @@ func (l *Leader) Run(ctx context.Context) error {
 	return nil
 }
 
-// establish commits a checkpoint in the new term. After that this replica has applied all that earlier leaders have
-// committed. It returns false if the term or the context ends first.
+// establish commits a checkpoint in the new term, after which this replica has applied everything
+// that earlier leaders committed. It returns false if the term ends or ctx is canceled first.
 func (l *Leader) establish(ctx context.Context, term *servers.Term) bool {
 	for {
 		s := l.registry.Head()
 		committed := l.ProposeCommands(fsm.Checkpoint(s.Index(), s.Fingerprint()))
-		if l.leadership.Term() != term { // the entry may be of a later term
+		if l.leadership.Term() != term { // The entry may have been committed in a later term.
 			return false
 		}
 		if committed {

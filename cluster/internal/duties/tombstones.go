@@ -9,12 +9,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// tombstones holds when this replica has seen each tombstone. Every replica keeps that, so that a new leader can end a
-// tombstone when its lifetime is over.
+// tombstones records when this replica applied each tombstone. Every replica tracks this, so that a
+// new leader can clear a tombstone on time.
 type tombstones struct {
-	mu    sync.Mutex
-	byID  map[uint64]tombstone
-	woken chan struct{} // holds a token when a tombstone was set
+	mu   sync.Mutex
+	byID map[uint64]tombstone
+	// woken is signaled when a tombstone is added.
+	woken chan struct{}
 }
 
 type tombstone struct {
@@ -22,7 +23,6 @@ type tombstone struct {
 	seen time.Time
 }
 
-// newTombstones returns an empty collection.
 func newTombstones() *tombstones {
 	return &tombstones{byID: make(map[uint64]tombstone), woken: make(chan struct{}, 1)}
 }
@@ -43,7 +43,8 @@ func (t *tombstones) Observe(e fsm.Event) {
 	}
 }
 
-// Restore replaces the collection by the tombstones of a restored state. Those that were known keep their age.
+// Restore replaces the contents with the tombstones of a restored state. Tombstones that were
+// already known keep their age.
 func (t *tombstones) Restore(s *fsm.State) {
 	t.mu.Lock()
 	known := t.byID
@@ -59,15 +60,16 @@ func (t *tombstones) Restore(s *fsm.State) {
 	}
 }
 
-// Seen returns when this replica has seen the tombstone with the given id, or the zero time if there is none.
+// Seen returns when this replica applied the tombstone with the given ID, or the zero time if there
+// is no such tombstone.
 func (t *tombstones) Seen(id uint64) time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.byID[id].seen
 }
 
-// due returns the commands that end the tombstones whose lifetime is over, at most as many as fit into one log entry.
-// next is when Due has to be called again, or the zero time if no tombstone is left.
+// due returns the commands that clear expired tombstones, at most as many as fit into one log
+// entry. next is when to call due again, or the zero time if no tombstones remain.
 func (t *tombstones) due(now time.Time, lifetime time.Duration) (changes []fsm.Change, next time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -79,7 +81,7 @@ func (t *tombstones) due(now time.Time, lifetime time.Duration) (changes []fsm.C
 				changes = append(changes, fsm.ClearTombstone(known.Topic, known.Producer, id))
 			}
 			if next.IsZero() || now.Add(retryCommand).Before(next) {
-				next = now.Add(retryCommand) // in case the command is not committed
+				next = now.Add(retryCommand) // Retry in case the command is not committed.
 			}
 		case next.IsZero() || end.Before(next):
 			next = end
@@ -91,13 +93,13 @@ func (t *tombstones) due(now time.Time, lifetime time.Duration) (changes []fsm.C
 // retryCommand is how long to wait before a command that was not committed is tried again.
 const retryCommand = 50 * time.Millisecond
 
-// clearTombstones ends each tombstone when its lifetime is over, until the context ends.
+// clearTombstones clears each tombstone when its lifetime expires. It runs until ctx is canceled.
 func (l *Leader) clearTombstones(ctx context.Context) {
 	l.Tombstones.clear(ctx, l.cfg.TombstoneLifetime, l.ProposeCommands)
 }
 
-// clear calls propose with the commands of due whenever some are due, until the context ends. propose returns false if
-// they were not committed.
+// clear passes the commands for expired tombstones to propose, until ctx is canceled. propose
+// returns false if the commands were not committed.
 func (t *tombstones) clear(ctx context.Context, lifetime time.Duration, propose func(...fsm.Change) bool) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -109,7 +111,8 @@ func (t *tombstones) clear(ctx context.Context, lifetime time.Duration, propose 
 		case <-t.woken:
 		}
 		changes, next := t.due(time.Now(), lifetime)
-		if len(changes) > 0 && propose(changes...) && len(changes) == journal.MaxBatchChanges { // more are due
+		// A full batch means that more tombstones may have expired.
+		if len(changes) > 0 && propose(changes...) && len(changes) == journal.MaxBatchChanges {
 			next = time.Now()
 		}
 		if !next.IsZero() {

@@ -15,9 +15,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// HandOver transfers leadership to another voter before this replica closes, so that the cluster need not wait for an
-// election timeout. It does nothing if this replica is not the leader. It blocks for two transport timeouts at most. If
-// it fails, the others elect a leader.
+// HandOver transfers leadership before this replica shuts down, so that the cluster does not have
+// to wait for an election timeout. It does nothing on a follower, and blocks for two transport
+// timeouts at most. If it fails, the other replicas hold an ordinary election.
 func (l *Leader) HandOver() {
 	if !l.leadership.Term().Own {
 		return
@@ -33,9 +33,9 @@ func (l *Leader) HandOver() {
 	}
 }
 
-// Transfer transfers leadership to the replica with the given name, or to the one with the longest log if name is "".
-// It returns the name of the new leader. Transfer may block for seconds. If its error is a refusal (api.AsPermanent),
-// nothing was changed.
+// Transfer transfers leadership to the replica with the given name, or to the one with the longest
+// log if name is empty. It returns the name of the new leader, and may block for seconds. If the
+// error is permanent (api.AsPermanent), nothing was changed.
 func (l *Leader) Transfer(ctx context.Context, name string) (leader string, err error) {
 	id, err := l.forwardToLeader(ctx, Request{Verb: verbTransfer, Name: name, From: l.leadership.Term().Leader})
 	if err != nil {
@@ -49,10 +49,10 @@ func (l *Leader) Transfer(ctx context.Context, name string) (leader string, err 
 	return l.directory.NameOf(id), nil
 }
 
-// transfer carries out a transfer request on the leader, and returns the id of the new one.
+// transfer executes a transfer request on the leader, and returns the ID of the new leader.
 func (l *Leader) transfer(ctx context.Context, id string) (to string, err error) {
 	if id == l.data.ID {
-		return id, nil // it is the leader already
+		return id, nil // The target is already the leader.
 	}
 	// The library's transfer first brings the voter up to date, which a stalled leader cannot do.
 	if to, ok := l.progress.successorOnRequest(ctx, id); ok {
@@ -76,8 +76,8 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 	return id, l.TransferTo(ctx, id)
 }
 
-// cannotLead returns why a voter cannot become the leader, or "" if it can. answered says that it has sent its stats.
-// last is the last index of the present leader's log.
+// cannotLead returns why a voter cannot become the leader, or "" if it can. answered is true if the
+// voter sent its stats, and last is the current leader's last index.
 func cannotLead(s peers.Stats, answered bool, last uint64) string {
 	switch {
 	case !answered:
@@ -88,16 +88,17 @@ func cannotLead(s peers.Stats, answered bool, last uint64) string {
 	return ""
 }
 
-// errHeld means that a replica cannot become the leader now, because replication to it is held; see raftnet.Transport.
+// errHeld means that a replica cannot become the leader now, because the transport is backing off
+// from replicating to it.
 var errHeld = errors.New("it does not accept log entries at the moment")
 
-// TransferTo transfers leadership from this replica to the voter with the given id. It blocks until that is done or has
-// failed.
+// TransferTo transfers leadership from this replica to the voter with the given ID, and blocks
+// until the transfer has succeeded or failed.
 //
-// It returns errHeld while replication to that voter is held, and for a while after a transfer to it has failed. A
-// transfer of hashicorp/raft sends a request to the goroutine that replicates to the voter, and waits for it
-// (leadershipTransfer in raft.go). A second request would wait for as long as replication is held, and nothing could be
-// committed meanwhile.
+// It returns errHeld while replication to that voter is backing off, and for a while after a failed
+// transfer to it. hashicorp/raft hands a transfer to the goroutine that replicates to the voter,
+// and waits for that goroutine (leadershipTransfer in raft.go). A second transfer would wait for as
+// long as the backoff lasts, and nothing could be committed meanwhile.
 func (l *Leader) TransferTo(ctx context.Context, id string) error {
 	if l.transport.Busy(id) || l.transfers.failedRecently(id) {
 		return fmt.Errorf("transfer leadership to %s: %w", l.directory.NameOf(id), errHeld)
@@ -112,14 +113,14 @@ func (l *Leader) TransferTo(ctx context.Context, id string) error {
 	return nil
 }
 
-// successor returns the id of the other voter that should lead. hashicorp/raft would choose one
-// without asking whether it is alive.
+// successor returns the ID of the best responsive voter to take over. hashicorp/raft would pick one
+// without checking that it is alive.
 func (l *Leader) successor(ctx context.Context) (best string, ok bool) {
 	return bestSuccessor(l.detector.StatsOf(ctx, l.servers.OtherVoters()))
 }
 
-// bestSuccessor returns the id of the replica with the longest log. One with a fast disk that is at
-// most healthyLag entries shorter is better. ok is false if stats is empty.
+// bestSuccessor returns the ID of the replica with the longest log, but prefers one with a fast
+// disk that is within healthyLag entries of that. ok is false if stats is empty.
 func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 	var longest uint64
 	for _, s := range stats {
@@ -136,12 +137,13 @@ func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 	return best, ok
 }
 
-// standAside tells a voter to stand for election at once. A transfer of hashicorp/raft would wait
-// for the main loop, which writes to the slow disk. Raft allows an election at any time, and the
-// voters compare logs. The vote requests depose this leader in any case.
+// standAside tells a voter to start an election immediately. The library's own transfer would wait
+// for Raft's main loop, which may be stuck writing to a slow disk. This is safe because Raft allows
+// an election at any time and voters compare logs. The vote requests depose this leader whatever
+// the outcome.
 //
-// It blocks until this replica is deposed, or the context ends. Meanwhile this replica answers no
-// reads as the leader. Afterwards it does, because the voter may have failed before it asked for
+// standAside blocks until this replica is deposed or ctx is canceled, and serves no leader reads
+// meanwhile. It resumes them afterwards, because the voter may have failed before it requested any
 // votes.
 func standAside(ctx context.Context, transport *raftnet.Transport, term *servers.Term, from, to string) error {
 	me := []byte(from) // A replica's ID is also its Raft address.

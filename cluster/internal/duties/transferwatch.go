@@ -11,49 +11,58 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 )
 
-// transferWatch closes this replica if a transfer of leadership never ends, and remembers the last one that failed.
+// transferWatch shuts this replica down if a leadership transfer never finishes. It also remembers
+// the last transfer that failed.
 //
-// It works around issue 696 of hashicorp/raft: if the leader steps down during a transfer, Raft may go on taking the
-// transfer for unfinished. When that replica is the leader again, it refuses every entry until its process ends. No
-// test reproduces the issue; TestTransferWatch shows when the watch closes the replica.
+// It works around hashicorp/raft issue 696: if the leader steps down during a transfer, Raft may
+// consider the transfer to be in progress forever. When that replica leads again, it rejects every
+// entry until its process exits. No test reproduces the issue; TestTransferWatch shows when the
+// watch fires.
 type transferWatch struct {
-	call     time.Duration        // the longest call of Raft
-	election func() time.Duration // returns Raft's election timeout, which bounds a transfer and changes
-	failed   func(error)          // closes this replica
+	// call is the timeout of one Raft RPC.
+	call time.Duration
+	// election returns Raft's current election timeout, which bounds a transfer.
+	election func() time.Duration
+	// failed shuts this replica down.
+	failed func(error)
 
-	mu       sync.Mutex
-	refused  time.Duration // how long Raft has refused all entries because of a transfer
-	last     time.Time     // the last refusal; zero if the last entry was not refused for that reason
-	failedTo string        // the id of the replica to which the last transfer failed
+	mu sync.Mutex
+	// refused is how long Raft has been rejecting every entry because of a transfer.
+	refused time.Duration
+	// last is the time of the latest such rejection. Any other result resets it to zero.
+	last time.Time
+	// failedTo is the target of the last failed transfer.
+	failedTo string
 	failedAt time.Time
 }
 
-// refusalStep is the most that the time between two refusals counts, because a longer gap means that the process was
-// suspended.
+// refusalStep caps how much the gap between two rejections counts, because a longer gap means that
+// the process was suspended.
 const refusalStep = time.Second
 
-// noteFailure stores that a transfer to the replica with the given id has failed.
+// noteFailure records that a transfer to the replica with the given ID has failed.
 func (w *transferWatch) noteFailure(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.failedTo, w.failedAt = id, time.Now()
 }
 
-// retry returns how long no transfer to a replica is tried after one has failed. By then replication has dealt with the
-// request of the failed one, or is held.
+// retry returns how long to avoid a replica after a transfer to it has failed. By then the
+// replication goroutine has either handled the failed transfer or is backing off.
 func (w *transferWatch) retry() time.Duration { return w.call + raftnet.MaxRetryDelay }
 
-// failedRecently reports whether the last failed transfer was to that replica, and less than retry ago.
+// failedRecently reports whether the last failed transfer was to the given replica and is more
+// recent than retry.
 func (w *transferWatch) failedRecently(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.failedTo == id && time.Since(w.failedAt) < w.retry()
 }
 
-// limit returns more than any transfer takes.
+// limit returns an upper bound for the duration of a healthy transfer.
 func (w *transferWatch) limit() time.Duration { return 2*w.election() + 2*w.call }
 
-// observe gets the result of each entry that was proposed on this replica.
+// observe must be called with the result of every entry proposed on this replica.
 func (w *transferWatch) observe(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -19,23 +19,26 @@ import (
 const (
 	// AccessPath is the path of Access.Serve.
 	AccessPath = "/access"
-	// accessInterval is the time between two attempts to connect to the leader.
+	// accessInterval is how often a follower opens a test connection to the leader.
 	accessInterval = 2 * time.Second
-	// accessLimit is how long the attempts fail before the leader counts as closed. It is longer
-	// than one attempt takes.
+	// accessLimit is how long test connections must fail before the leader counts as inaccessible.
+	// It is longer than a single attempt.
 	accessLimit = 3 * time.Second
 )
 
-// Access checks that the leader accepts new connections, and elects another one if a majority cannot connect.
+// Access checks that the leader accepts new connections, and replaces it if a majority cannot
+// connect.
 //
-// Raft goes on over connections that are open. So a leader may refuse all new ones without losing its lease. Its
-// clock may have left the time of its certificates, or it has no free file descriptors. Then the changes of each
-// replica fail once its own connection ends.
+// Raft keeps running over established connections, so a leader can reject all new ones without
+// losing its lease. That happens when its clock is outside the validity of its certificates, or
+// when it runs out of file descriptors. Each replica's changes then fail as soon as its own
+// connection to the leader closes.
 type Access struct {
 	voter
 	dialer Dialer
 	paused func(since time.Time) bool
-	fault  atomic.Pointer[accessFault] // nil while the leader accepts connections
+	// fault is nil while the leader accepts connections.
+	fault atomic.Pointer[accessFault]
 }
 
 // Dialer opens a new connection to a replica. *port.Port implements it.
@@ -43,20 +46,20 @@ type Dialer interface {
 	Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 }
 
-// accessFault says since when a leader accepts no new connections from this replica.
+// accessFault records since when this replica has been unable to connect to a leader.
 type accessFault struct {
 	leader string
 	since  time.Time
-	err    error // the newest
+	err    error // err is the most recent failure.
 }
 
-// NewAccess returns an Access, which does nothing before Run.
-// paused reports whether this process was suspended at any point since the given time.
+// NewAccess returns an Access, which does nothing until Run is called. paused reports whether this
+// process was suspended at any point since the given time.
 func NewAccess(cfg Config, dialer Dialer, paused func(since time.Time) bool) *Access {
 	return &Access{voter: newVoter(cfg), dialer: dialer, paused: paused}
 }
 
-// Run connects to the leader again and again until the context ends. It then returns nil.
+// Run tests the connection to the leader periodically until ctx is canceled, and then returns nil.
 func (a *Access) Run(ctx context.Context) error {
 	await.Tick(ctx, accessInterval, func(time.Duration) {
 		a.check(ctx)
@@ -67,7 +70,7 @@ func (a *Access) Run(ctx context.Context) error {
 	return nil
 }
 
-// check connects to the leader once.
+// check makes one test connection to the leader and records the result.
 func (a *Access) check(ctx context.Context) {
 	term := a.leadership.Term()
 	leader := term.Leader
@@ -97,8 +100,8 @@ func (a *Access) connect(ctx context.Context, id string) error {
 	return c.Close()
 }
 
-// Closed returns the id of the leader, and why it has accepted no new connection for accessLimit.
-// err is nil if it has. Closed does not block.
+// Closed returns the leader's ID and the latest error if new connections to the leader have been
+// failing for accessLimit. Otherwise err is nil. Closed does not block.
 func (a *Access) Closed() (leader string, err error) {
 	f := a.fault.Load()
 	if f == nil || f.leader != a.leadership.Term().Leader || time.Since(f.since) < a.peers.ScaleTimeout(accessLimit) {
@@ -107,8 +110,8 @@ func (a *Access) Closed() (leader string, err error) {
 	return f.leader, f.err
 }
 
-// replace makes this replica stand for election if it can connect to a majority, none of that can
-// connect to the leader, and this replica is to follow it.
+// replace starts an election if this replica can connect to a majority of voters, none of them can
+// connect to the leader, and nextLeader picks this replica.
 func (a *Access) replace(ctx context.Context, leader string) {
 	me, voters := a.id, a.servers.Voters()
 	if !voters[me] {
@@ -125,15 +128,17 @@ func (a *Access) replace(ctx context.Context, leader string) {
 	a.campaign("the leader accepts no new connections from a majority", leader)
 }
 
-// accessAnswer is what a voter knows of a leader. Ended means that the voter cannot connect to it.
+// accessAnswer is a voter's opinion of a leader. Here Ended means that the voter cannot connect to
+// the leader.
 type accessAnswer struct {
 	answer
-	Follows bool `json:"follows"` // the voter still hears that leader
+	// Follows is true if the voter still receives that leader's heartbeats.
+	Follows bool `json:"follows"`
 }
 
-// nextLeader returns the id of the voter that should replace a leader, "" unless a majority cannot
-// connect to that. It is one that still follows it, because others do not know that they should
-// stand.
+// nextLeader returns the ID of the voter that should replace the leader, or "" unless a majority
+// cannot connect to the leader. It picks among the voters that still follow the leader, because
+// only they run the check that starts the election.
 func nextLeader(voters int, answers map[string]accessAnswer) string {
 	all, following := make(map[string]answer), make(map[string]answer)
 	for id, a := range answers {
@@ -149,7 +154,8 @@ func nextLeader(voters int, answers map[string]accessAnswer) string {
 	return id
 }
 
-// answer returns what this replica knows of a leader. If it hears no leader, it tries to connect, for probeTimeout at most.
+// answer returns this replica's opinion of a leader. If this replica currently knows no leader, it
+// makes a test connection, for probeTimeout at most.
 func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 	closed, _ := a.Closed()
 	known := a.leadership.Term().Leader
@@ -162,7 +168,8 @@ func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 	return accessAnswer{a.ownAnswer(ended), known == leader}
 }
 
-// Serve answers another voter what this one knows of the leader with the `id` in the query.
+// Serve responds to another voter with this replica's opinion of the leader whose ID is in the
+// query.
 func (a *Access) Serve(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(a.answer(req.Context(), req.URL.Query().Get("id")))

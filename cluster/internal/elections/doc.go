@@ -1,9 +1,9 @@
-// Package elections makes elections short where Raft's own rules would be slow.
+// Package elections shortens or repairs elections in three cases that Raft handles poorly.
 //
-// Succession elects a new leader at once when the process of the leader has ended. Access elects
-// another one when the leader accepts no new connections. Timeout gives elections the time that
-// this replica's disk needs.
+//   - Succession starts an election as soon as a majority sees that the leader's process has exited.
+//   - Access replaces a leader that keeps its lease but rejects all new connections.
+//   - Timeout lengthens the election timeout while slow disks make elections fail.
 //
-// None of them changes the rules of Raft: they only decide when a replica stands for election, and
-// how long it waits for votes.
+// They only influence when an election starts and which voter starts it. Raft's voting rules still decide
+// the outcome, so a wrong guess costs an election but never safety.
 package elections

@@ -17,35 +17,35 @@ import (
 const (
 	// EndedPath is the path of Succession.Serve.
 	EndedPath = "/ended"
-	// The sockets of a process end one after another, so a replica looks several times.
+	// An exiting process closes its sockets one by one, so a probe needs several attempts.
 	probeAttempts = 5
 	probeRetry    = 5 * time.Millisecond
-	// probeTimeout bounds one look, and is shorter than rpc.CallTimeout.
+	// probeTimeout bounds all attempts of one probe. It is shorter than rpc.CallTimeout.
 	probeTimeout = 200 * time.Millisecond
 )
 
-// Succession elects a new leader when the process of the leader has ended.
+// Succession elects a new leader as soon as the leader's process exits.
 //
-// Raft would wait until it misses heartbeats, for one to two times -raft-timeout. But when a
-// process ends, its connections end too, and its machine refuses new ones. A follower that notices
-// both asks the other voters whether they see the same. If a majority does, the leader can commit
-// nothing, and the voter with the longest log stands for election.
+// Raft alone would wait for missed heartbeats, which takes one to two times -raft-timeout. But when
+// a process exits, its connections close and its machine refuses new ones. A follower that sees
+// both asks the other voters whether they see the same. If a majority does, the leader cannot
+// commit anything, and the voter with the longest log starts an election. The same applies if the
+// process has already restarted, because it is then not the leader.
 //
-// The same happens if the process has started again meanwhile, because it does not lead then.
-//
-// A leader that is paused, hangs, or is cut off refuses no connection. Neither does a machine that
-// has died. Then Raft's own timeout decides.
+// A leader that is paused, hung or partitioned does not refuse connections, and neither does a dead
+// machine. Those cases are left to Raft's own timeout.
 type Succession struct {
 	voter
-	ended chan string // id of a replica that has closed a connection
+	// ended receives the leader's ID when one of its Raft connections closes.
+	ended chan string
 }
 
-// NewSuccession returns a Succession, which does nothing before Run.
+// NewSuccession returns a Succession, which does nothing until Run is called.
 func NewSuccession(cfg Config) *Succession {
 	return &Succession{voter: newVoter(cfg), ended: make(chan string, 1)}
 }
 
-// Ended notes that a connection of Raft with a replica has ended. It does not block.
+// Ended must be called when a Raft connection from a replica closes. It does not block.
 func (w *Succession) Ended(id string) {
 	if id != "" && id == w.leadership.Term().Leader {
 		select {
@@ -55,7 +55,7 @@ func (w *Succession) Ended(id string) {
 	}
 }
 
-// Run waits for the end of leaders, until the context ends. It then returns nil.
+// Run replaces each leader whose process exits. It returns nil when ctx is canceled.
 func (w *Succession) Run(ctx context.Context) error {
 	for {
 		select {
@@ -64,14 +64,14 @@ func (w *Succession) Run(ctx context.Context) error {
 		case id := <-w.ended:
 			for w.leadership.Term().Leader == id && w.servers.Voters()[w.id] && w.probe(ctx, id).Ended {
 				w.succeed(ctx, id)
-				await.Sleep(ctx, probeRetry) // a voter may not have answered in time
+				await.Sleep(ctx, probeRetry) // A voter may have responded too late, so try again.
 			}
 		}
 	}
 }
 
-// succeed makes this replica stand for election if a majority sees that the leader has ended, and
-// this replica is to follow it.
+// succeed starts an election if a majority agrees that the leader has exited, and this replica is
+// the best successor.
 func (w *Succession) succeed(ctx context.Context, leader string) {
 	id, ok := successor(len(w.servers.Voters()), w.ask(ctx, leader))
 	if !ok || id != w.id || w.leadership.Term().Leader != leader {
@@ -80,17 +80,20 @@ func (w *Succession) succeed(ctx context.Context, leader string) {
 	w.campaign("the leader's process has ended", leader)
 }
 
-// answer is what a voter knows of another replica.
+// answer is a voter's opinion of the leader, along with its own fitness to take over.
 type answer struct {
-	Ended bool `json:"ended"` // no process listens at its addresses, or one that does not lead
-	// LastIndex and LastTerm are those of the newest entry in the voter's own log.
+	// Ended is true if nothing listens at the leader's addresses, or if the process there is not
+	// the leader.
+	Ended bool `json:"ended"`
+	// LastIndex and LastTerm describe the last entry in the voter's own log.
 	LastIndex uint64 `json:"last_index"`
 	LastTerm  uint64 `json:"last_term"`
-	Slow      bool   `json:"slow"` // its disk is, see storage.SlowWrite
+	// Slow is true if the voter's disk is slow. See storage.SlowWrite.
+	Slow bool `json:"slow"`
 }
 
-// before reports whether a voter with this answer should lead rather than another. The one with the
-// longer log has to, because the other would not get its vote.
+// before reports whether the voter that sent a is a better successor than the one that sent b. The
+// more up-to-date log always wins, because the other candidate would not get that voter's vote.
 func (a answer) before(b answer) bool {
 	if a.LastTerm != b.LastTerm || a.LastIndex != b.LastIndex {
 		return a.LastTerm > b.LastTerm || a.LastTerm == b.LastTerm && a.LastIndex > b.LastIndex
@@ -98,12 +101,13 @@ func (a answer) before(b answer) bool {
 	return !a.Slow && b.Slow
 }
 
-// successor returns the id of the voter that should stand for election. Among the voters that say
-// that the leader has ended, it has the longest log, or among several a fast disk, or the lowest
-// id. ok is false unless a majority of all voters says so.
+// successor returns the ID of the voter that should start an election. Among the voters that report
+// the leader as gone, it prefers the longest log, then a fast disk, then the lowest ID. ok is false
+// unless those voters are a majority.
 func successor(voters int, answers map[string]answer) (best string, ok bool) {
 	agree := 0
-	for id, a := range answers { // order does not matter: the ids decide between equal logs
+	// The iteration order does not matter, because IDs break ties.
+	for id, a := range answers {
 		if !a.Ended {
 			continue
 		}
@@ -115,7 +119,7 @@ func successor(voters int, answers map[string]answer) (best string, ok bool) {
 	return best, agree >= servers.Quorum(voters)
 }
 
-// look asks a replica whether it leads. It blocks for probeTimeout at most.
+// probe asks a replica whether it is still the leader. It blocks for probeTimeout at most.
 func (w *Succession) probe(ctx context.Context, id string) answer {
 	ctx, cancel := context.WithTimeout(ctx, w.peers.ScaleTimeout(probeTimeout))
 	defer cancel()
@@ -129,7 +133,8 @@ func (w *Succession) probe(ctx context.Context, id string) answer {
 	return w.ownAnswer(ended)
 }
 
-// ask lets all voters look, this replica too. The result has those that have answered.
+// ask has every voter, including this replica, probe the leader. It returns the responses by voter
+// ID.
 func (w *Succession) ask(ctx context.Context, leader string) map[string]answer {
 	mine := w.probe(ctx, leader)
 	others := slices.DeleteFunc(w.servers.OtherVoters(), func(id string) bool { return id == leader })
@@ -138,13 +143,13 @@ func (w *Succession) ask(ctx context.Context, leader string) map[string]answer {
 	return answers
 }
 
-// Serve answers another voter whether the replica with the `id` in the query still leads.
+// Serve probes the replica whose ID is in the query on behalf of another voter.
 func (w *Succession) Serve(rw http.ResponseWriter, req *http.Request) {
 	var a answer
 	if id := req.URL.Query().Get("id"); id != w.id && w.servers.Voters()[id] {
 		a = w.probe(req.Context(), id)
 		if a.Ended {
-			w.Ended(id) // when this replica looked itself, the process may still have answered
+			w.Ended(id) // This replica's own probe may have come before the process exited.
 		}
 	}
 	rw.Header().Set("Content-Type", "application/json")

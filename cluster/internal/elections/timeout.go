@@ -12,38 +12,42 @@ import (
 )
 
 const (
-	// writesPerTimeout is how many writes of a vote fit into an election timeout: the candidate's own,
-	// those of the others at the same time, and as much again for disks that are slower.
+	// writesPerTimeout is how many vote writes must fit into an election timeout: the candidate's
+	// write, the concurrent writes of the other voters, and the same again as a margin for slower
+	// disks.
 	writesPerTimeout = 4
 	// maxTimeout bounds the election timeout.
 	maxTimeout = 10 * time.Second
-	// resetAfter is how long a leader must last until the timeout is the configured one again.
+	// resetAfter is how long a leader must last before the timeout returns to its configured value.
 	resetAfter = 3 * time.Second
 )
 
-// Timeout lengthens Raft's election timeout while elections fail. Raft would use the same one each
-// time, and a vote that takes longer would always come too late.
+// Timeout lengthens Raft's election timeout while elections keep failing. Raft would reuse the same
+// timeout, so votes that take longer than that to write would always arrive too late.
 //
-// The timeout begins before the candidate writes its own vote. So the first election on a slow disk
-// fails, and tells how long the next one takes.
+// The timeout starts before the candidate writes its own vote. On a slow disk the first election
+// therefore fails, but it measures how much time the next one needs.
 type Timeout struct {
-	own        string // id of this replica
-	log        *slog.Logger
-	raft       func() *raft.Raft
-	configured time.Duration // -raft-timeout
+	// own is this replica's ID.
+	own  string
+	log  *slog.Logger
+	raft func() *raft.Raft
+	// configured is the value of -raft-timeout.
+	configured time.Duration
 
-	mu    sync.Mutex
-	tries int // elections of this replica since the last leader that lasted
+	mu sync.Mutex
+	// tries counts the elections that this replica has started since the last stable leader.
+	tries int
 }
 
-// NewTimeout returns a Timeout for the replica with the id own. r returns its Raft, or nil while that starts, and
-// configured is -raft-timeout.
+// NewTimeout returns the Timeout for the replica with the ID own. r returns that replica's Raft, or
+// nil while Raft is starting. configured is the value of -raft-timeout.
 func NewTimeout(own string, r func() *raft.Raft, configured time.Duration, log *slog.Logger) *Timeout {
 	return &Timeout{own: own, log: log, raft: r, configured: configured}
 }
 
-// Voted lengthens the timeout if this replica has voted for itself. Writing the vote took the time
-// given. It does not block.
+// Voted must be called after each vote is written, with the duration of the write. It lengthens the
+// timeout if this replica voted for itself. It does not block.
 func (t *Timeout) Voted(candidate string, took time.Duration) {
 	if candidate != t.own {
 		return
@@ -54,8 +58,8 @@ func (t *Timeout) Voted(candidate string, took time.Duration) {
 	t.set(electionTimeout(t.configured, took, t.tries))
 }
 
-// electionTimeout returns the timeout after a number of elections that have failed one after
-// another. A vote takes the time write.
+// electionTimeout returns the timeout after the given number of consecutive elections, on a disk
+// where writing a vote takes the duration write.
 func electionTimeout(configured, write time.Duration, tries int) time.Duration {
 	timeout := max(configured, writesPerTimeout*write)
 	for ; tries > 0 && timeout < maxTimeout; tries-- {
@@ -77,7 +81,8 @@ func (t *Timeout) set(timeout time.Duration) {
 	}
 }
 
-// Run brings the timeout back to the configured one when a leader lasts, until the context ends.
+// Run restores the configured timeout whenever a leader proves stable. It returns when ctx is
+// canceled.
 func (t *Timeout) Run(ctx context.Context, of *servers.Leadership) error {
 	for {
 		term, ok := of.Await(ctx, (*servers.Term).HasLeader)
@@ -94,7 +99,7 @@ func (t *Timeout) Run(ctx context.Context, of *servers.Leadership) error {
 	}
 }
 
-// calm brings the timeout back.
+// reset restores the configured timeout.
 func (t *Timeout) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

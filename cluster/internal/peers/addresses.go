@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// LastIPs returns the addresses (IP:port) to which the names in others have led last.
+// LastIPs returns the IP:port addresses to which the host names in others last resolved.
 func (t *Table) LastIPs(others []string) (all []string) {
 	for _, address := range others {
 		if host, port := hostaddr.SplitName(address); host != "" {
@@ -17,7 +17,7 @@ func (t *Table) LastIPs(others []string) (all []string) {
 	return all
 }
 
-// NoteIP records that a replica has answered at an address (host:port), which has led to the other one.
+// NoteIP records that a replica responded at address (host:port), which resolved to at.
 func (t *Table) NoteIP(address string, at net.Addr) {
 	host, _ := hostaddr.SplitName(address)
 	if to, err := netip.ParseAddrPort(at.String()); host != "" && err == nil {
@@ -25,8 +25,8 @@ func (t *Table) NoteIP(address string, at net.Addr) {
 	}
 }
 
-// LacksIP reports whether this replica has never connected to one that announces a name. Then only
-// name servers know where that is.
+// LacksIP reports whether a replica advertises a host name for which no IP address is cached.
+// Reaching that replica then depends on DNS.
 func (t *Table) LacksIP(id string) bool {
 	all := t.Addresses(id)
 	if len(all) == 0 {

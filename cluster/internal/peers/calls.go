@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// handshakeTrips is more than the number of round trips that a call takes if it has to connect first.
+// handshakeTrips is an upper bound for the round trips that a call needs if it has to connect
+// first.
 const handshakeTrips = 6
 
-// Failed records that a call to a replica, which began at a time, has got no answer. A replica that
-// has answered anything since then is not silent. Nor is one whose link takes as long for a
-// greeting and a call.
+// Failed records that a call to a replica, started at begun, got no response. A timeout is ignored
+// if the replica has responded to anything since, or if the link is too slow to complete a
+// handshake and a call in that time.
 func (t *Table) Failed(id string, begun time.Time, f Failure) {
-	if errors.Is(f.Err, context.Canceled) { // the caller did not wait for the answer
+	if errors.Is(f.Err, context.Canceled) { // The caller did not wait for the response.
 		return
 	}
 	t.mu.Lock()
@@ -30,7 +31,7 @@ func (t *Table) Failed(id string, begun time.Time, f Failure) {
 	known.calls = known.calls.failed(time.Now(), f)
 }
 
-// Heartbeat records the result of a heartbeat of Raft to a replica.
+// Heartbeat records the result of a Raft heartbeat to a replica.
 func (t *Table) Heartbeat(id string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -44,7 +45,7 @@ func (t *Table) Heartbeat(id string, err error) {
 	}
 }
 
-// ResetHeartbeats clears the failures of all heartbeats, because the leader has changed.
+// ResetHeartbeats forgets all heartbeat failures. It must be called when the leader changes.
 func (t *Table) ResetHeartbeats() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -53,8 +54,9 @@ func (t *Table) ResetHeartbeats() {
 	}
 }
 
-// Unreachable returns the ids of replicas whose heartbeats have failed for the duration d. Failures
-// before a pause of this process do not count, because answers may have come during the pause.
+// Unreachable returns the IDs of the replicas whose heartbeats have been failing for the duration
+// d. Failures before a suspension of this process do not count, because responses may have arrived
+// during it.
 func (t *Table) Unreachable(d time.Duration) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -72,7 +74,7 @@ func (t *Table) Unreachable(d time.Duration) []string {
 	return ids
 }
 
-// SetLost records whether the leader counts a replica as lost.
+// SetLost records whether the leader has declared a replica lost.
 func (t *Table) SetLost(id string, lost bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -86,13 +88,13 @@ func (t *Table) SetLost(id string, lost bool) {
 	}
 }
 
-// setPing records whether a replica that does not answer calls has answered a ping by gossip.
+// setPing records the result of a gossip ping to a replica whose calls are failing.
 func (t *Table) setPing(id string, answers bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	known, ok := t.records[id]
 	switch {
-	case !ok || known.calls.since.IsZero(): // it has answered a call since
+	case !ok || known.calls.since.IsZero(): // A call has succeeded in the meantime.
 	case answers:
 		known.calls.pingFailed = time.Time{}
 	default:
@@ -100,8 +102,8 @@ func (t *Table) setPing(id string, answers bool) {
 	}
 }
 
-// results returns the callResults of a replica. After a pause of this process, the time without answers starts again at
-// zero, because no answer could be received meanwhile.
+// results returns the callResults of a replica. If this process was suspended, the period without
+// responses restarts from zero, because none could have been received meanwhile.
 func (t *Table) results(id string) callResults {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -111,22 +113,24 @@ func (t *Table) results(id string) callResults {
 	}
 	if v := &known.calls; !v.since.IsZero() && !v.absent && t.Paused(v.since) {
 		v.since = time.Now()
-		v.heard = v.since // so that earlier reports of gossip and of the leader do not count either
+		v.heard = v.since // This also invalidates earlier reports from gossip and the leader.
 	}
 	return known.calls
 }
 
-// roundTripSpan is the time of which only the smallest round trip counts.
+// roundTripSpan is the length of the window over which the smallest round trip is kept.
 const roundTripSpan = 10 * time.Second
 
-// roundTrips holds the smallest round trips to a replica in the newest two spans with calls. A slow
-// disk or a busy process makes single answers late, but not all of them.
+// roundTrips holds the smallest round-trip time to a replica in each of the last two windows that
+// had calls. The minimum filters out the occasional response that a slow disk or a busy process
+// delays.
 type roundTrips struct {
-	begun          time.Time // of the newest span
+	// begun is the start of the newest window.
+	begun          time.Time
 	newest, before time.Duration
 }
 
-// and returns the round trips after another one.
+// and returns r updated with another measurement.
 func (r roundTrips) and(now time.Time, took time.Duration) roundTrips {
 	if r.newest == 0 || now.Sub(r.begun) >= roundTripSpan {
 		return roundTrips{begun: now, newest: took, before: r.newest}
@@ -135,7 +139,7 @@ func (r roundTrips) and(now time.Time, took time.Duration) roundTrips {
 	return r
 }
 
-// smallest returns the smallest round trip, 0 for none.
+// smallest returns the smallest round-trip time, or 0 if there is no measurement.
 func (r roundTrips) smallest() time.Duration {
 	if r.before == 0 {
 		return r.newest
@@ -143,13 +147,13 @@ func (r roundTrips) smallest() time.Duration {
 	return min(r.newest, r.before)
 }
 
-// RoundTrip returns how long a message to a replica and its answer take, 0 if that is not known.
+// RoundTrip returns the round-trip time to a replica, or 0 if it is unknown.
 func (t *Table) RoundTrip(id string) time.Duration {
 	known := t.Get(id)
 	return known.calls.trips.smallest()
 }
 
-// NoteRoundTrip records how long a replica has taken to answer a call.
+// NoteRoundTrip records how long a replica took to respond to a call.
 func (t *Table) NoteRoundTrip(id string, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -161,10 +165,11 @@ func (t *Table) NoteRoundTrip(id string, took time.Duration) {
 // defaultRaftTimeout is the default of -raft-timeout.
 const defaultRaftTimeout = 300 * time.Millisecond
 
-// NeededRaftTimeout returns the -raft-timeout with which heartbeats and elections work over links
-// with a round trip, or 0 if the default does. Within it a leader needs the answer to a heartbeat.
-// A candidate needs the answer to a request for a vote, while no other replica stands for election.
-// Three round trips leave room for both.
+// NeededRaftTimeout returns the -raft-timeout that links with the given round-trip time require, or
+// 0 if the default is enough.
+//
+// Within the timeout, a leader needs the response to a heartbeat, and a candidate needs its votes
+// before another replica starts an election. Three round trips leave room for both.
 func NeededRaftTimeout(roundTrip time.Duration) time.Duration {
 	least := 3 * roundTrip
 	if least <= defaultRaftTimeout {
@@ -176,5 +181,5 @@ func NeededRaftTimeout(roundTrip time.Duration) time.Duration {
 			return t
 		}
 	}
-	return 10 * time.Second // more is not accepted
+	return 10 * time.Second // This is the flag's maximum.
 }

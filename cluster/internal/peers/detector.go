@@ -12,24 +12,26 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// probeTimeout is how long Probe waits for a replica's answer, see Table.ScaleTimeout. Gossip's own ping takes about as long.
+// probeTimeout is how long Probe waits for a response, before scaling by Table.ScaleTimeout. A
+// gossip ping takes about as long.
 const probeTimeout = 400 * time.Millisecond
 
-// pingInterval is for how long Probe does not ask gossip again about a replica that did not answer gossip's last ping.
+// pingInterval is how long Probe waits before it repeats a gossip ping that failed.
 const pingInterval = 5 * time.Second
 
-// FailureDetector decides which replicas are alive, and asks them how they do. It goes by the results of
-// calls in the Table, by what gossip reports, and by what other replicas have heard. Its methods may
-// be called from any goroutine.
+// FailureDetector decides which replicas are alive, and collects their Stats. It combines the call
+// results in the Table, gossip, and what other replicas have observed. It is safe for concurrent
+// use.
 type FailureDetector struct {
 	DetectorConfig
 	surveys surveys
 	heard   statsCache
 }
 
-// DetectorConfig is what a FailureDetector goes by.
+// DetectorConfig holds the dependencies of a FailureDetector.
 type DetectorConfig struct {
-	ID      string // of this replica
+	// ID is this replica's ID.
+	ID      string
 	Local   Local
 	Table   *Table
 	Members *gossip.Members
@@ -37,35 +39,41 @@ type DetectorConfig struct {
 	Asker   Asker
 }
 
-// Local answers for this replica. Its methods must not block.
+// Local describes this replica. Its methods must not block.
 type Local interface {
 	Stats() Stats
-	ClusterID() string          // "" for none
-	ServerIDs() map[string]bool // of all servers in Raft's configuration
+	// ClusterID returns the ID of this replica's cluster, or "" if it has none.
+	ClusterID() string
+	// ServerIDs returns the IDs of all servers in Raft's configuration.
+	ServerIDs() map[string]bool
 }
 
-// Pinger has gossip ping a replica, and reports whether that answers. It may block for some 100 ms.
+// Pinger pings a replica over gossip and reports whether it responded. It may block for several
+// hundred milliseconds.
 type Pinger interface{ Answers(id string) bool }
 
-// Asker asks a replica for its Stats, and for what it has just heard of others. It records in the
-// Table whether the replica answers.
+// Asker requests a replica's Stats, along with its cached Stats of the replicas in about. It
+// records the outcome of the call in the Table.
 type Asker interface {
 	Stats(ctx context.Context, id string, about ...string) (Stats, error)
 }
 
-// NewFailureDetector returns a FailureDetector. Survey needs Run.
+// NewFailureDetector returns a FailureDetector. Survey works only while Run is running.
 func NewFailureDetector(s DetectorConfig) *FailureDetector {
 	return &FailureDetector{DetectorConfig: s, surveys: newSurveys()}
 }
 
-// Seen is what is known of a replica after it was asked.
+// Seen is the result of probing a replica.
 type Seen struct {
 	Liveness
-	Stats Stats // zero when neither it nor another replica has told them lately
-	Last  Stats // as they were heard last
+	// Stats is zero unless the replica has reported recently, directly or through another replica.
+	Stats Stats
+	// Last holds the replica's most recent Stats, however old. Survey sets it when the replica did
+	// not respond.
+	Last Stats
 }
 
-// Listed returns the ids of all servers, and of all other replicas that gossip reports as alive.
+// Listed returns the IDs of all servers, and of any other replicas that gossip reports as alive.
 func (d *FailureDetector) Listed() (ids []string) {
 	servers := d.Local.ServerIDs()
 	for id := range servers {
@@ -79,9 +87,9 @@ func (d *FailureDetector) Listed() (ids []string) {
 	return ids
 }
 
-// Probe asks the replica with the given id for its Stats, and decides whether it is alive. If the replica seems dead
-// although gossip reports it as alive, Probe has gossip ping it, because gossip's list may be 20 s old.
-// Probe blocks for less than a second with the default -raft-timeout.
+// Probe requests the Stats of a replica and decides whether it is alive. If the replica seems dead
+// but gossip still lists it as alive, Probe pings it over gossip, because that list may be 20 s out
+// of date. With the default -raft-timeout, Probe blocks for less than a second.
 func (d *FailureDetector) Probe(ctx context.Context, id string) Seen {
 	if id == d.ID {
 		return Seen{Liveness: d.LivenessOf(id), Stats: d.Local.Stats()}
@@ -89,7 +97,7 @@ func (d *FailureDetector) Probe(ctx context.Context, id string) Seen {
 	ctx, cancel := context.WithTimeout(ctx, d.Table.ScaleTimeout(probeTimeout))
 	defer cancel()
 	about := d.unanswered()
-	s, err := d.Asker.Stats(ctx, id, about...) // the book has the error
+	s, err := d.Asker.Stats(ctx, id, about...) // The Asker records a failure in the table.
 	if err == nil {
 		s = d.heard.note(id, s, about)
 	}
@@ -100,7 +108,8 @@ func (d *FailureDetector) Probe(ctx context.Context, id string) Seen {
 	return Seen{Liveness: d.LivenessOf(id), Stats: s}
 }
 
-// unanswered returns the ids of the servers that do not answer this replica, though their processes may live.
+// unanswered returns the IDs of the servers that do not respond to this replica but may still be
+// running.
 func (d *FailureDetector) unanswered() (ids []string) {
 	for id := range d.Local.ServerIDs() {
 		if d.Refusal(id) != "" {
@@ -111,8 +120,8 @@ func (d *FailureDetector) unanswered() (ids []string) {
 	return ids
 }
 
-// Refusal returns why another replica does not accept calls of this one though its process may
-// live, as in findings.Report. It returns "" if it does.
+// Refusal returns why calls to a replica fail although it may still be running, as a value for
+// findings.Report.Refused. It returns "" if calls succeed.
 func (d *FailureDetector) Refusal(id string) string {
 	calls := d.Table.results(id)
 	why := calls.refused(time.Now())
@@ -122,7 +131,7 @@ func (d *FailureDetector) Refusal(id string) string {
 	return why
 }
 
-// LivenessOf decides whether the replica with the given id is alive, from what is known already. It does not block.
+// LivenessOf returns the liveness of a replica from what is already known. It does not block.
 func (d *FailureDetector) LivenessOf(id string) Liveness {
 	if id == d.ID {
 		return Liveness{State: Alive, Health: api.HealthHealthy}
@@ -132,17 +141,17 @@ func (d *FailureDetector) LivenessOf(id string) Liveness {
 	return decideLiveness(time.Now(), calls, word)
 }
 
-// gossipState returns what gossip reports about the replica with the given id.
+// gossipState returns what gossip reports about a replica.
 func (d *FailureDetector) gossipState(id string) gossipState {
 	m, known := d.Members.Get(id)
 	return gossipState{hears: known && m.Alive && m.IsOf(d.Local.ClusterID()), gone: m.Gone}
 }
 
-// SeenByGossip reports whether gossip reports the replica with the given id as alive and not as part of another
+// SeenByGossip reports whether gossip lists a replica as alive and not as a member of another
 // cluster.
 func (d *FailureDetector) SeenByGossip(id string) bool { return d.gossipState(id).hears }
 
-// CheckDead probes the replica with the given id and returns an error unless it is dead.
+// CheckDead probes a replica, and returns an error that wraps ErrNotDead unless it is dead.
 func (d *FailureDetector) CheckDead(ctx context.Context, id string) error {
 	if seen := d.Probe(ctx, id); seen.State != Dead {
 		return fmt.Errorf("%w: %s", ErrNotDead, seen.Health)
@@ -150,8 +159,8 @@ func (d *FailureDetector) CheckDead(ctx context.Context, id string) error {
 	return nil
 }
 
-// ErrNotDead means that a replica is alive, or may only be paused or cut off.
+// ErrNotDead means that a replica is alive, or may just be paused or partitioned.
 var ErrNotDead = errors.New("the replica is not known to be dead")
 
-// About returns what the replicas with these ids have told this one lately.
+// About returns the recent Stats that the given replicas have sent directly to this one.
 func (d *FailureDetector) About(ids []string) map[string]Stats { return d.heard.about(ids) }

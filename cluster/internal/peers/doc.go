@@ -1,18 +1,11 @@
-// Package peers holds what this replica knows of the others, and decides which of them are alive.
+// Package peers tracks what this replica knows about the other replicas, and decides which are alive.
 //
-//	replica.go   Replica, which describes one; greetings, peers.json and the status have it
-//	book.go      Table, with a Record for each other replica; file.go: peers.json
-//	addresses.go where replicas listen whose names do not resolve
-//	hello.go     Hello, what a replica says in a greeting; stats.go: Stats, how it does
-//	history.go   Table.Meet, which accepts a greeting, or refuses a replica on an older copy of its data path
-//	calls.go     the results of calls and of Raft's heartbeats
-//	lookout.go   FailureDetector: which replicas are alive; liveness.go has the rule
-//	survey.go    the same for all replicas at once; statsof.go: their Stats
-//	heard.go     what other replicas have said, of themselves and of those that do not answer
+// A Table holds a Record for each replica. Handshakes, the results of calls and gossip all feed it, so an
+// ID is enough to reach a replica and any address may change. The Table also remembers each replica's
+// history of starts, which lets Table.Meet reject a replica that runs on a copied or outdated data path.
 //
-// Greetings, calls and gossip feed the Table. So an id is enough to reach a replica, and any address
-// may change. FailureDetector goes by the Table and by gossip, and asks the replicas. Whatever depends on
-// the life of a replica asks FailureDetector.
+// A FailureDetector combines the Table with gossip and with probes. Every decision that depends on
+// whether a replica is alive goes through it, so those decisions never contradict each other.
 //
-// The package opens no connection. FailureDetector.Run is the only goroutine, and the caller's.
+// The package opens no connections. The caller runs Table.SaveLoop and FailureDetector.Run.
 package peers

@@ -19,17 +19,20 @@ const (
 	saveInterval = 3 * time.Second
 )
 
-// fileContent is the content of storage.PeersFile.
+// fileContent is the JSON format in which a Table is saved.
 type fileContent struct {
-	Format  int      `json:"format"`
-	Cluster string   `json:"cluster_id"`
-	Peers   []Record `json:"peers"` // the one that was heard of last comes last
+	Format  int    `json:"format"`
+	Cluster string `json:"cluster_id"`
+	// Peers is ordered from least to most recently seen.
+	Peers []Record `json:"peers"`
 
-	Names map[string][]netip.Addr `json:"names,omitempty"` // see hostaddr.Resolver.Good
+	// Names caches the last good addresses of each host name. See hostaddr.Resolver.
+	Names map[string][]netip.Addr `json:"names,omitempty"`
 }
 
-// LoadTable reads the book from a data path that belongs to a cluster. It ignores a file of another cluster, as after
-// recover. It always returns a book, which is empty if the file is missing or damaged. The error is for a warning only.
+// LoadTable reads the table of the given cluster from a data path. It ignores a file that belongs
+// to another cluster, as happens after a recovery. It always returns a usable table, which is empty
+// if the file is missing or damaged; the error only merits a warning.
 func LoadTable(d *storage.DataPath, cluster string, cfg TableConfig) (*Table, error) {
 	var c fileContent
 	_, err := d.ReadJSON(storage.PeersFile, &c)
@@ -52,7 +55,7 @@ func LoadTable(d *storage.DataPath, cluster string, cfg TableConfig) (*Table, er
 	return t, err
 }
 
-// content returns the records to save, without that of the replica me, and clears dirty.
+// content returns what Save writes, without this replica's own record, and clears dirty.
 func (t *Table) content(me string) fileContent {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -69,8 +72,8 @@ func (t *Table) content(me string) fileContent {
 	return c
 }
 
-// Keep saves the book until the context ends: at once after a greeting or gossip has changed it,
-// and every saveInterval for acknowledged indexes.
+// SaveLoop saves the table until ctx is canceled. It saves immediately after a handshake or gossip
+// changes a record, and every saveInterval if only acknowledged indexes have changed.
 func (t *Table) SaveLoop(ctx context.Context) error {
 	ticker := time.NewTicker(saveInterval)
 	defer ticker.Stop()
@@ -87,8 +90,8 @@ func (t *Table) SaveLoop(ctx context.Context) error {
 	}
 }
 
-// Save writes the book to its data path if it has changed and this replica is part of a cluster. It
-// blocks until the disk has the file, and logs an error.
+// Save writes the table to its data path if it has changed and this replica belongs to a cluster.
+// It blocks until the file is durable, and logs any error that it returns.
 func (t *Table) Save() error {
 	err := t.save()
 	if err != nil {

@@ -6,20 +6,26 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// Hello describes a replica in a greeting. Readers ignore unknown fields, so later versions may add some.
+// Hello is the description that a replica sends in a handshake. Receivers ignore unknown fields, so
+// later versions may add more.
 type Hello struct {
 	Replica
-	storage.Starts // of its data path
-	// index of the newest entry on its disk, in the log or a snapshot
-	Last      uint64 `json:"last"`
-	Address   string `json:"address"`              // host:port of its cluster port
-	Reader    *bool  `json:"reader,omitempty"`     // it never votes; nil from release 0.2.0, which does not tell
-	GossipKey string `json:"gossip_key,omitempty"` // fingerprint of the key that encrypts its gossip
-	Challenge string `json:"challenge,omitempty"`  // for the other side to sign
+	// Starts is the history of starts of the replica's data path.
+	storage.Starts
+	// Last is the index of the newest entry on the replica's disk, in the log or a snapshot.
+	Last uint64 `json:"last"`
+	// Address is the host:port of the replica's cluster port.
+	Address string `json:"address"`
+	// Reader is true if the replica never votes. Release 0.2.0 does not send it.
+	Reader *bool `json:"reader,omitempty"`
+	// GossipKey is the fingerprint of the key that encrypts the replica's gossip.
+	GossipKey string `json:"gossip_key,omitempty"`
+	// Challenge is a nonce that the other side signs to authenticate itself.
+	Challenge string `json:"challenge,omitempty"`
 }
 
-// Checked returns the Hello with texts of at most 512 bytes, because they are kept in the book. It
-// returns an error for one that no replica sends.
+// Checked returns h with its strings truncated to 512 bytes, because the table stores them. It
+// returns an error if the history of starts is malformed.
 func (h Hello) Checked() (Hello, error) {
 	for _, s := range []*string{&h.ID, &h.Name, &h.Version, &h.Address, &h.Gossip, &h.TCP, &h.HTTP, &h.Challenge} {
 		*s = (*s)[:min(len(*s), 512)]

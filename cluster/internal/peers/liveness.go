@@ -7,38 +7,49 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// deadAfterSilence is how long a replica without any answer may just be paused or isolated. A replica that
-// has answered within that time counts as alive.
+// deadAfterSilence is how long a replica must be silent before it can count as dead instead of
+// paused or partitioned. A replica that has responded within this time counts as alive.
 const deadAfterSilence = 10 * time.Second
 
-// gossipRejoinGrace is how long gossip may miss a replica that answers calls.
+// gossipRejoinGrace is how long a replica that responds to calls may be missing from gossip before
+// its health shows that.
 const gossipRejoinGrace = 5 * time.Second
 
-// callResults holds the results of calls to another replica.
+// callResults summarizes this replica's calls to another replica.
 type callResults struct {
-	heard      time.Time     // last answer on the cluster port; zero for none
-	since      time.Time     // first failed call after heard; zero if none has failed
-	absent     bool          // at the newest failure, no process listened for the replica at any of its addresses
-	why        string        // of the newest failure, as in findings.Report
-	pingFailed time.Time     // last ping by gossip that failed since heard; zero for none
-	lost       time.Time     // when the leader counted it as lost; zero unless it does
-	heartbeats failureStreak // of Raft's heartbeats
+	// heard is the time of the last response on the cluster port, or zero.
+	heard time.Time
+	// since is the time of the first failed call after heard, or zero if none has failed.
+	since time.Time
+	// absent is true if, at the latest failure, nothing was listening at any of the replica's
+	// addresses.
+	absent bool
+	// why classifies the latest failure, as in findings.Report.Refused.
+	why string
+	// pingFailed is the time of the last failed gossip ping after heard, or zero.
+	pingFailed time.Time
+	// lost is when the leader declared the replica lost, or zero if it is not lost.
+	lost       time.Time
+	heartbeats failureStreak
 	trips      roundTrips
 }
 
-// answered returns the callResults after an answer. Only an answer to a heartbeat ends the failures of heartbeats.
+// answered returns r updated for a response. Heartbeat failures remain, because only a successful
+// heartbeat clears them.
 func (r callResults) answered(now time.Time) callResults {
 	return callResults{heard: now, heartbeats: r.heartbeats, trips: r.trips}
 }
 
-// Failure says why a call to another replica has got no answer.
+// Failure describes why a call to another replica got no response.
 type Failure struct {
-	Err    error
-	Absent bool   // no process listens for the replica at any of its addresses
-	Why    string // as in findings.Report
+	Err error
+	// Absent is true if nothing is listening at any of the replica's addresses.
+	Absent bool
+	// Why classifies the failure, as in findings.Report.Refused.
+	Why string
 }
 
-// failed returns the callResults after a call that failed.
+// failed returns r updated for a failed call.
 func (r callResults) failed(now time.Time, f Failure) callResults {
 	if r.since.IsZero() {
 		r.since = now
@@ -47,11 +58,12 @@ func (r callResults) failed(now time.Time, f Failure) callResults {
 	return r
 }
 
-// refusedFor is how long calls must fail before a replica says so. A single answer may be late.
+// refusedFor is how long calls must fail before the failure is reported, since a single response
+// may just be late.
 const refusedFor = time.Second
 
-// refused returns why calls to the replica have failed for a while although its process may live,
-// as in findings.Report. It returns "" if they have not.
+// refused returns why calls have been failing for refusedFor although the replica may still be
+// running. It returns "" if that is not the case.
 func (r callResults) refused(now time.Time) string {
 	if r.since.IsZero() || r.absent || now.Sub(r.since) < refusedFor {
 		return ""
@@ -59,33 +71,38 @@ func (r callResults) refused(now time.Time) string {
 	return r.why
 }
 
-// isAbsent reports whether no process listens for the replica.
+// isAbsent reports whether nothing is listening at the replica's addresses.
 func (r callResults) isAbsent() bool { return !r.since.IsZero() && r.absent }
 
-// mayBeDead reports whether the calls allow that the replica is dead: no process listens at its
-// addresses, or it has not answered for 10 s.
+// mayBeDead reports whether the call results are consistent with a dead replica: nothing is
+// listening at its addresses, or it has been silent for deadAfterSilence.
 func (r callResults) mayBeDead(now time.Time) bool {
 	return !r.since.IsZero() && (r.absent || now.Sub(r.since) >= deadAfterSilence)
 }
 
-// State is the state of another replica.
+// State classifies the liveness of a replica.
 type State int
 
-// The states of a replica.
 const (
-	Unreachable State = iota // it does not answer, but may only be paused or isolated
-	Alive                    // it answers
-	Dead                     // its process has ended, or it has been unreachable for 10 s
+	// Unreachable means that the replica does not respond, but may just be paused or partitioned.
+	Unreachable State = iota
+	// Alive means that the replica responds.
+	Alive
+	// Dead means that the replica's process has exited, or that it has been unreachable for 10 s.
+	Dead
 )
 
-// Liveness says whether a replica is alive, see FailureDetector.
+// Liveness is the FailureDetector's verdict on a replica.
 type Liveness struct {
 	State  State
 	Health api.Health
-	Since  time.Time // when it stopped to answer; zero if it is alive or was never called
+	// Since is when the replica stopped responding. It is zero if the replica is alive or was never
+	// called.
+	Since time.Time
 }
 
-// WhyNotDead returns why a replica must not be removed as a dead one, "" if it may be.
+// WhyNotDead returns why the replica must not be removed as dead, or "" if it may be. The result
+// continues a sentence that starts with the replica's name.
 func (l Liveness) WhyNotDead(now time.Time) string {
 	switch l.State {
 	case Alive:
@@ -99,25 +116,28 @@ func (l Liveness) WhyNotDead(now time.Time) string {
 	return ""
 }
 
-// gossipState is the state of a replica in gossip.
+// gossipState is what gossip reports about a replica.
 type gossipState struct {
-	hears bool      // the replica answers gossip
-	gone  time.Time // when it stopped to answer gossip; zero if it never has
+	// hears is true if the replica responds to gossip.
+	hears bool
+	// gone is when the replica stopped responding to gossip, or zero if it never did.
+	gone time.Time
 }
 
-// decideLiveness decides whether a replica is alive. Members, status, remove, dead-server cleanup,
-// the choice of voters and the formats of log entries all go by it.
+// decideLiveness decides whether a replica is alive. The status, removals, dead-server cleanup,
+// promotions and format upgrades all rely on this one rule.
 //
-// A replica is dead if gossip does not hear it and its calls fail too. Calls fail when no process listens at its
-// addresses, or when it has not answered for 10 s. A killed process refuses connections at once. One that is paused or
-// isolated is silent, and may return at any moment. Gossip alone does not decide, because it notices a death only after
-// 5 to 15 s.
+// A replica is dead if gossip has lost it and calls to it fail too, either because nothing is
+// listening at its addresses or because it has been silent for 10 s. A killed process refuses
+// connections immediately, whereas a paused or partitioned one is silent and may return at any
+// moment. Gossip alone is not enough, because it takes 5 to 15 s to notice a death.
 func decideLiveness(now time.Time, v callResults, gossip gossipState) Liveness {
 	if v.since.IsZero() {
 		switch lately := !v.heard.IsZero() && now.Sub(v.heard) < deadAfterSilence; {
 		case gossip.hears:
 			return Liveness{State: Alive, Health: api.HealthHealthy}
-		case lately && !gossip.gone.IsZero() && now.Sub(gossip.gone) < gossipRejoinGrace: // after a pause of either replica
+		// Gossip needs a moment to find the replica again after either side was suspended.
+		case lately && !gossip.gone.IsZero() && now.Sub(gossip.gone) < gossipRejoinGrace:
 			return Liveness{State: Alive, Health: api.HealthHealthy}
 		case lately:
 			return Liveness{State: Alive, Health: api.HealthNotInGossip}
@@ -138,27 +158,28 @@ func decideLiveness(now time.Time, v callResults, gossip gossipState) Liveness {
 	return l
 }
 
-// failure holds the times of the first and the last of consecutive failed heartbeats.
+// failureStreak holds the times of the first and the last failure in a run of failed heartbeats.
 type failureStreak struct{ first, last time.Time }
 
-// HeartbeatTimeout bounds each heartbeat of Raft.
+// HeartbeatTimeout bounds each Raft heartbeat.
 const HeartbeatTimeout = time.Second
 
-// stillFailing is the greatest age of the last failure, because the next heartbeat takes up to that long to fail.
+// stillFailing is how long after its last failure a streak is still ongoing. The next heartbeat can
+// take that long to fail.
 const stillFailing = 2 * HeartbeatTimeout
 
-// and returns the failure after another failed heartbeat. still is stillFailing for this replica.
+// and returns f extended by another failed heartbeat. still is stillFailing after scaling.
 func (f failureStreak) and(now time.Time, still time.Duration) failureStreak {
-	if now.Sub(f.last) > still { // or it is the first failure
+	if now.Sub(f.last) > still { // This is also true for the very first failure.
 		f.first = now
 	}
 	f.last = now
 	return f
 }
 
-// lasts reports whether heartbeats have failed for the duration d. It compares the failures and not
-// only the clock, because after a single failure the next heartbeat may be late, when this replica
-// is slow.
+// lasts reports whether heartbeats have been failing for the duration d. It measures between
+// failures instead of up to now, because a slow leader may be late to send the next heartbeat after
+// a single failure.
 func (f failureStreak) lasts(d time.Duration, now time.Time, still time.Duration) bool {
 	return f.last.Sub(f.first) >= d && now.Sub(f.last) < still
 }

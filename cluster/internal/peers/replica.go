@@ -5,20 +5,26 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// Replica describes a replica. Greetings, gossip and peers.json have the same of it, and the status shows it.
+// Replica holds the details of a replica that handshakes, gossip, peers.json and the status have in
+// common.
 type Replica struct {
-	ID          string    `json:"id,omitempty"`
-	Name        string    `json:"name,omitempty"`
-	Version     string    `json:"version,omitempty"`     // of the program
-	Format      uint64    `json:"level,omitempty"`       // newest format of log entries that it knows
-	Incarnation uint64    `json:"incarnation,omitempty"` // the greater one is newer
-	Gossip      string    `json:"gossip,omitempty"`      // host:port of its gossip
-	TCP         string    `json:"tcp,omitempty"`         // host:port for nsqds
-	HTTP        string    `json:"http,omitempty"`        // host:port for HTTP clients
-	TLS         certs.Use `json:"tls,omitempty"`         // at its cluster port
+	ID      string `json:"id,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Version string `json:"version,omitempty"`
+	// Format is the newest log entry format that the replica supports.
+	Format uint64 `json:"level,omitempty"`
+	// Incarnation increases with each start of the replica.
+	Incarnation uint64 `json:"incarnation,omitempty"`
+	// Gossip, TCP and HTTP are the host:port addresses for gossip, nsqds and HTTP clients.
+	Gossip string `json:"gossip,omitempty"`
+	TCP    string `json:"tcp,omitempty"`
+	HTTP   string `json:"http,omitempty"`
+	// TLS is the TLS mode of the replica's cluster port.
+	TLS certs.Use `json:"tls,omitempty"`
 }
 
-// Announced returns the replica that gossip describes. address is the host:port of its gossip, "" if that is not known.
+// Announced converts gossip metadata to a Replica. address is the replica's gossip host:port, or ""
+// if that is unknown.
 func Announced(m gossip.Meta, address string) Replica {
 	at := m.Addresses(address)
 	return Replica{

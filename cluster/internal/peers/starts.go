@@ -8,31 +8,42 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// Verdict is the result of comparing the Hello of a replica with the Record of its id. It tells a
-// replica from one on a copy of its data path.
+// Verdict is the result of comparing a replica's Hello with the Record for its ID. It distinguishes
+// the real replica from one that runs on a copy of its data path.
 type Verdict int
 
 const (
-	SameStart  Verdict = iota // the known start, or one that cannot be compared
-	LaterStart                // a newer start of the same history; accepted if the known one has ended
-	OlderStart                // an older start than the known one
-	// a start that does not descend from the known one: there are two copies of one data path
+	// SameStart is the known start, or a start that cannot be compared with it.
+	SameStart Verdict = iota
+	// LaterStart descends from the known start, which has stopped responding.
+	LaterStart
+	// OlderStart precedes the known start.
+	OlderStart
+	// CopiedStart does not descend from the known start, so there are two copies of the data path.
 	CopiedStart
-	ShortLog  // its log ends before the last entry that its id has acknowledged
-	StillRuns // a newer start, but the known one still answers
+	// ShortLog has a log that ends before the last entry that this ID has acknowledged.
+	ShortLog
+	// StillRuns descends from the known start, but that start is still responding.
+	StillRuns
 )
 
 // Meeting is the result of Table.Meet.
 type Meeting struct {
-	Refusal string // why the replica is refused, and what to do; "" if it is accepted
-	IsNew   bool   // the start that was refused last was another one
-	Changed bool   // the book must be saved before the connection is used
-	Done    func() // must be called when the caller has acted on the result
+	// Refusal explains why the replica is rejected and what to do. It is empty if the replica is
+	// accepted.
+	Refusal string
+	// IsNew is true unless the same start was also the last one to be rejected.
+	IsNew bool
+	// Changed is true if the table must be saved before the connection is used.
+	Changed bool
+	// Done must be called once the caller has acted on the result.
+	Done func()
 }
 
-// Meet accepts or refuses a replica by its Hello, and records the result. It accepts a newer start
-// only if the known one does not answer any more. So of two copies of a data path the running one
-// stays, and the other ends. answers finds out whether the known start answers, and may block.
+// Meet accepts or rejects a replica based on its Hello, and records the result. It accepts a newer
+// start only if the known start has stopped responding. Of two copies of a data path, the one that
+// is already running therefore stays and the other exits. answers checks whether the known start
+// still responds, and may block.
 func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hello) bool) Meeting {
 	known, done := t.beginJudging(id, said.NewestStart())
 	m := Meeting{Done: done}
@@ -49,17 +60,17 @@ func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hell
 	return m
 }
 
-// Judge compares the Hello of a replica with its record, and returns both the record and the
-// result. It records nothing.
+// Judge compares a replica's Hello with its record, and returns the record and the verdict. It
+// changes nothing.
 func (t *Table) Judge(id string, said Hello) (Record, Verdict) {
 	known := t.Get(id)
 	known.ID = id
 	return known, judge(known, said, false)
 }
 
-// judge compares the Hello of a replica with the record of its id. It accepts only the known start
-// and those that descend from it. It compares the last index once for each start, because later
-// acknowledgements may overtake the Hello. runs says that the known start still answers.
+// judge compares a replica's Hello with its record. It accepts only the known start and its
+// descendants. It checks the last index only when a start is new, because later acknowledgments may
+// overtake a Hello. runs is true if the known start still responds.
 func judge(known Record, said Hello, runs bool) Verdict {
 	now := said.NewestStart()
 	if now != known.Start && slices.ContainsFunc(known.Refused, said.Includes) {
@@ -74,12 +85,13 @@ func judge(known Record, said Hello, runs bool) Verdict {
 			return OlderStart
 		case kept && nonce != known.Start.Nonce:
 			return CopiedStart
-		case runs: // also when the log is short, because the advice would be to remove the replica
+		// This takes precedence over ShortLog, whose advice is to remove the replica.
+		case runs:
 			return StillRuns
 		}
 	}
 	switch {
-	case now.Number == 0: // it tells none
+	case now.Number == 0: // The Hello contains no start.
 		return SameStart
 	case said.Last < known.Acked:
 		return ShortLog
@@ -89,16 +101,17 @@ func judge(known Record, said Hello, runs bool) Verdict {
 	return LaterStart
 }
 
-// Refuses reports whether the replica is refused. It must end then.
+// Refuses reports whether the verdict rejects the replica, which must then exit.
 func (j Verdict) Refuses() bool { return j >= OlderStart }
 
-// adviceNewStart tells the operator what to do with the data path of a refused replica. When a new
-// replica of the same name joins, the leader removes the former one.
+// adviceNewStart tells the operator what to do with the data path of a rejected replica. When a new
+// replica joins under the same name, the leader removes the old one.
 const adviceNewStart = "start it on its newest data path; if that is lost, move this one away and start it with an empty one: " +
 	"it joins as a new replica (one of another name: then take the old one out with lookupctl remove); " +
 	"when a majority is lost that way, see raftlookupd recover"
 
-// Explain returns one line that says why a replica is refused, and what to do; "" if it is not refused.
+// Explain returns one line that says why a replica is rejected and what to do, or "" if it is
+// accepted.
 func (j Verdict) Explain(known Record, said Hello) string {
 	start := said.NewestStart().Number
 	who := fmt.Sprintf("replica %s (%.8s…)", said.Name, known.ID)
@@ -123,10 +136,10 @@ func (j Verdict) Explain(known Record, said Hello) string {
 	return ""
 }
 
-// beginJudging returns the record of a replica. It blocks while another connection with a new start
-// of that replica is judged, and keeps others out until done is called. So a new start is judged
-// once, however many connections it opens. The known start does not wait, because the disk may hang
-// while the book is saved, and the replica would seem to be silent.
+// beginJudging returns a replica's record, and serializes the handshakes of its new starts until
+// done is called. A new start is therefore judged once, however many connections it opens. The
+// known start never waits, because a disk that hangs while the table is saved would make the
+// replica look silent.
 func (t *Table) beginJudging(id string, now storage.Start) (known Record, done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -152,23 +165,25 @@ func (t *Table) beginJudging(id string, now storage.Start) (known Record, done f
 	}
 }
 
-// maxRefused bounds Record.Refused. A copy that is restarted descends from its last start, so the newest are enough.
+// maxRefused bounds Record.Refused. A restarted copy descends from its own last start, so the
+// newest entries are enough.
 const maxRefused = 8
 
-// refuse records a start as that of a copy, and reports whether that is new. A service manager may
-// restart the copy so often that its known starts do not reach back to the original, which may be
-// paused just then. The caller holds the lock.
+// refuse records that a start belongs to a copy, and reports whether that is new. Without this
+// record, a service manager could restart the copy until its history no longer overlaps the
+// original's, and the copy would be accepted while the original is paused. The caller holds the
+// lock.
 func (t *Table) refuse(known *Record, start storage.Start) bool {
 	if slices.Contains(known.Refused, start) {
 		return false
 	}
-	all := append(slices.Clone(known.Refused), start) // copies of the record share the old ones
+	all := append(slices.Clone(known.Refused), start) // Copies of the record share the old slice.
 	known.Refused = all[max(0, len(all)-maxRefused):]
 	t.markDirty()
 	return true
 }
 
-// learn updates a record from an accepted Hello, and reports whether the book must be saved before
+// learn updates a record from an accepted Hello, and reports whether the table must be saved before
 // the connection is used. The caller holds the lock.
 func (t *Table) learn(known *Record, said Hello) (changed bool) {
 	if said.Name == "" {

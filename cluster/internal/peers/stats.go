@@ -6,35 +6,47 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Stats describes a replica's part in Raft to another replica.
+// Stats is the state that a replica reports to other replicas.
 type Stats struct {
-	ID            string `json:"id"`
-	Cluster       string `json:"cluster"`         // id of its cluster, "" for none
-	HasState      bool   `json:"has_state"`       // its log or a snapshot has an entry
-	LastIndex     uint64 `json:"last_index"`      // of its log
-	LastTerm      uint64 `json:"last_term"`       // of the entry at LastIndex
-	AppliedIndex  uint64 `json:"applied_index"`   // applied to its registry
-	LastContactMS int64  `json:"last_contact_ms"` // as in api.Status
-	Leader        bool   `json:"leader"`
-	LedMS         int64  `json:"led_ms"`      // as in api.Member
-	Divergences   int64  `json:"divergences"` // as in api.Status
-	WriteMS       int64  `json:"write_ms"`    // storage.DiskWatch.WriteTime
-	Unready       string `json:"unready"`     // why it is not ready, "" if it is
+	ID string `json:"id"`
+	// Cluster is the ID of the replica's cluster, or "".
+	Cluster string `json:"cluster"`
+	// HasState is true if the replica's log or a snapshot contains an entry.
+	HasState bool `json:"has_state"`
+	// LastIndex and LastTerm describe the last entry in the replica's log.
+	LastIndex uint64 `json:"last_index"`
+	LastTerm  uint64 `json:"last_term"`
+	// AppliedIndex is the last entry that the replica's registry has applied.
+	AppliedIndex uint64 `json:"applied_index"`
+	// LastContactMS, LedMS and Divergences are defined as in api.Member.
+	LastContactMS int64 `json:"last_contact_ms"`
+	Leader        bool  `json:"leader"`
+	LedMS         int64 `json:"led_ms"`
+	Divergences   int64 `json:"divergences"`
+	// WriteMS is the replica's disk latency. See storage.DiskWatch.WriteTime.
+	WriteMS int64 `json:"write_ms"`
+	// Unready explains why the replica is not ready. It is empty if the replica is ready.
+	Unready string `json:"unready"`
 
-	// Objection says why a blank replica must not be a founder of a new cluster now. It is "" if it may.
+	// Objection explains why a blank replica will not help to found a cluster now. It is empty if
+	// the replica consents.
 	Objection string `json:"objection,omitempty"`
 
-	RaftTimeoutMS int64            `json:"raft_timeout_ms"`
-	RoundTripsMS  map[string]int64 `json:"round_trips_ms"` // to other replicas, by id; rounded up
+	RaftTimeoutMS int64 `json:"raft_timeout_ms"`
+	// RoundTripsMS maps the IDs of other replicas to their round-trip times, rounded up.
+	RoundTripsMS map[string]int64 `json:"round_trips_ms"`
 
 	TLS api.ClusterTLS `json:"tls"`
-	Key string         `json:"key"` // as in api.Member
+	// Key is the fingerprint of the key with which the replica authenticates.
+	Key string `json:"key"`
 
-	Report findings.Report `json:"report"`           // only for members of the cluster
-	AgeMS  int64           `json:"age_ms,omitempty"` // since it said that; only in About
-	// what it has just heard of the replicas that it was asked about, by id
+	// Report is sent only to members of the cluster.
+	Report findings.Report `json:"report"`
+	// AgeMS is the age of these Stats. It is set only in the values of About.
+	AgeMS int64 `json:"age_ms,omitempty"`
+	// About holds the replica's recent Stats of the replicas that the caller asked about, by ID.
 	About map[string]Stats `json:"about,omitempty"`
 }
 
-// IsSlow reports whether the disk of the replica is slow.
+// IsSlow reports whether the replica's disk is slow.
 func (s Stats) IsSlow() bool { return s.WriteMS >= storage.SlowWrite.Milliseconds() }

@@ -7,25 +7,29 @@ import (
 	"time"
 )
 
-// statsMaxAge is for how long Stats count as those of now. It is longer than two replicas take in
-// turn to look at the cluster, which is why they may be that old when one tells the other.
+// statsMaxAge is how long cached Stats count as current. It exceeds two polling periods of the
+// status, because relayed Stats can be that old.
 const statsMaxAge = 3500 * time.Millisecond
 
-// heard remembers what other replicas have said of themselves, and of those that do not answer this
-// one. So a cut link hides nothing. The zero value is ready. Its methods may be called from any
-// goroutine.
+// statsCache holds the latest Stats of other replicas, received directly or relayed by a third
+// replica. Relaying keeps a replica visible when only its link to this one is down. The zero value
+// is ready for use, and it is safe for concurrent use.
 type statsCache struct {
-	mu       sync.Mutex
-	directly map[string]cachedStats // by id
-	through  map[string]cachedStats // by id; from other replicas
+	mu sync.Mutex
+	// directly holds, by ID, the Stats that each replica sent itself.
+	directly map[string]cachedStats
+	// through holds, by ID, the Stats that other replicas relayed.
+	through map[string]cachedStats
 }
 
 type cachedStats struct {
 	Stats
-	at time.Time // when that replica said it
+	// at is when the replica produced the Stats.
+	at time.Time
 }
 
-// note records the answer of a replica that was asked about others, and returns it with what is known besides.
+// note caches a replica's response, including its relayed Stats for the IDs in asked. It returns
+// the response without the relayed part.
 func (h *statsCache) note(id string, s Stats, asked []string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -40,14 +44,16 @@ func (h *statsCache) note(id string, s Stats, asked []string) Stats {
 		}
 	}
 	s.About = nil
-	if s.Report.DataPath == "" { // it does not trust this replica any more
+	// A replica that has stopped trusting this one omits its report. Keep the data path that it
+	// last sent.
+	if s.Report.DataPath == "" {
 		s.Report.DataPath = h.directly[id].Report.DataPath
 	}
 	h.directly[id] = cachedStats{s, now}
 	return s
 }
 
-// retain forgets all replicas except those with the given ids.
+// retain forgets all replicas except those with the given IDs.
 func (h *statsCache) retain(ids []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -56,7 +62,7 @@ func (h *statsCache) retain(ids []string) {
 	maps.DeleteFunc(h.through, unlisted)
 }
 
-// about returns what the replicas with these ids have told this one lately.
+// about returns the current Stats that the given replicas have sent directly.
 func (h *statsCache) about(ids []string) map[string]Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -70,14 +76,15 @@ func (h *statsCache) about(ids []string) map[string]Stats {
 	return all
 }
 
-// last returns the last Stats that a replica has told this one, zero for none.
+// last returns the most recent Stats that a replica sent directly, or the zero value.
 func (h *statsCache) last(id string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.directly[id].Stats
 }
 
-// lately returns what a replica has told this one or others lately, with its clock as it is now; zero for nothing.
+// recent returns a replica's current Stats, direct or relayed, with its clock advanced by their
+// age. It returns the zero value if there are none.
 func (h *statsCache) recent(id string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -95,7 +102,8 @@ func (h *statsCache) recent(id string) Stats {
 	return s.Stats
 }
 
-// heardByOthersSince reports whether others have heard a replica after a time, and not long ago.
+// heardByOthersSince reports whether another replica has heard from the given one recently, and
+// after since.
 func (h *statsCache) heardByOthersSince(id string, since time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

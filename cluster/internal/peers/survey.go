@@ -9,30 +9,34 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// surveyTimeout bounds the wait for a survey. It is longer than probeTimeout, so that a survey is complete by then.
+// surveyTimeout bounds the wait for a survey. It exceeds probeTimeout, so that a survey normally
+// completes in time.
 const surveyTimeout = 500 * time.Millisecond
 
-// surveys lets requests share the survey in progress. However many there are, each replica is probed once at a time.
+// surveys lets concurrent callers share one survey, so that each replica has at most one probe in
+// flight.
 type surveys struct {
-	wake chan struct{} // has a token when current has been requested and has not begun
+	// wake is signaled when current has been requested but has not started.
+	wake chan struct{}
 
-	mu      sync.Mutex
-	current *survey // requested and not complete; nil for none
+	mu sync.Mutex
+	// current is the survey that is requested or running, or nil.
+	current *survey
 }
 
 func newSurveys() surveys { return surveys{wake: make(chan struct{}, 1)} }
 
-// survey has the results of one survey so far.
+// survey collects the results of probing all replicas once.
 type survey struct {
-	done chan struct{} // closed when all replicas have been probed
+	// done is closed when all probes have returned.
+	done chan struct{}
 
 	mu   sync.Mutex
 	seen map[string]Seen
 }
 
-// do returns what the survey in progress has shown, or a new one if there is none. It blocks until
-// the survey is complete, or the context ends. Then the result lacks the replicas that have not
-// answered.
+// do joins the current survey, or starts one, and returns its results. If ctx is canceled first,
+// the results lack the replicas whose probes are still running.
 func (s *surveys) do(ctx context.Context) map[string]Seen {
 	current := s.join()
 	select {
@@ -49,12 +53,12 @@ func (s *surveys) join() *survey {
 	defer s.mu.Unlock()
 	if s.current == nil {
 		s.current = &survey{done: make(chan struct{}), seen: make(map[string]Seen)}
-		s.wake <- struct{}{} // does not block: the token of the survey before was taken when that began
+		s.wake <- struct{}{} // This cannot block, because the previous survey consumed its token.
 	}
 	return s.current
 }
 
-// run makes the requested surveys, one after another, until the context ends.
+// run executes the requested surveys one at a time, until ctx is canceled.
 func (s *surveys) run(ctx context.Context, list func() []string, probe func(ctx context.Context, id string) Seen) {
 	for {
 		select {
@@ -80,14 +84,15 @@ func (s *surveys) run(ctx context.Context, list func() []string, probe func(ctx 
 	}
 }
 
-// Run makes the surveys that Survey asks for, until the context ends.
+// Run executes the surveys that Survey requests, until ctx is canceled.
 func (d *FailureDetector) Run(ctx context.Context) error {
 	d.surveys.run(ctx, d.Listed, d.Probe)
 	return nil
 }
 
-// Survey probes all servers, and all other replicas that gossip hears. It blocks for surveyTimeout at most. What is known
-// without a probe stands for the replicas that have not answered by then, or by the end of the context.
+// Survey probes all listed replicas, and blocks for surveyTimeout at most. For a replica whose
+// probe has not returned by then, or by the time ctx is canceled, it reports what was already
+// known.
 func (d *FailureDetector) Survey(ctx context.Context) map[string]Seen {
 	ctx, cancel := context.WithTimeout(ctx, d.Table.ScaleTimeout(surveyTimeout))
 	defer cancel()
@@ -110,8 +115,8 @@ func (d *FailureDetector) Survey(ctx context.Context) map[string]Seen {
 	return all
 }
 
-// StatsOf asks the replicas with the given ids for their Stats, all at the same time. The result has the ids of those
-// that answered. StatsOf blocks until the last one has answered or failed to, at most for as long as one call takes.
+// StatsOf requests the Stats of the given replicas concurrently, and returns the responses by ID.
+// It blocks until every call has returned.
 func (d *FailureDetector) StatsOf(ctx context.Context, ids []string) map[string]Stats {
 	return await.AnswersOf(ids, func(id string) (Stats, error) {
 		if id == d.ID {

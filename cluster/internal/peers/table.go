@@ -19,58 +19,79 @@ import (
 )
 
 const (
-	// MaxRecords bounds the book. A cluster has far fewer servers. The replicas that only gossip tells of are removed
-	// first, because any program may invent such. Of them, those that were heard of longest ago go first.
+	// MaxRecords bounds the size of a Table, far above that of any real cluster. Replicas known
+	// only from gossip are evicted first, because any program can invent them. After that, the
+	// least recently seen go first.
 	MaxRecords = 64
-	// maxAddresses bounds the cluster addresses of one replica.
+	// maxAddresses bounds the cluster addresses kept for one replica.
 	maxAddresses = 3
 )
 
-// Table holds what this replica knows of each other one, by id. It is kept on disk, because gossip
-// forgets, and is seconds late. Its methods may be called from any goroutine; only Save blocks.
+// Table holds what this replica knows about every other replica, by ID. It is saved to disk,
+// because gossip forgets members and lags by seconds. It is safe for concurrent use, and only Save
+// and Meet block.
 type Table struct {
-	NewStart chan struct{} // receives a value when gossip tells of a start that no greeting has told of
+	// NewStart is signaled when gossip reports a start that no handshake has confirmed yet.
+	NewStart chan struct{}
 
 	TableConfig
 	Resolver *hostaddr.Resolver
 
-	changed chan struct{}     // receives a value when Save has more to write than acknowledged indexes
-	data    *storage.DataPath // nil for a book that is never saved
-	writing await.Mutex       // held by Save
+	// changed is signaled when something other than an acknowledged index needs saving.
+	changed chan struct{}
+	// data is nil for a table that lives only in memory.
+	data *storage.DataPath
+	// writing serializes Save.
+	writing await.Mutex
 	mu      sync.Mutex
-	cluster string // id of the cluster of the records, "" for none
+	// cluster is the ID of the cluster that the records belong to, or "".
+	cluster string
 	records map[string]*Record
-	clock   uint64                   // increases with each record that is heard of
-	dirty   bool                     // the records are newer than the file
-	waiting map[string]chan struct{} // see nextAnswer
-	judging map[string]bool          // see beginJudging
-	judged  *sync.Cond               // tells that judging has changed
+	// clock is a logical clock that orders the records for eviction.
+	clock uint64
+	// dirty is true if the records are newer than the file.
+	dirty bool
+	// waiting holds the channels that NextAnswer has returned, by ID.
+	waiting map[string]chan struct{}
+	// judging holds the IDs for which beginJudging has admitted a handshake.
+	judging map[string]bool
+	// judged is broadcast when an ID leaves judging.
+	judged *sync.Cond
 }
 
-// Record holds what is known of one replica. The exported fields are saved.
+// Record holds what is known about one replica. Its exported fields are saved.
 type Record struct {
 	Replica
-	Start  storage.Start `json:"life,omitzero"`    // newest accepted start; zero if none has greeted
-	Reader bool          `json:"reader,omitempty"` // it never votes
-	// host:port of its cluster port, from greetings; newest first
-	Addresses []string        `json:"addresses,omitempty"`
-	Hint      string          `json:"hint,omitempty"`    // host:port of its cluster port, from gossip
-	Acked     uint64          `json:"acked,omitempty"`   // greatest committed index that it has acknowledged
-	Refused   []storage.Start `json:"refused,omitempty"` // newest starts that were refused as copies
+	// Start is the newest accepted start, or zero before the first handshake.
+	Start storage.Start `json:"life,omitzero"`
+	// Reader is true if the replica never votes.
+	Reader bool `json:"reader,omitempty"`
+	// Addresses holds the cluster port addresses confirmed by handshakes, newest first.
+	Addresses []string `json:"addresses,omitempty"`
+	// Hint is the cluster port address that gossip reports.
+	Hint string `json:"hint,omitempty"`
+	// Acked is the highest committed index that the replica has acknowledged.
+	Acked uint64 `json:"acked,omitempty"`
+	// Refused holds the most recent starts that were rejected as copies.
+	Refused []storage.Start `json:"refused,omitempty"`
 
-	calls       callResults   // of this replica to it
-	heard       uint64        // clock of the book when it was last heard of
-	gossiped    gossipedHello // may be wrong
-	lastRefused storage.Start // the start that was refused last, for whatever reason
+	calls callResults
+	// heard is the table's clock when the replica was last seen.
+	heard uint64
+	// gossiped is unverified, and may be wrong.
+	gossiped gossipedHello
+	// lastRefused is the start that was rejected most recently, for any reason.
+	lastRefused storage.Start
 }
 
-// gossipedHello is what gossip tells of the start of a replica.
+// gossipedHello is what gossip reports about a replica's current start.
 type gossipedHello struct {
-	newer bool // Hint comes from a newer incarnation than any greeting
+	// newer is true if Hint comes from a later incarnation than any handshake.
+	newer bool
 	start storage.Start
 }
 
-// HasNewStart reports whether gossip tells of a start of the replica that no greeting has told of.
+// HasNewStart reports whether gossip knows of a start that no handshake has confirmed yet.
 func (r *Record) HasNewStart() bool {
 	return r.Hint != "" && (r.Start.Number == 0 || r.gossiped.start.Number > 0 && r.gossiped.start != r.Start)
 }
@@ -114,25 +135,25 @@ func newTable(cfg TableConfig, h host.Host, cached map[string][]netip.Addr) *Tab
 	return t
 }
 
-// quickTimeout is the greatest -raft-timeout of a cluster with fast machines and links.
+// quickTimeout is the largest -raft-timeout for which ScaleTimeout leaves timeouts unchanged.
 const quickTimeout = 500 * time.Millisecond
 
-// Wait returns how long to wait for another replica if d is enough with fast machines and links.
-// With others a cluster needs a longer -raft-timeout, and then all waits are longer by as much. So
-// each still outlasts those within it.
+// ScaleTimeout adapts a timeout that suits fast machines and links to this cluster. A slower
+// cluster needs a longer -raft-timeout, and all timeouts for other replicas grow by the same
+// factor, so nested timeouts keep their order.
 func (t *Table) ScaleTimeout(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * max(1, float64(t.RaftTimeout)/float64(quickTimeout)))
 }
 
-// Update changes the record of an id, which it creates if there is none. It is for tests.
+// Update applies change to a replica's record, creating the record if necessary. Only tests use it.
 func (t *Table) Update(id string, change func(*Record)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	change(t.record(id))
 }
 
-// record returns the record of an id, which it creates if there is none, and makes it the newest. The caller holds the
-// lock.
+// record returns a replica's record, creating it if necessary, and marks it as the most recently
+// seen. The caller holds the lock.
 func (t *Table) record(id string) *Record {
 	known, ok := t.records[id]
 	if !ok {
@@ -147,7 +168,7 @@ func (t *Table) record(id string) *Record {
 	return known
 }
 
-// forgetOldest removes the record that matters least, but not the newest. The caller holds the lock.
+// forgetOldest evicts the least important record other than newest. The caller holds the lock.
 func (t *Table) forgetOldest(newest *Record) {
 	others := slices.DeleteFunc(slices.Collect(maps.Values(t.records)), func(r *Record) bool { return r == newest })
 	oldest := slices.MinFunc(others, func(x, y *Record) int {
@@ -157,7 +178,7 @@ func (t *Table) forgetOldest(newest *Record) {
 	delete(t.waiting, oldest.ID)
 }
 
-// Get returns a copy of the record of an id, an empty Record if there is none.
+// Get returns a copy of a replica's record, or the zero Record if the ID is unknown.
 func (t *Table) Get(id string) Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -170,7 +191,7 @@ func (t *Table) Get(id string) Record {
 	return r
 }
 
-// All returns copies of all records, sorted by id.
+// All returns copies of all records, sorted by ID.
 func (t *Table) All() []Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -212,10 +233,10 @@ func (r Record) LastKnown() api.Addresses {
 	return a
 }
 
-// IsLost reports whether the leader counts the replica as lost.
+// IsLost reports whether the leader has declared the replica lost.
 func (r Record) IsLost() bool { return !r.calls.lost.IsZero() }
 
-// Name returns the name of a replica, "" if it is not known.
+// Name returns the name of a replica, or "" if it is unknown.
 func (t *Table) Name(id string) string {
 	known := t.Get(id)
 	return known.Name
@@ -234,7 +255,8 @@ func (t *Table) SetAcked(id string, index uint64) {
 	}
 }
 
-// Heard records that a replica has answered on the cluster port, and closes the channels of nextAnswer.
+// Heard records that a replica has responded on the cluster port, and wakes the callers of
+// NextAnswer.
 func (t *Table) Heard(id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -248,7 +270,7 @@ func (t *Table) Heard(id string) {
 	}
 }
 
-// NextAnswer returns a channel that is closed when the replica answers next.
+// NextAnswer returns a channel that is closed when the replica next responds.
 func (t *Table) NextAnswer(id string) <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -260,19 +282,19 @@ func (t *Table) NextAnswer(id string) <-chan struct{} {
 	return c
 }
 
-// LearnGossip updates a record from gossip. It does not change Start, which only a greeting can
-// prove. It must not wait for the disk, because memberlist calls it under its lock.
+// LearnGossip updates a record from gossip. It leaves Start alone, which only a handshake can
+// prove. It must not wait for the disk, because memberlist calls it while holding its own lock.
 func (t *Table) LearnGossip(m gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if known, ok := t.records[m.ID]; ok && m.Incarnation < known.Incarnation {
-		return // gossip of an older incarnation
+		return
 	}
 	known := t.record(m.ID)
 	before := *known
 	if m.Incarnation > known.Incarnation {
 		known.gossiped.newer = true
-	} else { // gossip may have no room for these, and the greeting has told them
+	} else { // Gossip may lack room for these fields, so keep the handshake's values.
 		m.Format, m.Version, m.TLS = known.Format, known.Version, known.TLS
 	}
 	known.Replica, known.Reader, known.Hint = Announced(m.Meta, m.Gossip), m.Reader, m.ClusterAddress()
@@ -288,7 +310,8 @@ func (t *Table) LearnGossip(m gossip.Member) {
 	}
 }
 
-// AddAddress records that a replica has answered at a cluster address, and reports whether that changes the record.
+// AddAddress records that a replica has responded at a cluster address, and reports whether the
+// record changed.
 func (t *Table) AddAddress(id, address string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -300,7 +323,7 @@ func (t *Table) AddAddress(id, address string) bool {
 	return true
 }
 
-// putAddress makes an address the first one, and reports whether that changes the record.
+// putAddress moves or inserts an address at the front, and reports whether the record changed.
 func (r *Record) putAddress(address string) bool {
 	if address == "" || len(r.Addresses) > 0 && r.Addresses[0] == address {
 		return false
@@ -312,7 +335,7 @@ func (r *Record) putAddress(address string) bool {
 	return true
 }
 
-// markDirty makes the owner save the book soon. The caller holds the lock.
+// markDirty makes SaveLoop save the table soon. The caller holds the lock.
 func (t *Table) markDirty() {
 	t.dirty = true
 	select {
@@ -321,7 +344,7 @@ func (t *Table) markDirty() {
 	}
 }
 
-// startOf returns the Start in a gossiped Meta, the zero Start if it has none.
+// startOf returns the start that gossip metadata contains, or the zero Start.
 func startOf(m gossip.Meta) storage.Start {
 	if m.Start == 0 {
 		return storage.Start{}

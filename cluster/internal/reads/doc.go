@@ -1,9 +1,10 @@
-// Package reads decides what a replica has to have applied before it may answer a read, and how old its registry is.
+// Package reads decides what a replica must have applied before it serves a read, and measures how
+// stale its registry may be.
 //
-//	readindex.go   Read, and ReadFresh: reads at a chosen consistency, with Raft's readIndex
-//	freshness.go   FreshAsOf: the time up to which this replica has applied everything that was committed
-//	leadership.go  WatchIsolation: a replica without a leader sends its nsqds elsewhere
+// A local read waits only for the changes that this replica has acknowledged. Stronger consistency
+// levels first get a read index from the leader. The same mechanism, run periodically, yields the
+// replica's freshness and detects when it is isolated from the leader.
 //
-// Package cluster creates a Reads, runs KeepFresh, WatchIsolation and the two Batchers as tasks, and passes reads on to
-// it. Other replicas ask it over HTTP, at the paths of RegisterHandlers.
+// The caller runs KeepFresh, WatchIsolation and the two batchers, and routes the RPCs of other replicas
+// to the handlers from RegisterHandlers.
 package reads

@@ -16,53 +16,64 @@ import (
 )
 
 const (
-	// freshPeriod is the time between two requests to the leader for its read index.
+	// freshPeriod is how often a replica requests the leader's read index.
 	freshPeriod = 100 * time.Millisecond
-	// targetTimeout is how long a replica waits for an index that the leader has named.
+	// targetTimeout is how long a replica waits to apply a read index before it asks for a new one.
 	targetTimeout = 10 * time.Second
-	// majorityMaxAge is how long lastMajority returns the same result.
+	// majorityMaxAge is how long lastMajority caches its result.
 	majorityMaxAge = 10 * time.Millisecond
 )
 
-// Freshness holds the time as of which a replica is fresh: it has applied everything that was committed by then.
+// Freshness tracks the latest time as of which this replica is fresh, meaning that it has applied
+// everything that was committed by then.
 //
-// Heartbeats do not tell that, because a follower gets them even if it lacks thousands of entries. So each replica asks
-// the leader for its read index every freshPeriod. Once it has applied that much, it is fresh as of the time of the
-// request.
+// Heartbeats cannot show this, because a follower receives them even when it is thousands of
+// entries behind. Each replica therefore requests the leader's read index every freshPeriod. Once
+// it has applied that index, it is fresh as of the time of the request.
 //
-// The leader itself only knows what was committed by the time of its last contact with a majority. It sends the age of
-// that contact with its answer, and the follower is fresh as of that much earlier.
+// The leader itself only knows what was committed as of its last contact with a majority. It
+// includes the age of that contact in its response, and the follower subtracts it.
 type Freshness struct {
-	Started  time.Time                       // before this replica's first change since the start was queued
-	asOf     atomic.Pointer[time.Time]       // the result of the requests to the leader; nil for never
-	answered atomic.Pointer[time.Time]       // when the last request that the leader has answered was sent
-	majority atomic.Pointer[majorityContact] // the last result of lastMajority
-	// a commit index that this replica, the leader, had not applied at that time
+	// Started is a time before this replica queued its first change.
+	Started time.Time
+	// asOf is the freshness established by requests to the leader, or nil before the first.
+	asOf atomic.Pointer[time.Time]
+	// answered is when the last request that got a response from the leader was sent.
+	answered atomic.Pointer[time.Time]
+	// majority caches the result of lastMajority.
+	majority atomic.Pointer[majorityContact]
+	// commits is a commit index that this replica, as the leader, had not yet applied at the
+	// recorded time.
 	commits atomic.Pointer[freshTarget]
 
-	target freshTarget // an index that is not applied yet, or zero; only KeepFresh's goroutine uses it
-	mu     sync.Mutex  // held while asOf is changed
+	// target is the read index that this replica is catching up to, or zero. Only KeepFresh uses
+	// it.
+	target freshTarget
+	// mu serializes updates of asOf.
+	mu sync.Mutex
 }
 
-// freshTarget says that a replica is fresh as of asOf once it has applied index. The zero value is no target.
+// freshTarget states that a replica is fresh as of asOf once it has applied index. The zero value
+// means no target.
 type freshTarget struct {
 	index uint64
 	asOf  time.Time
 }
 
-// pending reports whether it is worth waiting for the target. After targetTimeout it is not, because an index that a
-// deposed leader has named may never be reached.
+// pending reports whether the target is still worth waiting for. It expires after targetTimeout,
+// because an index from a deposed leader may never be reached.
 func (t freshTarget) pending(now time.Time) bool {
 	return t.index != 0 && now.Sub(t.asOf) < targetTimeout
 }
 
-// majorityContact says when the leader of a term had its newest contact with a majority, as of checkedAt.
+// majorityContact records, as of checkedAt, when the leader of a term last had contact with a
+// majority.
 type majorityContact struct {
 	term               uint64
 	checkedAt, contact time.Time
 }
 
-// advance sets the time as of which this replica is fresh. It does nothing if that is earlier than the present one.
+// advance moves the freshness forward to the given time. It never moves it back.
 func (c *Freshness) advance(to time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,13 +90,13 @@ func loadTime(p *atomic.Pointer[time.Time]) time.Time {
 	return time.Time{}
 }
 
-// KeepFresh measures as of when this replica is fresh, until the context ends.
+// KeepFresh keeps the freshness up to date until ctx is canceled.
 func (r *Reads) KeepFresh(ctx context.Context) error {
 	await.Tick(ctx, freshPeriod, func(time.Duration) { r.refresh(ctx) })
 	return nil
 }
 
-// refresh sends one request to the leader, and waits for the index in the answer until the next request is due.
+// refresh requests the leader's read index once, and waits up to freshPeriod for it to be applied.
 func (r *Reads) refresh(ctx context.Context) {
 	c := &r.Freshness
 	r.reachTarget()
@@ -99,20 +110,24 @@ func (r *Reads) refresh(ctx context.Context) {
 	c.target = a.target()
 	ctx, cancel := context.WithTimeout(ctx, freshPeriod)
 	defer cancel()
-	_ = r.applied.Wait(ctx, c.target.index) // if it fails, the next call looks again
+	_ = r.applied.Wait(ctx, c.target.index) // After a timeout, the next call checks again.
 	r.reachTarget()
 }
 
-// leaderAnswer is a request to the leader and its result.
+// leaderAnswer is the outcome of one request for the leader's read index.
 type leaderAnswer struct {
-	asked    time.Time     // before the request was sent
-	index    uint64        // the leader's read index
-	age      time.Duration // how old the leader's last contact with a majority was
-	answered bool          // the leader has answered, perhaps with an error
+	// asked is a time just before the request was sent.
+	asked time.Time
+	index uint64
+	// age is the time since the leader's last contact with a majority.
+	age time.Duration
+	// answered is true if the leader responded, even if with an error.
+	answered bool
 	err      error
 }
 
-// timedAnswer calls ask, which has the results of askLeader, and returns them with the time before the call.
+// timedAnswer calls ask, whose results are those of askLeader, and records the time before the
+// call.
 func timedAnswer(
 	now func() time.Time,
 	ask func() (index uint64, age time.Duration, answered bool, err error),
@@ -122,17 +137,17 @@ func timedAnswer(
 	return a
 }
 
-// target returns the target that follows from the answer. It counts from the time before the request, because more may
-// have been committed while the answer was on its way.
+// target converts the response to a target. It counts from before the request, because more entries
+// may have been committed while the response was in transit.
 func (a leaderAnswer) target() freshTarget { return freshTarget{a.index, a.asked.Add(-a.age)} }
 
-// isNextTarget reports whether a replica that waits for the given target should wait for this answer's instead. It
-// should not while the present one is pending, because an earlier index is reached sooner.
+// isNextTarget reports whether this response should replace the present target. A pending target is
+// kept, because its lower index will be reached sooner.
 func (a leaderAnswer) isNextTarget(present freshTarget) bool {
 	return !present.pending(a.asked) && a.err == nil && a.age <= rpc.MaxAge
 }
 
-// reachTarget advances the freshness if the target is applied.
+// reachTarget advances the freshness if the target has been applied.
 func (r *Reads) reachTarget() {
 	c := &r.Freshness
 	if c.target.index != 0 && r.applied.Load() >= c.target.index {
@@ -141,9 +156,9 @@ func (r *Reads) reachTarget() {
 	}
 }
 
-// askLeader gets the read index from the leader, which may be this replica, and the age of the leader's last contact
-// with a majority. answered is true if the leader has answered at all, even with an error. askLeader blocks for half a
-// second at most.
+// askLeader gets the read index and the age of the last majority contact from the leader, which may
+// be this replica. answered is true if the leader responded, even if with an error. askLeader
+// blocks for half a second at most.
 func (r *Reads) askLeader(ctx context.Context) (index uint64, age time.Duration, answered bool, err error) {
 	switch term := r.leadership.Term(); {
 	case !term.HasLeader():
@@ -159,8 +174,8 @@ func (r *Reads) askLeader(ctx context.Context) (index uint64, age time.Duration,
 	}
 }
 
-// lastMajority returns the newest time at which a majority of the voters was in the current term. This replica must be
-// the leader. The result may be up to majorityMaxAge old.
+// lastMajority returns the latest time at which a majority of voters was known to be in the current
+// term. This replica must be the leader. The result may be cached for majorityMaxAge.
 func (r *Reads) lastMajority(now time.Time) time.Time {
 	term := r.raft.CurrentTerm()
 	if m := r.majority.Load(); m != nil && m.holds(term, now) {
@@ -174,14 +189,14 @@ func (r *Reads) lastMajority(now time.Time) time.Time {
 	return last
 }
 
-// holds reports whether the contact may be used again in the given term.
+// holds reports whether the cached contact is still valid for the given term.
 func (m majorityContact) holds(term uint64, now time.Time) bool {
 	return m.term == term && now.Sub(m.checkedAt) < majorityMaxAge
 }
 
-// FreshAsOf returns the time as of which this replica is fresh: it has applied everything that was committed by then.
-// What is read from the registry after the call is at least as fresh. FreshAsOf returns the zero time if the replica
-// has not caught up since its start. It does not block.
+// FreshAsOf returns the latest time by which everything committed has been applied here. A state
+// read from the registry after the call is at least that fresh. It returns the zero time if this
+// replica has not caught up since it started. It does not block.
 func (r *Reads) FreshAsOf() time.Time { return r.freshAsOf(time.Now()) }
 
 func (r *Reads) freshAsOf(now time.Time) time.Time {
@@ -196,9 +211,9 @@ func (r *Reads) freshAsOf(now time.Time) time.Time {
 	return freshAsOf(now, f)
 }
 
-// appliedAsOf returns the newest time for which it is known that the leader has applied what it had
-// committed by then. That is now, or some milliseconds ago under load. committed is the present
-// commit index, and applied was read after it.
+// appliedAsOf returns the latest time by which the leader is known to have applied everything that
+// it had committed. That is now, or a few milliseconds ago under load. applied must have been read
+// after committed.
 func (c *Freshness) appliedAsOf(now time.Time, committed, applied uint64) time.Time {
 	if applied >= committed {
 		return now
@@ -214,26 +229,31 @@ func (c *Freshness) appliedAsOf(now time.Time, committed, applied uint64) time.T
 	return loadTime(&c.asOf)
 }
 
-// Age returns how long ago this replica was last known to have applied all that was committed. It is 0 on the leader,
-// and negative if the replica has not caught up since its start.
+// Age returns how stale this replica may be. It is 0 on the leader, and negative if this replica
+// has not caught up since it started.
 func (r *Reads) Age() time.Duration {
 	now := time.Now()
 	return ageOf(now, r.freshAsOf(now))
 }
 
-// freshFacts are the values that FreshAsOf decides by.
+// freshFacts holds the inputs of freshAsOf.
 type freshFacts struct {
-	// it is the leader and has committed an entry in its term, so it has applied all that was before
-	leads    bool
-	applied  time.Time     // for a leader: the result of appliedAsOf
-	majority time.Time     // for a leader: its last contact with a majority
-	lease    time.Duration // how long after that contact no other leader can be elected
-	asOf     time.Time     // the result of the requests to the leader
+	// leads is true if this replica is the leader and has committed an entry in its term. The next
+	// three fields matter only then.
+	leads bool
+	// applied is the result of appliedAsOf.
+	applied time.Time
+	// majority is the time of the leader's last contact with a majority.
+	majority time.Time
+	// lease is how long after that contact no other leader can be elected.
+	lease time.Duration
+	// asOf is the freshness established by requests to the leader.
+	asOf time.Time
 }
 
-// freshAsOf returns the time as of which a replica is fresh. A leader is as fresh as its registry as long as no other
-// one can have been elected. After that, as when the process was suspended, only its last contact with a majority
-// counts.
+// freshAsOf returns the time as of which a replica is fresh. While its lease holds, a leader is as
+// fresh as its registry. Once the lease has expired, for example after the process was suspended,
+// only its last contact with a majority counts.
 func freshAsOf(now time.Time, f freshFacts) time.Time {
 	leading := f.applied
 	if now.Sub(f.majority) > f.lease && f.majority.Before(leading) {
@@ -245,7 +265,7 @@ func freshAsOf(now time.Time, f freshFacts) time.Time {
 	return f.asOf
 }
 
-// ageOf returns the time since asOf, but not less than 0. It returns -1 for the zero time.
+// ageOf returns the time since asOf, at least 0. It returns -1 for the zero time.
 func ageOf(now, asOf time.Time) time.Duration {
 	if asOf.IsZero() {
 		return -1

@@ -9,14 +9,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// WatchIsolation marks this replica as isolated when it has been without a leader for the isolation
-// timeout. It then closes the connections of its nsqds, so that they register at another replica,
-// unless reads include their changes without a majority. It runs until the context ends.
+// WatchIsolation marks this replica as isolated once it has been without a leader for the isolation
+// timeout. It then disconnects its nsqds so that they register elsewhere, unless the overlay is
+// serving their changes. It runs until ctx is canceled.
 func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, o *overlay.Overlay) error {
 	period := await.Period(r.isolationTimeout)
 	await.Tick(ctx, period, func(step time.Duration) {
 		if r.ConnectedToLeader() {
-			// Below zero, because a tick may have begun just before the leader was lost.
+			// Start below zero, because the next tick may have begun just before the leader is
+			// lost.
 			r.Leaderless.Store(int64(-2 * period))
 			if r.Isolated.Swap(false) {
 				r.log.Info("a leader is known again: accepting nsqds")
@@ -42,8 +43,8 @@ func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, 
 // isolated reports whether a replica has been without a leader for too long.
 func isolated(leaderless, timeout time.Duration) bool { return leaderless >= timeout }
 
-// ConnectedToLeader reports whether this replica is connected to a leader, or is the leader, and
-// has room on its disk. It does not block.
+// ConnectedToLeader reports whether this replica can commit changes: it is the leader or is
+// connected to the leader, and its disk is not full. It does not block.
 func (r *Reads) ConnectedToLeader() bool {
 	term := r.leadership.Term()
 	if !term.Own && r.client.LosesBatches() && r.journal.Length() > 0 {
@@ -57,10 +58,11 @@ func (r *Reads) ConnectedToLeader() bool {
 // disconnected.
 const maxUnanswered = 5 * time.Second
 
-// isConnected reports whether a replica counts as connected to a leader. known says that it knows a leader, itself that
-// it is the leader. answered is the time since it sent the last request that the leader has answered, negative for
-// none. isolation is the isolation timeout. Heartbeats are not enough, because the changes of nsqds need the way from
-// this replica to the leader.
+// isConnected reports whether a replica counts as connected to the leader. known is true if it
+// knows a leader, and itself if it is that leader. answered is the age of its last request that the
+// leader responded to, or negative if there was none.
+//
+// Receiving heartbeats is not enough, because changes travel in the other direction.
 func isConnected(known, itself bool, answered, isolation time.Duration) bool {
 	if !known || itself {
 		return known

@@ -17,25 +17,26 @@ import (
 )
 
 const (
-	// readIndexWait limits ReadFresh, its retries included.
+	// readIndexWait bounds ReadFresh, including its retries.
 	readIndexWait = time.Second
-	// roundWait limits one request for a read index.
+	// roundWait bounds one request for a read index.
 	roundWait  = 500 * time.Millisecond
 	roundRetry = 10 * time.Millisecond
-	// slowAnswer is when a leader that has no index yet answers with an error. It is less than rpc.CallTimeout,
-	// because followers must get an answer: they take a leader that does not answer for lost.
+	// slowAnswer is how long a leader tries to get a read index before it responds with an error.
+	// It is below rpc.CallTimeout, because a follower that gets no response at all treats the
+	// leader as lost.
 	slowAnswer = rpc.CallTimeout * 4 / 5
 
 	termPath = "/term"
 )
 
-// ReadWait is how long Read waits for changes that were answered OK.
+// ReadWait is how long Read waits for acknowledged changes to be applied.
 const ReadWait = 250 * time.Millisecond
 
-// Read returns the newest committed state of the registry here. It waits, for ReadWait at most,
-// until the changes of a topic are applied for which clients of this replica were answered OK. With
-// "" it waits for those of all topics. It returns api.ErrNotReady if this replica has not caught up
-// since its start.
+// Read returns this replica's newest committed state. It first waits, for ReadWait at most, until
+// the changes to topic that this replica has acknowledged to its clients are applied. An empty
+// topic stands for all topics. Read returns api.ErrNotReady if this replica has not caught up since
+// it started.
 func (r *Reads) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	if r.journal.Applied.Load() == 0 {
 		return nil, api.ErrNotReady
@@ -43,13 +44,14 @@ func (r *Reads) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	if acked := r.journal.AckedFor(topic); acked > r.journal.Applied.Load() && r.space.Full() == nil {
 		ctx, cancel := context.WithTimeout(ctx, r.readWait)
 		defer cancel()
-		_ = r.journal.Wait(ctx, acked) // after a timeout the state is returned as it is
+		_ = r.journal.Wait(ctx, acked) // After a timeout, serve the state as it is.
 	}
 	return r.registry.State(), nil
 }
 
-// ReadFresh waits until this replica has applied what a read of the given consistency must see, and returns the newest
-// state. topic is as for Read. After a second it returns api.ErrNoLeader or api.ErrNotConfirmed.
+// ReadFresh is like Read, but first waits until this replica has applied everything that a read at
+// the given consistency level must see. It gives up after a second, with api.ErrNoLeader or
+// api.ErrNotConfirmed.
 func (r *Reads) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
 	if level == consistency.Local {
 		return r.Read(ctx, topic)
@@ -77,8 +79,8 @@ func (r *Reads) ReadFresh(ctx context.Context, level consistency.Level, topic st
 	}
 }
 
-// askIndex returns a function that gets a read index of the given consistency from the leader. It takes at most half a
-// second.
+// askIndex returns a function that gets a read index for the given consistency level from the
+// leader, within roundWait.
 func (r *Reads) askIndex(level consistency.Level) func(context.Context) (uint64, error) {
 	return func(ctx context.Context) (uint64, error) {
 		ctx, cancel := context.WithTimeout(ctx, r.peers.ScaleTimeout(roundWait))
@@ -97,12 +99,13 @@ func (r *Reads) askIndex(level consistency.Level) func(context.Context) (uint64,
 // errNotLeading means that this replica is not the leader, or has not committed an entry in its term yet.
 var errNotLeading = errors.New("this replica is not the leader, or has not committed anything in its term yet")
 
-// readIndex returns the read index of this replica, which must be the leader. A replica that has applied the log up to
-// it has applied all that was committed when readIndex was called. It blocks until the registry here has applied that
-// much.
+// readIndex returns the read index of this replica, which must be the leader. A replica that has
+// applied the log up to that index has applied everything that was committed before the call.
+// readIndex blocks until the local registry has reached the index.
 //
-// This is Raft's readIndex (Ongaro's thesis, 6.4) with one change. The library's VerifyLeader also counts answers to
-// heartbeats that were sent before the call, so readIndex asks the voters for their terms instead.
+// This is Raft's ReadIndex (Ongaro's thesis, section 6.4) with one difference. The library's
+// VerifyLeader also counts responses to heartbeats that were sent before the call, so readIndex
+// asks the voters for their terms instead.
 func (r *Reads) readIndex(ctx context.Context, level consistency.Level) (uint64, error) {
 	term := r.leadership.Term()
 	if _, established := term.Established(); !established {
@@ -117,23 +120,24 @@ func (r *Reads) readIndex(ctx context.Context, level consistency.Level) (uint64,
 	if r.leadership.Term() != term {
 		return 0, errNotLeading
 	}
-	// an established leader commits no entry that the registry does not get
+	// This wait ends, because every entry that an established leader commits reaches the FSM.
 	if r.applied.Wait(ctx, committed) != nil {
 		return 0, api.ErrNotReached
 	}
 	return r.registry.Head().Index(), nil
 }
 
-// mustConfirm reports whether a leader has to ask the voters before it answers a read. It heard from a majority contact
-// ago. After the lease another replica may have been elected, and this one may not notice, because Raft's main loop
-// stands still while the disk hangs.
+// mustConfirm reports whether the leader must confirm its leadership before it serves a read.
+// contact is the time since it last heard from a majority. Once the lease has expired, another
+// leader may have been elected without this one noticing, because Raft's main loop stalls while the
+// disk hangs.
 func mustConfirm(level consistency.Level, contact, lease time.Duration) bool {
 	return level == consistency.Linearizable || contact > lease
 }
 
-// confirmLeadership asks all voters for their terms at the same time. It returns nil as soon as a majority is in the
-// given term, in which this replica is the leader. A voter in that term has not voted in a later one, so no later
-// leader can have committed anything when the requests were sent.
+// confirmLeadership asks all voters for their terms concurrently, and returns nil as soon as a
+// majority is in this leader's term. A voter in that term has not voted in a later one, so no later
+// leader can have committed anything before the requests were sent.
 func (r *Reads) confirmLeadership(ctx context.Context, term uint64) error {
 	voters := r.servers.Voters()
 	agreed := make(chan bool, len(voters))
@@ -162,11 +166,13 @@ func (r *Reads) confirmLeadership(ctx context.Context, term uint64) error {
 
 // tally counts the voters that confirm a leader.
 type tally struct {
-	needed int // how many more have to confirm it
-	open   int // how many have not answered yet
+	// needed is the number of confirmations still required.
+	needed int
+	// open is the number of voters that have not responded yet.
+	open int
 }
 
-// after returns the tally after one more answer.
+// after returns the tally after one more response.
 func (t tally) after(agrees bool) tally {
 	t.open--
 	if agrees {
@@ -178,10 +184,10 @@ func (t tally) after(agrees bool) tally {
 // confirmed reports whether enough voters have confirmed the leader.
 func (t tally) confirmed() bool { return t.needed <= 0 }
 
-// decided reports whether no answer can change the result any more.
+// decided reports whether further responses cannot change the result.
 func (t tally) decided() bool { return t.confirmed() || t.open == 0 }
 
-// answersNeeded returns how many other voters form a majority together with the leader, whose id is given. The leader
+// answersNeeded returns how many other voters the leader needs for a majority. The leader itself
 // need not be a voter.
 func answersNeeded(voters map[string]bool, leader string) int {
 	need := servers.Quorum(len(voters))
@@ -191,9 +197,9 @@ func answersNeeded(voters map[string]bool, leader string) int {
 	return need
 }
 
-// askTerm asks a voter for its term and calls answered with the result, within rpc.CallTimeout and on another
-// goroutine. It returns false and does nothing if that voter has not answered the last request yet. The request goes on
-// when its caller no longer needs it, because a cancelled one would cost the connection.
+// askTerm requests a voter's term in the background, and calls answered within rpc.CallTimeout. It
+// does nothing and returns false if a request to that voter is still in flight. The request runs to
+// completion even if the read no longer needs it, because canceling it would close the connection.
 func (r *Reads) askTerm(id string, answered func(term uint64, err error)) bool {
 	if _, busy := r.unanswered.LoadOrStore(id, true); busy {
 		return false
@@ -206,8 +212,8 @@ func (r *Reads) askTerm(id string, answered func(term uint64, err error)) bool {
 	return true
 }
 
-// RegisterHandlers adds the handlers for requests of other replicas: for this replica's term, and for a read index.
-// Both answer with a decimal number.
+// RegisterHandlers registers the RPCs for this replica's term and for a read index. Both respond
+// with a decimal number.
 func (r *Reads) RegisterHandlers(mux *http.ServeMux) {
 	write := func(w http.ResponseWriter, n uint64) { _, _ = w.Write(strconv.AppendUint(nil, n, 10)) }
 	mux.HandleFunc("GET "+termPath, func(w http.ResponseWriter, _ *http.Request) {
@@ -218,11 +224,13 @@ func (r *Reads) RegisterHandlers(mux *http.ServeMux) {
 		if req.URL.Query().Get("level") == consistency.Leader.String() {
 			rounds = r.LeaderIndex
 		}
-		if !r.leadership.Term().Own { // it must not pass the request on, because two replicas might do so for ever
+		// Do not forward the request, because two replicas could bounce it between them forever.
+		if !r.leadership.Term().Own {
 			http.Error(w, errNotLeading.Error(), http.StatusServiceUnavailable)
 			return
 		}
-		majority := r.lastMajority(time.Now()) // before the index, so that the index covers what was committed by then
+		// Read the contact before the index, so that the index covers everything committed by then.
+		majority := r.lastMajority(time.Now())
 		ctx, cancel := context.WithTimeout(req.Context(), r.peers.ScaleTimeout(slowAnswer))
 		defer cancel()
 		index, err := rounds.Do(ctx)

@@ -9,12 +9,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// Configuration answers questions about Raft's newest configuration. The change that made it may
-// not be committed yet. Only methods that take a context block.
+// Configuration answers questions about Raft's latest configuration, which may not be committed
+// yet. Only the methods that take a context block.
 type Configuration struct {
-	own   string // id of this replica
-	raft  ConfigurationSource
-	asker peers.Asker // asks other replicas whether they answer
+	// own is this replica's ID.
+	own  string
+	raft ConfigurationSource
+	// asker checks whether other replicas respond.
+	asker peers.Asker
 }
 
 // ConfigurationSource supplies Raft's latest configuration. *raft.Raft implements it.
@@ -22,12 +24,12 @@ type ConfigurationSource interface {
 	GetConfiguration() raft.ConfigurationFuture
 }
 
-// NewConfiguration returns the Configuration that r has. own is the id of this replica, and a asks the others.
+// NewConfiguration returns the Configuration of r, as seen by the replica with the ID own.
 func NewConfiguration(own string, r ConfigurationSource, a peers.Asker) *Configuration {
 	return &Configuration{own, r, a}
 }
 
-// All returns all servers, by id.
+// All returns all servers by ID.
 func (c *Configuration) All() map[string]raft.Server {
 	servers := make(map[string]raft.Server)
 	for _, s := range c.raft.GetConfiguration().Configuration().Servers {
@@ -36,7 +38,7 @@ func (c *Configuration) All() map[string]raft.Server {
 	return servers
 }
 
-// ServerIDs returns the set of the ids of all servers, this replica included.
+// ServerIDs returns the IDs of all servers, including this replica.
 func (c *Configuration) ServerIDs() map[string]bool {
 	ids := make(map[string]bool)
 	for id := range c.All() {
@@ -45,12 +47,12 @@ func (c *Configuration) ServerIDs() map[string]bool {
 	return ids
 }
 
-// OtherServers returns the sorted ids of all servers, except this replica.
+// OtherServers returns the sorted IDs of all servers except this replica.
 func (c *Configuration) OtherServers() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.All())), func(id string) bool { return id == c.own })
 }
 
-// Voters returns the set of the ids of all servers that vote, this replica included.
+// Voters returns the IDs of all voters, including this replica.
 func (c *Configuration) Voters() map[string]bool {
 	voters := make(map[string]bool)
 	for id, server := range c.All() {
@@ -61,7 +63,7 @@ func (c *Configuration) Voters() map[string]bool {
 	return voters
 }
 
-// OtherVoters returns the ids of all servers that vote, except this replica.
+// OtherVoters returns the IDs of all voters except this replica.
 func (c *Configuration) OtherVoters() []string {
 	var ids []string
 	for id := range c.Voters() {
@@ -75,8 +77,8 @@ func (c *Configuration) OtherVoters() []string {
 // Removed reports whether this replica was removed from its cluster, as far as it knows.
 func (c *Configuration) Removed() bool { return isRemoved(c.own, c.All()) }
 
-// isRemoved reports whether the servers are those of a cluster without the given replica. A replica that is part of no
-// cluster yet knows no servers.
+// isRemoved reports whether servers is a non-empty configuration that lacks the given ID. A replica
+// that has not joined a cluster yet has an empty configuration.
 func isRemoved(id string, servers map[string]raft.Server) bool {
 	_, in := servers[id]
 	return !in && len(servers) > 0

@@ -72,7 +72,7 @@ func (d *Directory) IDOf(name string) (string, error) {
 	return onlyID(name, found)
 }
 
-// onlyID returns the one id in found, the ids of all servers with the given name.
+// onlyID returns the single element of found, which lists the servers with the given name.
 func onlyID(name string, found []string) (string, error) {
 	switch len(found) {
 	case 1:
@@ -91,7 +91,7 @@ func (d *Directory) Role(id string) api.Role {
 	return roleOf(server, in, d.leadership.Term().Leader, d.IsReader(id))
 }
 
-// roleOf returns the role of a server, or "none" if in is false.
+// roleOf returns the role of a server. in is false if the replica is not in Raft's configuration.
 func roleOf(server raft.Server, in bool, leader string, reader bool) api.Role {
 	switch {
 	case !in:

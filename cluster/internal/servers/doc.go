@@ -1,8 +1,7 @@
-// Package servers answers what this replica's Raft knows of the cluster.
+// Package servers answers questions about the servers of a Raft cluster, as one replica sees them.
 //
-//	configuration.go  Configuration: which replicas are servers, and which of them vote
-//	majority.go       whether a majority of the voters answers
-//	term.go           Leadership: which replica leads now, in which term, and since when
+// Configuration reports which replicas are servers and which vote. Leadership reports the current leader
+// as a Term, whose end callers can wait for. Directory maps IDs to names and roles.
 //
-// The package knows other replicas by their ids alone. The caller runs Leadership.Follow.
+// Raft keeps running, so any answer may be out of date by the time the caller uses it.
 package servers

@@ -12,8 +12,8 @@ import (
 // Quorum returns how many of the given number of voters form a majority.
 func Quorum(voters int) int { return voters/2 + 1 }
 
-// CheckQuorumWithout returns an error unless the cluster could commit entries without the server with the given id. It
-// asks the other voters, as CheckMajority does.
+// CheckQuorumWithout returns an error unless the cluster could commit without the given server. It
+// probes the other voters, as CheckMajority does.
 func (c *Configuration) CheckQuorumWithout(ctx context.Context, id string) error {
 	rest := c.Voters()
 	delete(rest, id)
@@ -21,9 +21,8 @@ func (c *Configuration) CheckQuorumWithout(ctx context.Context, id string) error
 	return err
 }
 
-// CheckMajority asks all of the given voters, and returns an error unless a majority of them
-// answers. answering has the ids of those that do. CheckMajority blocks until the last voter has
-// answered or failed to.
+// CheckMajority probes the given voters, and returns the IDs of the ones that respond. It returns
+// an error unless they are a majority. It blocks until every probe has returned.
 func (c *Configuration) CheckMajority(
 	ctx context.Context,
 	voters map[string]bool,
@@ -38,7 +37,7 @@ func (c *Configuration) CheckMajority(
 	return answering, checkMajority(len(voters), len(answering))
 }
 
-// checkMajority returns an error unless the voters that answer are a majority of all voters.
+// checkMajority returns a permanent error unless the responding voters are a majority.
 func checkMajority(voters, answering int) error {
 	need := Quorum(voters)
 	if answering >= need {

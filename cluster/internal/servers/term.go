@@ -9,17 +9,23 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Term is a time in which one replica leads, or none does. Each has one Term for all that ask, so
-// two of them can be compared.
+// Term is a period during which one replica leads, or no leader is known. All callers get the same
+// *Term for the same period, so pointers can be compared.
 type Term struct {
-	Leader string          // id of the replica that leads; "" while this replica knows none
-	Number uint64          // Raft's term, 0 without a leader
-	Own    bool            // this replica leads
-	Since  time.Time       // when this replica has noticed
-	Over   <-chan struct{} // closed when another replica leads, or none, or the same one in another of Raft's terms
+	// Leader is the leader's ID, or "" if this replica knows no leader.
+	Leader string
+	// Number is Raft's term, or 0 without a leader.
+	Number uint64
+	// Own is true if this replica is the leader.
+	Own bool
+	// Since is when this replica noticed the start of the period.
+	Since time.Time
+	// Over is closed when the leader or Raft's term changes.
+	Over <-chan struct{}
 
-	over        chan struct{}
-	established atomic.Pointer[time.Time] // see Establish
+	over chan struct{}
+	// established is when Establish was called, or nil.
+	established atomic.Pointer[time.Time]
 }
 
 // HasLeader reports whether a leader is known.
@@ -33,7 +39,8 @@ func (t *Term) Led() uint64 {
 	return t.Number
 }
 
-// Lasts blocks until the term has lasted for d. It returns false if the term or the context ends before that.
+// Lasts blocks until the term has lasted for d. It returns false if the term ends or ctx is
+// canceled first.
 func (t *Term) Lasts(ctx context.Context, d time.Duration) bool {
 	due := time.NewTimer(d - time.Since(t.Since))
 	defer due.Stop()
@@ -46,7 +53,7 @@ func (t *Term) Lasts(ctx context.Context, d time.Duration) bool {
 	return false
 }
 
-// Context returns a context that ends with the term. The caller must call cancel.
+// Context returns a context that is canceled when the term ends. The caller must call cancel.
 func (t *Term) Context(parent context.Context) (ctx context.Context, cancel context.CancelFunc) {
 	ctx, cancel = context.WithCancel(parent)
 	go func() {
@@ -59,14 +66,14 @@ func (t *Term) Context(parent context.Context) (ctx context.Context, cancel cont
 	return ctx, cancel
 }
 
-// Establish records that this replica has committed an entry in its term. From then on its commit
-// index covers all that earlier leaders have committed, so it may answer reads.
+// Establish records that this replica has committed an entry in its own term. From then on its
+// commit index covers everything that earlier leaders committed, so it may serve reads.
 func (t *Term) Establish() {
 	now := time.Now()
 	t.established.Store(&now)
 }
 
-// Established returns for how long the term has been established. ok is false if it is not.
+// Established returns how long the term has been established. ok is false if it is not.
 func (t *Term) Established() (lasts time.Duration, ok bool) {
 	since := t.established.Load()
 	if since == nil {
@@ -75,29 +82,31 @@ func (t *Term) Established() (lasts time.Duration, ok bool) {
 	return time.Since(*since), true
 }
 
-// Suspend makes this replica answer no reads as the leader, because another one may be elected at
-// any time. resume takes that back.
+// Suspend stops this replica from serving reads as the leader, because another leader may be
+// elected at any moment. Calling resume undoes that.
 func (t *Term) Suspend() (resume func()) {
 	was := t.established.Swap(nil)
 	return func() { t.established.CompareAndSwap(nil, was) }
 }
 
-// Raft tells a Leadership which replica leads. *raft.Raft implements it.
+// Raft is the part of *raft.Raft that Leadership uses.
 type Raft interface {
 	CurrentTerm() uint64
 	LeaderWithID() (raft.ServerAddress, raft.ServerID)
 }
 
-// Leadership has the present Term. Its methods may be called from any goroutine.
+// Leadership tracks the current Term. It is safe for concurrent use.
 type Leadership struct {
 	raft Raft
-	own  string // id of this replica
+	// own is this replica's ID.
+	own string
 
-	mu  sync.Mutex // held while now changes
+	// mu serializes updates of now.
+	mu  sync.Mutex
 	now atomic.Pointer[Term]
 }
 
-// NewLeadership returns the Leadership as the Raft of this replica knows it, which has the given id.
+// NewLeadership returns the Leadership of r, as seen by the replica with the ID own.
 func NewLeadership(own string, r Raft) *Leadership {
 	l := &Leadership{raft: r, own: own}
 	l.now.Store(l.begin("", 0))
@@ -117,7 +126,8 @@ func (l *Leadership) begin(leader string, number uint64) *Term {
 	}
 }
 
-// Term returns the present Term. It asks Raft, so the result is never older than the call. It does not block.
+// Term returns the current Term. It queries Raft on every call, so the result is never stale. It
+// does not block.
 func (l *Leadership) Term() *Term {
 	if now := l.now.Load(); l.isPresent(now) {
 		return now
@@ -139,8 +149,8 @@ func (l *Leadership) isPresent(t *Term) bool {
 	return leader == t.Leader && number == t.Number
 }
 
-// ask returns the id of the leader, and the term in which it leads. Raft forgets the leader before
-// it changes the term, and knows the next leader only after that.
+// ask returns a consistent pair of leader ID and term number. Raft clears the leader before it
+// changes the term, and sets the next leader only afterwards, so reading the term twice is enough.
 func (l *Leadership) ask() (leader string, number uint64) {
 	for {
 		before := l.raft.CurrentTerm()
@@ -154,7 +164,8 @@ func (l *Leadership) ask() (leader string, number uint64) {
 	}
 }
 
-// Await blocks until a Term is as wanted, and returns it. ok is false if the context ends before that.
+// Await blocks until the current Term satisfies wanted, and returns it. ok is false if ctx is
+// canceled first.
 func (l *Leadership) Await(ctx context.Context, wanted func(*Term) bool) (t *Term, ok bool) {
 	for {
 		t := l.Term()
@@ -171,12 +182,14 @@ func (l *Leadership) Await(ctx context.Context, wanted func(*Term) bool) (t *Ter
 	}
 }
 
-// observed is how many changes Raft may report at once.
+// observed is the capacity of the channel for Raft's observations.
 const observed = 64
 
-// Follow ends each Term as soon as Raft reports a change, until the context ends. It then returns nil.
+// Follow closes Term.Over as soon as Raft reports a change of leader. It returns nil when ctx is
+// canceled.
 //
-// Raft drops a report when others wait. That does no harm, because Follow looks at Raft itself after each of those.
+// Raft drops observations when the channel is full. That is harmless, because Follow queries Raft
+// itself after each observation that it does receive.
 func (l *Leadership) Follow(ctx context.Context, r *raft.Raft) error {
 	changes := make(chan raft.Observation, observed)
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
