@@ -12,12 +12,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// findAddress sets the advertised addresses that were not configured. It may block on DNS lookups. seeds are the gossip
-// addresses of other replicas.
+// findAddress fills in the advertised addresses that were not configured. It may block on DNS.
+// seeds are the gossip addresses of other replicas, and lookUp resolves this machine's own names.
 //
-// Gossip needs an IP address. Many systems resolve the hostname to 127.0.1.1 on the machine itself,
-// so findAddress replaces such a name by an address from which the seeds can be reached. lookUp
-// returns the addresses of names of this machine.
+// Gossip needs an IP address. Many systems resolve their own hostname to 127.0.1.1, so findAddress
+// replaces such a name with an address from which the seeds are reachable.
 func (n *Network) findAddress(h host.Host, seeds []string, lookUp func(context.Context, string) []netip.Addr) {
 	host, port, err := net.SplitHostPort(n.Gossip.Advertise)
 	if err != nil {
@@ -43,7 +42,7 @@ func (n *Network) findAddress(h host.Host, seeds []string, lookUp func(context.C
 	}
 }
 
-// checkPorts returns an error if other replicas must connect to this one and cannot.
+// checkPorts returns an error if this replica has peers but no ports on which they could connect.
 func (n *Network) checkPorts(seeds []string) error {
 	if n.Without.Ports == "" || len(seeds) == 0 {
 		return nil
@@ -52,7 +51,7 @@ func (n *Network) checkPorts(seeds []string) error {
 		"this replica has others (%s), and cannot use a port for them: %s: free it, or give -cluster-address and -gossip-address", strings.Join(seeds, ", "), n.Without.Ports)
 }
 
-// withPort returns a host with a port, or alone if port is "".
+// withPort joins host and port. It returns just the host if port is empty.
 func withPort(host, port string) string {
 	if port == "" {
 		return host
@@ -60,8 +59,8 @@ func withPort(host, port string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// canAnnounce reports whether gossip can announce a host, and returns the IP address of a name.
-// given means that the host was configured for gossip, and not only for clients.
+// canAnnounce reports whether gossip can advertise a host, and returns the IP address if the host
+// is a name. given is true if the host was configured specifically for gossip.
 func canAnnounce(host string, given bool, lookUp func(context.Context, string) []netip.Addr) (ip string, ok bool) {
 	if host == "" || hostaddr.IsLiteral(host) || given && hostaddr.IsLoopback(host) {
 		return "", host != ""
@@ -70,5 +69,5 @@ func canAnnounce(host string, given bool, lookUp func(context.Context, string) [
 	if i := slices.IndexFunc(ips, hostaddr.Reachable); i >= 0 {
 		return ips[i].String(), true
 	}
-	return "", given && len(ips) == 0 // then gossip.Start says what is wrong
+	return "", given && len(ips) == 0 // Let gossip.Start report that the name does not resolve.
 }

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// announceTimeout bounds the announcement to one replica. It is longer than a probe takes, because that replica may
-	// first have to ask whether an earlier start of this one still answers.
+	// announceTimeout bounds the announcement to one replica. It exceeds the duration of a probe,
+	// because that replica may first check whether an earlier start of this one is still running.
 	announceTimeout = 700 * time.Millisecond
-	// announceRetry is the time between two attempts to announce this start to a replica.
+	// announceRetry is how often a failed announcement is retried.
 	announceRetry = 2 * time.Second
 )
 
@@ -30,9 +30,9 @@ type announcer struct {
 	members *gossip.Members
 }
 
-// announce announces this start to all known replicas. It returns the error that comes from refused
-// if one of them refuses the data path. It blocks for announceTimeout at most, and ignores replicas
-// that do not answer.
+// announce announces this start to all known replicas, and blocks for announceTimeout at most. It
+// ignores replicas that do not respond. If one rejects the data path, the port calls
+// identity.DataRefused.
 func (a *announcer) announce() {
 	var wg sync.WaitGroup
 	for _, known := range a.peers.All() {
@@ -41,9 +41,9 @@ func (a *announcer) announce() {
 	wg.Wait()
 }
 
-// announceToMembers announces this start to each replica of this cluster for which gossip reports a
-// new start, or whose IP address is not known. The greeting also records these in the book.
-// announceToMembers runs until the context ends.
+// announceToMembers shakes hands with each member for which gossip reports a new start, or whose IP
+// address is not cached. The handshake records both in the peer table. It runs until ctx is
+// canceled.
 func (a *announcer) announceToMembers(ctx context.Context) error {
 	t := time.NewTicker(announceRetry)
 	defer t.Stop()
@@ -67,7 +67,7 @@ func (a *announcer) announceToMembers(ctx context.Context) error {
 	}
 }
 
-// announceTo exchanges greetings with the replica that has the given id.
+// announceTo performs one handshake with the replica that has the given ID.
 func (a *announcer) announceTo(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(ctx, a.peers.ScaleTimeout(announceTimeout))
 	defer cancel()

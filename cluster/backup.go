@@ -12,9 +12,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
-// Backup returns the index of the registry's newest state, and a function that writes that state as a file of package
-// snapfile. The function may be called later, more than once, and blocks only as its writer does. Backup itself blocks
-// as Read does, and returns the error of Read.
+// Backup returns the index of the registry's newest state, and a function that writes that state in
+// the format of package snapfile. The function may be called later and more than once, and blocks
+// only on its writer. Backup itself blocks and fails like Read.
 func (r *Replica) Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error) {
 	state, err := r.Read(ctx, "")
 	if err != nil {
@@ -36,13 +36,14 @@ func (r *Replica) Backup(ctx context.Context) (index uint64, write func(io.Write
 	return state.Index(), func(w io.Writer) error { return writeBackup(w, h, state) }, nil
 }
 
-// writeBackup writes a header and a state as a file of package snapfile.
+// writeBackup writes a header and a state in the format of package snapfile.
 func writeBackup(w io.Writer, h snapfile.Header, state *fsm.State) error {
 	file, err := snapfile.NewWriter(w, h)
 	if err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
-	if _, err := state.WriteTo(file); err != nil { // no Close, so that the file lacks its end and is refused
+	// Do not close the file after an error. Without its trailer, it is rejected as incomplete.
+	if _, err := state.WriteTo(file); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
 	if err := file.Close(); err != nil {
@@ -51,7 +52,8 @@ func writeBackup(w io.Writer, h snapfile.Header, state *fsm.State) error {
 	return nil
 }
 
-// readBackup reads a whole file into a separate registry, and checks it. It returns the topics of the file.
+// readBackup loads a whole backup into a scratch registry and validates it. It returns the header
+// and the topics.
 func readBackup(body io.Reader) (snapfile.Header, []topicContents, error) {
 	file, err := snapfile.NewReader(body)
 	if err != nil {
@@ -59,7 +61,8 @@ func readBackup(body io.Reader) (snapfile.Header, []topicContents, error) {
 	}
 	registry := fsm.New()
 	if err := registry.Restore(file); err != nil {
-		// The registry cannot tell a damaged file from one of a newer version, but the checksums of the file can.
+		// The registry cannot tell a damaged file from a newer version's, but the file's checksums
+		// can.
 		if _, damage := io.Copy(io.Discard, file); damage != nil {
 			err = damage
 		}
@@ -85,7 +88,7 @@ func badBackup(err error) error {
 			return fmt.Errorf("%w: %w", api.ErrBadBackup, err)
 		}
 	}
-	return fmt.Errorf("read backup: %w", err) // the file could not be read, and may be good
+	return fmt.Errorf("read backup: %w", err) // Reading failed, so the file itself may be fine.
 }
 
 // checkHeader returns an error unless the header describes the state in the file.
@@ -110,7 +113,7 @@ func checkHeader(h snapfile.Header, s *fsm.State) error {
 	return nil
 }
 
-// checkNames returns an error if a name is not valid, because no replica can have written it.
+// checkNames rejects invalid topic and channel names, which no replica can have written.
 func checkNames(t topicContents) error {
 	if !fsm.ValidName(t.name) {
 		return fmt.Errorf("%w: %q is not a valid topic name", snapfile.ErrDamaged, t.name)

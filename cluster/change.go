@@ -8,24 +8,26 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// changeWait is how long Change waits until a change is applied, if commits are fast. It is shorter
-// than the 5 s after which nsqadmin gives up (nsqio/nsq, apps/nsqadmin/main.go,
-// -http-client-request-timeout).
+// changeWait is how long Change waits while commits are fast. It is below the 5 s after which
+// nsqadmin gives up (-http-client-request-timeout in nsqio/nsq, apps/nsqadmin/main.go).
 const changeWait = 3 * time.Second
 
-// changeResult gets the result of a change.
+// changeResult receives the result of a change.
 type changeResult chan error
 
 // Complete implements journal.Completer.
 func (c changeResult) Complete(_ uint64, err error) { c <- err }
 
-// Change proposes a change of an HTTP client, and blocks until it is committed and applied here,
-// for 3 s at most. While commits take long, it waits for up to 10 s, as some clients do. An error
-// of package fsm means that the registry refused the change, and api.ErrRefused that a replica is
-// too old for it. After api.ErrNoLeader and api.ErrNotCommitted it may still be committed.
+// Change proposes a change on behalf of an HTTP client, and blocks until it is committed and
+// applied on this replica. It waits for 3 s, or for up to 10 s while commits are slow, since some
+// clients wait that long.
+//
+// An error from package fsm means that the registry rejected the change, and api.ErrRefused that
+// some replica is too old for it. After api.ErrNoLeader or api.ErrNotCommitted the change may still
+// be committed.
 func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	switch {
-	case r.self.left.Load(): // it may restart before the change is applied
+	case r.self.left.Load(): // The replica may restart before the change is applied.
 		return api.ErrNoLeader
 	case r.stores.Space.Full() != nil:
 		return api.ErrDiskFull

@@ -15,15 +15,15 @@ import (
 // snapshotWait is how long a compaction waits for its snapshot.
 const snapshotWait = time.Minute
 
-// compactor bounds the size of the log in bytes, because hashicorp/raft bounds only the number of entries: see
-// storage.CountedLog.
+// compactor bounds the size of the log in bytes, because hashicorp/raft bounds only the number of
+// entries. See storage.CountedLog.
 type compactor struct {
 	stores *storage.Stores
 	raft   *raft.Raft
 	log    *slog.Logger
 }
 
-// run compacts the log whenever it has grown too large, until the context ends.
+// run compacts the log whenever it has grown too large, until ctx is canceled.
 func (c *compactor) run(ctx context.Context) error {
 	for {
 		select {
@@ -38,14 +38,15 @@ func (c *compactor) run(ctx context.Context) error {
 	}
 }
 
-// lazySnapshot requests a snapshot only when its Error is called. The request itself may block, because the library
-// accepts it once the previous snapshot is done.
+// lazySnapshot requests the snapshot from inside its Error method, so that await.Future can time it
+// out. The request itself blocks until the library has finished the previous snapshot.
 type lazySnapshot func() raft.SnapshotFuture
 
 // Error implements raft.Future.
 func (s lazySnapshot) Error() error { return s().Error() }
 
-// compact takes a snapshot if one is due, and removes the entries that the newest one covers, except for the last few.
+// compact takes a snapshot if one is due, and deletes all but the last few of the entries that the
+// newest snapshot covers.
 func (c *compactor) compact(ctx context.Context) error {
 	log, snapshots := c.stores.Counted, c.stores.Snapshots
 	if due, _ := log.Excess(snapshots.Newest().Index); due {

@@ -17,21 +17,31 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
-// Config holds the settings of a replica. Validate lists the limits of the values.
+// Config holds the settings of a replica. Validate checks them.
 type Config struct {
 	// Host is the machine that the replica runs on. The zero value is the real one.
 	Host host.Host
 
-	Name      string // unique among the living replicas of a cluster
-	NameGiven bool   // Name was configured; otherwise the name that the data path has stored takes precedence
-	DataPath  string // directory of the log and the snapshots; Open creates it if it is missing
-	Version   string // of this program, for the status
+	// Name must be unique among the live replicas of a cluster.
+	Name string
+	// NameGiven is true if the operator chose Name. Otherwise a name stored in the data path takes
+	// precedence.
+	NameGiven bool
+	// DataPath is the directory for the log and the snapshots. Open creates it if necessary.
+	DataPath string
+	// Version is the program version shown in the status.
+	Version string
 
 	Network
 
-	BootstrapExpect int  // number of replicas that must find each other before they form a cluster; 0 only joins one
-	Reader          bool // this replica holds the registry, but does not vote
-	Left            bool // see Replica.HasLeft; the replica then looks for no others until Join is called
+	// BootstrapExpect is the number of replicas that must find each other before they form a
+	// cluster. With 0, the replica only joins an existing cluster.
+	BootstrapExpect int
+	// Reader makes the replica hold a copy of the registry without voting.
+	Reader bool
+	// Left is the previous replica's result of Replica.HasLeft. If it is true, the replica does not
+	// look for a cluster until Join is called.
+	Left bool
 
 	Limits Limits
 	tuning.Settings
@@ -50,26 +60,30 @@ type Config struct {
 	hooks hooks
 }
 
-// Limits bounds what clients can add to the registry, and decides what they are answered before a change is committed.
-// Except for RegisterWindow, 0 means no limit.
+// Limits bounds what clients can add to the registry, and controls how far responses may run ahead
+// of commits. For the counts of topics, channels and registrations, 0 means unlimited.
 type Limits struct {
-	RegisterWindow int // unapplied changes of one session that may be answered OK; 0 waits for each commit
-	// Overlay says that without a majority this replica stays ready and accepts nsqds. Its reads of
-	// the level local then include changes that are not committed.
+	// RegisterWindow is how many changes of one session may be acknowledged before they are
+	// applied. With 0, each change waits for its commit.
+	RegisterWindow int
+	// Overlay keeps this replica ready and accepting nsqds when there is no quorum. Its local reads
+	// then include uncommitted changes.
 	Overlay bool
 
 	Topics           int
 	ChannelsPerTopic int
-	Registrations    int // topics and channels that one nsqd has registered
+	// Registrations bounds the topics and channels that one nsqd may register.
+	Registrations int
 
-	Counters *counters.Set // counts what was refused; nil for none
+	// Counters counts rejected changes. It may be nil.
+	Counters *counters.Set
 }
 
 func (l Limits) max() limits.Max {
 	return limits.Max{Topics: l.Topics, ChannelsPerTopic: l.ChannelsPerTopic, Registrations: l.Registrations}
 }
 
-// knownFormat returns the newest format of log entries that this replica says it knows.
+// knownFormat returns the newest log entry format that this replica advertises.
 func (c Config) knownFormat() uint64 {
 	if c.hooks.format != nil {
 		return c.hooks.format()
@@ -123,23 +137,33 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// hooks change a replica for tests. The zero value changes nothing.
+// hooks let tests alter a replica. The zero value changes nothing.
 type hooks struct {
-	raft     func(*raft.Config)                // changes Raft's configuration
-	wrapLog  func(raft.LogStore) raft.LogStore // wraps the log, so that it can hang or fail
-	watch    func(*storage.WatchedLog)         // changes the watchdog of the log
-	limits   storage.LogLimits                 // of the log, in bytes; zero for the usual ones
-	trySpace func() error                      // replaces the write that tries a full disk
+	// raft adjusts Raft's configuration.
+	raft func(*raft.Config)
+	// wrapLog wraps the log store, for example to make it hang or fail.
+	wrapLog func(raft.LogStore) raft.LogStore
+	// watch adjusts the watchdog of the log.
+	watch func(*storage.WatchedLog)
+	// limits overrides the size limits of the log unless it is zero.
+	limits storage.LogLimits
+	// trySpace replaces the test write to a full disk.
+	trySpace func() error
 
-	format func() uint64                         // the newest format of log entries that this replica says it knows
-	fault  func(to string, heartbeat bool) error // see raftnet.Transport
-	deaf   func() bool                           // see gossip.Config
+	// format overrides the result of Config.knownFormat.
+	format func() uint64
+	// fault is passed on as raftnet.Config.Fault.
+	fault func(to string, heartbeat bool) error
+	// deaf is passed on as gossip.Config.Deaf.
+	deaf func() bool
 
-	closeAge time.Duration // replaces journal.CloseAge if it is positive
-	readWait time.Duration // replaces reads.ReadWait if it is positive
+	// closeAge overrides journal.CloseAge if it is positive.
+	closeAge time.Duration
+	// readWait overrides reads.ReadWait if it is positive.
+	readWait time.Duration
 }
 
-// watched returns w, after the hook has changed it.
+// watched applies the watch hook to w, and returns w.
 func (h hooks) watched(w *storage.WatchedLog) *storage.WatchedLog {
 	if h.watch != nil {
 		h.watch(w)

@@ -9,30 +9,32 @@ import (
 )
 
 const (
-	// deletionKept is how long a replica remembers a deletion of another replica.
+	// deletionKept is how long to remember a deletion made through another replica.
 	deletionKept = 10 * time.Second
-	// maxDeletions is the largest number of remembered deletions. Each takes 200 bytes at most.
+	// maxDeletions bounds the remembered deletions. Each takes at most 200 bytes.
 	maxDeletions = 4096
 )
 
-// deletions remembers the newest deletions of other replicas.
+// deletions remembers the recent deletions made through other replicas.
 //
-// nsqadmin asks each lookupd that it knows to delete a channel, one after another, and expects each to have the
-// channel. With a shared registry the first request deletes it everywhere. So the others must not be answered that
-// there is no such channel.
+// To delete a channel, nsqadmin asks each lookupd in turn and expects every one to have the
+// channel. With a shared registry the first request deletes it everywhere, so the later requests
+// must not fail with "channel not found".
 type deletions struct {
-	mu     sync.Mutex
-	recent []deletion // a ring buffer once it has maxDeletions
-	next   int        // the position that the next deletion overwrites then
+	mu sync.Mutex
+	// recent becomes a ring buffer once it holds maxDeletions elements.
+	recent []deletion
+	// next is the position in the ring buffer to overwrite next.
+	next int
 }
 
-// deletion is a deletion and the time when it was applied here.
+// deletion is a deletion and the time when this replica applied it.
 type deletion struct {
 	fsm.Deletion
 	at time.Time
 }
 
-// observe records what an entry has deleted, unless the entry is of this replica, which has the id own.
+// observe records an entry's deletions, unless the entry came from this replica, whose ID is own.
 func (d *deletions) observe(o *fsm.Outcome, own string, now time.Time) {
 	if len(o.Deleted) == 0 || o.Replica == own {
 		return
@@ -49,8 +51,8 @@ func (d *deletions) observe(o *fsm.Outcome, own string, now time.Time) {
 	}
 }
 
-// ignoreRepeated returns err, the result of a change. It returns nil instead if the change deletes a channel that
-// another replica has deleted just before.
+// ignoreRepeated filters the result of a change. It returns nil instead of err if the change tried
+// to delete a channel that was just deleted through another replica.
 func (d *deletions) ignoreRepeated(err error, c fsm.Change, now time.Time) error {
 	if errors.Is(err, fsm.ErrChannelNotFound) && d.includes(c.Topic, c.Channel, now) {
 		return nil
@@ -58,7 +60,8 @@ func (d *deletions) ignoreRepeated(err error, c fsm.Change, now time.Time) error
 	return err
 }
 
-// includes reports whether another replica has deleted the channel, or its topic, within the last deletionKept.
+// includes reports whether the channel or its topic was deleted through another replica within
+// deletionKept.
 func (d *deletions) includes(topic, channel string, now time.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

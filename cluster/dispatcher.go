@@ -13,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// dispatcher passes the effects of applied entries on to the parts of this replica. raftFSM calls it, so its methods
-// must not block.
+// dispatcher delivers the effects of applied entries to the other components. raftFSM calls it on
+// Raft's apply goroutine, so its methods must not block.
 type dispatcher struct {
 	data     *storage.DataPath
 	stores   *storage.Stores
@@ -25,22 +25,26 @@ type dispatcher struct {
 	journal  *journal.Journal
 	sessions *journal.Sessions
 	limiter  *limits.Limiter
-	fail     func(error) // closes this replica
+	// fail shuts this replica down.
+	fail func(error)
 
-	divergences atomic.Int64 // number of checkpoints since the start that the registry did not match
+	// divergences counts the checkpoints that the registry has failed to match since this start.
+	divergences atomic.Int64
 
 	deletions deletions
-	diverges  atomic.Bool // the registry differs from the leader's; false again after a snapshot
+	// diverges is true from a failed checkpoint until a snapshot replaces the registry.
+	diverges atomic.Bool
 }
 
-// applied passes on the effects of an entry that the registry has applied.
+// applied delivers the effects of an entry that the registry has applied.
 func (d *dispatcher) applied(o *fsm.Outcome) {
 	for _, e := range o.Events {
 		d.dispatch(e)
 	}
 	d.deletions.observe(o, d.data.ID, time.Now())
 	d.limiter.Observe()
-	// The journal comes after the events, because it wakes goroutines that wait for their effects.
+	// Update the journal after the events, because it wakes goroutines that expect to see their
+	// effects.
 	if o.Err == nil && o.Replica != "" && d.journal.Owns(o.Replica, o.Incarnation) {
 		d.journal.Observe(o.Last, o.Result)
 	}
@@ -76,9 +80,11 @@ func (d *dispatcher) dispatch(e fsm.Event) {
 	}
 }
 
-// started makes durable that the log has entries, so that an empty log is recognized as damaged from now on.
+// started durably records that the log has entries, so that a later start can recognize an empty
+// log as damage.
 func (d *dispatcher) started() {
-	if d.data.Identity().Phase != storage.Admitted { // Membership does it for a replica that forms a cluster
+	// For a replica that bootstraps a cluster, Membership records this itself.
+	if d.data.Identity().Phase != storage.Admitted {
 		return
 	}
 	if err := d.data.Enter(storage.Member, func(*storage.Identity) {}); err != nil {
@@ -86,19 +92,20 @@ func (d *dispatcher) started() {
 	}
 }
 
-// restored passes on the effects of a snapshot that has replaced the registry.
+// restored delivers the effects of a snapshot that has replaced the registry.
 func (d *dispatcher) restored() {
-	if err := d.stores.DropObsolete(); err != nil { // they are removed before the next entry, or at the next start
+	// After an error, the entries are removed before the next append or at the next start.
+	if err := d.stores.DropObsolete(); err != nil {
 		d.log.Warn("cannot remove entries that a snapshot has made obsolete", "error", err)
 	}
-	d.diverges.Store(false) // because the snapshot is the leader's
+	d.diverges.Store(false) // The snapshot came from the leader.
 	s := d.registry.State()
 	d.seen.Tombstones.Restore(s)
 	d.catchUp(s)
 }
 
-// catchUp updates the journal and the sessions to a state that has replaced the registry. No events tell them of the
-// entries that the snapshot covers.
+// catchUp reconciles the journal and the sessions with a restored state, because the entries that a
+// snapshot covers produce no events.
 func (d *dispatcher) catchUp(s *fsm.State) {
 	me, ok := s.Replica(d.data.ID)
 	if !ok || !d.journal.Owns(me.ID, me.Incarnation) {
@@ -111,6 +118,6 @@ func (d *dispatcher) catchUp(s *fsm.State) {
 			d.sessions.Reopen(n)
 		}
 	}
-	d.journal.Observe(me.Last, func(uint64) error { return nil }) // last, as in applied
+	d.journal.Observe(me.Last, func(uint64) error { return nil }) // This comes last, as in applied.
 	d.journal.SetLost(me.Lost)
 }

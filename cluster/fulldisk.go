@@ -12,24 +12,25 @@ import (
 )
 
 const (
-	// fullDiskRetry is the time between two attempts to write to a full disk. It doubles, up to fullDiskMaxRetry, each
-	// time that the disk is full again within that time.
+	// fullDiskRetry is the initial interval between test writes to a full disk. It doubles, up to
+	// fullDiskMaxRetry, whenever the disk fills up again within that interval.
 	fullDiskRetry    = time.Second
 	fullDiskMaxRetry = 30 * time.Second
-	// freeSpaceInterval is the time between two looks at the free space, so that a replica that
-	// writes nothing notices a full disk too.
+	// freeSpaceInterval is how often to check the free space, so that an idle replica notices a
+	// full disk too.
 	freeSpaceInterval = 5 * time.Second
-	// fullDiskLogInterval is the time between two log lines about a full disk.
+	// fullDiskLogInterval is how often to log that the disk is still full.
 	fullDiskLogInterval = time.Minute
 )
 
-// fullDiskWatch notices when the disk is full, and when it has space again. In between this replica accepts no changes;
-// see storage.Space.
+// fullDiskWatch detects when the disk becomes full and when it has space again. In between, this
+// replica accepts no changes. See storage.Space.
 type fullDiskWatch struct {
-	data     *storage.DataPath
-	stores   *storage.Stores
-	log      *slog.Logger
-	trySpace func() error // storage.Stores.TrySpace, unless a test replaces it
+	data   *storage.DataPath
+	stores *storage.Stores
+	log    *slog.Logger
+	// trySpace is storage.Stores.TrySpace, unless a test replaces it.
+	trySpace func() error
 }
 
 func newFullDiskWatch(data *storage.DataPath, stores *storage.Stores, hooks hooks, log *slog.Logger) *fullDiskWatch {
@@ -40,9 +41,9 @@ func newFullDiskWatch(data *storage.DataPath, stores *storage.Stores, hooks hook
 	return w
 }
 
-// run waits for space whenever the disk is full, until the context ends.
+// run waits for free space whenever the disk is full, until ctx is canceled.
 func (w *fullDiskWatch) run(ctx context.Context) error {
-	var cleared time.Time // when there was space again
+	var cleared time.Time // cleared is when space last became available.
 	retry := fullDiskRetry
 	t := time.NewTicker(freeSpaceInterval)
 	defer t.Stop()
@@ -65,10 +66,11 @@ func (w *fullDiskWatch) run(ctx context.Context) error {
 	}
 }
 
-// checkFreeSpace marks the disk as full if it has less space than the log needs, and a write fails. The write is tried
-// because the file of the log may have free pages.
+// checkFreeSpace marks the disk as full if it has less free space than the log needs and a test
+// write fails. The write is necessary because the log's file may contain free pages.
 //
-// It does nothing before the log has an entry, because a full disk must not stop a cluster that is being formed.
+// It does nothing before this replica has a cluster, so that a full disk does not prevent the
+// bootstrap.
 func (w *fullDiskWatch) checkFreeSpace() {
 	if w.data.Cluster() == "" {
 		return
@@ -81,7 +83,7 @@ func (w *fullDiskWatch) checkFreeSpace() {
 	}
 }
 
-// waitForSpace blocks until a write to the disk succeeds. It returns false if the context ends first.
+// waitForSpace blocks until a test write succeeds. It returns false if ctx is canceled first.
 func (w *fullDiskWatch) waitForSpace(ctx context.Context, retry time.Duration) bool {
 	start := time.Now()
 	var logged time.Time

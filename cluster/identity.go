@@ -17,7 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// errDataRefused means that the data path does not hold the newest history of this replica's id.
+// errDataRefused means that the data path is a copy, or older than what the cluster has seen from
+// this replica.
 var errDataRefused = errors.New("this replica's data path is refused by its cluster")
 
 // identity describes this replica to the others, in handshakes and in gossip. It implements port.Local.
@@ -40,7 +41,7 @@ type identity struct {
 // Self implements port.Local.
 func (i *identity) Self() port.Peer { return port.Peer{ID: i.data.ID, Cluster: i.data.Cluster()} }
 
-// meta returns what gossip tells others about this replica.
+// meta returns what gossip advertises about this replica.
 func (i *identity) meta() gossip.Meta {
 	host, port, err := gossip.SplitHostPort(i.cfg.ClusterAdvertise)
 	if err != nil {
@@ -83,15 +84,16 @@ func (i *identity) Hello() peers.Hello {
 		Reader:    &me.Reader,
 		GossipKey: i.keys.Gossip().Used(),
 	}
-	// Raft may have acknowledged new entries already, and a shorter log than that looks like an older copy.
+	// Raft may already have acknowledged new entries. Reporting a shorter log would look like an
+	// outdated copy.
 	if last, err := i.log.LastIndex(); err == nil {
 		h.Last = max(h.Last, last)
 	}
 	return h
 }
 
-// DataRefused implements port.Local. It closes all connections at once, because a vote of this replica might elect a
-// leader that lacks an acknowledged change.
+// DataRefused implements port.Local. The port has already closed all connections, because a vote
+// from this replica could elect a leader that lacks an acknowledged change.
 func (i *identity) DataRefused(reason string) {
 	i.fail(fmt.Errorf("%w: %s", errDataRefused, reason))
 }

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// closeWait bounds each of the other steps of Close.
+	// closeWait bounds each step of Close that waits for goroutines.
 	closeWait = 5 * time.Second
-	// closeLimit bounds Close as a whole, because a disk that hangs may block any step.
+	// closeLimit bounds Close as a whole, because a hung disk can block any step.
 	closeLimit = 20 * time.Second
 )
 
@@ -69,10 +69,10 @@ func (l *lifecycle) abort(cause error) error {
 	return errors.Join(cause, runWithin(closeWait, l.release))
 }
 
-// atRelease adds what release has to do. The last one comes first.
+// atRelease registers a cleanup function. release calls them in reverse order.
 func (l *lifecycle) atRelease(f func() error) { l.acquired = append(l.acquired, f) }
 
-// release frees everything that Open has acquired, even if Open has failed half-way.
+// release frees everything that Open has acquired, even if Open failed halfway.
 func (l *lifecycle) release() error {
 	var errs []error
 	for _, f := range slices.Backward(l.acquired) {
@@ -89,24 +89,23 @@ func (r *Replica) startTasks() {
 	r.lifecycle.tasks, ctx = errgroup.WithContext(ctx)
 	sender := journal.NewSender(r.journal, r.measures.Proposer(r.router), r.format, r.replaceIncarnation)
 	for _, task := range []func(context.Context) error{
-		r.membership.Form, // forms or joins a cluster
+		r.membership.Form,
 		r.runMigration,
 		func(ctx context.Context) error { return r.gossip.KeepJoining(ctx, r.membership.FetchKeys) },
 		r.announcer.announceToMembers,
 		r.announceFormat,
 		r.peers.SaveLoop,
-		r.membership.Remember, // stores the gossip addresses of the others in the data path
+		r.membership.Remember,
 		sender.Send,
 		sender.Collect,
-		r.sessions.WatchSilence, // of nsqds
-		func(ctx context.Context) error { return r.reads.WatchIsolation(ctx, r.sessions, r.overlay) }, // disconnects the nsqds after too long without a leader
+		r.sessions.WatchSilence,
+		func(ctx context.Context) error { return r.reads.WatchIsolation(ctx, r.sessions, r.overlay) },
 		r.overlay.Run,
 		func(ctx context.Context) error { return r.leadership.Follow(ctx, r.raft) },
 		r.noteLeaders,
 		r.notifier.run,
-		r.succession.Run, // elects a new leader when the process of the old one has ended
-		r.access.Run,     // elects a new leader when the old one accepts no new connections
-		// gives elections on slow disks more time
+		r.succession.Run,
+		r.access.Run,
 		func(ctx context.Context) error { return r.electionTimeout.Run(ctx, r.leadership) },
 		r.detector.Run,
 		r.reads.LeaderIndex.Run,
@@ -118,9 +117,9 @@ func (r *Replica) startTasks() {
 			return r.watcher.Run(ctx, func(ctx context.Context) { r.reporter.Refresh(ctx); r.Status(ctx) }, r.log)
 		},
 		func(ctx context.Context) error { return r.leader.ForgetUnused(ctx, r.journal) },
-		r.leader.WatchOrphans,       // measures their ages, on every replica
-		r.leader.CleanUpDeadServers, // likewise
-		r.leader.Run,                // while this replica is the leader
+		r.leader.WatchOrphans,
+		r.leader.CleanUpDeadServers,
+		r.leader.Run,
 	} {
 		r.lifecycle.tasks.Go(func() error {
 			err := task(ctx)
@@ -132,12 +131,13 @@ func (r *Replica) startTasks() {
 	}
 }
 
-// Failed returns a channel that gets the error after which this replica cannot go on. The caller must then call Close.
+// Failed returns a channel that receives the first fatal error. The caller must then call Close.
 func (r *Replica) Failed() <-chan error { return r.lifecycle.failure }
 
-// Close stops the replica. It first waits, for 2 s at most, until the changes are committed that were answered OK, and
-// transfers leadership. It blocks for 20 s at most. The sessions stay in the registry, and become orphans when the
-// replica starts again or is lost. Further calls return the result of the first one.
+// Close stops the replica. It first waits up to 2 s for acknowledged changes to commit, and
+// transfers leadership. It blocks for 20 s at most. The sessions stay in the registry, and become
+// orphans when the replica restarts or is declared lost. Later calls return the result of the
+// first.
 func (r *Replica) Close() error {
 	r.lifecycle.close.Do(func() { r.lifecycle.closeErr = runWithin(closeLimit, r.shutdown) })
 	return r.lifecycle.closeErr
@@ -145,7 +145,8 @@ func (r *Replica) Close() error {
 
 var errCloseTimeout = errors.New("close replica: not done")
 
-// runWithin returns the result of f, or an error after the limit. In that case f goes on in its goroutine.
+// runWithin returns the result of f, or an error once the limit has passed. In that case f keeps
+// running.
 func runWithin(limit time.Duration, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
@@ -159,11 +160,12 @@ func runWithin(limit time.Duration, f func() error) error {
 	}
 }
 
-// shutdown is Close without a time limit. It commits no changes and transfers no leadership if the cluster has removed
-// or refused this replica.
+// shutdown implements Close, without the time limit. It skips the flush and the leadership transfer
+// if the cluster has removed or rejected this replica.
 func (r *Replica) shutdown() error {
 	r.journal.Close()
-	failedLeader := r.lifecycle.failing.Load() && r.leadership.Term().Own // it would only delay the election of another one
+	// A failed leader skips them too, because it would only delay the next election.
+	failedLeader := r.lifecycle.failing.Load() && r.leadership.Term().Own
 	if !r.servers.Removed() && !r.port.IsClosed() && !failedLeader {
 		r.journal.Flush(r.log)
 		r.leader.HandOver()
@@ -171,12 +173,12 @@ func (r *Replica) shutdown() error {
 	}
 	r.lifecycle.stop()
 	r.rpcServer.Close()
-	// The connections end before the wait for the tasks, because a task may wait for a disk that hangs. A leader with
-	// such a disk stays the leader as long as it sends heartbeats.
+	// Close the connections before waiting for the tasks, which may be stuck on a hung disk. A
+	// leader with such a disk would keep its lease for as long as it sends heartbeats.
 	_ = r.transport.Close()
 	r.port.Close()
 	late := runWithin(closeWait, func() error {
-		_ = r.lifecycle.tasks.Wait() // fail has reported the error
+		_ = r.lifecycle.tasks.Wait() // Failed has delivered the error.
 		return nil
 	})
 	return errors.Join(late, r.lifecycle.release())

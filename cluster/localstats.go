@@ -17,7 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// own says how this replica does. It implements peers.Own.
+// localStats reports this replica's Raft state. It implements peers.Local.
 type localStats struct {
 	*servers.Configuration
 	data        *storage.DataPath
@@ -32,10 +32,10 @@ type localStats struct {
 	keys        *keys.Store
 }
 
-// ClusterID implements peers.Own.
+// ClusterID implements peers.Local.
 func (l *localStats) ClusterID() string { return l.data.Cluster() }
 
-// Stats implements peers.Own.
+// Stats implements peers.Local.
 func (l *localStats) Stats() peers.Stats {
 	term, cluster := l.leadership.Term(), l.data.Cluster()
 	led, _ := term.Established()
@@ -57,8 +57,8 @@ func (l *localStats) Stats() peers.Stats {
 	}
 }
 
-// lastContactMS returns how many milliseconds ago this replica was last known to have applied all that was committed.
-// It returns -1 if that has not happened since its start.
+// lastContactMS returns how stale this replica may be in milliseconds, or -1 if it has not caught
+// up since it started.
 func (l *localStats) lastContactMS() int64 {
 	if age := l.reads.Age(); age >= 0 {
 		return age.Milliseconds()
@@ -66,15 +66,16 @@ func (l *localStats) lastContactMS() int64 {
 	return -1
 }
 
-// appliedIndex returns the index of the last log entry that the registry has applied. Raft's own AppliedIndex may be
-// ahead of it, because Raft counts an entry as soon as it has queued it for the state machine.
+// appliedIndex returns the index of the last log entry that the registry has applied. Raft's
+// AppliedIndex can be ahead of that, because Raft counts an entry as soon as it is queued for the
+// FSM.
 func (l *localStats) appliedIndex() uint64 {
 	return appliedIndex(l.raft.AppliedIndex(), l.applied.Load(), l.log.GetLog)
 }
 
-// appliedIndex returns queued, the index up to which Raft has queued entries for the state machine,
-// if all of them are applied. Those after applied, the last that the state machine got, are Raft's
-// own then. Otherwise it returns applied.
+// appliedIndex returns queued, the index up to which Raft has dispatched entries, if all entries
+// after applied are internal to Raft and never reach the FSM. Otherwise it returns applied, the
+// last index that the FSM has seen.
 func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Log) error) uint64 {
 	for i := queued; i > applied; i-- {
 		var entry raft.Log
@@ -85,7 +86,7 @@ func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Lo
 	return max(queued, applied)
 }
 
-// statsOf returns what a replica tells others about itself.
+// stats returns the complete Stats that this replica sends to others, including its report.
 func (r *Replica) stats() peers.Stats {
 	s := r.local.Stats()
 	ready, fault, reason := r.readiness()
@@ -123,9 +124,9 @@ func (r *Replica) lookupsFail() bool {
 	return r.journal.Applied.Load() == 0
 }
 
-// busyStart is how long a replica tells no round trips after its start. A process that starts takes
-// longer to answer than its links.
+// busyStart is how long after its start a replica reports no round-trip times, because they would
+// measure the busy process instead of the links.
 const busyStart = 10 * time.Second
 
-// roundedUp returns a duration in milliseconds, which is 0 only for 0.
+// roundedUp returns d in milliseconds, rounded up.
 func roundedUp(d time.Duration) int64 { return int64((d + time.Millisecond - 1) / time.Millisecond) }

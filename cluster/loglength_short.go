@@ -4,8 +4,8 @@ package cluster
 
 import "time"
 
-// These values are for e2e/torture. With them a replica that was away for some seconds gets a snapshot instead of
-// entries.
+// These values are for e2e/torture. They make a replica that was away for a few seconds need a
+// snapshot.
 const (
 	snapshotInterval  = time.Second
 	snapshotThreshold = 32

@@ -6,7 +6,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 )
 
-// RegisterMetrics adds the metrics of a replica to a registry.
+// RegisterMetrics registers a replica's metrics with Prometheus.
 func RegisterMetrics(to prometheus.Registerer, r *Replica) {
 	r.measures.Register(to, measure.Replica{
 		ID:         r.data.ID,

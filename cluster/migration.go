@@ -81,7 +81,8 @@ func gossipIP(address string) netip.Addr {
 	return parsed.Addr()
 }
 
-// create creates a topic, or a channel unless that is "". It ignores names that an nsqlookupd takes and nsqds do not.
+// createIfValid creates a topic, or one of its channels if channel is not empty. It skips names
+// that nsqlookupd accepts but nsqd does not.
 func (r *Replica) createIfValid(ctx context.Context, topic, channel string) error {
 	switch {
 	case !fsm.ValidName(topic) || channel != "" && !fsm.ValidName(channel):

@@ -12,40 +12,49 @@ import (
 
 // Network holds the addresses of a replica.
 type Network struct {
-	Listener         net.Listener // of the cluster port; the replica closes it
-	ClusterAdvertise string       // host or host:port at which other replicas reach the cluster port; "" to find it out
-	TLS              *certs.Peers // of the cluster port; nil for plain connections only
-	Clients          ClientPorts
-	Gossip           GossipConfig
-	Without          Without
-	GossipKeyFile    string // keys for a cluster that has none of its own, see keys.Store.ReadFile; "" for none
+	// Listener accepts connections to the cluster port. The replica closes it.
+	Listener net.Listener
+	// ClusterAdvertise is the host or host:port at which other replicas reach the cluster port. If
+	// it is empty, Open detects it.
+	ClusterAdvertise string
+	// TLS configures TLS on the cluster port. If it is nil, all connections are plaintext.
+	TLS     *certs.Peers
+	Clients ClientPorts
+	Gossip  GossipConfig
+	Without Without
+	// GossipKeyFile, if set, names a file of gossip keys for a cluster that has none of its own.
+	// See keys.Store.ReadFile.
+	GossipKeyFile string
 }
 
-// Without says what a replica goes without, because it is to have no others.
+// Without lists what a standalone replica runs without.
 type Without struct {
-	Ports string // why other replicas cannot connect to this one, "" if they can
-	Disk  bool   // the data path ends with this process
-	// Replicas reports whether the network to and from the replica with an id is cut. Only tests
-	// set it; nil means that none is.
+	// Ports explains why other replicas cannot connect to this one. It is empty if they can.
+	Ports string
+	// Disk is true if the data path is deleted when the process exits.
+	Disk bool
+	// Replicas, if set, reports whether this replica is partitioned from the one with the given ID.
+	// Only tests set it.
 	Replicas func(id string) bool
 }
 
-// ClientPorts says where clients and nsqds reach a replica.
+// ClientPorts describes where consumers and nsqds reach a replica.
 type ClientPorts struct {
 	Host      string
-	TCP, HTTP int // ports
-	// Describe adds what only these ports know to what the replica says of itself. It must not block, and may be nil.
+	TCP, HTTP int // TCP and HTTP are port numbers.
+	// Describe, if set, adds what only the client ports know to this replica's report. It must not
+	// block.
 	Describe func(*findings.Report)
 	// Migration tracks the nsqlookupds that this cluster replaces. It may be nil.
 	Migration *predecessor.Migration
 }
 
-// ErrKeyFile means that Config.GossipKeyFile is wrong.
+// ErrKeyFile means that Config.GossipKeyFile is unreadable or invalid.
 var ErrKeyFile = keys.ErrFile
 
-// Reload reads the files of Network.TLS and Network.GossipKeyFile again, and reports whether they
-// have changed. New certificates count for new connections, and for those that could not be
-// encrypted before. After an error the former content of that file stays in use.
+// Reload rereads the files of Network.TLS and Network.GossipKeyFile, and reports whether they have
+// changed. New certificates apply to new connections, and plaintext connections are reopened with
+// them. If a file cannot be read, its previous content stays in use.
 func (r *Replica) Reload() (changed bool, err error) {
 	newKeys, err := r.keys.ReadFile(r.cfg.GossipKeyFile, r.log)
 	if newKeys {

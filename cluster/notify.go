@@ -13,14 +13,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// notifyRetry is the pause after a notification has failed. Raft goes on sending its own messages meanwhile.
+// notifyRetry is the pause after a failed notification. Raft keeps sending its own messages
+// meanwhile.
 const notifyRetry = 100 * time.Millisecond
 
-// commitNotifier notifies followers as soon as an entry is committed. Raft itself would tell them with the next
-// entries, or with its next idle message. More frequent idle messages would use CPU all the time.
+// commitNotifier tells followers about a commit immediately. Raft alone would tell them with the
+// next entries or its next idle message, and more frequent idle messages would burn CPU all the
+// time.
 //
-// After the leader has applied an entry, commitNotifier sends each follower an empty AppendEntries with the leader's
-// commit index, one at a time. Raft could send the same message, so followers need no new code for it.
+// After the leader applies an entry, commitNotifier sends each follower an empty AppendEntries with
+// the commit index, one request at a time. Raft could send the same message, so followers need no
+// special handling.
 type commitNotifier struct {
 	id         string
 	raft       *raft.Raft
@@ -31,29 +34,32 @@ type commitNotifier struct {
 	peers      *peers.Table
 	applied    *await.Progress
 
-	followers map[raft.ServerID]notifiedFollower // only run uses it
+	// followers is used only by run.
+	followers map[raft.ServerID]notifiedFollower
 }
 
-// notifiedFollower is a follower with a goroutine that notifies it.
+// notifiedFollower is the handle of the goroutine that notifies one follower.
 type notifiedFollower struct {
-	wake chan struct{} // has a token when a notification is due
+	// wake is signaled when a notification is due.
+	wake chan struct{}
 	stop context.CancelFunc
 }
 
-// run notifies the followers while this replica is the leader, until the context ends.
+// run notifies the followers while this replica leads, until ctx is canceled.
 func (n *commitNotifier) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for applied := uint64(0); n.applied.Wait(ctx, applied+1) == nil; {
 		applied = n.applied.Load()
 		if term := n.leadership.Term(); !term.Own {
-			// The leader has all committed entries on its disk, because otherwise it could not have been elected.
+			// A follower knows that the leader has every committed entry on disk, or it could not
+			// have been elected.
 			if term.HasLeader() {
 				n.peers.SetAcked(term.Leader, applied)
 			}
 			continue
 		}
-		if n.raft.LastIndex() > applied { // Raft tells the followers with the next entries
+		if n.raft.LastIndex() > applied { // The next entries will carry the commit index.
 			continue
 		}
 		servers := n.servers.All()
@@ -72,7 +78,7 @@ func (n *commitNotifier) run(ctx context.Context) error {
 	return nil
 }
 
-// wake wakes the goroutine of a follower, and starts it first if there is none.
+// wake signals a follower's goroutine, starting it first if necessary.
 func (n *commitNotifier) wake(ctx context.Context, wg *sync.WaitGroup, id raft.ServerID) {
 	f, ok := n.followers[id]
 	if !ok {
@@ -87,7 +93,7 @@ func (n *commitNotifier) wake(ctx context.Context, wg *sync.WaitGroup, id raft.S
 	}
 }
 
-// serve notifies one follower after each token in wake, until the context ends.
+// serve notifies one follower each time wake is signaled, until ctx is canceled.
 func (n *commitNotifier) serve(ctx context.Context, id raft.ServerID, wake <-chan struct{}) {
 	for {
 		select {
@@ -101,8 +107,8 @@ func (n *commitNotifier) serve(ctx context.Context, id raft.ServerID, wake <-cha
 	}
 }
 
-// notifyFollower sends the notification, and repeats it for some milliseconds if the follower lacks the entry, because
-// the notification may overtake the entry.
+// notifyFollower sends one notification. It retries for a few milliseconds if the follower lacks
+// the entry, because the notification may have overtaken it.
 func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) error {
 	for wait := 2 * time.Millisecond; wait <= 16*time.Millisecond; wait *= 2 {
 		if known, err := n.send(id); known || err != nil {
@@ -110,12 +116,12 @@ func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) e
 		}
 		await.Sleep(ctx, wait)
 	}
-	return nil // the follower is far behind
+	return nil // The follower is far behind.
 }
 
-// send sends the index of the newest entry that is applied here. It returns true if the follower has that entry, or
-// this replica is no longer the leader. The term is read before and after, because only the leader of that term may
-// send the message.
+// send sends a follower the index of the last applied entry. It returns true if the follower has
+// that entry, or if this replica is not the leader. It checks the term before and after reading the
+// entry, because only that term's leader may send the message.
 func (n *commitNotifier) send(id raft.ServerID) (known bool, err error) {
 	term := n.leadership.Term()
 	index := n.applied.Load()

@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	// maxAppendEntries is the largest number of entries in one message of Raft.
+	// maxAppendEntries bounds the entries in one AppendEntries request.
 	maxAppendEntries = 256
-	// commitTimeout bounds the time until followers learn of a commit by Raft itself. commitNotifier is faster.
+	// commitTimeout is the longest that Raft itself takes to tell followers about a commit.
+	// commitNotifier normally tells them sooner.
 	commitTimeout = 200 * time.Millisecond
 )
 
@@ -77,13 +78,15 @@ func startRaft(p raftParts, stores *raftStores, measures *measure.Measures) (nod
 	return node, nil
 }
 
-// format returns the format of log entries that is in force, as far as this replica has applied the log.
+// format returns the log entry format in force, according to the entries that this replica has
+// applied.
 func (r *Replica) format() journal.FormatAt {
-	at := r.reads.FreshAsOf() // before the format, which may only be newer
+	at := r.reads.FreshAsOf() // Read this first, so that the format is at least as fresh.
 	return journal.FormatAt{Format: r.registry.Head().Format(), At: at}
 }
 
-// noteLeaders counts the leaders, and clears what the heartbeats of the last one have shown, until the context ends.
+// noteLeaders counts leader changes, and resets the heartbeat failures at each change. It runs
+// until ctx is canceled.
 func (r *Replica) noteLeaders(ctx context.Context) error {
 	for ctx.Err() == nil {
 		term := r.leadership.Term()

@@ -13,20 +13,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// raftFSM is Raft's interface to the registry: it implements raft.BatchingFSM. Raft calls its methods from one
-// goroutine. The callbacks must not block.
+// raftFSM adapts the registry to raft.BatchingFSM. Raft calls its methods from a single goroutine.
+// The callbacks must not block.
 type raftFSM struct {
 	registry *fsm.Registry
-	progress *await.Progress // index of the last entry that was applied, or that changed the configuration
+	// progress is the index of the last entry that was applied or that changed the configuration.
+	progress *await.Progress
 
-	applied  func(*fsm.Outcome) // is called for each entry, when readers can see it
-	restored func()             // is called after a snapshot has replaced the registry
-	failed   func(error)        // is called once, when no further entry can be applied
-	started  func()             // is called once, when the log has its first entry or snapshot
-	once     sync.Once          // for started
+	// applied is called for each entry, once readers can see its effects.
+	applied func(*fsm.Outcome)
+	// restored is called after a snapshot has replaced the registry.
+	restored func()
+	// failed is called once, when an entry cannot be applied.
+	failed func(error)
+	// started is called once, for the first entry or snapshot.
+	started func()
+	once    sync.Once
 
-	stopped bool  // failed was called
-	err     error // the result of the last Restore
+	// stopped is true once failed has been called.
+	stopped bool
+	// err is the result of the last Restore.
+	err error
 }
 
 func newRaftFSM(registry *fsm.Registry, applied *await.Progress, d *dispatcher) *raftFSM {
@@ -40,13 +47,15 @@ func newRaftFSM(registry *fsm.Registry, applied *await.Progress, d *dispatcher) 
 	}
 }
 
-// Apply implements raft.FSM. It returns nil, or a duties.RefusedEntry if the registry refuses the entry.
+// Apply implements raft.FSM. It returns nil, or a duties.RefusedEntry if the registry rejects the
+// entry.
 func (m *raftFSM) Apply(entry *raft.Log) any { return m.ApplyBatch([]*raft.Log{entry})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. It returns the results of Apply for all entries.
+// ApplyBatch implements raft.BatchingFSM. It returns what Apply would for each entry.
 //
-// The library passes configuration changes only to a BatchingFSM. They count as applied here, because the library takes
-// no snapshot while a configuration change is newer than the last applied entry.
+// The library passes configuration changes only to a BatchingFSM. They must count as applied,
+// because the library takes no snapshot while a configuration change is newer than the last applied
+// entry.
 func (m *raftFSM) ApplyBatch(entries []*raft.Log) []any {
 	results := make([]any, len(entries))
 	for i, entry := range entries {
@@ -57,10 +66,10 @@ func (m *raftFSM) ApplyBatch(entries []*raft.Log) []any {
 			m.advance(entry.Index)
 			continue
 		}
-		// wall clock: the history shows it to people
-		outcome, err := m.registry.ApplyAt(entry.AppendedAt.UnixMilli(), entry.Index, entry.Data)
+		appendedAt := entry.AppendedAt.UnixMilli() //nolint:forbidigo // The history shows this time to operators.
+		outcome, err := m.registry.ApplyAt(appendedAt, entry.Index, entry.Data)
 		if err != nil {
-			// An entry must not be skipped, because the registry would then differ from that of the other replicas.
+			// Skipping the entry would make this registry diverge from the other replicas.
 			m.stopped = true
 			m.failed(fmt.Errorf("apply entry %d: %w", entry.Index, err))
 			break
@@ -100,10 +109,10 @@ func (m *raftFSM) Restore(source io.ReadCloser) error {
 	return nil
 }
 
-// snapshot writes a state of the registry. It implements raft.FSMSnapshot.
+// snapshot implements raft.FSMSnapshot for a state of the registry.
 type snapshot struct{ *fsm.State }
 
-// Persist implements raft.FSMSnapshot. It runs beside Apply.
+// Persist implements raft.FSMSnapshot. It runs concurrently with Apply.
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	if _, err := s.WriteTo(sink); err != nil {
 		return errors.Join(fmt.Errorf("write snapshot: %w", err), sink.Cancel())

@@ -14,20 +14,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// Read returns the newest committed state of the registry here. It waits, for 250 ms at most, until
-// the changes of a topic are applied for which clients of this replica were answered OK. With "" it
-// waits for those of all topics. It returns api.ErrNotReady if this replica has not caught up since
-// its start.
+// Read returns this replica's newest committed state. It first waits up to 250 ms until the changes
+// to topic that this replica has acknowledged to its clients are applied. An empty topic stands for
+// all topics. Read returns api.ErrNotReady if this replica has not caught up since it started.
 func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	return r.reads.Read(ctx, topic)
 }
 
-// ReadFresh waits until this replica has applied everything that a read must include at the given level, and returns
-// the newest state. topic is "" for a read of several topics. It blocks for a second at most. It returns
-// api.ErrNoLeader or api.ErrNotConfirmed if it cannot find out in time what to wait for.
+// ReadFresh is like Read, but first waits until this replica has applied everything that a read at
+// the given consistency level must see. It blocks for a second at most, and returns api.ErrNoLeader
+// or api.ErrNotConfirmed if it cannot get a read index in time.
 //
-// With Limits.Overlay, a state of the level local also has changes that no majority has committed in time. These are
-// the changes that this replica has answered OK.
+// With Limits.Overlay, a local read also includes the changes that this replica has acknowledged
+// but no quorum has committed in time.
 func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
 	if r.overlay == nil || level != consistency.Local {
 		return r.reads.ReadFresh(ctx, level, topic)
@@ -40,23 +39,23 @@ func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic 
 	if err != nil || ctx.Err() != nil {
 		return s, err
 	}
-	if me, _ := s.Replica(r.data.ID); me.Last < acked { // it has waited in vain
+	if me, _ := s.Replica(r.data.ID); me.Last < acked { // Read timed out waiting for a commit.
 		return cmp.Or(r.overlay.Start(), s), nil
 	}
 	return s, nil
 }
 
-// FreshAsOf returns the time as of which this replica is fresh: it has applied everything that was committed by then.
-// What is read from the registry after the call is at least as fresh. FreshAsOf returns the zero time if the replica
-// has not caught up since its start. It does not block.
+// FreshAsOf returns the latest time by which everything committed has been applied here. A state
+// read after the call is at least that fresh. It returns the zero time if this replica has not
+// caught up since it started. It does not block.
 func (r *Replica) FreshAsOf() time.Time { return r.reads.FreshAsOf() }
 
 // indexWait is how long Fingerprint waits for an index.
 const indexWait = time.Second
 
-// Fingerprint returns the fingerprint that the registry had after all entries up to index, and that index. For index 0
-// it uses the newest entry. It blocks for a second at most if the index is not applied yet, and then returns
-// api.ErrNotReached. It returns fsm.ErrIndexTooOld if the fingerprint is forgotten.
+// Fingerprint returns the registry's fingerprint at a log index, along with that index. Index 0
+// means the newest entry. If the index is not applied within a second, it returns
+// api.ErrNotReached. If the fingerprint has been discarded, it returns fsm.ErrIndexTooOld.
 func (r *Replica) Fingerprint(ctx context.Context, index uint64) (at uint64, fp fsm.Fingerprint, err error) {
 	if index == 0 {
 		s := r.registry.Head()
@@ -73,7 +72,8 @@ func (r *Replica) Fingerprint(ctx context.Context, index uint64) (at uint64, fp 
 	return index, fp, err
 }
 
-// Watch returns a Watcher for changes of parts of the registry; see fsm.Registry.Watch. It does not block.
+// Watch returns a Watcher for changes to parts of the registry. See fsm.Registry.Watch. It does not
+// block.
 func (r *Replica) Watch(keys ...fsm.WatchKey) *fsm.Watcher { return r.registry.Watch(keys...) }
 
 // newOverlay returns nil unless cfg enables the overlay.

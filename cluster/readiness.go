@@ -11,15 +11,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Ready reports whether this replica should get traffic. If not, or if it should although it has no majority, reason
-// completes a sentence that begins with its name. Ready does not block.
+// Ready reports whether this replica should get traffic. reason is set if it should not, or if it
+// is serving without a quorum, and continues a sentence that starts with the replica's name. Ready
+// does not block.
 func (r *Replica) Ready() (ok bool, reason string) {
 	ok, _, reason = r.readiness()
 	return ok, reason
 }
 
-// readinessOf returns the results of Ready, and the kind of finding that says why the replica is
-// not ready, "" for none.
+// readiness is like Ready, but also returns the kind of finding that explains why the replica is
+// not ready.
 func (r *Replica) readiness() (ok bool, fault, reason string) {
 	f := readiness{
 		caughtUp:  r.journal.Applied.Load() > 0,
@@ -48,23 +49,35 @@ func (r *Replica) readiness() (ok bool, fault, reason string) {
 	return ok, fault, reason
 }
 
-// readiness holds the values that decide whether a replica should get traffic.
+// readiness holds the facts that decide whether a replica should get traffic.
 type readiness struct {
-	caughtUp  bool          // its first change since the start is applied
-	left      bool          // it has left its cluster, and is blank
-	refused   bool          // the cluster that it is to join does not add it
-	removed   bool          // it is not part of its cluster any more
-	joining   bool          // it is to vote, and has not been promoted yet
-	refusal   error         // why it accepts no nsqds; nil if it does
-	diverges  bool          // its registry differs from the leader's
-	stopped   bool          // Raft has stopped
-	closed    error         // why its changes cannot reach the leader; nil if they can
-	overlay   bool          // its reads include changes that are not committed
-	age       time.Duration // see reads.Reads.Age
-	isolation time.Duration // the isolation timeout
+	// caughtUp is true once the replica's first change since it started has been applied.
+	caughtUp bool
+	// left is true if the replica has left its cluster and is blank.
+	left bool
+	// refused is true if the cluster that the replica wants to join has rejected it.
+	refused bool
+	// removed is true if the replica's cluster has removed it.
+	removed bool
+	// joining is true if the replica is waiting to be promoted to a voter.
+	joining bool
+	// refusal is the reason why the replica rejects nsqds, or nil.
+	refusal error
+	// diverges is true if the replica's registry differs from the leader's.
+	diverges bool
+	// stopped is true if Raft has shut down.
+	stopped bool
+	// closed is the reason why changes cannot reach the leader, or nil.
+	closed error
+	// overlay is true while reads include uncommitted changes.
+	overlay bool
+	// age is the result of reads.Reads.Age.
+	age time.Duration
+	// isolation is the isolation timeout.
+	isolation time.Duration
 }
 
-// isReady returns the results of readinessOf.
+// isReady returns the results of Replica.readiness.
 func (f readiness) isReady() (ok bool, fault, reason string) {
 	switch {
 	case f.left:
@@ -91,7 +104,8 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 		return false, findings.NoLeader, fmt.Sprintf("has not caught up with the leader for %s",
 			f.age.Truncate(min(time.Second, f.isolation)))
 	case f.joining:
-		// Whatever replaces machines stops the next one when this one is ready.
+		// Orchestrators stop the next machine as soon as this one is ready, so it must vote by
+		// then.
 		return false, findings.NotReady, api.AwaitsPromotion
 	}
 	return true, "", ""

@@ -11,37 +11,42 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftlog"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
-	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
 // Survivor describes the contents of a data path whose replica is not running.
 type Survivor struct {
 	Name, ID, Cluster string
-	LastIndex         uint64             // of the log
-	LastTerm          uint64             // of the last entry
-	Registry          api.RegistryStatus // after all entries of the log, committed or not
-	Servers           []Server           // of the newest configuration in the log, sorted by name
+	// LastIndex and LastTerm describe the last entry in the log.
+	LastIndex uint64
+	LastTerm  uint64
+	// Registry describes the state after all entries in the log, committed or not.
+	Registry api.RegistryStatus
+	// Servers is the latest configuration in the log, sorted by name.
+	Servers []Server
 }
 
-// Server is a replica in Raft's configuration of a cluster.
+// Server is a replica in Raft's configuration.
 type Server struct {
-	Name  string // "" if it is not known
+	Name  string // Name is empty if it is unknown.
 	ID    string
 	Votes bool
 }
 
-// Recover makes the replica of a data path the only member of a new cluster with the same registry. It returns what the
-// data path holds. It is for a cluster that has lost the majority of its voters for good. With dry it writes nothing.
-// The replica must not be running.
+// Recover turns the replica of a data path into the only member of a new cluster with the same
+// registry, and returns what the data path contains. It is the last resort for a cluster that has
+// permanently lost its quorum. With dry, it writes nothing. The replica must not be running.
 //
-// All entries in the log count as committed then. Entries that this replica has not received are lost. The new cluster
-// has a new id, so that the other replicas of the old one cannot return with their data.
+// Every entry in the log is treated as committed, and entries that this replica never received are
+// lost. The new cluster gets a new ID, so that the other replicas of the old cluster cannot rejoin
+// with their data.
 //
-// Recover reads the whole log, and may block for seconds. An ErrData says what is wrong with the data path.
+// Recover reads the whole log, and may block for seconds. An error that wraps ErrData describes
+// what is wrong with the data path.
 func Recover(dir string, dry bool, log *slog.Logger) (*Survivor, error) {
 	survivor, err := inspect(dir)
 	if err != nil || dry {
@@ -52,7 +57,7 @@ func Recover(dir string, dry bool, log *slog.Logger) (*Survivor, error) {
 		return nil, err
 	}
 	defer data.Close()
-	stores, err := storage.OpenStores(data, logging.HCLog(log, "raft"))
+	stores, err := storage.OpenStores(data, raftlog.Plain(log))
 	if err != nil {
 		return nil, err
 	}
@@ -106,11 +111,12 @@ func inspect(dir string) (*Survivor, error) {
 	return s, nil
 }
 
-// replay holds the result of a log that is applied without Raft.
+// replay holds the result of applying a log without Raft.
 type replay struct {
 	registry      *fsm.Registry
 	configuration raft.Configuration
-	index, term   uint64 // of the last entry
+	// index and term describe the last entry.
+	index, term uint64
 }
 
 func (r *replay) restore(meta raft.SnapshotMeta, state io.Reader) error {
@@ -121,7 +127,8 @@ func (r *replay) restore(meta raft.SnapshotMeta, state io.Reader) error {
 }
 
 func (r *replay) apply(entry *raft.Log) (err error) {
-	r.index, r.term = entry.Index, entry.Term
+	r.index = entry.Index
+	r.term = entry.Term
 	switch entry.Type {
 	case raft.LogCommand:
 		_, err = r.registry.Apply(entry.Index, entry.Data)
@@ -131,12 +138,14 @@ func (r *replay) apply(entry *raft.Log) (err error) {
 	return err
 }
 
-// writeNewCluster writes the id of the new cluster, and then its configuration. After a crash in between Recover can
-// run again, and the replicas of the old cluster already refuse this one.
+// writeNewCluster writes the new cluster's ID, and then its configuration. After a crash in
+// between, Recover can run again, and the replicas of the old cluster already reject this one.
 func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
-	former := slices.Clone(d.Identity().Former)                              // They remain if Recover runs twice.
-	book, _ := peers.LoadTable(d, d.Identity().Cluster, peers.TableConfig{}) // A damaged file gives an empty book.
-	for _, peer := range book.All() {
+	// Keep the former peers of an earlier run of Recover.
+	former := slices.Clone(d.Identity().Former)
+	// A damaged file yields an empty table.
+	table, _ := peers.LoadTable(d, d.Identity().Cluster, peers.TableConfig{})
+	for _, peer := range table.All() {
 		former = append(former, storage.FormerPeer{ID: peer.ID, Name: peer.Name, Addresses: peer.Where()})
 	}
 	err := d.Enter(storage.Member, func(me *storage.Identity) {
@@ -151,7 +160,9 @@ func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logg
 		return storage.DataError(d.Dir, "cannot be put in order: %w: %s", err, storage.CheckDisk)
 	}
 	cfg := raft.DefaultConfig()
-	cfg.LocalID, cfg.NoLegacyTelemetry, cfg.Logger = raft.ServerID(d.ID), true, logging.HCLog(log, "raft")
+	cfg.LocalID = raft.ServerID(d.ID)
+	cfg.NoLegacyTelemetry = true
+	cfg.Logger = raftlog.Plain(log)
 	var failure error
 	m := &raftFSM{
 		registry: fsm.New(),

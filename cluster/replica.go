@@ -30,8 +30,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// Replica is a running replica: one process's part in the cluster. Use Open. Its methods may be called from any
-// goroutine.
+// Replica is one running member of a cluster. Create it with Open. It is safe for concurrent use.
 type Replica struct {
 	cfg       Config
 	log       *slog.Logger
@@ -90,17 +89,19 @@ type Replica struct {
 	measures *measure.Measures
 }
 
-// ErrData means that the data path cannot be used. Its text says what to do. Nothing in the data path was changed.
+// ErrData means that the data path cannot be used. The error's text says what to do. Nothing in the
+// data path was changed.
 var ErrData = storage.ErrData
 
-// ID returns the id of this replica, 32 hexadecimal digits. A replica that has left its cluster gets a new one.
+// ID returns this replica's ID, which is 32 hexadecimal digits. A replica gets a new ID when it
+// leaves its cluster.
 func (r *Replica) ID() string { return r.data.ID }
 
-// Name returns the name of this replica, which is unique among the living replicas of a cluster.
+// Name returns this replica's name, which is unique among the live replicas of a cluster.
 func (r *Replica) Name() string { return r.data.Name }
 
-// Tombstone returns when this replica applied the tombstone with the given id, and when the
-// tombstone ends. Both are the zero time if there is none.
+// Tombstone returns when this replica applied the tombstone with the given ID, and when the
+// tombstone expires. Both times are zero if there is no such tombstone.
 func (r *Replica) Tombstone(id uint64) (since, until time.Time) {
 	since = r.leader.Tombstones.Seen(id)
 	if !since.IsZero() {
@@ -109,11 +110,13 @@ func (r *Replica) Tombstone(id uint64) (since, until time.Time) {
 	return since, until
 }
 
-// Join makes this replica look for its cluster at a gossip address (host[:port]), now and after each restart. The
-// leader of the cluster there then adds it. member is true if this replica is part of that cluster already.
+// Join makes this replica look for its cluster at a gossip address (host[:port]), now and after
+// every restart. The leader of that cluster then adds it. member is true if this replica already
+// belongs to that cluster.
 //
-// A replica that has formed a cluster of its own, without others and with an empty registry, restarts for it: see
-// Restart. Join may block for seconds. If its error is a refusal (api.AsPermanent), nothing was changed.
+// A replica that is alone in its own cluster and has an empty registry restarts in order to join;
+// see Restart. Join may block for seconds. If the error is permanent (api.AsPermanent), nothing was
+// changed.
 func (r *Replica) Join(ctx context.Context, address string) (member bool, err error) {
 	if err := r.cfg.checkPorts([]string{address}); err != nil {
 		return false, api.Errorf(api.ErrRefused, "%v", err)
@@ -121,47 +124,48 @@ func (r *Replica) Join(ctx context.Context, address string) (member bool, err er
 	return r.membership.Join(ctx, address)
 }
 
-// Leave removes this replica from its cluster. It accepts no nsqds from then on, and transfers leadership. Its sessions
-// become orphans, which stay listed for the grace while their nsqds connect to other replicas. Afterwards it has to
-// restart, see Restart: it is blank then, has a new id, and waits for Join.
+// Leave removes this replica from its cluster. It stops accepting nsqds and transfers leadership.
+// Its sessions become orphans, which stay listed for the grace period while their nsqds connect to
+// other replicas. The replica must then restart; see Restart. It comes back blank, with a new ID,
+// and waits for Join.
 //
-// Leave first checks that the rest of the cluster can go on. With force it also removes dead replicas if that is
-// needed. It may block for seconds, even after the context has ended. If its error is a refusal (api.AsPermanent),
-// nothing was changed.
+// Leave first checks that the rest of the cluster keeps its quorum. With force, it removes dead
+// voters if that is necessary. It may block for seconds, even after ctx is canceled. If the error
+// is permanent (api.AsPermanent), nothing was changed.
 func (r *Replica) Leave(ctx context.Context, force bool) error {
 	return r.membership.Leave(ctx, r.leader, force)
 }
 
-// Remove removes a dead replica from the cluster, and returns its id. id may be "" if only one replica has the name.
-// The last argument, force, has no effect, because a dead replica can always be removed on its own. Remove may block
-// until the context is canceled. If its error is a refusal (api.AsPermanent), nothing was changed.
+// Remove removes a dead replica from the cluster and returns its ID. id may be empty if the name is
+// unambiguous. The last argument, force, has no effect, because a dead replica can always be
+// removed on its own. Remove may block for seconds. If the error is permanent (api.AsPermanent),
+// nothing was changed.
 func (r *Replica) Remove(ctx context.Context, name, id string, _ bool) (removed string, err error) {
 	return r.leader.Remove(ctx, name, id)
 }
 
-// Transfer transfers leadership to the replica with the given name, or to the one with the longest log if name is "".
-// It returns the name of the new leader. Transfer may block for seconds. If its error is a refusal (api.AsPermanent),
-// nothing was changed.
+// Transfer transfers leadership to the replica with the given name, or to the one with the longest
+// log if name is empty. It returns the name of the new leader, and may block for seconds. If the
+// error is permanent (api.AsPermanent), nothing was changed.
 func (r *Replica) Transfer(ctx context.Context, name string) (leader string, err error) {
 	return r.leader.Transfer(ctx, name)
 }
 
-// Keyring changes the keys that the replicas of the cluster share, and returns their fingerprints.
-// action is rotate, install, use or remove, as in the help of 'lookupctl keyring', or "" for no
-// change. Keyring may block for seconds. If its error is a refusal (api.AsPermanent), nothing was
-// changed.
+// Keyring changes the keys that the replicas share, and returns their fingerprints. action is
+// rotate, install, use or remove, as in 'lookupctl keyring', or empty to change nothing. Keyring
+// may block for seconds. If the error is permanent (api.AsPermanent), nothing was changed.
 func (r *Replica) Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error) {
 	return r.leader.Keyring(ctx, action, fingerprint)
 }
 
-// Restart returns a channel that is closed when this replica has to be closed and opened again. It has then left its
-// cluster, or is about to join one as a blank replica.
+// Restart returns a channel that is closed when this replica must be closed and opened again,
+// because it has left its cluster or is about to join another one as a blank replica.
 func (r *Replica) Restart() <-chan struct{} { return r.membership.Restart() }
 
-// HasLeft reports whether this replica has left its cluster and was not told to join another. The caller has to pass
-// the result on in Config.Left when it opens the replica again.
+// HasLeft reports whether this replica has left its cluster and has not been told to join another.
+// The caller must pass the result to the next Open as Config.Left.
 func (r *Replica) HasLeft() bool { return r.membership.HasLeft() }
 
-// WaitingFor returns why this replica is not part of a cluster yet, or not of the one that it was told to join. It
-// returns "" if nothing is missing. It does not block.
+// WaitingFor returns why this replica is not in a cluster, or not in the one that it was told to
+// join. It returns "" if all is well. It does not block.
 func (r *Replica) WaitingFor() string { return r.membership.WaitingFor() }

@@ -18,33 +18,33 @@ import (
 )
 
 const (
-	// restoreWindow is the largest number of changes of a restore that are in the journal at once. They take less than
-	// 1 MiB of its 64 MiB.
+	// restoreWindow bounds how many changes of a restore are in the journal at the same time. They
+	// take less than 1 MiB of its 64 MiB.
 	restoreWindow = 4096
-	// restoreWait is how long a restore waits until its next change is applied.
+	// restoreWait is how long a restore waits for its next change to be applied.
 	restoreWait = 10 * time.Second
 )
 
-// RestoreBackup replaces the registry's topics and channels by those of a file that Backup has written. Its changes go
-// through the log like any others.
+// RestoreBackup replaces the registry's topics and channels with the ones in a file that Backup wrote.
+// Its changes go through the log like any others, and the history attributes them to by.
 //
-// Topics and channels that nsqds hold stay, even if the file lacks them. The sessions, producers and
-// tombstones in the file are ignored, and so are its ephemeral names. Instead, every replica registers
-// again what its connected nsqds hold of the restored topics; see journal.Sessions.Resync.
+// Topics and channels that nsqds hold are kept even if the file lacks them. The file's sessions,
+// producers, tombstones and ephemeral names are ignored. Instead, every replica registers again what
+// its connected nsqds hold of the restored topics; see journal.Sessions.Resync.
 //
-// Limits do not apply, because a recovery must not stop halfway. The report names those that the
+// Limits do not apply, because a recovery must not stop halfway. The report lists any limits that the
 // result exceeds.
 //
-// RestoreBackup first reads and checks the whole file. Until then nothing is changed, and it returns one of these
-// errors of package api, or the error of body:
+// RestoreBackup first reads and validates the whole file. Up to that point nothing is changed, and the
+// error is either one from body or one of these from package api:
 //
-//	ErrBadBackup      the file is damaged, no backup, or of a newer version
-//	ErrForeignBackup  the file is of another cluster, and foreign is false
-//	ErrRestoring      another restore is in progress at this replica
-//	ErrNotReady       this replica has not caught up since its start, or has left its cluster
+//	ErrBadBackup      the file is damaged, is not a backup, or is from a newer version
+//	ErrForeignBackup  the file is from another cluster, and foreign is false
+//	ErrRestoring      another restore is in progress on this replica
+//	ErrNotReady       this replica has not caught up since it started, or has left its cluster
 //
-// RestoreBackup blocks until all changes are applied here. After any other error some of them may be applied. The
-// caller may then repeat the restore. The history shows that the changes were asked for by the given requester.
+// It then blocks until all changes are applied on this replica. After any other error the restore may
+// be partly applied, and it is safe to repeat.
 func (r *Replica) RestoreBackup(
 	ctx context.Context, by fsm.Requester, body io.Reader, foreign bool,
 ) (api.RestoreReport, error) {
@@ -121,18 +121,19 @@ type restoration struct {
 	by         fsm.Requester
 	leadership *servers.Leadership
 	journal    *journal.Journal
-	results    chan restoredChange // has room for all changes in flight
-	inFlight   int
-	done       api.RestoreReport
+	// results has room for all changes in flight.
+	results  chan restoredChange
+	inFlight int
+	done     api.RestoreReport
 }
 
-// restoredChange is a change and the registry's error for it.
+// restoredChange is a change and the registry's result for it.
 type restoredChange struct {
 	change fsm.Change
 	err    error
 }
 
-// restoreOwner is the owner of a change in the journal.
+// restoreOwner receives the result of one change from the journal.
 type restoreOwner struct {
 	change  fsm.Change
 	results chan<- restoredChange
@@ -141,7 +142,7 @@ type restoreOwner struct {
 // Complete implements journal.Completer.
 func (o restoreOwner) Complete(_ uint64, err error) { o.results <- restoredChange{o.change, err} }
 
-// run proposes the changes, and blocks until all are applied.
+// run proposes the changes, and blocks until all of them are applied.
 func (p *restoration) run(ctx context.Context, changes iter.Seq[fsm.Change]) error {
 	for c := range changes {
 		if p.inFlight == restoreWindow {
@@ -197,7 +198,7 @@ func (p *restoration) stalled() error {
 	return api.ErrNotCommitted
 }
 
-// count adds a change to the result of the restore.
+// count adds the result of one change to the report.
 func (p *restoration) count(result restoredChange) error {
 	topics, channels := &p.done.TopicsRemoved, &p.done.ChannelsRemoved
 	switch {
@@ -219,11 +220,13 @@ func (p *restoration) count(result restoredChange) error {
 	return nil
 }
 
-// topicContents is the part of a topic that a restore puts back.
+// topicContents is the part of a topic that a restore reproduces.
 type topicContents struct {
-	name     string
-	exists   bool     // false for an ephemeral topic that is gone while a channel of it is left
-	channels []string // sorted
+	name string
+	// exists is false for an ephemeral topic that is gone but still has a channel.
+	exists bool
+	// channels is sorted.
+	channels []string
 }
 
 // contentsOf returns the topics of a state, sorted by name.
@@ -236,7 +239,8 @@ func contentsOf(s *fsm.State) []topicContents {
 	return all
 }
 
-// changesTo returns the changes that turn the present contents into the wanted ones. Both must be sorted by name.
+// changesTo returns the changes that turn the present contents into the wanted contents. Both must
+// be sorted by name.
 func changesTo(present, wanted []topicContents) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		for _, w := range wanted {
@@ -264,7 +268,8 @@ func findTopic(in []topicContents, name string) (t topicContents, found bool) {
 	return in[i], true
 }
 
-// yieldMissing yields the changes that create what a topic lacks. It returns false once yield does.
+// yieldMissing yields the changes that create a missing topic and its missing channels. It returns
+// false as soon as yield does.
 func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bool {
 	exists := present.exists
 	if wanted.exists && !exists && !fsm.IsEphemeral(wanted.name) {
@@ -274,7 +279,7 @@ func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bo
 		}
 	}
 	if !exists {
-		return true // because creating a channel would create the topic too
+		return true // Creating a channel would create the topic too.
 	}
 	for _, channel := range wanted.channels {
 		if fsm.IsEphemeral(channel) || hasChannel(present.channels, channel) {
@@ -287,10 +292,10 @@ func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bo
 	return true
 }
 
-// yieldSurplus yields the changes that remove what a topic has too much. isWanted says that the topic itself stays. It
-// returns false once yield does.
+// yieldSurplus yields the changes that remove a topic's unwanted channels, and the topic itself
+// unless isWanted. It returns false as soon as yield does.
 //
-// Each channel is removed by itself before the topic, because the topic stays if a session has registered it.
+// The channels are removed individually, because the topic stays if a session has registered it.
 func yieldSurplus(present, wanted topicContents, isWanted bool, yield func(fsm.Change) bool) bool {
 	for _, channel := range present.channels {
 		if !hasChannel(wanted.channels, channel) && !yield(fsm.PruneChannel(present.name, channel)) {

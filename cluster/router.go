@@ -11,23 +11,26 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// router sends batches of the journal to the leader: to this replica's own Raft, or over the cluster port. It
-// implements journal.Proposer.
+// router sends the journal's batches to the leader, either directly to the local Raft or over the
+// cluster port. It implements journal.Proposer.
 type router struct {
 	leadership *servers.Leadership
 	client     *rpc.Client
 	background *await.Group
-	leader     *duties.Leader // proposes entries to this replica's Raft
+	leader     *duties.Leader
 
-	mu        await.Mutex    // held while the leader is dialled
-	forwarder *rpc.Forwarder // nil before the first connection to a leader
-	term      *servers.Term  // of forwarder
+	// mu guards forwarder and term, and is held while dialing the leader.
+	mu await.Mutex
+	// forwarder is nil until the first connection to a leader.
+	forwarder *rpc.Forwarder
+	// term is the term for which forwarder was opened.
+	term *servers.Term
 }
 
 // Changed implements journal.Proposer.
 func (r *router) Changed() <-chan struct{} { return r.leadership.Term().Over }
 
-// Propose implements journal.Proposer. It may block as long as a dial takes.
+// Propose implements journal.Proposer. It may block while it dials the leader.
 func (r *router) Propose(entry []byte) func(context.Context) error {
 	term := r.leadership.Term()
 	if term.Own {
@@ -40,8 +43,8 @@ func (r *router) Propose(entry []byte) func(context.Context) error {
 	return f.Propose(entry)
 }
 
-// connect returns a connection to the leader of a term. It dials if there is none, and gives up
-// when the term ends, because that replica may be suspended.
+// connect returns a connection to the leader of a term, dialing if necessary. It abandons the dial
+// when the term ends, because the old leader may be suspended.
 func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,9 +65,8 @@ func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
 	return f, nil
 }
 
-// closeAfter closes a connection when its term ends, so that its batches fail and are sent again.
-// It does so even if no leader is known then, because the connection may hang until TCP sends
-// again.
+// closeAfter closes a connection when its term ends, so that its pending batches fail and are sent
+// again. It does not wait for a new leader, because the connection may hang until TCP retransmits.
 func closeAfter(term *servers.Term, f *rpc.Forwarder) {
 	select {
 	case <-term.Over:
@@ -76,9 +78,9 @@ func closeAfter(term *servers.Term, f *rpc.Forwarder) {
 // isOpen reports whether there is a connection to the leader of a term. The caller holds the lock.
 func (r *router) isOpen(term *servers.Term) bool { return r.term == term && r.forwarder.Alive() }
 
-// isConnected reports whether there is a connection to the present leader. It does not block.
+// isConnected reports whether there is a connection to the current leader. It does not block.
 func (r *router) isConnected() bool {
-	if !r.mu.TryLock() { // a dial is in progress
+	if !r.mu.TryLock() { // A dial is in progress.
 		return false
 	}
 	defer r.mu.Unlock()

@@ -36,12 +36,14 @@ func newSessions(
 	return journal.NewSessions(settings, j, space, func() fsm.Kind { return journal.EndOf(endings.facts()) })
 }
 
-// OpenSession begins the session of an nsqd that has connected to this replica. It does not wait for a commit, unless
-// the info is large (4 KiB or more); then it blocks for the commit timeout at most. evict closes the connection. It
-// must not block, and may be called from any goroutine, more than once.
+// OpenSession starts the session of an nsqd that has connected to this replica. It does not wait
+// for a commit unless the info is 4 KiB or larger, in which case it blocks for the commit timeout
+// at most. evict must close the nsqd's connection without blocking. It may be called concurrently
+// and more than once.
 //
-// The error is api.ErrDiskFull, api.ErrLeft, api.ErrIsolated or api.ErrUnanswered if Admits returns false, or says why
-// this info or any further one is refused.
+// If Admits is false, the error is api.ErrDiskFull, api.ErrLeft, api.ErrIsolated or
+// api.ErrUnanswered. Any other error means that this info is invalid, or that there is no room for
+// another session.
 func (r *Replica) OpenSession(info fsm.ProducerInfo, evict func()) (*journal.Session, error) {
 	if err := r.refusesNsqds(); err != nil {
 		return nil, err
@@ -52,8 +54,8 @@ func (r *Replica) OpenSession(info fsm.ProducerInfo, evict func()) (*journal.Ses
 // Admits reports whether this replica accepts nsqds. It does not block.
 func (r *Replica) Admits() bool { return r.refusesNsqds() == nil }
 
-// LastUpdate returns when the session last sent a PING. It returns the zero time if the session's
-// connection is not one of this replica.
+// LastUpdate returns when a session last sent a PING. It returns the zero time if the session is
+// not connected to this replica.
 func (r *Replica) LastUpdate(k fsm.SessionKey) time.Time {
 	if k.Replica != r.data.ID {
 		return time.Time{}
@@ -64,7 +66,7 @@ func (r *Replica) LastUpdate(k fsm.SessionKey) time.Time {
 	return time.Time{}
 }
 
-// refusesNsqds returns why this replica accepts no nsqds, or nil if it does.
+// refusesNsqds returns why this replica is rejecting nsqds, or nil if it accepts them.
 func (r *Replica) refusesNsqds() error {
 	f := nsqdFacts{
 		diskFull: r.stores.Space.Full() != nil,
@@ -77,18 +79,20 @@ func (r *Replica) refusesNsqds() error {
 	return f.refusal()
 }
 
-// nsqdFacts are the values that decide whether a replica accepts nsqds.
+// nsqdFacts holds the facts that decide whether a replica accepts nsqds.
 type nsqdFacts struct {
 	diskFull bool
-	left     bool // it is leaving or has left its cluster
-	// at WatchIsolation's last look, there had been no leader for the isolation timeout; false with an overlay
-	isolated    bool
-	connected   bool // it is the leader, or connected to the leader now
+	// left is true if the replica is leaving or has left its cluster.
+	left bool
+	// isolated is true if WatchIsolation last found the replica isolated, and the overlay is off.
+	isolated bool
+	// connected is true if the replica is the leader or is connected to the leader right now.
+	connected   bool
 	leaderKnown bool
 }
 
-// refusal returns nil if the replica accepts nsqds. A leader that is connected now counts at once,
-// because WatchIsolation may notice it some hundred milliseconds later.
+// refusal returns nil if the replica accepts nsqds. A connection to the leader counts immediately,
+// because WatchIsolation may take several hundred milliseconds to notice it.
 func (f nsqdFacts) refusal() error {
 	switch {
 	case f.diskFull:

@@ -11,19 +11,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// stopRaft stops Raft. It waits for Raft for closeWait at most.
+// stopRaft shuts Raft down, and waits for closeWait at most.
 //
-// It works around issue 611 of hashicorp/raft: the future of Shutdown never resolves if a goroutine that replicates to
-// a follower hangs. Without a time limit, Close would hang too. After the limit the stores stay open, because Raft
-// panics if they close under it, and bbolt survives without Close. TestPlainPipelineStrandsAFollower shows the issue,
-// and TestCloseWhenTheLogHangs another cause.
+// It works around hashicorp/raft issue 611: the future of Shutdown never resolves if a replication
+// goroutine hangs, which would hang Close too. After the timeout the stores stay open, because Raft
+// panics if they are closed underneath it, and bbolt survives without Close.
+// TestPlainPipelineStrandsAFollower demonstrates the issue, and TestCloseWhenTheLogHangs another
+// cause.
 func stopRaft(node *raft.Raft, transport *raftnet.Transport, p *port.Port, stores *raftStores) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
-	stores.Space.Close() // because Raft's main loop may wait for space
+	stores.Space.Close() // Raft's main loop may be waiting for disk space.
 	future := node.Shutdown()
 	_ = transport.Close()
-	p.Close() // because goroutines of Raft may wait for answers of other replicas
+	p.Close() // Raft's goroutines may be waiting for other replicas.
 	if err := await.Future(ctx, future); err != nil {
 		stores.inUse = true
 		return fmt.Errorf("stop Raft: %w", err)

@@ -13,17 +13,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// start is what makes a start of a replica different from all others.
+// start identifies one run of a replica.
 type start struct {
 	at time.Time
 	// took is how long the writes of beginStart took. It is the first estimate of the disk's speed.
 	took        time.Duration
 	incarnation uint64
-	starts      storage.Starts // this one, and those that it descends from
-	lastIndex   uint64         // the last one on disk
+	// starts is the history of starts, up to and including this one.
+	starts storage.Starts
+	// lastIndex is the last log index that was on disk.
+	lastIndex uint64
 }
 
-// beginStart makes the number and the incarnation of this start durable.
+// beginStart durably records the number and the incarnation of this start.
 func beginStart(data *storage.DataPath, stores *storage.Stores) (s start, err error) {
 	began := time.Now()
 	if s.incarnation, err = data.NextIncarnation(); err != nil {
@@ -32,7 +34,7 @@ func beginStart(data *storage.DataPath, stores *storage.Stores) (s start, err er
 	if s.lastIndex, err = stores.LastIndex(); err != nil {
 		return s, err
 	}
-	var written errgroup.Group // both writes at the same time, because some disks are slow
+	var written errgroup.Group // Do both writes concurrently, because some disks are slow.
 	written.Go(func() error { return data.Update(func(me *storage.Identity) { me.Incarnation = s.incarnation }) })
 	s.starts, err = data.CountStart()
 	err = errors.Join(err, written.Wait(), data.RemoveLeftovers())
@@ -51,13 +53,13 @@ func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal,
 	return j, err
 }
 
-// replaceIncarnation begins a new incarnation if the registry knows a greater one than this replica's. That happens if
-// the identity in the data path is older than the log, as after a restore of the files. It returns an error if another
-// process uses this replica's id.
+// replaceIncarnation moves to a new incarnation when the registry knows a higher one for this
+// replica. That happens if the identity file is older than the log, for example after the files
+// were restored. It returns an error if another process is using this replica's ID.
 func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 	now := r.data.Identity().Incarnation
 	if known.Known <= now {
-		return nil // the batch was sent before the present incarnation began
+		return nil // The batch was sent before the current incarnation began.
 	}
 	if here, _ := r.registry.Head().Replica(r.data.ID); here.Incarnation < known.Known &&
 		!storage.CanFollow(now, known.Known) {
@@ -65,7 +67,7 @@ func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 			"answer", known.Known, "incarnation", now)
 		return nil
 	}
-	// The incarnation is durable before any message has it.
+	// The incarnation must be durable before any message carries it.
 	next, err := storage.LaterIncarnation(known.Known, 1)
 	if err != nil {
 		return fmt.Errorf("data path %s: %w", r.data.Dir, err)

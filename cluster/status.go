@@ -13,15 +13,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Status returns the status of this replica and of its cluster. It asks the other replicas, and blocks until they have
-// answered, the context ends, or half a second is over. Concurrent calls share the answers. If Registry.Pending is 0,
-// the registry and the applied index in the result include every change that was requested from this replica before the
-// call.
+// Status returns the status of this replica and its cluster. It probes the other replicas, and
+// blocks until they respond, ctx is canceled, or half a second has passed. Concurrent calls share
+// the probes. If Registry.Pending is 0, the result reflects every change that was submitted to this
+// replica before the call.
 func (r *Replica) Status(ctx context.Context) api.Status {
-	pending := r.journal.Length() // before the registry, which may only be newer
+	pending := r.journal.Length() // Read this before the registry, which can only be newer.
 	ready, reason := r.Ready()
 	if pending > 0 && r.data.Cluster() == "" {
-		pending-- // without a cluster, the replica's own first change waits too, and no client has requested it
+		pending-- // Do not count the replica's own first change, which no client requested.
 	}
 	if ready {
 		reason = ""
@@ -66,14 +66,14 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 	return s
 }
 
-// Addresses returns the addresses of this replica for other replicas and for clients.
+// Addresses returns the addresses that this replica advertises to other replicas and to clients.
 func (r *Replica) Addresses() api.Addresses {
 	return r.self.meta().Addresses(r.gossip.Address)
 }
 
-// Position returns the index of the last applied entry, and the id of the cluster and the name of the leader, "" for
-// none. lastContact is how long ago this replica was last known to have applied all that was committed. It is negative
-// if that has not happened since the start. Position does not block.
+// Position returns the last applied index, the cluster ID and the leader's name. The strings are
+// empty if unknown. lastContact is how stale this replica may be, and is negative if it has not
+// caught up since it started. Position does not block.
 func (r *Replica) Position() (applied uint64, cluster, leader string, lastContact time.Duration) {
 	if term := r.leadership.Term(); term.HasLeader() {
 		leader = r.directory.NameOf(term.Leader)
@@ -105,15 +105,15 @@ func (r *Replica) memberStatus(survey map[string]peers.Seen) []api.Member {
 	return all
 }
 
-// isOver reports whether a replica was removed, or was never part of the cluster and is dead. added
-// means that it was part of it. After a removal, gossip may believe for some seconds that the
-// replica lives.
+// isOver reports whether to omit a replica from the status, because it has been removed, or because
+// it died without ever joining. added is true if it was a member once. Gossip may list a removed
+// replica as alive for a few more seconds.
 func isOver(m api.Member, seen peers.Liveness, added bool) bool {
 	return m.Role == api.RoleNone && seen.State != peers.Alive &&
 		(added || seen.State == peers.Dead && m.Health == seen.Health)
 }
 
-// memberOf returns the status of a replica. seen is the result of the last probe.
+// memberOf returns the status of a replica, given the result of its last probe.
 func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 	known := r.peers.Get(id)
 	s := api.Member{
@@ -139,7 +139,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 	if s.AppliedIndex > 0 {
 		s.LastContactMS, s.Divergences = seen.Stats.LastContactMS, seen.Stats.Divergences
 	}
-	if s.ClusterTLS.Mode == "" && known.Format > 0 { // it has told what it speaks
+	if s.ClusterTLS.Mode == "" && known.Format > 0 { // The table has the mode from an earlier handshake.
 		s.ClusterTLS.Mode = api.TLSMode(known.TLS.String())
 	}
 	if !seen.Since.IsZero() {
@@ -151,7 +151,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 			s.Alive, s.Health, s.GoneMS = false, api.HealthOtherCluster, 0
 		}
 	}
-	if seen.State != peers.Alive && seen.Stats.ID != "" { // only this replica does not reach it
+	if seen.State != peers.Alive && seen.Stats.ID != "" { // Other replicas can still reach it.
 		s.Alive, s.Health, s.GoneMS = true, api.HealthHealthy, 0
 	}
 	if last := seen.Last.TLS; s.ClusterTLS.Until.IsZero() &&
@@ -164,7 +164,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 	return s
 }
 
-// conflictsOf returns the conflicts for the status.
+// conflictsOf converts the registry's address conflicts for the status.
 func conflictsOf(s *fsm.State) []api.Conflict {
 	all := []api.Conflict{}
 	for _, c := range s.Conflicts() {
@@ -182,7 +182,7 @@ func conflictsOf(s *fsm.State) []api.Conflict {
 	return all
 }
 
-// registryStatus returns the numbers of a state for the status.
+// registryStatus summarizes a state for the status.
 func registryStatus(s *fsm.State) api.RegistryStatus {
 	c := s.Counts()
 	return api.RegistryStatus{

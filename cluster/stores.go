@@ -111,7 +111,8 @@ func loadPeers(cfg Config, data *storage.DataPath, space *storage.Space) *peers.
 	return table
 }
 
-// closeGap removes old entries in front of a hole in the log, before Raft starts: see storage.Stores.CloseGap.
+// closeGap deletes the obsolete entries before a hole in the log. It must run before Raft starts.
+// See storage.Stores.CloseGap.
 func closeGap(data *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
 	upTo, err := stores.CloseGap()
 	if err != nil {

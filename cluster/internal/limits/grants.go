@@ -34,7 +34,7 @@ type grantRequest struct {
 	Names            []registryName `json:"names"`
 }
 
-// serveGrants is the leader's side of GrantsPath.
+// ServeGrants is the leader's side of GrantsPath.
 func (l *Limiter) ServeGrants(w http.ResponseWriter, req *http.Request) {
 	var request grantRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, req.Body, maxGrantBytes)).Decode(&request); err != nil {
@@ -49,8 +49,8 @@ func (l *Limiter) ServeGrants(w http.ResponseWriter, req *http.Request) {
 	_ = json.NewEncoder(w).Encode(exceeded)
 }
 
-// grantClient is the follower's side of GrantsPath. It makes one call at a time, and collects the
-// names that arrive meanwhile for the next one. The zero value is ready for concurrent use.
+// grantClient is the follower's side of GrantsPath. It makes one call at a time, and batches the
+// names that arrive meanwhile for the next call. It is safe for concurrent use.
 type grantClient struct {
 	max        Max
 	leadership *servers.Leadership
@@ -116,7 +116,7 @@ func (g *grantClient) next() []*pendingGrant {
 	return batch
 }
 
-// callGrants makes one call and delivers a result to every name in the batch.
+// call makes one RPC and delivers a result to every name in the batch.
 func (g *grantClient) call(batch []*pendingGrant) {
 	request := grantRequest{Topics: g.max.Topics, ChannelsPerTopic: g.max.ChannelsPerTopic}
 	for _, p := range batch {

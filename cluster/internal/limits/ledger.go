@@ -47,7 +47,8 @@ type ledgerSource func() (applied uint64, state *fsm.State)
 type ledger struct {
 	mu           sync.Mutex
 	reservations []*reservation
-	grants       int // how many of the reservations are grants
+	// grants counts the reservations that are grants.
+	grants int
 
 	// The following fields hold the reserved names that the registry lacks. They are computed for
 	// one state and one journal position, and again when either has moved.

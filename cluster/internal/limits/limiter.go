@@ -81,10 +81,12 @@ func New(cfg Config) *Limiter {
 // Observe releases the grants that the latest entry has fulfilled. It does not block.
 func (l *Limiter) Observe() { l.ledger.observe(l.position) }
 
-// admit checks a change against the limits. registrations is how many the change's nsqd would have
-// afterwards, or 0 if it adds none. admit may block for a round trip to the leader. Unless it
-// returns an error, the caller must call queued with the change's number in the journal, or with 0
-// if the change was not queued.
+// Admit checks a change against the limits. registrations is how many registrations the change's
+// nsqd would have afterwards, or 0 if the change adds none. Admit may block for a round trip to the
+// leader.
+//
+// Unless Admit returns an error, the caller must call queued with the change's number in the
+// journal, or with 0 if the change was not queued.
 func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), err error) {
 	limits := l.max
 	if exceeds(registrations, limits.Registrations) {
@@ -116,7 +118,7 @@ func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), e
 	return func(number uint64) { l.ledger.finish(reserved, number) }, nil
 }
 
-// position is the dispatcher's ledgerSource. It reads the journal first, because the registry
+// position is the Limiter's ledgerSource. It reads the journal first, because the registry
 // publishes a state before the journal learns that its changes are applied.
 func (l *Limiter) position() (applied uint64, state *fsm.State) {
 	applied = l.journal.Applied.Load()

@@ -1,7 +1,6 @@
-// Package measure has the metrics of a replica as a part of the cluster.
+// Package measure defines the Prometheus metrics of a replica's part in the cluster.
 //
-//	measures.go  Measures: how long commits, writes to the log and snapshots take. It wraps what Raft and the journal call
-//	state.go     what is read at each scrape: Raft, the members, the registry and gossip
-//
-// It only looks on, and changes neither the cluster nor the registry. It starts no goroutine.
+// Measures wraps the log store, the FSM and the proposer to time writes, commits and snapshots. All other
+// metrics are read from the sources in Replica at each scrape. The package only observes: it changes
+// neither the cluster nor the registry, and starts no goroutines.
 package measure

@@ -14,17 +14,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// Measures holds what is measured while a replica works. Make it with New. Its methods may be
-// called from any goroutine, those of what it wraps as the wrapped ones.
+// Measures holds the metrics that are recorded as events happen. Create it with New. It is safe for
+// concurrent use, and each wrapper is as safe as the value that it wraps.
 type Measures struct {
 	LeaderChanges prometheus.Counter
 
 	commit, apply, sync, snapshot prometheus.Histogram
-	size, taken                   prometheus.Gauge // of the newest snapshot
-	installs                      prometheus.Counter
+	// size and taken describe the newest snapshot.
+	size, taken prometheus.Gauge
+	installs    prometheus.Counter
 }
 
-// New returns Measures that no registry has yet.
+// New returns Measures that are not registered yet.
 func New() *Measures {
 	histogram := func(name, help string) prometheus.Histogram {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: metrics.Buckets})
@@ -51,12 +52,11 @@ func New() *Measures {
 	}
 }
 
-// all returns all metrics.
 func (m *Measures) all() []prometheus.Collector {
 	return []prometheus.Collector{m.LeaderChanges, m.commit, m.apply, m.sync, m.snapshot, m.size, m.taken, m.installs}
 }
 
-// Log returns a log that measures how long writes take.
+// Log wraps a log store to measure the duration of its writes.
 func (m *Measures) Log(below raft.LogStore) raft.LogStore { return &timedLog{below, m.sync} }
 
 type timedLog struct {
@@ -75,7 +75,7 @@ func (l *timedLog) StoreLogs(entries []*raft.Log) error {
 	return err
 }
 
-// Proposer returns a Proposer that measures how long the batches of a journal.Sender take.
+// Proposer wraps a Proposer to measure how long batches take to commit, including retries.
 func (m *Measures) Proposer(below journal.Proposer) journal.Proposer {
 	return &timedProposer{Proposer: below, commit: m.commit}
 }
@@ -83,7 +83,8 @@ func (m *Measures) Proposer(below journal.Proposer) journal.Proposer {
 type timedProposer struct {
 	journal.Proposer
 	commit prometheus.Observer
-	// when the first batch was sent of those that have failed since the last success; only Collect uses it
+	// failing is when the first batch that failed since the last success was sent. Only the
+	// sender's Collect goroutine uses it.
 	failing time.Time
 }
 
@@ -106,8 +107,8 @@ func (p *timedProposer) Propose(entry []byte) func(context.Context) error {
 	}
 }
 
-// FSM returns a state machine that measures how long entries and snapshots take. newest describes
-// the snapshot that Raft restores when it starts, nil for none.
+// FSM wraps a state machine to measure applies and snapshots. newest describes the snapshot that
+// Raft restores at startup, and is nil if there is none.
 func (m *Measures) FSM(below raft.BatchingFSM, newest *raft.SnapshotMeta) raft.BatchingFSM {
 	f := &timedFSM{BatchingFSM: below, Measures: m, starting: newest != nil}
 	if newest != nil {
@@ -117,8 +118,8 @@ func (m *Measures) FSM(below raft.BatchingFSM, newest *raft.SnapshotMeta) raft.B
 	return f
 }
 
-// timeOf returns when a snapshot was made, in seconds since 1970. Its id ends with that in
-// milliseconds (hashicorp/raft, file_snapshot.go).
+// timeOf returns the Unix time in seconds at which a snapshot was taken. A snapshot's ID ends with
+// that time in milliseconds (hashicorp/raft, file_snapshot.go).
 func timeOf(id string) float64 {
 	ms, _ := strconv.ParseFloat(id[strings.LastIndex(id, "-")+1:], 64)
 	return ms / 1000
@@ -127,7 +128,8 @@ func timeOf(id string) float64 {
 type timedFSM struct {
 	raft.BatchingFSM
 	*Measures
-	starting bool // Raft has not restored its own snapshot yet
+	// starting is true until Raft has restored its local snapshot.
+	starting bool
 }
 
 // Apply implements raft.FSM.
@@ -162,7 +164,7 @@ func (f *timedFSM) Restore(source io.ReadCloser) error {
 	return err
 }
 
-// wrote records the newest snapshot.
+// wrote records the size and time of a new snapshot.
 func (m *Measures) wrote(bytes int64) {
 	m.size.Set(float64(bytes))
 	m.taken.SetToCurrentTime()

@@ -55,7 +55,7 @@ type Watcher interface {
 	LongestGone() time.Duration
 }
 
-// Register adds all metrics of a replica that has started to a registry.
+// Register registers all metrics of a running replica.
 func (m *Measures) Register(to prometheus.Registerer, r Replica) {
 	to.MustRegister(m.all()...)
 	for _, some := range [][]metrics.Reading{r.ofRaft(), r.ofMembers(), r.ofRegistry(), r.ofGossip()} {
@@ -133,17 +133,17 @@ func (r Replica) ofMembers() []metrics.Reading {
 	}
 }
 
-// showFindings shows the findings for each replica that they concern, and 0 for each kind that does
-// not concern the own one.
+// showFindings emits a sample for each finding and each replica that it concerns. It emits 0 for
+// every kind that does not concern the replica named own.
 func showFindings(own string, found []api.Finding, show metrics.Show) {
-	values := make(map[[2]string]float64) // by kind and replica
+	values := make(map[[2]string]float64) // The key is the kind and the replica's name.
 	for _, kind := range findings.Kinds() {
 		values[[2]string{kind, own}] = 0
 	}
 	for _, f := range found {
 		where := f.Where
 		if len(where) == 0 {
-			where = []string{""} // it concerns no replica
+			where = []string{""} // The finding concerns no particular replica.
 		}
 		for _, name := range where {
 			labels := [2]string{f.Kind, name}
@@ -165,8 +165,8 @@ func (r Replica) votersAlive() int {
 	return alive
 }
 
-// lags returns how many committed entries each other server lacks, by its name. Of two servers with
-// the same name, as while one replaces the other, it has the larger number.
+// lags returns, by name, how many committed entries each other server lacks. If two servers share a
+// name, as during a replacement, it reports the larger lag.
 func (r Replica) lags() map[string]uint64 {
 	committed, lags := r.Raft.CommitIndex(), make(map[string]uint64)
 	for id := range r.Servers.ServerIDs() {

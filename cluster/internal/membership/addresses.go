@@ -16,11 +16,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// rememberInterval is how often Remember looks for changes.
+// rememberInterval is how often Remember checks for changed addresses.
 const rememberInterval = 5 * time.Second
 
-// Remember keeps the gossip addresses of the other servers in the data path. With them a replica that was told to join
-// by lookupctl, not by its configuration, finds its cluster after a restart. Remember runs until the context ends.
+// Remember keeps the gossip addresses of the other servers saved in the data path, until ctx is
+// canceled. A replica that joined through lookupctl instead of -join needs them to find its cluster
+// after a restart.
 func (m *Membership) Remember(ctx context.Context) error {
 	warned := false
 	await.Tick(ctx, rememberInterval, func(time.Duration) {
@@ -46,11 +47,11 @@ func (m *Membership) RememberPeers() {
 	}
 }
 
-// maxAddresses is the largest number of addresses that gossipAddresses returns.
+// maxAddresses bounds the result of gossipAddresses.
 const maxAddresses = 16
 
-// gossipAddresses returns the sorted gossip addresses (host:port) of the other servers, 16 at most. It returns none if
-// this replica is not a server.
+// gossipAddresses returns the sorted gossip addresses of the other servers. It returns nil if this
+// replica is not a server.
 func (m *Membership) gossipAddresses() []string {
 	return gossipAddresses(m.data.ID, m.servers.All(), m.members.All())
 }
@@ -69,8 +70,8 @@ func gossipAddresses(own string, servers map[string]raft.Server, members []gossi
 	return addresses
 }
 
-// warnOfLoopback logs a warning if this replica gives others a loopback address, although one of them is on another
-// machine. It returns true if it has logged it.
+// warnOfLoopback logs a warning if this replica advertises a loopback address although another
+// replica runs on a different machine. It reports whether it logged the warning.
 func (m *Membership) warnOfLoopback(ctx context.Context) (warned bool) {
 	me := m.meta()
 	wrong := loopbackFlags(map[string]string{"-gossip-advertise-address": m.gossip.Address,
@@ -84,7 +85,7 @@ func (m *Membership) warnOfLoopback(ctx context.Context) (warned bool) {
 			continue
 		}
 		mine := hostaddr.SourceFor(ctx, m.host, "udp", other.Gossip)
-		if !mine.IsValid() || mine == theirs.Addr() { // it is on this machine
+		if !mine.IsValid() || mine == theirs.Addr() { // The other replica is on this machine.
 			continue
 		}
 		m.log.Warn("this replica gives the others a loopback address, where each of them finds only itself: set "+
@@ -95,7 +96,8 @@ func (m *Membership) warnOfLoopback(ctx context.Context) (warned bool) {
 	return false
 }
 
-// loopbackFlags returns the flags, sorted, whose address (host:port) is a loopback address.
+// loopbackFlags takes host:port addresses by flag name, and returns the sorted names of the flags
+// that hold a loopback address.
 func loopbackFlags(addresses map[string]string) []string {
 	var flags []string
 	for flag, address := range addresses {

@@ -1,20 +1,14 @@
-// Package membership makes this replica part of a cluster, and takes it out again.
+// Package membership makes this replica join or found a cluster, and leave it again.
 //
-//	formation.go     Form: waits until a cluster takes this replica in, or forms a new one with others
-//	founders.go      which replicas form a new cluster, and which one of them writes its first entry
-//	consent.go       which cluster a blank replica agrees to join, and when it agrees to found one
-//	others.go        which other replicas gossip reports
-//	newcomer.go      asks the leader of a cluster why it does not add this replica
-//	waiting.go       WaitingFor: what this replica is waiting for, in a sentence for people
-//	join.go          Join: joins the cluster at an address
-//	leave.go         Leave, and the restart as a blank replica that follows it
-//	keys.go          fetches the keys of the cluster, which encrypted gossip needs; lockedout.go: why a replica refuses this one
-//	predecessors.go  lets the first replica that replaces an nsqlookupd form the cluster alone
-//	ownaddress.go    warns if this replica gives others an address that only works on its own machine
+// A replica without a cluster is called blank. Form waits until a leader adds it, or bootstraps a new
+// cluster once all expected founders have confirmed that they are blank too. A blank replica consents only
+// to a cluster that it has found at its own join addresses, so clusters are never merged or split by
+// accident. If gossip there is encrypted, FetchKeys gets the keys over the cluster port. WaitingFor tells
+// an operator what is missing at any point.
 //
-// Package cluster creates a Membership, runs Form and Remember as tasks, and passes its clients' requests to it. The
-// phases of a replica, and which may follow which, are those of storage.Phase; each change is durable before it has
-// effects.
+// Join and Leave implement the operator's commands. Both may end with a restart that discards the
+// replica's data and gives it a new ID. storage.Phase defines the phases of a replica, and each transition
+// is durable before it takes effect.
 //
-// What a leader does about other replicas is the business of package duties. This package knows it as an interface.
+// The caller runs Form and Remember. What a leader does about other replicas belongs to package duties.
 package membership

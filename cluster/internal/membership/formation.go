@@ -19,12 +19,12 @@ import (
 const (
 	// FormationPoll is how often Form checks whether this replica can become part of a cluster.
 	FormationPoll = 300 * time.Millisecond
-	// formationLog is how often the log repeats what this replica waits for.
+	// formationLog is how often to log again what this replica is waiting for.
 	formationLog = 10 * time.Second
 )
 
-// Form waits until this replica is part of a cluster. Either the leader of an existing one adds it, or it forms a new
-// one with the other replicas that expect that. Form returns when that is done or the context ends.
+// Form blocks until this replica belongs to a cluster, or ctx is canceled. Either the leader of an
+// existing cluster adds this replica, or it bootstraps a new cluster with the other founders.
 func (m *Membership) Form(ctx context.Context) error {
 	var logged string
 	var since time.Time
@@ -54,11 +54,13 @@ func (m *Membership) Form(ctx context.Context) error {
 	return nil
 }
 
-// tryForming forms a cluster if it is up to this replica. It returns "" when that is done, and otherwise why not.
+// tryForming bootstraps a cluster if that is this replica's job. It returns "" on success, and
+// otherwise what it is waiting for.
 func (m *Membership) tryForming(ctx context.Context) string {
 	m.deciding.Lock()
 	defer m.deciding.Unlock()
-	if m.raft.LastIndex() == 0 { // otherwise the cluster is formed, and only the identity has to be written
+	// If the log has an entry, the bootstrap is done and only the identity remains to be written.
+	if m.raft.LastIndex() == 0 {
 		why, founders := findFounders(m.meta(), m.gossip.Addresses(), m.reachedMembers())
 		switch objection := m.Objection(); {
 		case founders != nil && objection != "":
@@ -95,16 +97,16 @@ func names(ms []gossip.Member) string {
 	return strings.Join(list, ", ")
 }
 
-// Bootstrap writes the first log entry of a new cluster with the given voters. It returns an error if another cluster
-// has added this replica meanwhile. The new cluster's id is durable before the entry, and is used again after a crash
-// between the two.
+// Bootstrap writes the first log entry of a new cluster with the given voters. It fails if another
+// cluster has added this replica in the meantime. The new cluster ID is made durable before the
+// entry, and is reused after a crash between the two writes.
 func (m *Membership) Bootstrap(servers []raft.Server) error {
 	m.forming.Lock()
 	defer m.forming.Unlock()
 	if cluster := m.data.Cluster(); cluster != "" {
 		return alreadyIn(cluster)
 	}
-	// An existing id is written again, because the write that brought it may have failed half-way.
+	// Write an existing ID again, because the earlier write may have failed halfway.
 	err := m.data.Enter(storage.Forming, func(me *storage.Identity) {
 		me.Cluster = cmp.Or(me.Cluster, storage.RandomID())
 	})
@@ -118,8 +120,8 @@ func (m *Membership) Bootstrap(servers []raft.Server) error {
 	return err
 }
 
-// Invited is called when a replica of the given cluster connects to this one. It makes this replica part of that
-// cluster, or returns an error if that may not be.
+// Invited is called when a replica of the given cluster connects to this one. It makes this replica
+// a member of that cluster, or returns why it cannot be.
 func (m *Membership) Invited(cluster string) error {
 	m.forming.Lock()
 	defer m.forming.Unlock()
@@ -130,15 +132,19 @@ func (m *Membership) Invited(cluster string) error {
 	return m.BecomeMember(cluster, storage.Admitted)
 }
 
-// invitation has the values that decide whether this replica may become part of a cluster that has contacted it.
+// invitation holds the facts that decide whether this replica may join a cluster that has contacted
+// it.
 type invitation struct {
-	from string // the id of that cluster
-	own  string // the id of this replica's own cluster, "" for none
-	left bool   // this replica has left its cluster and was not told to join another
+	// from is the ID of the inviting cluster.
+	from string
+	// own is the ID of this replica's cluster, or "".
+	own string
+	// left is true if this replica has left its cluster and has not been told to join another.
+	left bool
 }
 
-// decide returns true if this replica is to become part of the cluster. It returns no error if it is part of it
-// already.
+// decide reports whether this replica should join the inviting cluster. If it is a member already,
+// decide returns false and no error.
 func (i invitation) decide() (join bool, err error) {
 	switch {
 	case i.own == i.from:
@@ -155,14 +161,16 @@ func alreadyIn(cluster string) error {
 	return fmt.Errorf("this replica is already part of cluster %.8s…", cluster)
 }
 
-// BecomeMember makes this replica, which has no cluster yet, part of the given one. as is the phase that it enters.
-// That is durable before this replica accepts anything from the cluster.
+// BecomeMember durably records that this blank replica now belongs to the given cluster, in the
+// phase as. It must return before the replica accepts anything from that cluster.
 func (m *Membership) BecomeMember(cluster string, as storage.Phase) error {
 	if err := m.data.Enter(as, func(me *storage.Identity) { me.Cluster = cluster }); err != nil {
 		return err
 	}
-	m.background.Go(func() { _ = m.peers.Save() }) // it was not saved before, because it belongs to a cluster
-	m.port.DropUnauthenticated()                   // over which it was a newcomer
+	// The peer table could not be saved while this replica had no cluster.
+	m.background.Go(func() { _ = m.peers.Save() })
+	// Close the unauthenticated connections that were allowed while it was blank.
+	m.port.DropUnauthenticated()
 	m.log.Info("part of a cluster now", "cluster", cluster)
 	m.gossip.UpdateSoon()
 	return nil

@@ -13,12 +13,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// findFounders decides whether this replica forms a new cluster now. If so, it returns the
-// founders, this replica included. Otherwise it returns no founders, and why not. me describes this
-// replica. seeds are the gossip addresses where it looks for others. members are all that gossip
-// reports, this replica included, sorted by name.
+// findFounders decides whether this replica should bootstrap a cluster now. If so, it returns the
+// founders, including this replica. Otherwise it returns the reason. seeds are the gossip addresses
+// at which this replica looks for others, and members is gossip's complete list, sorted by name.
 //
-// Of the replicas that expect each other, the one with the smallest id forms the cluster.
+// Among the replicas that expect each other, the one with the smallest ID bootstraps.
 func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why string, founders []gossip.Member) {
 	others := livingExcept(me.ID, members)
 	switch {
@@ -26,7 +25,8 @@ func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why 
 		return "it has left its cluster, and holds and serves nothing: stop it for good, or have it join one (lookupctl join ADDRESS, or start it again with -join)", nil
 	case me.Expect == 1 && len(seeds) == 0:
 		return "", []gossip.Member{{Meta: me}}
-	case me.Expect == 1 && len(others) == 0: // the replicas at its seeds may be part of a cluster
+	// The replicas at the seed addresses may already belong to a cluster.
+	case me.Expect == 1 && len(others) == 0:
 		return "no replica answers at the addresses of -join yet", nil
 	}
 	if why, founders = expecting(me, members); why != "" {
@@ -50,7 +50,8 @@ func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why 
 	return "", founders
 }
 
-// expecting returns the living replicas that are to form a cluster with this one, or why no cluster may be formed.
+// expecting returns the live replicas that intend to found a cluster with this one, or the reason
+// why no cluster may be founded.
 func expecting(me gossip.Meta, members []gossip.Member) (why string, with []gossip.Member) {
 	for _, m := range members {
 		switch {
@@ -74,10 +75,10 @@ func expecting(me gossip.Meta, members []gossip.Member) (why string, with []goss
 	return "", with
 }
 
-// firstVoters returns the first voters of a new cluster, which are all founders, or why the cluster
-// cannot be formed yet. id is that of this replica. ask gets the Stats of another founder, and is
-// called for all at the same time. Each of them has to answer that it has never been part of a
-// cluster, and has no objection.
+// firstVoters returns the initial configuration of a new cluster, in which every founder votes, or
+// the reason why it cannot be bootstrapped yet. id is this replica's ID. ask is called concurrently
+// for the Stats of all other founders. Each must confirm that it has never belonged to a cluster
+// and has no objection.
 func firstVoters(
 	id string,
 	founders []gossip.Member,

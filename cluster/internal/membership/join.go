@@ -16,11 +16,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// Join makes this replica look for its cluster at a gossip address (host[:port]), now and after each restart. The
-// leader of the cluster there then adds it. member is true if this replica is part of that cluster already.
+// Join makes this replica look for its cluster at a gossip address (host[:port]), now and after
+// every restart. The leader of that cluster then adds it. member is true if this replica already
+// belongs to that cluster.
 //
-// A replica that has formed a cluster of its own, without others and with an empty registry, restarts for it: see
-// Restart. Join may block for seconds. If its error is a refusal (api.AsPermanent), nothing was changed.
+// A replica that is alone in its own cluster and has an empty registry restarts in order to join;
+// see Restart. Join may block for seconds. If the error is permanent (api.AsPermanent), nothing was
+// changed.
 func (m *Membership) Join(ctx context.Context, address string) (member bool, err error) {
 	address = gossip.WithPorts([]string{address})[0]
 	if m.isServerAddress(ctx, address) {
@@ -32,13 +34,13 @@ func (m *Membership) Join(ctx context.Context, address string) (member bool, err
 		return false, m.joinFromNone(ctx, address)
 	}
 	m.deciding.Unlock()
-	if m.isServerAddress(ctx, address) { // the leader may have added it meanwhile
+	if m.isServerAddress(ctx, address) { // The leader may have added this replica in the meantime.
 		return true, nil
 	}
 	return false, m.joinAsBlank(ctx, address)
 }
 
-// joinFromNone joins as a replica that is part of no cluster. The leader at the address then adds it.
+// joinFromNone implements Join for a replica that has no cluster.
 func (m *Membership) joinFromNone(ctx context.Context, address string) error {
 	contacts := m.gossip.Peek(ctx, address, m.keys.Gossip())
 	if isLocked(contacts) && clusterAt(contacts) == "" && m.fetchKeysAt(ctx, address) {
@@ -49,7 +51,7 @@ func (m *Membership) joinFromNone(ctx context.Context, address string) error {
 		return err
 	}
 	err = m.data.Enter(storage.Joining, func(me *storage.Identity) {
-		me.Cluster = "" // it may have one if this replica was about to form a cluster
+		me.Cluster = "" // It has an ID if it was about to bootstrap.
 		if !slices.Contains(me.Given, address) {
 			me.Given = append(slices.Clone(me.Given), address)
 		}
@@ -65,7 +67,8 @@ func (m *Membership) joinFromNone(ctx context.Context, address string) error {
 	return nil
 }
 
-// joinAsBlank gives up the cluster that this replica has formed by itself, and restarts it to join another.
+// joinAsBlank abandons the cluster that this replica formed by itself, and restarts the replica to
+// join another.
 func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	if err := m.canRestartBlank(); err != nil {
 		return err
@@ -77,9 +80,9 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 		return cmp.Or(m.checkContacts(ctx, address, contacts), api.Errorf(api.ErrRefused,
 			"the replica at %s is not part of a cluster: start one there first, or name another", address))
 	}
-	m.left.Store(true) // from here on it accepts no nsqds and no new replicas
+	m.left.Store(true) // From here on, accept no nsqds and no new replicas.
 	m.gossip.Update()
-	if err := m.canRestartBlank(); err != nil { // one may have arrived in the meantime
+	if err := m.canRestartBlank(); err != nil { // One may have arrived in the meantime.
 		m.left.Store(false)
 		m.gossip.Update()
 		return err
@@ -88,7 +91,7 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	return m.RestartBlank([]string{address})
 }
 
-// canRestartBlank returns a refusal if this replica would lose something by a restart without its data.
+// canRestartBlank returns a permanent error if discarding this replica's data would lose something.
 func (m *Membership) canRestartBlank() error {
 	c := m.registry.Head().Counts()
 	return holdings{
@@ -102,15 +105,17 @@ func (m *Membership) canRestartBlank() error {
 	}.check()
 }
 
-// holdings are what a replica would lose by a restart without its data.
+// holdings describes what a replica would lose by discarding its data.
 type holdings struct {
-	name, cluster               string
-	servers                     int // of its cluster
+	name, cluster string
+	// servers is the number of servers in the replica's cluster.
+	servers                     int
 	topics, producers, sessions int
-	unapplied                   bool // an acknowledged change is not applied yet
+	// unapplied is true if an acknowledged change has not been applied yet.
+	unapplied bool
 }
 
-// check returns a refusal if there is anything to lose.
+// check returns a permanent error if there is anything to lose.
 func (h holdings) check() error {
 	switch {
 	case h.servers > 1:
@@ -139,12 +144,12 @@ func clusterAt(contacts []gossip.Contact) string {
 	return ""
 }
 
-// isLocked reports whether a replica responded with other gossip keys.
+// isLocked reports whether a replica responded with gossip that this one cannot decrypt.
 func isLocked(contacts []gossip.Contact) bool {
 	return slices.ContainsFunc(contacts, func(c gossip.Contact) bool { return c.State == gossip.Locked })
 }
 
-// checkContacts returns a refusal unless another replica responded at a gossip address.
+// checkContacts returns a permanent error unless another replica responded at the gossip address.
 func (m *Membership) checkContacts(ctx context.Context, address string, contacts []gossip.Contact) error {
 	var failure error
 	for _, c := range contacts {
@@ -166,12 +171,14 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 		address, api.OneLine(failure), gossip.DefaultPort)
 }
 
-// isServerAddress reports whether another server of this replica's cluster has the gossip address. It may ask DNS.
+// isServerAddress reports whether the gossip address belongs to another server of this cluster. It
+// may block on DNS.
 func (m *Membership) isServerAddress(ctx context.Context, address string) bool {
 	return slices.ContainsFunc(m.gossipAddresses(), isAt(ctx, m.host, address))
 }
 
-// isAt returns a function that reports whether the gossip address of a replica is the given one. isAt may ask DNS.
+// isAt resolves address, which may block on DNS. It returns a function that reports whether a
+// server's gossip address is the same one.
 func isAt(ctx context.Context, h host.Host, address string) func(server string) bool {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

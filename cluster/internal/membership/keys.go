@@ -16,13 +16,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// fetchTimeout bounds FetchKeys.
+// fetchTimeout bounds each search for keys.
 const fetchTimeout = 3 * time.Second
 
-// FetchKeys asks for the keys of the cluster at the cluster ports of other replicas, because
-// encrypted gossip fails without them. It reports whether it got newer ones. Otherwise it returns
-// which certificate or key is missing or wrong, and what to do, or "". addresses are those of
-// gossip. FetchKeys may block for three seconds.
+// FetchKeys requests the cluster's keys from the replicas at the given gossip addresses. It uses
+// their cluster ports, because encrypted gossip does not work without the keys. It reports whether
+// it got newer keys. If not, why names the certificate or key that is missing or wrong and says
+// what to do, or is empty. FetchKeys blocks for fetchTimeout at most.
 func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found bool, why string) {
 	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
@@ -41,7 +41,7 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	if slices.Contains(newer, true) {
 		return true, ""
 	}
-	return false, cmp.Or(reasons...) // one is enough, because the replicas of a cluster have the same
+	return false, cmp.Or(reasons...) // One reason is enough, because a cluster shares its keys.
 }
 
 // fetchFrom fetches and stores the keys of the replica at a cluster port, and reports whether they are
@@ -79,7 +79,8 @@ func (m *Membership) askKeys(
 	return k, other, m.data.Cluster() != "" || m.countOpened(ctx, k, addresses) > reached
 }
 
-// countOpened returns at how many of the gossip addresses the cluster of k responds to its gossip keys.
+// countOpened returns the number of gossip addresses at which k's cluster responds when k's gossip
+// keys are used.
 func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []string) int {
 	var opened atomic.Int32
 	var wg sync.WaitGroup
@@ -134,8 +135,8 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	})
 }
 
-// acceptKeys stores the keys of this replica's cluster, or of the one that it may join, and reports
-// whether they are newer.
+// acceptKeys stores k if it is newer and belongs to this replica's cluster, or if this replica is
+// blank. It reports whether it stored k.
 func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
 	own := m.data.Cluster()
 	err := m.keys.Update(func(now keys.Keys) (keys.Keys, error) {
@@ -148,9 +149,9 @@ func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
 	return newer && err == nil
 }
 
-// clusterPorts returns where the cluster ports of other replicas may be. These are the addresses of known replicas, and
-// three ports on the hosts of the gossip addresses. The three are the port used here, the port before that of gossip,
-// and the default.
+// clusterPorts guesses the cluster addresses of other replicas. It returns the addresses of the
+// known replicas, and three ports on the host of each gossip address: this replica's own cluster
+// port, the port just below the gossip port, and the default.
 func (m *Membership) clusterPorts(addresses []string, known []peers.Record) []string {
 	all := make(map[string]bool)
 	for _, r := range known {

@@ -6,15 +6,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Leave takes this replica out of its cluster. From then on it accepts no nsqds. It transfers leadership if it is the
-// leader, and has the leader remove it. Its sessions become orphans, which stay listed for the grace while their nsqds
-// move.
+// Leave takes this replica out of its cluster. It stops accepting nsqds, transfers leadership if it
+// has it, and asks the leader to remove it. Its sessions become orphans, which stay listed for the
+// grace period while their nsqds move. With force, the leader first removes dead voters if the rest
+// would otherwise lack a quorum.
 //
-// After that it has to be closed and opened again, as Restart says. It is then blank, has a new id, and waits to be
-// told to join a cluster. With force the leader first removes dead replicas if too few would remain.
+// The replica must then be closed and opened again; see Restart. It comes back blank, with a new
+// ID, and waits to be told to join a cluster.
 //
-// Leave may block for seconds and ignores the end of ctx, because a replica must not stay half removed. If its error is
-// a refusal (api.AsPermanent), nothing was changed.
+// Leave may block for seconds. It ignores the cancellation of ctx, because a replica must not stay
+// half removed. If the error is permanent (api.AsPermanent), nothing was changed.
 func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error {
 	ctx = context.WithoutCancel(ctx)
 	_, in := m.servers.All()[m.data.ID]
@@ -49,16 +50,19 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	return m.RestartBlank(nil)
 }
 
-// departure has the values that decide whether a replica may leave its cluster.
+// departure holds the facts that decide whether a replica may leave its cluster.
 type departure struct {
-	name     string
-	in       bool // it is a server of its cluster
-	hasState bool // it has been part of a cluster, which may have removed it
+	name string
+	// in is true if the replica is in Raft's configuration.
+	in bool
+	// hasState is true if the replica has joined a cluster, even one that has since removed it.
+	hasState bool
 	votes    bool
-	voters   int // of the cluster
+	// voters is the number of voters in the cluster.
+	voters int
 }
 
-// check returns a refusal if the replica may not leave.
+// check returns a permanent error if the replica may not leave.
 func (d departure) check() error {
 	switch {
 	case !d.in && !d.hasState:

@@ -11,8 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// diagnoseLockout returns which certificate or key keeps this replica from another, and what to do, or
-// "". address is the cluster port of that one, and other is the result of fetchFrom.
+// diagnoseLockout returns which certificate or key keeps this replica from joining another, and
+// what to do, or "". address is the other replica's cluster port, and other is its Hello if it sent
+// one.
 func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello) string {
 	if other.Name == "" || other.TLS != certs.NoTLS {
 		if o := m.tls.Obstacle(ctx, m.host, address); o.What != "" {
@@ -20,7 +21,7 @@ func (m *Membership) diagnoseLockout(ctx context.Context, address string, other 
 		}
 	}
 	mine := m.keys.Gossip().Used()
-	// the cluster replaces its own keys
+	// Only a key from the key file needs an operator, because the cluster distributes its own keys.
 	if other.Gossip == "" || other.GossipKey == mine || mine != m.keys.File().Used() {
 		return ""
 	}
@@ -36,8 +37,8 @@ func nameKey(fingerprint string) string {
 	return "the key " + fingerprint
 }
 
-// diagnoseLockoutAt returns the first result of diagnoseLockout for the replicas on the host of a gossip
-// address. It may block for three seconds.
+// diagnoseLockoutAt returns the first diagnosis for the replicas on the host of a gossip address.
+// It blocks for fetchTimeout at most.
 func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) (why string) {
 	m.anyClusterPort(ctx, address, m.peers.All(), func(ctx context.Context, port string) bool {
 		if gossipListensOnHost(ctx, m.host, port, []string{address}) {
@@ -49,8 +50,9 @@ func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) (why
 	return why
 }
 
-// gossipListensOnHost reports whether one of the gossip addresses has the host of another address, and
-// accepts connections. Otherwise a cluster port there may be of another cluster.
+// gossipListensOnHost reports whether one of the gossip addresses is on the same host as other, and
+// accepts connections. If none does, a cluster port on that host may belong to an unrelated
+// cluster.
 func gossipListensOnHost(ctx context.Context, h host.Host, other string, addresses []string) bool {
 	host, _, _ := net.SplitHostPort(other)
 	return slices.ContainsFunc(addresses, func(address string) bool {

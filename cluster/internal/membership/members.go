@@ -6,18 +6,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 )
 
-// livingExcept returns the members that are alive, without the one with the given id.
+// livingExcept returns the live members other than the one with the given ID.
 func livingExcept(id string, members []gossip.Member) []gossip.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m gossip.Member) bool { return m.ID == id || !m.Alive })
 }
 
-// livingOthers returns the other replicas that gossip reports as alive, of whatever cluster they are.
+// livingOthers returns the other replicas that gossip reports as alive, in any cluster.
 func (m *Membership) livingOthers() []gossip.Member {
 	return livingExcept(m.data.ID, m.members.All())
 }
 
-// SeesOtherCluster reports whether gossip reports a living replica of another cluster. If this replica has no cluster
-// yet, that is any cluster.
+// SeesOtherCluster reports whether gossip lists a live member of another cluster. For a blank
+// replica, that is any cluster.
 func (m *Membership) SeesOtherCluster() bool {
 	return seesOtherCluster(m.members.All(), m.data.Cluster())
 }

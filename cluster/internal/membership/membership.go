@@ -21,7 +21,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// Leader carries out what takes this replica out of its cluster. Its methods may block for seconds.
+// Leader removes this replica from its cluster. Its methods may block for seconds.
 type Leader interface {
 	// TransferAway transfers leadership to another replica, if this one is the leader.
 	TransferAway(context.Context) error

@@ -15,10 +15,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// waitReason says why a replica is not part of a cluster.
+// waitReason explains why a replica has not joined a cluster.
 type waitReason struct {
-	reason  string
-	refused bool // a leader refuses it, so waiting does not help
+	reason string
+	// refused is true if a leader has rejected the replica, so that waiting will not help.
+	refused bool
 }
 
 // level returns the level at which the reason is logged.
@@ -29,7 +30,7 @@ func (w waitReason) level() slog.Level {
 	return slog.LevelInfo
 }
 
-// logEvery returns how often the log repeats the reason.
+// logEvery returns how often to log the reason again.
 func (w waitReason) logEvery() time.Duration {
 	if w.refused {
 		return logging.RepeatEvery
@@ -37,16 +38,17 @@ func (w waitReason) logEvery() time.Duration {
 	return formationLog
 }
 
-// admissionPollInterval is how often a replica asks the cluster that it sees why it is not part of it.
+// admissionPollInterval is how often a blank replica asks a cluster why it has not been added.
 const admissionPollInterval = time.Second
 
-// newcomer limits how often a replica asks a cluster why it is not part of it.
+// admissionPoller caches a cluster's explanation of why it has not added this replica.
 type admissionPoller struct {
 	asked time.Time
 	last  waitReason
 }
 
-// ask returns the cluster's answer, which may be admissionPollInterval old. seen is what this replica knows without asking.
+// ask returns the cluster's explanation, which may be up to admissionPollInterval old. seen is the
+// reason to give if the cluster has none.
 func (n *admissionPoller) ask(ctx context.Context, m *Membership, seen string) waitReason {
 	if time.Since(n.asked) < admissionPollInterval {
 		return n.last
@@ -60,11 +62,11 @@ func (n *admissionPoller) ask(ctx context.Context, m *Membership, seen string) w
 	return n.last
 }
 
-// maxAsked is how many replicas of a cluster are asked for its leader.
+// maxAsked is how many members of a cluster to try in order to find its leader.
 const maxAsked = 3
 
-// askAdmission asks members of a cluster, one at least, for its leader, and the leader why it does
-// not add this replica.
+// askAdmission finds the leader through the given members, of which there must be at least one, and
+// asks the leader why it has not added this replica.
 func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen string) waitReason {
 	var failed error
 	for _, member := range of[:min(len(of), maxAsked)] {
@@ -82,8 +84,8 @@ func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen 
 	}
 }
 
-// admissionReason turns the answer of a cluster's leader into a reason. seen is the reason if the leader has no
-// objection.
+// admissionReason converts a leader's response to a waitReason. seen is the reason to give if the
+// leader has no objection.
 func admissionReason(a rpc.AdmissionAnswer, cluster, seen string) waitReason {
 	switch {
 	case a.Leader == "":

@@ -2,8 +2,9 @@ package membership
 
 import "github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 
-// RestartBlank requests a restart of this replica without its data; see Restart. It then looks for other replicas at
-// the given gossip addresses, and waits to be told to join if there are none.
+// RestartBlank requests a restart that discards this replica's data; see Restart. Afterwards the
+// replica looks for a cluster at the given gossip addresses. If there are none, it waits to be told
+// to join.
 func (m *Membership) RestartBlank(addresses []string) error {
 	m.left.Store(true)
 	err := m.data.Enter(storage.Leaving, func(me *storage.Identity) { me.Given, me.Peers = addresses, nil })
@@ -14,12 +15,12 @@ func (m *Membership) RestartBlank(addresses []string) error {
 	return nil
 }
 
-// Restart returns a channel that is closed when this replica has to be closed and opened again. It has then left its
-// cluster, or is to join another one as a blank replica.
+// Restart returns a channel that is closed when this replica must be closed and opened again,
+// because it has left its cluster or is about to join another one as a blank replica.
 func (m *Membership) Restart() <-chan struct{} { return m.restart }
 
-// HasLeft reports whether this replica has left its cluster and was not told to join another. Whatever opens it again
-// has to say so in its Config.
+// HasLeft reports whether this replica has left its cluster and has not been told to join another.
+// The caller must pass the result to the next Open.
 func (m *Membership) HasLeft() bool { return m.left.Load() && len(m.data.Identity().Given) == 0 }
 
 // RequestRestart asks for this replica to be closed and opened again. See Restart.

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// WaitingFor returns why this replica is not part of a cluster, or not of the one that it was told to join. It returns
-// "" if nothing is missing. It does not block.
+// WaitingFor returns why this replica is not in a cluster, or not in the one that it was told to
+// join. It returns "" if all is well. It does not block.
 func (m *Membership) WaitingFor() string {
 	if m.data.Cluster() == "" || m.data.Identity().Phase == storage.Forming {
 		return m.waiting.Load().reason
@@ -29,15 +29,20 @@ func (m *Membership) WaitingFor() string {
 	return s.waitsFor()
 }
 
-// situation describes a replica that has been part of a cluster.
+// situation describes a replica that has joined a cluster at some point.
 type situation struct {
-	cluster    string
-	removed    bool   // it is not a server of its cluster any more
-	catchingUp bool   // removed only means that the entry which added it has not arrived yet
-	hasLeader  bool   // it knows a leader of its cluster
-	otherKeys  bool   // the others have other keys
-	seesOther  bool   // it sees replicas of another cluster
-	joinsOther string // the result of JoinsOtherCluster
+	cluster string
+	// removed is true if the replica is not in its cluster's configuration.
+	removed bool
+	// catchingUp is true if that is only because the entry that added it has not arrived yet.
+	catchingUp bool
+	hasLeader  bool
+	// otherKeys is true if the other members use different keys.
+	otherKeys bool
+	// seesOther is true if gossip lists members of another cluster.
+	seesOther bool
+	// joinsOther is the result of JoinsOtherCluster.
+	joinsOther string
 }
 
 // waitsFor returns what the replica is waiting for, or "".
@@ -60,8 +65,9 @@ func (s situation) waitsFor() string {
 	return s.joinsOther
 }
 
-// JoinsOtherCluster returns a sentence for people if this replica has formed a cluster by itself despite -join, and ""
-// if not. It does not check whether a replica answers at those addresses.
+// JoinsOtherCluster returns a message for the operator if this replica formed a cluster by itself
+// despite -join, and "" otherwise. It does not check whether a replica responds at the -join
+// addresses.
 func (m *Membership) JoinsOtherCluster() string {
 	if m.servers.SoleServer() && len(m.joinAddresses) > 0 {
 		return m.wrongCluster()
@@ -69,10 +75,11 @@ func (m *Membership) JoinsOtherCluster() string {
 	return ""
 }
 
-// Refused reports whether the leader of the cluster that this replica is to join refuses to add it.
+// Refused reports whether this replica is blank and a leader has rejected it.
 func (m *Membership) Refused() bool { return m.data.Cluster() == "" && m.waiting.Load().refused }
 
-// wrongCluster says that this replica is not part of the cluster at its -join addresses, and what to do about it.
+// wrongCluster explains that this replica is not in the cluster at its -join addresses, and what to
+// do.
 func (m *Membership) wrongCluster() string {
 	how := "to join that one: lookupctl join ADDRESS"
 	if err := m.canRestartBlank(); err != nil {
@@ -83,11 +90,13 @@ func (m *Membership) wrongCluster() string {
 		m.data.Cluster(), how)
 }
 
-// joinMissing is added for a replica that is to form a cluster with others but has no address to look for them.
+// joinMissing is appended to the reason if a replica expects other founders but has no address for
+// them.
 const joinMissing = "; -join is missing, so this replica does not look for the others: start it with -join and their gossip addresses"
 
-// missingReplicas says how many of the expected replicas are missing for a new cluster. with are those that are there,
-// this replica included. looks says that this replica has addresses to look for others.
+// missingReplicas describes how many founders are still missing. with lists the founders found so
+// far, including this replica. looks is true if this replica has addresses at which to look for
+// more.
 func missingReplicas(with []gossip.Member, expect int, looks bool) string {
 	why := fmt.Sprintf("%d of %d seen (%s), waiting for %d more", len(with), expect, names(with), expect-len(with))
 	if !looks {
@@ -96,8 +105,8 @@ func missingReplicas(with []gossip.Member, expect int, looks bool) string {
 	return why
 }
 
-// duplicateName returns which two of the replicas have the same name, so that they cannot form a cluster, or "". with
-// is sorted by name.
+// duplicateName describes two founders that have the same name, or returns "" if all names are
+// distinct. with must be sorted by name.
 func duplicateName(with []gossip.Member) string {
 	for i, m := range with[:max(0, len(with)-1)] {
 		if next := with[i+1]; next.Name == m.Name {
@@ -108,8 +117,8 @@ func duplicateName(with []gossip.Member) string {
 	return ""
 }
 
-// nothingToJoin says what is missing for a replica that joins a cluster but does not form one, as long as it sees no
-// cluster. addresses are those where it looks for others, and others the living replicas that it sees.
+// nothingToJoin explains why a replica that never bootstraps has not found a cluster. addresses are
+// where it looks, and others are the live replicas that it sees.
 func nothingToJoin(addresses []string, others []gossip.Member) string {
 	expecting := slices.ContainsFunc(others, func(m gossip.Member) bool { return m.Expect > 0 && !m.Reader })
 	switch {

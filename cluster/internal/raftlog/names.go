@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// namePairs returns what strings.NewReplacer needs to replace ids by names in log lines. Each known id, in full and as
-// errors shorten it, is followed by the replica's name.
+// namePairs returns the arguments for a strings.Replacer that turns replica IDs into names. It
+// covers both the full ID and the shortened form that errors use.
 func namePairs(own *storage.DataPath, others *peers.Table) []string {
 	pairs := appendNames(nil, own.ID, own.Name)
 	for _, known := range others.All() {
@@ -21,8 +21,8 @@ func namePairs(own *storage.DataPath, others *peers.Table) []string {
 	return pairs
 }
 
-// appendNames appends the pairs of one replica, as namePairs describes them. It appends nothing if the id has fewer
-// than 8 characters or the name is "".
+// appendNames appends the replacement pairs for one replica. It appends nothing if the ID is
+// shorter than 8 characters or the name is empty.
 func appendNames(pairs []string, id, name string) []string {
 	if len(id) < 8 || name == "" {
 		return pairs
@@ -30,10 +30,11 @@ func appendNames(pairs []string, id, name string) []string {
 	return append(pairs, id, name, id[:8]+"…", name)
 }
 
-// namingLogger writes the names of replicas instead of their ids.
+// namingLogger replaces replica IDs with names.
 type namingLogger struct {
 	hclog.Logger
-	names func() []string // see namePairs
+	// names returns the current result of namePairs.
+	names func() []string
 }
 
 // Warn implements hclog.Logger.
@@ -45,7 +46,7 @@ func (n namingLogger) Info(msg string, args ...any) { n.Logger.Info(msg, n.renam
 // Error implements hclog.Logger.
 func (n namingLogger) Error(msg string, args ...any) { n.Logger.Error(msg, n.rename(args)...) }
 
-// rename returns a copy of args, keys and values in turn, with names instead of ids in the values.
+// rename returns a copy of the key-value pairs in args, with IDs in the values replaced by names.
 func (n namingLogger) rename(args []any) []any {
 	names := strings.NewReplacer(n.names()...)
 	renamed := make([]any, len(args))

@@ -12,11 +12,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// Plain returns a logger for the stores of Raft and for autopilot.
+// Plain returns an unfiltered logger for Raft's stores and autopilot.
 func Plain(log *slog.Logger) hclog.Logger { return logging.HCLog(log, "raft") }
 
-// New returns a logger for Raft itself or its transport. It writes names instead of ids, and leaves out
-// repeated failures.
+// New returns a logger for Raft and its transport that applies both filters.
 func New(log *slog.Logger, own *storage.DataPath, others *peers.Table) hclog.Logger {
 	return newRepeatLogger(namingLogger{Plain(log), func() []string { return namePairs(own, others) }})
 }

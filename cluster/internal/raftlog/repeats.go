@@ -12,12 +12,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// repeatPeriod is the time in which a repeatLogger writes one line for each kind of failure.
+// repeatPeriod is how often a repeatLogger lets each kind of failure through.
 const repeatPeriod = 10 * time.Second
 
-// repeatLogger leaves out repeated failures. hashicorp/raft logs each heartbeat, call and vote that fails, up to 20 a
-// second for each replica that is down, and each failed campaign. repeatLogger writes the first line of a kind, and
-// then one in each repeatPeriod, with the number of those left out.
+// repeatLogger rate-limits repeated failures. hashicorp/raft logs every failed heartbeat, call,
+// vote and campaign, up to 20 lines a second for each replica that is down. repeatLogger writes the
+// first line of each kind, and then one per repeatPeriod with the number of suppressed lines.
 type repeatLogger struct {
 	hclog.Logger
 	repeats logging.Repeats
@@ -28,8 +28,9 @@ func newRepeatLogger(l hclog.Logger) *repeatLogger {
 	return &repeatLogger{Logger: l, now: time.Now, repeats: logging.Repeats{Every: repeatPeriod}}
 }
 
-// previousMissing is what the library logs on a follower that lacks the entry before those it receives. That is normal:
-// the notification of a commit may overtake the entry, and a follower that comes back lacks many.
+// previousMissing is the library's message on a follower that lacks the entry before the ones it
+// receives. That is normal: a commit notification may overtake its entry, and a returning follower
+// lacks many entries.
 const previousMissing = "failed to get previous log"
 
 // Warn implements hclog.Logger.
@@ -57,11 +58,11 @@ func (l *repeatLogger) Error(msg string, args ...any) {
 	}
 }
 
-// pass reports whether to write a line, and returns the arguments for it.
+// pass reports whether to write a line, and returns its arguments.
 func (l *repeatLogger) pass(msg string, args []any) ([]any, bool) {
 	for _, arg := range args {
 		if err, is := arg.(error); is && errors.Is(err, storage.ErrDiskFull) {
-			return args, false // fullDiskWatch logs that the disk is full
+			return args, false // The replica logs a full disk itself.
 		}
 	}
 	key, isFailure := failureKey(msg, args)
@@ -75,15 +76,16 @@ func (l *repeatLogger) pass(msg string, args []any) ([]any, bool) {
 	return args, ok
 }
 
-// campaignMessages are the library's messages about a campaign that may fail (raft.go, runCandidate).
+// campaignMessages are the messages that the library repeats for each failed campaign (runCandidate
+// in raft.go).
 var campaignMessages = map[string]bool{
 	"entering candidate state":                               true,
 	"pre-vote campaign failed, waiting for election timeout": true,
 	"Election timeout reached, restarting election":          true,
 }
 
-// failureKey returns the kind of a failure: its message, and the replica that it concerns. ok is false for all other
-// lines.
+// failureKey returns the rate-limiting key for a failure, which consists of the message and the
+// replica concerned. ok is false for any other line.
 func failureKey(msg string, args []any) (key string, ok bool) {
 	if campaignMessages[msg] {
 		return msg, true

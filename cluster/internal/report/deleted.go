@@ -15,22 +15,25 @@ import (
 )
 
 const (
-	// deletionSettles is the time in which the client that deletes a topic also deletes it at its nsqds.
+	// deletionSettles is how long a client that deletes a topic gets to delete it on the nsqds too.
 	deletionSettles = 3 * time.Second
-	// deletionsSeen is how many of the newest deletions are compared with what nsqds have.
+	// deletionsSeen is how many of the latest deletions are checked against the nsqds.
 	deletionsSeen = 100
-	// topicsTold and nsqdsTold bound what other replicas get, because peers.Stats must stay short.
+	// topicsTold and nsqdsTold bound the topics in a report and the nsqds per topic, because
+	// peers.Stats must stay small.
 	topicsTold = 10
-	nsqdsTold  = 3 // of each topic
+	nsqdsTold  = 3
 )
 
-// deletedTopics has the newest topics that were deleted in the registry, but not at the nsqds that are connected here.
+// deletedTopics tracks the topics that were recently deleted from the registry but still exist on
+// nsqds connected to this replica.
 type deletedTopics struct {
 	found []findings.Deleted
-	index uint64 // of the registry for which it is known that there are none
+	// index is the index of the last state that was checked completely.
+	index uint64
 }
 
-// look looks for them again, unless nothing can have changed.
+// look updates found, unless nothing can have changed.
 func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now time.Time) {
 	if d.index == state.Index() && len(d.found) == 0 {
 		return
@@ -63,7 +66,8 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 	}
 }
 
-// stillWith returns the first nsqds, by name, that have a topic which the registry does not list for them.
+// stillWith returns the first few nsqds, by name, that still have a topic although the registry
+// does not list it for them.
 func stillWith(topic string, state *fsm.State, connected []*journal.Session) (still []findings.Deleted) {
 	for _, s := range connected {
 		if info, has := s.Has(topic); has && !state.Holds(topic, info.Producer()) {
@@ -75,7 +79,7 @@ func stillWith(topic string, state *fsm.State, connected []*journal.Session) (st
 	}
 	slices.SortFunc(still, func(a, b findings.Deleted) int { return cmp.Compare(a.Nsqd, b.Nsqd) })
 	if len(still) > nsqdsTold {
-		still = slices.Clone(still[:nsqdsTold]) // a clone, because the rest may be long
+		still = slices.Clone(still[:nsqdsTold]) // Clone it to free the rest.
 		still[0].More = true
 	}
 	return still

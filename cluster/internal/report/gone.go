@@ -11,9 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// goneNsqds returns the nsqds that left within findings.GoneFor and have not come back, unless they
-// were drained or retired. connected holds the current nsqds, and idle the topics that none of them
-// has. more reports that the history is full and may lack others.
+// goneNsqds returns the nsqds that disconnected within findings.GoneFor and have not come back,
+// unless they were drained or retired. connected holds the current nsqds, and idle the topics that
+// none of them holds. more is true if the history is full, so that the result may be incomplete.
 func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bool, now time.Time) (
 	gone []findings.GoneNsqd, more bool,
 ) {
@@ -82,12 +82,13 @@ func retirements(state *fsm.State) map[history.Producer]uint64 {
 	return drained
 }
 
-// tenure is what the history says about the latest nsqd at one address.
+// tenure summarizes the history of the latest nsqd at one address.
 type tenure struct {
 	hostname string
-	// arrived is the index at which it first connected from this address.
+	// arrived is the index at which the nsqd first connected from this address.
 	arrived uint64
-	// fading is the index of the first sign of its end, or 0 if it has connected since.
+	// fading is the index of the first sign that the nsqd is going away, or 0 if it has connected
+	// since.
 	fading uint64
 	// returned is the index at which an nsqd connected after the address was unlisted.
 	returned uint64
@@ -96,8 +97,8 @@ type tenure struct {
 	unlisted bool
 }
 
-// succeeds reports whether the nsqd of t took over from that of old, which is fading: it is either
-// new since then, or back at an address that was vacant for as long as old ran.
+// succeeds reports whether t's nsqd took over from old's, which is fading. It did if it arrived
+// since then, or returned to an address that was vacant for as long as old ran.
 func (t tenure) succeeds(old tenure) bool {
 	return t.arrived > old.fading || (t.returned > old.fading && t.vacated < max(old.arrived, old.returned))
 }
@@ -169,9 +170,9 @@ func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Produ
 	return moved
 }
 
-// renamedNsqds returns the nsqds that are back with another broadcast address or
-// port: since they left, an nsqd that the history did not know has connected from the same IP
-// address, with the same port or the same broadcast address.
+// renamedNsqds returns the nsqds that came back with a different broadcast address or port. That is
+// assumed if, after one left, an unknown nsqd connected from the same IP address with either the
+// same port or the same broadcast address.
 func renamedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
 	first, last := make(map[history.Producer]history.Record), make(map[history.Producer]history.Record)
 	kinds := []history.Kind{history.NsqdConnected, history.NsqdDisconnected, history.NsqdCut, history.NsqdExpired}
@@ -185,7 +186,7 @@ func renamedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Pro
 			}
 		}
 	}
-	newest := make(map[string][]history.Record) // nsqds by the IP address of their machine
+	newest := make(map[string][]history.Record) // The key is the IP address of the nsqds' machine.
 	for _, n := range connected {
 		if r := first[history.Producer(n.Producer())]; r.Kind == history.NsqdConnected {
 			host := hostaddr.HostOf(r.Address)

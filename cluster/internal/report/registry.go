@@ -10,11 +10,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// registryOf finds in a state what may need an operator. It reads all nsqds and topics.
+// registryOf scans all nsqds and topics in a state for anything that may need an operator's
+// attention.
 func registryOf(state *fsm.State, now time.Time) findings.Registry {
 	var found findings.Registry
 	nsqds, _ := state.FindProducers(fsm.Search{Limit: math.MaxInt})
-	using, several := make(map[string]bool), false // names of replicas with nsqds
+	using, several := make(map[string]bool), false // using holds the names of the replicas that have nsqds.
 	for _, n := range nsqds {
 		name := n.Producer().String()
 		live, local := 0, true

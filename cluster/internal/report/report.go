@@ -19,7 +19,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// dnsTimeout is how long name servers may take before they count as silent.
+// dnsTimeout is how long a lookup may take before DNS counts as down.
 const dnsTimeout = 2 * time.Second
 
 // Prober asks the replica at a cluster address to describe itself. *port.Port implements it.
@@ -51,7 +51,7 @@ type ReporterConfig struct {
 	Errors    *findings.ErrorLog // may be nil
 }
 
-// NewReporter returns a Reporter. The caller must call Look periodically.
+// NewReporter returns a Reporter. The caller must call Refresh periodically.
 func NewReporter(cfg ReporterConfig) *Reporter {
 	return &Reporter{
 		started:   cfg.Started,
@@ -92,26 +92,29 @@ type Reporter struct {
 	prober    Prober
 	errorLog  *findings.ErrorLog
 
-	// restarts is only used by Look.
+	// restarts is used only by Refresh.
 	restarts restartTracker
 
-	mu      sync.Mutex
-	silent  time.Time // since name servers do not answer; zero if they do
-	applied uint64    // changes of this replica at the last look
-	pending time.Time // since none of them has been applied though some wait; zero if some are
+	mu sync.Mutex
+	// silent is when DNS stopped responding, or zero.
+	silent time.Time
+	// applied is the number of this replica's changes that were applied at the last Refresh.
+	applied uint64
+	// pending is when this replica's queued changes stopped making progress, or zero.
+	pending time.Time
 	deleted deletedTopics
 	loops   map[string]findings.RestartLoop
 	strays  []findings.Stray
 }
 
-// Report returns what this replica says of itself, without Fault. It does not block.
+// Report returns this replica's report, except for its Fault. It does not block.
 func (p *Reporter) Report() findings.Report {
 	now := time.Now()
 	s := findings.Report{
 		UptimeMS:  now.Sub(p.started).Milliseconds(),
 		DataPath:  absolute(p.data.Dir),
 		Temporary: p.temporary,
-		ClockMS:   now.UnixMilli(), // wall clock: others compare it with theirs
+		ClockMS:   now.UnixMilli(), //nolint:forbidigo // Other replicas compare it with their own clocks.
 		Overlay:   p.overlay.On(),
 		Refused:   make(map[string]string),
 	}
@@ -132,7 +135,7 @@ func (p *Reporter) Report() findings.Report {
 	return s
 }
 
-// absolute returns a path as people need it who are in another folder.
+// absolute makes a path absolute, because the operator who reads it is in another directory.
 func absolute(path string) string {
 	if whole, err := filepath.Abs(path); err == nil {
 		return whole
@@ -148,8 +151,8 @@ func lasted(now, since time.Time) int64 {
 	return max(1, now.Sub(since).Milliseconds())
 }
 
-// Look finds out what takes a while, or needs two looks. It blocks for a few seconds at most,
-// and must not be called concurrently.
+// Refresh updates the parts of the report that are slow to compute or that compare successive
+// observations. It blocks for a few seconds at most, and must not be called concurrently.
 func (p *Reporter) Refresh(ctx context.Context) {
 	silent := p.dnsIsDown(ctx)
 	strays := p.findStrays(ctx)
@@ -159,7 +162,7 @@ func (p *Reporter) Refresh(ctx context.Context) {
 	p.mu.Lock()
 	deleted := p.deleted
 	p.mu.Unlock()
-	deleted.look(p.registry.State(), p.sessions, now) // without the lock, because it reads all sessions
+	deleted.look(p.registry.State(), p.sessions, now) // This reads all sessions, so do not hold the lock.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.silent = sinceWhen(p.silent, now, silent)
@@ -170,7 +173,8 @@ func (p *Reporter) Refresh(ctx context.Context) {
 	p.strays = strays
 }
 
-// sinceWhen returns since when something holds, the zero time if it does not. was is the last result.
+// sinceWhen returns when a condition became true, or the zero time if it does not hold now. was is
+// the previous result.
 func sinceWhen(was, now time.Time, holds bool) time.Time {
 	switch {
 	case !holds:
@@ -181,8 +185,8 @@ func sinceWhen(was, now time.Time, holds bool) time.Time {
 	return was
 }
 
-// dnsIsDown asks name servers for a name that this replica needs, and reports whether they do
-// not answer. A replica that knows only addresses needs none.
+// dnsIsDown looks up one name that this replica needs, and reports whether DNS fails to respond. It
+// returns false if the replica uses only IP addresses.
 func (p *Reporter) dnsIsDown(ctx context.Context) bool {
 	for _, address := range p.needs {
 		host, _, err := net.SplitHostPort(address)

@@ -17,11 +17,12 @@ import (
 )
 
 const (
-	// period is the time between two looks at the cluster.
+	// period is how often Run evaluates the cluster.
 	period = 2 * time.Second
-	// longestPause is the time between two looks at a registry that changes and takes long to read.
+	// longestPause is the longest interval between scans of a large registry that keeps changing.
 	longestPause = 10 * time.Second
-	// enrolledBy is how long a replica may lack nsqds after its start, a pause or a cut. They look for it every 15 s.
+	// enrolledBy is how long a replica may be without nsqds after a start, pause or partition.
+	// nsqds try to reconnect every 15 s.
 	enrolledBy = time.Minute
 	// leaderSilence is how long a replica may be out of contact before it counts as leaderless.
 	leaderSilence = 3 * time.Second
@@ -43,16 +44,21 @@ type Watcher struct {
 
 	tracker findings.Tracker
 
-	mu       sync.Mutex
-	voting   api.Voting // at the last look
+	mu sync.Mutex
+	// voting is the result of the last call of Judge.
+	voting   api.Voting
 	registry findings.Registry
-	index    uint64    // of the registry for which registry holds
-	at       time.Time // when that was found
-	took     time.Duration
-	unused   map[string]time.Time // since when replicas lack nsqds, by name
+	// index is the index of the state from which registry was computed.
+	index uint64
+	// at is when registry was computed, and took is how long that took.
+	at   time.Time
+	took time.Duration
+	// unused maps the name of each replica without nsqds to the time when that was first seen.
+	unused map[string]time.Time
 }
 
-// Judge adds the findings to a status that has everything else. seen is what the replicas say of themselves.
+// Judge adds the findings and the summary to an otherwise complete status. seen holds the probe
+// results by replica ID.
 func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.Seen) {
 	f := findings.Facts{
 		Status:    *s,
@@ -82,24 +88,26 @@ func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.S
 	w.voting = s.Voting
 }
 
-// Findings returns those that last.
+// Findings returns the current findings that have lasted long enough to report.
 func (w *Watcher) Findings() []api.Finding { return w.tracker.Current() }
 
-// MayFail returns how many more voters may fail, as it was at the last look.
+// MayFail returns how many more voters can fail before quorum is lost, as of the last call of
+// Judge.
 func (w *Watcher) MayFail() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.voting.MayFail
 }
 
-// Gone returns how many nsqds went and are not back.
+// Gone returns how many nsqds are offline without having been drained.
 func (w *Watcher) Gone() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.registry.Gone)
 }
 
-// LongestGone returns for how long the first of those nsqds has been gone, or 0 without any.
+// LongestGone returns how long the first of the offline nsqds has been gone, or 0 if there are
+// none.
 func (w *Watcher) LongestGone() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -110,9 +118,9 @@ func (w *Watcher) LongestGone() time.Duration {
 	return max(0, time.Since(gone[len(gone)-1].At))
 }
 
-// registryOf returns what a state says of nsqds and topics. It looks again when the registry has
-// changed, but not twice in a second. It reads all of it, which takes 0.1 s for 100,000 topics, so
-// it spends about a fiftieth of the time on that at most.
+// registryOf returns the facts about nsqds and topics in a state, from a cache. It rescans a
+// changed registry at most once a second. A scan takes 0.1 s for 100,000 topics, so it also backs
+// off to spend about 2% of the time scanning.
 func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -134,9 +142,9 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	return found
 }
 
-// Run looks for what is wrong until the context ends, so that the metrics have it and the replica
-// knows since when. look must call Judge. Run logs what concerns this replica, and all of it on the
-// leader. It then returns nil.
+// Run calls look periodically, which must call Judge. That keeps the metrics current and dates each
+// finding. Run logs the findings that concern this replica, or all findings on the leader. It
+// returns nil when ctx is canceled.
 func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog.Logger) error {
 	concerns := func(f api.Finding) bool { return w.leadership.Term().Own || slices.Contains(f.Where, w.name) }
 	await.Tick(ctx, period, func(time.Duration) {
@@ -152,7 +160,8 @@ func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog
 	return nil
 }
 
-// links returns the links between voters. Before a replica knows them, all that do not only read count.
+// links returns the measured links between voters. Until this replica has a configuration, every
+// replica that is not a reader counts as a voter.
 func (w *Watcher) links(seen map[string]peers.Seen) (links []findings.Link) {
 	voters := w.servers.Voters()
 	for id := range seen {

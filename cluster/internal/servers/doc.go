@@ -3,5 +3,6 @@
 // Configuration reports which replicas are servers and which vote. Leadership reports the current leader
 // as a Term, whose end callers can wait for. Directory maps IDs to names and roles.
 //
-// Raft keeps running, so any answer may be out of date by the time the caller uses it.
+// The caller runs Leadership.Follow. Raft keeps running, so any answer may be out of date by
+// the time the caller uses it.
 package servers
