@@ -14,21 +14,22 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/fault"
 )
 
-// diskSize is more than a log and its snapshots need. Only written data takes space.
+// diskSize is ample for a log and its snapshots. The image is sparse.
 const diskSize = 1 << 30
 
-// disks has the disks for the replicas' data, by the replicas' names.
+// disks maps each replica's name to the disk that holds its data.
 type disks map[string]*disk.Disk
 
-// makeDisks gives each replica a disk of its own. Where that is not possible, it logs which faults are left out.
+// makeDisks gives each replica its own disk. If the host cannot do that, it logs which faults are
+// affected.
 func (c *Config) makeDisks(f *fleet.Fleet) disks {
 	if err := netlab.CheckMemory(); err != nil {
-		c.Log.Warn("no process can be limited: f15 leaves memory alone", "error", err)
+		c.Log.Warn("cannot limit memory, so f15 will not", "error", err)
 	}
 	if slices.Contains(c.Faults, fault.SlowDisk) {
 		for _, r := range f.Replicas {
 			if err := r.MaySlowSyncs(); err != nil {
-				c.Log.Warn("no disk can be slowed down: f20 does nothing", "error", err)
+				c.Log.Warn("cannot slow down disks, so f20 does nothing", "error", err)
 				break
 			}
 		}
@@ -36,14 +37,14 @@ func (c *Config) makeDisks(f *fleet.Fleet) disks {
 	all := disks{}
 	for _, r := range f.Replicas {
 		if err := all.add(r); err != nil {
-			c.Log.Warn("no disk can be made that breaks: f13 is a mere kill, and f15 leaves disks alone", "error", err)
+			c.Log.Warn("cannot create breakable disks, so f13 is a plain kill and f15 spares disks", "error", err)
 			break
 		}
 	}
 	return all
 }
 
-// add gives a replica that has never run a disk of its own.
+// add gives a replica that has not started yet its own disk.
 func (all disks) add(r *fleet.Replica) error {
 	d, err := disk.New(filepath.Join(r.Dir, "disk"), diskSize)
 	if err != nil {
@@ -54,8 +55,8 @@ func (all disks) add(r *fleet.Replica) error {
 	return errors.Join(os.Mkdir(data, 0o755), os.Symlink(data, r.DataPath()))
 }
 
-// remove copies the content of the disks into the result, and unmounts them. A running process keeps its disk until it
-// ends.
+// remove copies the disks' contents into the result directory and unmounts them. A disk stays in
+// use until its replica exits.
 func (all disks) remove(replicas []*fleet.Replica) error {
 	var errs []error
 	for _, r := range replicas {

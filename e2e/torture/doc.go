@@ -1,5 +1,5 @@
-// Package torture runs a cluster under traffic and injects faults. It leaves a result directory, which package check
-// judges.
+// Package torture runs a cluster under traffic while injecting faults. It writes what happened to a
+// result directory, which package check then verifies.
 //
-// Run owns everything that it starts, and returns when all of it has ended.
+// Run owns everything that it starts, and returns only when all of it has stopped.
 package torture

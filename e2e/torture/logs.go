@@ -16,21 +16,22 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-const stopPatience = 30 * time.Second
+const stopTimeout = 30 * time.Second
 
-// noteLogs stops all replicas, which have applied the same entries, and records the content of their logs.
+// noteLogs stops all replicas and records the contents of their Raft logs. They must already have
+// applied the same entries.
 func (r *run) noteLogs(ctx context.Context) error {
 	status, err := r.scene.Replicas[0].Status(ctx)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, stopPatience)
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
 	var errs []error
 	for _, replica := range r.scene.Replicas {
 		code, err := replica.Process.Stop(ctx)
 		if err == nil && code != 0 {
-			err = fmt.Errorf("%s ended with exit code %d: %s", replica.Name(), code, replica.Process.Tail(1))
+			err = fmt.Errorf("%s exited with code %d: %s", replica.Name(), code, replica.Process.Tail(1))
 		}
 		if err != nil {
 			errs = append(errs, err)
@@ -45,7 +46,7 @@ func (r *run) noteLogs(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// installed returns how many snapshots a replica got from others.
+// installed returns the number of snapshots that a replica has received from its peers.
 func installed(replica *fleet.Replica) int {
 	return strings.Count(replica.Process.Tail(math.MaxInt), "Installed remote snapshot")
 }

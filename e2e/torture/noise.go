@@ -8,7 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// noteAbsences records the absences that the watcher has seen. Their times count from its own start.
+// noteAbsences records the absences that the watcher saw, converting their times to the run's
+// clock.
 func (r *run) noteAbsences(saw fleet.Sightings) {
 	offset := saw.Start.Sub(r.begin)
 	for _, a := range saw.Absences {
@@ -24,7 +25,7 @@ func (r *run) noteAbsences(saw fleet.Sightings) {
 	}
 }
 
-// noteNoises records lines that no log may contain.
+// noteNoises records the forbidden lines in the replicas' logs.
 func (r *run) noteNoises() {
 	for _, replica := range r.scene.All() {
 		replica.KeepKeys()

@@ -8,12 +8,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// addConsumers starts two consumers of the topic that all nsqds have, before there is any nsqd.
+// addConsumers starts two consumers of the common topic. Call it before any nsqd exists.
 func (r *run) addConsumers(ctx context.Context) ([]*fleet.Consumer, error) {
 	var all []*fleet.Consumer
 	for _, channel := range []string{"archive", "metrics"} {
-		// An nsqd creates the channels that its replicas know together with a topic, so no message misses one.
-		_, err := fleet.Until(ctx, recoverPatience, func() error {
+		// Create the channel first. An nsqd then creates it together with the topic, so no message
+		// misses it.
+		_, err := fleet.Until(ctx, recoverTimeout, func() error {
 			return r.scene.Replicas[0].Post(ctx, "/channel/create?topic="+fleet.Common+"&channel="+channel)
 		})
 		if err != nil {
@@ -28,8 +29,8 @@ func (r *run) addConsumers(ctx context.Context) ([]*fleet.Consumer, error) {
 	return all, nil
 }
 
-// addNsqds starts real nsqds. Half of those that stay know one replica, and the others all. One more reaches them
-// through a balancer.
+// addNsqds starts the real nsqds. Of the stationary ones, half connect to one replica and half to
+// all, and one more connects through a balancer. Two further nsqds keep changing their address.
 func (r *run) addNsqds(ctx context.Context, balancer *fleet.Balancer) error {
 	r.watcher = r.scene.Watch(ctx)
 	for i := range nsqds {
@@ -38,15 +39,15 @@ func (r *run) addNsqds(ctx context.Context, balancer *fleet.Balancer) error {
 			know = know[i/2%len(know) : i/2%len(know)+1]
 		}
 		n, err := r.scene.AddNsqd(ctx, know...)
-		if err := r.settle(ctx, n, err, know); err != nil {
+		if err := r.track(ctx, n, err, know); err != nil {
 			return err
 		}
 	}
-	twin := r.scene.Nsqds[1] // knows all replicas
+	twin := r.scene.Nsqds[1] // connected to all replicas
 	r.shared = twin.Node.Name
 	r.traffic.Share(twin)
 	n, err := r.scene.NewNsqd(ctx, "balanced", balancer.Address())
-	if err := r.settle(ctx, n, err, r.scene.Replicas); err != nil {
+	if err := r.track(ctx, n, err, r.scene.Replicas); err != nil {
 		return err
 	}
 	return errors.Join(r.addMoving(ctx, "traveller", r.traffic.Travel), r.addMoving(ctx, "mortal", r.traffic.Perish))
@@ -61,8 +62,9 @@ func (r *run) addMoving(ctx context.Context, name string, move func(*fleet.Nsqd)
 	return nil
 }
 
-// settle records that an nsqd has to be listed from now on, and sends it messages.
-func (r *run) settle(ctx context.Context, n *fleet.Nsqd, err error, know []*fleet.Replica) error {
+// track starts expecting n to be listed and publishing to it. err is the error from starting n, and
+// know lists its replicas.
+func (r *run) track(ctx context.Context, n *fleet.Nsqd, err error, know []*fleet.Replica) error {
 	if err == nil {
 		err = r.watcher.Expect(ctx, n)
 	}

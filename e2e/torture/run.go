@@ -22,66 +22,70 @@ import (
 // Config configures a run.
 type Config struct {
 	Seed     int64
-	Length   time.Duration // of the period with faults
+	Length   time.Duration // how long faults are injected
 	Replicas int
-	Faults   []string // kinds, f1 and so on
-	Secure   bool     // the replicas demand TLS and tokens
-	Older    string   // program of a minority of the replicas, if not empty
-	Scenario string   // a fixed script instead of random faults
+	Faults   []string // the kinds to draw from, such as f1
+	Secure   bool     // require TLS and tokens
+	Older    string   // if set, the binary that a minority of the replicas run
+	Scenario string   // if set, a fixed script that replaces the random faults
 	Longest  time.Duration
-	Calm     time.Duration // between two groups of faults
-	Dir      string        // of the result
+	Calm     time.Duration // pause between two groups of faults
+	Dir      string        // the result directory
 	Programs fleet.Programs
 	Log      *slog.Logger
 }
 
 const (
 	nsqds = 4
-	// atOnce is the highest number of concurrent faults.
-	atOnce          = 3
-	measureEvery    = 10 * time.Second
-	recoverPatience = 60 * time.Second
-	// goOnPatience is the time for a majority that a fault has not touched.
-	goOnPatience = 20 * time.Second
-	// quiet is the time for ended nsqds to disappear (i7), and for the others to have sessions again (i6). It follows
-	// faults of quietAfter, so short runs do without it.
+	// maxConcurrent is the maximum number of faults in a group, not counting the extra kinds.
+	maxConcurrent  = 3
+	measureEvery   = 10 * time.Second
+	recoverTimeout = 60 * time.Second
+	// majorityTimeout is how long a majority that a fault has not touched may take to commit.
+	majorityTimeout = 20 * time.Second
+	// After quietAfter of faults, the cluster is left alone for quiet. That is long enough for dead
+	// nsqds to expire (i7) and for live ones to reconnect (i6). Shorter runs have no quiet period.
 	quiet      = 75 * time.Second
 	quietAfter = 150 * time.Second
-	// minRate is the least number of answered operations a second. Below it a run proves nothing.
+	// minRate is the minimum number of completed operations per second. A run with fewer proves
+	// nothing.
 	minRate = 5
 )
 
-// run is a run in progress.
+// run is the state of a run in progress.
 type run struct {
 	Config
-	scene   *fault.Scene
-	out     *history.Writer
-	begin   time.Time
-	chance  *rand.Rand
-	onTop   []onTop
-	groups  int // of faults so far
-	traffic *traffic.Traffic
-	watcher *fleet.Watcher
-	knows   map[string][]string // the replicas that each nsqd connects to
-	shared  string              // the nsqd whose broadcast address another one sometimes has
+	scene      *fault.Scene
+	out        *history.Writer
+	begin      time.Time
+	chance     *rand.Rand
+	extraKinds []extraKind
+	groups     int // groups of faults injected so far
+	traffic    *traffic.Traffic
+	watcher    *fleet.Watcher
+	knows      map[string][]string // the replicas that each nsqd connects to
+	shared     string              // the nsqd whose broadcast address a simulated nsqd also uses
 }
 
-// onTop is a kind of faults that comes on top of others.
-type onTop struct {
-	kind   string
-	chance *rand.Rand // of this kind alone, so that a seed draws the same other faults without it
-	every  int        // how many groups of other faults come for each
+// extraKind is a kind of fault that is injected in addition to a group's regular faults.
+type extraKind struct {
+	kind string
+	// chance is private to this kind, so that a seed draws the same regular faults with or without
+	// it.
+	chance *rand.Rand
+	every  int // injected with every nth group
 }
 
-// newOnTop returns all such kinds.
-func newOnTop(seed uint64) []onTop {
+// newExtraKinds returns all extra kinds.
+func newExtraKinds(seed uint64) []extraKind {
 	source := func(number uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, number)) }
-	return []onTop{{fault.Secrets, source(17), 1}, {fault.SlowDisk, source(20), 2},
+	return []extraKind{{fault.Secrets, source(17), 1}, {fault.SlowDisk, source(20), 2},
 		{fault.Names, source(21), 3}, {fault.Clocks, source(22), 4}}
 }
 
-// Run starts a cluster, injects faults for the configured time, ends them, and writes the records. It returns an error
-// if the run failed; package check judges the replicas.
+// Run starts a cluster, injects faults for the configured time, heals them, and writes the records.
+// An error means that the run itself failed. Whether the replicas behaved is for package check to
+// decide.
 func Run(ctx context.Context, c Config) (err error) {
 	script, err := find(c.Scenario)
 	if err != nil {
@@ -99,7 +103,7 @@ func Run(ctx context.Context, c Config) (err error) {
 	defer f.Close()
 	own := c.makeDisks(f)
 	defer func() { err = errors.Join(err, own.remove(f.Replicas)) }()
-	names, err := c.name(f)
+	names, err := c.useNames(f)
 	if err := errors.Join(err, c.choose(f, script), separate(f), f.Form(ctx)); err != nil {
 		return fmt.Errorf("start a cluster: %w", err)
 	}
@@ -109,12 +113,12 @@ func Run(ctx context.Context, c Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
 	r := &run{
-		Config: c,
-		out:    out,
-		begin:  time.Now(),
-		chance: rand.New(rand.NewPCG(uint64(c.Seed), 0)),
-		knows:  map[string][]string{},
-		onTop:  newOnTop(uint64(c.Seed)),
+		Config:     c,
+		out:        out,
+		begin:      time.Now(),
+		chance:     rand.New(rand.NewPCG(uint64(c.Seed), 0)),
+		knows:      map[string][]string{},
+		extraKinds: newExtraKinds(uint64(c.Seed)),
 	}
 	r.traffic = traffic.Start(ctx, f, out, r.begin, c.Length, uint64(c.Seed))
 	r.scene = &fault.Scene{
@@ -139,7 +143,7 @@ func Run(ctx context.Context, c Config) (err error) {
 	if broken != nil {
 		r.traffic.Abandon()
 	} else if err := r.traffic.Stop(ctx, consumers); err != nil {
-		broken = fmt.Errorf("end the traffic: %w", err)
+		broken = fmt.Errorf("stop the traffic: %w", err)
 	}
 	r.noteAbsences(r.watcher.Stop())
 	if broken == nil {
@@ -148,20 +152,20 @@ func Run(ctx context.Context, c Config) (err error) {
 	r.noteNoises()
 	if rate := float64(r.traffic.Answered()) / time.Since(r.begin).Seconds(); rate < minRate {
 		broken = errors.Join(broken,
-			fmt.Errorf("only %.1f operations a second were answered: the run proves nothing", rate))
+			fmt.Errorf("only %.1f operations per second completed, so the run proves nothing", rate))
 	}
 	return broken
 }
 
-// name gives the replicas names if f21 is to take them away.
-func (c *Config) name(f *fleet.Fleet) (*netlab.NameServer, error) {
+// useNames makes the replicas use DNS names if f21 is going to break DNS.
+func (c *Config) useNames(f *fleet.Fleet) (*netlab.NameServer, error) {
 	if !slices.Contains(c.Faults, fault.Names) {
 		return nil, nil
 	}
 	return f.UseNames()
 }
 
-// choose sets the programs with which the replicas begin.
+// choose sets the binaries and security settings that the replicas start with.
 func (c *Config) choose(f *fleet.Fleet, script scenario) error {
 	switch {
 	case script.older:
@@ -176,7 +180,8 @@ func (c *Config) choose(f *fleet.Fleet, script scenario) error {
 	return nil
 }
 
-// separate gives replicas addresses for each other that clients do not use, so that these can change.
+// separate gives the replicas peer addresses that clients do not use, so that faults can change
+// them.
 func separate(f *fleet.Fleet) error {
 	var errs []error
 	for _, r := range f.Replicas {
@@ -188,8 +193,9 @@ func separate(f *fleet.Fleet) error {
 	return errors.Join(errs...)
 }
 
-// breakAndMend injects groups of faults until the time is over. Sometimes it leaves the cluster alone.
-func (r *run) breakAndMend(ctx context.Context) error {
+// injectRandomFaults injects groups of faults until the time is up, with a quiet period now and
+// then.
+func (r *run) injectRandomFaults(ctx context.Context) error {
 	rested := time.Now()
 	for end := rested.Add(r.Length); time.Now().Before(end); {
 		if err := r.group(ctx); err != nil {
@@ -212,7 +218,7 @@ func (r *run) breakAndMend(ctx context.Context) error {
 	return nil
 }
 
-// rest leaves the cluster alone, and measures its resources meanwhile.
+// rest leaves the cluster alone for length, and measures its resource use meanwhile.
 func (r *run) rest(ctx context.Context, length time.Duration) error {
 	for left := length; left > 0; left -= measureEvery {
 		if err := errors.Join(fleet.Hold(ctx, min(left, measureEvery)), r.traffic.Measure(ctx)); err != nil {
@@ -222,29 +228,30 @@ func (r *run) rest(ctx context.Context, length time.Duration) error {
 	return nil
 }
 
-// group injects up to atOnce faults, which begin within a second and end independently, and those that come on top.
+// group injects up to maxConcurrent faults and any extra ones that are due. They begin within a
+// second of each other and end independently.
 func (r *run) group(ctx context.Context) error {
 	var all sync.WaitGroup
-	errs := make([]error, atOnce+len(r.onTop))
+	errs := make([]error, maxConcurrent+len(r.extraKinds))
 	begin := func(i int, chance *rand.Rand, kinds []string) {
 		f, delay := fault.Draw(r.scene, chance, kinds), time.Duration(chance.Int64N(int64(time.Second)))
 		all.Go(func() {
 			fleet.Hold(ctx, delay)
-			errs[i] = r.make(ctx, f)
+			errs[i] = r.inject(ctx, f)
 		})
 	}
 	others := slices.DeleteFunc(slices.Clone(r.Faults), func(kind string) bool {
-		return slices.ContainsFunc(r.onTop, func(t onTop) bool { return t.kind == kind })
+		return slices.ContainsFunc(r.extraKinds, func(t extraKind) bool { return t.kind == kind })
 	})
-	for i := range 1 + r.chance.IntN(atOnce) {
+	for i := range 1 + r.chance.IntN(maxConcurrent) {
 		if len(others) > 0 {
 			begin(i, r.chance, others)
 		}
 	}
-	for i, top := range r.onTop {
+	for i, top := range r.extraKinds {
 		possible := slices.Contains(r.Faults, top.kind) && (top.kind != fault.Secrets || r.scene.Security != nil)
 		if possible && (len(others) == 0 || r.groups%top.every == 0) {
-			begin(atOnce+i, top.chance, []string{top.kind})
+			begin(maxConcurrent+i, top.chance, []string{top.kind})
 		}
 	}
 	r.groups++
@@ -252,8 +259,8 @@ func (r *run) group(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// make begins a fault, and ends it.
-func (r *run) make(ctx context.Context, f fault.Fault) error {
+// inject begins a fault, waits for its length, ends it and records it.
+func (r *run) inject(ctx context.Context, f fault.Fault) error {
 	f.Kind = cmp.Or(f.Kind, r.Scenario)
 	record := history.Fault{
 		Kind:     f.Kind,
@@ -262,7 +269,7 @@ func (r *run) make(ctx context.Context, f fault.Fault) error {
 		Joins:    f.Joins,
 		Start:    time.Since(r.begin),
 	}
-	r.Log.Info("break", "fault", f.Kind, "what", f.What, "for", f.Length.Round(time.Millisecond).String())
+	r.Log.Info("inject", "fault", f.Kind, "what", f.What, "for", f.Length.Round(time.Millisecond).String())
 	end, err := f.Begin(ctx)
 	if end == nil {
 		return fmt.Errorf("%s: %w", f.What, err)
@@ -278,26 +285,26 @@ func (r *run) make(ctx context.Context, f fault.Fault) error {
 	return nil
 }
 
-// recover waits until each replica has committed a change, and answers a linearizable read.
+// recover waits until each replica can commit a change and serve a linearizable read.
 func (r *run) recover(ctx context.Context) error {
-	if err := r.whole(ctx); err != nil {
+	if err := r.waitForVoters(ctx); err != nil {
 		return err
 	}
 	err := r.commits(ctx, "", r.scene.Replicas...)
-	r.scene.Forget()
+	r.scene.Reset()
 	return err
 }
 
-// commits waits until each of the replicas has committed and can read a change, and records how long that took. broken
-// names the faults that have not ended.
+// commits waits until each of the replicas can commit a change and read it back, and records how
+// long that took. broken describes the faults that are still active, if any.
 func (r *run) commits(ctx context.Context, broken string, replicas ...*fleet.Replica) error {
 	record := history.Recovery{Start: time.Since(r.begin), Broken: broken}
-	patience := recoverPatience
+	timeout := recoverTimeout
 	if broken != "" {
-		patience = goOnPatience
+		timeout = majorityTimeout
 	}
 	var ended error
-	took, err := fleet.Until(ctx, patience, func() error {
+	took, err := fleet.Until(ctx, timeout, func() error {
 		if broken == "" {
 			if err := r.scene.Revive(); err != nil {
 				return err
@@ -305,9 +312,9 @@ func (r *run) commits(ctx context.Context, broken string, replicas ...*fleet.Rep
 		}
 		for _, replica := range replicas {
 			if replica.Process.HasExited() {
-				err := fmt.Errorf("%s has ended: %s", replica.Name(), replica.Process.Tail(1))
+				err := fmt.Errorf("%s has exited: %s", replica.Name(), replica.Process.Tail(1))
 				if broken == "" && r.scene.MayEnd(replica.Name()) {
-					return err // it ended after Revive, which will restart it the next time
+					return err // it exited after Revive, so the next attempt restarts it
 				}
 				ended = err
 				return nil
@@ -331,19 +338,19 @@ func (r *run) commits(ctx context.Context, broken string, replicas ...*fleet.Rep
 	return err
 }
 
-// whole returns when all replicas vote again after one has lost its data.
-func (r *run) whole(ctx context.Context) error {
+// waitForVoters waits until all replicas are voters again, if one has lost its data.
+func (r *run) waitForVoters(ctx context.Context) error {
 	if !r.scene.Wiped() {
 		return nil
 	}
 	record := history.Recovery{Start: time.Since(r.begin), Votes: true}
-	took, err := fleet.Until(ctx, recoverPatience, func() error {
+	took, err := fleet.Until(ctx, recoverTimeout, func() error {
 		return errors.Join(r.scene.Revive(), r.scene.AllVote(ctx))
 	})
 	record.Took = took
 	if err != nil {
 		record.Error = err.Error()
-		err = fmt.Errorf("a replica that lost its data does not vote again: %w", err)
+		err = fmt.Errorf("a replica that lost its data did not become a voter again: %w", err)
 	}
 	r.out.Add(record)
 	return err

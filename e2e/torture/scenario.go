@@ -12,50 +12,50 @@ import (
 // scenario is a fixed script of faults.
 type scenario struct {
 	name, what string
-	flags      []string // of every replica
+	flags      []string // passed to every replica
 	play       func(*run, context.Context) error
-	older      bool // the replicas start as the last release
+	older      bool // start the replicas with the last release
 }
 
-// scenarios lists the scenarios, in the order in which they run.
+// scenarios lists the scenarios in the order in which they run.
 var scenarios = []scenario{
 	{
 		name: "absence",
-		what: "a replica is away for 31,000 log entries, gets a snapshot, and is started twice more",
+		what: "a replica misses 31,000 log entries, receives a snapshot, and is restarted twice",
 		play: stayAway,
 	},
-	{name: "vanish", what: "the only replica that an nsqd knows is cut off, and paused, for 1 to 35 s", play: vanish},
-	{name: "sleep", what: "a topic changes there and back while a blocking query waits for it", play: thereAndBack},
-	{name: "frozen", what: "a follower is cut off for 25 s, and has to catch up at once", play: comeBack},
-	{name: "copy", what: "an older copy of its data path is put in the place of a replica's", play: copyBack},
+	{name: "vanish", what: "an nsqd's only replica is isolated, then paused, for 1 to 35 s", play: vanish},
+	{name: "sleep", what: "a topic changes and changes back during a long poll", play: thereAndBack},
+	{name: "frozen", what: "a follower is isolated for 25 s and must catch up immediately", play: catchUp},
+	{name: "copy", what: "a replica's data path is replaced with an older copy", play: copyBack},
 	{
 		name:  "stucklog",
 		what:  "the leader's log is blocked, and a follower is lost",
-		play:  stickLog,
+		play:  blockLog,
 		flags: []string{"-log-level", "debug"},
 	},
 	{name: "hungdisk", what: "the disk with the leader's data and log hangs", play: hangDisk},
 	{
 		name:  "linkcut",
-		what:  "one link of three is cut, between the leader and a follower",
+		what:  "the link between the leader and one follower is cut",
 		play:  cutLink,
 		flags: []string{"-replica-grace", "10s", "-isolation-timeout", "5s"},
 	},
 	{
 		name:  "overlay",
-		what:  "two of three replicas are killed for 40 s, and the third goes on with -without-quorum=overlay",
+		what:  "two of three replicas are killed for 40 s, and the third keeps serving with -without-quorum=overlay",
 		play:  leaveOne,
 		flags: []string{"-without-quorum", "overlay"},
 	},
 	{
 		name:  "upgrade",
-		what:  "the last release is replaced by this version, one replica after another",
+		what:  "a rolling upgrade from the last release",
 		play:  upgrade,
 		older: true,
 	},
 }
 
-// Scenarios returns the names of the scenarios, each with a description.
+// Scenarios returns the name and description of each scenario.
 func Scenarios() (all [][2]string) {
 	for _, s := range scenarios {
 		all = append(all, [2]string{s.name, s.what})
@@ -63,16 +63,16 @@ func Scenarios() (all [][2]string) {
 	return all
 }
 
-// CheckScenario returns an error unless there is a scenario with that name.
+// CheckScenario returns an error if there is no scenario with the given name.
 func CheckScenario(name string) error {
 	_, err := find(name)
 	return err
 }
 
-// find returns the scenario with that name. "" stands for random faults.
+// find returns the named scenario. The empty name selects random faults.
 func find(name string) (scenario, error) {
 	if name == "" {
-		return scenario{play: (*run).breakAndMend}, nil
+		return scenario{play: (*run).injectRandomFaults}, nil
 	}
 	var names []string
 	for _, s := range scenarios {
@@ -81,7 +81,7 @@ func find(name string) (scenario, error) {
 		}
 		names = append(names, s.name)
 	}
-	return scenario{}, fmt.Errorf("there is no scenario %q; there are %s", name, strings.Join(names, ", "))
+	return scenario{}, fmt.Errorf("unknown scenario %q; choose from %s", name, strings.Join(names, ", "))
 }
 
 // step begins a fault, calls meanwhile, ends the fault, and waits until the cluster has recovered.
@@ -105,12 +105,12 @@ func (r *run) during(ctx context.Context, f fault.Fault, meanwhile func() error)
 		}
 		return end, err
 	}
-	return r.make(ctx, f)
+	return r.inject(ctx, f)
 }
 
-// goOn returns a function for a fault that leaves these replicas a majority. It checks that changes are committed at
-// all of them, and records a failure.
-func (r *run) goOn(ctx context.Context, f fault.Fault, replicas ...*fleet.Replica) func() error {
+// expectCommits returns a function that checks that the replicas, a majority unaffected by f, can
+// commit. A failure is recorded rather than returned.
+func (r *run) expectCommits(ctx context.Context, f fault.Fault, replicas ...*fleet.Replica) func() error {
 	return func() error {
 		r.commits(ctx, f.What, replicas...)
 		return nil

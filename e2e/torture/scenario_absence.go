@@ -15,14 +15,16 @@ import (
 )
 
 const (
-	// longAbsence is more than the number of entries that a leader keeps behind its snapshot (20,480). So a replica
-	// that lacks them gets the snapshot, and its log continues after it.
+	// longAbsence exceeds the 20,480 entries that a leader keeps behind its snapshot, so a replica
+	// that has missed this many must receive the snapshot.
 	longAbsence = 31_000
-	// truncatePatience is the time for a majority to start, apply these entries and take a snapshot.
-	truncatePatience = 2 * time.Minute
+	// truncateTimeout is enough for a majority to start, apply that many entries and take a
+	// snapshot.
+	truncateTimeout = 2 * time.Minute
 )
 
-// stayAway fills the log while all replicas are down, because a busy machine takes many minutes for as many changes.
+// stayAway plays the absence scenario. It appends the entries while all replicas are down, because
+// committing them would take many minutes on a busy machine.
 func stayAway(r *run, ctx context.Context) error {
 	victim := r.scene.Replicas[2]
 	others := r.scene.Others(victim)
@@ -33,7 +35,8 @@ func stayAway(r *run, ctx context.Context) error {
 	lengthen := func() error { return raftlog.Lengthen(longAbsence, logs...) }
 	f := fault.Kill(r.scene, victim)
 	err := r.step(ctx, f, func() error {
-		if err := r.commits(ctx, f.What, others...); err != nil { // so that the victim's log is not newer
+		// Commit something first, so that the victim's log is behind the others.
+		if err := r.commits(ctx, f.What, others...); err != nil {
 			return err
 		}
 		return errors.Join(r.during(ctx, fault.Kill(r.scene, others...), lengthen), truncated(ctx, victim, others))
@@ -51,16 +54,17 @@ func stayAway(r *run, ctx context.Context) error {
 	return again()
 }
 
-// compacted matches the line that Raft logs when it removes the beginning of its log.
+// compacted matches the line that hashicorp/raft logs when it truncates the head of its log.
 var compacted = regexp.MustCompile(`compacting logs.* to=(\d+)`)
 
-// truncated waits until the logs of the others begin after the last entry of a replica that is down.
+// truncated waits until the other replicas have compacted their logs beyond the stopped victim's
+// last entry.
 func truncated(ctx context.Context, victim *fleet.Replica, others []*fleet.Replica) error {
 	last, err := raftlog.Last(victim.DataPath())
 	if err != nil {
 		return err
 	}
-	_, err = fleet.Until(ctx, truncatePatience, func() error {
+	_, err = fleet.Until(ctx, truncateTimeout, func() error {
 		for _, r := range others {
 			var to uint64
 			for _, line := range compacted.FindAllStringSubmatch(r.Process.Tail(math.MaxInt), -1) {

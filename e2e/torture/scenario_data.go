@@ -14,7 +14,7 @@ import (
 func copyBack(r *run, ctx context.Context) error {
 	victim, knowing, behind := r.scene.Replicas[1], r.scene.Replicas[0], r.scene.Replicas[2]
 	f := fault.OlderCopy(r.scene, victim, knowing, behind, func() error {
-		_, err := fleet.Until(ctx, goOnPatience, func() error {
+		_, err := fleet.Until(ctx, majorityTimeout, func() error {
 			o := r.traffic.Ask(ctx, history.Operation{
 				Client:  "keeper",
 				Replica: knowing.Name(),
@@ -22,22 +22,23 @@ func copyBack(r *run, ctx context.Context) error {
 				Topic:   "t-kept",
 			})
 			if o.Status != http.StatusOK {
-				return fmt.Errorf("make a topic: %d %s", o.Status, o.Message)
+				return fmt.Errorf("create a topic: %d %s", o.Status, o.Message)
 			}
 			return nil
 		})
 		return err
 	})
-	f.Length = 8 * time.Second // for an election, and for more traffic
+	f.Length = 8 * time.Second // time for an election and more traffic
 	return r.step(ctx, f, nil)
 }
 
-// stickLog also kills a follower, because Raft's main loop logs that.
-func stickLog(r *run, ctx context.Context) error {
+// blockLog blocks the leader's log output and then kills a follower, which Raft's main loop tries
+// to log.
+func blockLog(r *run, ctx context.Context) error {
 	leader, follower := r.scene.Replicas[0], r.scene.Replicas[2]
-	return r.step(ctx, fault.StickLog(r.scene, leader), func() error {
+	return r.step(ctx, fault.BlockLog(r.scene, leader), func() error {
 		f := fault.Kill(r.scene, follower)
-		return r.during(ctx, f, r.goOn(ctx, f, r.scene.Others(follower)...))
+		return r.during(ctx, f, r.expectCommits(ctx, f, r.scene.Others(follower)...))
 	})
 }
 
@@ -45,5 +46,5 @@ func hangDisk(r *run, ctx context.Context) error {
 	leader := r.scene.Replicas[0]
 	f := fault.HangDisk(r.scene, leader)
 	f.Length = 5 * time.Second
-	return r.step(ctx, f, r.goOn(ctx, f, r.scene.Others(leader)...))
+	return r.step(ctx, f, r.expectCommits(ctx, f, r.scene.Others(leader)...))
 }

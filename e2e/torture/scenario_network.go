@@ -8,11 +8,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/fault"
 )
 
-// pingInterval is nsqd's.
+// pingInterval is nsqd's PING interval.
 const pingInterval = 15 * time.Second
 
-// cutLink cuts the link between the leader and one follower, for longer than the isolation timeout and the grace
-// together. All three replicas have to go on.
+// cutLink cuts the link between the leader and one follower for longer than the isolation timeout
+// and the grace period combined. All three replicas must keep committing.
 func cutLink(r *run, ctx context.Context) error {
 	leader, follower := r.scene.Replicas[0], r.scene.Replicas[2]
 	if err := r.scene.Lead(ctx, leader); err != nil {
@@ -20,7 +20,7 @@ func cutLink(r *run, ctx context.Context) error {
 	}
 	f := fault.CutLink(r.scene, leader, follower)
 	f.Length = 20 * time.Second
-	return r.step(ctx, f, r.goOn(ctx, f, r.scene.Replicas...))
+	return r.step(ctx, f, r.expectCommits(ctx, f, r.scene.Replicas...))
 }
 
 // leaveOne kills all replicas but one, for longer than the isolation timeout.
@@ -30,11 +30,11 @@ func leaveOne(r *run, ctx context.Context) error {
 	return r.step(ctx, f, nil)
 }
 
-// vanish breaks the only replica that some nsqds know, in one way after another. The nsqds have to stay listed
-// everywhere.
+// vanish isolates and then pauses the only replica that some nsqds are connected to. The nsqds must
+// stay listed everywhere.
 func vanish(r *run, ctx context.Context) error {
 	victim := r.scene.Replicas[0]
-	// the isolation timeout is 30 s
+	// The last partition outlasts the 30 s isolation timeout.
 	for _, cut := range []time.Duration{time.Second, 3 * time.Second, 35 * time.Second} {
 		f := fault.CutOff(r.scene, victim)
 		f.Length = cut
@@ -49,11 +49,11 @@ func vanish(r *run, ctx context.Context) error {
 			return err
 		}
 	}
-	return fleet.Hold(ctx, pingInterval) // an nsqd notices at its next PING
+	return fleet.Hold(ctx, pingInterval) // an nsqd notices only at its next PING
 }
 
-// comeBack cuts a follower off until the leader tries to reach it only from time to time.
-func comeBack(r *run, ctx context.Context) error {
+// catchUp isolates a follower for long enough that the leader backs off from contacting it.
+func catchUp(r *run, ctx context.Context) error {
 	if err := r.scene.Lead(ctx, r.scene.Replicas[0]); err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/fault"
 )
 
-// beginOlder makes all replicas start as the last release.
+// beginOlder makes all replicas start with the last release.
 func beginOlder(f *fleet.Fleet) error {
 	older, err := fault.Release(releases.Last)
 	for _, replica := range f.Replicas {
@@ -19,8 +19,9 @@ func beginOlder(f *fleet.Fleet) error {
 	return err
 }
 
-// upgrade replaces the programs in a random order, the first one back and forth, with a fault at
-// each mixture. Afterwards no replica can go back to the first release.
+// upgrade upgrades the replicas in random order, rolling the first one back once, and injects a
+// fault in each mixed configuration. Finally, the first release must refuse to start on the
+// upgraded data.
 func upgrade(r *run, ctx context.Context) error {
 	order := slices.Clone(r.scene.Replicas)
 	r.chance.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
@@ -39,7 +40,7 @@ func upgrade(r *run, ctx context.Context) error {
 			return err
 		}
 	}
-	if _, err := fleet.Until(ctx, recoverPatience, func() error { return r.scene.FormatActive(ctx) }); err != nil {
+	if _, err := fleet.Until(ctx, recoverTimeout, func() error { return r.scene.FormatActive(ctx) }); err != nil {
 		return err
 	}
 	back := fault.Draw(r.scene, r.chance, []string{"f16"})
@@ -47,7 +48,7 @@ func upgrade(r *run, ctx context.Context) error {
 	return r.step(ctx, back, nil)
 }
 
-// replace restarts a replica as another program, and then injects a fault.
+// replace restarts a replica with another binary and then injects a fault.
 func (r *run) replace(ctx context.Context, victim *fleet.Replica, program string) error {
 	f := fault.Replace(r.scene, victim, program)
 	f.Length = time.Second
@@ -57,7 +58,7 @@ func (r *run) replace(ctx context.Context, victim *fleet.Replica, program string
 	return r.disturb(ctx)
 }
 
-// disturb injects a short fault that every release has to bear.
+// disturb injects a short fault of a kind that every release tolerates.
 func (r *run) disturb(ctx context.Context) error {
 	const longest = 3 * time.Second
 	f := fault.Draw(r.scene, r.chance, []string{"f1", "f2", "f3"})

@@ -11,8 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// thereAndBack creates and deletes channels while a replica with waiting reads of their topics is paused. So the
-// replica learns of both changes at once. The topics are then as before, but the reads have to end.
+// thereAndBack creates and deletes a channel in each of several topics while the replica that holds
+// long polls on them is paused. The replica thus learns of both changes together. The topics end up
+// unchanged, but the polls must still return.
 func thereAndBack(r *run, ctx context.Context) error {
 	const (
 		wait   = 14 * time.Second
@@ -23,7 +24,8 @@ func thereAndBack(r *run, ctx context.Context) error {
 		return err
 	}
 	ask := func(client string, replica *fleet.Replica, o history.Operation) history.Operation {
-		o.Client, o.Replica = client, replica.Name()
+		o.Client = client
+		o.Replica = replica.Name()
 		return r.traffic.Ask(ctx, o)
 	}
 	topics := []string{"t-quiet-1", "t-quiet-2", "t-quiet-3", "t-quiet-4", "t-quiet-5"}
@@ -37,7 +39,9 @@ func thereAndBack(r *run, ctx context.Context) error {
 			Level:  "linearizable",
 		}
 		if known := ask(waiter, asked, o); known.Answer != nil {
-			o.Level, o.AfterIndex, o.Wait = "", known.Answer.Index, wait
+			o.Level = ""
+			o.AfterIndex = known.Answer.Index
+			o.Wait = wait
 			waiting.Go(func() { ask(waiter, asked, o) })
 		}
 	}
@@ -49,7 +53,7 @@ func thereAndBack(r *run, ctx context.Context) error {
 		}
 		return nil
 	})
-	fleet.Hold(ctx, settle+time.Second) // until the pause excuses no violation any more
+	fleet.Hold(ctx, settle+time.Second) // wait until the pause no longer excuses a violation
 	for _, topic := range topics {
 		ask("witness", asked, history.Operation{Action: history.Lookup, Topic: topic})
 	}

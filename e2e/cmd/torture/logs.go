@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// logLines is the number of lines that are shown of each replica's log after a violation.
+// logLines is the number of lines shown from each replica's log after a violation.
 const logLines = 15
 
 // showLogs prints the last warnings and errors of each replica.

@@ -50,32 +50,33 @@ type options struct {
 	program  string
 	older    string
 	race     bool
-	secure   *bool // nil if not given
+	secure   *bool // nil if the flag was not given
 }
 
 func (o *options) flags() *flag.FlagSet {
 	f := flag.NewFlagSet("torture", flag.ContinueOnError)
-	f.Int64Var(&o.seed, "seed", 0, "where chance begins; 0 takes one, and prints it")
-	f.Float64Var(&o.minutes, "minutes", 5, "how long faults are made")
+	f.Int64Var(&o.seed, "seed", 0, "random seed; 0 picks one and prints it")
+	f.Float64Var(&o.minutes, "minutes", 5, "how long to inject faults")
 	f.IntVar(&o.replicas, "replicas", 3, "size of the cluster")
 	f.StringVar(&o.faults, "faults", "",
-		"kinds of faults, comma-separated; all without it. "+strings.Join(fault.Kinds(), "; "))
+		"comma-separated kinds of fault (default all):\n"+strings.Join(fault.Kinds(), "\n"))
 	f.StringVar(&o.scenario, "scenario", "",
-		"play a fixed script of faults; all plays each on a cluster of its own. "+scenarios())
-	f.DurationVar(&o.longest, "longest", 20*time.Second, "the longest fault")
+		"run a fixed scenario instead of random faults, or \"all\" to run each on its own cluster:\n"+scenarios())
+	f.DurationVar(&o.longest, "longest", 20*time.Second, "maximum duration of a fault")
 	f.DurationVar(&o.calm, "calm", 3*time.Second, "time between two groups of faults")
 	f.StringVar(&o.keep, "keep", "",
-		"directory for the result, new or empty; without it a result is kept only when a promise was broken")
-	f.StringVar(&o.check, "check", "", "judge the result in this directory again, and run nothing")
-	f.StringVar(&o.plot, "plot", "", "with -check: write a picture (SVG) of what the replicas held over time")
-	f.StringVar(&o.draw, "draw", "", "with -check: write a page that shows the operations on this topic")
-	f.StringVar(&o.to, "to", "topic.html", "where -draw writes")
+		"keep the result in this new or empty directory; by default only a failed run is kept")
+	f.StringVar(&o.check, "check", "", "check the result in this directory instead of running")
+	f.StringVar(&o.plot, "plot", "", "with -check: plot the replicas' resource use to this SVG file")
+	f.StringVar(&o.draw, "draw", "", "with -check: write an HTML page with the operations on this topic")
+	f.StringVar(&o.to, "to", "topic.html", "output file of -draw")
 	f.StringVar(&o.program, "program", "", "raftlookupd to test instead of building one")
 	f.StringVar(&o.older, "older", "",
 		"a release, such as "+releases.Last+", that a minority of the replicas run; not with -secure or -scenario")
 	f.BoolVar(&o.race, "race", false, "build raftlookupd with the race detector")
 	f.BoolFunc("secure",
-		"replicas demand TLS and tokens, with f17; without it every third seed does, unless -scenario or -program is given", func(value string) error {
+		"require TLS and tokens, and enable f17 (default for every third seed, except with -scenario or -program)",
+		func(value string) error {
 			secure, err := strconv.ParseBool(value)
 			o.secure = &secure
 			return err
@@ -83,7 +84,7 @@ func (o *options) flags() *flag.FlagSet {
 	return f
 }
 
-// secured reports whether the replicas demand TLS and tokens.
+// secured reports whether the replicas require TLS and tokens.
 func (o *options) secured() bool {
 	if o.secure != nil {
 		return *o.secure
@@ -91,8 +92,8 @@ func (o *options) secured() bool {
 	return o.seed%3 == 0 && o.scenario == "" && o.program == "" && o.older == ""
 }
 
-// named reports whether the replicas know each other by names in a run with all kinds of faults. In
-// the others they use addresses.
+// named reports whether the replicas address each other by DNS name in a run with all kinds of
+// fault. Otherwise they use IP addresses.
 func (o *options) named() bool { return o.seed%4 < 2 && o.scenario == "" && o.older == "" }
 
 func run(ctx context.Context, args []string) int {
@@ -106,7 +107,7 @@ func run(ctx context.Context, args []string) int {
 	case o.plot != "":
 		return drawUsages(o.check, o.plot)
 	case o.check != "":
-		return judgeAll(o.check)
+		return checkAll(o.check)
 	}
 	if o.seed == 0 {
 		o.seed = time.Now().UnixNano() % 1_000_000
@@ -121,15 +122,15 @@ func run(ctx context.Context, args []string) int {
 	if code == 0 && o.keep == "" {
 		os.RemoveAll(dir)
 	}
-	_ = exec.Command("chmod", "-R", "a+rX", dir).Run() // the run needs root, and its reader may be somebody else
-	os.Remove(dir)                                     // if the run has not begun, the directory is empty
+	_ = exec.Command("chmod", "-R", "a+rX", dir).Run() // the run needs root, but its reader may not be root
+	os.Remove(dir)                                     // succeeds only if the run never started
 	return code
 }
 
-// prepare makes the directory for the result.
+// prepare creates the result directory.
 func (o *options) prepare() (dir string, err error) {
 	if there, _ := os.ReadDir(o.keep); len(there) > 0 {
-		return "", fmt.Errorf("-keep: %s is not empty", o.keep) // records would be added to those of another run
+		return "", fmt.Errorf("-keep: %s is not empty", o.keep) // the records of two runs would be mixed
 	}
 	if err := netlab.Check(); err != nil {
 		return "", err
@@ -142,8 +143,7 @@ func (o *options) prepare() (dir string, err error) {
 	return filepath.Abs(dir)
 }
 
-// run makes one run, or one for each scenario. It prints the violations that package check finds, and returns the exit
-// code.
+// run performs one run, or one per scenario. It prints the violations and returns the exit code.
 func (o *options) run(ctx context.Context, dir string) int {
 	kinds := strings.FieldsFunc(o.faults, func(r rune) bool { return r == ',' })
 	if len(kinds) == 0 {
@@ -159,7 +159,7 @@ func (o *options) run(ctx context.Context, dir string) int {
 		err = errors.Join(err, errors.New("f17 needs -secure"))
 	}
 	if o.older != "" && (o.secured() || o.scenario != "") {
-		err = errors.Join(err, errors.New("-older does not go with -secure or -scenario"))
+		err = errors.Join(err, errors.New("-older cannot be combined with -secure or -scenario"))
 	}
 	if o.scenario != "all" {
 		err = errors.Join(err, torture.CheckScenario(o.scenario))
@@ -191,31 +191,32 @@ func (o *options) run(ctx context.Context, dir string) int {
 		Log:      slog.New(slog.NewTextHandler(os.Stdout, nil)),
 	}
 	if o.scenario != "all" {
-		return one(ctx, c)
+		return runOnce(ctx, c)
 	}
 	code := 0
 	for _, s := range torture.Scenarios() {
 		fmt.Println("scenario", s[0])
-		c.Scenario, c.Dir = s[0], filepath.Join(dir, s[0])
-		code = max(code, one(ctx, c))
+		c.Scenario = s[0]
+		c.Dir = filepath.Join(dir, s[0])
+		code = max(code, runOnce(ctx, c))
 	}
 	return code
 }
 
-// one makes a run and judges it.
-func one(ctx context.Context, c torture.Config) int {
+// runOnce performs one run and checks its result.
+func runOnce(ctx context.Context, c torture.Config) int {
 	err := torture.Run(ctx, c)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "torture:", err)
 	}
-	code := judge(c.Dir)
+	code := checkResult(c.Dir)
 	if code != 0 || err != nil {
 		showLogs(c.Dir)
 	}
 	if code != 0 || err == nil {
 		return code
 	}
-	fmt.Println("the run did not come to its end; what there is of it is in", c.Dir)
+	fmt.Println("the run did not finish; its partial result is in", c.Dir)
 	return 1
 }
 
@@ -224,12 +225,13 @@ func scenarios() string {
 	for _, s := range torture.Scenarios() {
 		all = append(all, s[0]+": "+s[1])
 	}
-	return strings.Join(all, "; ")
+	return strings.Join(all, "\n")
 }
 
 func (o *options) build(dir string, kinds []string) (fleet.Programs, error) {
 	if o.scenario == "" && slices.Contains(kinds, "f16") || o.scenario == "upgrade" || o.scenario == "all" {
-		for _, tag := range []string{releases.First, releases.Last} { // they are taken from a cache during the run
+		// Build the releases now, so that the run finds them in the cache.
+		for _, tag := range []string{releases.First, releases.Last} {
 			if _, err := fault.Release(tag); err != nil {
 				return fleet.Programs{}, fmt.Errorf("build release %s for f16 and the scenario upgrade: %w", tag, err)
 			}
@@ -253,7 +255,7 @@ func (o *options) build(dir string, kinds []string) (fleet.Programs, error) {
 	return programs, err
 }
 
-// draw writes a page about one topic of a result, and returns the exit code.
+// draw writes an HTML page with one topic's operations, and returns the exit code.
 func draw(dir, topic, to string) int {
 	result, err := history.Load(dir)
 	if err == nil {
@@ -266,7 +268,7 @@ func draw(dir, topic, to string) int {
 	return 0
 }
 
-// drawUsages draws the resources that the replicas of a result used, and returns the exit code.
+// drawUsages plots the replicas' resource use, and returns the exit code.
 func drawUsages(dir, to string) int {
 	result, err := history.Load(dir)
 	var f *os.File
@@ -277,29 +279,29 @@ func drawUsages(dir, to string) int {
 		err = errors.Join(plot.Write(f, result.Usages), f.Close())
 	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "torture: draw what the replicas held:", err)
+		fmt.Fprintln(os.Stderr, "torture: plot resource use:", err)
 		return 1
 	}
 	return 0
 }
 
-// judgeAll judges the result in a directory, or those of all scenarios in it.
-func judgeAll(dir string) int {
+// checkAll checks the result in dir, or the results of all scenarios in it.
+func checkAll(dir string) int {
 	scenarios, _ := filepath.Glob(filepath.Join(dir, "*", history.Operations))
 	if len(scenarios) == 0 {
-		return judge(dir)
+		return checkResult(dir)
 	}
 	code := 0
 	for _, file := range scenarios {
 		result := filepath.Dir(file)
 		fmt.Println("scenario", filepath.Base(result))
-		code = max(code, judge(result))
+		code = max(code, checkResult(result))
 	}
 	return code
 }
 
-// judge prints the violations in a result, and returns the exit code.
-func judge(dir string) int {
+// checkResult prints the violations in a result and returns the exit code.
+func checkResult(dir string) int {
 	result, err := history.Load(dir)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "torture: read the result:", err)
@@ -310,16 +312,16 @@ func judge(dir string) int {
 		installed += l.Installed
 	}
 	fmt.Printf(
-		"%d operations, %d events, %d commands of nsqds, %d faults, %d snapshots sent to replicas that were behind\n",
+		"%d operations, %d events, %d nsqd commands, %d faults, %d snapshots installed\n",
 		len(result.Operations), len(result.Events), len(result.Commands), len(result.Faults), installed)
 	violations := check.All(result)
 	for _, v := range violations {
-		fmt.Println("BROKEN", v)
+		fmt.Println("VIOLATION", v)
 	}
 	if len(violations) > 0 {
 		fmt.Printf("%d violations; the result is in %s\n", len(violations), dir)
 		return 1
 	}
-	fmt.Println("every promise was kept")
+	fmt.Println("all invariants held")
 	return 0
 }

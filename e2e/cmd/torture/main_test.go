@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// result writes a result, which breaks an invariant if noise is not empty.
+// result writes a result directory that violates an invariant if noise is not empty.
 func result(t *testing.T, dir, noise string) {
 	t.Helper()
 	w, err := history.Create(dir)
@@ -67,7 +67,7 @@ func TestWhichRunsAreSecured(t *testing.T) {
 		{[]string{"-seed", "4", "-secure"}, true},
 		{[]string{"-seed", "3", "-secure=false"}, false},
 		{[]string{"-seed", "3", "-scenario", "copy"}, false},
-		{[]string{"-seed", "3", "-program", "raftlookupd"}, false}, // it may be older
+		{[]string{"-seed", "3", "-program", "raftlookupd"}, false}, // the program may predate the security flags
 		{[]string{"-seed", "3", "-older", "v0.2.0"}, false},
 	} {
 		var o options

@@ -9,25 +9,26 @@ import (
 )
 
 const (
-	// grace is the default of -replica-grace, for which an nsqd without a session stays listed.
+	// grace is the default of -replica-grace: how long an nsqd without a session stays listed.
 	grace = 60 * time.Second
-	// reconnecting is how long an nsqd takes to have a session again. It notices a lost connection at one PING and
-	// connects at the next, 15 s later each.
+	// reconnecting is how long an nsqd needs to get a new session. It notices the lost connection
+	// at one PING and reconnects at the next, and PINGs are 15 s apart.
 	reconnecting = 32 * time.Second
-	// committing is how long a session takes to be committed.
+	// committing is how long it takes to commit a session.
 	committing = 2 * time.Second
-	// listedWithin is how long an nsqd may be missing while it reaches a replica that has a majority.
+	// listedWithin is how long an nsqd may stay unlisted once it can reach a replica that has a
+	// quorum.
 	listedWithin = 16 * time.Second
 )
 
-// absences finds live nsqds that a replica did not list. Only faults that left the nsqd without a session for longer
-// than the grace excuse that.
+// absences finds live nsqds that a replica did not list. The only excuse is faults that kept the
+// nsqd without a session for longer than the grace period.
 func absences(run *history.Run) []Violation {
 	replicas := map[string]bool{}
 	for _, s := range run.Statuses {
 		replicas[s.Replica] = true
 	}
-	overlays := map[string]bool{} // replicas that list their own nsqds also without a majority
+	overlays := map[string]bool{} // replicas that list their own nsqds even without a quorum
 	for _, o := range run.Operations {
 		if o.Answer != nil && o.Answer.Overlay {
 			overlays[o.Replica] = true
@@ -48,7 +49,7 @@ func absences(run *history.Run) []Violation {
 		})
 		why := "though it had a session within the last minute"
 		if !session {
-			why = fmt.Sprintf("and for %.1f s nothing kept it from a session", reached.Seconds())
+			why = fmt.Sprintf("though it could have had a session for %.1f s", reached.Seconds())
 		}
 		if session || reached > within {
 			found = append(found, Violation{"i6", a.Start, fmt.Sprintf("%s was missing from %s of %s for %.2f s, %s",
@@ -58,8 +59,9 @@ func absences(run *history.Run) []Violation {
 	return found
 }
 
-// withinGrace reports whether an nsqd must have had a committed session at one of its replicas within the grace before
-// the absence. A fault ends a session when it begins.
+// withinGrace reports whether the nsqd must have had a committed session with one of its replicas
+// during the grace period before the absence. A fault is assumed to end a session as soon as it
+// begins.
 func withinGrace(run *history.Run, a history.Absence, served func([]history.Fault) bool) bool {
 	moments := []history.Moment{a.Start}
 	for _, f := range run.Faults {
@@ -76,8 +78,9 @@ func withinGrace(run *history.Run, a history.Absence, served func([]history.Faul
 	})
 }
 
-// steady reports whether an nsqd had one session up to its absence. The grace does not count if another nsqd has its
-// broadcast address, because a REGISTER of that one replaces its orphans.
+// steady reports whether the nsqd had an uninterrupted session until its absence. It replaces
+// withinGrace for an nsqd that shares its broadcast address, because a REGISTER by the other nsqd
+// replaces its orphans.
 func steady(run *history.Run, a history.Absence, replicas map[string]bool) bool {
 	return slices.ContainsFunc(a.Knows, func(replica string) bool {
 		a.Knows = []string{replica}
@@ -87,8 +90,8 @@ func steady(run *history.Run, a history.Absence, replicas map[string]bool) bool 
 	})
 }
 
-// served reports whether an nsqd reaches a replica of a majority that no fault touches. A replica that joins may be
-// down.
+// served reports whether, given the faults in near, the nsqd can reach a replica that belongs to an
+// unaffected majority. A joining replica counts as a voter that may be down.
 func served(a history.Absence, replicas map[string]bool, near []history.Fault) bool {
 	whole, voters, reached := 0, len(replicas), false
 	if slices.ContainsFunc(near, func(f history.Fault) bool { return f.Joins }) {

@@ -6,8 +6,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// plantedAbsences breaks i6. One replica of three is isolated for a while, and an nsqd that knows some of the replicas
-// is missing.
+// plantedAbsences returns violations of i6. In each, one of three replicas is isolated for a while
+// and an nsqd is missing.
 func plantedAbsences() []planted {
 	missing := func(cut, start, length time.Duration, knows ...string) history.Run {
 		return history.Run{
@@ -21,17 +21,21 @@ func plantedAbsences() []planted {
 		r.Faults = append(r.Faults, history.Fault{Replicas: []string{replica}, Joins: true, End: 200 * second})
 		return r
 	}
-	busy := func(broken ...string) history.Run { // in the end the only replica of the nsqd is killed
+	// In busy, other faults recur until the nsqd's only replica is killed.
+	busy := func(broken ...string) history.Run {
 		r := missing(10*second, 182*second, second, "r1")
-		r.Faults[0].Start, r.Faults[0].End = 180*second, 190*second
+		r.Faults[0].Start = 180 * second
+		r.Faults[0].End = 190 * second
 		for at := history.Moment(0); at < 170*second; at += 20 * second {
 			r.Faults = append(r.Faults, history.Fault{Replicas: broken, Start: at, End: at + 5*second})
 		}
 		return r
 	}
-	alone := func(overlay bool) history.Run { // the other two are down
+	// In alone, the other two replicas are down.
+	alone := func(overlay bool) history.Run {
 		r := missing(190*second, 100*second, second, "r1")
-		r.Faults[0].Replicas, r.Absences[0].Replica = []string{"r2", "r3"}, "r1"
+		r.Faults[0].Replicas = []string{"r2", "r3"}
+		r.Absences[0].Replica = "r1"
 		read := saw("b", "local", 0, 20, 21, "none")
 		read.Answer.Overlay = overlay
 		r.Operations = []history.Operation{read}

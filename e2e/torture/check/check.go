@@ -8,10 +8,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// Violation is a violation of an invariant.
+// Violation is one breach of an invariant.
 type Violation struct {
 	Invariant string         // i1 to i19
-	At        history.Moment // when it was seen
+	At        history.Moment // when it was observed
 	What      string
 }
 
@@ -24,36 +24,36 @@ type invariant struct {
 	check         func(*history.Run) []Violation
 }
 
-// invariants lists every check, in the order of the report.
+// invariants lists every check, in report order.
 var invariants = []invariant{
-	{"i1", "linearizable reads and HTTP changes; other reads are as old as they say at most", linearizable},
-	{"i1", "a read is of the level that was asked for, and not of unknown age when max_stale bounds it", levels},
-	{"i2", "what was acknowledged is never lost", lost},
-	{"i3", "equal indexes mean equal fingerprints", fingerprints},
-	{"i4", "an index never falls, and index=N never gets an older answer", indexes},
-	{"i4", "a read that waits for news of a topic hears of it", sleepers},
-	{"i4", "a local read shows what the same replica has said OK to", ownChanges},
-	{"i5", "/watch tells everything, once and in order", watches},
-	{"i6", "a live nsqd is listed by every ready replica", absences},
-	{"i7", "a dead nsqd is gone after its bound", ghosts},
-	{"i8", "/channels lacks no channel that was acknowledged, or says that it may", channels},
-	{"i9", "a term has one leader", leaders},
-	{"i10", "the logs agree up to what is committed", logs},
-	{"i11", "a change commits within 5 s after healing", recoveries},
-	{"i11", "changes go on while disks are slow", standstills},
-	{"i11", "lookupctl changes the members, and restores, in time", repairs},
-	{"i11", "a replica that was away is sent two snapshots at most", installs},
-	{"i12", "an nsqd has an answer, or a closed connection, within a second", patience},
-	{"i13", "no panic, no data race, no growth", health},
-	{"i14", "no message misses a channel", deliveries},
-	{"i15", "the members are those that are there, and removed stays removed", members},
-	{"i16", "no log has a secret", secrets},
-	{"i17", "lookupctl does what it is told, unless something is broken", invocations},
-	{"i18", "a client with a valid token is never refused, nor shown a certificate that it does not trust", refusals},
+	{"i1", "HTTP changes and linearizable reads are linearizable; other reads report their staleness", linearizable},
+	{"i1", "a read has the requested level, and a known age if max_stale is set", levels},
+	{"i2", "acknowledged changes are never lost", lost},
+	{"i3", "equal indexes have equal fingerprints", fingerprints},
+	{"i4", "indexes never decrease, and index=N never gets an older response", indexes},
+	{"i4", "a long poll returns when its topic changes", missedWakeups},
+	{"i4", "a local read includes the changes that its replica has acknowledged", ownChanges},
+	{"i5", "/watch delivers every change, once and in order", watches},
+	{"i6", "every ready replica lists every live nsqd", absences},
+	{"i7", "a dead nsqd is unlisted after the grace period", ghosts},
+	{"i8", "/channels includes every acknowledged channel, or says that it is unconfirmed", channels},
+	{"i9", "each term has at most one leader", leaders},
+	{"i10", "the logs agree on all committed entries", logs},
+	{"i11", "a change commits within 5 s of healing", recoveries},
+	{"i11", "commits continue despite slow disks, DNS failures and clock skew", standstills},
+	{"i11", "membership changes and restores complete in time", repairs},
+	{"i11", "a replica receives at most two snapshots per fault", installs},
+	{"i12", "an nsqd gets a response or a closed connection within a second", slowCommands},
+	{"i13", "there are no panics, data races or leaks", health},
+	{"i14", "every channel receives every message", deliveries},
+	{"i15", "the membership matches the replicas that exist, and removed ones stay removed", members},
+	{"i16", "no log contains a secret", secrets},
+	{"i17", "lookupctl commands succeed unless a fault affects them", invocations},
+	{"i18", "a client with a valid token is never rejected or shown an untrusted certificate", authFailures},
 	{"i19", "a drained nsqd gets no new messages", misdirections},
 }
 
-// All runs every check, and returns the violations by invariant and time.
+// All runs every check and returns the violations, ordered by invariant and time.
 func All(run *history.Run) []Violation {
 	var all []Violation
 	for _, i := range invariants {

@@ -11,7 +11,7 @@ import (
 
 const second = time.Second
 
-// op makes an operation by its own client, between these seconds.
+// op returns an operation on topic t at r1. start and end are in seconds.
 func op(client string, action history.Action, channel string, start, end, status int) history.Operation {
 	return history.Operation{
 		Client:  client,
@@ -25,7 +25,7 @@ func op(client string, action history.Action, channel string, start, end, status
 	}
 }
 
-// saw makes a read that returned these channels, or "none" for a topic that does not exist.
+// saw returns a read that found the given channels. "none" means that the topic did not exist.
 func saw(client, level string, age time.Duration, start, end int, channels string) history.Operation {
 	o := op(client, history.Lookup, "", start, end, 200)
 	o.Answer = &history.Answer{Exists: channels != "none", Level: level, Age: age, Index: 1, Applied: 1}
@@ -35,13 +35,13 @@ func saw(client, level string, age time.Duration, start, end int, channels strin
 	return o
 }
 
-// planted is a record that breaks an invariant, and a similar record that does not.
+// planted is a run that violates an invariant, together with a similar one that does not.
 type planted struct {
 	name, invariant string
 	good, bad       history.Run
 }
 
-// plantedOperations breaks invariants of records of HTTP requests.
+// plantedOperations returns violations in the records of HTTP requests.
 func plantedOperations() []planted {
 	create := op("a", history.CreateChannel, "c", 1, 2, 200)
 	elsewhere := create
@@ -53,7 +53,8 @@ func plantedOperations() []planted {
 	created := op("a", history.CreateTopic, "", 0, 0, 200)
 	after := func(index, answered uint64) history.Operation {
 		o := saw("b", "local", 0, 1, 2, "")
-		o.AfterIndex, o.Answer.Index = index, answered
+		o.AfterIndex = index
+		o.Answer.Index = answered
 		return o
 	}
 	applied := func(start int, index uint64) history.Operation {
@@ -95,16 +96,16 @@ func plantedOperations() []planted {
 		{"answer older than the index that was named", "i4",
 			history.Run{Operations: []history.Operation{created, after(5, 5)}},
 			history.Run{Operations: []history.Operation{created, after(5, 4)}}},
-		{"read that sleeps through news", "i4",
+		{"long poll that misses a change", "i4",
 			history.Run{Operations: []history.Operation{created, news, until(2 * second)}},
 			history.Run{Operations: []history.Operation{created, news, until(9 * second)}}},
-		{"replica that goes back", "i4",
+		{"applied index that decreases", "i4",
 			history.Run{Operations: []history.Operation{applied(1, 5), applied(2, 5)}},
 			history.Run{Operations: []history.Operation{applied(1, 5), applied(2, 4)}}},
 	}
 }
 
-// plantedReplicas breaks invariants of the status of replicas.
+// plantedReplicas returns violations in the records of the replicas' state.
 func plantedReplicas() []planted {
 	status := func(replica string, change func(*history.Status)) history.Status {
 		s := history.Status{
@@ -159,7 +160,7 @@ func plantedReplicas() []planted {
 				Faults: []history.Fault{{Mending: second, End: 30 * second}, {Start: 20 * second, End: 25 * second}},
 			},
 			history.Run{Faults: []history.Fault{{Mending: second, End: 30 * second}}}},
-		{"snapshots without end", "i11",
+		{"too many snapshots", "i11",
 			history.Run{
 				Faults: []history.Fault{{Replicas: []string{"r1"}}},
 				Logs:   []history.Log{{Replica: "r1", Installed: 2}},
@@ -169,10 +170,10 @@ func plantedReplicas() []planted {
 				Logs:   []history.Log{{Replica: "r1", Installed: 3}},
 			}},
 		{"panic", "i13", history.Run{}, history.Run{Noises: []history.Noise{{Line: "panic: x"}}}},
-		{"goroutines that stay", "i13",
+		{"goroutine leak", "i13",
 			history.Run{Usages: []history.Usage{{Goroutines: 50}, {Goroutines: 900}, {Goroutines: 60}}},
 			history.Run{Usages: []history.Usage{{Goroutines: 50}, {Goroutines: 900}}}},
-		{"memory that grows by little for an hour", "i13", history.Run{Usages: hour(0)},
+		{"slow memory leak", "i13", history.Run{Usages: hour(0)},
 			history.Run{Usages: hour(1 << 20)}},
 		{"replica that does not know a member", "i15",
 			history.Run{Statuses: []history.Status{final("r1", "1", "1", "2"), final("r2", "2", "1", "2")}},
@@ -183,8 +184,8 @@ func plantedReplicas() []planted {
 	}
 }
 
-// hour measures a process that grows by 60 MB in twenty minutes, and then by some bytes a minute. It uses much CPU
-// once.
+// hour returns the usage of a process that grows by 60 MB in twenty minutes, and then by growth
+// bytes per minute. It has one spike.
 func hour(growth int64) []history.Usage {
 	var all []history.Usage
 	for minute := range int64(60) {
@@ -197,7 +198,7 @@ func hour(growth int64) []history.Usage {
 	return all
 }
 
-// plantedListings breaks invariants of listings that clients and nsqds get.
+// plantedListings returns violations in what clients and nsqds were told.
 func plantedListings() []planted {
 	event := func(kind string, index uint64, channels ...string) history.Event {
 		return history.Event{Client: "w", Kind: kind, Topic: "t", Index: index, Channels: channels}
@@ -260,7 +261,7 @@ func plantedListings() []planted {
 					Message: "x509: certificate has expired",
 				}},
 			}},
-		{"lookupctl fails at a replica that is well", "i17",
+		{"lookupctl fails at a healthy replica", "i17",
 			history.Run{
 				Faults:      []history.Fault{cut},
 				Invocations: []history.Invocation{{Replica: "r1", Start: 12 * second, End: 13 * second, Failure: "x"}},
@@ -288,17 +289,19 @@ func plantedListings() []planted {
 	}
 }
 
-// TestPlantedViolations gives each check a record that breaks its invariant, and a similar one that does not.
+// TestPlantedViolations checks that each invariant flags a planted violation, and accepts a similar
+// run without it.
 func TestPlantedViolations(t *testing.T) {
 	caught := map[string]bool{}
 	for _, c := range slices.Concat(plantedOperations(), plantedReads(), plantedLosses(),
 		plantedReplicas(), plantedStandstills(), plantedListings(), plantedAbsences()) {
 		t.Run(c.name, func(t *testing.T) {
 			if found := All(&c.good); len(found) > 0 {
-				t.Errorf("innocent records are accused: %v", found)
+				t.Errorf("false positives: %v", found)
 			}
 			found := All(&c.bad)
-			if c.invariant != "i1" { // i1 also reports each violation of i2 and i8
+			// A violation of i2 or i8 is also a violation of i1.
+			if c.invariant != "i1" {
 				found = slices.DeleteFunc(found, func(v Violation) bool { return v.Invariant == "i1" })
 			}
 			if len(found) != 1 || found[0].Invariant != c.invariant {

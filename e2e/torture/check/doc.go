@@ -1,7 +1,7 @@
-// Package check judges the records of a torture run. Each invariant is a function from the records to the violations
-// that they prove.
+// Package check verifies the records of a torture run. Each invariant is a function from the
+// records to the violations that they prove.
 //
-// The package starts nothing and sends no requests, so a result can be judged again at any time. Each check has tests
-// with records that violate its invariant. A check reports only what the records prove: the result of a request without
-// an answer may be any that is allowed.
+// The package starts nothing and sends no requests, so a result can be checked again at any time. A
+// check reports only what the records prove: a request that got no response may have had any
+// allowed outcome. Each check has a test with records that violate its invariant.
 package check

@@ -9,11 +9,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// longLife is the life of a process from which on its growth is judged strictly.
+// longLife is the process lifetime from which the strict growth limits apply.
 const longLife = 30 * time.Minute
 
-// quantities are the resources of a process. In a short life they may grow by the loose allowance. In a long one the
-// last third may exceed the second by the strict allowance, or by a tenth.
+// quantities are the resources that are checked for growth. A short-lived process may grow by the
+// loose allowance. In a long-lived one, the last third of its life may exceed the second by the
+// strict allowance or by a tenth, whichever is more.
 var quantities = []struct {
 	name          string
 	value         func(history.Usage) int64
@@ -26,7 +27,7 @@ var quantities = []struct {
 	{"bytes of snapshots", func(u history.Usage) int64 { return u.Snapshots }, 256 << 20, 1 << 20},
 }
 
-// growths finds processes whose resources grew without bound.
+// growths finds processes whose resource use kept growing.
 func growths(run *history.Run) []Violation {
 	type life struct {
 		replica string
@@ -47,7 +48,7 @@ func growths(run *history.Run) []Violation {
 	return found
 }
 
-// growth describes a resource of which a process used more at the end of its life, or returns "".
+// growth describes the resources that one process used too much more of at the end, or returns "".
 func growth(usages []history.Usage) string {
 	first, last := usages[0], usages[len(usages)-1]
 	third := (last.At - first.At) / 3
@@ -55,7 +56,8 @@ func growth(usages []history.Usage) string {
 	for _, q := range quantities {
 		before, after, allowed := q.value(first), q.value(last), q.loose
 		if 3*third > longLife {
-			// The first third does not count, because the log, the registry and the heap reach their sizes in it.
+			// Ignore the first third, in which the log, the registry and the heap reach their
+			// working sizes.
 			before, after = median(usages, q.value, first.At+third, last.At-third),
 				median(usages, q.value, last.At-third, last.At)
 			allowed = max(q.strict, before/10)

@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// leaderBound is the period whose commits a read of level leader may lack. A former leader may not know yet that it
-	// was replaced (docs/reads.md, -raft-timeout).
+	// leaderBound is how stale a read at level leader may be, because a deposed leader may not know
+	// yet that it has been replaced (docs/reads.md, -raft-timeout).
 	leaderBound = 300 * time.Millisecond
-	// ageError is by how much X-Raftlookup-Last-Contact may be too small. It is a leader's lease, in case the leader
-	// hands over and is isolated at the same moment.
+	// ageError is how far X-Raftlookup-Last-Contact may understate a response's age. It is one
+	// leader lease, for a leader that is isolated just as it hands over.
 	ageError = 300 * time.Millisecond
-	// decisionTime bounds the search for an order of one topic's operations.
+	// decisionTime bounds the search for a linearization of one topic's operations.
 	decisionTime = 20 * time.Second
 )
 
-// linearizable looks for an order of each topic's operations that explains every answer. A read that reports an age
-// counts as if it had been sent that much earlier.
+// linearizable searches for an order of each topic's operations that explains every response. A
+// read that reports an age counts as if it had been sent that much earlier.
 func linearizable(run *history.Run) []Violation {
 	byTopic := map[string][]porcupine.Operation{}
 	clients := map[string]int{}
@@ -43,10 +43,10 @@ func linearizable(run *history.Run) []Violation {
 		switch porcupine.CheckOperationsTimeout(topicModel, ops, decisionTime) {
 		case porcupine.Illegal:
 			found = append(found, Violation{"i1", firstCall(ops),
-				fmt.Sprintf("no order of the %d operations on topic %s explains their answers", len(ops), topic)})
+				fmt.Sprintf("no order of the %d operations on topic %s explains their responses", len(ops), topic)})
 		case porcupine.Unknown:
 			found = append(found, Violation{"i1", firstCall(ops),
-				fmt.Sprintf("the %d operations on topic %s are too many to be decided in %v",
+				fmt.Sprintf("the %d operations on topic %s could not be checked within %v",
 					len(ops), topic, decisionTime)})
 		}
 	}
@@ -58,7 +58,7 @@ func firstCall(ops []porcupine.Operation) history.Moment {
 	return history.Moment(first.Call)
 }
 
-// DrawTopic writes a page with a topic's operations, and shows how many of them can be explained.
+// DrawTopic writes an HTML page that shows a topic's operations and how far they can be linearized.
 func DrawTopic(run *history.Run, topic, path string) error {
 	var ops []porcupine.Operation
 	for _, o := range run.Operations {
@@ -70,14 +70,14 @@ func DrawTopic(run *history.Run, topic, path string) error {
 	return porcupine.VisualizePath(topicModel, info, path)
 }
 
-// interval returns the period in which an operation took effect. counts is false if it had no effect, as a refused
-// read.
+// interval returns the period in which an operation took effect. counts is false if it does not
+// constrain the history, like a failed read.
 func interval(o history.Operation) (op porcupine.Operation, counts bool) {
 	op = porcupine.Operation{Input: o, Call: int64(o.Start), Return: int64(o.End)}
 	if o.Action.Changes() {
 		switch o.Status {
 		case http.StatusOK, http.StatusNotFound:
-		case 0, http.StatusServiceUnavailable: // it may still happen, at any time
+		case 0, http.StatusServiceUnavailable: // it may still take effect at any time
 			op.Return = math.MaxInt64
 		default:
 			return op, false
@@ -85,7 +85,8 @@ func interval(o history.Operation) (op porcupine.Operation, counts bool) {
 		neverSent := o.Status == 0 && strings.Contains(o.Message, "dial tcp ")
 		return op, !neverSent
 	}
-	if o.Answer == nil || o.Answer.Overlay { // an overlay shows changes that are not committed
+	// An overlay response includes uncommitted changes.
+	if o.Answer == nil || o.Answer.Overlay {
 		return op, false
 	}
 	switch o.Answer.Level {
@@ -105,13 +106,13 @@ func interval(o history.Operation) (op porcupine.Operation, counts bool) {
 	return op, true
 }
 
-// topicState has the state of one topic.
+// topicState is the model's state for one topic.
 type topicState struct {
 	exists   bool
-	channels string // sorted, each followed by a space
+	channels string // sorted and space-separated
 }
 
-// topicModel describes the behaviour of nsqlookupd for one topic.
+// topicModel is the sequential specification of nsqlookupd for one topic.
 var topicModel = porcupine.Model{
 	Init: func() any { return topicState{} },
 	Step: func(state, input, _ any) (bool, any) {
@@ -121,7 +122,8 @@ var topicModel = porcupine.Model{
 	DescribeState:     func(state any) string { return fmt.Sprintf("%+v", state) },
 }
 
-// step applies an operation to a topic, and reports whether its answer fits.
+// step applies an operation to a topic, and reports whether its response is consistent with the
+// state.
 func step(s topicState, o history.Operation) (fits bool, next topicState) {
 	absent := o.Status == http.StatusNotFound
 	switch o.Action {
@@ -134,7 +136,7 @@ func step(s topicState, o history.Operation) (fits bool, next topicState) {
 	case history.DeleteChannel:
 		without := slices.DeleteFunc(split(s.channels), func(c string) bool { return c == o.Channel })
 		return !absent || !slices.Contains(split(s.channels), o.Channel), topicState{s.exists, join(without)}
-	case history.Channels: // does not show whether the topic exists
+	case history.Channels: // /channels does not reveal whether the topic exists
 		return s.channels == join(o.Answer.Channels), s
 	}
 	return s.exists == o.Answer.Exists && s.channels == join(o.Answer.Channels), s

@@ -6,8 +6,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// ghosts finds nsqds that stayed listed for too long after their end. A fault may restart that time, because a replica
-// that starts or reconnects does not know how long the nsqd was silent.
+// ghosts finds nsqds that stayed listed for too long after they stopped. A fault may restart the
+// clock, because a replica that starts or reconnects does not know how long the nsqd has been
+// silent.
 func ghosts(run *history.Run) []Violation {
 	var found []Violation
 	for _, g := range run.Ghosts {
@@ -15,15 +16,15 @@ func ghosts(run *history.Run) []Violation {
 			return len(near) == 0
 		}); listed > g.Bound {
 			found = append(found, Violation{"i7", g.Seen,
-				fmt.Sprintf("%s lists %s %.1f s after its end, and for %.1f s nothing was broken; %.1f s are allowed",
+				fmt.Sprintf("%s lists %s %.1f s after it stopped, with no fault for %.1f s; the limit is %.1f s",
 					g.Replica, g.Nsqd, (g.Seen - g.Ended).Seconds(), listed.Seconds(), g.Bound.Seconds())})
 		}
 	}
 	return found
 }
 
-// indexes finds answers that are older than an earlier one of the same replica to the same client, or than the index in
-// the request.
+// indexes finds responses that are older than the index in the request, or than an earlier response
+// from the same replica to the same client.
 func indexes(run *history.Run) []Violation {
 	type place struct{ client, replica string }
 	last := map[place]uint64{}
@@ -34,7 +35,7 @@ func indexes(run *history.Run) []Violation {
 		}
 		if o.AfterIndex > 0 && o.Answer.Exists && o.Answer.Index < o.AfterIndex {
 			found = append(found,
-				Violation{"i4", o.End, fmt.Sprintf("%s answered index %d of topic %s to a client that named %d",
+				Violation{"i4", o.End, fmt.Sprintf("%s returned index %d of topic %s to a client that asked for %d",
 					o.Replica, o.Answer.Index, o.Topic, o.AfterIndex)})
 		}
 		at := place{o.Client, o.Replica}
@@ -47,12 +48,12 @@ func indexes(run *history.Run) []Violation {
 	return found
 }
 
-// misdirections finds drained nsqds in answers of /publishers.
+// misdirections finds drained nsqds in responses of /publishers.
 func misdirections(run *history.Run) []Violation {
 	var found []Violation
 	for _, m := range run.Misdirected {
 		found = append(found,
-			Violation{"i19", m.Asked, fmt.Sprintf("%s named %s for new messages, which is drained since %.3f s",
+			Violation{"i19", m.Asked, fmt.Sprintf("%s listed %s as a publisher, though it was drained at %.3f s",
 				m.Replica, m.Nsqd, m.Drained.Seconds())})
 	}
 	return found

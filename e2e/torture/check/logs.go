@@ -6,7 +6,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// logs finds the first committed entry in which a replica's log differs from that of the first replica.
+// logs finds, for each replica, the first committed entry in which its log differs from the first
+// replica's.
 func logs(run *history.Run) []Violation {
 	var found []Violation
 	for i, b := range run.Logs {

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// lost finds acknowledged changes that are missing in the last read of their topic.
+// lost finds acknowledged changes that are missing from the final read of their topic.
 func lost(run *history.Run) []Violation {
 	changes := changesByTopic(run)
 	var found []Violation
@@ -25,7 +25,8 @@ func lost(run *history.Run) []Violation {
 	return found
 }
 
-// channels finds answers to /channels that would make an nsqd create a topic without a channel that it needs.
+// channels finds /channels responses that would make an nsqd create a topic without one of its
+// channels.
 func channels(run *history.Run) []Violation {
 	created := changesByTopic(run)
 	var found []Violation
@@ -35,12 +36,13 @@ func channels(run *history.Run) []Violation {
 		case o.Answer.Unconfirmed:
 			if len(o.Answer.Channels) == 0 {
 				found = append(found, Violation{"i8", o.End,
-					fmt.Sprintf("%s named no channel of topic %s without having asked the leader", o.Replica, o.Topic)})
+					fmt.Sprintf("%s listed no channels for topic %s without confirming with the leader",
+						o.Replica, o.Topic)})
 			}
 		default:
 			if c, missing := unseen(o, created[o.Topic], created[o.Topic]); missing {
 				found = append(found, Violation{"i8", o.End,
-					fmt.Sprintf("%s named the channels %v of topic %s without %s, made at %.3f s",
+					fmt.Sprintf("%s listed the channels %v of topic %s without %s, created at %.3f s",
 						o.Replica, o.Answer.Channels, o.Topic, c.Channel, c.End.Seconds())})
 			}
 		}
@@ -48,7 +50,7 @@ func channels(run *history.Run) []Violation {
 	return found
 }
 
-// changesByTopic returns the changes that had or may have had an effect.
+// changesByTopic returns the changes that did, or may have, taken effect.
 func changesByTopic(run *history.Run) map[string][]history.Operation {
 	changes := map[string][]history.Operation{}
 	for _, o := range run.Operations {
@@ -59,7 +61,8 @@ func changesByTopic(run *history.Run) map[string][]history.Operation {
 	return changes
 }
 
-// unseen returns an acknowledged change that a read lacks, although no other change can have undone it.
+// unseen returns an acknowledged change from some that read does not reflect, although none of
+// changes can have undone it.
 func unseen(read history.Operation, some, changes []history.Operation) (c history.Operation, missing bool) {
 	i := slices.IndexFunc(some, func(c history.Operation) bool {
 		return c.Status == http.StatusOK && c.End < read.Start && !shows(read, c) &&
@@ -73,7 +76,8 @@ func unseen(read history.Operation, some, changes []history.Operation) (c histor
 	return some[i], true
 }
 
-// shows reports whether a read fits a change. /channels may have more channels than exist, but not fewer.
+// shows reports whether read reflects the change c. /channels may list more channels than exist,
+// but not fewer.
 func shows(read, c history.Operation) bool {
 	if read.Action == history.Channels && c.Action != history.CreateChannel {
 		return true
@@ -90,7 +94,7 @@ func shows(read, c history.Operation) bool {
 	return !listed
 }
 
-// undoes reports whether a change undoes another one.
+// undoes reports whether other reverses the effect of c.
 func undoes(other, c history.Operation) bool {
 	switch c.Action {
 	case history.CreateTopic:
@@ -104,7 +108,7 @@ func undoes(other, c history.Operation) bool {
 	return other.Action == history.CreateChannel && other.Channel == c.Channel
 }
 
-// mayFollow reports whether a change may have taken effect after another and before the end of a read.
+// mayFollow reports whether other may have taken effect after c and before read ended.
 func mayFollow(other, c, read history.Operation) bool {
 	op, _ := interval(other)
 	return other.Start < read.End && history.Moment(op.Return) > c.Start

@@ -2,7 +2,7 @@ package check
 
 import "github.com/raftlookupd/raftlookupd/e2e/torture/history"
 
-// plantedLosses breaks invariants of changes that were acknowledged.
+// plantedLosses returns violations in which acknowledged changes are lost.
 func plantedLosses() []planted {
 	create := op("a", history.CreateChannel, "c", 1, 2, 200)
 	remove := op("a", history.DeleteTopic, "", 3, 4, 200)
@@ -14,7 +14,8 @@ func plantedLosses() []planted {
 	}
 	named := func(unconfirmed bool, channels string) history.Operation {
 		o := saw("b", "local", -1, 3, 4, channels)
-		o.Action, o.Answer.Unconfirmed = history.Channels, unconfirmed
+		o.Action = history.Channels
+		o.Answer.Unconfirmed = unconfirmed
 		if !unconfirmed {
 			o.Answer.Level = "linearizable"
 		}

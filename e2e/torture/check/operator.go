@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// invocations finds commands of lookupctl that failed although nothing that they need was broken.
+// invocations finds lookupctl commands that failed although nothing that they depend on was broken.
 func invocations(run *history.Run) []Violation {
 	var found []Violation
 	for _, i := range run.Invocations {
@@ -22,7 +22,7 @@ func invocations(run *history.Run) []Violation {
 	return found
 }
 
-// healed returns when a change was committed after a fault.
+// healed returns the time of the first successful commit after a fault.
 func healed(run *history.Run, f history.Fault) history.Moment {
 	for _, r := range run.Recoveries {
 		if !r.Votes && f.End > 0 && r.Start >= f.End {

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// levels finds answers of another level than the requested one. The other checks rely on the level and the age in an
-// answer.
+// levels finds responses at a different consistency level than was requested. The other checks
+// trust the level and age that a response reports.
 func levels(run *history.Run) []Violation {
 	var found []Violation
 	for _, o := range run.Operations {
@@ -25,13 +25,14 @@ func levels(run *history.Run) []Violation {
 		}
 		if o.MaxStale > 0 && o.Answer.Age < 0 && o.Answer.Level != "linearizable" {
 			found = append(found, Violation{"i1", o.End,
-				fmt.Sprintf("%s was asked for what is %v old at most: %s", o.Replica, o.MaxStale, describe(o))})
+				fmt.Sprintf("%s returned an unknown age despite max_stale=%v: %s", o.Replica, o.MaxStale, describe(o))})
 		}
 	}
 	return found
 }
 
-// ownChanges finds local reads that lack a change that the same replica had acknowledged to any client.
+// ownChanges finds local reads that lack a change that the same replica had already acknowledged to
+// any client.
 func ownChanges(run *history.Run) []Violation {
 	changes := changesByTopic(run)
 	var found []Violation

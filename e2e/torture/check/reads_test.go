@@ -6,17 +6,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// plantedReads breaks the promises of reads.
+// plantedReads returns violations of the read guarantees.
 func plantedReads() []planted {
 	asked := func(level string, maxStale time.Duration, answered string, age time.Duration) history.Run {
 		o := saw("b", answered, age, 3, 4, "none")
-		o.Level, o.MaxStale = level, maxStale
+		o.Level = level
+		o.MaxStale = maxStale
 		return history.Run{Operations: []history.Operation{o}}
 	}
 	channels := func(unconfirmed bool) history.Run {
 		r := asked("", 0, "local", 0)
-		r.Operations[0].Action, r.Operations[0].Answer.Channels, r.Operations[0].Answer.Unconfirmed = history.Channels,
-			[]string{"c"}, unconfirmed
+		r.Operations[0].Action = history.Channels
+		r.Operations[0].Answer.Channels = []string{"c"}
+		r.Operations[0].Answer.Unconfirmed = unconfirmed
 		r.Operations = append(r.Operations, op("a", history.CreateChannel, "c", 1, 2, 200))
 		return r
 	}

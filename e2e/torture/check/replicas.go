@@ -9,7 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// fingerprints finds replicas with different registries at the same index of a cluster's log.
+// fingerprints finds replicas whose registries differ at the same log index.
 func fingerprints(run *history.Run) []Violation {
 	type place struct {
 		cluster string
@@ -58,8 +58,8 @@ func leaders(run *history.Run) []Violation {
 	return found
 }
 
-// members compares the members that each replica knew at the end with those that existed. A replica that was removed,
-// or has lost its data, is no member any more.
+// members compares each replica's final member list with the replicas that actually exist. The ID
+// of a replica that was removed or lost its data must be gone.
 func members(run *history.Run) []Violation {
 	final := slices.DeleteFunc(slices.Clone(run.Statuses), func(s history.Status) bool { return !s.Final })
 	var there []string
@@ -71,27 +71,27 @@ func members(run *history.Run) []Violation {
 	for _, s := range final {
 		if known := slices.Sorted(slices.Values(s.Members)); !slices.Equal(known, there) {
 			found = append(found, Violation{"i15", s.At,
-				fmt.Sprintf("%s knows the members %v, and there are %v", s.Replica, known, there)})
+				fmt.Sprintf("%s lists the members %v, want %v", s.Replica, known, there)})
 		}
 	}
 	return found
 }
 
-// recoveries finds faults after whose end, or during which, no change was committed for too long.
+// recoveries finds cases in which the cluster took too long to commit, after or during a fault.
 func recoveries(run *history.Run) []Violation {
 	const (
 		bound    = 5 * time.Second
-		handOver = 10 * time.Second // for the end of a sick leader, and an election
-		rejoin   = 20 * time.Second // for a replica without data to join in place of the old one
+		handOver = 10 * time.Second // for a faulty leader to step down, and an election
+		rejoin   = 20 * time.Second // for a wiped replica to replace its old identity
 	)
 	var found []Violation
 	for _, r := range run.Recoveries {
-		within, when := bound, "after healing, changes at all replicas"
+		within, when := bound, "after healing, committing through every replica"
 		switch {
 		case r.Votes:
-			within, when = rejoin, "after a replica had lost its data, the votes of all"
+			within, when = rejoin, "after a replica lost its data, restoring all voters"
 		case r.Broken != "":
-			within, when = handOver, "with a fault ("+r.Broken+"), changes at the other replicas"
+			within, when = handOver, "with a fault ("+r.Broken+"), committing through the other replicas"
 		}
 		if r.Error != "" || r.Took > within {
 			found = append(found,
@@ -101,7 +101,8 @@ func recoveries(run *history.Run) []Violation {
 	return found
 }
 
-// repairs finds operations of f10 and f19 that the cluster did not complete in time, although nothing else was broken.
+// repairs finds f10 and f19 operations that did not complete in time although no other fault was
+// active.
 func repairs(run *history.Run) []Violation {
 	const bound = 20 * time.Second
 	var found []Violation
@@ -119,7 +120,7 @@ func repairs(run *history.Run) []Violation {
 	return found
 }
 
-// health finds lines that no log may contain, and processes that grew without bound.
+// health finds panics and data races in the logs, and processes that kept growing.
 func health(run *history.Run) []Violation {
 	var found []Violation
 	for _, n := range run.Noises {
@@ -130,7 +131,7 @@ func health(run *history.Run) []Violation {
 	return append(found, growths(run)...)
 }
 
-// deliveries finds messages that a channel did not get.
+// deliveries finds messages that a channel did not receive.
 func deliveries(run *history.Run) []Violation {
 	var found []Violation
 	for _, d := range run.Deliveries {
@@ -143,10 +144,10 @@ func deliveries(run *history.Run) []Violation {
 	return found
 }
 
-// patience finds commands of nsqds that were neither answered nor refused in time, while their replica ran and could be
-// reached.
-func patience(run *history.Run) []Violation {
-	const bound = time.Second // nsqd's own (nsqio/nsq, nsqd/lookup_peer.go)
+// slowCommands finds nsqd commands that got neither a response nor a closed connection in time,
+// although their replica was running and reachable.
+func slowCommands(run *history.Run) []Violation {
+	const bound = time.Second // nsqd's own timeout (nsqio/nsq, nsqd/lookup_peer.go)
 	slow := map[string]history.Command{}
 	for _, c := range run.Commands {
 		if c.Failure != "timeout" && c.End-c.Start <= bound || touched(run, c.Replica, c.Start, c.End) ||
@@ -161,12 +162,13 @@ func patience(run *history.Run) []Violation {
 	for _, replica := range slices.Sorted(maps.Keys(slow)) {
 		c := slow[replica]
 		found = append(found, Violation{"i12", c.Start,
-			fmt.Sprintf("%s did not answer %q of %s within %v", replica, c.Text, c.Nsqd, bound)})
+			fmt.Sprintf("%s did not respond to %q from %s within %v", replica, c.Text, c.Nsqd, bound)})
 	}
 	return found
 }
 
-// stalled reports whether the machine was too busy between two moments to judge by a second.
+// stalled reports whether the machine was too busy between two moments for a one-second bound to be
+// fair.
 func stalled(run *history.Run, from, to history.Moment) bool {
 	return slices.ContainsFunc(run.Stalls, func(s history.Stall) bool { return s.Start <= to && s.End >= from })
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// secrets finds lines of logs that contain a token or a key.
+// secrets finds log lines that contain a token or a key.
 func secrets(run *history.Run) []Violation {
 	var found []Violation
 	for _, n := range run.Noises {
@@ -19,9 +19,9 @@ func secrets(run *history.Run) []Violation {
 	return found
 }
 
-// refusals finds requests that were refused because of a token, or that failed because of a certificate. Replicas
-// should always accept the clients' tokens, whatever is broken.
-func refusals(run *history.Run) []Violation {
+// authFailures finds requests that failed because of a token or a certificate. No fault excuses
+// that.
+func authFailures(run *history.Run) []Violation {
 	var found []Violation
 	for _, o := range run.Operations {
 		if o.Status == http.StatusUnauthorized || o.Status == http.StatusForbidden ||

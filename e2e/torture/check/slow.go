@@ -12,11 +12,11 @@ import (
 // slowDisk is the kind of fault that makes disks slow.
 const slowDisk = "f20"
 
-// gentle has the kinds of faults during which changes go on: slow disks, wrong name servers while
-// replicas restart, and wrong clocks.
+// gentle lists the kinds of fault during which the cluster must keep committing: slow disks, DNS
+// failures with restarts, and clock skew.
 var gentle = []string{slowDisk, "f21", "f22"}
 
-// standstills finds periods in which no change was accepted, although only gentle faults had an effect.
+// standstills finds periods without an accepted change in which only gentle faults were active.
 func standstills(run *history.Run) []Violation {
 	replicas := map[string]bool{}
 	for _, s := range run.Statuses {
@@ -41,7 +41,7 @@ func standstills(run *history.Run) []Violation {
 		while func([]history.Fault) bool
 	}{
 		{5 * time.Second, func(near []history.Fault) bool { return onlyGentle(near) && fast(near) > len(replicas)/2 }},
-		// all restart
+		// This covers a restart of all replicas.
 		{8 * time.Second, func(near []history.Fault) bool {
 			return onlyGentle(near) && !slices.ContainsFunc(near, isSlow)
 		}},
@@ -64,7 +64,7 @@ func standstills(run *history.Run) []Violation {
 			if took := longestWhile(run, from, to, l.while); took > l.most {
 				found = append(found, Violation{"i11", to,
 					fmt.Sprintf(
-						"no change was accepted for %.1f s, though only disks were slow, or names or clocks wrong",
+						"no change was accepted for %.1f s, with only slow disks, DNS failures or clock skew",
 						took.Seconds())})
 				break
 			}

@@ -2,7 +2,7 @@ package check
 
 import "github.com/raftlookupd/raftlookupd/e2e/torture/history"
 
-// plantedStandstills has changes that are accepted before and during slow disks.
+// plantedStandstills returns violations in which commits stall during gentle faults.
 func plantedStandstills() []planted {
 	with := func(next int, faults ...history.Fault) history.Run {
 		run := history.Run{
@@ -22,11 +22,11 @@ func plantedStandstills() []planted {
 	clocks := history.Fault{Kind: "f22", Replicas: []string{"clocks"}, Start: 10 * second, End: 40 * second}
 	killed := history.Fault{Kind: "f1", Replicas: []string{"r2"}, Start: 12 * second, End: 13 * second}
 	return []planted{
-		{"one slow disk stops all", "i11", with(14, slow("r1")), with(16, slow("r1"))},
-		{"slow disks stop all", "i11", with(24, slow("r1", "r2")), with(26, slow("r1", "r2"))},
-		{"wrong clocks stop all", "i11", with(14, clocks), with(16, clocks)},
-		{"nothing starts again without names", "i11", with(17, nameless), with(19, nameless)},
-		{"one slow disk stops all long after another fault", "i11", with(22, slow("r1"), killed),
+		{"one slow disk stalls commits", "i11", with(14, slow("r1")), with(16, slow("r1"))},
+		{"slow disks stall commits", "i11", with(24, slow("r1", "r2")), with(26, slow("r1", "r2"))},
+		{"wrong clocks stall commits", "i11", with(14, clocks), with(16, clocks)},
+		{"restart stalls without DNS", "i11", with(17, nameless), with(19, nameless)},
+		{"one slow disk stalls commits long after another fault", "i11", with(22, slow("r1"), killed),
 			with(24, slow("r1"), killed)},
 	}
 }

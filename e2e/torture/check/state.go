@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// join writes a set of channels in one way only.
+// join returns a set of channels in canonical form.
 func join(channels []string) string {
 	sorted := slices.Compact(slices.Sorted(slices.Values(channels)))
 	return strings.Join(sorted, " ")

@@ -7,11 +7,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// recovering is how long after its end a fault may affect replicas: i11 bounds it.
+// recovering is how long a fault may still affect replicas after it has ended. i11 enforces this
+// bound.
 const recovering = 5 * time.Second
 
-// longestWhile returns the longest period between two moments in which holds returned true. holds gets the faults that
-// have an effect.
+// longestWhile returns the longest continuous period between from and to in which holds is true.
+// holds is given the faults in effect at each moment.
 func longestWhile(run *history.Run, from, to history.Moment, holds func(near []history.Fault) bool) time.Duration {
 	moments := []history.Moment{from}
 	for _, f := range run.Faults {
@@ -37,14 +38,15 @@ func longestWhile(run *history.Run, from, to history.Moment, holds func(near []h
 	return longest
 }
 
-// effective returns the faults that have an effect at a moment.
+// effective returns the faults that are in effect at a moment, including their recovery time.
 func effective(run *history.Run, at history.Moment) []history.Fault {
 	return slices.DeleteFunc(slices.Clone(run.Faults), func(f history.Fault) bool {
 		return at < f.Start || f.End > 0 && at >= f.End+recovering
 	})
 }
 
-// touches reports whether a fault names a replica or an nsqd. A fault without names may touch all.
+// touches reports whether a fault affects the named replica or nsqd. A fault that lists no names
+// may affect any.
 func touches(f history.Fault, name string) bool {
 	return len(f.Replicas) == 0 || slices.Contains(f.Replicas, name)
 }
@@ -53,7 +55,7 @@ func anyTouches(faults []history.Fault, name string) bool {
 	return slices.ContainsFunc(faults, func(f history.Fault) bool { return touches(f, name) })
 }
 
-// touched reports whether a fault touched a replica between two moments, or shortly before.
+// touched reports whether a fault affected a replica between two moments or shortly before.
 func touched(run *history.Run, replica string, from, to history.Moment) bool {
 	const shortly = 2 * time.Second
 	return slices.ContainsFunc(run.Faults, func(f history.Fault) bool {

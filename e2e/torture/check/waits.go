@@ -7,9 +7,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// sleepers finds reads that went on waiting for a change after an index, although their replica had told other clients
-// of it.
-func sleepers(run *history.Run) []Violation {
+// missedWakeups finds long polls that kept waiting for a change that their replica had already
+// shown to another client.
+func missedWakeups(run *history.Run) []Violation {
 	const bound = 3 * time.Second
 	type place struct{ replica, topic string }
 	told := map[place][]history.Operation{}
@@ -29,7 +29,7 @@ func sleepers(run *history.Run) []Violation {
 				!touched(run, o.Replica, news.End, o.End) {
 				found = append(found, Violation{"i4", o.End,
 					fmt.Sprintf(
-						"%s told %s of index %d of topic %s, and %s, which waited for news since %d, only %.1f s later",
+						"%s showed %s index %d of topic %s, but woke %s, waiting after index %d, %.1f s later",
 						o.Replica, news.Client, news.Answer.Index, o.Topic, o.Client, o.AfterIndex,
 						(o.End - news.End).Seconds())})
 				break

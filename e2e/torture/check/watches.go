@@ -6,14 +6,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// told is the state of a topic as a client of /watch knows it.
+// told is a topic's state as a /watch client knows it.
 type told struct {
 	index    uint64
 	exists   bool
 	channels string
 }
 
-// watches applies the events of each client of /watch, through every resumption, and compares the result with /lookup.
+// watches replays the events of each /watch client, across resumptions, and compares the result
+// with the final /lookup.
 func watches(run *history.Run) []Violation {
 	clients := map[string]map[string]told{}
 	var found []Violation
@@ -30,7 +31,8 @@ func watches(run *history.Run) []Violation {
 	return found
 }
 
-// follow applies an event to the state that its client knows, and returns what is wrong with it, or "".
+// follow applies an event to a client's state. It returns a description of what is wrong with the
+// event, or "".
 func follow(knows map[string]told, e history.Event) string {
 	before := knows[e.Topic]
 	now := told{index: e.Index, exists: true, channels: join(e.Channels)}
@@ -52,7 +54,7 @@ func follow(knows map[string]told, e history.Event) string {
 	case "end":
 		now.exists = e.Index > 0
 		if before.exists != now.exists || now.exists && before.channels != now.channels {
-			return fmt.Sprintf("in the end topic %s is %+v, and the stream told %+v", e.Topic, now, before)
+			return fmt.Sprintf("in the end topic %s is %+v, but the stream reported %+v", e.Topic, now, before)
 		}
 	}
 	return ""

@@ -9,14 +9,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// move gives replicas other addresses for each other, and restarts them with these. The addresses change while the
-// replicas run, or after they were killed. They are new, or those of other replicas. Clients know the replicas by
-// names.
+// move changes the peer addresses of some replicas and restarts them with the new ones. The
+// addresses change either while the replicas run or after they were killed, and are either new or
+// swapped among the victims. The addresses that clients use stay the same.
 func move(s *Scene, r *rand.Rand) Fault {
 	victims, running, swap := some(s, r), r.IntN(2) == 0, r.IntN(3) == 0
 	what := strings.Join(names(victims), ", ") + " move"
 	if swap = swap && len(victims) > 1; swap {
-		what = strings.Join(names(victims), ", ") + " change their addresses with each other"
+		what = strings.Join(names(victims), ", ") + " swap addresses"
 	}
 	if running {
 		what += " while running"
@@ -52,7 +52,7 @@ func (s *Scene) readdress(victims []*fleet.Replica, swap bool) error {
 	return errors.Join(errs...)
 }
 
-// settle stops replicas whose flags have old addresses, and corrects the flags.
+// settle kills the victims, whose flags still have the old addresses, and updates the flags.
 func (s *Scene) settle(victims []*fleet.Replica) error {
 	s.starting.Lock()
 	defer s.starting.Unlock()

@@ -13,18 +13,19 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// jumpPatience is how long to wait for a moment in which the clock of a busy process can be changed.
-const jumpPatience = 10 * time.Second
+// jumpTimeout bounds the retries for a moment at which a busy process's clock can be patched.
+const jumpTimeout = 10 * time.Second
 
-// jump changes a replica's wall clock, forwards or back, and corrects it at the end. Or it restarts a replica with
-// another monotonic clock, as on another machine.
+// jump steps a replica's wall clock forward or back until the fault ends. Alternatively, it
+// restarts the replica with a different monotonic clock, as if on another machine.
 func jump(s *Scene, r *rand.Rand) Fault {
 	victim, by := one(s, r), time.Second<<r.IntN(25) // up to a year
 	if r.IntN(2) == 0 {
 		by = -by
 	}
-	if r.IntN(2) == 0 || runtime.GOARCH != "amd64" { // see SetWallClock
-		return restartElsewhen(s, victim, by)
+	// SetWallClock works only on amd64.
+	if r.IntN(2) == 0 || runtime.GOARCH != "amd64" {
+		return restartWithOtherUptime(s, victim, by)
 	}
 	return Fault{
 		What:     fmt.Sprintf("the clock of %s jumps by %v", victim.Name(), by),
@@ -35,10 +36,10 @@ func jump(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// spread makes the wall clocks of all replicas differ by up to 12 hours, and corrects them at the
-// end. Replicas must notice nothing, so it excuses no violation. In secured runs all are ahead,
-// because their certificates begin an hour before the run.
-func spread(s *Scene, r *rand.Rand) Fault {
+// skewClocks offsets each replica's wall clock by up to 12 hours until the fault ends. That must
+// have no visible effect, so it excuses no violation. In secured runs all clocks are set ahead,
+// because the certificates are valid only from an hour before the run.
+func skewClocks(s *Scene, r *rand.Rand) Fault {
 	const most = 12 * time.Hour
 	f := Fault{What: "the clocks are off by", Replicas: []string{"clocks"}}
 	by := map[*fleet.Replica]time.Duration{}
@@ -61,11 +62,12 @@ func spread(s *Scene, r *rand.Rand) Fault {
 	return f
 }
 
-// setClock makes the wall clock of a replica's process differ from the machine's by ahead.
+// setClock sets the wall clock of a replica's process ahead of the host's.
 func setClock(ctx context.Context, v *fleet.Replica, ahead time.Duration) error {
 	p := v.Process
-	_, err := fleet.Until(ctx, jumpPatience, func() error {
-		if p.HasExited() || runtime.GOARCH != "amd64" { // another fault has ended it; or see SetWallClock
+	_, err := fleet.Until(ctx, jumpTimeout, func() error {
+		// Another fault may have killed the process, and SetWallClock works only on amd64.
+		if p.HasExited() || runtime.GOARCH != "amd64" {
 			return nil
 		}
 		return p.SetWallClock(ahead)
@@ -73,7 +75,7 @@ func setClock(ctx context.Context, v *fleet.Replica, ahead time.Duration) error 
 	return err
 }
 
-func restartElsewhen(s *Scene, victim *fleet.Replica, by time.Duration) Fault {
+func restartWithOtherUptime(s *Scene, victim *fleet.Replica, by time.Duration) Fault {
 	return Fault{
 		What:     fmt.Sprintf("kill %s, whose monotonic clock is %v off afterwards", victim.Name(), by),
 		Replicas: []string{victim.Name()},
@@ -84,7 +86,7 @@ func restartElsewhen(s *Scene, victim *fleet.Replica, by time.Duration) Fault {
 				if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &up); err != nil {
 					return err
 				}
-				victim.SetUptime(max(by, -time.Duration(up.Nano()/2))) // no clock may be below 0
+				victim.SetUptime(max(by, -time.Duration(up.Nano()/2))) // a monotonic clock cannot be negative
 				return start(s, []*fleet.Replica{victim})
 			}, nil
 		},

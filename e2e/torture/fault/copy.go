@@ -11,11 +11,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-const copyPatience = 60 * time.Second
+const copyTimeout = 60 * time.Second
 
-// OlderCopy replaces the data of a replica by an older copy. Meanwhile the only other replica is down that knows what
-// the copy lacks, which is the result of change. The third replica was down during change, so the two must not form a
-// majority.
+// OlderCopy replaces victim's data with a copy from before change was made. Meanwhile knowing, the
+// only other replica that has the change, is down. behind was down during the change, so victim and
+// behind must not form a quorum.
 func OlderCopy(s *Scene, victim, knowing, behind *fleet.Replica, change func() error) Fault {
 	return Fault{
 		What:     "older copy of the data of " + victim.Name(),
@@ -36,14 +36,14 @@ func OlderCopy(s *Scene, victim, knowing, behind *fleet.Replica, change func() e
 					return err
 				}
 				s.wiped.Store(true)
-				return startAnew(s, victim) // as those that refuse it tell its operator to do
+				return startAnew(s, victim) // as the replicas that reject the copy advise
 			}, err
 		},
 	}
 }
 
 func (s *Scene) allReady(ctx context.Context) error {
-	_, err := fleet.Until(ctx, copyPatience, func() error { return s.AllVote(ctx) })
+	_, err := fleet.Until(ctx, copyTimeout, func() error { return s.AllVote(ctx) })
 	return err
 }
 

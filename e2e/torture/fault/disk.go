@@ -13,11 +13,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// refusal is how long a replica may take to find damaged data.
-const refusal = 10 * time.Second
+// detectTime is how long a replica may take to detect that its data is unusable.
+const detectTime = 10 * time.Second
 
-// wipe kills a replica and removes its data. It only kills it if another replica has lost its data and does not vote
-// again yet.
+// wipe kills a replica and deletes its data. If another replica has lost its data and is not yet a
+// voter again, it is an ordinary kill instead.
 func wipe(s *Scene, r *rand.Rand) Fault {
 	if !s.wiped.CompareAndSwap(false, true) {
 		return kill(s, r)
@@ -37,15 +37,15 @@ func startAnew(s *Scene, r *fleet.Replica) error {
 	return errors.Join(s.atRest(r, empty), start(s, []*fleet.Replica{r}))
 }
 
-// atRest changes the data path of a replica, which does not run meanwhile.
+// atRest calls change on a replica's data path, making sure that the replica is not running.
 func (s *Scene) atRest(r *fleet.Replica, change func(dataPath string) error) error {
 	s.starting.Lock()
 	defer s.starting.Unlock()
-	r.Process.Kill() // the end of another fault may have started it
+	r.Process.Kill() // another fault may have restarted it
 	return change(r.DataPath())
 }
 
-// empty removes the files in a directory, which may be a link to a disk.
+// empty removes the contents of a directory, which may be a symlink to a disk.
 func empty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -54,7 +54,8 @@ func empty(dir string) error {
 	return err
 }
 
-// corrupt flips bits in the log of a stopped replica. If the replica refuses the log, it starts without data.
+// corrupt flips bits in a stopped replica's Raft log. If the replica then refuses to start, it is
+// restarted without data.
 func corrupt(s *Scene, r *rand.Rand) Fault {
 	if !s.wiped.CompareAndSwap(false, true) {
 		return kill(s, r)
@@ -74,8 +75,8 @@ func corrupt(s *Scene, r *rand.Rand) Fault {
 				if err == nil {
 					err = start(s, []*fleet.Replica{victim})
 				}
-				// The replica goes on if only unused pages were hit.
-				if err != nil || !s.endsItself(context.Background(), victim) {
+				// The replica keeps running if only unused pages were hit.
+				if err != nil || !s.exitsOnItsOwn(context.Background(), victim) {
 					return err
 				}
 				return startAnew(s, victim)
@@ -84,8 +85,8 @@ func corrupt(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// flip flips one bit at each place of a file, from 0 for its beginning to 1 for its end. On a disk that another fault
-// has filled, it leaves out the places for which there is no room: pages of a sparse file.
+// flip flips one bit at each place in a file, where 0 is the start and 1 the end. If another fault
+// has filled the disk, it skips places that lie in holes of the file.
 func flip(path string, places []float64) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package fault injects faults into a fleet, and ends them.
+// Package fault injects faults into a fleet and heals them.
 //
-// A Kind draws one fault at random: the replicas, the way and the duration. The fault begins with Begin. It owns no
-// goroutine.
+// Draw picks a random fault of a given kind, including its victims and duration. Fault.Begin
+// injects it and returns a function that ends it. No goroutine outlives the fault that started it.
 package fault

@@ -15,36 +15,37 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// Fault is one fault.
+// Fault is one fault, ready to be injected.
 type Fault struct {
 	Kind     string
 	What     string
-	Replicas []string // replicas or nsqds that it touches
-	Joins    bool     // one more replica votes during the fault
+	Replicas []string // the replicas or nsqds that it affects
+	Joins    bool     // an additional replica is a voter during the fault
 	Length   time.Duration
 	Begin    func(ctx context.Context) (end func() error, err error)
 }
 
-// Scene is the fleet for which faults are drawn.
+// Scene is a fleet together with the state that its faults share.
 type Scene struct {
 	*fleet.Fleet
 	Restarted func(replica string) // called before a process is restarted
 	Restore   func(ctx context.Context, at *fleet.Replica, file string) error
 	Import    func(ctx context.Context, at, from *fleet.Replica) error
-	Longest   time.Duration         // duration of a fault
-	Names     *netlab.NameServer    // nil if the replicas have no names
-	Disks     map[string]*disk.Disk // by replica, for those that have one of their own
+	Longest   time.Duration         // maximum duration of a fault
+	Names     *netlab.NameServer    // nil unless the replicas use DNS names
+	Disks     map[string]*disk.Disk // by replica name, for those that have their own
 
-	mayEnd   sync.Map       // names of replicas that may have ended by themselves, or that the kernel has killed
-	starting sync.Mutex     // held while a process is started, or while its data are changed
-	wiped    atomic.Bool    // a replica has lost its data, and may not vote again yet
-	spare    *fleet.Replica // made when it is first needed, by the fault that has set wiped
+	mayEnd   sync.Map       // names of replicas that a fault may have caused to exit
+	starting sync.Mutex     // held while a process starts or its data is changed
+	wiped    atomic.Bool    // a replica has lost its data and may not be a voter yet
+	spare    *fleet.Replica // created on first use, by the fault that set wiped
 
 	importing sync.Mutex
-	stock     *fleet.Replica // an nsqlookupd to import from, made when it is first needed
+	stock     *fleet.Replica // an nsqlookupd to import from, created on first use
 }
 
-// All returns the replicas of the fleet, and the spare one if it was ever needed. No fault may be active.
+// All returns the fleet's replicas, and the spare one if it has ever run. It must not be called
+// while a fault is active.
 func (s *Scene) All() []*fleet.Replica {
 	if s.spare == nil || s.spare.Process == nil {
 		return s.Replicas
@@ -52,68 +53,59 @@ func (s *Scene) All() []*fleet.Replica {
 	return append(slices.Clone(s.Replicas), s.spare)
 }
 
-// Wiped reports whether a replica has lost its data since Forget. Until then no other replica may lose its data.
+// Wiped reports whether a replica has lost its data since the last Reset. If so, no other replica
+// may lose its data.
 func (s *Scene) Wiped() bool { return s.wiped.Load() }
 
-// MayEnd reports whether a fault since Forget may have ended a replica.
+// MayEnd reports whether a fault since the last Reset may have made the replica exit.
 func (s *Scene) MayEnd(replica string) bool {
 	_, may := s.mayEnd.Load(replica)
 	return may
 }
 
-// Forget records that all replicas run and have all data again.
-func (s *Scene) Forget() {
+// Reset records that all replicas are running and have their data again.
+func (s *Scene) Reset() {
 	s.wiped.Store(false)
 	s.mayEnd.Clear()
 }
 
-// These kinds of faults come on top of others.
+// These kinds of fault are injected in addition to the regular ones.
 const (
-	Secrets  = "f17" // only secured fleets have it
+	Secrets  = "f17" // only in secured fleets
 	SlowDisk = "f20"
-	Names    = "f21" // only fleets with names have it
+	Names    = "f21" // only in fleets that use DNS names
 	Clocks   = "f22"
 )
 
-// kinds has the function that draws a fault, for each kind.
+// kinds maps each kind of fault to its description and the function that draws one.
 var kinds = map[string]struct {
 	what string
 	draw func(*Scene, *rand.Rand) Fault
 }{
-	"f1": {"kill -9 of one to all replicas, started again later", kill},
-	"f2": {"pause (SIGSTOP) of one or more replicas", pause},
-	"f3": {"a replica cut off from the others, both ways", cutBothWays},
-	"f4": {"a replica that is not heard, or does not hear", cutOneWay},
-	"f5": {"one link cut; with five replicas two halves that share one", bridge},
-	"f6": {"packets lost by chance, or late", worsen},
-	"f7": {"one plane cut: gossip without the cluster port, or the other way round, or UDP alone", cutPlane},
-	"f8": {"replicas that move to other addresses, or change theirs with each other", move},
-	"f9": {"leadership handed over", transfer},
-	"f10": {
-		"a replica that loses its data, one more that joins and leaves or dies, or one that takes another's place",
-		changeMembers},
-	"f12": {"flipped bits in the log of a replica that is down; it must notice, and then starts without data",
-		corrupt},
-	"f13": {"kill -9 of one to all replicas, and what they have not synced is gone", losePower},
-	"f14": {"the clock of a replica jumps, or is another one after a restart", jump},
-	"f15": {"no free file descriptors, little memory, full disks, or disks that hang", lack},
-	"f16": {"release 0.1.0 on a replica's data path, which it must refuse in one line", downgrade},
-	Secrets: {
-		"certificates, keys or tokens replaced, a broken file at a reload, or an expired certificate; in secured runs",
-		replaceSecrets},
-	"f19": {"a backup that is restored, or topics of an nsqlookupd that are imported", bringBack},
-	SlowDisk: {
-		"disks of one to all replicas that need 50 to 800 ms more for each sync; on top of every second group of other faults", slowDown},
-	Names: {
-		"a name server that is silent or answers wrongly, while replicas restart; on top of every third group of other faults", mislead},
-	Clocks: {
-		"wall clocks of all replicas that jump, and differ by hours; on top of every fourth group of other faults",
-		spread},
-	"f18": {"an nsqd that is paused, or cut off from the replicas; or hostile bytes at all ports of a replica",
-		disturbClients},
+	"f1":     {"kill -9 one or more replicas, and restart them later", kill},
+	"f2":     {"pause one or more replicas with SIGSTOP", pause},
+	"f3":     {"partition a replica from its peers", cutBothWays},
+	"f4":     {"drop a replica's inbound or outbound peer traffic", cutOneWay},
+	"f5":     {"cut one link; with five replicas, form two halves that share one replica", bridge},
+	"f6":     {"drop or delay a replica's packets", worsen},
+	"f7":     {"block a replica's gossip port, its cluster port, or only UDP", cutPlane},
+	"f8":     {"move replicas to new addresses, or swap their addresses", move},
+	"f9":     {"transfer leadership", transfer},
+	"f10":    {"wipe a replica, add one that then leaves or dies, or replace one", changeMembers},
+	"f12":    {"flip bits in a stopped replica's log, and wipe it if it refuses to start", corrupt},
+	"f13":    {"cut the power of one or more replicas, losing unsynced writes", losePower},
+	"f14":    {"step a replica's wall clock, or restart it with another monotonic clock", jump},
+	"f15":    {"exhaust file descriptors, memory or disk space, or hang a disk", starve},
+	"f16":    {"start release 0.1.0 on a replica's data path, which it must reject", downgrade},
+	Secrets:  {"rotate or corrupt credentials, or let a certificate expire (secured runs only)", replaceSecrets},
+	"f18":    {"pause or isolate an nsqd, or send garbage to all of a replica's ports", disturbClients},
+	"f19":    {"restore a backup, or import the topics of an nsqlookupd", restoreOrImport},
+	SlowDisk: {"add 50 to 800 ms to each sync of one or more replicas (with every second group)", slowDown},
+	Names:    {"make DNS fail or give wrong answers while replicas restart (with every third group)", breakDNS},
+	Clocks:   {"skew all wall clocks by hours (with every fourth group)", skewClocks},
 }
 
-// Kinds returns the kinds of faults, each with a description.
+// Kinds returns each kind's name followed by its description.
 func Kinds() []string {
 	var all []string
 	for name, k := range kinds {
@@ -128,17 +120,17 @@ func pad(name string) string {
 	return fmt.Sprintf("%4s", number)
 }
 
-// Check returns an error that names an unknown kind.
+// Check returns an error if one of the names is not a kind of fault.
 func Check(names []string) error {
 	for _, name := range names {
 		if _, ok := kinds[name]; !ok {
-			return fmt.Errorf("there is no fault %q; there are:\n  %s", name, strings.Join(Kinds(), "\n  "))
+			return fmt.Errorf("unknown fault %q; choose from:\n  %s", name, strings.Join(Kinds(), "\n  "))
 		}
 	}
 	return nil
 }
 
-// Draw draws a fault of one of the kinds.
+// Draw returns a random fault of one of the named kinds.
 func Draw(s *Scene, r *rand.Rand, names []string) Fault {
 	name := names[r.IntN(len(names))]
 	f := kinds[name].draw(s, r)
@@ -149,7 +141,8 @@ func Draw(s *Scene, r *rand.Rand, names []string) Fault {
 	return f
 }
 
-// length draws a duration. Each power of two is equally likely, so short ones are frequent.
+// length draws a duration. Each power of two is equally likely, so short faults are the most
+// common.
 func length(r *rand.Rand, longest time.Duration) time.Duration {
 	const shortest = 200 * time.Millisecond
 	steps := 0
@@ -160,7 +153,7 @@ func length(r *rand.Rand, longest time.Duration) time.Duration {
 	return min(longest, base+time.Duration(r.Int64N(int64(base))))
 }
 
-// some draws one replica, or sometimes several.
+// some picks one random replica, or sometimes several.
 func some(s *Scene, r *rand.Rand) []*fleet.Replica {
 	all := slices.Clone(s.Replicas)
 	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })

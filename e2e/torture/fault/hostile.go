@@ -13,27 +13,28 @@ import (
 
 const (
 	intruders      = 8
-	intruderStays  = time.Second // with a connection that sends nothing more
-	mostBytes      = 65_000      // fits into one UDP packet with a beginning
+	intruderStays  = time.Second // how long a connection stays open after its data
+	mostBytes      = 65_000      // with a prefix, this still fits into one UDP packet
 	intruderPauses = 50 * time.Millisecond
 )
 
-// beginnings are the first bytes of the clients of each port. A replica would refuse random bytes alone at once.
-var beginnings = map[int][]string{
+// prefixes are valid first bytes for each port. A replica would reject purely random bytes
+// immediately.
+var prefixes = map[int][]string{
 	4160: {"  V1", "  V1IDENTIFY\n\xff\xff\xff\xff", "  V1IDENTIFY\n\x00\x00\x00\x02{}", "  V2", ""},
 	4161: {"GET /lookup?topic=",
 		"POST /topic/create?topic=%00 HTTP/1.1\r\nContent-Length: 99999999\r\n\r\n",
 		"POST /cluster/restore HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", ""},
-	clusterPort:      {"R\x01", "J\x02", "C\x02", "P\x02", "R\x02\x00\x00\x00", ""}, // kind and version of a greeting
-	fleet.GossipPort: {"\x00", "\x04", "\x06", "\x07", "\x09", ""},                  // types of memberlist's messages
+	clusterPort:      {"R\x01", "J\x02", "C\x02", "P\x02", "R\x02\x00\x00\x00", ""}, // handshake kind and version
+	fleet.GossipPort: {"\x00", "\x04", "\x06", "\x07", "\x09", ""},                  // memberlist message types
 }
 
-// intrude sends hostile bytes to all ports of a replica. It excuses no violation, because clients and other replicas
-// must notice nothing.
+// intrude sends garbage to all ports of a replica. It excuses no violation, because clients and
+// other replicas must not be affected.
 func intrude(s *Scene, r *rand.Rand) Fault {
 	victim, seed := one(s, r), r.Uint64()
 	return Fault{
-		What:     "hostile bytes at " + victim.Name(),
+		What:     "send garbage to " + victim.Name(),
 		Replicas: []string{"intruder"},
 		Begin: func(ctx context.Context) (func() error, error) {
 			ctx, cancel := context.WithCancel(ctx)
@@ -42,7 +43,7 @@ func intrude(s *Scene, r *rand.Rand) Fault {
 				all.Go(func() {
 					r := rand.New(rand.NewPCG(seed, uint64(i)))
 					for ctx.Err() == nil {
-						s.offend(ctx, victim, r)
+						s.sendGarbage(ctx, victim, r)
 						fleet.Hold(ctx, intruderPauses)
 					}
 				})
@@ -52,8 +53,8 @@ func intrude(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// offend makes one connection, or sends one packet. The replica should refuse it, close it or not answer.
-func (s *Scene) offend(ctx context.Context, victim *fleet.Replica, r *rand.Rand) {
+// sendGarbage makes one connection or sends one packet. The replica may reject or ignore it.
+func (s *Scene) sendGarbage(ctx context.Context, victim *fleet.Replica, r *rand.Rand) {
 	ports := []int{4160, 4161, clusterPort, fleet.GossipPort}
 	port, network := ports[r.IntN(len(ports))], "tcp"
 	if port == fleet.GossipPort && r.IntN(2) == 0 {
@@ -72,7 +73,7 @@ func (s *Scene) offend(ctx context.Context, victim *fleet.Replica, r *rand.Rand)
 	for i := range junk {
 		junk[i] = byte(r.Uint32())
 	}
-	starts := beginnings[port]
+	starts := prefixes[port]
 	conn.Write(append([]byte(starts[r.IntN(len(starts))]), junk...))
 	io.Copy(io.Discard, conn)
 }

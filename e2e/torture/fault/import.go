@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// importTopics makes lookupctl import the topics of an nsqlookupd. It tries one replica after another, because broken
-// ones refuse.
+// importTopics runs `lookupctl import` from an nsqlookupd. It tries each replica in turn, because
+// faulty ones reject the request.
 func importTopics(s *Scene, r *rand.Rand) Fault {
 	first := r.IntN(len(s.Replicas))
 	return Fault{
@@ -25,7 +25,8 @@ func importTopics(s *Scene, r *rand.Rand) Fault {
 				}
 			}
 			err := s.atAny(ctx, first, func(r *fleet.Replica) error {
-				// It starts empty each time, because it must have only what this import is recorded to create.
+				// Start it empty each time, so that it has only the topics that this import
+				// records.
 				if err := s.stock.Start(); err != nil {
 					return err
 				}
@@ -41,7 +42,7 @@ func importTopics(s *Scene, r *rand.Rand) Fault {
 }
 
 func (s *Scene) stockAnswers(ctx context.Context) error {
-	_, err := fleet.Until(ctx, changePatience, func() error {
+	_, err := fleet.Until(ctx, changeTimeout, func() error {
 		_, err := s.stock.Get(ctx, "/ping")
 		return err
 	})

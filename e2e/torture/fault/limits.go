@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// exhaust leaves a process no free file descriptors.
+// exhaust lowers a replica's open-file limit so that it has no free descriptors.
 func exhaust(s *Scene, r *rand.Rand) Fault {
 	victim := one(s, r)
 	return Fault{
@@ -18,7 +18,8 @@ func exhaust(s *Scene, r *rand.Rand) Fault {
 		Begin: func(context.Context) (func() error, error) {
 			pid := victim.Process.Pid()
 			open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
-			if err != nil { // another fault has ended it
+			// Another fault has killed the process.
+			if err != nil {
 				return func() error { return nil }, nil
 			}
 			var before unix.Rlimit
@@ -26,9 +27,11 @@ func exhaust(s *Scene, r *rand.Rand) Fault {
 				return nil, err
 			}
 			few := unix.Rlimit{Cur: uint64(len(open)), Max: before.Max}
-			before.Cur = before.Max // as a Go program sets it; the limit may be that of another fault of this kind
+			// Restore the limit that Go sets, because the current one may come from an overlapping
+			// fault.
+			before.Cur = before.Max
 			return func() error {
-				unix.Prlimit(pid, unix.RLIMIT_NOFILE, &before, nil) // fails only if the process has ended
+				unix.Prlimit(pid, unix.RLIMIT_NOFILE, &before, nil) // fails only if the process has exited
 				return nil
 			}, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &few, nil)
 		},

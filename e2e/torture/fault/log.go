@@ -15,8 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// StickLog makes a replica the leader whose log goes to a full pipe without a reader.
-func StickLog(s *Scene, victim *fleet.Replica) Fault {
+// BlockLog makes victim the leader and sends its log output to a full pipe that nobody reads.
+func BlockLog(s *Scene, victim *fleet.Replica) Fault {
 	return Fault{
 		What:     "a blocked log of " + victim.Name(),
 		Replicas: []string{victim.Name()},
@@ -25,25 +25,28 @@ func StickLog(s *Scene, victim *fleet.Replica) Fault {
 			if err != nil {
 				return nil, err
 			}
-			const room = 1 << 20 // for its log lines until it leads
+			const room = 1 << 20 // enough for its log until it is the leader
 			_, err = unix.FcntlInt(from.Fd(), unix.F_SETPIPE_SZ, room)
 			end := func() error {
 				read := make(chan error, 1)
 				go func() { read <- addToLog(victim, from) }()
-				ctx, cancel := context.WithTimeout(context.Background(), stopPatience)
+				ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 				defer cancel()
-				victim.Process.Stop(ctx) // not at once by Kill, because a panic may wait until its text is read
+				// Stop it gracefully first, because a panic message may still be waiting to be
+				// read.
+				victim.Process.Stop(ctx)
 				victim.Process.Kill()
 				return errors.Join(to.Close(), <-read, from.Close(), logElsewhere(s, victim, nil))
 			}
-			return end, errors.Join(err, logElsewhere(s, victim, to), s.Lead(ctx, victim), stuff(to))
+			return end, errors.Join(err, logElsewhere(s, victim, to), s.Lead(ctx, victim), fillPipe(to))
 		},
 	}
 }
 
-// stuff fills a pipe.
-func stuff(pipe *os.File) error {
-	// The program shares this end of the pipe. Only another descriptor can have a mode of its own.
+// fillPipe writes to a pipe until it is full.
+func fillPipe(pipe *os.File) error {
+	// The replica shares this descriptor's file status flags, so reopen the pipe to make it
+	// nonblocking.
 	own, err := unix.Open(fmt.Sprintf("/proc/self/fd/%d", pipe.Fd()), unix.O_WRONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return err
@@ -58,7 +61,8 @@ func stuff(pipe *os.File) error {
 	return err
 }
 
-// HangDisk makes a replica the leader whose data and log are on one disk, and makes each write to that disk hang.
+// HangDisk makes victim the leader, with its data and its log file on one disk, and then freezes
+// that disk.
 func HangDisk(s *Scene, victim *fleet.Replica) Fault {
 	return Fault{
 		What:     "hung disk with the data and the log of " + victim.Name(),
@@ -66,7 +70,7 @@ func HangDisk(s *Scene, victim *fleet.Replica) Fault {
 		Begin: func(ctx context.Context) (func() error, error) {
 			d := s.Disks[victim.Name()]
 			if d == nil {
-				return nil, errors.New("it has no disk of its own")
+				return nil, errors.New("the replica has no disk of its own")
 			}
 			log, err := os.Create(filepath.Join(d.Dir, "log"))
 			if err != nil {
@@ -83,14 +87,16 @@ func HangDisk(s *Scene, victim *fleet.Replica) Fault {
 	}
 }
 
-// logElsewhere restarts a replica that writes its log to the file to, or to its own for nil.
+// logElsewhere restarts a replica with its output going to the file to, or to its usual log if to
+// is nil.
 func logElsewhere(s *Scene, victim *fleet.Replica, to *os.File) error {
 	victim.Process.Kill()
 	victim.LogTo(to)
 	return start(s, []*fleet.Replica{victim})
 }
 
-// addToLog appends what a replica has written elsewhere to its own log, which is searched for panics.
+// addToLog appends output that a replica wrote elsewhere to its usual log, which is searched for
+// panics.
 func addToLog(victim *fleet.Replica, elsewhere io.Reader) error {
 	text, err := io.ReadAll(elsewhere)
 	if err != nil {
@@ -100,6 +106,6 @@ func addToLog(victim *fleet.Replica, elsewhere io.Reader) error {
 	if err != nil {
 		return err
 	}
-	_, err = own.Write(bytes.ReplaceAll(text, []byte{0}, nil)) // without the bytes that have filled the pipe
+	_, err = own.Write(bytes.ReplaceAll(text, []byte{0}, nil)) // drop the padding that filled the pipe
 	return errors.Join(err, own.Close())
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// changePatience is how long a change of the members may take if nothing else is broken.
-const changePatience = 60 * time.Second
+// changeTimeout is how long a membership change may take if no other fault is active.
+const changeTimeout = 60 * time.Second
 
-// changeMembers changes the members with lookupctl, as an operator does. It only kills a replica if another one has
-// lost its data and does not vote again yet.
+// changeMembers changes the membership with lookupctl, as an operator would. If a replica has lost
+// its data and is not yet a voter again, it is an ordinary kill instead.
 func changeMembers(s *Scene, r *rand.Rand) Fault {
 	draw := []func(*Scene, *rand.Rand) Fault{wipe, enlarge, replace}[r.IntN(3)]
 	if s.Wiped() {
@@ -23,12 +23,12 @@ func changeMembers(s *Scene, r *rand.Rand) Fault {
 	return draw(s, r)
 }
 
-// enlarge makes one more replica join. Later that replica leaves, or it dies and is removed.
+// enlarge adds one more replica, which later either leaves or is killed and removed.
 func enlarge(s *Scene, r *rand.Rand) Fault {
 	s.wiped.Store(true)
 	end, what := s.leave, "one more replica, which leaves"
 	if r.IntN(2) == 0 {
-		end, what = s.bury, "one more replica, which dies"
+		end, what = s.killAndRemove, "one more replica, which dies"
 	}
 	return Fault{
 		What:     what,
@@ -38,8 +38,8 @@ func enlarge(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// replace makes another replica take the place of a dead one. Then the dead one comes back without data, and takes its
-// place again.
+// replace kills a replica and replaces it with the spare one. At the end the victim returns without
+// data, and the spare one leaves.
 func replace(s *Scene, r *rand.Rand) Fault {
 	s.wiped.Store(true)
 	victim := one(s, r)
@@ -57,7 +57,7 @@ func replace(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// join starts the spare replica without data, and returns when it votes.
+// join starts the spare replica without data and waits until it is a voter.
 func (s *Scene) join(ctx context.Context) (err error) {
 	if s.spare == nil {
 		s.spare, err = s.Spare()
@@ -69,44 +69,46 @@ func (s *Scene) join(ctx context.Context) (err error) {
 		return err
 	}
 	tries := 0
-	_, err = fleet.Until(ctx, s.Longest+changePatience, func() error {
+	_, err = fleet.Until(ctx, s.Longest+changeTimeout, func() error {
 		status, err := s.spare.Status(ctx)
 		if votes := status.Role == "voter" || status.Role == "leader"; err == nil && votes && len(status.Members) > 1 {
 			return nil
 		}
 		tries++
 		_, err = s.spare.Lookupctl(ctx, "join", "--timeout", "20s", s.Replicas[tries%len(s.Replicas)].IP)
-		return errors.Join(errors.New("it does not vote"), err)
+		return errors.Join(errors.New("the spare replica is not a voter"), err)
 	})
 	return err
 }
 
-// leave makes the spare replica leave, and stops it.
+// leave makes the spare replica leave the cluster, and stops it.
 func (s *Scene) leave() error {
 	ctx := context.Background()
-	_, err := fleet.Until(ctx, s.Longest+changePatience, func() error {
+	_, err := fleet.Until(ctx, s.Longest+changeTimeout, func() error {
 		if fleet.Lack(ctx, s.spare.Name(), s.Replicas...) == nil {
 			return nil
 		}
 		_, err := s.spare.Lookupctl(ctx, "leave", "--timeout", "20s")
-		return errors.Join(errors.New("it has not left everywhere"), err)
+		return errors.Join(errors.New("some replicas still list the spare one"), err)
 	})
 	s.spare.Process.Kill()
 	return err
 }
 
-// bury kills the spare replica, and removes it.
-func (s *Scene) bury() error {
+// killAndRemove kills the spare replica and removes it from the cluster.
+func (s *Scene) killAndRemove() error {
 	s.spare.Process.Kill()
 	return s.remove(context.Background(), s.spare)
 }
 
-// remove removes a dead replica from the cluster. The end of another fault may start it meanwhile.
+// remove removes a dead replica from the cluster. It keeps killing it, because the end of another
+// fault may restart it.
 func (s *Scene) remove(ctx context.Context, dead *fleet.Replica) error {
 	tries, others := 0, s.Others(dead)
-	_, err := fleet.Until(ctx, s.Longest+changePatience, func() error {
+	_, err := fleet.Until(ctx, s.Longest+changeTimeout, func() error {
 		dead.Process.Kill()
-		if fleet.Lack(ctx, dead.Name(), others...) == nil { // an answer may have been lost
+		// An earlier attempt may have succeeded without our seeing the response.
+		if fleet.Lack(ctx, dead.Name(), others...) == nil {
 			return nil
 		}
 		tries++

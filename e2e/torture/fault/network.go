@@ -25,9 +25,9 @@ func one(s *Scene, r *rand.Rand) *fleet.Replica { return s.Replicas[r.IntN(len(s
 
 func cutBothWays(s *Scene, r *rand.Rand) Fault { return CutOff(s, one(s, r)) }
 
-// CutOff cuts a replica off from the others, but not from its nsqds.
+// CutOff partitions a replica from its peers, but not from its nsqds.
 func CutOff(s *Scene, victim *fleet.Replica) Fault {
-	return cut(s, "cut "+victim.Name()+" off", s.Isolate(victim), victim)
+	return cut(s, "isolate "+victim.Name(), s.Isolate(victim), victim)
 }
 
 // CutLink cuts only the link between two replicas.
@@ -37,9 +37,11 @@ func CutLink(s *Scene, a, b *fleet.Replica) Fault {
 
 func cutOneWay(s *Scene, r *rand.Rand) Fault {
 	victim := one(s, r)
-	what, way := victim.Name()+" is not heard", netlab.OneWay
+	what, way := victim.Name()+" loses outbound packets", netlab.OneWay
 	if r.IntN(2) == 0 {
-		what, way = victim.Name()+" does not hear", func(a, b *netlab.Node) netlab.Links { return netlab.OneWay(b, a) }
+		what, way = victim.Name()+" loses inbound packets", func(a, b *netlab.Node) netlab.Links {
+			return netlab.OneWay(b, a)
+		}
 	}
 	var links netlab.Links
 	for _, other := range s.Others(victim) {
@@ -48,7 +50,7 @@ func cutOneWay(s *Scene, r *rand.Rand) Fault {
 	return cut(s, what, links, victim)
 }
 
-// bridge cuts the links between two halves of the cluster. One replica reaches both.
+// bridge partitions the cluster into two halves, except for one replica that can reach both.
 func bridge(s *Scene, r *rand.Rand) Fault {
 	hub := one(s, r)
 	others := s.Others(hub)
@@ -62,7 +64,7 @@ func bridge(s *Scene, r *rand.Rand) Fault {
 	return cut(s, "two halves that share only "+hub.Name(), links, others...)
 }
 
-// worsen makes packets around a replica get lost or arrive late.
+// worsen makes a replica's links lossy or slow.
 func worsen(s *Scene, r *rand.Rand) Fault {
 	if r.IntN(2) == 0 {
 		return slow(s, r)
@@ -70,7 +72,7 @@ func worsen(s *Scene, r *rand.Rand) Fault {
 	return lose(s, r)
 }
 
-// slow limits the rate of a replica towards the others, so that its packets queue.
+// slow limits a replica's bandwidth to its peers, so that its packets queue up.
 func slow(s *Scene, r *rand.Rand) Fault {
 	victim, rate, most := one(s, r), 4000<<r.IntN(6), time.Duration(50+r.IntN(450))*time.Millisecond
 	return Fault{

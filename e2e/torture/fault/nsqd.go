@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// disturbClients pauses or cuts off an nsqd, or sends hostile bytes to a replica.
+// disturbClients pauses or isolates an nsqd, or sends garbage to a replica.
 func disturbClients(s *Scene, r *rand.Rand) Fault {
 	if r.IntN(3) == 0 {
 		return intrude(s, r)
@@ -15,7 +15,8 @@ func disturbClients(s *Scene, r *rand.Rand) Fault {
 	return disturbNsqd(s, r)
 }
 
-// disturbNsqd pauses an nsqd, or cuts it off from all replicas. The nsqd stays alive, so it has to stay listed.
+// disturbNsqd pauses an nsqd or partitions it from all replicas. The nsqd is still alive, so it
+// must stay listed.
 func disturbNsqd(s *Scene, r *rand.Rand) Fault {
 	victim := s.Nsqds[r.IntN(len(s.Nsqds))]
 	if r.IntN(2) == 0 {
@@ -31,7 +32,7 @@ func disturbNsqd(s *Scene, r *rand.Rand) Fault {
 	for _, replica := range s.Replicas {
 		links = append(links, netlab.Between(victim.Node, replica.Node)...)
 	}
-	f := cut(s, "cut nsqd "+victim.Node.Name+" off", links)
+	f := cut(s, "isolate nsqd "+victim.Node.Name, links)
 	f.Replicas = []string{victim.Node.Name}
 	return f
 }

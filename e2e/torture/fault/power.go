@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// losePower kills replicas, and discards what they have written and not synced.
+// losePower kills replicas and discards their unsynced writes.
 func losePower(s *Scene, r *rand.Rand) Fault {
 	victims := some(s, r)
 	return Fault{
 		What:     "cut the power of " + strings.Join(names(victims), ", "),
 		Replicas: names(victims),
 		Begin: func(context.Context) (func() error, error) {
-			s.starting.Lock() // no process may use the disk
+			s.starting.Lock() // keep any process from starting on the disk
 			defer s.starting.Unlock()
 			var errs []error
 			for _, v := range victims {

@@ -11,10 +11,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// kill ends random replicas as kill -9 does, and restarts them later.
+// kill is Kill for random replicas.
 func kill(s *Scene, r *rand.Rand) Fault { return Kill(s, some(s, r)...) }
 
-// Kill ends these replicas, and restarts them later.
+// Kill kills the victims with SIGKILL, and restarts them when the fault ends.
 func Kill(s *Scene, victims ...*fleet.Replica) Fault {
 	return Fault{
 		What:     "kill " + strings.Join(names(victims), ", "),
@@ -26,7 +26,8 @@ func Kill(s *Scene, victims ...*fleet.Replica) Fault {
 	}
 }
 
-// kill ends replicas at once. It waits for a fault that expects one of them to end by itself.
+// kill kills the victims. It first waits for any fault that is watching for one of them to exit on
+// its own.
 func (s *Scene) kill(victims ...*fleet.Replica) {
 	s.starting.Lock()
 	defer s.starting.Unlock()
@@ -41,7 +42,7 @@ func start(s *Scene, replicas []*fleet.Replica) error {
 	var errs []error
 	for _, r := range replicas {
 		if !r.Process.HasExited() {
-			continue // the end of another fault has started it
+			continue // another fault has already restarted it
 		}
 		s.Restarted(r.Name())
 		errs = append(errs, r.Start())
@@ -49,16 +50,17 @@ func start(s *Scene, replicas []*fleet.Replica) error {
 	return errors.Join(errs...)
 }
 
-// endsItself reports whether a replica that was just started ends by itself because of its data. Another fault may
-// pause it meanwhile. So it counts as running only after some time, and once it answers.
-func (s *Scene) endsItself(ctx context.Context, r *fleet.Replica) bool {
+// exitsOnItsOwn reports whether a replica that has just been started exits because of its data.
+// Another fault may pause it, so it counts as running only once detectTime has passed and it
+// responds.
+func (s *Scene) exitsOnItsOwn(ctx context.Context, r *fleet.Replica) bool {
 	begin, ended := time.Now(), false
-	_, _ = fleet.Until(ctx, s.Longest+refusal, func() error {
+	_, _ = fleet.Until(ctx, s.Longest+detectTime, func() error {
 		if ended = r.Process.HasExited(); ended {
 			return nil
 		}
-		if time.Since(begin) < refusal {
-			return errors.New("it runs")
+		if time.Since(begin) < detectTime {
+			return errors.New("still running")
 		}
 		_, err := r.Get(ctx, "/ping")
 		return err
@@ -66,17 +68,17 @@ func (s *Scene) endsItself(ctx context.Context, r *fleet.Replica) bool {
 	return ended
 }
 
-// Revive restarts replicas that have ended by themselves, as a service manager does.
+// Revive restarts the replicas that a fault has caused to exit, as a service manager would.
 func (s *Scene) Revive() error {
 	return start(s, slices.DeleteFunc(slices.Clone(s.Replicas), func(r *fleet.Replica) bool {
 		return !s.MayEnd(r.Name())
 	}))
 }
 
-// pause pauses random replicas.
+// pause is Pause for random replicas.
 func pause(s *Scene, r *rand.Rand) Fault { return Pause(some(s, r)...) }
 
-// Pause stops these replicas for a while.
+// Pause suspends the victims with SIGSTOP until the fault ends.
 func Pause(victims ...*fleet.Replica) Fault {
 	return Fault{
 		What:     "pause " + strings.Join(names(victims), ", "),
@@ -84,13 +86,14 @@ func Pause(victims ...*fleet.Replica) Fault {
 		Begin: func(context.Context) (func() error, error) {
 			var stopped []interface{ Resume() error }
 			for _, v := range victims {
-				if v.Process.Pause() == nil { // otherwise another fault has ended it
+				// Pause fails if another fault has killed the process.
+				if v.Process.Pause() == nil {
 					stopped = append(stopped, v.Process)
 				}
 			}
 			return func() error {
 				for _, p := range stopped {
-					p.Resume() // fails only if it has ended meanwhile
+					p.Resume() // fails only if the process has exited
 				}
 				return nil
 			}, nil
@@ -98,15 +101,15 @@ func Pause(victims ...*fleet.Replica) Fault {
 	}
 }
 
-// transfer makes another replica the leader.
+// transfer transfers leadership to a random replica.
 func transfer(s *Scene, r *rand.Rand) Fault {
 	from, to := one(s, r), one(s, r)
 	return Fault{
-		What:     "hand leadership to " + to.Name(),
+		What:     "transfer leadership to " + to.Name(),
 		Replicas: []string{to.Name()},
 		Length:   1,
 		Begin: func(ctx context.Context) (func() error, error) {
-			from.Transfer(ctx, to) // may be refused because of other faults
+			from.Transfer(ctx, to) // other faults may make this fail
 			return func() error { return nil }, nil
 		},
 	}

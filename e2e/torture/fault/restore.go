@@ -10,15 +10,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-func bringBack(s *Scene, r *rand.Rand) Fault {
+func restoreOrImport(s *Scene, r *rand.Rand) Fault {
 	if r.IntN(2) == 0 {
 		return importTopics(s, r)
 	}
 	return restore(s, r)
 }
 
-// restore saves the registry, and restores it later, which undoes the changes in between. It tries one replica after
-// another, because broken ones refuse.
+// restore saves a backup and restores it when the fault ends, undoing the changes in between. It
+// tries each replica in turn, because faulty ones reject the request.
 func restore(s *Scene, r *rand.Rand) Fault {
 	first := r.IntN(len(s.Replicas))
 	return Fault{
@@ -43,9 +43,9 @@ func restore(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// atAny calls do for one replica after another until it succeeds.
+// atAny calls do for each replica in turn until it succeeds.
 func (s *Scene) atAny(ctx context.Context, first int, do func(*fleet.Replica) error) error {
-	_, err := fleet.Until(ctx, s.Longest+changePatience, func() error {
+	_, err := fleet.Until(ctx, s.Longest+changeTimeout, func() error {
 		first++
 		return do(s.Replicas[first%len(s.Replicas)])
 	})

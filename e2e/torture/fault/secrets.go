@@ -12,28 +12,32 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// requestsEnd is more than the longest request with the previous token.
+// requestsEnd is longer than any request that may still carry the previous token.
 const requestsEnd = 7 * time.Second
 
-// replaceSecrets replaces certificates, keys and tokens as docs/rotation.md describes, while other faults are active.
-// Or it breaks a file of a replica. Neither excuses a violation, because clients must notice nothing. Or it lets a
-// certificate expire.
+// replaceSecrets rotates the CA, the token or the shared keys as docs/rotation.md describes, or
+// corrupts one of a replica's security files, while other faults are active. None of these excuses
+// a violation, because clients must not be affected. It may instead let a certificate expire, which
+// does.
 func replaceSecrets(s *Scene, r *rand.Rand) Fault {
-	o := officer{s, r.IntN(2) == 0}
+	o := rotator{s, r.IntN(2) == 0}
 	first := r.IntN(len(s.Replicas))
 	f := Fault{Replicas: []string{"officer"}, Length: 1}
 	var replace func(context.Context) error
 	switch r.IntN(5) {
 	case 0:
-		f.What, replace = "replace the CA and all certificates", o.replaceCA
+		f.What = "replace the CA and all certificates"
+		replace = o.replaceCA
 	case 1:
-		f.What, replace = "replace the token of all clients", o.replaceToken
+		f.What = "replace the token of all clients"
+		replace = o.replaceToken
 	case 2:
-		f.What, replace = "replace the keys that replicas share", func(ctx context.Context) error {
+		f.What = "replace the keys that replicas share"
+		replace = func(ctx context.Context) error {
 			return o.replaceKeys(ctx, first)
 		}
 	case 3:
-		return o.spoil(s.Replicas[first], r)
+		return o.corruptFile(s.Replicas[first], r)
 	default:
 		return o.expire(s.Replicas[first])
 	}
@@ -43,26 +47,29 @@ func replaceSecrets(s *Scene, r *rand.Rand) Fault {
 	return f
 }
 
-// officer changes the files of replicas. The replicas notice that within five seconds, or get SIGHUP.
-type officer struct {
+// rotator changes the replicas' security files. If sighup is set it signals them; otherwise they
+// notice within five seconds.
+type rotator struct {
 	*Scene
-	tells bool
+	sighup bool
 }
 
-// step changes the papers, and waits until every running replica uses them. Other faults end meanwhile.
-func (o officer) step(ctx context.Context, change func(*fleet.Credentials)) error {
+// step changes the credentials and waits until every running replica uses them, which may take
+// until other faults have ended.
+func (o rotator) step(ctx context.Context, change func(*fleet.Credentials)) error {
 	if err := o.Security.Reissue(change); err != nil {
 		return err
 	}
-	if o.tells {
+	if o.sighup {
 		o.Security.Reload(ctx)
 	}
-	_, err := fleet.Until(ctx, o.Longest+changePatience, func() error { return o.Security.InForce(ctx) })
+	_, err := fleet.Until(ctx, o.Longest+changeTimeout, func() error { return o.Security.InForce(ctx) })
 	return err
 }
 
-// replaceCA gives the replicas both CAs, then certificates of the new one, and then only the new one.
-func (o officer) replaceCA(ctx context.Context) error {
+// replaceCA makes the replicas trust both CAs, then present certificates from the new one, and then
+// trust only the new one.
+func (o rotator) replaceCA(ctx context.Context) error {
 	next := 1 - o.Security.Credentials().Signer
 	for _, change := range []func(*fleet.Credentials){
 		func(p *fleet.Credentials) { p.Trusted = []int{0, 1} },
@@ -76,8 +83,9 @@ func (o officer) replaceCA(ctx context.Context) error {
 	return nil
 }
 
-// replaceKeys runs `lookupctl keyring rotate`. That waits for each replica, also for one that has ended.
-func (o officer) replaceKeys(ctx context.Context, first int) error {
+// replaceKeys runs `lookupctl keyring rotate`. That waits for every replica, so any that have
+// exited are revived.
+func (o rotator) replaceKeys(ctx context.Context, first int) error {
 	return o.atAny(ctx, first, func(r *fleet.Replica) error {
 		r.KeepKeys()
 		_, err := r.Lookupctl(ctx, "keyring", "rotate", "--timeout", "10s")
@@ -88,8 +96,9 @@ func (o officer) replaceKeys(ctx context.Context, first int) error {
 	})
 }
 
-// replaceToken makes the replicas accept both tokens until the clients use the new one.
-func (o officer) replaceToken(ctx context.Context) error {
+// replaceToken makes the replicas accept both tokens until the clients have switched to the new
+// one.
+func (o rotator) replaceToken(ctx context.Context) error {
 	token := fleet.NewToken()
 	err := o.step(ctx, func(p *fleet.Credentials) { p.Tokens = append(p.Tokens[:1:1], token) })
 	if err == nil {
@@ -101,12 +110,13 @@ func (o officer) replaceToken(ctx context.Context) error {
 	return err
 }
 
-// spoil breaks a file of a running replica. The replica has to log that, and to go on with the previous content.
-func (o officer) spoil(victim *fleet.Replica, r *rand.Rand) Fault {
+// corruptFile corrupts one of a running replica's security files. The replica must log that and
+// keep using the previous content.
+func (o rotator) corruptFile(victim *fleet.Replica, r *rand.Rand) Fault {
 	files := fleet.SecretFiles()
 	file := files[r.IntN(len(files))]
 	return Fault{
-		What:     fmt.Sprintf("break %s of %s", file, victim.Name()),
+		What:     fmt.Sprintf("corrupt %s of %s", file, victim.Name()),
 		Replicas: []string{"officer"},
 		Begin: func(ctx context.Context) (func() error, error) {
 			end := func() error { return o.step(context.Background(), func(*fleet.Credentials) {}) }
@@ -116,22 +126,24 @@ func (o officer) spoil(victim *fleet.Replica, r *rand.Rand) Fault {
 			if err := o.Security.Corrupt(victim, file); err != nil {
 				return end, err
 			}
-			if o.tells {
+			if o.sighup {
 				o.Security.Reload(ctx)
 			}
-			_, err := fleet.Until(ctx, o.Longest+changePatience, func() error {
-				if p.HasExited() || complaints() > before { // a restart gives it valid files
+			_, err := fleet.Until(ctx, o.Longest+changeTimeout, func() error {
+				// A restart rewrites the files.
+				if p.HasExited() || complaints() > before {
 					return nil
 				}
-				return fmt.Errorf("%s does not say that %s is broken", victim.Name(), file)
+				return fmt.Errorf("%s has not logged that %s is invalid", victim.Name(), file)
 			})
 			return end, err
 		},
 	}
 }
 
-// expire restarts a replica whose certificate for the others has expired. They refuse it until it gets another one.
-func (o officer) expire(victim *fleet.Replica) Fault {
+// expire restarts a replica with an expired peer certificate. The others reject it until it gets a
+// new one.
+func (o rotator) expire(victim *fleet.Replica) Fault {
 	certify := func(expired string) func(*fleet.Credentials) {
 		return func(p *fleet.Credentials) { p.Expired = expired }
 	}

@@ -13,13 +13,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 )
 
-const stopPatience = 30 * time.Second
+const stopTimeout = 30 * time.Second
 
-// downgrade starts release 0.1.0 on the data path of a replica whose log it cannot read any more (docs/upgrading.md).
-// It must exit with the reason. Then the present program starts there, and nothing may be lost.
+// downgrade starts release 0.1.0 on a data path whose log it cannot read (docs/upgrading.md). It
+// must exit and say why. The current version then starts on that data path, and nothing may be
+// lost.
 func downgrade(s *Scene, r *rand.Rand) Fault {
 	victim := one(s, r)
-	older, err := Release(releases.First) // before anything is broken
+	// Build the release before the fault begins.
+	older, err := Release(releases.First)
 	return Fault{
 		What:     "start release 0.1.0 at " + victim.Name(),
 		Replicas: []string{victim.Name()},
@@ -27,28 +29,28 @@ func downgrade(s *Scene, r *rand.Rand) Fault {
 			if err != nil {
 				return nil, err
 			}
-			return func() error { return start(s, []*fleet.Replica{victim}) }, s.refuses(ctx, victim, older)
+			return func() error { return start(s, []*fleet.Replica{victim}) }, s.expectTooOld(ctx, victim, older)
 		},
 	}
 }
 
-// Release returns the program of a release.
+// Release returns the path of a release's raftlookupd.
 func Release(tag string) (string, error) {
 	return releases.Build("../releases", "..", releases.Cache(), tag)
 }
 
-// Replace stops a replica as an operator does, and starts another program on its data path. An empty path stands for
-// the present program.
+// Replace stops a replica gracefully and starts program on its data path. An empty program means
+// the current version.
 func Replace(s *Scene, victim *fleet.Replica, program string) Fault {
-	what := "present program"
+	what := "current version"
 	if program != "" {
 		what = "last release"
 	}
 	return Fault{
-		What:     "replace the program of " + victim.Name() + " by the " + what,
+		What:     "restart " + victim.Name() + " with the " + what,
 		Replicas: []string{victim.Name()},
 		Begin: func(ctx context.Context) (func() error, error) {
-			ctx, cancel := context.WithTimeout(ctx, stopPatience)
+			ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 			defer cancel()
 			_, err := victim.Process.Stop(ctx)
 			victim.Program = program
@@ -57,9 +59,10 @@ func Replace(s *Scene, victim *fleet.Replica, program string) Fault {
 	}
 }
 
-// refuses returns nil if an older program exits at once on a replica's data path, and logs the reason.
-func (s *Scene) refuses(ctx context.Context, victim *fleet.Replica, older string) error {
-	s.starting.Lock() // so that the end of another fault does not start the present program meanwhile
+// expectTooOld checks that an older binary exits promptly on a replica's data path, and logs the
+// reason.
+func (s *Scene) expectTooOld(ctx context.Context, victim *fleet.Replica, older string) error {
+	s.starting.Lock() // keep other faults from starting the current version
 	defer s.starting.Unlock()
 	victim.Process.Kill()
 	s.Restarted(victim.Name())
@@ -67,22 +70,23 @@ func (s *Scene) refuses(ctx context.Context, victim *fleet.Replica, older string
 		return err
 	}
 	defer victim.Process.Kill()
-	if !s.endsItself(ctx, victim) {
-		// Without a leader it does not read its log, and is not ready.
+	if !s.exitsOnItsOwn(ctx, victim) {
+		// Without a leader it never reads its log, but it is not ready either.
 		if a, err := victim.Get(ctx, "/readyz"); err == nil && a.Status != http.StatusOK {
 			return nil
 		}
 		return errors.New("release 0.1.0 runs on a data path of this version")
 	}
-	if code, err := victim.Process.ExitCode(refusal); err == nil && code <= 0 { // -1 after a signal
-		return nil // another fault has stopped it meanwhile
+	// The exit code is -1 after a signal.
+	if code, err := victim.Process.ExitCode(detectTime); err == nil && code <= 0 {
+		return nil // another fault has stopped it
 	}
 	last := victim.Process.Tail(1)
 	if strings.Contains(last, "has no IP address") {
-		return nil // another fault has taken the name server, and it gets no further
+		return nil // another fault has broken DNS, so it got no further
 	}
 	if !strings.HasSuffix(last, "upgrade this replica") {
-		return fmt.Errorf("release 0.1.0 ended without saying why: %s", last)
+		return fmt.Errorf("release 0.1.0 exited without the expected reason: %s", last)
 	}
 	return nil
 }

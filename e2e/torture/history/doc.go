@@ -1,6 +1,6 @@
-// Package history holds the records of a torture run: requests of clients and their answers, reports of replicas, and
-// the faults.
+// Package history defines the records of a torture run: the clients' requests and responses, the
+// replicas' reports, and the faults.
 //
-// A result directory has one file of JSON lines for each kind of record, such as operations.jsonl and faults.jsonl.
-// Package check judges them. This package imports nothing of raftlookupd.
+// A result directory has one JSON Lines file per kind of record, such as operations.jsonl and
+// faults.jsonl, which package check verifies. This package imports nothing from raftlookupd.
 package history

@@ -12,12 +12,12 @@ import (
 	"sync"
 )
 
-// Writer appends records to the files of a result directory. Its methods may be called from any goroutine.
+// Writer appends records to the files of a result directory. It is safe for concurrent use.
 type Writer struct {
 	dir   string
 	mu    sync.Mutex
 	files map[string]*file
-	err   error // the first one
+	err   error // all errors so far
 }
 
 type file struct {
@@ -25,9 +25,9 @@ type file struct {
 	buffer *bufio.Writer
 }
 
-// Record is a record of one of the types in this package.
+// Record is implemented by each record type in this package.
 type Record interface {
-	file() string // returns the name of its file in a result directory
+	file() string // the record's file name in a result directory
 }
 
 func (Operation) file() string    { return "operations.jsonl" }
@@ -46,12 +46,12 @@ func (Log) file() string          { return "logs.jsonl" }
 func (Noise) file() string        { return "noises.jsonl" }
 func (Stall) file() string        { return "stalls.jsonl" }
 
-// Create makes the directory and a Writer for it.
+// Create creates dir and returns a Writer for it.
 func Create(dir string) (*Writer, error) {
 	return &Writer{dir: dir, files: map[string]*file{}}, os.MkdirAll(dir, 0o755)
 }
 
-// Add appends a record. Close returns the error if that fails.
+// Add appends a record. Any error is reported by Close.
 func (w *Writer) Add(record Record) {
 	line, err := json.Marshal(record)
 	w.mu.Lock()
@@ -71,7 +71,7 @@ func (w *Writer) Add(record Record) {
 	w.err = errors.Join(w.err, err)
 }
 
-// Close writes what is buffered.
+// Close flushes and closes the files.
 func (w *Writer) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -82,13 +82,14 @@ func (w *Writer) Close() error {
 	return w.err
 }
 
-// Operations is the file that every result has.
+// Operations is the name of the one file that every result has.
 var Operations = Operation{}.file()
 
-// Load reads a result directory. A missing file has no records, but operations.jsonl must exist.
+// Load reads a result directory. A missing file means no records, except that operations.jsonl must
+// exist.
 func Load(dir string) (*Run, error) {
 	if _, err := os.Stat(filepath.Join(dir, Operations)); err != nil {
-		return nil, fmt.Errorf("there is none: %w", err)
+		return nil, fmt.Errorf("not a result directory: %w", err)
 	}
 	var r Run
 	return &r, errors.Join(

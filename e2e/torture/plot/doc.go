@@ -1,2 +1,2 @@
-// Package plot draws the resources that the replicas of a torture run used over time.
+// Package plot draws the replicas' resource use over the course of a torture run.
 package plot

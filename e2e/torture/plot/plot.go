@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/svg"
 )
 
-// panel is one of the quantities.
+// panel is the graph of one resource.
 type panel struct {
 	title string
 	unit  quantity.Unit
@@ -41,7 +41,7 @@ func Write(w io.Writer, usages []history.Usage) error {
 		byReplica[u.Replica] = append(byReplica[u.Replica], u)
 		end = max(end, u.At)
 	}
-	c := svg.New(width, float64(len(panels))*height+3*margin, "What the replicas hold")
+	c := svg.New(width, float64(len(panels))*height+3*margin, "Resource use of the replicas")
 	var curves []svg.Curve
 	for i, p := range panels {
 		curves = nil
@@ -58,7 +58,7 @@ func Write(w io.Writer, usages []history.Usage) error {
 	return err
 }
 
-// points returns a replica's line. Many measurements become one point, their median.
+// points returns one replica's curve, reducing the samples in each time slot to their median.
 func (p panel) points(usages []history.Usage, end history.Moment) [][2]float64 {
 	var all [][2]float64
 	step := end/pointsOfALine + time.Nanosecond

@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// picture is the part of the SVG that holds measurements.
+// picture is the part of the SVG that holds the curves.
 type picture struct {
 	Paths []struct {
 		Class string `xml:"class,attr"`
@@ -20,7 +20,7 @@ type picture struct {
 	} `xml:"path"`
 }
 
-// TestWrite draws eight hours, of which one replica grows all the time.
+// TestWrite plots eight hours in which one replica's memory keeps growing.
 func TestWrite(t *testing.T) {
 	var usages []history.Usage
 	for at := time.Duration(0); at < 8*time.Hour; at += 10 * time.Second {
@@ -54,7 +54,7 @@ func TestWrite(t *testing.T) {
 	}
 }
 
-// ends returns how far from the top a curve begins and ends.
+// ends returns the y coordinates of a curve's first and last point.
 func ends(t *testing.T, steps string) (first, last float64) {
 	t.Helper()
 	all := strings.Fields(steps) // M x y L x y …

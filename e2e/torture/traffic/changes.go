@@ -16,34 +16,38 @@ import (
 )
 
 const (
-	// topicsAtOnce and topicLife bound the operations on one topic, because package check has to find an order of them.
+	// topicsAtOnce and topicLife limit the number of operations on one topic, because package check
+	// has to linearize them.
 	topicsAtOnce = 4
 	topicLife    = 8 * time.Second
-	// channelsOfTopic is the highest number of channels of a topic: c0 and so on.
+	// channelsOfTopic is the number of channel names in use: c0, c1 and so on.
 	channelsOfTopic = 3
-	// operationTimeout is more than a replica takes to refuse a change or a read.
+	// operationTimeout is longer than a replica takes to fail a change or a read.
 	operationTimeout = 4 * time.Second
 	blockingWait     = 2 * time.Second
 	prefix           = "t"
 )
 
-// change changes and reads current topics at random replicas, until the context ends.
+// change keeps changing and reading the current topics through random replicas, until ctx is
+// canceled.
 func (t *Traffic) change(ctx context.Context, client string, r *rand.Rand) {
-	known := map[string]uint64{} // the newest index of each topic that the client has seen
+	known := map[string]uint64{} // the newest index that the client has seen of each topic
 	for ctx.Err() == nil {
 		topic := t.topic(r)
 		o := draw(r, known[topic])
-		o.Client, o.Replica, o.Topic = client, pick(r, t.fleet.Replicas).Name(), topic
+		o.Client = client
+		o.Replica = pick(r, t.fleet.Replicas).Name()
+		o.Topic = topic
 		t.perform(ctx, &o)
 		if o.Answer != nil && o.Answer.Exists {
 			known[topic] = max(known[topic], o.Answer.Index)
 		}
-		t.out.Add(o) // also one that the end of the run has cancelled, because it may have had an effect
+		t.out.Add(o) // even if canceled, because it may have taken effect
 		fleet.Hold(ctx, time.Duration(r.Int64N(int64(t.pause))))
 	}
 }
 
-// draw draws a random operation.
+// draw returns a random operation.
 func draw(r *rand.Rand, known uint64) history.Operation {
 	o := history.Operation{Channel: fmt.Sprint("c", r.IntN(channelsOfTopic))}
 	switch n := r.IntN(100); {
@@ -64,7 +68,8 @@ func draw(r *rand.Rand, known uint64) history.Operation {
 			o.MaxStale = time.Second
 		}
 		if r.IntN(6) == 0 && known > 0 {
-			o.AfterIndex, o.Wait = known, blockingWait
+			o.AfterIndex = known
+			o.Wait = blockingWait
 		}
 	}
 	if !slices.Contains([]history.Action{history.CreateChannel, history.DeleteChannel}, o.Action) {
@@ -73,7 +78,7 @@ func draw(r *rand.Rand, known uint64) history.Operation {
 	return o
 }
 
-// Ask sends one request besides the random ones, and returns it with its answer.
+// Ask performs and records one specific operation, and returns it with its response.
 func (t *Traffic) Ask(ctx context.Context, o history.Operation) history.Operation {
 	t.uses(o.Topic)
 	t.perform(ctx, &o)
@@ -81,7 +86,7 @@ func (t *Traffic) Ask(ctx context.Context, o history.Operation) history.Operatio
 	return o
 }
 
-// perform sends the request and records its answer.
+// perform sends the request and fills in the response.
 func (t *Traffic) perform(ctx context.Context, o *history.Operation) {
 	ctx, cancel := context.WithTimeout(ctx, operationTimeout+o.Wait)
 	defer cancel()
@@ -104,7 +109,8 @@ func (t *Traffic) perform(ctx context.Context, o *history.Operation) {
 	}
 	if !o.Action.Changes() && (answer.Status == http.StatusOK || answer.Status == http.StatusNotFound) {
 		o.Answer = readAnswer(answer.Header)
-		o.Answer.Exists, o.Answer.Channels = answer.Status == http.StatusOK, body.Channels
+		o.Answer.Exists = answer.Status == http.StatusOK
+		o.Answer.Channels = body.Channels
 	}
 	t.mu.Lock()
 	t.done++
@@ -136,7 +142,7 @@ func request(o history.Operation) (method, path string) {
 	return method, where + "?" + q.Encode()
 }
 
-// readAnswer reads the headers of a read that say how fresh the answer is.
+// readAnswer parses the headers that describe a read's freshness.
 func readAnswer(h http.Header) *history.Answer {
 	a := &history.Answer{
 		Level:       h.Get("X-Raftlookup-Consistency"),

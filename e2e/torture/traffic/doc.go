@@ -1,6 +1,6 @@
-// Package traffic is the clients of a fleet during a torture run. They are HTTP changes and reads, streams of /watch,
-// simulated nsqds, real nsqds whose messages are counted, and requests for the status of each replica.
+// Package traffic provides the clients of a torture run: HTTP writers and readers, /watch streams,
+// simulated nsqds, real nsqds whose messages are counted, and pollers of each replica's status.
 //
-// The package records everything and judges nothing: package check does. Start owns the goroutines of all clients. Stop
-// ends them, and returns when they have ended.
+// It records everything and leaves the verdict to package check. Start launches the clients'
+// goroutines, and Stop or Abandon waits for them to exit.
 package traffic

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	drainPause = time.Second // the longest pause between two drains
-	drainOne   = 8           // one of this many times a visitor is drained
+	drainPause = time.Second // longest pause between two rounds
+	drainOne   = 8           // a visitor is drained with a chance of one in this many
 )
 
-// drain drains simulated nsqds, and records answers of /publishers that contain one of them, until the context ends. It
-// uses visitors, because their names never come back.
+// drain keeps draining simulated nsqds, and records any later /publishers response that lists one
+// of them. It picks visitors, because their names are never reused.
 func (t *Traffic) drain(ctx context.Context, r *rand.Rand) {
 	drained := map[string]history.Moment{}
 	for ctx.Err() == nil {
@@ -36,7 +36,7 @@ func (t *Traffic) drain(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-// publishers returns the nsqds that take new messages, by a linearizable read.
+// publishers returns the nsqds that accept new messages, using a linearizable read.
 func publishers(ctx context.Context, replica *fleet.Replica) (names []string) {
 	a, err := replica.Get(ctx, "/publishers?consistency=linearizable")
 	var answer struct {

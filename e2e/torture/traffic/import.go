@@ -10,20 +10,24 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// importedChannels is less than channelsOfTopic. So an import may create channels that exist already, and may lack
-// some.
+// importedChannels is less than channelsOfTopic, so an import may both repeat and lack existing
+// channels.
 const importedChannels = 2
 
-// Import creates the current topics at an nsqlookupd, and makes lookupctl import them. It records the import as the
-// changes that it makes. What exists already existed when the import looked.
+// Import creates the current topics on the nsqlookupd from, and imports them with lookupctl. It
+// records the import as one create per name. A name that the import skipped existed when the import
+// checked, which is equivalent.
 func (t *Traffic) Import(ctx context.Context, replica, from *fleet.Replica) error {
 	o := history.Operation{Client: "importer", Replica: replica.Name(), Status: http.StatusOK}
 	var made []history.Operation
 	for i := range topicsAtOnce {
-		o.Topic, o.Channel, o.Action = t.numbered(i), "", history.CreateTopic
+		o.Topic = t.numbered(i)
+		o.Channel = ""
+		o.Action = history.CreateTopic
 		made = append(made, o)
 		for c := range importedChannels {
-			o.Channel, o.Action = fmt.Sprint("c", c), history.CreateChannel
+			o.Channel = fmt.Sprint("c", c)
+			o.Action = history.CreateChannel
 			made = append(made, o)
 			if err := from.Post(ctx, "/channel/create?topic="+o.Topic+"&channel="+o.Channel); err != nil {
 				return err
@@ -37,9 +41,11 @@ func (t *Traffic) Import(ctx context.Context, replica, from *fleet.Replica) erro
 		return err
 	}
 	for _, o := range made {
-		o.Start, o.End = start, end
+		o.Start = start
+		o.End = end
 		if err != nil {
-			o.Status, o.Message = 0, "a part may have been made"
+			o.Status = 0
+			o.Message = "may have been partly applied"
 		}
 		t.out.Add(o)
 	}

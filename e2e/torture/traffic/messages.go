@@ -12,20 +12,21 @@ import (
 
 const (
 	publishEvery = 200 * time.Millisecond
-	// deliveryWait is more than a consumer needs to find an nsqd again.
+	// deliveryWait is longer than a consumer needs to rediscover an nsqd.
 	deliveryWait = 60 * time.Second
 )
 
-// Publish sends numbered messages to a real nsqd until the changes end. Each has to reach every consumer.
+// Publish sends unique messages to a real nsqd until the traffic stops. Each must reach every
+// consumer.
 func (t *Traffic) Publish(n *fleet.Nsqd) {
 	t.loops.Go(func() { t.publish(t.active, n) })
 }
 
-// publish sends messages to an nsqd until the context ends.
+// publish sends messages to an nsqd until ctx is canceled.
 func (t *Traffic) publish(ctx context.Context, n *fleet.Nsqd) {
 	for ctx.Err() == nil {
 		message := fmt.Sprintf("%s-%d", n.Node.Name, t.now())
-		// An nsqd may have taken a message without an answer.
+		// Only acknowledged messages are required to arrive.
 		if n.Publish(ctx, fleet.Common, message) == nil {
 			t.mu.Lock()
 			t.published = append(t.published, message)
@@ -35,7 +36,8 @@ func (t *Traffic) publish(ctx context.Context, n *fleet.Nsqd) {
 	}
 }
 
-// deliver records the messages that each consumer lacks, once none lacks any or the wait is over.
+// deliver waits for the consumers to receive all messages, and records those that are still
+// missing.
 func (t *Traffic) deliver(ctx context.Context, consumers []*fleet.Consumer) error {
 	slices.Sort(t.published)
 	var records []history.Delivery
@@ -67,7 +69,7 @@ func (t *Traffic) deliver(ctx context.Context, consumers []*fleet.Consumer) erro
 	if records == nil {
 		return err
 	}
-	return nil // package check judges what is missing
+	return nil // missing messages are for package check to report
 }
 
 // without returns the elements of all that are not in others.

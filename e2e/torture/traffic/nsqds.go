@@ -15,15 +15,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// Timeouts of nsqd towards an nsqlookupd (nsqio/nsq, nsqd/lookup_peer.go). The pause between commands is shorter than
-// nsqd's 15 s.
+// nsqdTimeout is nsqd's real timeout for a lookupd (nsqio/nsq, nsqd/lookup_peer.go). The pause
+// between commands is shorter than nsqd's 15 s.
 const (
-	nsqdPatience = time.Second
-	nsqdPause    = 3 * time.Second // the longest pause
+	nsqdTimeout = time.Second
+	nsqdPause   = 3 * time.Second // maximum
 )
 
-// simulate is an nsqd that connects to a random replica after each lost connection, until the context ends. It
-// sometimes registers some of the topics.
+// simulate acts as an nsqd that randomly registers and unregisters the topics, and reconnects to a
+// random replica whenever it loses its connection. It runs until ctx is canceled.
 func (t *Traffic) simulate(ctx context.Context, name string, topics []string, r *rand.Rand) {
 	for ctx.Err() == nil {
 		replica := pick(r, t.fleet.Replicas)
@@ -32,9 +32,9 @@ func (t *Traffic) simulate(ctx context.Context, name string, topics []string, r 
 	}
 }
 
-// session makes one connection, and sends commands until one fails.
+// session opens one connection and sends commands until one fails.
 func (t *Traffic) session(ctx context.Context, name string, topics []string, replica *fleet.Replica, r *rand.Rand) {
-	dialing, cancel := context.WithTimeout(ctx, nsqdPatience)
+	dialing, cancel := context.WithTimeout(ctx, nsqdTimeout)
 	defer cancel()
 	conn, err := replica.Dial(dialing)
 	if err != nil {
@@ -42,7 +42,7 @@ func (t *Traffic) session(ctx context.Context, name string, topics []string, rep
 	}
 	defer conn.Close()
 	first := identify(name)
-	for text := first; ctx.Err() == nil; text = draws(topics, r) {
+	for text := first; ctx.Err() == nil; text = drawCommand(topics, r) {
 		c := history.Command{Nsqd: name, Replica: replica.Name(), Start: t.now(), Text: text}
 		if text == first {
 			c.Text = "IDENTIFY"
@@ -63,15 +63,15 @@ func (t *Traffic) session(ctx context.Context, name string, topics []string, rep
 	}
 }
 
-// identify returns the first bytes of an nsqd.
+// identify returns the protocol magic followed by an IDENTIFY command.
 func identify(name string) string {
 	const body = `{"broadcast_address":"%s","hostname":"%[1]s","tcp_port":4150,"http_port":4151,"version":"1.3.0"}`
 	identity := fmt.Sprintf(body, name)
 	return "  V1IDENTIFY\n" + string(binary.BigEndian.AppendUint32(nil, uint32(len(identity)))) + identity
 }
 
-// draws returns a random command of an nsqd.
-func draws(topics []string, r *rand.Rand) string {
+// drawCommand returns a random nsqd command.
+func drawCommand(topics []string, r *rand.Rand) string {
 	switch n := r.IntN(10); {
 	case n < 4:
 		return "PING\n"
@@ -81,7 +81,7 @@ func draws(topics []string, r *rand.Rand) string {
 	return "UNREGISTER " + pick(r, topics) + "\n"
 }
 
-// several returns twenty names of topics.
+// several returns twenty topic names.
 func several(prefix string) []string {
 	var all []string
 	for i := range 20 {
@@ -90,9 +90,9 @@ func several(prefix string) []string {
 	return all
 }
 
-// exchange sends a command and reads its answer, each within the second that nsqd allows.
+// exchange sends a command and reads the response, within the one second that nsqd allows.
 func exchange(conn net.Conn, text string) (string, error) {
-	if err := conn.SetDeadline(time.Now().Add(nsqdPatience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(nsqdTimeout)); err != nil {
 		return "", err
 	}
 	if _, err := io.WriteString(conn, text); err != nil {

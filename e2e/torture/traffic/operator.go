@@ -13,10 +13,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// operatorPause is the time between two commands; each is a process of its own.
+// operatorPause is the longest pause between two commands, each of which starts a process.
 const operatorPause = time.Second // the longest pause
 
-// operate runs commands of lookupctl at random replicas, until the context ends.
+// operate keeps running lookupctl commands against random replicas, until ctx is canceled.
 func (t *Traffic) operate(ctx context.Context, r *rand.Rand) {
 	for ctx.Err() == nil {
 		replica := pick(r, t.fleet.Replicas)
@@ -65,10 +65,11 @@ func (t *Traffic) administer(ctx context.Context, replica *fleet.Replica, o hist
 	t.out.Add(o)
 }
 
-// absent matches the errors of lookupctl for a target that does not exist, which are no failures.
+// absent matches lookupctl's errors for a topic or channel that does not exist. They do not count
+// as failures.
 var absent = regexp.MustCompile(`there is no topic|topic \S+ does not exist|topic \S+ has no channel|_NOT_FOUND`)
 
-// command runs lookupctl, records the result, and returns its error.
+// command runs lookupctl, records the invocation, and returns the error text, if any.
 func (t *Traffic) command(ctx context.Context, replica *fleet.Replica, majority bool, args ...string) (failure string) {
 	i := history.Invocation{Replica: replica.Name(), Text: strings.Join(args, " "), Majority: majority, Start: t.now()}
 	_, err := replica.Lookupctl(ctx, args...)
@@ -79,7 +80,8 @@ func (t *Traffic) command(ctx context.Context, replica *fleet.Replica, majority 
 	if !absent.MatchString(failure) {
 		i.Failure = failure
 	}
-	if ctx.Err() == nil { // otherwise the end of the run has ended it
+	// Do not record a command that was interrupted by the end of the run.
+	if ctx.Err() == nil {
 		t.out.Add(i)
 	}
 	return failure

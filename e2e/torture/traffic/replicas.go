@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	examineEvery = 500 * time.Millisecond
-	levelWait    = 30 * time.Second
+	examineEvery    = 500 * time.Millisecond
+	convergeTimeout = 30 * time.Second
 )
 
-// examine asks all replicas for their status, and for their fingerprints at an index that all have applied, until the
-// context ends.
+// examine keeps recording every replica's status, and its fingerprint at an index that all have
+// applied, until ctx is canceled.
 func (t *Traffic) examine(ctx context.Context) {
 	for ctx.Err() == nil {
 		t.compare(ctx, t.askAll(ctx, false))
@@ -65,7 +65,8 @@ func (t *Traffic) askAll(ctx context.Context, final bool) []history.Status {
 	return answers
 }
 
-// compare records the fingerprints of the replicas that answered, at an index that all of them have applied.
+// compare records the fingerprints of the responding replicas at an index that they have all
+// applied.
 func (t *Traffic) compare(ctx context.Context, answers []history.Status) {
 	var common uint64
 	for _, s := range answers {
@@ -98,10 +99,10 @@ func (t *Traffic) compare(ctx context.Context, answers []history.Status) {
 	all.Wait()
 }
 
-// conclude waits until all replicas have applied the same entries, and records their status and the state of each
-// topic.
+// conclude waits until all replicas have applied the same entries, and records their final status
+// and the final state of each topic.
 func (t *Traffic) conclude(ctx context.Context) error {
-	_, err := fleet.Until(ctx, levelWait, func() error {
+	_, err := fleet.Until(ctx, convergeTimeout, func() error {
 		var first fleet.Status
 		for i, r := range t.fleet.Replicas {
 			s, err := r.Status(ctx)
@@ -119,7 +120,7 @@ func (t *Traffic) conclude(ctx context.Context) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("the replicas do not become level: %w", err)
+		return fmt.Errorf("the replicas did not converge: %w", err)
 	}
 	t.askAll(ctx, true)
 	for _, topic := range t.topics {
@@ -130,10 +131,11 @@ func (t *Traffic) conclude(ctx context.Context) error {
 	return nil
 }
 
-// concludeTopic reads a topic for the last time, and records that as the expected state of each client of /watch.
+// concludeTopic does the final read of a topic, and records the result as the state that each
+// /watch client must have reached.
 func (t *Traffic) concludeTopic(ctx context.Context, topic string) error {
 	o := history.Operation{Client: "concluder", Replica: t.fleet.Replicas[0].Name(), Topic: topic}
-	_, err := fleet.Until(ctx, levelWait, func() error {
+	_, err := fleet.Until(ctx, convergeTimeout, func() error {
 		if !t.readLast(ctx, &o) {
 			return fmt.Errorf("read topic %s for the last time: %d %s", topic, o.Status, o.Message)
 		}

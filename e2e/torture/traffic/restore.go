@@ -14,8 +14,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
-// Restore restores a file of lookupctl snapshot save. It records the restore as the changes that it makes, because a
-// restore creates and deletes one after another. What needs no change had that state when the restore looked.
+// Restore restores a file written by `lookupctl snapshot save`. It records the restore as
+// individual creates and deletes, because that is how a restore is applied. A name that needed no
+// change was already in that state when the restore checked, which is equivalent.
 func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file string) error {
 	saved, err := contents(file)
 	if err != nil {
@@ -25,17 +26,20 @@ func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file stri
 	_, err = replica.Lookupctl(ctx, "snapshot", "restore", file)
 	o.End = t.now()
 	if err != nil {
-		o.Status, o.Message = 0, err.Error() // a part may have had an effect
+		o.Status = 0 // it may have been partly applied
+		o.Message = err.Error()
 	}
 	for _, o.Topic = range t.recent(o.Start) {
 		channels, exists := saved[o.Topic]
-		o.Channel, o.Action = "", history.DeleteTopic
+		o.Channel = ""
+		o.Action = history.DeleteTopic
 		if exists {
 			o.Action = history.CreateTopic
 		}
 		t.out.Add(o)
 		for i := range channelsOfTopic {
-			o.Channel, o.Action = fmt.Sprint("c", i), history.DeleteChannel
+			o.Channel = fmt.Sprint("c", i)
+			o.Action = history.DeleteChannel
 			if slices.Contains(channels, o.Channel) {
 				o.Action = history.CreateChannel
 			}
@@ -45,7 +49,7 @@ func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file stri
 	return err
 }
 
-// recent returns the topics that may exist, or that may have existed when a backup was made.
+// recent returns the topics that may exist now, or may have existed when a backup was taken.
 func (t *Traffic) recent(now history.Moment) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -58,7 +62,7 @@ func (t *Traffic) recent(now history.Moment) []string {
 	return names
 }
 
-// contents returns the topics of a backup with their channels.
+// contents returns the topics in a backup, with their channels.
 func contents(file string) (map[string][]string, error) {
 	f, err := os.Open(file)
 	if err != nil {

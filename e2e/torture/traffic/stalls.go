@@ -8,10 +8,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// stallAbove is the delay of the runner above which the machine counts as too busy.
+// stallAbove is the scheduling delay above which the machine counts as overloaded.
 const stallAbove = 100 * time.Millisecond
 
-// noteStalls records when the runner itself is delayed, until the context ends.
+// noteStalls records whenever the runner itself is delayed, until ctx is canceled.
 func (t *Traffic) noteStalls(ctx context.Context) {
 	for ctx.Err() == nil {
 		s := history.Stall{Start: t.now()}

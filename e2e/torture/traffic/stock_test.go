@@ -18,11 +18,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// levelSoon is how long replicas may take to give the same answers after the last change.
-const levelSoon = 5 * time.Second
+// convergeWithin is how long replicas may take to return the same listings after the last change.
+const convergeWithin = 5 * time.Second
 
-// TestStockLookupds sends the traffic of a run to three nsqlookupds, and restarts one. The checks must find that they
-// share nothing, and that a restarted one knows no nsqd. Three raftlookupds must pass the same checks.
+// TestStockLookupds runs the torture traffic against three nsqlookupds and restarts one. The checks
+// must detect that they share no state and that the restarted one has forgotten its nsqds. Three
+// raftlookupd replicas must pass the same checks.
 func TestStockLookupds(t *testing.T) {
 	if err := netlab.Check(); err != nil {
 		if os.Getenv("E2E_STRICT") == "1" {
@@ -65,14 +66,14 @@ func TestStockLookupds(t *testing.T) {
 			}
 			for _, invariant := range []string{"i1", "i3", "i6", "i8"} {
 				if slices.Contains(broken, invariant) == c.keeps {
-					t.Errorf("%s is to hold: %v; violations: %v", invariant, c.keeps, violations)
+					t.Errorf("%s should hold: %v; violations: %v", invariant, c.keeps, violations)
 				}
 			}
 		})
 	}
 }
 
-// restartOne runs traffic, restarts a replica with SIGKILL, and returns the records.
+// restartOne runs traffic, kills and restarts a replica, and returns the records.
 func restartOne(t *testing.T, f *fleet.Fleet) *history.Run {
 	dir := t.TempDir()
 	out, err := history.Create(dir)
@@ -98,7 +99,7 @@ func restartOne(t *testing.T, f *fleet.Fleet) *history.Run {
 	}
 	broke.End = traffic.now()
 	out.Add(broke)
-	fleet.Hold(t.Context(), 2*time.Second) // nsqd notices a lost connection after up to 15 s
+	fleet.Hold(t.Context(), 2*time.Second) // nsqd takes up to 15 s to notice, so it has not reconnected yet
 	traffic.end()
 	traffic.endRest()
 	traffic.loops.Wait()
@@ -129,10 +130,11 @@ func restartOne(t *testing.T, f *fleet.Fleet) *history.Run {
 	return run
 }
 
-// compareListings returns a fingerprint of each replica's listings. It waits for a while until all are the same.
+// compareListings returns a hash of each replica's listings, after waiting briefly for them to
+// converge.
 func compareListings(t *testing.T, f *fleet.Fleet) []history.Status {
 	var all []history.Status
-	fleet.Until(t.Context(), levelSoon, func() error {
+	fleet.Until(t.Context(), convergeWithin, func() error {
 		all = nil
 		for _, r := range f.Replicas {
 			listings, err := listings(t.Context(), r)
@@ -158,7 +160,7 @@ func compareListings(t *testing.T, f *fleet.Fleet) []history.Status {
 	return all
 }
 
-// listings returns a replica's answers about every topic.
+// listings returns a replica's /lookup responses for all its topics.
 func listings(ctx context.Context, r *fleet.Replica) ([]byte, error) {
 	a, err := r.Get(ctx, "/topics")
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// retireAfter is the life of a topic. It keeps the registry of a long run small. In a short run all topics stay, and
-// each client of /watch has to know all of them at the end.
+// retireAfter is a topic's lifetime, which keeps the registry small in a long run. In a short run
+// all topics remain, and each /watch client must know all of them at the end.
 const retireAfter = 3 * time.Minute
 
 type usedTopic struct {
@@ -35,14 +35,14 @@ func (t *Traffic) numbered(number int) string {
 func (t *Traffic) uses(topic string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// Only current topics are used, and these are the last ones.
+	// Only current topics are in use, and they are at the end of the list.
 	recent := t.topics[max(0, len(t.topics)-2*topicsAtOnce):]
 	if !slices.ContainsFunc(recent, func(u usedTopic) bool { return u.name == topic }) {
 		t.topics = append(t.topics, usedTopic{topic, t.now()})
 	}
 }
 
-// retire deletes each topic at the end of its life, until the context ends.
+// retire deletes each topic when its lifetime is over, until ctx is canceled.
 func (t *Traffic) retire(ctx context.Context, r *rand.Rand) {
 	for next := 0; ctx.Err() == nil; {
 		topic, due := t.due(next)
@@ -57,7 +57,7 @@ func (t *Traffic) retire(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-// due returns the topic with that number if its life is over.
+// due returns the topic with the given number, and whether its lifetime is over.
 func (t *Traffic) due(number int) (topic string, due bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -67,15 +67,18 @@ func (t *Traffic) due(number int) (topic string, due bool) {
 	return t.topics[number].name, t.now()-t.topics[number].since > retireAfter
 }
 
-// readLast reads a topic that no client changes any more, and reports whether it had an answer.
+// readLast does the final read of a topic that is no longer being changed, and reports whether it
+// succeeded.
 func (t *Traffic) readLast(ctx context.Context, o *history.Operation) bool {
-	o.Action, o.Level, o.Final = history.Lookup, "linearizable", true
+	o.Action = history.Lookup
+	o.Level = "linearizable"
+	o.Final = true
 	t.perform(ctx, o)
 	t.out.Add(*o)
 	return o.Answer != nil
 }
 
-// deleteLast deletes the topic that was read, and reports whether the replica has deleted it.
+// deleteLast deletes the topic that was just read, and reports whether it is gone.
 func (t *Traffic) deleteLast(ctx context.Context, read history.Operation) bool {
 	o := history.Operation{Client: read.Client, Replica: read.Replica, Topic: read.Topic, Action: history.DeleteTopic}
 	t.perform(ctx, &o)

@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// Numbers of clients. Together they send some 150 requests a second, which two processors can handle beside five
-// replicas.
+// These are the numbers of clients. Together they send about 150 requests per second, which two
+// cores can handle alongside five replicas.
 const (
 	changers = 6
 	watchers = 3
@@ -22,37 +22,38 @@ const (
 )
 
 const (
-	// pauseBetween is the longest pause of a client between two requests, in runs of up to pausesGrowAfter. In longer
-	// runs it grows with the length, so that the records stay small enough to be judged.
+	// pauseBetween is a client's longest pause between two requests. In runs longer than
+	// pausesGrowAfter it grows in proportion, so that the records stay small enough to check.
 	pauseBetween    = 60 * time.Millisecond
 	pausesGrowAfter = time.Hour
 )
 
-// Traffic has all clients of a run.
+// Traffic is the set of all clients in a run.
 type Traffic struct {
 	fleet *fleet.Fleet
 	out   *history.Writer
 	begin time.Time
 	seed  uint64
-	pause time.Duration // see pauseBetween
+	pause time.Duration // pauseBetween, scaled for the run's length
 
 	loops   sync.WaitGroup
-	active  context.Context    // of the clients that change, read and publish
-	end     context.CancelFunc // ends active
-	endRest context.CancelFunc // ends the clients that only listen
+	active  context.Context    // context of the clients that change, read and publish
+	end     context.CancelFunc // cancels active
+	endRest context.CancelFunc // stops the clients that only observe
 
 	mu     sync.Mutex
 	lives  map[string]int
-	topics []usedTopic // in the order of their first use
+	topics []usedTopic // in order of first use
 	ghosts map[sighting]*history.Ghost
-	ended  map[string]history.Moment // visitors that have ended
+	ended  map[string]history.Moment // when each departed nsqd stopped
 	marked map[string]string
-	done   int // answered operations
+	done   int // operations that got a response
 
-	published []string // messages that real nsqds have taken
+	published []string // messages acknowledged by real nsqds
 }
 
-// Start starts all clients for a run of the given length. begin is the moment 0 of the records.
+// Start starts all clients for a run of the given length. Times in the records are relative to
+// begin.
 func Start(
 	ctx context.Context,
 	f *fleet.Fleet,
@@ -98,12 +99,13 @@ func Start(
 	return t
 }
 
-// random returns the random source of a client, so that a seed always gives the same requests.
+// random returns a client's own random source, so that a seed always produces the same requests.
 func (t *Traffic) random(client int) *rand.Rand { return rand.New(rand.NewPCG(t.seed, uint64(client))) }
 
 func (t *Traffic) now() history.Moment { return time.Since(t.begin) }
 
-// Restarted counts the starts of a replica. The resources of its previous process do not count for the new one.
+// Restarted records that a replica is being restarted, so that the resource use of its processes is
+// tracked separately.
 func (t *Traffic) Restarted(replica string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -116,15 +118,15 @@ func (t *Traffic) life(replica string) int {
 	return t.lives[replica]
 }
 
-// Answered returns the number of answered HTTP operations.
+// Answered returns the number of HTTP operations that got a response.
 func (t *Traffic) Answered() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.done
 }
 
-// Stop ends the changes, waits until the streams have sent the last one, and records the final state. All faults must
-// have ended.
+// Stop stops the changes, waits until the /watch streams have delivered the last one, and records
+// the final state. All faults must have ended.
 func (t *Traffic) Stop(ctx context.Context, consumers []*fleet.Consumer) error {
 	t.end()
 	err := t.mark(ctx)
@@ -137,7 +139,7 @@ func (t *Traffic) Stop(ctx context.Context, consumers []*fleet.Consumer) error {
 	return errors.Join(err, t.deliver(ctx, consumers))
 }
 
-// Abandon ends all clients at once, and records no final state.
+// Abandon stops all clients immediately, without recording a final state.
 func (t *Traffic) Abandon() {
 	t.end()
 	t.endRest()

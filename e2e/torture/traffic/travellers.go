@@ -11,35 +11,36 @@ import (
 )
 
 const (
-	shortestStay = 20 * time.Second // a consumer looks for nsqds every five seconds
+	shortestStay = 20 * time.Second // consumers poll every five seconds
 	longestStay  = 40 * time.Second
-	stopPatience = 30 * time.Second // nsqd first ends its requests
+	stopTimeout  = 30 * time.Second // nsqd finishes its requests first
 )
 
-// Share adds a simulated nsqd with the broadcast address of a real one. It sometimes has the topics of the real one,
-// which has to stay listed with them.
+// Share adds a simulated nsqd with the same broadcast address as a real one. It registers and
+// unregisters the real one's topics, which must nevertheless stay listed.
 func (t *Traffic) Share(n *fleet.Nsqd) {
 	t.loops.Go(func() { t.simulate(t.active, n.PeerIP(), []string{fleet.Common, n.Own()}, t.random(600)) })
 }
 
-// Travel moves a real nsqd to another address again and again. Its old addresses must disappear, and its messages must
-// reach the consumers from the new ones.
+// Travel repeatedly moves a real nsqd to a new address. Its old addresses must be unlisted, and its
+// messages must reach the consumers from the new ones.
 func (t *Traffic) Travel(n *fleet.Nsqd) {
 	t.move(n, t.random(601), t.publish, func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), stopPatience)
+		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 		defer cancel()
 		_, err := n.Process.Stop(ctx)
 		return err
 	})
 }
 
-// Perish does the same as Travel, but kills the nsqd each time. The nsqd gets no messages, because it would lose some.
+// Perish is like Travel, but kills the nsqd each time. Nothing is published to it, because it would
+// lose messages.
 func (t *Traffic) Perish(n *fleet.Nsqd) {
 	rest := func(ctx context.Context, _ *fleet.Nsqd) { <-ctx.Done() }
 	t.move(n, t.random(602), rest, func() error { n.Process.Kill(); return nil })
 }
 
-// move starts an nsqd at one address after another, until the changes end.
+// move restarts an nsqd at one address after another, until the traffic stops.
 func (t *Traffic) move(n *fleet.Nsqd, r *rand.Rand, stay func(context.Context, *fleet.Nsqd), end func() error) {
 	t.loops.Go(func() {
 		for {

@@ -15,11 +15,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// Measure records the resources that each replica's process uses. Call it when no fault is active.
+// Measure records the resource use of each replica. Call it while no fault is active.
 func (t *Traffic) Measure(ctx context.Context) error {
 	for _, r := range t.fleet.Replicas {
-		if _, err := fleet.Until(ctx, levelWait, func() error { return t.measure(ctx, r) }); err != nil {
-			return fmt.Errorf("measure what %s holds: %w", r.Name(), err)
+		if _, err := fleet.Until(ctx, convergeTimeout, func() error { return t.measure(ctx, r) }); err != nil {
+			return fmt.Errorf("measure the resource use of %s: %w", r.Name(), err)
 		}
 	}
 	return nil
@@ -49,7 +49,8 @@ func (t *Traffic) measure(ctx context.Context, r *fleet.Replica) error {
 	return err
 }
 
-// held returns the file descriptors and the bytes of memory, without mapped files, of a replica's process (proc(5)).
+// held returns the number of open descriptors and the anonymous memory, in bytes, of a replica's
+// process (proc(5)).
 func held(r *fleet.Replica) (descriptors int, memory int64, err error) {
 	proc := fmt.Sprintf("/proc/%d", r.Process.Pid())
 	open, err := os.ReadDir(proc + "/fd")
@@ -66,8 +67,8 @@ func held(r *fleet.Replica) (descriptors int, memory int64, err error) {
 	return len(open), memory << 10, err
 }
 
-// size returns the bytes of all files below a directory, or below a link to one. Files that disappear meanwhile do not
-// count.
+// size returns the total size of the files below dir, which may be a symlink. It ignores files that
+// disappear meanwhile.
 func size(dir string) int64 {
 	var sum int64
 	_ = filepath.WalkDir(dir+"/", func(_ string, d fs.DirEntry, err error) error {

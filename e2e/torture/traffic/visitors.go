@@ -13,16 +13,18 @@ import (
 )
 
 const (
-	longestVisit = 40 * time.Second // at most
+	longestVisit = 40 * time.Second
 	lookEvery    = time.Second
-	// ghostBound is the default of -replica-grace, a second for the commit, and the time between two looks.
+	// ghostBound is the default -replica-grace, plus a second for the commit and one polling
+	// interval.
 	ghostBound = 60*time.Second + time.Second + lookEvery
 )
 
-// sighting is an nsqd in the listing of a replica.
+// sighting identifies an nsqd in one replica's listing.
 type sighting struct{ nsqd, replica string }
 
-// visit simulates one nsqd after another. Each has a name of its own, stays for a while, and never comes back.
+// visit simulates a succession of visitors: nsqds with unique names that stay for a while and never
+// return.
 func (t *Traffic) visit(ctx context.Context, client string, r *rand.Rand) {
 	topics := several("visited")
 	for number := 1; ctx.Err() == nil; number++ {
@@ -34,14 +36,15 @@ func (t *Traffic) visit(ctx context.Context, client string, r *rand.Rand) {
 	}
 }
 
-// endsForGood records that no nsqd will have this broadcast address any more.
+// endsForGood records that no nsqd will use this broadcast address again.
 func (t *Traffic) endsForGood(address string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended[address] = t.now()
 }
 
-// lookForGhosts asks each replica for its nsqds, and records those that have ended, until the context ends.
+// lookForGhosts polls each replica's /nodes and records the departed nsqds that are still listed,
+// until ctx is canceled.
 func (t *Traffic) lookForGhosts(ctx context.Context) {
 	for ctx.Err() == nil {
 		for _, r := range t.fleet.Replicas {

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// streamLife bounds one stream, so that each client resumes again and again.
-	streamLife   = 15 * time.Second
-	markPatience = 30 * time.Second
+	// streamLife limits the duration of one stream, which forces clients to resume often.
+	streamLife  = 15 * time.Second
+	markTimeout = 30 * time.Second
 )
 
-// watch follows /watch, and resumes at random replicas, until the context ends.
+// watch follows /watch, resuming at a random replica whenever a stream ends, until ctx is canceled.
 func (t *Traffic) watch(ctx context.Context, client string, r *rand.Rand) {
 	last := ""
 	for stream := 1; ctx.Err() == nil; stream++ {
@@ -30,7 +30,7 @@ func (t *Traffic) watch(ctx context.Context, client string, r *rand.Rand) {
 	}
 }
 
-// follow reads one stream to its end. last is the id of the newest event.
+// follow reads one stream to its end. It resumes from the event ID in last, and updates it.
 func (t *Traffic) follow(ctx context.Context, replica *fleet.Replica, e history.Event, last *string) {
 	ctx, cancel := context.WithTimeout(ctx, streamLife)
 	defer cancel()
@@ -63,8 +63,10 @@ func (t *Traffic) follow(ctx context.Context, replica *fleet.Replica, e history.
 			if json.Unmarshal([]byte(value), &data) != nil {
 				continue
 			}
-			e.Topic, e.Index, e.Channels = data.Topic, data.Index, data.Channels
-		case "": // an event ends
+			e.Topic = data.Topic
+			e.Index = data.Index
+			e.Channels = data.Channels
+		case "": // a blank line ends an event
 			if e.Kind == "" {
 				continue
 			}
@@ -74,12 +76,15 @@ func (t *Traffic) follow(ctx context.Context, replica *fleet.Replica, e history.
 			}
 			t.saw(e)
 			*last = e.ID
-			e.Kind, e.Topic, e.Index, e.Channels = "", "", 0, nil
+			e.Kind = ""
+			e.Topic = ""
+			e.Index = 0
+			e.Channels = nil
 		}
 	}
 }
 
-// saw records that a client got the event that marks the end.
+// saw records that a client has received a topic, which mark waits for.
 func (t *Traffic) saw(e history.Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,8 +93,9 @@ func (t *Traffic) saw(e history.Event) {
 	}
 }
 
-// mark creates a last topic at each replica, and returns when every client of /watch has got them. Replicas apply
-// changes in order, so those that the end has cancelled come before.
+// mark creates a final topic through each replica, and waits until every /watch client has received
+// the last of them. Replicas apply changes in order, so any that were canceled in flight precede
+// these markers.
 func (t *Traffic) mark(ctx context.Context) error {
 	var topic string
 	for _, replica := range t.fleet.Replicas {
@@ -98,13 +104,13 @@ func (t *Traffic) mark(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err := fleet.Until(ctx, markPatience, func() error {
+	_, err := fleet.Until(ctx, markTimeout, func() error {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		for i := range watchers {
 			client := fmt.Sprint("watcher-", i+1)
 			if t.marked[client+" "+topic] == "" {
-				return fmt.Errorf("%s has not been told of the last topic", client)
+				return fmt.Errorf("%s has not received the last topic", client)
 			}
 		}
 		return nil
@@ -114,12 +120,12 @@ func (t *Traffic) mark(ctx context.Context) error {
 
 func (t *Traffic) makeLast(ctx context.Context, replica, topic string) error {
 	t.uses(topic)
-	_, err := fleet.Until(ctx, markPatience, func() error {
+	_, err := fleet.Until(ctx, markTimeout, func() error {
 		o := history.Operation{Client: "marker", Replica: replica, Action: history.CreateTopic, Topic: topic}
 		t.perform(ctx, &o)
 		t.out.Add(o)
 		if o.Status != http.StatusOK {
-			return fmt.Errorf("make a last topic at %s: %d %s", replica, o.Status, o.Message)
+			return fmt.Errorf("create the last topic at %s: %d %s", replica, o.Status, o.Message)
 		}
 		return nil
 	})

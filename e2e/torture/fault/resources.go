@@ -9,17 +9,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/disk"
 )
 
-// lack takes away file descriptors, memory or disk space, or makes a disk hang.
-func lack(s *Scene, r *rand.Rand) Fault {
+// starve deprives a replica of file descriptors, memory or disk space, or makes its disk hang.
+func starve(s *Scene, r *rand.Rand) Fault {
 	return []func(*Scene, *rand.Rand) Fault{exhaust, squeeze, fill, freeze}[r.IntN(4)](s, r)
 }
 
-// fill fills the disks of replicas.
+// fill fills the disks of some replicas.
 func fill(s *Scene, r *rand.Rand) Fault {
 	return breakDisks(s, r, "full disk at ", (*disk.Disk).Fill)
 }
 
-// freeze makes the disks of replicas hang.
+// freeze makes the disks of some replicas hang.
 func freeze(s *Scene, r *rand.Rand) Fault {
 	return breakDisks(s, r, "hung disk at ", func(d *disk.Disk) (func() error, error) { return d.Thaw, d.Freeze() })
 }
