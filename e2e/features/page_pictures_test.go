@@ -38,13 +38,13 @@ func TestStatusPagePictures(t *testing.T) {
 	}
 	page := "http://" + c.Replicas[0].HTTP + "/"
 	desk := browser.Open(t, page, 1060, 800)
-	desk.Shows("#summary", "All is well", "leads")
+	desk.Shows("#summary", "All is well", "The leader is")
 	desk.Shows("#members", "up to date")
 	desk.Shows("#topics", "clicks", "signups")
 	desk.Picture(pictures + ".png")
 
 	c.Replicas[2].Stop(t, syscall.SIGKILL)
-	desk.Shows("#summary", "lookup3 is down", "leads")
+	desk.Shows("#summary", "lookup3 is down", "The leader is")
 	desk.Shows("#findings", "remove lookup3")
 	desk.Picture(pictures + "-down.png")
 	phone := browser.Open(t, page, 390, 800)
