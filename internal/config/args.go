@@ -24,7 +24,7 @@ func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, erro
 	line, words, err := p.readFlags(args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-		if err := printHelp(out, p.options); err != nil {
+		if err := printHelp(out, p.options, slices.ContainsFunc(args, isVerbose)); err != nil {
 			return nil, fmt.Errorf("print help: %w", err)
 		}
 		return nil, flag.ErrHelp
@@ -87,6 +87,8 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 	}
 	return line, words, nil
 }
+
+func isVerbose(arg string) bool { return arg == "-verbose" || arg == "--verbose" }
 
 // startsWithWord reports whether the first argument is neither empty nor a flag.
 func startsWithWord(args []string) bool {

@@ -8,7 +8,7 @@ import (
 // commands returns the names of the commands beside the daemon itself.
 func commands() []string {
 	var names []string
-	for _, w := range Words() {
+	for _, w := range Commands() {
 		names = append(names, strings.Fields(w.Line)[1])
 	}
 	return names

@@ -2,17 +2,16 @@ package config
 
 import (
 	"errors"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 // ErrVersion is returned by Parse after it has printed the version.
 var ErrVersion = errors.New("version shown")
 
-// Config holds every setting. Get one from Parse or Default.
+// Config holds every setting. Get one from Parse or Default. The options table documents the meaning
+// of each field, in the row that points to it.
 type Config struct {
 	Lookup
 	Security Security
@@ -23,7 +22,7 @@ type Config struct {
 	given
 }
 
-// Lookup holds the settings of the protocols that NSQ's programs speak.
+// Lookup holds the settings of the nsqlookupd protocols.
 type Lookup struct {
 	TCPAddress       string // host:port
 	HTTPAddress      string // host:port
@@ -31,31 +30,39 @@ type Lookup struct {
 	Nsqds            Nsqds
 }
 
-// Nsqds holds the settings of how a replica treats its nsqds.
+// Nsqds holds the settings for how a replica treats its nsqds.
 type Nsqds struct {
-	CreateChannels bool // create at them the channels that they lack
+	// CreateChannels makes the replica create missing channels on nsqds.
+	CreateChannels bool
 }
 
-// Security holds the settings of who may connect to the ports for clients and nsqds, and do what.
-// Files are PEM files unless said otherwise; a number of 0 means no limit.
+// Security holds the TLS settings, access rules and limits of the ports for clients and nsqds.
 type Security struct {
-	Cert       string // without it, there is no TLS
-	Key        string
-	CA         string // CAs of client certificates
-	ClientAuth string // "", request, require, require-verify
-	Required   string // false, true, all, or tcp-https, which means all
-	MinVersion string // tls1.0 to tls1.3
+	// Cert, Key and CA are the paths of PEM files. TLS is disabled if Cert is empty.
+	Cert string
+	Key  string
+	CA   string
+	// ClientAuth is "", "request", "require" or "require-verify".
+	ClientAuth string
+	// Required is "false", "true", "all" or "tcp-https", which is the same as "all".
+	Required   string
+	MinVersion string // "tls1.0" to "tls1.3"
 
-	AuthFile                 string   // TOML file, see package auth; "" for none
-	NetworksFile             string   // TOML file, see package networks; "" for none
-	AllowNsqd                []string // networks; none for all
-	ProxyProtocolFrom        []string // networks of proxies before TCPAddress; none for no PROXY protocol
+	// AuthFile and NetworksFile are optional TOML files, which packages auth and networks read.
+	AuthFile     string
+	NetworksFile string
+	// AllowNsqd lists the CIDR ranges from which nsqds may connect. If it is empty, all may.
+	AllowNsqd []string
+	// ProxyProtocolFrom lists the CIDR ranges of the proxies that send a PROXY protocol header.
+	ProxyProtocolFrom []string
+
+	// For all limits, zero means unlimited. The connection limits apply to each port separately.
 	MaxTopics                int
 	MaxChannelsPerTopic      int
-	MaxRegistrationsPerNsqd  int // topics and channels
-	MaxConnections           int // on each of the two ports
-	MaxConnectionsPerAddress int // likewise
-	MaxWatches               int // streams of /watch and reads that wait
+	MaxRegistrationsPerNsqd  int
+	MaxConnections           int
+	MaxConnectionsPerAddress int
+	MaxWatches               int
 }
 
 // RequiresClientCertificate reports whether TLS clients without a certificate are rejected.
@@ -63,99 +70,86 @@ func (s Security) RequiresClientCertificate() bool {
 	return s.ClientAuth == "require" || s.ClientAuth == "require-verify"
 }
 
-// Log holds the settings of the log. Level and format are in lower case.
+// Log holds the logging settings. Level and Format are lowercase.
 type Log struct {
-	Level  string // debug, info, warn, error, fatal
-	Format string // text, json
+	Level  string
+	Format string
 	Prefix string
 
-	Warnings []string // for its first lines: what Parse has accepted, but may not be what the operator wanted
+	// Warnings describes input that Parse accepted but that may be a mistake. The caller should log them.
+	Warnings []string
 }
 
 // Replica holds the settings that differ between the replicas of a cluster.
 type Replica struct {
-	Name     string // one that is stored in the data path overrides it, unless it is given
+	// Name yields to the name stored in the data path, unless it was set explicitly.
+	Name     string
 	DataPath string
 	Reader   bool
 }
 
-// Membership holds the settings with which replicas find and reach each other.
+// Membership holds the settings with which replicas find and reach each other. An advertise address
+// without a port uses the port of the corresponding listen address.
 type Membership struct {
 	ClusterAddress          string // host:port
-	ClusterAdvertiseAddress string // host[:port]; without a port: that of ClusterAddress
+	ClusterAdvertiseAddress string // host[:port]
 	GossipAddress           string // host:port
-	GossipAdvertiseAddress  string // host[:port]; without a port: that of GossipAddress
+	GossipAdvertiseAddress  string // host[:port]
 	Join                    []string
 	BootstrapExpect         int
 	ClusterTLS              ClusterTLS
 }
 
-// ClusterTLS holds the settings that protect what replicas send to each other. All files but GossipKeys are PEM files.
+// ClusterTLS holds the settings that secure the traffic between replicas.
 type ClusterTLS struct {
 	Mode api.TLSMode
-	CA   string // CAs that sign the certificates of replicas
+	// CA, Cert and Key are the paths of PEM files.
+	CA   string
 	Cert string
 	Key  string
-	Name string // certificates of replicas are valid for replica.Name
-
-	GossipKeys string // file with keys, one a line, in base64
+	// Name determines the DNS name, "replica." + Name, for which replica certificates must be valid.
+	Name string
+	// GossipKeys is the path of a file with one base64 key per line.
+	GossipKeys string
 }
 
-// Timing holds the limits that decide when an answer is OK, and when a replica or an nsqd counts as lost.
+// Timing holds the timeouts and the consistency settings.
 type Timing struct {
-	RegisterWindow int // changes of a session that may be answered OK before their commit
+	// RegisterWindow is how many changes per session may be acknowledged before they are committed.
+	RegisterWindow int
 	Reads          Reads
 	tuning.Settings
 }
 
 // Reads holds the settings that decide what reads return.
 type Reads struct {
-	Consistency   string // a level of package consistency
+	// Consistency is the name of a consistency.Level.
+	Consistency   string
 	WithoutQuorum api.WithoutQuorum
 }
 
-// Default returns the Config of a command line without flags on a machine with that hostname.
+// Default returns the Config for an empty command line on a machine with the given hostname.
 func Default(hostname string) Config {
 	c := defaults(hostname)
 	c.complete(nil)
 	return c
 }
 
-// defaults returns the defaults that depend on nothing but the hostname; complete adds the others.
+// defaults returns the presets of the options table and the defaults that are derived from the
+// hostname. complete adds the defaults that depend on other settings.
 func defaults(hostname string) Config {
-	return Config{
-		Lookup: Lookup{
-			TCPAddress:       "0.0.0.0:4160",
-			HTTPAddress:      "0.0.0.0:4161",
-			BroadcastAddress: hostname,
-		},
-		Security: Security{Required: "false", MinVersion: "tls1.2"},
-		Log:      Log{Level: "info", Format: "text", Prefix: "[nsqlookupd] "},
-		Replica: Replica{
-			Name:     hostname,
-			DataPath: "raftlookupd.data",
-		},
-		Membership: Membership{
-			ClusterAddress: "0.0.0.0:4162",
-			GossipAddress:  "0.0.0.0:4163",
-			ClusterTLS:     ClusterTLS{Mode: api.TLSOff, Name: "raftlookupd"},
-		},
-		Timing: Timing{
-			RegisterWindow: 256,
-			Reads:          Reads{Consistency: consistency.Local.String(), WithoutQuorum: api.WithoutQuorumServe},
-			Settings: tuning.Settings{
-				InactiveTimeout:   5 * time.Minute,
-				TombstoneLifetime: 45 * time.Second,
-				CommitTimeout:     700 * time.Millisecond,
-				ReplicaGrace:      60 * time.Second,
-				IsolationTimeout:  30 * time.Second,
-				RaftTimeout:       300 * time.Millisecond,
-			},
-		},
+	var c Config
+	for _, o := range options() {
+		if o.preset != "" {
+			_ = o.field.set(&c, o.preset) // TestOptionsAreWellFormed checks that every preset parses.
+		}
 	}
+	c.Name = hostname
+	c.BroadcastAddress = hostname
+	return c
 }
 
-// complete fills in the defaults that depend on other settings. given has the names of those that were set.
+// complete fills in the defaults that depend on other settings.
 func (c *Config) complete(given given) {
 	c.given = given
 	if c.ClusterAdvertiseAddress == "" {
@@ -167,7 +161,7 @@ func (c *Config) complete(given given) {
 		delete(given, "gossip-advertise-address")
 	}
 	if c.Security.RequiresClientCertificate() && c.Security.Cert != "" && !given.Given("tls-required") {
-		c.Security.Required = "true" // as in nsqd: a client without TLS shows no certificate
+		c.Security.Required = "true" // A plaintext client would bypass the policy. nsqd does the same.
 	}
 	if !given.Given("bootstrap-expect") && len(c.Join) == 0 {
 		c.BootstrapExpect = 1

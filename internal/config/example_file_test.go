@@ -63,7 +63,7 @@ func TestExampleFileWithoutItsCommentMarksIsTheDefault(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		got.Join, got.given = nil, nil // the example has an empty list
+		got.Join, got.given = nil, nil // The example sets join to an empty list.
 		if want := Default(hostname(t)); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s:\ngot  %+v\nwant %+v", name, got, want)
 		}
@@ -77,6 +77,9 @@ func TestOptionsAreWellFormed(t *testing.T) {
 			t.Errorf("-%s: listed twice, or without usage, group or field", o.name)
 		}
 		seen[o.name] = true
+		if err := o.field.set(new(Config), o.preset); o.preset != "" && err != nil {
+			t.Errorf("-%s: invalid preset: %v", o.name, err)
+		}
 		_, isBool := o.field.(boolField)
 		if i, ok := o.field.(ignored); ok {
 			isBool = i.boolean

@@ -13,11 +13,13 @@ import (
 
 type duration = time.Duration
 
-// field sets one value of a Config, and returns it as TOML. Flags and the environment give strings; TOML
-// gives also int64, bool and []any. Strings are accepted for every type, because nsqlookupd accepts
-// them in its file (mreiferson/go-options, options.go).
+// field reads and writes one value of a Config. Flags and environment variables supply strings, and
+// TOML also supplies int64, bool and []any. Every field accepts a string, because nsqlookupd does
+// so in its file (mreiferson/go-options, options.go).
 type field interface {
 	set(c *Config, value any) error
+	get(c *Config) any
+	// show formats the value as TOML.
 	show(c *Config) string
 }
 
@@ -40,9 +42,11 @@ func (f textField) set(c *Config, value any) error {
 	return nil
 }
 
+func (f textField) get(c *Config) any { return *f(c) }
+
 func (f textField) show(c *Config) string { return quote(*f(c)) }
 
-// quote returns a text as TOML.
+// quote returns text as a TOML string.
 func quote(text string) string {
 	var b strings.Builder
 	for _, r := range text {
@@ -58,7 +62,7 @@ func quote(text string) string {
 	return `"` + b.String() + `"`
 }
 
-// wordField is a text that is stored in lower case.
+// wordField is a case-insensitive string, stored in lowercase.
 type wordField func(*Config) *string
 
 func (f wordField) set(c *Config, value any) error {
@@ -67,10 +71,12 @@ func (f wordField) set(c *Config, value any) error {
 	return err
 }
 
+func (f wordField) get(c *Config) any { return *f(c) }
+
 func (f wordField) show(c *Config) string { return textField(f).show(c) }
 
-// tlsRequiredField is a switch with a third value, all. It also has the name tcp-https, which is a
-// weaker value in nsqd.
+// tlsRequiredField is a boolean with a third value, "all". It also accepts nsqd's "tcp-https",
+// which means "all" here although it is the weaker setting in nsqd.
 type tlsRequiredField func(*Config) *string
 
 func (f tlsRequiredField) set(c *Config, value any) error {
@@ -86,6 +92,8 @@ func (f tlsRequiredField) set(c *Config, value any) error {
 	return nil
 }
 
+func (f tlsRequiredField) get(c *Config) any { return *f(c) }
+
 func (f tlsRequiredField) show(c *Config) string { return textField(f).show(c) }
 
 type durationField func(*Config) *duration
@@ -98,7 +106,7 @@ func (f durationField) set(c *Config, value any) error {
 			return mismatch(`a duration like "45s" or "700ms"`, strconv.Quote(v))
 		}
 		*f(c) = d
-	case int64: // milliseconds, as in nsqlookupd
+	case int64: // A bare number means milliseconds, as in nsqlookupd.
 		if v > math.MaxInt64/int64(time.Millisecond) || v < math.MinInt64/int64(time.Millisecond) {
 			return errors.New("is out of range")
 		}
@@ -108,6 +116,8 @@ func (f durationField) set(c *Config, value any) error {
 	}
 	return nil
 }
+
+func (f durationField) get(c *Config) any { return *f(c) }
 
 func (f durationField) show(c *Config) string {
 	s := f(c).String()
@@ -140,6 +150,8 @@ func (f countField) set(c *Config, value any) error {
 	return nil
 }
 
+func (f countField) get(c *Config) any { return *f(c) }
+
 func (f countField) show(c *Config) string { return strconv.Itoa(*f(c)) }
 
 type boolField func(*Config) *bool
@@ -151,6 +163,8 @@ func (f boolField) set(c *Config, value any) error {
 	}
 	return err
 }
+
+func (f boolField) get(c *Config) any { return *f(c) }
 
 func (f boolField) show(c *Config) string { return strconv.FormatBool(*f(c)) }
 
@@ -168,7 +182,7 @@ func parseBool(value any) (bool, error) {
 	}
 }
 
-// listField accepts a list, or a string with commas. Empty parts are left out.
+// listField accepts a TOML list or a comma-separated string, and drops empty elements.
 type listField func(*Config) *[]string
 
 func (f listField) set(c *Config, value any) error {
@@ -191,10 +205,11 @@ func (f listField) set(c *Config, value any) error {
 	return nil
 }
 
-// bracketed finds the list in the text of a TOML, JSON or YAML list. An IPv6 address may have brackets too.
+// bracketed matches a TOML, JSON or YAML list that was passed as a string, but not a bracketed IPv6
+// address.
 var bracketed = regexp.MustCompile(`^\[([^\[\]]*[^\[\]:0-9a-fA-F][^\[\]]*|["'].*["'])\]$`)
 
-// splitList accepts commas, semicolons and blanks between the parts, and quotes around each.
+// splitList splits at commas, semicolons and whitespace, and strips quotes from each element.
 func splitList(s string) []string {
 	if found := bracketed.FindStringSubmatch(strings.TrimSpace(s)); found != nil {
 		s = found[1]
@@ -210,6 +225,8 @@ func splitList(s string) []string {
 	return list
 }
 
+func (f listField) get(c *Config) any { return *f(c) }
+
 func (f listField) show(c *Config) string {
 	quoted := make([]string, 0, len(*f(c)))
 	for _, s := range *f(c) {
@@ -218,10 +235,12 @@ func (f listField) show(c *Config) string {
 	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
-// ignored is the field of an option that has no value in the Config.
+// ignored is the field of an option that is not stored in the Config.
 type ignored struct{ boolean bool }
 
 func (ignored) set(*Config, any) error { return nil }
+
+func (ignored) get(*Config) any { return nil }
 
 func (i ignored) show(*Config) string {
 	if i.boolean {

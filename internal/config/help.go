@@ -1,79 +1,192 @@
 package config
 
 import (
-	"fmt"
 	"io"
+	"os"
+	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-const helpHead = "raftlookupd is a clustered drop-in replacement for nsqlookupd.\n"
+const (
+	referenceURL = "https://github.com/raftlookupd/raftlookupd/blob/main/docs/reference/flags.md"
 
-const helpRules = `
-Flags take one dash or two. Each can also be set in the environment (-tcp-address is
-RAFTLOOKUPD_TCP_ADDRESS) and in the file of -config (tcp_address = "0.0.0.0:4160"). Flags override
-environment variables, which override the file. Durations look like 700ms, 45s or 5m.
-`
+	// defaultHelpWidth applies when the help is not written to a terminal.
+	defaultHelpWidth = 80
+	minHelpWidth     = 50
+)
 
-// Use holds a command line and a description of it.
+// Use is a command line and a description of what it does.
 type Use struct{ Line, Does string }
 
-// Words returns the command lines of the commands beside the daemon.
-func Words() []Use {
+// Commands returns the subcommands of raftlookupd.
+func Commands() []Use {
 	return []Use{
-		{"raftlookupd config [FILE] [flags]",
-			"print the settings with the source of each, and check the files that they name"},
+		{"raftlookupd config [FILE] [flags]", "validate and print the effective settings, with the source of each"},
 		{"raftlookupd healthcheck [HOST:PORT]", "exit with code 0 if the replica at that address is ready"},
-		{"raftlookupd recover -data-path DIR", "restart a cluster whose majority is lost for good"},
+		{"raftlookupd recover -data-path DIR", "rebuild a cluster that has permanently lost its quorum"},
 	}
 }
 
-// Examples returns command lines that start a replica.
+// Examples returns typical command lines that start a replica.
 func Examples() []Use {
 	return []Use{
-		{"raftlookupd -data-path=/var/lib/raftlookupd",
-			"a single replica on nsqlookupd's ports that keeps its registry on disk"},
-		{"raftlookupd -data-path=/var/lib/raftlookupd -join=lookup1,lookup2,lookup3 -bootstrap-expect=3 " +
-			"-without-quorum=overlay",
-			"one of three replicas that form a cluster; the same line on each of them"},
-		{"raftlookupd -config=/etc/raftlookupd.toml -log-level=debug",
-			"settings from a file, one of them overridden"},
-		{"raftlookupd -tcp-address=127.0.0.1:0 -http-address=127.0.0.1:0 -data-path=$(mktemp -d)",
-			"a temporary replica on free ports, which it logs"},
+		{
+			Does: "Run a single replica on nsqlookupd's ports.",
+			Line: "raftlookupd -data-path=/var/lib/raftlookupd",
+		},
+		{
+			Does: "Form a cluster of three. Use the same command on every machine.",
+			Line: "raftlookupd -data-path=/var/lib/raftlookupd -join=lookup1,lookup2,lookup3 " +
+				"-bootstrap-expect=3 -without-quorum=overlay",
+		},
+		{
+			Does: "Read the settings from a file, and override one of them.",
+			Line: "raftlookupd -config=/etc/raftlookupd.toml -log-level=debug",
+		},
+		{
+			Does: "Run a throwaway replica on free ports, which it logs.",
+			Line: `raftlookupd -tcp-address=127.0.0.1:0 -http-address=127.0.0.1:0 -data-path="$(mktemp -d)"`,
+		},
 	}
 }
 
-func printHelp(out io.Writer, options []option) error {
-	var b strings.Builder
-	b.WriteString(helpHead + "\nUsage: raftlookupd [flags]\n")
-	for _, w := range Words() {
-		fmt.Fprintf(&b, "       %-36s %s\n", w.Line, w.Does)
-	}
-	preset, group := Default(""), ""
-	for _, o := range options {
-		if o.group != group {
-			group = o.group
-			b.WriteString("\n" + group + ":\n")
+// printHelp writes the help, wrapped to the terminal. Unless verbose is set, it describes only the
+// common flags. It always names every flag, because scripts search the help to detect features.
+func printHelp(out io.Writer, options []option, verbose bool) error {
+	width := defaultHelpWidth
+	if f, ok := out.(*os.File); ok {
+		if columns := platform.TerminalWidth(f); columns > 0 {
+			width = max(columns, minHelpWidth)
 		}
-		b.WriteString("  -" + o.name)
-		if o.arg != "" {
-			b.WriteString(" " + o.arg)
-		}
-		b.WriteString("\n        " + o.usage)
-		if d := shownDefault(o, &preset); d != "" {
-			b.WriteString(" (default " + d + ")")
-		}
-		b.WriteString("\n")
 	}
-	b.WriteString(helpRules + "\nExamples:\n")
-	for _, e := range Examples() {
-		b.WriteString("  " + e.Line + "\n        " + e.Does + "\n")
-	}
-	_, err := io.WriteString(out, b.String())
+	_, err := io.WriteString(out, formatHelp(options, verbose, width))
 	return err
 }
 
-// shownDefault returns the default for the help. It is "" for an empty text, an empty list, and a switch
-// that is off.
+func formatHelp(options []option, verbose bool, width int) string {
+	h := helpText{width: width}
+	h.paragraph("", "raftlookupd is a clustered drop-in replacement for nsqlookupd.")
+	h.WriteString("\nUsage: raftlookupd [flags]\n\nExamples:\n")
+	for _, example := range Examples() {
+		h.paragraph("  # ", example.Does)
+		h.command(example.Line)
+		h.WriteString("\n")
+	}
+
+	var common, others []option
+	for _, o := range options {
+		if o.common && !verbose {
+			common = append(common, o)
+		} else {
+			others = append(others, o)
+		}
+	}
+	if len(common) > 0 {
+		h.WriteString("Common flags:\n")
+		h.describe(common)
+		h.WriteString("\n")
+		h.paragraph("", "Other flags (-help -verbose describes them):")
+	}
+	for _, group := range byGroup(others) {
+		if verbose {
+			h.WriteString(group[0].group + ":\n")
+			h.describe(group)
+			h.WriteString("\n")
+			continue
+		}
+		h.WriteString("  " + group[0].group + ":\n")
+		var names []string
+		for _, o := range group {
+			names = append(names, "-"+o.name)
+		}
+		h.wrap(names, "    ", "    ", "")
+	}
+	if !verbose {
+		h.WriteString("\n")
+	}
+
+	h.WriteString("Commands:\n")
+	for _, command := range Commands() {
+		h.WriteString("  " + command.Line + "\n")
+		h.paragraph(descriptionIndent, command.Does)
+	}
+	h.WriteString("\n")
+	h.paragraph("", "Flags take one dash or two. Each can also be set in the environment (-tcp-address is "+
+		"RAFTLOOKUPD_TCP_ADDRESS) or in the -config file (tcp_address). Flags override the environment, "+
+		"which overrides the file. Durations look like 700ms, 45s or 5m.")
+	h.WriteString("\nFull reference:\n" + referenceURL + "\n")
+	return h.String()
+}
+
+// byGroup splits options into runs with the same group.
+func byGroup(options []option) (groups [][]option) {
+	for len(options) > 0 {
+		n := slices.IndexFunc(options, func(o option) bool { return o.group != options[0].group })
+		if n < 0 {
+			n = len(options)
+		}
+		groups = append(groups, options[:n])
+		options = options[n:]
+	}
+	return groups
+}
+
+const descriptionIndent = "        "
+
+// helpText builds text that is wrapped to a given width.
+type helpText struct {
+	strings.Builder
+	width int
+}
+
+// describe writes flags in the layout of package flag, which nsqlookupd's help also has.
+func (h *helpText) describe(options []option) {
+	preset := Default("")
+	for _, o := range options {
+		h.WriteString(strings.TrimRight("  -"+o.name+" "+o.arg, " ") + "\n")
+		usage := o.usage
+		if value := shownDefault(o, &preset); value != "" {
+			usage += " (default " + value + ")"
+		}
+		h.paragraph(descriptionIndent, usage)
+	}
+}
+
+func (h *helpText) paragraph(indent, text string) { h.wrap(strings.Fields(text), indent, indent, "") }
+
+// command writes a command line that can be pasted into a shell, without breaking a quoted value.
+func (h *helpText) command(line string) {
+	var words []string
+	for _, word := range strings.Fields(line) {
+		if n := len(words); n > 0 && strings.Count(words[n-1], `"`)%2 == 1 {
+			words[n-1] += " " + word
+		} else {
+			words = append(words, word)
+		}
+	}
+	h.wrap(words, "  ", "      ", ` \`)
+}
+
+// wrap fills lines with words. The first line starts with first and the others with indent, and every
+// line but the last ends with continuation. A word that is too long overflows its line.
+func (h *helpText) wrap(words []string, first, indent, continuation string) {
+	line := first + words[0]
+	for _, word := range words[1:] {
+		if utf8.RuneCountInString(line+" "+word+continuation) > h.width {
+			h.WriteString(line + continuation + "\n")
+			line = indent + word
+		} else {
+			line += " " + word
+		}
+	}
+	h.WriteString(line + "\n")
+}
+
+// shownDefault returns the default as the help shows it. The result is empty if the default is an
+// empty string, an empty list or false.
 func shownDefault(o option, preset *Config) string {
 	if o.computed != "" {
 		return o.computed

@@ -1,110 +1,40 @@
 package config
 
-import "strings"
+import (
+	"slices"
+	"time"
 
-// option is one row of the table, from which flag, environment variable, key in the file and help are made.
-type option struct {
-	name  string // of the flag
-	group string // heading in the help
-	arg   string // placeholder of the value in the help, "" for a switch
-	usage string
-	field field
-	// computed describes a default that depends on the machine or on other values. An empty string in the
-	// file then means that default, because nsqlookupd's example file has such a line.
-	computed string
-	flagOnly bool // neither in the environment nor in the file
-	notFile  bool
-}
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
 
-func (o option) key() string { return strings.ReplaceAll(o.name, "-", "_") }
-func (o option) env() string { return envPrefix + strings.ToUpper(o.key()) }
-
-func (o option) inFile() bool { return !o.flagOnly && !o.notFile }
-func (o option) inEnv() bool  { return !o.flagOnly }
-
-// isSwitch reports whether the flag needs no value.
-func (o option) isSwitch() bool {
-	_, threeValues := o.field.(tlsRequiredField)
-	return o.arg == "" || threeValues
-}
-
-// needsValue reports whether an empty text is no value of the option.
-func (o option) needsValue() bool {
-	preset := defaults("lookup1")
-	shown := o.field.show(&preset)
-	return shown != `""` && shown != "[]" && o.name != "log-prefix"
-}
-
-func (o option) isPath() bool { return o.arg == "FILE" || o.arg == "DIR" }
-
-// nsqlookupds reports whether nsqlookupd has the setting too.
-func (o option) nsqlookupds() bool {
-	return o.group == groupLookup || o.group == groupGeneral && o.name != "log-format"
-}
-
-// nsqds reports whether nsqd has a setting of that name, and nsqlookupd has not.
-func (o option) nsqds() bool { return o.name == "data-path" || strings.HasPrefix(o.name, "tls-") }
-
+// The headings under which the help and the reference list the options.
 const (
 	groupGeneral = "General"
-	groupLookup  = "For NSQ, as in nsqlookupd"
-	groupTLS     = "Security of the ports for clients and nsqds"
+	groupLookup  = "Settings shared with nsqlookupd"
+	groupTLS     = "Client security and limits"
 	groupPlaces  = "Zones and NAT"
 	groupReplica = "This replica"
 	groupCluster = "Cluster"
 	groupTiming  = "Consistency and timeouts"
 )
 
-// Option describes one setting, for its documentation.
-type Option struct {
-	Name  string // of the flag, without its dash
-	Group string
-	Arg   string // placeholder of the value; "" for a switch
-	Usage string
-	// Default is the value, or a description if it depends on the machine or on other values. It is ""
-	// for none, and for a switch that is off.
-	Default string
-	Env     string // environment variable; "" if there is none
-	Key     string // key in the file; "" if there is none
-}
-
-// Options returns every setting, in the order of the help.
-func Options() []Option {
-	preset := Default("")
-	var all []Option
-	for _, o := range options() {
-		d := Option{Name: o.name, Group: o.group, Arg: o.arg, Usage: o.usage, Default: shownDefault(o, &preset)}
-		if o.inEnv() {
-			d.Env = o.env()
-		}
-		if o.inFile() {
-			d.Key = o.key()
-		}
-		all = append(all, d)
-	}
-	return all
-}
-
 const hostnameDefault = "this machine's hostname"
 
-// options returns the table, in the order of the help.
+// options returns the table of all settings, in the order in which they are documented.
 func options() []option {
-	var all []option
-	for _, rows := range [][]option{general(), lookup(), places(), encryption(), replica(),
-		clustering(), clusterTLS(), timing()} {
-		all = append(all, rows...)
-	}
-	return all
+	return slices.Concat(generalOptions(), lookupOptions(), zoneOptions(), securityOptions(),
+		replicaOptions(), clusterOptions(), clusterTLSOptions(), timingOptions())
 }
 
-func general() []option {
+func generalOptions() []option {
 	return []option{
 		{
 			name:    "config",
 			group:   groupGeneral,
 			arg:     "FILE",
-			usage:   "TOML file with settings; its keys are the names of the flags with _ instead of -",
+			usage:   "TOML configuration file; its keys are the flag names with _ instead of -",
 			field:   ignored{},
+			common:  true,
 			notFile: true,
 		},
 		{
@@ -112,143 +42,172 @@ func general() []option {
 			group:    groupGeneral,
 			usage:    "print the version and exit",
 			field:    ignored{boolean: true},
+			common:   true,
 			flagOnly: true,
 		},
 		{
-			name:  "log-level",
-			group: groupGeneral,
-			arg:   "LEVEL",
-			usage: "log messages of this level and above: debug, info, warn, error or fatal",
-			field: wordField(func(c *Config) *string { return &c.Log.Level }),
+			name:   "log-level",
+			group:  groupGeneral,
+			arg:    "LEVEL",
+			usage:  "minimum log level: debug, info, warn, error or fatal",
+			field:  wordField(func(c *Config) *string { return &c.Log.Level }),
+			preset: "info",
+			check:  oneOf("debug", "info", "warn", "error", "fatal"),
+			common: true,
 		},
 		{
-			name:  "log-format",
-			group: groupGeneral,
-			arg:   "FORMAT",
-			usage: "text (as nsqlookupd logs) or json",
-			field: wordField(func(c *Config) *string { return &c.Log.Format }),
+			name:   "log-format",
+			group:  groupGeneral,
+			arg:    "FORMAT",
+			usage:  "log format: text (the same as nsqlookupd's) or json",
+			field:  wordField(func(c *Config) *string { return &c.Log.Format }),
+			preset: "text",
+			check:  oneOf("text", "json"),
 		},
 		{
-			name:  "log-prefix",
-			group: groupGeneral,
-			arg:   "TEXT",
-			usage: "text at the start of each log line; -log-format=json has none",
-			field: textField(func(c *Config) *string { return &c.Log.Prefix }),
+			name:   "log-prefix",
+			group:  groupGeneral,
+			arg:    "TEXT",
+			usage:  "prefix of each log line; not used with -log-format=json",
+			field:  textField(func(c *Config) *string { return &c.Log.Prefix }),
+			preset: "[nsqlookupd] ",
 		},
 		{
-			name:     "settings-exit-code",
-			group:    groupGeneral,
-			arg:      "N",
-			usage:    "exit code of a start with wrong settings or files; the systemd unit has 78, because Go's runtime ends with 2 after a crash",
+			name:  "settings-exit-code",
+			group: groupGeneral,
+			arg:   "N",
+			usage: "exit code for invalid settings or files; the systemd unit uses 78, because a crashed Go " +
+				"program also exits with 2",
 			field:    ignored{},
 			notFile:  true,
-			computed: "2, and 1 for files",
+			computed: "2, or 1 for invalid files",
 		},
 		{
 			name:  "verbose",
 			group: groupGeneral,
-			usage: "no effect; accepted because nsqlookupd has this flag",
+			usage: "with -help, describe every flag; otherwise ignored, as in nsqlookupd",
 			field: ignored{boolean: true},
 		},
 	}
 }
 
-func lookup() []option {
+func lookupOptions() []option {
 	return []option{
 		{
-			name:  "tcp-address",
-			group: groupLookup,
-			arg:   "HOST:PORT",
-			usage: "listen on this address for nsqds; port 0 picks a free port",
-			field: textField(func(c *Config) *string { return &c.TCPAddress }),
+			name:   "tcp-address",
+			group:  groupLookup,
+			arg:    "HOST:PORT",
+			usage:  "address to listen on for nsqds; port 0 picks a free port",
+			field:  textField(func(c *Config) *string { return &c.TCPAddress }),
+			preset: "0.0.0.0:4160",
+			check:  listenAddress("4160"),
+			common: true,
 		},
 		{
-			name:  "http-address",
-			group: groupLookup,
-			arg:   "HOST:PORT",
-			usage: "listen on this address for HTTP clients; port 0 picks a free port",
-			field: textField(func(c *Config) *string { return &c.HTTPAddress }),
+			name:   "http-address",
+			group:  groupLookup,
+			arg:    "HOST:PORT",
+			usage:  "address to listen on for HTTP clients; port 0 picks a free port",
+			field:  textField(func(c *Config) *string { return &c.HTTPAddress }),
+			preset: "0.0.0.0:4161",
+			check:  listenAddress("4161"),
+			common: true,
 		},
 		{
 			name:     "broadcast-address",
 			group:    groupLookup,
 			arg:      "HOST",
-			usage:    "hostname or IP address that this replica announces to nsqds and other replicas",
+			usage:    "hostname or IP address that this replica advertises to nsqds and other replicas",
 			field:    textField(func(c *Config) *string { return &c.BroadcastAddress }),
+			check:    checkOf(hostOnly),
+			common:   true,
 			computed: hostnameDefault,
 		},
 		{
-			name:  "inactive-producer-timeout",
-			group: groupLookup,
-			arg:   "DURATION",
-			usage: "lookups leave out an nsqd that has sent no PING for this long",
-			field: durationField(func(c *Config) *duration { return &c.InactiveTimeout }),
+			name:   "inactive-producer-timeout",
+			group:  groupLookup,
+			arg:    "DURATION",
+			usage:  "how long an nsqd stays in lookups after its last PING",
+			field:  durationField(func(c *Config) *duration { return &c.InactiveTimeout }),
+			preset: "5m",
+			check:  checkOf(positive),
 		},
 		{
 			name:  "tombstone-lifetime",
 			group: groupLookup,
 			arg:   "DURATION",
-			usage: "how long a tombstone hides a producer from lookups, unless its registration ends earlier",
-			field: durationField(func(c *Config) *duration { return &c.TombstoneLifetime }),
+			usage: "how long a tombstone hides a producer from lookups, unless the producer unregisters " +
+				"first",
+			field:  durationField(func(c *Config) *duration { return &c.TombstoneLifetime }),
+			preset: "45s",
+			check:  checkOf(notNegative[duration]),
 		},
 	}
 }
 
-func places() []option {
+func zoneOptions() []option {
 	return []option{
 		{
 			name:  "networks-file",
 			group: groupPlaces,
 			arg:   "FILE",
-			usage: "TOML file with the zones of networks, and the addresses at which their clients reach nsqds; see https://github.com/raftlookupd/raftlookupd/blob/main/docs/zones.md#the-networks-file",
+			usage: "TOML file that maps client networks to zones and to the addresses at which they reach " +
+				"nsqds; see " +
+				"https://github.com/raftlookupd/raftlookupd/blob/main/docs/zones.md#the-networks-file",
 			field: textField(func(c *Config) *string { return &c.Security.NetworksFile }),
 		},
 	}
 }
 
-func encryption() []option {
+func securityOptions() []option {
 	return []option{
 		{
 			name:  "tls-cert",
 			group: groupTLS,
 			arg:   "FILE",
-			usage: "certificate in PEM form; with it, the ports of -http-address and -tcp-address accept TLS too",
+			usage: "PEM certificate; enables TLS alongside plaintext on -http-address and -tcp-address",
 			field: textField(func(c *Config) *string { return &c.Security.Cert }),
 		},
 		{
 			name:  "tls-key",
 			group: groupTLS,
 			arg:   "FILE",
-			usage: "private key of -tls-cert in PEM form",
+			usage: "PEM private key for -tls-cert",
 			field: textField(func(c *Config) *string { return &c.Security.Key }),
 		},
 		{
 			name:  "tls-root-ca-file",
 			group: groupTLS,
 			arg:   "FILE",
-			usage: "CAs in PEM form that sign the certificates of clients, and of nsqds that require TLS",
+			usage: "PEM CA bundle for verifying client certificates, and nsqds that require TLS",
 			field: textField(func(c *Config) *string { return &c.Security.CA }),
 		},
 		{
-			name:     "tls-client-auth-policy",
-			group:    groupTLS,
-			arg:      "POLICY",
-			usage:    "request (a client may have no certificate), require (any certificate) or require-verify (one of -tls-root-ca-file); the last two also set -tls-required, unless that is given",
+			name:  "tls-client-auth-policy",
+			group: groupTLS,
+			arg:   "POLICY",
+			usage: "client certificate policy (mTLS): request (optional), require (any certificate) or " +
+				"require-verify (signed by -tls-root-ca-file); the last two imply -tls-required unless " +
+				"that is set",
 			field:    wordField(func(c *Config) *string { return &c.Security.ClientAuth }),
+			check:    optional(oneOf("request", "require", "require-verify")),
 			computed: "request with -tls-root-ca-file, else none",
 		},
 		{
 			name:  "tls-required",
 			group: groupTLS,
 			arg:   "true|false|all",
-			usage: "true redirects plain HTTP requests to HTTPS, except /ping, /livez and /readyz; all also refuses nsqds without TLS, which nsqd does not speak by itself",
-			field: tlsRequiredField(func(c *Config) *string { return &c.Security.Required }),
+			usage: "true redirects plain HTTP to HTTPS, except for /ping, /livez and /readyz; all also " +
+				"rejects plaintext nsqd connections, so each nsqd needs a TLS proxy",
+			field:  tlsRequiredField(func(c *Config) *string { return &c.Security.Required }),
+			preset: "false",
 		},
 		{
 			name:  "auth-file",
 			group: groupTLS,
 			arg:   "FILE",
-			usage: "TOML file with what each client may do over HTTP; without it, everyone may do everything",
+			usage: "TOML file that defines the authentication and permissions of HTTP clients; without it, " +
+				"every client has full access",
 			field: textField(func(c *Config) *string { return &c.Security.AuthFile }),
 		},
 		{
@@ -257,256 +216,312 @@ func encryption() []option {
 			arg:      "CIDR,…",
 			usage:    "networks from which nsqds may connect to -tcp-address, such as 10.0.0.0/8",
 			field:    listField(func(c *Config) *[]string { return &c.Security.AllowNsqd }),
+			check:    forEach(cidr),
 			computed: "all",
 		},
 		{
 			name:  "proxy-protocol-from",
 			group: groupTLS,
 			arg:   "CIDR,…",
-			usage: "networks of proxies in front of -tcp-address that send the nsqd's address by the PROXY protocol, version 1 or 2",
+			usage: "networks of proxies in front of -tcp-address that pass on the nsqd's address with the " +
+				"PROXY protocol (version 1 or 2)",
 			field: listField(func(c *Config) *[]string { return &c.Security.ProxyProtocolFrom }),
+			check: forEach(cidr),
 		},
 		{
 			name:  "max-connections",
 			group: groupTLS,
 			arg:   "N",
-			usage: "most connections at the same time, for each of -http-address and -tcp-address; 0 for no limit",
+			usage: "maximum number of concurrent connections on each of -http-address and -tcp-address; 0 " +
+				"means unlimited",
 			field: countField(func(c *Config) *int { return &c.Security.MaxConnections }),
+			check: checkOf(notNegative[int]),
 		},
 		{
 			name:  "max-connections-per-address",
 			group: groupTLS,
 			arg:   "N",
-			usage: "most of them from one IP address; 0 for no limit",
+			usage: "maximum number of concurrent connections from one IP address, per port; 0 means " +
+				"unlimited",
 			field: countField(func(c *Config) *int { return &c.Security.MaxConnectionsPerAddress }),
+			check: checkOf(notNegative[int]),
 		},
 		{
 			name:  "max-watches",
 			group: groupTLS,
 			arg:   "N",
-			usage: "most streams of /watch and reads that wait for a change, together; 0 for no limit",
+			usage: "maximum combined number of /watch streams and blocking reads; 0 means unlimited",
 			field: countField(func(c *Config) *int { return &c.Security.MaxWatches }),
+			check: checkOf(notNegative[int]),
 		},
 		{
 			name:  "max-topics",
 			group: groupTLS,
 			arg:   "N",
-			usage: "refuse new topics when there are so many; 0 for no limit",
+			usage: "maximum number of topics; 0 means unlimited",
 			field: countField(func(c *Config) *int { return &c.Security.MaxTopics }),
+			check: checkOf(notNegative[int]),
 		},
 		{
 			name:  "max-channels-per-topic",
 			group: groupTLS,
 			arg:   "N",
-			usage: "refuse new channels of a topic that has so many; 0 for no limit",
+			usage: "maximum number of channels per topic; 0 means unlimited",
 			field: countField(func(c *Config) *int { return &c.Security.MaxChannelsPerTopic }),
+			check: checkOf(notNegative[int]),
 		},
 		{
 			name:  "max-registrations-per-nsqd",
 			group: groupTLS,
 			arg:   "N",
-			usage: "refuse more topics and channels of an nsqd that has registered so many; 0 for no limit",
+			usage: "maximum number of topics and channels that one nsqd may register; 0 means unlimited",
 			field: countField(func(c *Config) *int { return &c.Security.MaxRegistrationsPerNsqd }),
+			check: checkOf(notNegative[int]),
 		},
 		{
-			name:  "tls-min-version",
-			group: groupTLS,
-			arg:   "VERSION",
-			usage: "lowest version of TLS: tls1.0, tls1.1, tls1.2 or tls1.3",
-			field: wordField(func(c *Config) *string { return &c.Security.MinVersion }),
+			name:   "tls-min-version",
+			group:  groupTLS,
+			arg:    "VERSION",
+			usage:  "minimum TLS version: tls1.0, tls1.1, tls1.2 or tls1.3",
+			field:  wordField(func(c *Config) *string { return &c.Security.MinVersion }),
+			preset: "tls1.2",
+			check:  oneOf("tls1.0", "tls1.1", "tls1.2", "tls1.3"),
 		},
 	}
 }
 
-func replica() []option {
+func replicaOptions() []option {
 	return []option{
 		{
-			name:     "name",
-			group:    groupReplica,
-			arg:      "NAME",
-			usage:    "name of this replica, unique among the running ones; without the flag, the name stored in -data-path is used",
+			name:  "name",
+			group: groupReplica,
+			arg:   "NAME",
+			usage: "name of this replica, unique within the cluster; if not set, a name stored in -data-path" +
+				" is kept",
 			field:    textField(func(c *Config) *string { return &c.Name }),
+			check:    checkOf(replicaName),
+			common:   true,
 			computed: hostnameDefault,
 		},
 		{
 			name:     "data-path",
 			group:    groupReplica,
 			arg:      "DIR",
-			usage:    "directory for the Raft log, the snapshots and the identity of this replica",
+			usage:    "directory for this replica's Raft log, snapshots and identity",
 			field:    textField(func(c *Config) *string { return &c.DataPath }),
+			preset:   "raftlookupd.data",
+			check:    checkOf(notEmpty),
+			common:   true,
 			computed: "raftlookupd.data in the working directory, $STATE_DIRECTORY, or /var/lib/raftlookupd",
 		},
 		{
 			name:  "create-missing-channels",
 			group: groupReplica,
-			usage: "create the channels that an nsqd lacks, over its HTTP API: those that it could not ask for when it created a topic",
+			usage: "if an nsqd failed to fetch a new topic's channels, create them through its HTTP API",
 			field: boolField(func(c *Config) *bool { return &c.Nsqds.CreateChannels }),
 		},
 	}
 }
 
-func clustering() []option {
-	const asBroadcast = "-broadcast-address if that is set, else the hostname if it leads to another machine, as behind a NAT, else this machine's address on the way to the -join addresses"
+func clusterOptions() []option {
+	const asBroadcast = "-broadcast-address if set; otherwise the hostname if it resolves to another machine (as " +
+		"behind a NAT); otherwise the local address used to reach -join"
 	return []option{
 		{
-			name:  "cluster-address",
-			group: groupCluster,
-			arg:   "HOST:PORT",
-			usage: "listen on this address for Raft connections of other replicas; port 0 picks a free port",
-			field: textField(func(c *Config) *string { return &c.ClusterAddress }),
+			name:   "cluster-address",
+			group:  groupCluster,
+			arg:    "HOST:PORT",
+			usage:  "address to listen on for Raft traffic from other replicas; port 0 picks a free port",
+			field:  textField(func(c *Config) *string { return &c.ClusterAddress }),
+			preset: "0.0.0.0:4162",
+			check:  listenAddress("4162"),
 		},
 		{
 			name:     "cluster-advertise-address",
 			group:    groupCluster,
 			arg:      "HOST[:PORT]",
-			usage:    "address at which other replicas reach the port of -cluster-address",
+			usage:    "address at which other replicas reach this replica's -cluster-address",
 			field:    textField(func(c *Config) *string { return &c.ClusterAdvertiseAddress }),
 			computed: asBroadcast,
 		},
 		{
-			name:  "gossip-address",
-			group: groupCluster,
-			arg:   "HOST:PORT",
-			usage: "listen on this address for gossip, TCP and UDP; port 0 picks a free port",
-			field: textField(func(c *Config) *string { return &c.GossipAddress }),
+			name:   "gossip-address",
+			group:  groupCluster,
+			arg:    "HOST:PORT",
+			usage:  "address to listen on for gossip (TCP and UDP); port 0 picks a free port",
+			field:  textField(func(c *Config) *string { return &c.GossipAddress }),
+			preset: "0.0.0.0:4163",
+			check:  listenAddress("4163"),
 		},
 		{
 			name:     "gossip-advertise-address",
 			group:    groupCluster,
 			arg:      "HOST[:PORT]",
-			usage:    "address at which other replicas reach the port of -gossip-address",
+			usage:    "address at which other replicas reach this replica's -gossip-address",
 			field:    textField(func(c *Config) *string { return &c.GossipAdvertiseAddress }),
 			computed: asBroadcast,
 		},
 		{
-			name:  "join",
-			group: groupCluster,
-			arg:   "HOST[:PORT],…",
-			usage: "gossip addresses of other replicas of the cluster; may be repeated",
-			field: listField(func(c *Config) *[]string { return &c.Join }),
+			name:   "join",
+			group:  groupCluster,
+			arg:    "HOST[:PORT],…",
+			usage:  "gossip addresses of the cluster's replicas; may be repeated",
+			field:  listField(func(c *Config) *[]string { return &c.Join }),
+			check:  forEach(dialAddress),
+			common: true,
 		},
 		{
-			name:     "bootstrap-expect",
-			group:    groupCluster,
-			arg:      "N",
-			usage:    "number of replicas that must find each other before they form a new cluster; 0 only joins an existing one",
+			name:  "bootstrap-expect",
+			group: groupCluster,
+			arg:   "N",
+			usage: "number of replicas that must find each other before they form a new cluster; 0 only " +
+				"joins an existing one",
 			field:    countField(func(c *Config) *int { return &c.BootstrapExpect }),
+			check:    checkOf(notNegative[int]),
+			common:   true,
 			computed: "1 without -join, else 0",
 		},
 		{
 			name:  "reader",
 			group: groupCluster,
-			usage: "keep a copy of the registry and answer lookups, but do not vote in Raft",
+			usage: "run as a non-voter that replicates the registry and serves lookups",
 			field: boolField(func(c *Config) *bool { return &c.Reader }),
 		},
 	}
 }
 
-func clusterTLS() []option {
+func clusterTLSOptions() []option {
 	return []option{
 		{
 			name:  "cluster-tls",
 			group: groupCluster,
 			arg:   "off|prefer|require",
-			usage: "TLS between replicas: prefer also accepts replicas without it, require refuses them",
-			field: wordField(func(c *Config) *string { return (*string)(&c.ClusterTLS.Mode) }),
+			usage: "mutual TLS between replicas; prefer also accepts plaintext replicas, require rejects " +
+				"them",
+			field:  wordField(func(c *Config) *string { return (*string)(&c.ClusterTLS.Mode) }),
+			preset: "off",
+			check:  oneOf(api.TLSOff, api.TLSPrefer, api.TLSRequire),
 		},
 		{
 			name:  "cluster-tls-ca",
 			group: groupCluster,
 			arg:   "FILE",
-			usage: "CAs in PEM form that sign the certificates of replicas",
+			usage: "PEM CA bundle for verifying the certificates of replicas",
 			field: textField(func(c *Config) *string { return &c.ClusterTLS.CA }),
 		},
 		{
 			name:  "cluster-tls-cert",
 			group: groupCluster,
 			arg:   "FILE",
-			usage: "this replica's certificate in PEM form, with the DNS name replica.NAME",
+			usage: "this replica's PEM certificate, which must be valid for the DNS name replica.NAME",
 			field: textField(func(c *Config) *string { return &c.ClusterTLS.Cert }),
 		},
 		{
 			name:  "cluster-tls-key",
 			group: groupCluster,
 			arg:   "FILE",
-			usage: "private key of -cluster-tls-cert in PEM form",
+			usage: "PEM private key for -cluster-tls-cert",
 			field: textField(func(c *Config) *string { return &c.ClusterTLS.Key }),
 		},
 		{
-			name:  "cluster-tls-name",
-			group: groupCluster,
-			arg:   "NAME",
-			usage: "NAME in the certificates of all replicas of this cluster",
-			field: textField(func(c *Config) *string { return &c.ClusterTLS.Name }),
+			name:   "cluster-tls-name",
+			group:  groupCluster,
+			arg:    "NAME",
+			usage:  "the NAME in replica.NAME, which all replica certificates of this cluster share",
+			field:  textField(func(c *Config) *string { return &c.ClusterTLS.Name }),
+			preset: "raftlookupd",
+			check:  checkOf(dnsName),
 		},
 		{
 			name:  "gossip-key-file",
 			group: groupCluster,
 			arg:   "FILE",
-			usage: "encrypt gossip with the first key of this file, and accept all: one a line, 16, 24 or 32 bytes in base64; with -cluster-tls=require the replicas make such keys themselves",
+			usage: "file of gossip encryption keys, one per line (16, 24 or 32 bytes in base64); the first " +
+				"encrypts, and all are accepted; with -cluster-tls=require, the replicas generate their " +
+				"own",
 			field: textField(func(c *Config) *string { return &c.ClusterTLS.GossipKeys }),
 		},
 	}
 }
 
-func timing() []option {
+func timingOptions() []option {
 	return []option{
 		{
 			name:  "register-window",
 			group: groupTiming,
 			arg:   "N",
-			usage: "REGISTERs of one nsqd that may be answered OK before they are committed (at most 2,048 over all nsqds); 0 waits for each commit",
-			field: countField(func(c *Config) *int { return &c.RegisterWindow }),
+			usage: "number of REGISTER commands per nsqd that may be acknowledged before they are committed " +
+				"(at most 2,048 across all nsqds); 0 waits for every commit",
+			field:  countField(func(c *Config) *int { return &c.RegisterWindow }),
+			preset: "256",
+			check:  checkOf(notNegative[int]),
 		},
 		{
-			name:  "read-consistency",
-			group: groupTiming,
-			arg:   "LEVEL",
-			usage: "consistency of reads that do not pass ?consistency=: local, leader or linearizable",
-			field: wordField(func(c *Config) *string { return &c.Reads.Consistency }),
+			name:   "read-consistency",
+			group:  groupTiming,
+			arg:    "LEVEL",
+			usage:  "default consistency level for reads without ?consistency=: local, leader or linearizable",
+			field:  wordField(func(c *Config) *string { return &c.Reads.Consistency }),
+			preset: "local",
+			check:  checkOf(consistencyLevel),
 		},
 		{
 			name:  "without-quorum",
 			group: groupTiming,
 			arg:   "serve|overlay",
-			usage: "while no majority commits changes: serve answers with the committed ones, and later disconnects nsqds; overlay also answers with those of its own nsqds, and keeps them",
-			field: wordField(func(c *Config) *string { return (*string)(&c.Reads.WithoutQuorum) }),
+			usage: "what to do without a quorum: serve returns the last committed registry and eventually " +
+				"disconnects nsqds; overlay keeps nsqds connected and also returns their uncommitted " +
+				"changes",
+			field:  wordField(func(c *Config) *string { return (*string)(&c.Reads.WithoutQuorum) }),
+			preset: "serve",
+			check:  oneOf(api.WithoutQuorumServe, api.WithoutQuorumOverlay),
+			common: true,
 		},
 		{
 			name:  "commit-timeout",
 			group: groupTiming,
 			arg:   "DURATION",
-			usage: "how long the answer to a change waits for its commit; below 1s, because nsqd then disconnects",
-			field: durationField(func(c *Config) *duration { return &c.CommitTimeout }),
+			usage: "how long a change waits for its commit before the response is sent; must be below 1s, " +
+				"after which nsqd disconnects",
+			field:  durationField(func(c *Config) *duration { return &c.CommitTimeout }),
+			preset: "700ms",
+			check:  checkOf(withinNsqdDeadline),
 		},
 		{
 			name:  "replica-grace",
 			group: groupTiming,
 			arg:   "DURATION",
-			usage: "how long the nsqds of a lost replica stay listed, so that they can connect to another one",
-			field: durationField(func(c *Config) *duration { return &c.ReplicaGrace }),
+			usage: "how long the nsqds of a failed replica stay listed, giving them time to reconnect to " +
+				"another replica",
+			field:  durationField(func(c *Config) *duration { return &c.ReplicaGrace }),
+			preset: "1m",
 		},
 		{
 			name:  "dead-after",
 			group: groupTiming,
 			arg:   "DURATION",
-			usage: "how long a voter must be dead before a new replica replaces it; " +
-				"0 removes it as soon as that cannot lower fault tolerance",
+			usage: "how long a voter must be dead before a new replica replaces it; 0 removes it as soon as " +
+				"that cannot lower fault tolerance",
 			field: durationField(func(c *Config) *duration { return &c.DeadAfter }),
 		},
 		{
 			name:  "isolation-timeout",
 			group: groupTiming,
 			arg:   "DURATION",
-			usage: "disconnect nsqds after this long without a leader, so that they use another replica; below -replica-grace",
-			field: durationField(func(c *Config) *duration { return &c.IsolationTimeout }),
+			usage: "how long a replica without a leader keeps its nsqds before it disconnects them so that " +
+				"they fail over; must be below -replica-grace",
+			field:  durationField(func(c *Config) *duration { return &c.IsolationTimeout }),
+			preset: "30s",
+			check:  checkOf(positive),
 		},
 		{
-			name:  "raft-timeout",
-			group: groupTiming,
-			arg:   "DURATION",
-			usage: "Raft's heartbeat, election and leader lease timeout; from 50ms to 10s",
-			field: durationField(func(c *Config) *duration { return &c.RaftTimeout }),
+			name:   "raft-timeout",
+			group:  groupTiming,
+			arg:    "DURATION",
+			usage:  "Raft's heartbeat, election and leader lease timeout; from 50ms to 10s",
+			field:  durationField(func(c *Config) *duration { return &c.RaftTimeout }),
+			preset: "300ms",
+			check:  between(50*time.Millisecond, 10*time.Second),
 		},
 	}
 }

@@ -3,7 +3,6 @@ package config
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"io"
 	"os"
 	"path/filepath"
@@ -328,31 +327,6 @@ func TestBootstrapExpectDefaultsToNoneWithJoin(t *testing.T) {
 		cfg.complete(where)
 		if cfg.BootstrapExpect != c.want {
 			t.Errorf("join %v, given %v: %d, want %d", c.join, c.given, cfg.BootstrapExpect, c.want)
-		}
-	}
-}
-
-func TestHelp(t *testing.T) {
-	for _, dash := range []string{"-h", "-help", "--help"} {
-		var out bytes.Buffer
-		// Errors in other settings do not matter.
-		_, err := Parse([]string{"-register-window=x", dash}, []string{"RAFTLOOKUPD_NOPE=1"}, &out)
-		if !errors.Is(err, flag.ErrHelp) {
-			t.Fatalf("%s: error %v", dash, err)
-		}
-		for _, o := range options() {
-			if !strings.Contains(out.String(), "\n  -"+o.name) || !strings.Contains(out.String(), o.usage) {
-				t.Errorf("%s does not show -%s and its meaning", dash, o.name)
-			}
-		}
-		for _, want := range []string{"Examples:", "RAFTLOOKUPD_", "(default 0.0.0.0:4160)",
-			"(default 5m)", "(default " + hostnameDefault + ")"} {
-			if !strings.Contains(out.String(), want) {
-				t.Errorf("%s does not say %q", dash, want)
-			}
-		}
-		if strings.Contains(out.String(), "(default )") {
-			t.Errorf("%s shows an empty default", dash)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func TestValidateAccepts(t *testing.T) {
 		"advertised host":          func(c *Config) { c.ClusterAdvertiseAddress = "r1.example.com" },
 		"advertised IPv6":          func(c *Config) { c.GossipAdvertiseAddress = "fe80::1" },
 		"advertised [IPv6]":        func(c *Config) { c.GossipAdvertiseAddress = "[fe80::1]" },
-		"advertised 0.0.0.0": func(c *Config) { // package daemon chooses another
+		"advertised 0.0.0.0": func(c *Config) { // The daemon substitutes a real address.
 			c.BroadcastAddress, c.ClusterAdvertiseAddress, c.GossipAdvertiseAddress = "0.0.0.0",
 				"[::]:4162", "0.0.0.0:4163"
 			c.Join = []string{"h"}
@@ -49,7 +49,7 @@ func TestValidateAccepts(t *testing.T) {
 	}
 }
 
-func TestValidateRefuses(t *testing.T) {
+func TestValidateRejects(t *testing.T) {
 	for want, changes := range map[string][]func(*Config){
 		"-log-level: ":  {func(c *Config) { c.Log.Level = "warning" }},
 		"-log-format: ": {func(c *Config) { c.Log.Format = "" }},
@@ -115,5 +115,5 @@ func TestValidateRefuses(t *testing.T) {
 func TestValidateReportsEverythingAtOnce(t *testing.T) {
 	c := Default("r1")
 	c.Name, c.TCPAddress, c.CommitTimeout, c.Join = "", "x", 0, []string{"a b"}
-	wantLines(t, c.Validate(), []string{"-name: ", "-tcp-address: ", "-join: must be", "-commit-timeout: "})
+	wantLines(t, c.Validate(), []string{"-tcp-address: ", "-name: ", "-join: must be", "-commit-timeout: "})
 }

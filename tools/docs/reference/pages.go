@@ -80,7 +80,7 @@ func lookupctl() *cobra.Command {
 func functions(root string) template.FuncMap {
 	return template.FuncMap{
 		"options":     config.Options,
-		"commands":    config.Words,
+		"commands":    config.Commands,
 		"examples":    config.Examples,
 		"refused":     refused,
 		"emergencies": func() ([]emergency, error) { return emergencies(filepath.Join(root, "docs/README.md")) },

@@ -102,7 +102,7 @@ func settings() []string {
 			lines = append(lines, "raftlookupd key "+o.Key)
 		}
 	}
-	for _, use := range config.Words() {
+	for _, use := range config.Commands() {
 		lines = append(lines, strings.Join(strings.Fields(use.Line)[:2], " "))
 	}
 	return lines

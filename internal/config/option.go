@@ -1,0 +1,88 @@
+package config
+
+import "strings"
+
+// option is one row of the options table. The flag, the environment variable, the file key, the
+// default, the validation and the documentation of a setting are all derived from its row.
+type option struct {
+	// name is the flag's name without the dash.
+	name  string
+	group string
+	// arg is the placeholder for the value in the help. It is empty for a boolean flag.
+	arg   string
+	usage string
+	field field
+	// preset is the default, written as on a command line. If it is empty, the default is the zero value.
+	preset string
+	// computed describes a default that depends on the machine or on other settings. An empty string in
+	// the file selects that default, because nsqlookupd's example file contains such a line.
+	computed string
+	// check validates the value on its own, and may be nil. Validate checks combinations of settings.
+	check check
+	// common marks the flags that the short help describes.
+	common bool
+	// flagOnly excludes the setting from both the environment and the file, and notFile only from the file.
+	flagOnly bool
+	notFile  bool
+}
+
+func (o option) key() string { return strings.ReplaceAll(o.name, "-", "_") }
+func (o option) env() string { return envPrefix + strings.ToUpper(o.key()) }
+
+func (o option) inFile() bool { return !o.flagOnly && !o.notFile }
+func (o option) inEnv() bool  { return !o.flagOnly }
+
+// isSwitch reports whether the flag may be given without a value.
+func (o option) isSwitch() bool {
+	_, threeValues := o.field.(tlsRequiredField)
+	return o.arg == "" || threeValues
+}
+
+// needsValue reports whether an empty string is meaningless for the option, and so counts as unset.
+func (o option) needsValue() bool {
+	preset := defaults("lookup1")
+	shown := o.field.show(&preset)
+	return shown != `""` && shown != "[]" && o.name != "log-prefix"
+}
+
+func (o option) isPath() bool { return o.arg == "FILE" || o.arg == "DIR" }
+
+// nsqlookupds reports whether nsqlookupd also has this setting.
+func (o option) nsqlookupds() bool {
+	return o.group == groupLookup || (o.group == groupGeneral && o.name != "log-format")
+}
+
+// nsqds reports whether nsqd, but not nsqlookupd, has a setting of this name.
+func (o option) nsqds() bool { return o.name == "data-path" || strings.HasPrefix(o.name, "tls-") }
+
+// Option describes one setting for the generated reference and the man page.
+type Option struct {
+	// Name is the flag's name without the dash.
+	Name  string
+	Group string
+	// Arg is the placeholder for the value. It is empty for a boolean flag.
+	Arg   string
+	Usage string
+	// Default is the default value, or a description of it if it is computed. It is empty if the default
+	// is an empty value or false.
+	Default string
+	// Env and Key are the environment variable and the file key. Each is empty if there is none.
+	Env, Key string
+}
+
+// Options returns every setting, in the order in which they are documented.
+func Options() []Option {
+	preset := Default("")
+	var all []Option
+	for _, o := range options() {
+		d := Option{Name: o.name, Group: o.group, Arg: o.arg, Usage: o.usage, Default: shownDefault(o, &preset)}
+		if o.inEnv() {
+			d.Env = o.env()
+		}
+		if o.inFile() {
+			d.Key = o.key()
+		}
+		all = append(all, d)
+	}
+	return all
+}
