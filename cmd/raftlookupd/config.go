@@ -13,16 +13,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/doctor"
 )
 
-const configHelp = `raftlookupd config prints the settings with which a replica would start, and where each comes from.
+const configHelp = `raftlookupd config validates the settings with which a replica would start, and
+prints them with the source of each.
 
 Usage: raftlookupd config [FILE] [flags]
 
-It takes the flags, the environment and the file as the daemon does. What it prints can be used as the file of -config.
-It has the names of files with keys and tokens, not their contents. It also reads these files. The exit code is 0 if all
-is well, and else that of a start with the same settings. It starts nothing, and changes nothing.
+It reads the flags, the environment and the file exactly as the daemon does,
+and checks the key, certificate and token files that they name. The output is a
+valid -config file, and never includes the contents of those files.
+
+The exit code is 0 if everything is valid, and otherwise the code with which
+the daemon would exit. Nothing is started or changed.
 `
 
-// showConfig carries out `raftlookupd config`.
+// showConfig runs "raftlookupd config".
 func showConfig(args, environ []string, out, stderr io.Writer) error {
 	if len(args) > 0 && args[0] != "" && args[0][0] != '-' {
 		args = append([]string{"-config"}, args...)

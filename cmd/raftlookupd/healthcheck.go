@@ -16,20 +16,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
 )
 
-const healthcheckHelp = `raftlookupd healthcheck exits with 0 when a replica is ready, and with 1 when it is not.
+const healthcheckHelp = `raftlookupd healthcheck exits with 0 if a replica is ready, and with 1 if not.
 
-Usage: raftlookupd healthcheck [-http-address HOST:PORT] [-config FILE] [HOST:PORT | URL | PATH]
+Usage: raftlookupd healthcheck [-http-address HOST:PORT] [-config FILE]
+                               [HOST:PORT | URL | PATH]
 
-Without an argument it asks the replica of this machine at its -http-address. It finds that as the daemon does: in
-the flag, in RAFTLOOKUPD_HTTP_ADDRESS, in the file of -config (RAFTLOOKUPD_CONFIG), else 0.0.0.0:4161. The daemon's
-other flags may be given, and are not looked at. With the path /livez it succeeds while the process runs, ready or not.
+Without an argument, it checks /readyz on the local replica. It finds the
+address as the daemon does: from -http-address, RAFTLOOKUPD_HTTP_ADDRESS or the
+-config file (RAFTLOOKUPD_CONFIG), and otherwise 0.0.0.0:4161. The daemon's
+other flags are accepted and ignored. Pass /livez to check only that the
+process is running.
 
-That works with -tls-required and -auth-file too, because /readyz is open to everyone. To check TLS as well, give a URL
-like https://lookup1:4161. Then -tls-root-ca-file has the CA of the replica's certificate, and -tls-cert and -tls-key are
-shown to the replica. They too are found as the daemon does. For a URL with another path, -token-file FILE has the token.
+This works with -tls-required and -auth-file, because /readyz needs neither TLS
+nor a token. To check TLS too, pass a URL such as https://lookup1:4161. The
+replica's certificate is then verified with -tls-root-ca-file, and -tls-cert
+and -tls-key serve as the client certificate; these settings are found in the
+same way. For a path that needs a token, use -token-file FILE.
 `
 
-// healthcheck asks a replica whether it is ready, because an image of scratch has no other program that could ask.
+// healthcheck runs "raftlookupd healthcheck". The command exists because the container image has no
+// shell or HTTP client. It validates no unrelated settings, so that a typo in the configuration
+// file cannot make a running replica look unhealthy.
 func healthcheck(args, environ []string, out io.Writer) error {
 	h, err := config.ParseHealth(args, environ)
 	if errors.Is(err, flag.ErrHelp) {
@@ -42,15 +49,16 @@ func healthcheck(args, environ []string, out io.Writer) error {
 	if err := ready(h); err != nil {
 		if !h.Given {
 			err = fmt.Errorf(
-				"%w; if the replica has another -http-address, give that here too, or set RAFTLOOKUPD_HTTP_ADDRESS for both", err)
+				"%w; if the replica uses a different -http-address, pass it here too, or set "+
+					"RAFTLOOKUPD_HTTP_ADDRESS for both", err)
 		}
 		return fmt.Errorf("healthcheck: %w", err)
 	}
 	return nil
 }
 
-// ready returns an error unless the answer is 200. It uses no proxy, because a replica is in the operator's own
-// network.
+// ready returns an error unless the replica responds with 200. It ignores HTTP proxy settings,
+// because the replica is on the local network.
 func ready(h config.Health) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
@@ -65,7 +73,8 @@ func ready(h config.Health) error {
 		}
 		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(token))
 	}
-	files := certs.Files{CA: h.CA, Cert: h.Cert, Key: h.Key} // read only if the URL, or a redirect, is https
+	// These files are read only if the URL, or a redirect, uses https.
+	files := certs.Files{CA: h.CA, Cert: h.Cert, Key: h.Key}
 	resp, err := (&http.Client{
 		Transport: &http.Transport{DialTLSContext: files.DialTLS, DisableKeepAlives: true},
 	}).Do(req)
@@ -79,19 +88,20 @@ func ready(h config.Health) error {
 	case http.StatusOK:
 		return nil
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return fmt.Errorf("%s answers %s: give a token with -token-file, or ask /readyz, which needs none",
+		return fmt.Errorf("%s returned %s: pass a token with -token-file, or check /readyz, which needs none",
 			h.URL, resp.Status)
 	}
-	return fmt.Errorf("%s answers %s", h.URL, resp.Status)
+	return fmt.Errorf("%s returned %s", h.URL, resp.Status)
 }
 
-// adviceOnTLS returns what to do when the replica's certificate is refused, "" for other errors.
+// adviceOnTLS returns a hint for an error from verifying the replica's certificate, and "" for
+// other errors.
 func adviceOnTLS(err error) string {
 	switch {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return "; give the CA that signed its certificate with -tls-root-ca-file"
 	case errors.As(err, new(x509.HostnameError)):
-		return "; give the address as the certificate has it"
+		return "; use an address that is in the certificate"
 	}
 	return ""
 }

@@ -83,9 +83,9 @@ func TestHealthcheckOverTLS(t *testing.T) {
 			"; give the CA that signed its certificate with -tls-root-ca-file"},
 		{[]string{ca, "https://" + address}, "", "certificate required"},
 		{[]string{ca, cert, key, "https://" + strings.Replace(address, "127.0.0.1", "localhost", 1)},
-			"", "; give the address as the certificate has it"},
+			"", "; use an address that is in the certificate"},
 		{[]string{ca, cert, key, "https://" + address + "/cluster/status"}, "",
-			"401 Unauthorized: give a token with -token-file"},
+			"401 Unauthorized: pass a token with -token-file"},
 		{[]string{ca, cert, key, "-token-file=" + dir + "/token", "https://" + address + "/cluster/status"}, "", ""},
 		// redirected
 		{[]string{ca, cert, key, "-token-file=" + dir + "/token", "http://" + address + "/cluster/status"}, "", ""},

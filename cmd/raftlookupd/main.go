@@ -1,17 +1,12 @@
-// Command raftlookupd is a drop-in replacement for nsqlookupd, NSQ's discovery service, that keeps
-// its registry in a replicated log. Its flags are in -help and in docs/.
+// Command raftlookupd is a drop-in replacement for nsqlookupd, NSQ's discovery service, that
+// replicates its registry with Raft. Run it with -help for its flags and subcommands.
 //
-// main reads the configuration, makes the logger, and runs cmd/raftlookupd/daemon until a signal.
-// So tests start the same daemon without a process.
-//   - Errors are one line on stderr, whatever the log's level is.
-//   - A logging.Buffer writes stderr. main waits up to a second for its last lines, and only main ends the process. What a crash of Go's
-//     runtime prints does not go through the Buffer.
-//   - SIGPIPE is ignored, because a replica must survive the reader of its log.
-//   - The second SIGINT or SIGTERM ends the process at once, because a stop may wait 23 s for a disk or a network. A program that forwards
-//     signals must send each once.
-//   - `healthcheck` is a command, because an image of scratch has no other program that could ask. It reads only -http-address, so that a
-//     typing error elsewhere in the file does not make a running replica unhealthy.
-//   - `config` prints settings that are not given as comments. So its output means the same on a machine with other defaults.
+// This package holds only what concerns the process: arguments, signals, memory limits and exit
+// codes. The replica itself is in package daemon, so that tests can run it in-process.
+//
+// A fatal error is printed as one line on stderr at any log level. Stderr is written through a
+// logging.Buffer, so a slow reader cannot block the replica; only the Go runtime's crash output
+// bypasses it.
 package main
 
 import (
@@ -30,28 +25,29 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// Exit codes. -settings-exit-code replaces the second one, and the first for wrong files.
+// Exit codes. -settings-exit-code replaces exitUsage, and also exitFailed if a configured file is
+// invalid.
 const (
-	exitFailed = 1 // at run time
+	exitFailed = 1
 	exitUsage  = 2
 )
 
-// logBufferBytes is how much of the log waits for whatever reads it.
+// logBufferBytes is how much log output is buffered while stderr is blocked.
 const logBufferBytes = 1 << 20
 
-// flushTimeout is how long the end of the process waits for the last lines to be written.
+// flushTimeout is how long the process waits at exit for buffered log output to be written.
 const flushTimeout = 1 * time.Second
 
 func main() {
-	// Without this the kernel ends the process when the reader of its log is gone.
+	// A replica must survive the exit of the process that reads its log.
 	signal.Ignore(syscall.SIGPIPE)
 	stderr := logging.NewBuffer(os.Stderr, logBufferBytes)
 	code := run(os.Args[1:], stderr)
-	_ = stderr.Close(flushTimeout) // there is nowhere to tell that it failed
+	_ = stderr.Close(flushTimeout) // There is nowhere left to report an error.
 	os.Exit(code)
 }
 
-// run carries out the command line and returns the exit code.
+// run executes the command line and returns the exit code.
 func run(args []string, stderr *logging.Buffer) int {
 	if len(args) > 0 {
 		if err, known := subcommand(args[0], args[1:], stderr); known {
@@ -87,9 +83,9 @@ func run(args []string, stderr *logging.Buffer) int {
 	return code
 }
 
-// subcommand runs the command that the first argument names. known is false if it names none.
-func subcommand(is string, args []string, stderr io.Writer) (err error, known bool) {
-	switch is {
+// subcommand runs the named subcommand. known is false if there is no such subcommand.
+func subcommand(name string, args []string, stderr io.Writer) (err error, known bool) {
+	switch name {
 	case "config":
 		return showConfig(args, os.Environ(), os.Stdout, stderr), true
 	case "healthcheck":
@@ -101,10 +97,10 @@ func subcommand(is string, args []string, stderr io.Writer) (err error, known bo
 	}
 }
 
-// usage is an error of how the program was called.
+// usageError marks an error in the command line or the configuration.
 type usageError struct{ error }
 
-// exitCode returns the exit code for an error, and prints on one line what is wrong, and what to do if that is known.
+// exitCode prints err, if any, on one line and returns the corresponding exit code.
 func exitCode(stderr io.Writer, err error) int {
 	if err == nil {
 		return 0

@@ -11,27 +11,25 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// heapPercent of the memory limit is for Go's heap. The rest is for the log's pages, which the
-// kernel maps, and for the program.
+// heapPercent is the share of the memory limit that the Go heap may use. The rest is left for the
+// memory-mapped Raft log and for the program itself.
 const heapPercent = 85
 
-// limitHeap makes Go collect garbage before the process reaches the memory limit of its control
-// group, unless GOMEMLIMIT is set. Go itself lets the heap grow to twice what lives, whatever the
-// limit.
+// limitHeap sets Go's soft memory limit below the cgroup's limit, unless GOMEMLIMIT is set.
+// Otherwise Go would let the heap grow to twice its live size, regardless of the cgroup.
 func limitHeap(log *slog.Logger) {
 	if _, set := os.LookupEnv("GOMEMLIMIT"); set {
 		return
 	}
 	if limit := platform.MemoryLimit(); limit < math.MaxInt64 {
 		debug.SetMemoryLimit(limit / 100 * heapPercent)
-		log.Info("the memory limit of this process is that of its control group",
+		log.Info("limiting the heap to fit the cgroup's memory limit",
 			"bytes", limit, "heap_percent", heapPercent)
 	}
 }
 
-// ballastBytes is how much more garbage Go leaves in a small heap before it collects. Without
-// ballast a replica with few nsqds collects dozens of times a second under many lookups, which
-// takes a tenth of their processor time.
+// ballastBytes is the size of the heap ballast. Without it, a replica with a small registry and
+// many lookups collects garbage dozens of times per second, which costs a tenth of its CPU time.
 const ballastBytes = 16 << 20
 
 // minBallastLimit is the smallest memory limit that leaves room for the ballast. Go counts the
@@ -47,13 +45,13 @@ func newBallast() []byte {
 	return make([]byte, ballastBytes)
 }
 
-// keepBallast keeps memory that nothing uses, until the heap is larger than that. Go collects when
-// the heap has grown by what was alive, so the ballast counts. It takes no real memory, because
-// nothing touches it.
+// keepBallast keeps the ballast reachable until the rest of the live heap outgrows it. The ballast
+// delays collections because Go counts it as live, but it uses no physical memory because it is
+// never touched.
 func keepBallast(ballast []byte) {
 	alive := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(alive)
 	if alive[0].Value.Uint64() < 2*uint64(len(ballast)) {
-		runtime.AddCleanup(new([16]byte), keepBallast, ballast) // runs after the next collection
+		runtime.AddCleanup(new([16]byte), keepBallast, ballast) // This runs after the next collection.
 	}
 }

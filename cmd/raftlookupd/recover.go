@@ -10,16 +10,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
 )
 
-const recoverHelp = `raftlookupd recover makes a new cluster of one replica that survived, when the majority is lost for good.
+const recoverHelp = `raftlookupd recover turns one surviving replica into a new cluster, after a
+majority of the voters has been lost permanently.
 
 Usage: raftlookupd recover -data-path DIR [-yes]
 
-It works on the data path of a replica that is not running. Without -yes it says what is there and what
-would be done, and changes nothing. Read this first:
+Stop the replica first. Without -yes, the command only shows what the data path
+contains and what it would do. Read this before you run it:
+
 https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#when-the-majority-is-lost-for-good
 `
 
-// recoverCluster carries out `raftlookupd recover`.
+// recoverCluster runs "raftlookupd recover".
 func recoverCluster(args []string, out, logTo io.Writer) error {
 	flags := flag.NewFlagSet("recover", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
@@ -31,9 +33,9 @@ func recoverCluster(args []string, out, logTo io.Writer) error {
 		_, err := io.WriteString(out, recoverHelp)
 		return err
 	case err == nil && flags.NArg() > 0:
-		err = fmt.Errorf("%q is not understood", flags.Arg(0))
+		err = fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	case err == nil && *path == "":
-		err = errors.New("-data-path is missing: which replica's data is it")
+		err = errors.New("-data-path is required")
 	}
 	if err != nil {
 		return usageError{fmt.Errorf("recover: %w (usage: see raftlookupd recover -help)", err)}

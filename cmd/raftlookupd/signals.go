@@ -7,9 +7,10 @@ import (
 	"syscall"
 )
 
-// untilSignal returns a context that the first SIGINT or SIGTERM ends. The second one ends the process
-// at once, because a stop may wait for a disk or a network. Call stop when the signals have no meaning
-// any more; then they end the process as usual.
+// untilSignal returns a context that the first SIGINT or SIGTERM cancels. A second signal exits the
+// process immediately, because a graceful shutdown can wait up to 23 s for a disk or the network; a
+// wrapper that forwards signals must therefore send each only once. stop restores the default
+// handling.
 func untilSignal() (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
@@ -35,7 +36,7 @@ func untilSignal() (ctx context.Context, stop func()) {
 	}
 }
 
-// onHangup calls reload at each SIGHUP, until stop is called. Without it the signal would end the process.
+// onHangup calls reload for every SIGHUP, until stop is called.
 func onHangup(reload func()) (stop func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGHUP)

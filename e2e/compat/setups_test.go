@@ -187,12 +187,12 @@ func TestRejectedSetups(t *testing.T) {
 		{
 			name:  "no quotes",
 			file:  "http_address = 127.0.0.1:4161",
-			warns: `line 1: put the value in quotes, because settings are TOML: write http_address = "127.0.0.1:4161"`,
+			warns: `line 1: TOML needs quotes around this value: write http_address = "127.0.0.1:4161"`,
 		},
 		{
 			name:  "YAML",
 			file:  "http_address: 127.0.0.1:4161",
-			warns: `line 1: this is YAML, and settings are TOML: write http_address = "127.0.0.1:4161"`,
+			warns: `line 1: this looks like YAML, but the file must be TOML: write http_address = "127.0.0.1:4161"`,
 		},
 		{
 			name:  "a home directory",
@@ -208,7 +208,7 @@ func TestRejectedSetups(t *testing.T) {
 		{
 			name:  "a trailing space",
 			args:  []string{"-data-path=x "},
-			warns: `-data-path: there is a blank at an end of "x ": write x`,
+			warns: `-data-path: leading or trailing whitespace in "x ": write x`,
 		},
 		{
 			name:  "a command",

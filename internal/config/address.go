@@ -31,7 +31,7 @@ func suggestAddress(address string) string {
 	if !validHost(host) || !validPort(port) {
 		return ""
 	}
-	return ": use " + address
+	return ": write " + address
 }
 
 func validHost(host string) bool {

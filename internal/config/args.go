@@ -15,7 +15,8 @@ import (
 // parseArgs returns the values on the command line by option name. It carries out -help and -version.
 func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, error) {
 	if len(args) > 0 && args[0] != "" && args[0][0] != '-' {
-		// Some images have the program as their entrypoint, and are told its name once more.
+		// Tolerate a repeated program name, which is common when the program is an image's
+		// entrypoint.
 		if name := path.Base(args[0]); name != program && name != "nsqlookupd" {
 			p.checkStrayWords(args[:1])
 			return nil, errors.Join(append(p.problems, unknownCommand(args[0]))...)
@@ -39,13 +40,14 @@ func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, erro
 	}
 	p.checkStrayWords(words)
 	if len(words) > 0 {
-		p.warn("ignored on the command line, because they are neither flags nor values: %q", words)
+		p.warn("ignored on the command line (neither flags nor values): %q", words)
 	}
 	return line, nil
 }
 
-// readFlags returns the values on the command line by option name, and the words that belong to no
-// flag. Flags count wherever they stand, because one behind a stray word may protect something.
+// readFlags returns the values on the command line by option name, and the arguments that belong to
+// no flag. Unlike package flag, it keeps reading after a stray argument, because a later flag may
+// be a security setting.
 func (p *parser) readFlags(args []string) (line map[string]typed, words []string, err error) {
 	line = map[string]typed{}
 	for len(args) > 0 {
@@ -69,11 +71,11 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 		}
 		o := p.options[i]
 		if !hasValue {
-			if value, args, err = p.next(o, dashed, args); err != nil {
+			if value, args, err = p.nextValue(o, dashed, args); err != nil {
 				return line, nil, err
 			}
 		}
-		if (value == "" || value == "=") && startsWithWord(args) && !o.nsqlookupds() && !p.takesArgument {
+		if (value == "" || value == "=") && startsWithWord(args) && !o.sharedWithNsqlookupd() && !p.takesArgument {
 			return line, nil, fmt.Errorf("%s: a space separates it from its value: did you mean %[1]s=%s?",
 				dashed, args[0])
 		}
@@ -95,19 +97,20 @@ func startsWithWord(args []string) bool {
 	return len(args) > 0 && args[0] != "" && !strings.HasPrefix(args[0], "-")
 }
 
-// checkFlag refuses a switch that is neither on nor off, and a list that goes on in the rest of the command line.
+// checkFlag rejects a boolean flag with an invalid value, and a list whose elements are spread over
+// several arguments.
 func (o option) checkFlag(dashed, value string, rest []string) error {
 	if _, err := parseBool(value); o.arg == "" && value != "" && err != nil {
 		return fmt.Errorf("%s: %w", dashed, err)
 	}
 	if _, list := o.field.(listField); list && startsWithWord(rest) {
-		return fmt.Errorf("%s: the list ends before %q: write it in one word, like %[1]s=a,b", dashed, rest[0])
+		return fmt.Errorf("%s: the list ends before %q: write it without spaces, like %[1]s=a,b", dashed, rest[0])
 	}
 	return nil
 }
 
 func (p *parser) unknownFlag(dashed, name string) error {
-	if o, ok := p.meantBy(name); ok {
+	if o, ok := p.closestOption(name); ok {
 		return fmt.Errorf("%s: no such flag: did you mean -%s?", dashed, o.name)
 	}
 	if like := p.paraphrasedBy(name); len(like) > 0 {
@@ -120,18 +123,18 @@ func (p *parser) unknownFlag(dashed, name string) error {
 func (p *parser) isOwnFlag(arg string) bool {
 	dashed, _, _ := strings.Cut(arg, "=")
 	return slices.ContainsFunc(p.options, func(o option) bool {
-		return !o.nsqlookupds() && (dashed == "-"+o.name || dashed == "--"+o.name)
+		return !o.sharedWithNsqlookupd() && (dashed == "-"+o.name || dashed == "--"+o.name)
 	})
 }
 
-// next returns the value of a flag that has none behind a =, and the arguments that remain.
-func (p *parser) next(o option, dashed string, args []string) (value string, rest []string, err error) {
+// nextValue returns the value of a flag that was written without "=", and the remaining arguments.
+func (p *parser) nextValue(o option, dashed string, args []string) (value string, rest []string, err error) {
 	if !o.isSwitch() {
 		if len(args) == 0 {
 			return "", nil, fmt.Errorf("%s: needs a value", dashed)
 		}
 		if p.isOwnFlag(args[0]) {
-			return "", nil, fmt.Errorf("%s: needs a value, and would swallow the flag %s", dashed, args[0])
+			return "", nil, fmt.Errorf("%s: needs a value, but is followed by the flag %s", dashed, args[0])
 		}
 		return args[0], args[1:], nil
 	}
@@ -142,7 +145,7 @@ func (p *parser) next(o option, dashed string, args []string) (value string, res
 	if len(args) == 0 || !slices.Contains(values, strings.ToLower(args[0])) {
 		return "true", args, nil
 	}
-	p.warn("%s: write %[1]s=%s, because nsqlookupd ignores the word behind a switch, and all flags after it",
+	p.warn("%s: write %[1]s=%s, because nsqlookupd ignores a separate value after a boolean flag, and all later flags",
 		dashed, args[0])
 	return args[0], args[1:], nil
 }

@@ -7,12 +7,13 @@ import (
 	"strings"
 )
 
-// flagOrQuoted finds flags in the messages of Validate, and the quoted values, which may look like flags.
+// flagOrQuoted matches the flag names in Validate's messages. It also matches quoted values, so
+// that a value that looks like a flag is skipped.
 var flagOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|(?:^| )-[a-z]+(?:-[a-z]+)*`)
 
-// asTyped returns the error of Validate with each setting in the form in which the operator has
-// given it. The first one in each line has its place too. A setting that is not given looks like
-// that one.
+// asTyped rewrites Validate's error to name each setting the way the operator wrote it: as a flag,
+// a variable or a file key. The first setting in each line also gets its location. A setting that
+// was not given is spelled like that first one.
 func (p *parser) asTyped(err error) error {
 	if err == nil {
 		return nil

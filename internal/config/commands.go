@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// commands returns the names of the commands beside the daemon itself.
+// commands returns the names of the subcommands.
 func commands() []string {
 	var names []string
 	for _, w := range Commands() {
@@ -19,6 +19,6 @@ func unknownCommand(name string) error {
 	all := commands()
 	last := len(all) - 1
 	return fmt.Errorf(
-		"unknown command %q: the commands are %s; without one, flags alone start a replica (%s -help lists both)",
+		"unknown command %q: the commands are %s; to start a replica, pass only flags (%s -help lists both)",
 		name, strings.Join(all[:last], ", ")+" and "+all[last], program)
 }

@@ -8,11 +8,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
-// Effective returns the settings as a file for -config, with the place of each. What is not given
-// is a comment with the default, so that the file means the same as what it was made from.
+// Effective returns the settings as a -config file, noting the source of each. Settings that were
+// not given are commented out, so the file still means the same on a machine with other defaults.
 func (c *Config) Effective() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# The settings of %s with the place of each. Lines that begin with # have defaults.\n",
+	fmt.Fprintf(&b, "# The settings of %s and the source of each. Commented-out lines show defaults.\n",
 		version.String(program))
 	group := ""
 	for _, o := range options() {

@@ -2,14 +2,14 @@ package config
 
 import "strconv"
 
-// ExitCode returns the exit code of a start with wrong settings or files that the operator has
-// chosen, or preset. It reads only the command line and the environment, as far as they can be
-// read.
+// ExitCode returns the value of -settings-exit-code, or preset if it is not set or invalid. It is
+// needed when Parse has failed, so it reads only the environment and the command line.
 func ExitCode(args, environ []string, preset int) int {
 	const name = "settings-exit-code"
 	p := newParser()
 	given := p.environment(environ)[name]
-	if line, _, _ := p.readFlags(args); line[name].value != nil { // up to the first mistake
+	// readFlags returns the flags that precede the first error.
+	if line, _, _ := p.readFlags(args); line[name].value != nil {
 		given = line[name]
 	}
 	text, _ := given.value.(string)

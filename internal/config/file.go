@@ -15,12 +15,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/tomltext"
 )
 
-// settingsFile is the file of -config.
+// settingsFile is a parsed -config file.
 type settingsFile struct {
 	path, text string
 	values     map[string]any
-	keys       []toml.Key     // all, also those in tables
-	lines      map[string]int // where each last part of a key stands first
+	// keys lists all keys, including those inside tables.
+	keys []toml.Key
+	// lines maps the last component of a key to the line on which it first appears.
+	lines map[string]int
 }
 
 func readFile(path string) (settingsFile, error) {
@@ -42,21 +44,21 @@ func readFile(path string) (settingsFile, error) {
 	number := 0
 	for line := range strings.SplitSeq(f.text, "\n") {
 		number++
-		if parts := inFront.FindStringSubmatch(line); parts != nil && f.lines[parts[1]] == 0 {
+		if parts := keyAtLineStart.FindStringSubmatch(line); parts != nil && f.lines[parts[1]] == 0 {
 			f.lines[parts[1]] = number
 		}
 	}
 	return f, nil
 }
 
-// inFront finds a key, or the name of a table.
-var inFront = regexp.MustCompile(`^[ \t[]*["']?([^"'=\].]+?)["']?[ \t]*[]=.]`)
+// keyAtLineStart matches the key or the table name at the start of a line.
+var keyAtLineStart = regexp.MustCompile(`^[ \t[]*["']?([^"'=\].]+?)["']?[ \t]*[]=.]`)
 
-// place returns where a key stands.
+// place returns the location of a key.
 func (f settingsFile) place(key string) place { return place{f.path, f.lines[key], key} }
 
-// applyFile returns the settings in a file by option name.
-func (p *parser) applyFile(path string) map[string]typed {
+// readSettings returns the settings in a file by option name.
+func (p *parser) readSettings(path string) map[string]typed {
 	f, err := readFile(path)
 	if err != nil {
 		p.fail("%w", err)
@@ -94,26 +96,26 @@ func (p *parser) applyFile(path string) map[string]typed {
 	return settings
 }
 
-// mostForeign is how many ignored keys a warning names.
-const mostForeign = 20
+// maxIgnoredKeys is the maximum number of ignored keys that a warning lists.
+const maxIgnoredKeys = 20
 
-// addForeign adds a key that is no setting to those that a warning names, because nsqlookupd
-// ignores such keys. If the key was probably meant to be one of the settings that nsqlookupd does
-// not have, that is an error: it may protect something.
+// addForeign adds an unknown key to the list for a warning, because nsqlookupd ignores such keys. A
+// key that looks like a misspelling of one of raftlookupd's own settings is an error instead,
+// because it may be a security setting.
 func (p *parser) addForeign(foreign []string, at place, value any) []string {
-	o, near := p.meantBy(at.name)
+	o, near := p.closestOption(at.name)
 	if _, table := value.(map[string]any); table {
-		near = false // see checkTable
+		near = false // checkTable handles tables.
 	} else if !near {
 		p.noteSlip(at, p.paraphrasedBy(at.name))
 	}
 	switch {
-	case near && !o.nsqlookupds():
+	case near && !o.sharedWithNsqlookupd():
 		p.fail("%s: did you mean %s?", at, o.key())
 		return foreign
-	case len(foreign) == mostForeign:
+	case len(foreign) == maxIgnoredKeys:
 		return append(foreign, "…")
-	case len(foreign) > mostForeign:
+	case len(foreign) > maxIgnoredKeys:
 		return foreign
 	}
 	name := fmt.Sprintf("%s (line %d)", at.name, at.line)
@@ -129,14 +131,14 @@ func (p *parser) noteSlip(at place, candidates []option) {
 	p.slips = append(p.slips, slip{at: at, candidates: candidates, spell: option.key})
 }
 
-// checkTable refuses a setting in a table, where it has no effect. Those that nsqlookupd and nsqd
-// have too may belong to them.
+// checkTable rejects a setting inside a TOML table, where it would have no effect. It allows the
+// settings that nsqlookupd or nsqd also have, because the table may be meant for those programs.
 func (p *parser) checkTable(f settingsFile, key toml.Key) {
 	last := strings.ReplaceAll(key[len(key)-1], "-", "_")
 	for _, o := range p.options {
-		ours := !o.nsqlookupds() && !o.nsqds() && strings.Contains(last, "_")
+		ours := !o.sharedWithNsqlookupd() && !o.sharedWithNsqd() && strings.Contains(last, "_")
 		if o.inFile() && last == o.key() && (ours || key[0] == program) ||
-			strings.Join(key, "_") == o.key() && !o.nsqlookupds() {
+			strings.Join(key, "_") == o.key() && !o.sharedWithNsqlookupd() {
 			p.fail("%s: has no effect in the table [%s]: write %s = … above the first table",
 				f.place(key[len(key)-1]), key[0], o.key())
 			return
@@ -159,11 +161,11 @@ func (p *parser) checkTable(f settingsFile, key toml.Key) {
 	}
 }
 
-// oneSetting finds a name and what is behind it, in TOML, YAML, JSON, and on a command line.
+// oneSetting matches a name, a separator and a value in TOML, YAML, JSON or command-line syntax.
 var oneSetting = regexp.MustCompile(
 	`^[ \t{]*-{0,2}["']?([A-Za-z][A-Za-z0-9_-]*)["']?[ \t\x{a0}]*([:=]?)[ \t]*(.*?)[ \t,}]*( #.*)?$`)
 
-// syntax returns an error that says what to write in the place of a text that is no TOML.
+// syntax turns a TOML syntax error into one that suggests the corrected line, if it can.
 func (f settingsFile) syntax(wrong toml.ParseError) error {
 	at := max(wrong.Position.Line, 1)
 	for i, line := range strings.Split(f.text, "\n")[at-1:] {
@@ -172,18 +174,18 @@ func (f settingsFile) syntax(wrong toml.ParseError) error {
 			continue
 		}
 		if _, err := tomltext.Decode(line, new(map[string]any)); err == nil {
-			break // the line is right by itself
+			break // This line is valid on its own.
 		}
-		what := "this is no TOML"
+		what := "invalid TOML"
 		switch {
 		case strings.ContainsRune(line, '\u00a0'):
-			what = "there is a no-break space, which is no blank"
+			what = "the line contains a no-break space"
 		case strings.HasPrefix(strings.TrimSpace(f.text), "{"):
-			what = "this is JSON, and settings are TOML"
+			what = "this looks like JSON, but the file must be TOML"
 		case parts[2] == ":":
-			what = "this is YAML, and settings are TOML"
+			what = "this looks like YAML, but the file must be TOML"
 		case parts[2] == "=":
-			what = "put the value in quotes, because settings are TOML"
+			what = "TOML needs quotes around this value"
 		}
 		value := strings.Trim(parts[3], "\"'“”\u00a0 ")
 		if _, err := strconv.Atoi(value); err != nil && value != "true" && value != "false" &&
@@ -193,5 +195,5 @@ func (f settingsFile) syntax(wrong toml.ParseError) error {
 		return fmt.Errorf("%s, line %d: %s: write %s = %s",
 			f.path, at+i, what, strings.ReplaceAll(parts[1], "-", "_"), value)
 	}
-	return fmt.Errorf("%s, line %d: this is no TOML: %s", f.path, at, wrong.Message)
+	return fmt.Errorf("%s, line %d: invalid TOML: %s", f.path, at, wrong.Message)
 }

@@ -9,18 +9,28 @@ import (
 
 func TestTextThatIsNoTOML(t *testing.T) {
 	for text, want := range map[string]string{
-		"tcp_address = 127.0.0.1:4160 # x\n":           `line 1: put the value in quotes, because settings are TOML: write tcp_address = "127.0.0.1:4160"`,
-		"# x\nlog_level = info":                        `line 2: put the value in quotes, because settings are TOML: write log_level = "info"`,
-		"---\ntcp_address: 127.0.0.1:4160":             `line 2: this is YAML, and settings are TOML: write tcp_address = "127.0.0.1:4160"`,
-		"register_window: 5":                           `this is YAML, and settings are TOML: write register_window = 5`,
-		"{\n  \"tcp_address\": \"127.0.0.1:4160\",\n}": `line 2: this is JSON, and settings are TOML: write tcp_address = "127.0.0.1:4160"`,
-		`{"log-level":"info"}`:                         `line 1: this is JSON, and settings are TOML: write log_level = "info"`,
-		"--tcp-address 127.0.0.1:4160":                 `this is no TOML: write tcp_address = "127.0.0.1:4160"`,
-		"log_level = \"info\"\nlog_level = \"warn\"":   `line 2: this is no TOML: Key 'log_level' has already been defined`,
-		"log_level\u00a0= \"info\"":                    `there is a no-break space, which is no blank: write log_level = "info"`,
-		"log_level = “info”":                           `put the value in quotes, because settings are TOML: write log_level = "info"`,
-		"; x":                                          "line 1: this is no TOML: ",
-		"log_prefix = \"\"\"\ntcp_address = \"x\"\n":   "this is no TOML: ",
+		"tcp_address = 127.0.0.1:4160 # x\n": "" +
+			`line 1: TOML needs quotes around this value: write tcp_address = "127.0.0.1:4160"`,
+		"# x\nlog_level = info": "" +
+			`line 2: TOML needs quotes around this value: write log_level = "info"`,
+		"---\ntcp_address: 127.0.0.1:4160": "" +
+			`line 2: this looks like YAML, but the file must be TOML: write tcp_address = "127.0.0.1:4160"`,
+		"register_window: 5": "" +
+			`this looks like YAML, but the file must be TOML: write register_window = 5`,
+		"{\n  \"tcp_address\": \"127.0.0.1:4160\",\n}": "" +
+			`line 2: this looks like JSON, but the file must be TOML: write tcp_address = "127.0.0.1:4160"`,
+		`{"log-level":"info"}`: "" +
+			`line 1: this looks like JSON, but the file must be TOML: write log_level = "info"`,
+		"--tcp-address 127.0.0.1:4160": "" +
+			`invalid TOML: write tcp_address = "127.0.0.1:4160"`,
+		"log_level = \"info\"\nlog_level = \"warn\"": "" +
+			`line 2: invalid TOML: Key 'log_level' has already been defined`,
+		"log_level\u00a0= \"info\"": "" +
+			`the line contains a no-break space: write log_level = "info"`,
+		"log_level = “info”": "" +
+			`TOML needs quotes around this value: write log_level = "info"`,
+		"; x": "line 1: invalid TOML: ",
+		"log_prefix = \"\"\"\ntcp_address = \"x\"\n": "invalid TOML: ",
 		"a = " + strings.Repeat("[", 50) +
 			strings.Repeat("]", 50): "line 1: tables or arrays are nested too deeply",
 	} {

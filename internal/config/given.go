@@ -2,11 +2,14 @@ package config
 
 import "fmt"
 
-// place is where the operator has given a value.
+// place is the location at which the operator set a value.
 type place struct {
-	file string // "" for a flag or a variable
-	line int    // 0 if it is not known
-	name string // of the setting, as it is written there: -join, RAFTLOOKUPD_JOIN, join
+	// file is empty for a flag or an environment variable.
+	file string
+	// line is zero if it is unknown.
+	line int
+	// name is the setting as it was spelled there: -join, RAFTLOOKUPD_JOIN or join.
+	name string
 }
 
 func (p place) String() string {
@@ -19,24 +22,24 @@ func (p place) String() string {
 	return fmt.Sprintf("%s, line %d: %s", p.file, p.line, p.name)
 }
 
-// typed is a value as the operator has written it. Flags and the environment give strings; TOML
-// gives also int64, bool and []any.
+// typed is a value as the operator wrote it. Flags and environment variables supply strings, and
+// TOML also supplies int64, bool and []any.
 type typed struct {
 	value any
 	at    place
 }
 
-// given has the places of the settings that the operator has given a value.
+// given maps the name of each explicitly set option to its location.
 type given map[string]place
 
-// Given reports whether the operator has given the setting with that flag a value, be it the default.
+// Given reports whether the named setting was set explicitly, even if to its default.
 func (g given) Given(name string) bool {
 	_, ok := g[name]
 	return ok
 }
 
-// Place returns where the setting with that flag was given, in the form in which it was written
-// there. It is the flag if it was not given.
+// Place returns the location and the spelling of the named setting, for messages. If the setting
+// was not given, it returns the flag.
 func (g given) Place(name string) string {
 	if at, ok := g[name]; ok {
 		return at.String()

@@ -9,23 +9,23 @@ import (
 	"strings"
 )
 
-// Health says how `raftlookupd healthcheck` asks a replica.
+// Health is the configuration of "raftlookupd healthcheck".
 type Health struct {
-	URL   string
-	Given bool // false when the address is the default
-	// CA, Cert and Key are the files of -tls-root-ca-file, -tls-cert and -tls-key, "" for none.
-	// They are for https URLs.
+	URL string
+	// Given is false if URL was derived from the default address.
+	Given bool
+	// CA, Cert and Key are the optional -tls-root-ca-file, -tls-cert and -tls-key for https URLs.
 	CA, Cert, Key string
-	TokenFile     string // "" for none
+	TokenFile     string // optional
 }
 
-// ParseHealth returns the Health of a command line. Its URL comes from the one argument, which is a
-// URL, host:port, host or :port, or else from -http-address. An argument that is only a path
-// replaces /readyz.
+// ParseHealth parses the arguments of "raftlookupd healthcheck". The URL comes from the single
+// positional argument (a URL, host:port, host or :port), or else from -http-address. An argument
+// that is only a path replaces /readyz.
 //
-// That flag and those of TLS, their environment variables and their keys in the file are read as
-// Parse reads them. Other settings are ignored, so that the flags of the daemon may be repeated.
-// After -help the error is flag.ErrHelp.
+// -http-address and the TLS settings are read from the flags, the environment and the file, as in
+// Parse. All other settings are ignored, so the daemon's own command line can be reused. After
+// -help, the error is flag.ErrHelp.
 func ParseHealth(args, environ []string) (h Health, err error) {
 	p := newParser()
 	p.takesArgument = true
@@ -35,7 +35,7 @@ func ParseHealth(args, environ []string) (h Health, err error) {
 	case err != nil:
 		return h, err
 	case len(rest) > 1:
-		return h, fmt.Errorf("one address is enough, got %q too", rest[1])
+		return h, fmt.Errorf("unexpected second address %q", rest[1])
 	}
 	h.TokenFile, _ = line["token-file"].value.(string)
 	address, path := strings.Join(rest, ""), readyPath
@@ -58,11 +58,11 @@ func ParseHealth(args, environ []string) (h Health, err error) {
 	return h, err
 }
 
-// find sets each of the settings, which are texts, to the value of the strongest source that has
-// it. It does not change those that no source has.
+// find sets each of the string settings from the source with the highest precedence that has a
+// value for it, and leaves the others unchanged.
 func (p *parser) find(settings map[string]*string, line, env map[string]typed) error {
 	var file settingsFile
-	path, err := p.fileNamed(line, env)
+	path, err := p.takeConfigPath(line, env)
 	if path != "" {
 		file, err = readFile(path)
 	}
@@ -70,7 +70,7 @@ func (p *parser) find(settings map[string]*string, line, env map[string]typed) e
 		o := p.option(name)
 		for _, value := range []any{line[name].value, env[name].value, file.values[o.key()]} {
 			if text, _ := value.(string); text != "" && *to == "" {
-				if *to, _ = p.meant(o, text, place{}); *to == "" {
+				if *to, _ = p.cleanValue(o, text, place{}); *to == "" {
 					*to = text
 				}
 			}
@@ -90,11 +90,10 @@ func withPath(url string) string {
 	return url
 }
 
-// urlAt returns the URL of a path for an address that a replica listens on, or that a client dials.
-// For an address that means every interface it is a loopback address.
+// urlAt returns the URL of path at a listen or dial address. A wildcard host becomes loopback.
 func urlAt(address, path string) (string, error) {
 	host, port, err := net.SplitHostPort(address)
-	if err != nil { // no port
+	if err != nil { // The address has no port.
 		_, port, _ = net.SplitHostPort(defaults("").HTTPAddress)
 		host = strings.Trim(address, "[]")
 	}

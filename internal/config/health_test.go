@@ -40,7 +40,7 @@ func TestParseHealth(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"a b": "one address", "-no-such": "no-such", "-http-address=:0": "picks a free port", "h:1:2": "not an address",
+		"a b": "second address", "-no-such": "no-such", "-http-address=:0": "picks a free port", "h:1:2": "not an address",
 		"h:none": "not an address", "-config=/none": "/none",
 	} {
 		if h, err := ParseHealth(strings.Fields(args), nil); err == nil || !strings.Contains(err.Error(), want) {

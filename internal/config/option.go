@@ -47,13 +47,15 @@ func (o option) needsValue() bool {
 
 func (o option) isPath() bool { return o.arg == "FILE" || o.arg == "DIR" }
 
-// nsqlookupds reports whether nsqlookupd also has this setting.
-func (o option) nsqlookupds() bool {
+// sharedWithNsqlookupd reports whether nsqlookupd also has this setting.
+func (o option) sharedWithNsqlookupd() bool {
 	return o.group == groupLookup || (o.group == groupGeneral && o.name != "log-format")
 }
 
-// nsqds reports whether nsqd, but not nsqlookupd, has a setting of this name.
-func (o option) nsqds() bool { return o.name == "data-path" || strings.HasPrefix(o.name, "tls-") }
+// sharedWithNsqd reports whether nsqd, but not nsqlookupd, has a setting of this name.
+func (o option) sharedWithNsqd() bool {
+	return o.name == "data-path" || strings.HasPrefix(o.name, "tls-")
+}
 
 // Option describes one setting for the generated reference and the man page.
 type Option struct {

@@ -24,7 +24,7 @@ func (p *parser) renamedBy(name string) []option {
 	words := canonicalWords(name)
 	var matches []option
 	for _, o := range p.options {
-		if o.flagOnly || (o.nsqlookupds() && o.name != "config") {
+		if o.flagOnly || (o.sharedWithNsqlookupd() && o.name != "config") {
 			continue
 		}
 		own := canonicalWords(o.name)

@@ -15,9 +15,9 @@ const (
 	envPrefix = "RAFTLOOKUPD_"
 )
 
-// Parse returns the checked Config of a command line (without the program's name), an environment
-// ("KEY=value") and the file that they name. After -help it returns flag.ErrHelp, after -version
-// ErrVersion, and has printed the answer to out. Any other error is a usage error with one line for each
+// Parse returns the validated Config for a command line (without the program name), an environment
+// ("KEY=value") and the file that either of them names. For -help and -version, it prints to out
+// and returns flag.ErrHelp or ErrVersion. Any other error is a usage error with one line per
 // problem.
 func Parse(args, environ []string, out io.Writer) (Config, error) {
 	return newParser().parse(args, environ, out)
@@ -42,11 +42,12 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 		return Config{}, err
 	}
 	env := p.environment(environ)
-	if path, err := p.fileNamed(line, env); err != nil {
+	if path, err := p.takeConfigPath(line, env); err != nil {
 		p.problems = append(p.problems, err)
 	} else if path != "" {
+		// Skip validation after a parse error, which would otherwise be reported twice.
 		p.given["config"] = place{name: "-config"}
-		p.apply(p.applyFile(path))
+		p.apply(p.readSettings(path))
 	}
 	p.apply(env)
 	p.apply(line)
@@ -56,15 +57,17 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 		p.problems = append(p.problems, p.asTyped(p.config.Validate()))
 	}
 	if err := errors.Join(p.problems...); err != nil {
+		// takeConfigPath returns the path given by -config or its environment variable, and removes that
+		// option from both maps.
 		return Config{}, err
 	}
-	p.config.doubts(p.warn)
+	p.config.warnAboutRisks(p.warn)
 	p.config.Log.Warnings = p.warnings
 	return p.config, nil
 }
 
-// fileNamed returns the path in -config, or else in its variable. It takes both away.
-func (p *parser) fileNamed(line, env map[string]typed) (string, error) {
+// takeConfigPath returns the path in -config, or else in its variable. It takes both away.
+func (p *parser) takeConfigPath(line, env map[string]typed) (string, error) {
 	named, ok := line["config"]
 	if !ok {
 		named = env["config"]
@@ -72,7 +75,7 @@ func (p *parser) fileNamed(line, env map[string]typed) (string, error) {
 	delete(line, "config")
 	delete(env, "config")
 	text, _ := named.value.(string)
-	path, err := p.meant(p.option("config"), text, named.at)
+	path, err := p.cleanValue(p.option("config"), text, named.at)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", named.at, err)
 	}
@@ -96,6 +99,8 @@ type parser struct {
 }
 
 func (p *parser) fail(format string, args ...any) {
+	// environment returns the values in the environment by option name. An empty variable counts as
+	// unset, because Docker Compose turns unset variables into empty ones.
 	p.problems = append(p.problems, fmt.Errorf(format, args...))
 }
 
@@ -136,28 +141,33 @@ func (p *parser) environment(environ []string) map[string]typed {
 
 func (p *parser) unknownVariable(key, value string) {
 	name := strings.TrimPrefix(key, envPrefix)
-	if o, ok := p.meantBy(name); ok {
+	if o, ok := p.closestOption(name); ok {
 		p.fail("%s: no such setting in the environment: did you mean %s?", key, o.env())
 		return
 	}
 	if value != "" {
 		p.slips = append(p.slips, slip{
-			at:         place{name: key},
-			value:      value,
+			at:    place{name: key},
+			value: value,
+			// serviceVariablePattern matches the variables that Kubernetes sets in every container for a Service
+			// named raftlookupd or raftlookupd-…, and that Docker sets for a link to a container
+			// with such a name.
 			candidates: p.paraphrasedBy(name),
 			spell:      option.env,
 		})
 	}
 	p.warn("%s: ignored, because raftlookupd has no such setting", key)
+	// serviceVariable reports whether Kubernetes or Docker generated the variable.
 }
 
-// ofService has the forms of the variables that Kubernetes sets in each container for a service named raftlookupd or
-// raftlookupd-…, and Docker for a link to a container of such a name.
-var ofService = regexp.MustCompile(
+// apply sets options in table order, so that problems are reported in a stable order.
+var serviceVariablePattern = regexp.MustCompile(
 	`^[^=]*(_SERVICE_(HOST|PORT)|_PORT_[0-9]+(_|=)|_PORT=.*://|_ENV_|_NAME=/[^/]+/[^/]+$)`)
 
 // serviceVariable reports whether another program has made a variable, for a service of the name raftlookupd.
-func serviceVariable(key, value string) bool { return ofService.MatchString(key + "=" + value) }
+func serviceVariable(key, value string) bool {
+	return serviceVariablePattern.MatchString(key + "=" + value)
+}
 
 // apply sets options in the order of the table, so that problems are reported in one order.
 func (p *parser) apply(values map[string]typed) {
@@ -170,7 +180,7 @@ func (p *parser) apply(values map[string]typed) {
 
 func (p *parser) set(o option, t typed) {
 	if text, ok := t.value.(string); ok {
-		text, err := p.meant(o, text, t.at)
+		text, err := p.cleanValue(o, text, t.at)
 		if err != nil {
 			p.fail("%s: %w", t.at, err)
 			return
@@ -179,7 +189,7 @@ func (p *parser) set(o option, t typed) {
 			text = p.broadcastHost(text, t.at)
 		}
 		if text == "" && o.needsValue() {
-			p.warn("%s: is empty, and does not count", t.at)
+			p.warn("%s: is empty, and was ignored", t.at)
 			return
 		}
 		t.value = text

@@ -161,7 +161,7 @@ tombstone_lifetime = "10s"
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParseRejects(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		args []string
@@ -200,7 +200,7 @@ func TestParseRefuses(t *testing.T) {
 			file: "raft_timeout = 9223372036854775807\nregister_window = 9223372036854775807",
 			want: []string{"register_window: is out of range", "raft_timeout: is out of range"},
 		},
-		{name: "not TOML", file: "tcp_address", want: []string{"line 1: this is no TOML"}},
+		{name: "not TOML", file: "tcp_address", want: []string{"line 1: invalid TOML"}},
 		{name: "understood, and of no use", args: []string{"-tcp-address=nowhere"}, want: []string{"-tcp-address: "}},
 		{
 			name: "a wrong value below a right one",
@@ -260,7 +260,7 @@ func TestVariablesOfServicesAreNotSettings(t *testing.T) {
 		"RAFTLOOKUPD_PORT_4160_TCP=tcp://10.0.0.1:4160",
 		"RAFTLOOKUPD_PORT_4160_TCP_PROTO=tcp",
 		"RAFTLOOKUPD_HTTP_PORT_4161_TCP_ADDR=10.0.0.1",
-		// by a link of Docker, and by those that docker-compose makes
+		// Docker sets these for a link, including the links that docker-compose creates.
 		"RAFTLOOKUPD_NAME=/nsqadmin/raftlookupd",
 		"RAFTLOOKUPD_PORT_4160_TCP_PORT=4160",
 		"RAFTLOOKUPD_ENV_PATH=/bin",
@@ -301,7 +301,7 @@ func TestJoinTakesListsFromEverywhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c.file != "" {
-			p.apply(p.applyFile(file(t, c.file)))
+			p.apply(p.readSettings(file(t, c.file)))
 		}
 		p.apply(p.environment(c.env))
 		p.apply(line)

@@ -13,7 +13,7 @@ func CanReread(args, environ []string) bool {
 	if err != nil {
 		return false
 	}
-	path, err := p.fileNamed(line, p.environment(environ))
+	path, err := p.takeConfigPath(line, p.environment(environ))
 	if err != nil {
 		return false
 	}

@@ -6,13 +6,16 @@ import (
 	"strings"
 )
 
-// slip is a name that is no setting, but was probably meant as one that nsqlookupd does not have.
-// Ignoring it could leave a replica open to everyone.
+// slip is an unknown name that was probably meant to be one of raftlookupd's own settings. Ignoring
+// it could leave a replica unprotected.
 type slip struct {
-	at         place
-	value      string // of a variable, which a wrapper script may have passed on as a flag
+	at place
+	// value is set for an environment variable, which a wrapper script may have passed on as a
+	// flag.
+	value      string
 	candidates []option
-	spell      func(option) string // writes a candidate the way at is written
+	// spell formats a candidate in the same style as at: as a flag, a variable or a key.
+	spell func(option) string
 }
 
 // rejectSlips fails for each slip whose setting is missing. If the setting was given as well, the
@@ -55,8 +58,8 @@ func (p *parser) supersedes(o option, s slip) bool {
 	return s.value != "" && o.field.set(&other, s.value) == nil && shown == o.field.show(&other)
 }
 
-// checkPrefix records a variable that would set a protection, but for its case or one typing error
-// in its prefix.
+// checkPrefix records a variable that would be a security setting if it were not for its case or
+// one typo in its prefix.
 func (p *parser) checkPrefix(key, value string) {
 	prefix, name, _ := strings.Cut(strings.ToUpper(key), "_")
 	if value == "" || distance(prefix+"_", envPrefix) > 1 {
@@ -108,11 +111,11 @@ func (p *parser) ownSettingLike(name string) (option, bool) {
 	if strings.ContainsAny(name, "/.") {
 		return option{}, false // A path or a host.
 	}
-	if o, ok := p.meantBy(name); ok {
-		return o, !o.nsqlookupds()
+	if o, ok := p.closestOption(name); ok {
+		return o, !o.sharedWithNsqlookupd()
 	}
 	for _, o := range p.paraphrasedBy(name) {
-		if !o.nsqlookupds() {
+		if !o.sharedWithNsqlookupd() {
 			return o, true
 		}
 	}
@@ -134,7 +137,7 @@ func (p *parser) hasOwnSettings(path string) bool {
 	f, err := readFile(path)
 	return err == nil && slices.ContainsFunc(p.options, func(o option) bool {
 		_, set := f.values[o.key()]
-		return set && !o.nsqlookupds()
+		return set && !o.sharedWithNsqlookupd()
 	})
 }
 

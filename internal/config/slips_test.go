@@ -58,7 +58,7 @@ func TestSlipsInForm(t *testing.T) {
 		{args: "-verbose auth-file=a", want: "did you mean -auth-file?"},
 		{args: "-verbose '-allow-nsqd=10.0.0.0/8'", want: "did you mean -allow-nsqd?"},
 		{args: "-verbose RAFTLOOKUPD_AUTH_PATH=a", want: "did you mean -auth-file?"},
-		{args: "-broadcast-address -auth-file a", want: "would swallow the flag -auth-file"},
+		{args: "-broadcast-address -auth-file a", want: "is followed by the flag -auth-file"},
 		{args: "-auth-path a", want: "did you mean -auth-file?"},
 		{args: "-config= " + protected, want: "did you mean -config=" + protected},
 		{args: "-verbose config=" + protected, want: "did you mean -config=" + protected},

@@ -7,40 +7,47 @@ import (
 	"path/filepath"
 )
 
-// Variable is the environment variable in which systemd names the folders of a service, see systemd.exec(5).
+// Variable is the environment variable in which systemd lists a service's state directories; see
+// systemd.exec(5).
 const Variable = "STATE_DIRECTORY"
 
 const (
-	// name is the folder's name in the working directory.
+	// name is the data directory's name inside the working directory.
 	name = "raftlookupd.data"
-	// system is the folder of a service that has no other.
+	// system is the fallback for a service without a state directory.
 	system = "/var/lib/raftlookupd"
 	// lock is the file that a replica locks in its data path.
 	lock = "lock"
 )
 
-// Place is a folder that may get the data.
+// Place is a candidate for the data directory.
 type Place struct {
-	Path     string // absolute; "" for none
-	Exists   bool
-	Writable bool // this user can write there, or make the folder
-	InUse    bool // another process keeps its data there
-	Claimed  bool // that process is not stopping, see Claim
+	// Path is absolute, or empty if there is no such candidate.
+	Path   string
+	Exists bool
+	// Writable reports that this user can write to the directory or create it.
+	Writable bool
+	// InUse reports that another process keeps its data there.
+	InUse bool
+	// Claimed reports that the other process is not shutting down; see Claim.
+	Claimed bool
 }
 
-// Places are the folders in question.
+// Places holds all candidates.
 type Places struct {
-	Working Place // in the working directory
-	State   Place // that a service manager has made for this service
-	System  Place // for services of this name
+	// Working is inside the working directory.
+	Working Place
+	// State is the directory that the service manager created for this service.
+	State Place
+	// System is /var/lib/raftlookupd.
+	System Place
 }
 
-// Choose returns the folder that gets the data. alone means that the replica is to have no others.
-// Then temporary is true if the data must go to a temporary folder instead.
+// Choose returns the data directory. alone means that the replica will run without peers. Only such
+// a replica may fall back to a temporary directory, which temporary then requests.
 //
-// A folder in the working directory that exists has the data of an earlier start, so it counts
-// before all others. The root directory is where service managers start programs, and no place for
-// data.
+// An existing directory under the working directory holds the data of an earlier run, so it takes
+// precedence. No directory is created directly under /, where service managers start programs.
 func (p Places) Choose(alone bool) (path string, temporary bool) {
 	directory := filepath.Dir(p.Working.Path)
 	switch {
@@ -67,15 +74,15 @@ func (p Places) At(path string) Place {
 	return p.System
 }
 
-// Find looks at the folders. state is the value of Variable.
+// Find inspects the candidates. state is the value of the environment variable Variable.
 func Find(state string) (Places, error) {
 	working, err := filepath.Abs(name)
 	if err != nil {
 		return Places{}, fmt.Errorf("find the working directory: %w", err)
 	}
 	p := Places{Working: look(working), System: look(system)}
-	if folders := filepath.SplitList(state); len(folders) > 0 && filepath.IsAbs(folders[0]) {
-		p.State = look(folders[0])
+	if dirs := filepath.SplitList(state); len(dirs) > 0 && filepath.IsAbs(dirs[0]) {
+		p.State = look(dirs[0])
 	}
 	return p, nil
 }
@@ -97,14 +104,15 @@ func look(path string) Place {
 	return p
 }
 
-// Temporary makes a folder for the data of one start. The caller removes it.
+// Temporary creates a directory for the data of a single run. The caller must remove it.
 func Temporary() (path string, err error) {
-	for _, parent := range []string{"", "/dev/shm"} { // a container may have only the second
+	// A container may have /dev/shm but no /tmp.
+	for _, parent := range []string{"", "/dev/shm"} {
 		path, failed := os.MkdirTemp(parent, "raftlookupd-")
 		if failed == nil {
 			return path, nil
 		}
 		err = errors.Join(err, failed)
 	}
-	return "", fmt.Errorf("no folder can be written: give -data-path one: %w", err)
+	return "", fmt.Errorf("no writable directory was found: set -data-path: %w", err)
 }

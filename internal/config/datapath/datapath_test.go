@@ -16,7 +16,7 @@ func TestChoose(t *testing.T) {
 	shut := func(path string) Place { return Place{Path: path} }
 	for name, c := range map[string]struct {
 		places          Places
-		alone, together string // "" for a temporary folder
+		alone, together string // "" for a temporary directory
 	}{
 		"a shell":                     {Places{free(here), Place{}, shut(system)}, here, here},
 		"root in a shell":             {Places{free(here), Place{}, free(system)}, here, here},

@@ -1,4 +1,4 @@
-// Package datapath chooses the folder for a replica's data, when the operator has named none.
+// Package datapath chooses the directory for a replica's data when -data-path is not set.
 //
-// Choose decides, and Find looks at the folders. The package starts no goroutine.
+// Find inspects the candidate directories, and Places.Choose picks one without touching the disk.
 package datapath

@@ -8,7 +8,8 @@ import (
 )
 
 func TestNumbersWithoutAUnit(t *testing.T) {
-	const own = "commit_timeout = 500\ndead_after = 600000\nisolation_timeout = 30000\nraft_timeout = 300\nreplica_grace = 60000"
+	const own = "commit_timeout = 500\ndead_after = 600000\nisolation_timeout = 30000\nraft_timeout = 300\n" +
+		"replica_grace = 60000"
 	old, err := Parse([]string{"-config=" + file(t, own)}, nil, io.Discard)
 	want := Default("h").Timing
 	want.CommitTimeout = 500 * time.Millisecond

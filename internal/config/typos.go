@@ -3,25 +3,26 @@ package config
 import "strings"
 
 const (
-	// typingErrors is how many letters may be wrong, missing, too many or swapped in a name that is still recognised.
-	typingErrors = 2
-	// shortest is the length from which names are recognised. Most short words are near to each other.
-	shortest = 7
+	// maxTypos is the largest edit distance at which a name counts as a misspelling of an option.
+	maxTypos = 2
+	// minFuzzyLength is the length of the shortest option name that is matched approximately.
+	// Shorter names are within maxTypos of too many unrelated words.
+	minFuzzyLength = 7
 )
 
-// meantBy returns the option that a name was probably meant to be.
-func (p *parser) meantBy(name string) (meant option, ok bool) {
+// closestOption returns the option of which name is probably a misspelling.
+func (p *parser) closestOption(name string) (meant option, ok bool) {
 	name = strings.ToLower(strings.ReplaceAll(name, "_", "-"))
-	best := typingErrors + 1
+	best := maxTypos + 1
 	for _, o := range p.options {
 		if o.flagOnly || o.name == "config" {
 			continue
 		}
-		if d := distance(name, o.name); len(o.name) >= shortest && d < best || d == 0 {
+		if d := distance(name, o.name); (len(o.name) >= minFuzzyLength && d < best) || d == 0 {
 			best, meant = d, o
 		}
 	}
-	if best <= typingErrors {
+	if best <= maxTypos {
 		return meant, true
 	}
 	for _, o := range p.options {
@@ -32,8 +33,8 @@ func (p *parser) meantBy(name string) (meant option, ok bool) {
 	return option{}, false
 }
 
-// sameWords reports whether a name is that of an option with more words behind it (tls-cert-file),
-// or with up to half of its words left out behind the first (tls-ca-file).
+// sameWords reports whether name is the option with extra words at the end (tls-cert-file), or with
+// up to half of its words omitted, other than the first (tls-ca-file).
 func sameWords(name, option string) bool {
 	if strings.HasPrefix(name, option+"-") {
 		return true
@@ -54,11 +55,11 @@ func sameWords(name, option string) bool {
 	return true
 }
 
-// distance returns how many letters have to be changed, added, taken away or swapped with the next
-// one to get from a to b.
+// distance returns the number of substitutions, insertions, deletions and adjacent swaps that turn
+// a into b. Results above maxTypos may be inexact.
 func distance(a, b string) int {
-	if len(a) > len(b)+typingErrors || len(b) > len(a)+typingErrors {
-		return typingErrors + 1
+	if len(a) > len(b)+maxTypos || len(b) > len(a)+maxTypos {
+		return maxTypos + 1
 	}
 	rows := make([][]int, len(a)+1)
 	for i := range rows {

@@ -68,7 +68,8 @@ name = "x"
 		len(c.Log.Warnings) != 2 {
 		t.Errorf("%+v", c)
 	}
-	const names = "https_address (line 2; did you mean http_address?), max_topics_per_host (line 3), log_dir (line 4), cluster (line 5), " +
+	const names = "https_address (line 2; did you mean http_address?), max_topics_per_host (line 3), log_dir (line " +
+		"4), cluster (line 5), " +
 		"http_adress (line 6; did you mean http_address?), a (line 7), nsqd (line 8), list (line 12)"
 	if all := strings.Join(c.Log.Warnings, "\n"); !strings.Contains(all, "line 1: log-level: taken as log_level") ||
 		!strings.HasSuffix(all, "no such setting: "+names) {
