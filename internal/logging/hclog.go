@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -31,6 +32,9 @@ type hclogSink struct{ log *slog.Logger }
 
 // Accept implements hclog.SinkAdapter. It formats nothing unless the record is printed.
 func (s *hclogSink) Accept(name string, level hclog.Level, msg string, args ...any) {
+	if level == hclog.Warn && isRoutine(msg, args) {
+		level = hclog.Info
+	}
 	ctx := context.Background()
 	if !s.log.Enabled(ctx, slogLevel(level)) {
 		return
@@ -50,6 +54,20 @@ func (s *hclogSink) Accept(name string, level hclog.Level, msg string, args ...a
 		attrs = append(attrs, slog.Any(hclog.MissingKey, args[0]))
 	}
 	s.log.LogAttrs(ctx, slogLevel(level), msg, attrs...)
+}
+
+// isRoutine reports whether a warning of hashicorp/raft is part of every normal start, in which case
+// it is logged as information.
+func isRoutine(msg string, args []any) bool {
+	switch msg {
+	case "no known peers, aborting election", "appendEntries rejected, sending older logs":
+		return true
+	case "heartbeat timeout reached, starting election":
+		// An election is worth a warning only if the replica had a leader and lost it.
+		i := slices.Index(args, "last-leader-id")
+		return i >= 0 && i+1 < len(args) && fmt.Sprint(args[i+1]) == ""
+	}
+	return false
 }
 
 // slogLevel returns the level of log/slog. Trace is below every level that New accepts, because operators do not need

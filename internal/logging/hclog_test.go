@@ -2,6 +2,8 @@ package logging
 
 import (
 	"bytes"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -105,4 +107,21 @@ func (u unprinted) String() string {
 func TestHCLogDisabledFormatsNothing(t *testing.T) {
 	h := HCLog(newText(t, &bytes.Buffer{}, "info"), "raft")
 	h.Debug("m", "k", unprinted{t}, "f", hclog.Fmt("%v", unprinted{t}))
+}
+
+func TestRoutineRaftWarningsAreLoggedAsInfo(t *testing.T) {
+	const election = "heartbeat timeout reached, starting election"
+	for _, c := range []struct{ message, leader, want string }{
+		{"no known peers, aborting election", "", "level=INFO"},
+		{"appendEntries rejected, sending older logs", "", "level=INFO"},
+		{election, "", "level=INFO"},
+		{election, "r1", "level=WARN"},
+		{"failed to contact quorum of nodes, stepping down", "", "level=WARN"},
+	} {
+		var out strings.Builder
+		HCLog(slog.New(slog.NewTextHandler(&out, nil)), "raft").Warn(c.message, "last-leader-id", c.leader)
+		if !strings.Contains(out.String(), c.want) {
+			t.Errorf("got %q, want %s", out.String(), c.want)
+		}
+	}
 }
