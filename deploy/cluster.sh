@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Starts three replicas on this machine, on ports 4160…4163, 4170…4173 and 4180…4183, and stops
-# them at Ctrl-C. Their data stays in $DATA (./data), so the next run continues with it. Arguments are further flags of
-# each replica, in which REPLICA stands for its name.
+# Runs three replicas on this machine until Ctrl-C, on ports 4160-4163, 4170-4173 and 4180-4183. Their data and logs are
+# kept in $DATA (./data by default), so the next run resumes the same cluster. Only warnings and errors are printed.
+# Any arguments are passed to every replica, with REPLICA replaced by its name.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 data=${DATA:-data}
 join=127.0.0.1:4163,127.0.0.1:4173,127.0.0.1:4183
 pids=()
+mkdir -p "$data"
 stop() {
 	trap - INT TERM EXIT
 	kill "${pids[@]}" 2>/dev/null || true
@@ -18,7 +19,24 @@ for i in 1 2 3; do
 	bin/raftlookupd -name "r$i" -log-prefix "[r$i] " -data-path "$data/r$i" -broadcast-address 127.0.0.1 \
 		-tcp-address "127.0.0.1:$port" -http-address "127.0.0.1:$((port + 1))" \
 		-cluster-address "127.0.0.1:$((port + 2))" -gossip-address "127.0.0.1:$((port + 3))" \
-		-join "$join" -bootstrap-expect 3 -without-quorum overlay "${@//REPLICA/r$i}" &
+		-join "$join" -bootstrap-expect 3 -without-quorum overlay "${@//REPLICA/r$i}" \
+		2> >(tee -a "$data/r$i.log" | grep --line-buffered -E 'WARN|ERROR|FATAL|^raftlookupd: |^panic' >&2) &
 	pids+=($!)
 done
+
+for port in 4161 4171 4181; do
+	until bin/raftlookupd healthcheck "127.0.0.1:$port" 2>/dev/null; do
+		for pid in "${pids[@]}"; do
+			if ! kill -0 "$pid" 2>/dev/null; then
+				echo "A replica has exited. The logs are in $data." >&2
+				exit 1
+			fi
+		done
+		sleep 0.2
+	done
+done
+scheme=http
+if [[ $* == *-tls-required* ]]; then scheme=https; fi
+echo "Three replicas are running, with their logs in $data/r*.log. Press Ctrl-C to stop them."
+echo "Status page: $scheme://127.0.0.1:4161/"
 wait
