@@ -99,7 +99,7 @@ func TestManifestsComeFromTheChart(t *testing.T) {
 		want[dir+"/backup.yaml"] = files["backup.yaml"]
 	}
 	for name, text := range want {
-		text = "# From deploy/helm, by `make manifests`: change it there.\n" + text
+		text = "# Generated from deploy/helm by `make manifests`. Do not edit.\n" + text
 		file := filepath.Join(deploy, name)
 		if *update {
 			err = errors.Join(err, os.WriteFile(file, []byte(text), 0o644))

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Does in a real Kubernetes cluster what docs/kubernetes.md says, while an nsqd has to stay listed. It uses the cluster of
+# Runs the procedures of docs/kubernetes.md and checks that an nsqd stays listed throughout. It uses the real cluster in
 # $KUBECONFIG. Its nodes must have the images raftlookupd:latest and raftlookupd-nsq:latest, and `make build` must have run.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -21,7 +21,7 @@ install() {
 # voters N waits until N replicas vote and are healthy.
 voters() { timeout 120 bash -c "until test \$(kubectl -n $namespace exec raftlookupd-0 -- /lookupctl members | grep -cE ' (voter|leader) +healthy ') = $1; do sleep 1; done"; }
 
-# post POD PATH [BODY] sends a POST request to the pod's part of Kubernetes' API.
+# post POD PATH [BODY] sends a POST request to a subresource of the pod in the Kubernetes API.
 post() { kubectl create --raw "/api/v1/namespaces/$namespace/pods/$1$2" -f - <<<"${3:-}"; }
 
 # evict POD stops a pod as `kubectl drain` does.
@@ -29,7 +29,7 @@ evict() { post "$1" /eviction "{\"apiVersion\": \"policy/v1\", \"kind\": \"Evict
 
 ready() { k rollout status statefulset/raftlookupd --timeout=5m | tail -1; }
 
-# stays_listed wants the watch to have seen the nsqd come, and not go.
+# stays_listed checks that the watch saw the nsqd appear and never disappear.
 stays_listed() {
 	k logs watch | tee "$work/watched"
 	grep -q producer_added "$work/watched"

@@ -5,7 +5,7 @@
 imagePullSecrets: []
 
 nsqlookupd:
-  # Name of the StatefulSet and of the Service for clients. Default: that of the release.
+  # Name of the StatefulSet and of the Service for clients. Default: the release name.
   fullnameOverride: ""
 
   image:
@@ -14,17 +14,17 @@ nsqlookupd:
     tag: ""
     pullPolicy: IfNotPresent
 
-  # Three replicas serve on when one is lost, five when two are. Before you reduce it, let the last replica leave: see
+  # Three replicas tolerate one failure, and five tolerate two. Before scaling down, make the last replica leave; see
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#scaling
   replicaCount: 3
 
-  # How many replicas form a new cluster. Default: replicaCount. When you add replicas, set it to the number that you began
-  # with. Then the running ones are not restarted.
+  # How many replicas form a new cluster. Default: replicaCount. When you add replicas, set it to the original count, so
+  # that the running replicas are not restarted.
   bootstrapExpect: 0
 
-  # What nsqds have in -lookupd-tcp-address. Consumers and nsqadmin use the Service either way.
+  # What nsqds pass to -lookupd-tcp-address. Consumers and nsqadmin use the Service either way.
   #   replicas  Recommended. Every nsqd lists all pods, which run with -without-quorum=overlay.
-  #   service   Every nsqd has only the name of the Service. The pods announce that name, so that an
+  #   service   Every nsqd knows only the name of the Service. The pods advertise that name, so that an
   #             nsqd still finds the channels of a new topic while its own replica restarts.
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#connecting-clients
   nsqdsConnectTo: replicas
@@ -42,7 +42,7 @@ nsqlookupd:
     # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#recovering-from-quorum-loss
     enabled: true
     size: 1Gi
-    # "-" is the default of your cluster.
+    # "-" selects the cluster's default StorageClass.
     storageClass: "-"
     accessModes: [ReadWriteOnce]
 
@@ -51,26 +51,26 @@ nsqlookupd:
   backup:
     enabled: false
     schedule: "17 * * * *"
-    # How many snapshots to keep. With the hourly schedule, 168 are a week.
+    # How many snapshots to keep. With the hourly schedule, 168 cover one week.
     keep: 168
     persistence:
       size: 1Gi
-      # "-" is the default of your cluster.
+      # "-" selects the cluster's default StorageClass.
       storageClass: "-"
       # A PersistentVolumeClaim to use instead of a new one.
       existingClaim: ""
-    # With an auth file, the job needs the permission admin. Name a Secret with the key token, or one
+    # With an auth file, the job needs the admin permission. Name a Secret with the key token, or one
     # with tls.crt and tls.key. Default: the certificate "admin", if cert-manager issues the chart's
     # certificates.
     tokenSecret: ""
     certificateSecret: ""
 
-  # The Service for clients. It leads to ready replicas only.
+  # The Service for clients. It routes only to ready replicas.
   service:
     type: ClusterIP
     annotations: {}
 
-  # TLS on all ports. cert-manager makes the certificates, unless you have a Secret.
+  # TLS on all ports. cert-manager issues the certificates, unless you provide a Secret.
   tls:
     enabled: false
     # Redirect HTTP to HTTPS. To change a running cluster, first give all clients the CA.
@@ -79,29 +79,29 @@ nsqlookupd:
     cluster: require
     # A Secret with tls.crt, tls.key and ca.crt, for the names in templates/certificates.yaml.
     existingSecret: ""
-    # An Issuer or ClusterIssuer of yours, such as {name: internal, kind: ClusterIssuer}. Default: a new CA.
+    # An existing Issuer or ClusterIssuer, such as {name: internal, kind: ClusterIssuer}. Default: a new CA.
     issuerRef: {}
-    # More names by which clients reach the replicas.
+    # Additional DNS names by which clients reach the replicas.
     extraDnsNames: []
 
-  # What each client may do over HTTP. Everyone may do everything without it. See
+  # HTTP authentication and permissions. Without an auth file, every client has full access. See
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/authentication.md
   auth:
-    # Text of the file: --set-file nsqlookupd.auth.file=auth.toml
+    # The file's contents: --set-file nsqlookupd.auth.file=auth.toml
     file: ""
-    # Or a Secret of yours with the key auth.toml.
+    # Or an existing Secret with the key auth.toml.
     existingSecret: ""
 
   # Zones and addresses of clients and nsqds: see
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/zones.md#the-networks-file
   networks:
-    # Text of the file: --set-file nsqlookupd.networks.file=networks.toml
+    # The file's contents: --set-file nsqlookupd.networks.file=networks.toml
     file: ""
-    # Or a ConfigMap of yours with the key networks.toml.
+    # Or an existing ConfigMap with the key networks.toml.
     existingConfigMap: ""
 
   # There is no CPU limit, because throttling for longer than -raft-timeout costs an election.
-  # A replica reads the memory limit from its control group at startup, and keeps its heap below it.
+  # A replica reads the memory limit from its cgroup at startup, and keeps its heap below it.
   resources:
     requests:
       cpu: 100m
@@ -121,11 +121,11 @@ nsqlookupd:
   podDisruptionBudget:
     enabled: true
 
-  # Lets only replicas use the ports 4162 and 4163.
+  # Restricts ports 4162 and 4163 to the replicas.
   networkPolicy:
     enabled: true
 
-  # Parallel is the only one that works, because no replica is ready before all have found each other.
+  # Only Parallel works, because no replica is ready before all have found each other.
   podManagementPolicy: Parallel
   podAnnotations: {}
   podSecurityContext:
@@ -144,14 +144,14 @@ nsqlookupd:
   extraVolumes: []
   extraVolumeMounts: []
 
-# Every replica has its metrics at /metrics. No exporter is needed.
+# Every replica serves its metrics at /metrics. No exporter is needed.
 metrics:
   # Annotates the pods for a Prometheus that looks for prometheus.io/scrape.
   enabled: true
   # For the Prometheus Operator, instead of the annotations.
   serviceMonitor:
     enabled: false
-    # Default: that of the release. With TLS only that one works, because the CA is in a Secret there.
+    # Default: the release's namespace. With TLS it must be that one, because the CA's Secret is there.
     namespace: ""
     # Labels by which your Prometheus finds it.
     labels: {}
@@ -161,5 +161,5 @@ metrics:
     jobLabel: app.kubernetes.io/name
     relabelings: []
     metricRelabelings: []
-    # With an auth file in which anonymous may not read: {credentials: {name: SECRET, key: KEY}}
+    # Needed if the auth file denies anonymous reads: {credentials: {name: SECRET, key: KEY}}
     authorization: {}

@@ -1,4 +1,4 @@
-# From deploy/helm, by `make manifests`: change it there.
+# Generated from deploy/helm by `make manifests`. Do not edit.
 # Saves a snapshot of the registry on a schedule, and deletes the oldest ones. See
 # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#backups
 apiVersion: batch/v1
@@ -17,7 +17,7 @@ spec:
       activeDeadlineSeconds: 1800
       template:
         metadata:
-          # Not the label of the replicas, by which the Services and the NetworkPolicy select pods.
+          # This must differ from the replicas' label, which the Services and the NetworkPolicy select.
           labels:
             app.kubernetes.io/name: raftlookupd-backup
         spec:

@@ -1,5 +1,5 @@
-# From deploy/helm, by `make manifests`: change it there.
-# Only replicas may use the cluster and gossip ports, because access to them allows every change.
+# Generated from deploy/helm by `make manifests`. Do not edit.
+# Only replicas may use the cluster and gossip ports, because access to them gives full control of the cluster.
 # This takes effect only if the cluster's network plugin enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,5 +1,5 @@
-# From deploy/helm, by `make manifests`: change it there.
-# Draining nodes stops one replica at a time. That leaves a majority with three replicas and with five.
+# Generated from deploy/helm by `make manifests`. Do not edit.
+# Node drains may evict only one replica at a time, which preserves quorum with three or five replicas.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,5 +1,5 @@
-# From deploy/helm, by `make manifests`: change it there.
-# Consumers and nsqadmin use raftlookupd:4161, which leads to ready replicas only.
+# Generated from deploy/helm by `make manifests`. Do not edit.
+# Consumers and nsqadmin use raftlookupd:4161, which routes only to ready replicas.
 # nsqds list every replica instead: -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
 apiVersion: v1
 kind: Service
@@ -19,7 +19,7 @@ spec:
     port: 4161
     targetPort: http
 ---
-# This service gives each replica a DNS name of its own. It includes replicas that are not ready, because
+# This service gives each replica its own DNS name. It includes replicas that are not ready, because
 # replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
 apiVersion: v1
 kind: Service

@@ -1,4 +1,4 @@
-# From deploy/helm, by `make manifests`: change it there.
+# Generated from deploy/helm by `make manifests`. Do not edit.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,7 +10,7 @@ spec:
   replicas: 3
   # Start all pods at once, because no replica is ready before all have found each other.
   podManagementPolicy: Parallel
-  # Update one replica at a time, when the previous one is ready. Its nsqds stay listed until they are at another one, so
+  # Update one replica at a time, once the previous one is ready. Its nsqds stay listed while they reconnect, so
   # minReadySeconds is not needed. Many versions of Kubernetes ignore it with Parallel.
   updateStrategy:
     type: RollingUpdate
@@ -27,9 +27,9 @@ spec:
         prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
-      # Off, because Kubernetes' variables for the services have names like raftlookupd's settings.
+      # Disabled, because the generated Service variables resemble raftlookupd's own RAFTLOOKUPD_* settings.
       enableServiceLinks: false
-      # 5 s for preStop, up to 2 s for HTTP, up to 20 s for a hanging disk, and some reserve.
+      # Shutdown takes 5 s for preStop, up to 2 s to drain HTTP and up to 20 s if the disk hangs, plus a margin.
       terminationGracePeriodSeconds: 40
       securityContext:
         fsGroup: 65532
@@ -61,9 +61,9 @@ spec:
         # A pod that has lost its volume replaces its former replica, which had the same name.
         - -name=$(POD_NAME)
         - -join=raftlookupd-0.raftlookupd-peers,raftlookupd-1.raftlookupd-peers,raftlookupd-2.raftlookupd-peers
-        # Used at the first start only. Leave it as it is when you add replicas.
+        # This applies only when the cluster is first formed. Do not change it when you add replicas.
         - -bootstrap-expect=3
-        # Every nsqd must list all pods. If nsqds have only the name of the Service, see
+        # Every nsqd must list all pods. If nsqds know only the name of the Service, see
         # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#connecting-clients
         - -without-quorum=overlay
         # nsqd asks this address for channels. It is a name, because the pod's IP address may change.
@@ -121,8 +121,8 @@ spec:
           periodSeconds: 2
           timeoutSeconds: 2
           failureThreshold: 2
-        # Keep accepting connections until the Services have removed this pod. Needs Kubernetes 1.30. A hook can only delay the end
-        # of a pod, so `lookupctl can-restart` would not help here.
+        # Keep accepting connections until the Services have removed this pod. Needs Kubernetes 1.30. A hook can only delay
+        # a pod's termination, so `lookupctl can-restart` would not help here.
         lifecycle:
           preStop:
             sleep:
@@ -139,7 +139,7 @@ spec:
           readOnlyRootFilesystem: true
           capabilities:
             drop: [ALL]
-        # Whole folders, because Kubernetes does not update a file that is mounted by itself.
+        # Mount whole directories, because Kubernetes does not update files that are mounted with subPath.
         volumeMounts:
         - {name: data, mountPath: /data}
   volumeClaimTemplates:

@@ -1,5 +1,5 @@
 # For the Prometheus Operator: kubectl -n NAMESPACE apply -f deploy/monitoring/podmonitor.yaml
-# It also finds replicas that are not ready, which a Service for clients does not.
+# It also finds replicas that are not ready, which the client Service would hide.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

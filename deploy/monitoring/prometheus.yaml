@@ -2,12 +2,12 @@
 # https://github.com/raftlookupd/raftlookupd/blob/main/docs/monitoring.md explains it.
 rule_files: [rules.yaml]
 scrape_configs:
-# The job's name stands for the cluster in alerts and in the dashboard.
+# The job name identifies the cluster in alerts and in the dashboard.
 - job_name: raftlookupd
   static_configs:
   - targets: ["lookup1:4161", "lookup2:4161", "lookup3:4161"]
 
-# nsqd has no metrics for Prometheus. This asks each nsqd whether it answers, through a blackbox exporter at blackbox:9115.
+# nsqd exports no Prometheus metrics, so this job probes each nsqd through a blackbox exporter at blackbox:9115.
 - job_name: nsqd
   metrics_path: /probe
   params: {module: [http_2xx]}

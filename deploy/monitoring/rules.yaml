@@ -1,5 +1,5 @@
-# Alerts for Prometheus. The page at runbook_url says what each means and what to do.
-# The label job stands for the cluster: give each cluster a job of its own.
+# Alerts for Prometheus. Each runbook_url explains what the alert means and how to fix it.
+# The job label identifies the cluster, so give each cluster its own job.
 groups:
 - name: raftlookupd
   rules:
@@ -9,34 +9,34 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.job }} has no leader"
-      description: No topic or channel can be added or removed. Lookups still work.
+      description: The registry is read-only. Lookups still work, but topics and channels cannot be added or removed.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdnoleader
   - alert: RaftlookupdAbsent
     expr: absent(raftlookupd_build_info)
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: "Prometheus reaches no replica of raftlookupd"
-      description: All replicas are down, or Prometheus may not read /metrics.
+      summary: "Prometheus cannot scrape any raftlookupd replica"
+      description: All replicas are down, or Prometheus is not authorized to read /metrics.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdabsent
   - alert: RaftlookupdFinding
-    # The excluded kinds have alerts of their own. topic_without_nsqd is a note, which has the value 0, except in 0.3.0.
+    # The excluded kinds have their own alerts. topic_without_nsqd is a note, which has the value 0, except in 0.3.0.
     expr: |
       max by (job, kind, replica) (raftlookupd_finding{kind!~"replica_down|not_ready|no_leader|certificate|registry_differs|behind|nsqd_gone|nsqd_address|topic_without_nsqd"}) > 0
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.job }}: {{ $labels.kind }} at {{ $labels.replica }}"
-      description: lookupctl doctor says why it matters, and what to do.
+      summary: "{{ $labels.job }}: {{ $labels.kind }} on {{ $labels.replica }}"
+      description: Run lookupctl doctor to see the impact and the fix.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdfinding
   - alert: RaftlookupdNsqdsGone
-    # In a long rollout some nsqd is always gone, but none for long.
+    # During a long rollout some nsqd is always offline, so also require that one has been offline for a minute.
     expr: max by (job) (raftlookupd_nsqds_gone) > 0 unless max by (job) (raftlookupd_nsqds_gone_longest_seconds) < 60
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.job }}: {{ $value }} nsqds went, and did not come back"
-      description: Messages wait on their disks. lookupctl doctor names them.
+      summary: "{{ $labels.job }}: {{ $value }} nsqds are offline"
+      description: Their queued messages are not being delivered. Run lookupctl doctor to list them.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdnsqdsgone
   - alert: RaftlookupdInsufficientReplicas
     expr: max by (job) (raftlookupd_voters_alive) < max by (job) (raftlookupd_voters)
@@ -44,14 +44,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: only {{ $value }} voters are alive"
-      description: A replica is dead or cut off.
+      description: A replica is down or partitioned from the others.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdinsufficientreplicas
   - alert: RaftlookupdFailureToleranceZero
     expr: max by (job) (raftlookupd_failure_tolerance) == 0 and max by (job) (raftlookupd_voters) > 1
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.job }} stops when one more replica fails"
+      summary: "{{ $labels.job }} loses quorum if one more voter fails"
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdfailuretolerancezero
   - alert: RaftlookupdLeaderFlapping
     expr: max by (job) (increase(raftlookupd_leader_changes_seen_total[15m])) >= 4
@@ -64,8 +64,8 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: a change takes {{ $value | humanizeDuration }}"
-      description: nsqds give up after a second.
+      summary: "{{ $labels.instance }}: commits take {{ $value | humanizeDuration }}"
+      description: An nsqd disconnects if it gets no response within one second.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdcommitslow
   - alert: RaftlookupdReplicaLagging
     expr: max by (job, name) (raftlookupd_replica_lag_entries) > 1000
@@ -73,22 +73,22 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.name }} is {{ $value }} log entries behind"
-      description: Its lookups are old.
+      description: Lookups on this replica return stale results.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdreplicalagging
   - alert: RaftlookupdRegistryDiverged
     expr: raftlookupd_registry_divergences_total > 0
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }} has another registry than the leader"
-      description: It may answer lookups wrongly.
+      summary: "{{ $labels.instance }} has a registry that differs from the leader's"
+      description: Lookups on this replica may return wrong results.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdregistrydiverged
   - alert: RaftlookupdOrphansStay
     expr: max by (job) (raftlookupd_registry_orphans) > 0
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.job }} lists {{ $value }} lost connections of nsqds"
-      description: Lookups may show nsqds that are gone.
+      summary: "{{ $labels.job }} has {{ $value }} orphaned nsqd sessions"
+      description: Lookups may list nsqds that are no longer running.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdorphansstay
   - alert: RaftlookupdChangesPendingStuck
     expr: raftlookupd_changes_pending > 0 and rate(raftlookupd_commit_duration_seconds_count[2m]) == 0
@@ -96,7 +96,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.instance }} cannot commit {{ $value }} changes"
-      description: What nsqds register there is not listed.
+      description: Topics and channels that nsqds register on this replica do not appear in lookups.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdchangespendingstuck
   - alert: RaftlookupdNotReady
     expr: raftlookupd_ready == 0
@@ -104,14 +104,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} is not ready"
-      description: It should get no requests.
+      description: Its responses may be stale, so load balancers should not send it traffic.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdnotready
   - alert: RaftlookupdSnapshotLoop
     expr: increase(raftlookupd_snapshot_installs_total[30m]) > 3
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} needs one snapshot after the other"
-      description: It does not catch up with the log.
+      summary: "{{ $labels.instance }} keeps installing snapshots"
+      description: The replica cannot keep up with the Raft log.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdsnapshotloop
   - alert: RaftlookupdCertificateExpires
     # The thresholds shrink with the lifetime, so that automatic renewal comes first.
@@ -122,7 +122,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.instance }}: the certificate for {{ $labels.usage }} expires in {{ $value | humanizeDuration }}"
-      description: Then connections fail.
+      description: TLS connections will fail once the certificate has expired.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdcertificateexpires
   - alert: RaftlookupdCertificateExpires
     expr: |
@@ -142,29 +142,29 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} gets gossip with a wrong key"
-      description: A replica may have another key, and is cut off.
+      summary: "{{ $labels.instance }} cannot decrypt gossip messages"
+      description: A replica may have a different gossip key, which isolates it from the cluster.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdgossipdecryptfailures
   - alert: RaftlookupdProducerAddressConflict
     expr: max by (job) (raftlookupd_producer_address_conflicts) > 0
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.job }}: {{ $value }} addresses are announced by several nsqds"
-      description: Consumers reach only one of them, and miss messages.
+      summary: "{{ $labels.job }}: {{ $value }} addresses are advertised by more than one nsqd"
+      description: Consumers reach only one of those nsqds and miss the messages on the others.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdproduceraddressconflict
   - alert: RaftlookupdLimitsHit
     expr: sum by (job, instance, limit) (increase(raftlookupd_limit_rejections_total[10m])) > 0
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: {{ $labels.limit }} has refused {{ $value | humanize }} times"
+      summary: "{{ $labels.instance }}: {{ $labels.limit }} was exceeded {{ $value | humanize }} times"
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdlimitshit
   - alert: RaftlookupdLogStoreGrows
     expr: raftlookupd_log_store_bytes > 128 * 2^20 and predict_linear(raftlookupd_log_store_bytes[1h], 86400) > 2^30
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: the log has {{ $value | humanize1024 }}B and grows"
+      summary: "{{ $labels.instance }}: the Raft log is {{ $value | humanize1024 }}B and growing"
       description: Snapshots should keep it below 64 MiB.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdlogstoregrows
   - alert: RaftlookupdLookupErrors
@@ -174,5 +174,5 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the lookups fail"
+      summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of lookups are failing"
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdlookuperrors

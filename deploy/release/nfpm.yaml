@@ -1,5 +1,5 @@
-# What is in the packages, and where: https://nfpm.goreleaser.com/configuration
-# PROGRAMS and WORK are folders that packages.go names.
+# The contents of the deb and rpm packages; see https://nfpm.goreleaser.com/configuration
+# PROGRAMS and WORK are directories that packages.go supplies.
 name: raftlookupd
 arch: ${ARCH}
 version: ${VERSION}
@@ -10,7 +10,7 @@ description: |
   Clustered drop-in replacement for nsqlookupd
   raftlookupd is the discovery service of the NSQ message queue. It speaks
   nsqlookupd's protocols, and keeps its registry in a Raft log. Several
-  replicas hold one registry and give the same answers.
+  replicas share one registry and return the same results.
 homepage: https://github.com/raftlookupd/raftlookupd
 license: MIT
 scripts:
@@ -41,8 +41,8 @@ contents:
   - {src: "${WORK}/common/THIRD-PARTY-LICENSES.txt", dst: /usr/share/doc/raftlookupd/THIRD-PARTY-LICENSES.txt, expand: true, file_info: {mode: 0644}}
   - {src: "${WORK}/packaged/documents", dst: /usr/share/doc/raftlookupd, expand: true, file_info: {mode: 0644}}
 overrides:
-  # systemd-sysusers makes the user.
+  # systemd-sysusers creates the user.
   deb: {depends: [systemd | systemd-standalone-sysusers]}
   rpm: {depends: [/usr/bin/systemd-sysusers]}
 rpm:
-  buildhost: localhost # not the name of the machine, so that all builds are the same
+  buildhost: localhost # A fixed name keeps the build reproducible.

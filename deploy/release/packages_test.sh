@@ -1,17 +1,17 @@
 #!/bin/bash
-# What an operator does, as root of a Debian that has booted. packages_test.go runs it with "deb" and with "rpm".
-# /now and /next have the packages of this version and of a later one. /v0.1.0 is a checkout of that release after `make build`.
-set +h -euxo pipefail # +h: programs move
+# Installs, upgrades and removes the packages as root on a booted Debian. packages_test.go runs it with "deb" and with "rpm".
+# /now and /next contain the packages of this version and of a later one. /v0.1.0 is a checkout of that release after `make build`.
+set +h -euxo pipefail # +h disables the command cache, because the programs move.
 settings=/etc/default/raftlookupd data=/var/lib/raftlookupd backups=/var/lib/raftlookupd-backup
 
 case $1 in
 deb)
-	install_package() { echo | apt-get install -y "$1"/*.deb; } # Enter keeps the settings
+	install_package() { echo | apt-get install -y "$1"/*.deb; } # Pressing Enter keeps the existing settings.
 	remove() { apt-get remove -y raftlookupd; }
 	purge() { apt-get purge -y raftlookupd; }
 	;;
 rpm)
-	install_package() { rpm --upgrade --nodeps "$1"/*.rpm; } # this machine's systemd is not from an RPM
+	install_package() { rpm --upgrade --nodeps "$1"/*.rpm; } # systemd was not installed from an RPM here.
 	remove() {
 		rpm --erase raftlookupd
 		mv $settings.rpmsave $settings
@@ -27,7 +27,7 @@ start_with_settings() {
 	lookupctl topic create kept
 }
 
-# serves PROGRAM checks that the service runs this file, not a replaced one, with the settings and the data of before.
+# serves PROGRAM checks that the service runs this file, not a replaced one, and still has its settings and data.
 serves() {
 	until raftlookupd healthcheck; do sleep 0.2; done
 	test "$(readlink "/proc/$(systemctl show -P MainPID raftlookupd)/exe")" = "$1"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# deb and rpm run this after a removal. Only dpkg --purge deletes the data. dpkg deletes the settings by itself then.
+# deb and rpm run this after a removal. Only dpkg --purge deletes the data, and dpkg itself then deletes the settings.
 set -e
 if test "$1" = purge; then
 	rm -rf /var/lib/raftlookupd

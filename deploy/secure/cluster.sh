@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Starts the three replicas of `make cluster` with TLS, permissions and limits, until Ctrl-C. Certificates, a token and the
-# data stay in $DATA (./data/secure).
+# Starts the three replicas of `make cluster` with TLS, authentication and limits, until Ctrl-C. The certificates, a token
+# and the data are kept in $DATA (./data/secure by default).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export DATA=${DATA:-data/secure}
@@ -11,24 +11,24 @@ if ! [[ -s $DATA/token ]]; then
 	made=$(bin/lookupctl token create operator --may read,write,admin,debug)
 	{
 		cat deploy/secure/auth.toml
-		printf '\n%s\n' "${made#*$'\n\n'}" # the entry is below the token and an empty line
+		printf '\n%s\n' "${made#*$'\n\n'}" # The entry follows the token and a blank line.
 	} >"$DATA/auth.toml"
 	printf '%s\n' "${made%%$'\n'*}" >"$DATA/token"
 fi
 
 secured=(
-	# HTTP and nsqds, 4160 and 4161
+	# The ports for nsqds (4160) and HTTP (4161).
 	-tls-cert "$DATA/certs/REPLICA.pem" -tls-key "$DATA/certs/REPLICA-key.pem" -tls-root-ca-file "$DATA/certs/ca.pem"
 	-tls-required -auth-file "$DATA/auth.toml"
 	-max-connections 10000 -max-connections-per-address 5000 -max-watches 5000
 	-max-topics 10000 -max-channels-per-topic 1000 -max-registrations-per-nsqd 10000
-	# Other replicas, 4162 and 4163. With this, gossip is encrypted too.
+	# The ports for other replicas (4162 and 4163). This also encrypts gossip.
 	-cluster-tls require -cluster-tls-ca "$DATA/certs/ca.pem"
 	-cluster-tls-cert "$DATA/certs/REPLICA.pem" -cluster-tls-key "$DATA/certs/REPLICA-key.pem"
 )
 
 cat <<END
-Three replicas start now. Talk to them from another terminal, in $PWD:
+Starting three replicas. To use them, open another terminal in $PWD:
 
   export LOOKUPCTL_ADDR=127.0.0.1:4161,127.0.0.1:4171,127.0.0.1:4181
   export LOOKUPCTL_CACERT=$DATA/certs/ca.pem LOOKUPCTL_TOKEN_FILE=$DATA/token

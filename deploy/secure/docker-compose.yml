@@ -1,21 +1,21 @@
-# TLS, permissions and limits for the replicas of ../../docker-compose.yml. Give both files to every command:
+# TLS, authentication and limits for the replicas of ../../docker-compose.yml. Pass both files to every command:
 #   make image
 #   docker compose -f docker-compose.yml -f deploy/secure/docker-compose.yml up -d
 # `make up-secure` does both. Clients on this machine need the CA, and operators a client certificate:
 #   docker cp $(docker compose -f docker-compose.yml -f deploy/secure/docker-compose.yml ps -qa certificates):/data certs
 #   lookupctl --cacert certs/ca.pem --cert certs/admin.pem --key certs/admin-key.pem members
 #
-# The volume certificates also has the CA's key. For more than one machine, make the certificates elsewhere.
+# The certificates volume also holds the CA's private key. For a real deployment, issue the certificates elsewhere.
 x-secure: &secure
   depends_on:
     certificates: {condition: service_completed_successfully}
-  healthcheck: {test: [CMD, /raftlookupd, healthcheck]} # healthy means ready here, because nsqd waits for it
+  healthcheck: {test: [CMD, /raftlookupd, healthcheck]} # Check readiness, because nsqd waits for this.
   volumes:
   - certificates:/certs:ro
-  - ./deploy/secure:/etc/raftlookupd:ro # has auth.toml
+  - ./deploy/secure:/etc/raftlookupd:ro # contains auth.toml
 
 x-settings: &settings
-  # HTTP and nsqds, 4160 and 4161
+  # The ports for nsqds (4160) and HTTP (4161).
   RAFTLOOKUPD_TLS_ROOT_CA_FILE: /certs/ca.pem
   RAFTLOOKUPD_TLS_REQUIRED: "true"
   RAFTLOOKUPD_AUTH_FILE: /etc/raftlookupd/auth.toml
@@ -25,12 +25,12 @@ x-settings: &settings
   RAFTLOOKUPD_MAX_TOPICS: 10000
   RAFTLOOKUPD_MAX_CHANNELS_PER_TOPIC: 1000
   RAFTLOOKUPD_MAX_REGISTRATIONS_PER_NSQD: 10000
-  # Other replicas, 4162 and 4163. With this, gossip is encrypted too.
+  # The ports for other replicas (4162 and 4163). This also encrypts gossip.
   RAFTLOOKUPD_CLUSTER_TLS: require
   RAFTLOOKUPD_CLUSTER_TLS_CA: /certs/ca.pem
 
 services:
-  # Makes a CA, and the certificates that are missing. Then it ends.
+  # Creates a CA and any missing certificates, and then exits.
   certificates:
     image: raftlookupd:${RAFTLOOKUPD_TAG:-latest}
     entrypoint: [/lookupctl, tls, init, r1, r2, r3, --client, admin, --dir, /data]
@@ -63,11 +63,11 @@ services:
       RAFTLOOKUPD_CLUSTER_TLS_KEY: /certs/r3-key.pem
 
   nsqd:
-    depends_on: # an nsqd that starts first looks for replicas again only after 15 s
+    depends_on: # An nsqd that starts too early waits 15 s before it retries.
       r1: {condition: service_healthy}
       r2: {condition: service_healthy}
       r3: {condition: service_healthy}
-    environment: {SSL_CERT_FILE: /certs/ca.pem} # without it, new topics lack their channels
+    environment: {SSL_CERT_FILE: /certs/ca.pem} # nsqd needs the CA to fetch a new topic's channels.
     volumes: [certificates:/certs:ro]
   nsqadmin:
     command: [/nsqadmin, -lookupd-http-address=r1:4161, -lookupd-http-address=r2:4161, -lookupd-http-address=r3:4161,

@@ -1,5 +1,5 @@
-# From deploy/helm, by `make manifests`: change it there.
-# Who may do what over HTTP. Replicas load a changed file without a restart.
+# Generated from deploy/helm by `make manifests`. Do not edit.
+# HTTP authentication and permissions. Replicas reload this file without a restart.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -8,10 +8,10 @@ metadata:
     app.kubernetes.io/name: raftlookupd
 stringData:
   auth.toml: |
-    # Who may do what over HTTP, for the examples in this folder. The entries are explained here:
+    # HTTP authentication and permissions for the examples in this directory. The format is described in
     # https://github.com/raftlookupd/raftlookupd/blob/main/docs/authentication.md
 
-    # nsqds, and consumers without a token, have nothing to show. Without this entry an nsqd creates new topics without their
+    # nsqds, and consumers without a token, are anonymous. Without this entry, an nsqd would create new topics without their
     # channels.
     [[entry]]
     name = "anonymous"
@@ -26,8 +26,8 @@ stringData:
     # For a client with a token, add the entry that this prints:
     #   lookupctl token create ci --may read,write
 ---
-# cert-manager makes a certificate for the replicas and one for operators. It renews them, and replicas load the new ones by
-# themselves.
+# cert-manager issues and renews one certificate for the replicas and one for operators. Replicas load renewed certificates
+# without a restart.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -64,14 +64,14 @@ metadata:
   name: raftlookupd
 spec:
   secretName: raftlookupd-tls
-  # Clients use the first three names, and nsqds that of a replica.
+  # Clients use the first three names, and nsqds use the name of an individual replica.
   dnsNames:
   - raftlookupd
   - raftlookupd.nsq
   - raftlookupd.nsq.svc
   - "*.raftlookupd-peers.nsq.svc"
   - localhost
-  - replica.raftlookupd # with this name other replicas accept it, see -cluster-tls-name
+  - replica.raftlookupd # other replicas require this name; see -cluster-tls-name
   ipAddresses: [127.0.0.1]
   usages: [digital signature, server auth, client auth]
   privateKey:
@@ -81,7 +81,7 @@ spec:
   issuerRef:
     name: raftlookupd
 ---
-# For lookupctl and nsqadmin. The auth file may allow its name everything.
+# For lookupctl and nsqadmin. The auth file can grant this certificate full access.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -97,7 +97,7 @@ spec:
   issuerRef:
     name: raftlookupd
 ---
-# Only replicas may use the cluster and gossip ports, because access to them allows every change.
+# Only replicas may use the cluster and gossip ports, because access to them gives full control of the cluster.
 # This takes effect only if the cluster's network plugin enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -124,7 +124,7 @@ spec:
     - port: gossip-udp
       protocol: UDP
 ---
-# Draining nodes stops one replica at a time. That leaves a majority with three replicas and with five.
+# Node drains may evict only one replica at a time, which preserves quorum with three or five replicas.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -137,7 +137,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: raftlookupd
 ---
-# Consumers and nsqadmin use raftlookupd:4161, which leads to ready replicas only.
+# Consumers and nsqadmin use raftlookupd:4161, which routes only to ready replicas.
 # nsqds list every replica instead: -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
 apiVersion: v1
 kind: Service
@@ -157,7 +157,7 @@ spec:
     port: 4161
     targetPort: http
 ---
-# This service gives each replica a DNS name of its own. It includes replicas that are not ready, because
+# This service gives each replica its own DNS name. It includes replicas that are not ready, because
 # replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
 apiVersion: v1
 kind: Service
@@ -200,7 +200,7 @@ spec:
   replicas: 3
   # Start all pods at once, because no replica is ready before all have found each other.
   podManagementPolicy: Parallel
-  # Update one replica at a time, when the previous one is ready. Its nsqds stay listed until they are at another one, so
+  # Update one replica at a time, once the previous one is ready. Its nsqds stay listed while they reconnect, so
   # minReadySeconds is not needed. Many versions of Kubernetes ignore it with Parallel.
   updateStrategy:
     type: RollingUpdate
@@ -218,9 +218,9 @@ spec:
         prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
-      # Off, because Kubernetes' variables for the services have names like raftlookupd's settings.
+      # Disabled, because the generated Service variables resemble raftlookupd's own RAFTLOOKUPD_* settings.
       enableServiceLinks: false
-      # 5 s for preStop, up to 2 s for HTTP, up to 20 s for a hanging disk, and some reserve.
+      # Shutdown takes 5 s for preStop, up to 2 s to drain HTTP and up to 20 s if the disk hangs, plus a margin.
       terminationGracePeriodSeconds: 40
       securityContext:
         fsGroup: 65532
@@ -252,9 +252,9 @@ spec:
         # A pod that has lost its volume replaces its former replica, which had the same name.
         - -name=$(POD_NAME)
         - -join=raftlookupd-0.raftlookupd-peers,raftlookupd-1.raftlookupd-peers,raftlookupd-2.raftlookupd-peers
-        # Used at the first start only. Leave it as it is when you add replicas.
+        # This applies only when the cluster is first formed. Do not change it when you add replicas.
         - -bootstrap-expect=3
-        # Every nsqd must list all pods. If nsqds have only the name of the Service, see
+        # Every nsqd must list all pods. If nsqds know only the name of the Service, see
         # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#connecting-clients
         - -without-quorum=overlay
         # nsqd asks this address for channels. It is a name, because the pod's IP address may change.
@@ -282,14 +282,14 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        # HTTP and nsqds, 4160 and 4161. The probes need no TLS.
+        # The ports for nsqds (4160) and HTTP (4161). The probes do not need TLS.
         - {name: RAFTLOOKUPD_TLS_CERT, value: /certs/tls.crt}
         - {name: RAFTLOOKUPD_TLS_KEY, value: /certs/tls.key}
         - {name: RAFTLOOKUPD_TLS_ROOT_CA_FILE, value: /certs/ca.crt}
         - {name: RAFTLOOKUPD_TLS_REQUIRED, value: "true"}
         # For lookupctl in this container.
         - {name: LOOKUPCTL_CACERT, value: /certs/ca.crt}
-        # Other replicas, 4162 and 4163. With require, gossip is encrypted too.
+        # The ports for other replicas (4162 and 4163). With require, gossip is encrypted too.
         - {name: RAFTLOOKUPD_CLUSTER_TLS, value: require}
         - {name: RAFTLOOKUPD_CLUSTER_TLS_CA, value: /certs/ca.crt}
         - {name: RAFTLOOKUPD_CLUSTER_TLS_CERT, value: /certs/tls.crt}
@@ -331,8 +331,8 @@ spec:
           periodSeconds: 2
           timeoutSeconds: 2
           failureThreshold: 2
-        # Keep accepting connections until the Services have removed this pod. Needs Kubernetes 1.30. A hook can only delay the end
-        # of a pod, so `lookupctl can-restart` would not help here.
+        # Keep accepting connections until the Services have removed this pod. Needs Kubernetes 1.30. A hook can only delay
+        # a pod's termination, so `lookupctl can-restart` would not help here.
         lifecycle:
           preStop:
             sleep:
@@ -349,7 +349,7 @@ spec:
           readOnlyRootFilesystem: true
           capabilities:
             drop: [ALL]
-        # Whole folders, because Kubernetes does not update a file that is mounted by itself.
+        # Mount whole directories, because Kubernetes does not update files that are mounted with subPath.
         volumeMounts:
         - {name: data, mountPath: /data}
         - {name: certs, mountPath: /certs, readOnly: true}

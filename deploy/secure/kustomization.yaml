@@ -1,4 +1,4 @@
-# The replicas of ../kubernetes with TLS, permissions and limits, for the namespace nsq. It needs cert-manager:
+# The replicas of ../kubernetes with TLS, authentication and limits, for the namespace nsq. It needs cert-manager:
 #   kubectl -n nsq apply -k deploy/secure
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -1,4 +1,4 @@
-# Values of the chart in deploy/helm for a cluster with TLS, permissions and limits. It needs cert-manager:
+# Values of the chart in deploy/helm for a cluster with TLS, authentication and limits. It needs cert-manager:
 #   helm install raftlookupd deploy/helm -n nsq -f deploy/secure/values.yaml --set-file nsqlookupd.auth.file=deploy/secure/auth.toml
 nsqlookupd:
   tls:

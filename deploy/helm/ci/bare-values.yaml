@@ -1,4 +1,4 @@
-# Without everything that can be left out.
+# Disables every optional resource.
 nsqlookupd:
   podDisruptionBudget:
     enabled: false

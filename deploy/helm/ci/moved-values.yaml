@@ -1,4 +1,4 @@
-# As written for NSQ's own chart.
+# Values that were written for NSQ's own chart.
 image:
   tag: v1.3.0
 imagePullSecrets:

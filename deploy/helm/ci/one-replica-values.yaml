@@ -1,4 +1,4 @@
-# For a try on one node.
+# A single replica, for trying the chart on one node.
 nsqlookupd:
   replicaCount: 1
   persistence:

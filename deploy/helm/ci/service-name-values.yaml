@@ -1,3 +1,3 @@
-# For nsqds that have only the name of the Service.
+# For nsqds that know only the name of the Service.
 nsqlookupd:
   nsqdsConnectTo: service

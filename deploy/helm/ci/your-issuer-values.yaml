@@ -1,4 +1,4 @@
-# On the way from a plain cluster to a secured one.
+# The intermediate step of enabling TLS on a running cluster.
 nsqlookupd:
   tls:
     enabled: true

@@ -12,14 +12,14 @@
 app.kubernetes.io/name: {{ include "raftlookupd.fullname" . }}
 {{- end }}
 
-{{- /* Gossip addresses of the first replicas, which are enough to find all. */}}
+{{- /* Gossip addresses of the first replicas, which are enough to discover the rest. */}}
 {{- define "raftlookupd.seeds" -}}
 {{- range $i := until (min 3 .Values.nsqlookupd.replicaCount | int) -}}
 {{- if $i }},{{ end }}{{ include "raftlookupd.fullname" $ }}-{{ $i }}.{{ include "raftlookupd.peers" $ -}}
 {{- end -}}
 {{- end }}
 
-{{- /* "true" if nsqds have only the name of the Service. `helm upgrade --reuse-values` may leave the value unset. */}}
+{{- /* "true" if nsqds know only the name of the Service. `helm upgrade --reuse-values` may leave the value unset. */}}
 {{- define "raftlookupd.oneName" -}}
 {{- if eq (.Values.nsqlookupd.nsqdsConnectTo | default "replicas") "service" }}true{{ end -}}
 {{- end }}

@@ -1,6 +1,6 @@
 {{- $v := .Values.nsqlookupd -}}
 {{- if and $v.auth.file (not $v.auth.existingSecret) -}}
-# Who may do what over HTTP. Replicas load a changed file without a restart.
+# HTTP authentication and permissions. Replicas reload this file without a restart.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -13,7 +13,7 @@
 {{- fail "nsqlookupd.backup.certificateSecret needs nsqlookupd.tls.enabled" -}}
 {{- end -}}
 {{- if and (or $v.auth.file $v.auth.existingSecret) (not (or $certificate $backup.tokenSecret)) -}}
-{{- fail "with an auth file, backups need the permission admin: set nsqlookupd.backup.tokenSecret or nsqlookupd.backup.certificateSecret" -}}
+{{- fail "with an auth file, backups need the admin permission: set nsqlookupd.backup.tokenSecret or nsqlookupd.backup.certificateSecret" -}}
 {{- end -}}
 # Saves a snapshot of the registry on a schedule, and deletes the oldest ones. See
 # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#backups
@@ -33,7 +33,7 @@ spec:
       activeDeadlineSeconds: 1800
       template:
         metadata:
-          # Not the label of the replicas, by which the Services and the NetworkPolicy select pods.
+          # This must differ from the replicas' label, which the Services and the NetworkPolicy select.
           labels:
             app.kubernetes.io/name: {{ $name }}
         spec:

@@ -3,8 +3,8 @@
 {{- $name := include "raftlookupd.fullname" . -}}
 {{- $service := include "raftlookupd.fullname" . -}}
 {{- $issuer := $tls.issuerRef | default (dict "name" $name) -}}
-# cert-manager makes a certificate for the replicas and one for operators. It renews them, and replicas load the new ones by
-# themselves.
+# cert-manager issues and renews one certificate for the replicas and one for operators. Replicas load renewed certificates
+# without a restart.
 {{- if not $tls.issuerRef }}
 apiVersion: cert-manager.io/v1
 kind: Issuer
@@ -43,14 +43,14 @@ metadata:
   name: {{ $name }}
 spec:
   secretName: {{ include "raftlookupd.certificates" . }}
-  # Clients use the first three names, and nsqds that of a replica.
+  # Clients use the first three names, and nsqds use the name of an individual replica.
   dnsNames:
   - {{ $service }}
   - {{ $service }}.{{ .Release.Namespace }}
   - {{ $service }}.{{ .Release.Namespace }}.svc
   - "*.{{ include "raftlookupd.peers" . }}.{{ .Release.Namespace }}.svc"
   - localhost
-  - replica.raftlookupd # with this name other replicas accept it, see -cluster-tls-name
+  - replica.raftlookupd # other replicas require this name; see -cluster-tls-name
   {{- range $tls.extraDnsNames }}
   - {{ . | quote }}
   {{- end }}
@@ -63,7 +63,7 @@ spec:
   issuerRef:
     {{- toYaml $issuer | nindent 4 }}
 ---
-# For lookupctl and nsqadmin. The auth file may allow its name everything.
+# For lookupctl and nsqadmin. The auth file can grant this certificate full access.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:

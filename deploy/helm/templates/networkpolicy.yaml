@@ -1,5 +1,5 @@
 {{- if .Values.nsqlookupd.networkPolicy.enabled -}}
-# Only replicas may use the cluster and gossip ports, because access to them allows every change.
+# Only replicas may use the cluster and gossip ports, because access to them gives full control of the cluster.
 # This takes effect only if the cluster's network plugin enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,6 +1,6 @@
 {{- $v := .Values.nsqlookupd -}}
 {{- if and $v.networks.file (not $v.networks.existingConfigMap) -}}
-# Zones and addresses of clients and nsqds. Replicas load a changed file without a restart.
+# Zones and addresses of clients and nsqds. Replicas reload this file without a restart.
 apiVersion: v1
 kind: ConfigMap
 metadata:

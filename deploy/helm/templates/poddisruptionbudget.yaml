@@ -1,5 +1,5 @@
 {{- if .Values.nsqlookupd.podDisruptionBudget.enabled -}}
-# Draining nodes stops one replica at a time. That leaves a majority with three replicas and with five.
+# Node drains may evict only one replica at a time, which preserves quorum with three or five replicas.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

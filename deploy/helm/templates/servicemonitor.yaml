@@ -1,6 +1,6 @@
 {{- $m := .Values.metrics.serviceMonitor -}}
 {{- if and .Values.metrics.enabled $m.enabled -}}
-# It asks the headless Service, which also has the replicas that are not ready.
+# It scrapes through the headless Service, which also includes the replicas that are not ready.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:

@@ -1,5 +1,5 @@
 {{- $name := include "raftlookupd.fullname" . -}}
-# Consumers and nsqadmin use {{ $name }}:4161, which leads to ready replicas only.
+# Consumers and nsqadmin use {{ $name }}:4161, which routes only to ready replicas.
 {{- if include "raftlookupd.oneName" . }}
 # nsqds use -lookupd-tcp-address={{ $name }}:4160.
 {{- else }}
@@ -27,7 +27,7 @@ spec:
     port: 4161
     targetPort: http
 ---
-# This service gives each replica a DNS name of its own. It includes replicas that are not ready, because
+# This service gives each replica its own DNS name. It includes replicas that are not ready, because
 # replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
 apiVersion: v1
 kind: Service

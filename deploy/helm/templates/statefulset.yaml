@@ -19,7 +19,7 @@ spec:
   replicas: {{ $v.replicaCount }}
   # Start all pods at once, because no replica is ready before all have found each other.
   podManagementPolicy: Parallel
-  # Update one replica at a time, when the previous one is ready. Its nsqds stay listed until they are at another one, so
+  # Update one replica at a time, once the previous one is ready. Its nsqds stay listed while they reconnect, so
   # minReadySeconds is not needed. Many versions of Kubernetes ignore it with Parallel.
   updateStrategy:
     type: RollingUpdate
@@ -36,9 +36,9 @@ spec:
       {{- end }}
     spec:
       automountServiceAccountToken: false
-      # Off, because Kubernetes' variables for the services have names like raftlookupd's settings.
+      # Disabled, because the generated Service variables resemble raftlookupd's own RAFTLOOKUPD_* settings.
       enableServiceLinks: false
-      # 5 s for preStop, up to 2 s for HTTP, up to 20 s for a hanging disk, and some reserve.
+      # Shutdown takes 5 s for preStop, up to 2 s to drain HTTP and up to 20 s if the disk hangs, plus a margin.
       terminationGracePeriodSeconds: 40
       {{- with $v.podSecurityContext }}
       securityContext:
@@ -75,13 +75,13 @@ spec:
         {{- if gt (int $v.replicaCount) 1 }}
         - -join={{ include "raftlookupd.seeds" . }}
         {{- end }}
-        # Used at the first start only. Leave it as it is when you add replicas.
+        # This applies only when the cluster is first formed. Do not change it when you add replicas.
         - -bootstrap-expect={{ $v.bootstrapExpect | default $v.replicaCount | int }}
         {{- if include "raftlookupd.oneName" . }}
         # nsqd asks this address for a new topic's channels, so it must work while this pod is down.
         - -broadcast-address={{ include "raftlookupd.fullname" . }}.$(POD_NAMESPACE).svc
         {{- else }}
-        # Every nsqd must list all pods. If nsqds have only the name of the Service, see
+        # Every nsqd must list all pods. If nsqds know only the name of the Service, see
         # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#connecting-clients
         - -without-quorum=overlay
         # nsqd asks this address for channels. It is a name, because the pod's IP address may change.
@@ -108,7 +108,7 @@ spec:
             fieldRef:
               fieldPath: status.podIP
         {{- if $v.tls.enabled }}
-        # HTTP and nsqds, 4160 and 4161. The probes need no TLS.
+        # The ports for nsqds (4160) and HTTP (4161). The probes do not need TLS.
         - {name: RAFTLOOKUPD_TLS_CERT, value: /certs/tls.crt}
         - {name: RAFTLOOKUPD_TLS_KEY, value: /certs/tls.key}
         - {name: RAFTLOOKUPD_TLS_ROOT_CA_FILE, value: /certs/ca.crt}
@@ -116,7 +116,7 @@ spec:
         # For lookupctl in this container.
         - {name: LOOKUPCTL_CACERT, value: /certs/ca.crt}
         {{- with $v.tls.cluster }}
-        # Other replicas, 4162 and 4163. With require, gossip is encrypted too.
+        # The ports for other replicas (4162 and 4163). With require, gossip is encrypted too.
         - {name: RAFTLOOKUPD_CLUSTER_TLS, value: {{ . }}}
         - {name: RAFTLOOKUPD_CLUSTER_TLS_CA, value: /certs/ca.crt}
         - {name: RAFTLOOKUPD_CLUSTER_TLS_CERT, value: /certs/tls.crt}
@@ -165,8 +165,8 @@ spec:
           periodSeconds: 2
           timeoutSeconds: 2
           failureThreshold: 2
-        # Keep accepting connections until the Services have removed this pod. Needs Kubernetes 1.30. A hook can only delay the end
-        # of a pod, so `lookupctl can-restart` would not help here.
+        # Keep accepting connections until the Services have removed this pod. Needs Kubernetes 1.30. A hook can only delay
+        # a pod's termination, so `lookupctl can-restart` would not help here.
         lifecycle:
           preStop:
             sleep:
@@ -181,7 +181,7 @@ spec:
           readOnlyRootFilesystem: true
           capabilities:
             drop: [ALL]
-        # Whole folders, because Kubernetes does not update a file that is mounted by itself.
+        # Mount whole directories, because Kubernetes does not update files that are mounted with subPath.
         volumeMounts:
         - {name: data, mountPath: /data}
         {{- if $v.tls.enabled }}
