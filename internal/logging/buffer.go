@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	// writeSize is the most bytes of whole lines in one Write. A pipe accepts that much in one piece (PIPE_BUF), so
-	// lines of several programs do not mix.
+	// writeSize is the maximum size of a Write that combines several lines. Writes to a pipe are
+	// atomic up to this size (PIPE_BUF), so the lines of different programs do not interleave.
 	writeSize = 4096
-	// keptSize is the memory that a buffer keeps after it was empty for keptFor. More is needed only in a burst.
+	// keptSize is the capacity to which a buffer shrinks once it has been empty for keptFor. Only
+	// bursts need more.
 	keptSize = 64 << 10
 	keptFor  = 10 * time.Second
 	// firstRetry and lastRetry are the first and the longest delay before a failed Write is tried again.
@@ -22,26 +23,31 @@ const (
 	lastRetry  = time.Second
 )
 
-// Buffer keeps lines until its goroutine has written them, so that a call that logs never waits for the writer.
-// Lines that do not fit are dropped, and a line in their place has their number. A failed Write of the underlying
-// writer is tried again from where it stopped.
+// Buffer queues log lines for a background goroutine, so that logging never waits for the
+// underlying writer. Lines that do not fit are dropped, and replaced by one line that counts them.
+// A failed Write is retried from where it stopped.
 type Buffer struct {
 	w       io.Writer
 	limit   int
-	wake    chan struct{} // has a token when there may be lines to write
-	closing chan struct{} // closed when Close begins; later lines are refused
+	wake    chan struct{} // signaled when there may be lines to write
+	closing chan struct{} // closed when Close is called; later lines are rejected
 	abandon chan struct{} // closed when Close stops waiting
 	giveUp  sync.Once     // closes abandon
-	done    chan struct{} // closed when the goroutine has ended
+	done    chan struct{} // closed when the goroutine has exited
 
-	mu       sync.Mutex
-	text     []byte // whole lines; the goroutine has taken those before head
-	head     int
-	drops    drops // since the last line that reported drops
-	full     bool  // lines are dropped until half of the buffer is free
-	closed   bool
-	lost     bool               // the goroutine has given up writing
-	dropLine func(drops) []byte // returns the line that reports drops
+	mu sync.Mutex
+	// text holds complete lines. The goroutine has already taken the bytes before head.
+	text []byte
+	head int
+	// drops counts the lines dropped since the last report.
+	drops drops
+	// full is set after a drop, and cleared once half of the buffer is free.
+	full   bool
+	closed bool
+	// lost is set when the goroutine has given up writing.
+	lost bool
+	// dropLine formats the line that reports dropped lines.
+	dropLine func(drops) []byte
 }
 
 // NewBuffer returns a buffer of at most limit bytes in front of w, and starts its goroutine. The caller must close
@@ -82,7 +88,9 @@ func (b *Buffer) write(level slog.Level, line []byte) error {
 		b.full = true
 		b.drops.add(level)
 	}
-	select { // also after a drop, because the buffer may be empty and the line too long for it
+	// Wake the writer even after a drop, because the line may have been too long for an empty
+	// buffer.
+	select {
 	case b.wake <- struct{}{}:
 	default:
 	}
@@ -159,7 +167,7 @@ func (b *Buffer) shrink() {
 	}
 }
 
-// take appends the next lines to piece. ended is true when the buffer is closed and empty.
+// take appends the next lines to piece. ended is true once the buffer is closed and empty.
 func (b *Buffer) take(piece []byte) (_ []byte, ended bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -177,8 +185,8 @@ func (b *Buffer) take(piece []byte) (_ []byte, ended bool) {
 	return piece, false
 }
 
-// put writes a piece, and tries again until all of it is written. It returns false if it gives up: when Close stops
-// waiting, or after an error that is not temporary once Close has begun.
+// put writes piece, retrying until all of it is written. It gives up and returns false when Close
+// stops waiting, or on a permanent error after Close has been called.
 func (b *Buffer) put(piece []byte) bool {
 	for wait := firstRetry; len(piece) > 0; wait = min(2*wait, lastRetry) {
 		n, err := b.w.Write(piece)
@@ -199,7 +207,7 @@ func (b *Buffer) put(piece []byte) bool {
 	return true
 }
 
-// pause waits before the next attempt. It returns false if there must be none.
+// pause waits before a retry. It returns false if put should give up instead.
 func (b *Buffer) pause(wait time.Duration, temporary bool) bool {
 	closing := b.closing
 	if temporary {
@@ -217,11 +225,12 @@ func (b *Buffer) pause(wait time.Duration, temporary bool) bool {
 	}
 }
 
-// ErrNotWritten means that Close has given up before all lines were written.
+// ErrNotWritten is returned by Close if it gave up before all lines were written.
 var ErrNotWritten = errors.New("log lines were not written")
 
-// Close refuses new lines, writes those in the buffer and ends the goroutine. It blocks for limit at most, and returns
-// ErrNotWritten if lines are left. A goroutine inside a Write then ends when that Write returns.
+// Close rejects new lines, flushes the buffer and stops the goroutine. It blocks for at most limit,
+// and returns ErrNotWritten if lines remain. A goroutine that is blocked in a Write exits when that
+// Write returns.
 func (b *Buffer) Close(limit time.Duration) error {
 	b.mu.Lock()
 	if !b.closed {

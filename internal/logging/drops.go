@@ -23,20 +23,20 @@ func (d *drops) add(level slog.Level) {
 // dropped is the message of the line that reports drops.
 const dropped = "log lines were dropped here because the output was blocked"
 
-// plain returns the line about drops for a buffer without a logger.
+// plain formats the drop report for a buffer that has no logger.
 func (d drops) plain() []byte {
 	return []byte(dropped + ": " + strconv.Itoa(d.lines) + "\n")
 }
 
-// record returns the record about drops for a logger.
+// record returns the drop report as a log record.
 func (d drops) record() slog.Record {
 	r := slog.NewRecord(time.Now(), slog.LevelWarn, dropped, 0)
 	r.AddAttrs(slog.Int("lines", d.lines), slog.Int("warnings_and_errors", d.warnings))
 	return r
 }
 
-// wholeLines returns how many bytes of text go into one Write: whole lines of up to writeSize together, or
-// one longer line. text must not be empty and must end with a newline.
+// wholeLines returns how many bytes of text to pass to one Write: as many complete lines as fit in
+// writeSize, or a single longer line. text must be non-empty and end with a newline.
 func wholeLines(text []byte) int {
 	if len(text) <= writeSize {
 		return len(text)

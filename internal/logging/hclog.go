@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// HCLog returns a logger for a HashiCorp library that writes to l. The name is logged as the attribute component.
-// SetLevel changes what the logger says of its level, but not what is written.
+// HCLog returns a logger for a HashiCorp library that writes to l, with name as the "component"
+// attribute. Its SetLevel changes the level that it reports, but not what is written.
 func HCLog(l *slog.Logger, name string) hclog.Logger {
 	level := hclog.Trace
 	for level < hclog.Off && !l.Enabled(context.Background(), slogLevel(level)) {
@@ -22,7 +22,7 @@ func HCLog(l *slog.Logger, name string) hclog.Logger {
 		Level:   level,
 		Output:  io.Discard,
 		Exclude: func(hclog.Level, string, ...any) bool { return true },
-	}) // so that it formats nothing itself
+	}) // Exclude keeps hclog from formatting records itself.
 	h.RegisterSink(&hclogSink{l})
 	return h
 }
@@ -70,6 +70,6 @@ func isRoutine(msg string, args []any) bool {
 	return false
 }
 
-// slogLevel returns the level of log/slog. Trace is below every level that New accepts, because operators do not need
-// the traces of hashicorp/raft.
+// slogLevel converts an hclog level. Trace maps below every level that New accepts, because
+// operators do not need the traces of hashicorp/raft.
 func slogLevel(l hclog.Level) slog.Level { return slog.Level(4 * (l - hclog.Info)) }

@@ -9,13 +9,14 @@ import (
 	"strings"
 )
 
-// LevelFatal is for the last record before the process gives up.
+// LevelFatal is the level of the last record before the process exits with an error.
 const LevelFatal = slog.Level(12)
 
-// New returns a logger that writes to w. level is debug, info, warn, error or fatal in upper or lower case, and format
-// is text or json. prefix starts each line of the text form; JSON has none.
+// New returns a logger that writes to w. level is debug, info, warn, error or fatal, in any case,
+// and format is text or json. prefix starts each line of the text format.
 //
-// If w is a *Buffer, no call that logs waits for the output. The Buffer then reports drops in the logger's format.
+// If w is a *Buffer, logging never blocks, and the Buffer reports dropped lines in the logger's
+// format.
 func New(w io.Writer, level, format, prefix string) (*slog.Logger, error) {
 	min, err := parseLevel(level)
 	if err != nil {
@@ -46,7 +47,7 @@ func newJSONHandler(w io.Writer, min slog.Level) slog.Handler {
 		w = jsonLines{b}
 		b.setDropLine(func(d drops) []byte {
 			var line bytes.Buffer
-			_ = slog.NewJSONHandler(&line, options).Handle(context.Background(), d.record()) // a bytes.Buffer takes all
+			_ = slog.NewJSONHandler(&line, options).Handle(context.Background(), d.record()) // Writing to a bytes.Buffer cannot fail.
 			return line.Bytes()
 		})
 	}
@@ -80,7 +81,7 @@ func levelName(l slog.Level) string {
 	}
 }
 
-// jsonAttr replaces levels and durations, so that JSON has the same texts for them as the text form.
+// jsonAttr formats levels and durations in JSON the same way as in the text format.
 func jsonAttr(groups []string, a slog.Attr) slog.Attr {
 	if l, ok := a.Value.Any().(slog.Level); ok && len(groups) == 0 && a.Key == slog.LevelKey {
 		return slog.String(a.Key, levelName(l))

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// maxKeys is the number of keys that a Repeats remembers. All further keys count as one.
+// maxKeys is the number of distinct keys that a Repeats tracks. All further keys share one limit.
 const maxKeys = 64
 
-// Repeats limits repeated lines of the log. The first line with a key passes, and then one in each period Every.
-// It is safe for concurrent use.
+// Repeats rate-limits log lines by key. It lets the first line with a key through, and then one per
+// period Every. It is safe for concurrent use.
 type Repeats struct {
 	Every time.Duration
 
@@ -20,18 +20,18 @@ type Repeats struct {
 
 type repeatedLine struct {
 	passed  time.Time
-	skipped int // out, since then
+	skipped int // lines suppressed since the last one was logged
 }
 
-// Pass reports whether a line with that key must be logged now. skipped is the number of lines that were left out
-// since the last logged one.
+// Pass reports whether a line with this key should be logged now. skipped is the number of lines
+// that were suppressed since the last one was logged.
 func (r *Repeats) Pass(now time.Time, key string) (skipped int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, known := r.last[key]; !known && len(r.last) >= maxKeys {
 		maps.DeleteFunc(r.last, func(_ string, line repeatedLine) bool { return now.Sub(line.passed) >= r.Every })
 		if len(r.last) >= maxKeys {
-			key = "" // all others together
+			key = "" // The overflow key.
 		}
 	}
 	line := r.last[key]
@@ -47,5 +47,5 @@ func (r *Repeats) Pass(now time.Time, key string) (skipped int, ok bool) {
 	return line.skipped, true
 }
 
-// RepeatEvery is the period in which a lasting problem with a replica is logged again.
+// RepeatEvery is the interval at which an ongoing problem with a replica is logged again.
 const RepeatEvery = time.Minute

@@ -21,7 +21,7 @@ type sink interface {
 	write(level slog.Level, line []byte) error
 }
 
-// lineWriter is a sink that blocks as its writer does.
+// lineWriter is an unbuffered sink, which blocks whenever its writer does.
 type lineWriter struct {
 	mu sync.Mutex
 	w  io.Writer
@@ -40,7 +40,7 @@ type textHandler struct {
 	level  slog.Level
 	prefix string
 	attrs  []byte // rendered once, in WithAttrs
-	group  string // "" or ends with a dot
+	group  string // empty, or ending in a dot
 }
 
 func (h *textHandler) Enabled(_ context.Context, l slog.Level) bool { return l >= h.level }
@@ -86,8 +86,8 @@ func (h *textHandler) WithGroup(name string) slog.Handler {
 	return &c
 }
 
-// appendMessage appends a message without quotes. It escapes unprintable characters, because a text from a client must
-// not forge a second line.
+// appendMessage appends a message without quotes. It escapes unprintable characters, so that client
+// input cannot forge a log line.
 func appendMessage(b []byte, s string) []byte {
 	if strings.IndexFunc(s, unprintable) < 0 {
 		return append(b, s...)

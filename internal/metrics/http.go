@@ -11,10 +11,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// HTTP has the metrics of the HTTP API. Its methods may be called from any goroutine.
+// HTTP holds the metrics of the HTTP API. It is safe for concurrent use.
 type HTTP struct {
-	Streams prometheus.Gauge // of /watch
-	Waiting prometheus.Gauge // reads that wait for a change
+	Streams prometheus.Gauge // open /watch streams
+	Waiting prometheus.Gauge // blocking reads in progress
 
 	reads  [consistency.Linearizable + 1][len(readResults)]prometheus.Counter
 	routes map[[2]string]*Route
@@ -34,27 +34,27 @@ type ReadResult uint8
 // The results of a read.
 const (
 	ReadOK          ReadResult = iota
-	ReadStale                  // the client allows no state that is so old
-	ReadUnconfirmed            // /channels was answered without the word of a majority
-	ReadFailed                 // there was no leader or no majority in time, or this replica has not caught up
+	ReadStale                  // the state was staler than the client allows
+	ReadUnconfirmed            // /channels was served without confirmation by a quorum
+	ReadFailed                 // no leader or quorum responded in time, or this replica has not caught up
 )
 
 var readResults = [...]string{ReadOK: "ok", ReadStale: "stale", ReadUnconfirmed: "unconfirmed", ReadFailed: "failed"}
 
-// NewHTTP registers the metrics. routes has the method and the path of each route.
+// NewHTTP registers the metrics of the HTTP API. Each route is a method and a path.
 func NewHTTP(to prometheus.Registerer, routes [][2]string) *HTTP {
 	with := promauto.With(to)
 	requests := with.NewCounterVec(prometheus.CounterOpts{Name: "raftlookupd_http_requests_total",
-		Help: "HTTP requests that were answered."}, []string{"path", "method", "code"})
+		Help: "HTTP requests served."}, []string{"path", "method", "code"})
 	durations := with.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "raftlookupd_http_request_duration_seconds",
 		Buckets: Buckets,
-		Help:    "Time to make an answer, without requests that wait for a change.",
+		Help:    "Time to produce a response, excluding blocking reads.",
 	}, []string{"path"})
 	h := &HTTP{
 		Streams: with.NewGauge(prometheus.GaugeOpts{
 			Name: "raftlookupd_watch_streams",
-			Help: "Open streams of /watch.",
+			Help: "Open /watch streams.",
 		}),
 		Waiting: with.NewGauge(prometheus.GaugeOpts{
 			Name: "raftlookupd_waiting_reads",
@@ -75,7 +75,7 @@ func NewHTTP(to prometheus.Registerer, routes [][2]string) *HTTP {
 		h.routes[r] = of
 	}
 	reads := with.NewCounterVec(prometheus.CounterOpts{Name: "raftlookupd_reads_total",
-		Help: "Reads of the registry by their level of consistency."}, []string{"level", "result"})
+		Help: "Registry reads by consistency level and result."}, []string{"level", "result"})
 	for level := range h.reads {
 		for result, name := range readResults {
 			h.reads[level][result] = reads.WithLabelValues(consistency.Level(level).String(), name)
@@ -84,7 +84,7 @@ func NewHTTP(to prometheus.Registerer, routes [][2]string) *HTTP {
 	return h
 }
 
-// Route returns the metrics of a route, or those of all unknown ones together.
+// Route returns the metrics of a route. All unknown routes share one set.
 func (h *HTTP) Route(method, path string) *Route {
 	if r := h.routes[[2]string{method, path}]; r != nil {
 		return r
@@ -95,7 +95,7 @@ func (h *HTTP) Route(method, path string) *Route {
 // Read counts a read.
 func (h *HTTP) Read(level consistency.Level, result ReadResult) { h.reads[level][result].Inc() }
 
-// Answered counts an answer.
+// Answered counts a response with the given status code.
 func (r *Route) Answered(code int) {
 	if c := r.frequent[code]; c != nil {
 		c.Inc()
@@ -104,9 +104,9 @@ func (r *Route) Answered(code int) {
 	r.requests.WithLabelValues(strconv.Itoa(code)).Inc()
 }
 
-// Clock returns the present time for Took. It takes half as long as time.Now, because it reads only
-// the monotonic clock.
+// Clock returns a timestamp for Took. It costs half as much as time.Now, because it reads only the
+// monotonic clock.
 func (r *Route) Clock() time.Duration { return time.Since(r.epoch) }
 
-// Took records the time since Clock has returned began as that of an answer.
+// Took records the duration of a request that started at began, a result of Clock.
 func (r *Route) Took(began time.Duration) { r.duration.Observe((r.Clock() - began).Seconds()) }

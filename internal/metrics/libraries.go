@@ -9,25 +9,26 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Libraries receives what hashicorp/raft, raft-boltdb and memberlist measure, and registers a fixed part of that.
+// Libraries exports a fixed subset of the measurements of hashicorp/raft, raft-boltdb and
+// memberlist.
 //
-// They measure through global variables of go-metrics, of which a program has two. raft-boltdb uses
-// that of armon/go-metrics, the others that of hashicorp/go-metrics. Their own sink for Prometheus
-// does not fit, because it forgets a metric after a minute, measures in milliseconds and adds the
-// hostname to names.
+// Those libraries report to a global go-metrics sink, and the program has two of them: raft-boltdb
+// uses armon/go-metrics, and the others use hashicorp/go-metrics. The Prometheus sink of go-metrics
+// is unsuitable, because it expires metrics after a minute, uses milliseconds and adds the hostname
+// to metric names.
 type Libraries struct {
 	observers map[libraryKey]func(float64)
 }
 
-// libraryKey is the name of a metric in go-metrics. Longer names are not known.
+// libraryKey is the name of a metric in go-metrics. No exported metric has more than four parts.
 type libraryKey [4]string
 
-// CaptureLibraries registers the metrics of the libraries, and makes them measure into these. Of
-// several registries in one process, the last one gets the values. Call it before the libraries are
-// started.
+// CaptureLibraries registers the libraries' metrics and installs the global sinks that feed them.
+// Call it before the libraries start. If a process calls it several times, the last registry
+// receives the values.
 func CaptureLibraries(to prometheus.Registerer) error {
 	l := newLibraries(to)
-	// Measured times come in seconds then.
+	// This granularity makes the timers report seconds.
 	_, err := armon.NewGlobal(&armon.Config{TimerGranularity: time.Second, FilterDefault: true}, sink[armon.Label]{l})
 	if err != nil {
 		return err
@@ -48,9 +49,9 @@ func newLibraries(to prometheus.Registerer) *Libraries {
 		{libraryKey{"raft", "commitTime"}, "raft_commit_duration_seconds",
 			"Leader: from the proposal of an entry to its commit.", 1},
 		{libraryKey{"raft", "fsm", "applyBatch"}, "raft_fsm_apply_duration_seconds",
-			"Application of a batch of entries.", 1},
+			"Time to apply a batch of log entries.", 1},
 		{libraryKey{"raft", "boltdb", "storeLogs"}, "raft_boltdb_store_duration_seconds",
-			"Write of entries to the log, with fsync.", 1},
+			"Time to write entries to the log, including fsync.", 1},
 		{libraryKey{"raft", "leader", "lastContact"}, "raft_leader_last_contact_seconds",
 			"Leader: time since followers have answered, at each check of its lease.", .001},
 		{libraryKey{"raft", "replication", "appendEntries", "rpc"}, "raft_replication_duration_seconds",
@@ -60,9 +61,9 @@ func newLibraries(to prometheus.Registerer) *Libraries {
 		{libraryKey{"raft", "replication", "installSnapshot"}, "raft_replication_snapshot_duration_seconds",
 			"Leader: transfer of a snapshot to a follower.", 1},
 		{libraryKey{"raft", "snapshot", "persist"}, "raft_snapshot_persist_duration_seconds",
-			"Write of a snapshot.", 1},
+			"Time to write a snapshot.", 1},
 		{libraryKey{"memberlist", "probeNode"}, "memberlist_probe_duration_seconds",
-			"Probe of another replica by gossip.", 1},
+			"Time to probe another replica over gossip.", 1},
 	} {
 		h := with.NewHistogram(prometheus.HistogramOpts{Name: m.name, Help: m.help, Buckets: Buckets})
 		l.observers[m.key] = func(v float64) { h.Observe(v * m.unit) }
@@ -72,19 +73,19 @@ func newLibraries(to prometheus.Registerer) *Libraries {
 		name, help string
 	}{
 		{libraryKey{"raft", "state", "candidate"}, "raft_candidacies_total",
-			"Times when this replica has tried to become the leader."},
+			"Elections that this replica has started."},
 		{libraryKey{"raft", "transition", "heartbeat_timeout"}, "raft_heartbeat_timeouts_total",
-			"Times when the leader's heartbeats stayed away."},
+			"Times that this replica timed out waiting for the leader's heartbeat."},
 		{libraryKey{"raft", "transition", "leader_lease_timeout"}, "raft_leader_lease_timeouts_total",
-			"Times when this leader has stepped down, because no majority answered."},
+			"Times that this replica stepped down as leader because it could not reach a quorum."},
 		{libraryKey{"memberlist", "msg", "alive"}, "memberlist_alive_messages_total",
-			"Messages that a replica is alive."},
+			"Gossip messages reporting that a replica is alive."},
 		{libraryKey{"memberlist", "msg", "suspect"}, "memberlist_suspect_messages_total",
-			"Messages that a replica may be dead."},
+			"Gossip messages reporting that a replica is suspected to be dead."},
 		{libraryKey{"memberlist", "msg", "dead"}, "memberlist_dead_messages_total",
-			"Messages that a replica is dead or has left."},
+			"Gossip messages reporting that a replica is dead or has left."},
 		{libraryKey{"memberlist", "degraded", "probe"}, "memberlist_degraded_probes_total",
-			"Probes that waited longer, because this replica itself may be slow."},
+			"Probes with an extended timeout, because this replica itself may be slow."},
 		{libraryKey{"memberlist", "udp", "sent"}, "memberlist_udp_sent_bytes_total", "Bytes of gossip sent over UDP."},
 		{libraryKey{"memberlist", "udp", "received"}, "memberlist_udp_received_bytes_total",
 			"Bytes of gossip received over UDP."},
@@ -105,13 +106,14 @@ func (l *Libraries) receive(name []string, value float32) {
 	}
 }
 
-// sink implements MetricSink of both versions of go-metrics, whose types of labels differ. It drops all labels.
+// sink implements MetricSink for both versions of go-metrics, which have different label types. It
+// drops all labels.
 type sink[Label any] struct{ to *Libraries }
 
 // SetGauge implements MetricSink.
 func (s sink[Label]) SetGauge([]string, float32) {}
 
-// SetGaugeWithLabels implements MetricSink. No gauge is of interest.
+// SetGaugeWithLabels implements MetricSink. No gauges are exported.
 func (s sink[Label]) SetGaugeWithLabels([]string, float32, []Label) {}
 
 // EmitKey implements MetricSink.

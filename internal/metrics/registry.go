@@ -9,11 +9,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// Buckets are the upper bounds of all durations, in seconds. 0.7 is the default of -commit-timeout,
-// and after 1 s an nsqd gives up.
+// Buckets holds the bucket bounds, in seconds, of all duration histograms. They include the default
+// -commit-timeout (0.7 s) and nsqd's deadline (1 s).
 var Buckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, .7, 1, 2.5}
 
-// NewRegistry returns a registry with the metrics of the process. version is that of this program.
+// NewRegistry returns a registry with the process metrics, the program's version and the event
+// counters.
 func NewRegistry(version string, events *counters.Set) *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
@@ -25,7 +26,7 @@ func NewRegistry(version string, events *counters.Set) *prometheus.Registry {
 	return r
 }
 
-// Show adds a value to a Reading. There must be as many labels as the Reading has.
+// Show emits one sample of a Reading, with one value for each of the Reading's labels.
 type Show func(value float64, labels ...string)
 
 // Reading is a metric that is read at each scrape. It implements prometheus.Collector.
@@ -35,23 +36,23 @@ type Reading struct {
 	read func(Show)
 }
 
-// Gauge returns a Reading of something that rises and falls. read must not block. It may show
-// several values if their labels differ, or none if there is nothing to say.
+// Gauge returns a gauge that calls read at each scrape. read must not block. It may emit several
+// samples with different labels, or none.
 func Gauge(name, help string, read func(Show), labels ...string) Reading {
 	return Reading{prometheus.NewDesc(name, help, labels, nil), prometheus.GaugeValue, read}
 }
 
-// Counter returns a Reading of something that only rises. See Gauge.
+// Counter is like Gauge, but for a value that only increases.
 func Counter(name, help string, read func(Show), labels ...string) Reading {
 	return Reading{prometheus.NewDesc(name, help, labels, nil), prometheus.CounterValue, read}
 }
 
-// Value returns a function for Gauge and Counter that shows one number.
+// Value returns a read function for Gauge or Counter that emits one number.
 func Value[T int | int64 | uint64 | float64](read func() T) func(Show) {
 	return func(show Show) { show(float64(read())) }
 }
 
-// Is returns a function for Gauge that shows 1 for true, and 0 for false.
+// Is returns a read function for Gauge that emits 1 for true and 0 for false.
 func Is(read func() bool) func(Show) {
 	return func(show Show) {
 		if read() {
@@ -72,11 +73,11 @@ func (r Reading) Collect(out chan<- prometheus.Metric) {
 	})
 }
 
-// eventCounts shows a counters.Set.
+// eventCounts exports a counters.Set.
 type eventCounts struct{ set *counters.Set }
 
-// Describe implements prometheus.Collector. It sends nothing, because the families are few and have
-// no names in common with others.
+// Describe implements prometheus.Collector. It sends nothing, which makes the collector unchecked;
+// the few families do not collide with other metrics.
 func (eventCounts) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.

@@ -1,8 +1,8 @@
-// Package consistency holds the names of the consistency levels of reads. Package cluster
-// implements the levels, httpapi reads them from requests, and config from flags. None of the three
-// imports another.
+// Package consistency defines the consistency levels of reads. It is shared by packages cluster,
+// httpapi and config, which do not import each other.
 //
-// The zero value is Local, because a request without a level gets what nsqlookupd would answer.
+// The zero value is Local, because a request without a level must behave as it does with
+// nsqlookupd.
 package consistency
 
 import (
@@ -13,15 +13,15 @@ import (
 // Level is the consistency level of a read.
 type Level uint8
 
-// The levels.
+// The consistency levels, from weakest to strongest.
 const (
 	// Local reads the registry of this replica, which may lag behind the leader.
 	Local Level = iota
-	// Leader reads what the leader had applied when the request arrived. A replica that has just lost leadership
-	// without knowing it may answer as the leader.
+	// Leader reads at least what the leader had applied when the request arrived. A deposed leader
+	// that has not noticed yet may still respond, so the result can be stale.
 	Leader
-	// Linearizable reads everything that was committed when the request arrived. The leader first asks a majority
-	// whether there is a later leader.
+	// Linearizable reads everything that was committed when the request arrived. The leader first
+	// confirms its leadership with a quorum.
 	Linearizable
 )
 

@@ -1,6 +1,5 @@
-// Package counters counts rare events, such as what a replica refuses. Package metrics shows them
-// to Prometheus. This one does not depend on Prometheus, because lookupctl imports some of its
-// users.
+// Package counters counts rare events, such as rejected requests, which package metrics exports. It
+// is separate so that lookupctl, which imports some of its users, does not depend on Prometheus.
 package counters
 
 import (
@@ -10,17 +9,19 @@ import (
 	"sync/atomic"
 )
 
-// Family is a kind of event. Its counters differ in the values of its labels.
+// Family is a kind of event, with one counter for each combination of label values.
 type Family struct {
-	Name   string
-	Help   string
-	Labels [2]string   // "" for none
-	Known  [][2]string // values of the labels that are shown even before the first event
+	Name string
+	Help string
+	// Labels holds up to two label names. Unused ones are empty.
+	Labels [2]string
+	// Known lists the label values that are exported as zero before their first event.
+	Known [][2]string
 }
 
-// The families.
+// The families of counters.
 var (
-	// Limits has the flag that sets the limit.
+	// Limits is labeled with the flag that sets the limit.
 	Limits = &Family{"raftlookupd_limit_rejections_total",
 		"Connections, requests and changes that were refused by a limit.",
 		[2]string{"listener", "limit"},
@@ -29,19 +30,20 @@ var (
 			{"http", "max-connections"},
 			{"http", "max-connections-per-address"}, {"http", "max-topics"},
 			{"http", "max-channels-per-topic"}, {"http", "max-watches"}}}
-	// Handshakes has the reason of certs.FlagNames.Explain, or the rule that demands TLS or a PROXY header.
+	// Handshakes is labeled with the cause from certs.FlagNames.Explain, or with the rule that
+	// requires TLS or a PROXY header.
 	Handshakes = &Family{"raftlookupd_tls_handshake_failures_total",
-		"Connections that were closed during the TLS handshake, or for the lack of one.",
+		"Connections that were closed because the TLS handshake failed or was not attempted.",
 		[2]string{"listener", "reason"},
 		[][2]string{{"tcp", "certificate"}, {"http", "certificate"}, {"cluster", "certificate"}}}
 	Reloads = &Family{"raftlookupd_tls_reloads_total",
-		"Attempts to use changed certificate files; a failed one is repeated every five seconds.",
+		"Attempts to reload changed certificate files; a failed reload is retried every five seconds.",
 		[2]string{"result"}, [][2]string{{"ok"}, {"failed"}}}
 	Auth = &Family{"raftlookupd_auth_requests_total", "Requests that were checked against the auth file.",
 		[2]string{"listener", "result"},
 		[][2]string{{"http", "allowed"}, {"http", "invalid_token"}, {"http", "unauthorized"}, {"http", "forbidden"}}}
 	Channels = &Family{"raftlookupd_nsqds_without_channels_total",
-		"Times when an nsqd did not get the channels of a new topic.",
+		"Times that an nsqd failed to fetch the channels of a new topic.",
 		[2]string{"reason"}, [][2]string{{"tls"}, {"permission"}}}
 )
 
@@ -51,7 +53,7 @@ func Families() []*Family { return []*Family{Limits, Handshakes, Reloads, Auth, 
 // Value is one counter.
 type Value struct {
 	*Family
-	Values [2]string // of the labels
+	Values [2]string // the label values
 	Count  uint64
 }
 
@@ -61,12 +63,12 @@ type key struct {
 	values [2]string
 }
 
-// Set holds the counters of a replica. The zero value is ready, and a nil one counts nothing. Its
-// methods may be called from any goroutine.
+// Set holds the counters of a replica. The zero value is ready to use, and a nil *Set counts
+// nothing. It is safe for concurrent use.
 type Set struct{ all sync.Map } // from key to *atomic.Uint64
 
-// Add counts one event. There must be as many values as the family has labels. Each must be one of
-// few, because every new one makes a counter that stays.
+// Add counts one event, with one value for each of the family's labels. The values must come from a
+// small set, because each new combination creates a permanent counter.
 func (s *Set) Add(f *Family, values ...string) {
 	if s == nil {
 		return
