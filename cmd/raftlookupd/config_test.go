@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// An expired certificate does not keep a replica from starting, and a file that cannot be read does.
+// An expired certificate is only a warning, but an unreadable file is an error.
 func TestShowConfig(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name string, text []byte) string {

@@ -18,8 +18,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// startSecured starts a replica that demands TLS, client certificates and tokens. It returns its
-// address, and the directory of the files ca, cert, key and token.
+// startSecured starts a replica that requires TLS, client certificates and tokens. It returns the
+// replica's address and a directory with the files ca, cert, key and token.
 func startSecured(t *testing.T) (address, dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -64,7 +64,7 @@ func startSecured(t *testing.T) (address, dir string) {
 		if d.Addresses().HTTP == "" {
 			return errors.New("it does not listen")
 		}
-		return healthcheck([]string{d.Addresses().HTTP}, nil, nil) // without TLS
+		return healthcheck([]string{d.Addresses().HTTP}, nil, nil) // /readyz needs no TLS.
 	})
 	return d.Addresses().HTTP, dir
 }
@@ -75,7 +75,7 @@ func TestHealthcheckOverTLS(t *testing.T) {
 	for _, c := range []struct {
 		args []string
 		env  string
-		want string // in the error; "" for ready
+		want string // a substring of the error, or "" if the replica is ready
 	}{
 		{[]string{ca, cert, key, "https://" + address}, "", ""},
 		{[]string{cert, key, "https://" + address}, "RAFTLOOKUPD_TLS_ROOT_CA_FILE=" + dir + "/ca", ""},
@@ -87,7 +87,7 @@ func TestHealthcheckOverTLS(t *testing.T) {
 		{[]string{ca, cert, key, "https://" + address + "/cluster/status"}, "",
 			"401 Unauthorized: pass a token with -token-file"},
 		{[]string{ca, cert, key, "-token-file=" + dir + "/token", "https://" + address + "/cluster/status"}, "", ""},
-		// redirected
+		// This request is redirected to HTTPS.
 		{[]string{ca, cert, key, "-token-file=" + dir + "/token", "http://" + address + "/cluster/status"}, "", ""},
 		{[]string{"-token-file=" + dir + "/none", address}, "", "-token-file: "},
 	} {

@@ -14,10 +14,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// programs are raftlookupd and lookupctl as they are released for a platform.
+// programs holds the release builds of raftlookupd and lookupctl for one platform.
 type programs struct {
 	dir      string
-	emulator []string // command that runs them, empty on their own platform
+	emulator []string // the command prefix that runs them on another platform
 }
 
 // TestPrograms runs the released programs of this platform. `make smoke` also runs those for
@@ -81,7 +81,8 @@ func (p programs) start(t *testing.T, data string) (*subprocess.Process, string)
 	return replica, at[1]
 }
 
-// walk checks what depends on the platform: a registry outlives a stop and a kill, and no second process may use it.
+// walk checks the platform-dependent behavior: the registry survives a shutdown and a kill, and a
+// second process cannot open the same data path.
 func (p programs) walk(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	replica, address := p.start(t, data)

@@ -27,8 +27,8 @@ const chart = deploy + "/helm"
 
 var update = flag.Bool("update", false, "write the manifests that come from the chart")
 
-// render returns what `helm template raftlookupd -n nsq` makes of the chart, by template. Templates
-// that make nothing are absent.
+// render returns the output of `helm template raftlookupd -n nsq` by template name, omitting
+// templates that render nothing.
 func render(values chartutil.Values) (map[string]string, error) {
 	c, err := loader.LoadDir(chart)
 	if err != nil {
@@ -112,8 +112,8 @@ func TestManifestsComeFromTheChart(t *testing.T) {
 	}
 }
 
-// valuesFiles returns the sets of values to test: those in the chart's folder ci, where Helm's own
-// tools look too, and the examples.
+// valuesFiles returns the sets of values to test: the examples, and the files in the chart's ci
+// directory, which Helm's own tools also use.
 func valuesFiles(t *testing.T) map[string]chartutil.Values {
 	t.Helper()
 	secured, err := securedValues()
@@ -133,7 +133,8 @@ func valuesFiles(t *testing.T) map[string]chartutil.Values {
 	return sets
 }
 
-// TestChart lints the chart as `helm lint --strict` does, and tests what it makes as strictly as the manifests.
+// TestChart lints the chart like `helm lint --strict`, and checks its output as strictly as the
+// plain manifests.
 func TestChart(t *testing.T) {
 	stops := stopLimit(t)
 	for name, values := range valuesFiles(t) {
@@ -154,7 +155,7 @@ func TestChart(t *testing.T) {
 	}
 }
 
-// TestChartArchive loads what `make chart` makes, which users get with a release.
+// TestChartArchive loads the archive that `make chart` builds for a release.
 func TestChartArchive(t *testing.T) {
 	bin := t.TempDir()
 	if out, err := exec.Command("make", "-C", root, "chart", "CHARTS="+bin).CombinedOutput(); err != nil {
@@ -177,7 +178,7 @@ func TestChartArchive(t *testing.T) {
 	}
 }
 
-// set returns values in which only the one at the path differs from the defaults.
+// set returns values that override only the one at the given path.
 func set(path string, value any) chartutil.Values {
 	keys := strings.Split(path, ".")
 	for _, key := range slices.Backward(keys) {

@@ -15,7 +15,7 @@ import (
 
 const composeFile = root + "/docker-compose.yml"
 
-// compose reads compose files as `docker compose` does, one over the other.
+// compose loads and merges compose files, as `docker compose` does.
 func compose(t *testing.T, files ...string) *types.Project {
 	t.Helper()
 	options, err := cli.NewProjectOptions(append([]string{composeFile}, files...), cli.WithName("check"),
@@ -31,8 +31,8 @@ func compose(t *testing.T, files ...string) *types.Project {
 	return project
 }
 
-// TestComposeFiles holds that the files are valid in each combination that documents name, and that
-// what they mount is there.
+// TestComposeFiles checks that every documented combination of the files is valid, and that the
+// paths they mount exist.
 func TestComposeFiles(t *testing.T) {
 	for _, files := range [][]string{nil, {deploy + "/secure/docker-compose.yml"},
 		{root + "/examples/monitoring/docker-compose.yml"}} {
@@ -46,7 +46,8 @@ func TestComposeFiles(t *testing.T) {
 	}
 }
 
-// TestComposeMonitoring holds that Prometheus finds each replica and the exporter under the names of its configuration.
+// TestComposeMonitoring checks that the targets in the Prometheus configuration match the compose
+// services.
 func TestComposeMonitoring(t *testing.T) {
 	var names []string
 	for _, service := range compose(t, root+"/examples/monitoring/docker-compose.yml").Services {

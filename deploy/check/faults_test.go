@@ -12,7 +12,8 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
-// stopLimit returns how long a stop takes at most, which two constants of the program say.
+// stopLimit returns the longest time that a shutdown can take, computed from two constants in the
+// program's source.
 func stopLimit(t *testing.T) time.Duration {
 	t.Helper()
 	var sum time.Duration
@@ -42,7 +43,8 @@ func TestDeployment(t *testing.T) {
 	}
 }
 
-// faults are changes of one line, and a part of the error that each must give.
+// faults lists one-line edits that break a deployment file, each with a substring of the error that
+// it must cause.
 var faults = []struct{ file, old, new, want string }{
 	{"systemd/raftlookupd.service", "-data-path=", "-data-paths=", "-data-paths"},
 	{"systemd/raftlookupd.service", "StateDirectory=raftlookupd", "StateDirectory=other",

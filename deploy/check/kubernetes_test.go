@@ -21,7 +21,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 )
 
-// checkKubernetes returns what is wrong in the folder of the manifests. A stop takes at most as long as stops says.
+// checkKubernetes checks the manifests in a directory. stops is the longest time that a shutdown
+// can take.
 func checkKubernetes(dir string, stops time.Duration) error {
 	m, err := readManifests(dir)
 	if err != nil {
@@ -61,7 +62,8 @@ func checkRestricted(pod corev1.PodTemplateSpec) error {
 	return unless(result.Allowed, "not allowed where pods are restricted: %s", result.ForbiddenDetail())
 }
 
-// commandLine returns flags and environment of the pod with that number, as the kubelet fills them in.
+// commandLine returns the flags and the environment of the pod with the given ordinal, expanded as
+// the kubelet would.
 func (m manifests) commandLine(number int) (args, env []string) {
 	fields := map[string]string{
 		"metadata.name":      fmt.Sprintf("%s-%d", m.set.Name, number),
@@ -83,7 +85,8 @@ func (m manifests) commandLine(number int) (args, env []string) {
 	return args, env
 }
 
-// checkFormation compares the flags by which replicas find each other with the names that Kubernetes gives them.
+// checkFormation checks that the flags by which replicas find each other match the DNS names that
+// Kubernetes gives them.
 func (m manifests) checkFormation(program config.Config) error {
 	replicas := int(ptr.Deref(m.set.Spec.Replicas, 1))
 	var names []string
@@ -92,7 +95,7 @@ func (m manifests) checkFormation(program config.Config) error {
 	}
 	seeds := names[:min(replicas, 3)]
 	if replicas == 1 {
-		seeds = nil // because a replica that looks for others waits for them
+		seeds = nil // A replica with seeds would wait for them.
 	}
 	announced := names[0] + ".nsq.svc"
 	if !overlays(program) {
@@ -115,7 +118,8 @@ func (m manifests) checkFormation(program config.Config) error {
 			"a replica does not advertise its pod's address"))
 }
 
-// checkPorts compares the program's ports with those of the container, and these with what names them.
+// checkPorts checks that the program's ports match the container's, and that other manifests refer
+// to them correctly.
 func (m manifests) checkPorts(program config.Config) error {
 	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
 	want := map[string]string{
@@ -131,7 +135,8 @@ func (m manifests) checkPorts(program config.Config) error {
 		has[p.Name] = fmt.Sprintf("%d/%s", p.ContainerPort, orTCP(p.Protocol))
 	}
 	err := unless(maps.Equal(has, want), "the container has the ports %v, but the program %v", has, want)
-	open := map[string]bool{} // by port and protocol; true: to everybody
+	// open is keyed by port and protocol. The value is true if the port is open to every source.
+	open := map[string]bool{}
 	for name, at := range want {
 		open[name+at[len(at)-len("/TCP"):]] = false
 	}
@@ -139,7 +144,8 @@ func (m manifests) checkPorts(program config.Config) error {
 		peers := s.Name == m.set.Spec.ServiceName
 		err = errors.Join(err,
 			unless(peers == (s.Spec.ClusterIP == corev1.ClusterIPNone) && peers == s.Spec.PublishNotReadyAddresses,
-				"Service %s: want only the one that names the replicas to be headless, and to have those that are not ready", s.Name),
+				"Service %s: want only the one that names the replicas to be headless, and to have those that are "+
+					"not ready", s.Name),
 			unless(!peers || len(s.Spec.Ports) == len(want), "Service %s has %d ports, but the program %d",
 				s.Name, len(s.Spec.Ports), len(want)))
 		for _, p := range s.Spec.Ports {
@@ -201,8 +207,8 @@ func (m manifests) checkSelectors() (err error) {
 	return err
 }
 
-// checkFiles returns an error for each file in the environment that no volume has, and for
-// certificates that clients refuse.
+// checkFiles reports files in the environment that no volume provides, and certificates that
+// clients would reject.
 func (m manifests) checkFiles(env []string) (err error) {
 	pod := m.set.Spec.Template.Spec
 	for _, setting := range env {
@@ -218,7 +224,8 @@ func (m manifests) checkFiles(env []string) (err error) {
 	return err
 }
 
-// checkMonitor returns an error unless the ServiceMonitor selects only the Service that has all replicas.
+// checkMonitor checks that the ServiceMonitor selects only the headless Service, which includes
+// every replica.
 func (m manifests) checkMonitor() (err error) {
 	if m.monitor == nil {
 		return nil
@@ -233,7 +240,7 @@ func (m manifests) checkMonitor() (err error) {
 		"the ServiceMonitor does not ask the port http"))
 }
 
-// checkEnds compares the time that Kubernetes gives a pod to end with what it needs.
+// checkEnds checks that the pod's termination grace period is long enough for a shutdown.
 func (m manifests) checkEnds(stops time.Duration) error {
 	pod := m.set.Spec.Template.Spec
 	if l := pod.Containers[0].Lifecycle; l != nil && l.PreStop != nil && l.PreStop.Sleep != nil {

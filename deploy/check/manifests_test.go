@@ -20,8 +20,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// manifests holds the files of kustomization.yaml, or those that the chart makes. Only the StatefulSet and the Services
-// always exist.
+// manifests holds the objects from kustomization.yaml or from the rendered chart. All but the
+// StatefulSet and the Services are optional.
 type manifests struct {
 	set      appsv1.StatefulSet
 	services []*corev1.Service
@@ -30,11 +30,12 @@ type manifests struct {
 	monitor  *monitoring.ServiceMonitor
 	backup   *batchv1.CronJob
 	claim    *corev1.PersistentVolumeClaim
-	files    map[string]string // of Secrets and ConfigMaps
+	files    map[string]string // the contents of Secrets and ConfigMaps
 	certs    []*certmanager.Certificate
 }
 
-// readManifests reads manifests as strictly as an API server: it refuses unknown and repeated fields.
+// readManifests parses manifests as strictly as an API server, rejecting unknown and duplicate
+// fields.
 func readManifests(dir string) (manifests, error) {
 	var m manifests
 	var kustomization struct{ Resources []string }

@@ -17,7 +17,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TestAlerts runs the tests of the alerts, and checks the example of a configuration.
+// TestAlerts runs the unit tests of the alert rules, and validates the example Prometheus
+// configuration.
 func TestAlerts(t *testing.T) {
 	needs(t, "promtool")
 	for _, args := range [][]string{{"test", "rules", "rules_test.yaml"}, {"check", "config", "prometheus.yaml"}} {
@@ -29,8 +30,8 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// TestGrafanaKnowsTheDashboard reads the dashboard as Grafana's own library does. That one also
-// wants every option that has a default.
+// TestGrafanaKnowsTheDashboard parses the dashboard with Grafana's own library, which also requires
+// the options that have defaults.
 func TestGrafanaKnowsTheDashboard(t *testing.T) {
 	plugins.RegisterDefaultPlugins()
 	text, err := os.ReadFile(deploy + "/monitoring/dashboard.json")
@@ -51,7 +52,7 @@ func TestGrafanaKnowsTheDashboard(t *testing.T) {
 	}
 }
 
-// TestPodMonitorFindsTheReplicas compares it with the pods.
+// TestPodMonitorFindsTheReplicas checks the PodMonitor against the pods of the manifests.
 func TestPodMonitorFindsTheReplicas(t *testing.T) {
 	m, err := readManifests(deploy + "/kubernetes")
 	var monitor struct {

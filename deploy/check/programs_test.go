@@ -47,14 +47,14 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// replica is a raftlookupd that a test has started. It ends with the test.
+// replica is a raftlookupd process that is stopped when the test finishes.
 type replica struct {
 	*subprocess.Process
-	http string // its address
+	http string // its HTTP address
 }
 
-// start starts a program with the flags of a manifest, on free ports and with a new data path. With gossip addresses,
-// the replica joins these, and the first is its own.
+// start runs a program with the flags from a manifest, but on free ports and with a fresh data
+// path. If gossip addresses are given, the replica listens on the first and joins all of them.
 func start(t *testing.T, bin string, args, env []string, gossip ...string) *replica {
 	t.Helper()
 	at := addresses(t, 4)
@@ -90,7 +90,7 @@ func addresses(t *testing.T, n int) []string {
 	return free
 }
 
-// answers waits until a path is answered with 200.
+// answers waits until a GET of path returns 200.
 func (r *replica) answers(t *testing.T, path string) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, path, func() error {
@@ -106,7 +106,7 @@ func (r *replica) answers(t *testing.T, path string) {
 	})
 }
 
-// stops ends the replica as systemd and Kubernetes do, and expects exit code 0.
+// stops terminates the replica as systemd and Kubernetes do, and expects exit code 0.
 func (r *replica) stops(t *testing.T) {
 	t.Helper()
 	err := r.Cmd.Process.Signal(syscall.SIGTERM)
@@ -125,8 +125,8 @@ func theUnit(t *testing.T) unit {
 	return u
 }
 
-// TestUnitStarts also compares exit codes with the one after which systemd does not try again: that
-// of wrong settings and files, and that of a crash.
+// TestUnitStarts also checks that systemd gives up after invalid settings or files, but restarts
+// the replica after a crash.
 func TestUnitStarts(t *testing.T) {
 	t.Parallel()
 	u := theUnit(t)
@@ -147,7 +147,7 @@ func TestUnitStarts(t *testing.T) {
 	}
 	r = start(t, raftlookupd, u.args(), u["Environment"])
 	r.answers(t, "/readyz")
-	err := r.Cmd.Process.Signal(syscall.SIGABRT) // ends it as a panic does
+	err := r.Cmd.Process.Signal(syscall.SIGABRT) // This exits like a panic.
 	code, exitErr := r.ExitCode(eventually.Soon)
 	if err := errors.Join(err, exitErr); err != nil || code == 0 ||
 		fmt.Sprint(code) == u["RestartPreventExitStatus"][0] {
@@ -155,7 +155,8 @@ func TestUnitStarts(t *testing.T) {
 	}
 }
 
-// TestPodsFormACluster starts the command lines of the pods, with other addresses, and asks what the probes ask.
+// TestPodsFormACluster runs the pods' command lines on local addresses, and sends the requests of
+// their probes.
 func TestPodsFormACluster(t *testing.T) {
 	t.Parallel()
 	plain, err := readManifests(deploy + "/kubernetes")

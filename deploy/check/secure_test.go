@@ -27,8 +27,8 @@ import (
 // secured is the command line of a replica in one of the variants of deploy/secure.
 type secured struct{ args, env []string }
 
-// variants returns the command lines of all variants in a copy of the folder deploy, and what is
-// wrong with their files.
+// variants returns the command lines of all variants in a copy of the deploy directory, and any
+// errors in their files.
 func variants(dir string, stops time.Duration) (map[string]secured, error) {
 	all := map[string]secured{}
 	var errs [3]error
@@ -54,7 +54,7 @@ func securedUnit(dir string) (s secured, err error) {
 	return s, err
 }
 
-// securedPod returns the command line of the first pod, after it has checked what kustomize builds.
+// securedPod checks the output of kustomize, and returns the command line of the first pod.
 func securedPod(dir string, stops time.Duration) (s secured, err error) {
 	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir+"/secure")
 	if err != nil {
@@ -69,8 +69,8 @@ func securedPod(dir string, stops time.Duration) (s secured, err error) {
 	return s, m.check(stops)
 }
 
-// checkCertificates compares the names for which cert-manager makes the replicas' certificate with
-// those that clients use.
+// checkCertificates checks that the certificate that cert-manager issues for the replicas covers
+// the names that clients use.
 func checkCertificates(m manifests, pod corev1.PodSpec) (err error) {
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Secret != nil })
 	if i < 0 {
@@ -191,8 +191,8 @@ func TestComposeUnderstandsTheSecuredFile(t *testing.T) {
 	}
 }
 
-// TestSecuredVariantsStart starts each variant's command line with files of its own. Everybody may
-// read, and only the certificate of an operator allows a change.
+// TestSecuredVariantsStart runs each variant's command line with generated certificates. Anyone may
+// read, but a change requires an operator's certificate.
 func TestSecuredVariantsStart(t *testing.T) {
 	t.Parallel()
 	all, err := variants(deploy, stopLimit(t))
@@ -205,7 +205,7 @@ func TestSecuredVariantsStart(t *testing.T) {
 			return strings.HasPrefix(arg, "-join=") || strings.HasPrefix(arg, "-bootstrap-expect=")
 		})
 		r := start(t, raftlookupd, args, slices.Concat(v.env, files))
-		r.answers(t, "/readyz") // as the probes ask
+		r.answers(t, "/readyz") // The probes use plain HTTP.
 		for _, c := range []struct {
 			certificates []tls.Certificate
 			method, path string
@@ -221,7 +221,7 @@ func TestSecuredVariantsStart(t *testing.T) {
 					DisableKeepAlives: true,
 				},
 			}
-			request, err := http.NewRequest(c.method, "http://"+r.http+c.path, nil) // which is redirected to HTTPS
+			request, err := http.NewRequest(c.method, "http://"+r.http+c.path, nil) // This is redirected to HTTPS.
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -237,7 +237,8 @@ func TestSecuredVariantsStart(t *testing.T) {
 	}
 }
 
-// credentials returns settings that name certificates and auth.toml, the CA, and the certificate of an operator.
+// credentials returns settings that point to generated certificates and auth.toml, along with the
+// CA and an operator's certificate.
 func credentials(t *testing.T) (files []string, trusted *x509.CertPool, operator tls.Certificate) {
 	t.Helper()
 	rules, rulesErr := os.ReadFile(deploy + "/secure/auth.toml")

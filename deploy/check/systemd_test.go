@@ -14,10 +14,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// mostExposed is the highest exposure, times ten, that `systemd-analyze security` may report. Now it reports 14.
+// mostExposed is ten times the highest exposure level that `systemd-analyze security` may report.
+// The unit scores 14.
 const mostExposed = "15"
 
-// needs skips the test without a program, unless E2E_STRICT is set.
+// needs skips the test if a program is not installed, unless E2E_STRICT is set.
 func needs(t *testing.T, program string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
@@ -28,7 +29,8 @@ func needs(t *testing.T, program string) {
 	}
 }
 
-// installed returns a copy of the unit that runs a program which is there, with the drop-in of deploy/secure.
+// installed returns a copy of the unit, with the drop-in from deploy/secure, whose ExecStart names
+// an existing program.
 func installed(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile(deploy + "/systemd/raftlookupd.service")
@@ -85,7 +87,7 @@ func TestSystemCallsAreAllowed(t *testing.T) {
 		t.Skipf("strace may not trace here (%v): not checked", err)
 	}
 	trace := filepath.Join(t.TempDir(), "trace")
-	// -D: the traced process is this one's child, and gets its signals.
+	// With -D, the traced process is our direct child and receives our signals.
 	p := start(t, "strace", append([]string{"-D", "-f", "-c", "-S", "name", "-U", "name", "-o", trace, raftlookupd},
 		theUnit(t).args()...), nil)
 	p.answers(t, "/readyz")
@@ -111,8 +113,8 @@ func TestSystemCallsAreAllowed(t *testing.T) {
 	}
 }
 
-// traced waits for the summary of strace, which it writes after the process's end: one name a line
-// under a rule.
+// traced waits for the summary that strace writes after the process exits, which lists one system
+// call per line below a rule.
 func traced(t *testing.T, path string) []string {
 	t.Helper()
 	var calls []string
@@ -135,7 +137,7 @@ func traced(t *testing.T, path string) []string {
 	return calls
 }
 
-// members returns the system calls of a set of systemd's, with those of the sets in it.
+// members returns the system calls in one of systemd's sets, including those of nested sets.
 func members(t *testing.T, name string) []string {
 	t.Helper()
 	if name[0] != '@' {

@@ -38,7 +38,8 @@ func readUnit(path string) (unit, error) {
 // args returns the flags of ExecStart.
 func (u unit) args() []string { return strings.Fields(u["ExecStart"][0])[1:] }
 
-// checkSystemd returns what is wrong in the folder of the unit. A stop takes at most as long as stops says.
+// checkSystemd checks the unit files in a directory. stops is the longest time that a shutdown can
+// take.
 func checkSystemd(dir string, stops time.Duration) error {
 	u, err := readUnit(dir + "/raftlookupd.service")
 	if err != nil {
@@ -57,8 +58,8 @@ func checkSystemd(dir string, stops time.Duration) error {
 		unless(timeout > stops, "TimeoutStopSec is %v, but a stop takes up to %v", timeout, stops))
 }
 
-// parsed returns the settings of a replica. It returns an error if one of them is ignored, which
-// the program itself only warns of.
+// parsed returns the settings of a replica. Unlike the program, it treats an ignored setting as an
+// error.
 func parsed(args, env []string) (config.Config, error) {
 	c, err := config.Parse(args, env, io.Discard)
 	for _, warning := range c.Log.Warnings {
@@ -67,8 +68,9 @@ func parsed(args, env []string) (config.Config, error) {
 	return c, err
 }
 
-// readSettings returns the variables of an EnvironmentFile, with those that are commented out. The
-// file that one of them names is on no machine yet, so the documented example takes its place.
+// readSettings returns the variables of an EnvironmentFile, including those that are commented out.
+// The configuration file that one of them names does not exist here, so the documented example is
+// substituted.
 func readSettings(path string) ([]string, error) {
 	text, err := os.ReadFile(path)
 	var settings []string
@@ -81,7 +83,7 @@ func readSettings(path string) ([]string, error) {
 	return settings, err
 }
 
-// unless returns an error when something is not so.
+// unless returns an error if the condition is false.
 func unless(so bool, format string, args ...any) error {
 	if so {
 		return nil

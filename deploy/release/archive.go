@@ -12,7 +12,8 @@ import (
 	"path/filepath"
 )
 
-// archive packs the content of folders into one archive: zip for Windows, else tar.gz.
+// archive packs the contents of several directories into one archive: zip for Windows, and tar.gz
+// otherwise.
 func (r Release) archive(t Target, folders []string) error {
 	name := "raftlookupd-" + r.Version + "." + t.OS + "-" + t.Arch
 	pack, extension := r.tarGz, ".tar.gz"
@@ -27,7 +28,8 @@ func (r Release) archive(t Target, folders []string) error {
 }
 
 func (r Release) tarGz(w io.Writer, top string, folders []string) error {
-	compressed := gzip.NewWriter(w) // the best level takes three times as long to save 0.4 %
+	// The best compression level takes three times as long and saves only 0.4%.
+	compressed := gzip.NewWriter(w)
 	archive := tar.NewWriter(compressed)
 	err := eachFile(folders, func(name string, mode int64, content []byte) error {
 		h := tar.Header{Name: path.Join(top, name), Mode: mode, Size: int64(len(content)), ModTime: r.Time}
@@ -55,7 +57,8 @@ func (r Release) zip(w io.Writer, top string, folders []string) error {
 	return errors.Join(err, archive.Close())
 }
 
-// eachFile calls add for each file of the folders, in the order of their names. The mode does not depend on the umask.
+// eachFile calls add for each file in the directories, sorted by name, with a mode that does not
+// depend on the umask.
 func eachFile(folders []string, add func(name string, mode int64, content []byte) error) error {
 	for _, folder := range folders {
 		err := fs.WalkDir(os.DirFS(folder), ".", func(name string, entry fs.DirEntry, err error) error {

@@ -1,10 +1,10 @@
-// Package release makes the files of a release: archives of the programs for each platform,
-// packages for Debian and for systems with RPM, the licences and the list of what the programs
-// contain (SBOM), and checksums. `make dist` runs it.
+// Package release builds the artifacts of a release: an archive for each platform, deb and rpm
+// packages, the license texts, a software bill of materials (SBOM) and checksums. `make dist` runs
+// it.
 //
-// Two builds of one commit with one version of Go give the same bytes, wherever they run. So all
-// files have the time of the commit, and nothing contains a path or a name of the machine.
+// Builds are reproducible: the same commit and Go version produce the same bytes on any machine.
+// All files therefore carry the time of the commit, and none contains a local path or hostname.
 //
-// Its tests install, upgrade and remove the packages in a Debian whose systemd runs. They need
-// root, mmdebstrap and systemd-nspawn.
+// The tests install, upgrade and remove the packages in a Debian container that runs systemd. They
+// need root, mmdebstrap and systemd-nspawn.
 package release

@@ -17,15 +17,15 @@ import (
 	"github.com/google/licensecheck"
 )
 
-// module is a Go module with code in the programs. The standard library is the module "std".
+// module is a Go module that is linked into the programs. The standard library is the module "std".
 type module struct {
 	Path, Version string
 	dir           string
-	files         map[string][]byte // its licences and notices, by their path in the module
-	ids           []string          // the SPDX identifiers of these licences
+	files         map[string][]byte // license and notice files, by path within the module
+	ids           []string          // their SPDX identifiers
 }
 
-// licenceFile matches the names of files that must go with a program.
+// licenceFile matches the names of the files that must be distributed with a program.
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)([.-].*)?$`)
 
 // modules returns the modules of the programs for all targets, by path. A module without a known licence is an error.
@@ -46,7 +46,7 @@ func (r Release) modules() ([]module, error) {
 		m := found[path]
 		for name, text := range m.files {
 			if filepath.Base(name) == "PATENTS" {
-				continue // it is part of no SPDX licence
+				continue // This file matches no SPDX license.
 			}
 			for _, match := range licensecheck.Scan(text).Match {
 				m.ids = append(m.ids, match.ID)
@@ -105,7 +105,7 @@ func (r Release) addModules(found map[string]*module, t Target) error {
 			}
 			found[p.Module.Path] = m
 		}
-		// Code from elsewhere has its licence in its own folder.
+		// Vendored code has its own license in its own directory.
 		for dir := p.Dir; len(dir) >= len(m.dir); dir = filepath.Dir(dir) {
 			if err := m.readLicences(dir); err != nil {
 				return err
@@ -114,7 +114,7 @@ func (r Release) addModules(found map[string]*module, t Target) error {
 	}
 }
 
-// readLicences adds the licences and notices of one folder of the module.
+// readLicences adds the licenses and notices in one directory of the module.
 func (m *module) readLicences(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -135,15 +135,15 @@ func (m *module) readLicences(dir string) error {
 	return nil
 }
 
-// source returns where the source of the module can be had, as the MPL asks.
+// source returns the URL of the module's source code, which the MPL requires us to state.
 func (m module) source() string {
 	if m.Path == "std" {
 		return "https://go.dev/dl/go" + m.Version + ".src.tar.gz"
 	}
-	return "https://pkg.go.dev/" + m.Path + "@" + m.Version // it links to the files
+	return "https://pkg.go.dev/" + m.Path + "@" + m.Version // This page links to the source.
 }
 
-// licences returns the text that goes with the programs, in the order of the modules.
+// licences returns the license text that is distributed with the programs, ordered by module.
 func licences(modules []module) []byte {
 	var b bytes.Buffer
 	b.WriteString("raftlookupd and lookupctl contain code of these projects.\n")

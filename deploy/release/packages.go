@@ -11,7 +11,8 @@ import (
 	_ "github.com/goreleaser/nfpm/v2/rpm" // registers itself
 )
 
-// pack makes a package of what Make has staged in work, as nfpm.yaml says. The format is deb or rpm.
+// pack builds a deb or rpm package, as defined by nfpm.yaml, from the files that Make has staged in
+// work.
 func (r Release) pack(work, arch, format string) error {
 	here := filepath.Join(r.Root, "deploy/release")
 	values := map[string]string{

@@ -44,7 +44,8 @@ func TestPackages(t *testing.T) {
 	}
 	for _, format := range []string{"deb", "rpm"} {
 		t.Run(format, func(t *testing.T) {
-			// The machine changes nothing in the folder. It ends with the script, and with the same exit code.
+			// The container discards its changes to the directory, and exits with the script's exit
+			// code.
 			run(t, "systemd-nspawn", "--directory="+debian, "--volatile=overlay", "--private-network",
 				"--register=no", "--keep-unit",
 				"--bind-ro="+first+":/v0.1.0", "--bind-ro="+now+":/now", "--bind-ro="+next+":/next",

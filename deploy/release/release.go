@@ -28,16 +28,16 @@ func Targets() []Target {
 		{"freebsd", "amd64"}, {"windows", "amd64"}}
 }
 
-// Release is what a release is made from.
+// Release holds the inputs of a release build.
 type Release struct {
-	Root    string // folder of the repository
-	Out     string // folder for the files; those in it get a checksum too
-	Version string // as semver without a leading v
+	Root    string // the repository's directory
+	Out     string // the output directory; files that are already there also get a checksum
+	Version string // a semantic version without the leading "v"
 	Time    time.Time
 	Targets []Target
 }
 
-// Make builds everything. It needs Go, and network for modules that are not in the cache.
+// Make builds all artifacts. It needs Go, and network access for modules that are not cached.
 func (r Release) Make() error {
 	work, err := os.MkdirTemp("", "raftlookupd-release-")
 	if err != nil {
@@ -75,7 +75,7 @@ func (r Release) Make() error {
 	return r.writeChecksums()
 }
 
-// atOnce runs tasks at the same time, as many as there are processors, and returns all their errors.
+// atOnce runs tasks concurrently, one per CPU at a time, and returns all their errors.
 func atOnce(tasks []func() error) error {
 	var all sync.WaitGroup
 	errs, running := make([]error, len(tasks)), make(chan struct{}, runtime.NumCPU())
@@ -90,8 +90,8 @@ func atOnce(tasks []func() error) error {
 	return errors.Join(errs...)
 }
 
-// stage writes the files that go with the programs of every platform to work/common, those for
-// Linux to work/linux, and those for packages to work/packaged. It also writes the SBOM.
+// stage writes the files that accompany the programs: common ones to work/common, those for Linux
+// to work/linux, and those for packages to work/packaged. It also writes the SBOM.
 func (r Release) stage(work string) error {
 	modules, err := r.modules()
 	if err != nil {
@@ -117,7 +117,8 @@ func (r Release) stage(work string) error {
 			return err
 		}
 		if filepath.Ext(from) == ".service" {
-			text = bytes.ReplaceAll(text, []byte("/usr/local/bin/"), []byte("/usr/bin/")) // where packages may write
+			// Packages must not install into /usr/local.
+			text = bytes.ReplaceAll(text, []byte("/usr/local/bin/"), []byte("/usr/bin/"))
 			if err := write(filepath.Join(work, "packaged", filepath.Base(from)), text); err != nil {
 				return err
 			}
@@ -128,8 +129,8 @@ func (r Release) stage(work string) error {
 		r.stageDocuments(work), r.stageCompletions(work))
 }
 
-// stageDocuments writes the documents of archives beside the other files, and those of packages to
-// work/packaged/documents.
+// stageDocuments stages the documentation for archives with the common files, and the documentation
+// for packages in work/packaged/documents.
 func (r Release) stageDocuments(work string) error {
 	archived, archivedErr := documents.Archived(r.Root)
 	installed, installedErr := documents.Installed(r.Root)
@@ -143,7 +144,7 @@ func (r Release) stageDocuments(work string) error {
 		documents.Write(filepath.Join(work, "packaged/documents"), installed))
 }
 
-// stageCompletions asks a lookupctl for this machine for its completions.
+// stageCompletions generates the shell completions with a lookupctl that is built for this machine.
 func (r Release) stageCompletions(work string) error {
 	host := filepath.Join(work, "host")
 	if err := r.goBuild(Target{}, host, "./cmd/lookupctl"); err != nil {
@@ -162,7 +163,8 @@ func (r Release) stageCompletions(work string) error {
 	return nil
 }
 
-// goBuild builds static programs for a target into the folder out. The zero Target is this machine.
+// goBuild builds static programs for a target into the directory out. The zero Target is this
+// machine.
 func (r Release) goBuild(t Target, out, packages string) error {
 	if err := os.MkdirAll(out, 0o755); err != nil {
 		return err
@@ -172,7 +174,8 @@ func (r Release) goBuild(t Target, out, packages string) error {
 	return err
 }
 
-// command returns a go command for a target. Settings of this machine that change the programs do not count.
+// command returns a go command for a target. It ignores local settings that would change the
+// binaries.
 func (r Release) command(t Target, args ...string) *exec.Cmd {
 	cmd := exec.Command("go", args...)
 	cmd.Dir = r.Root
@@ -192,7 +195,7 @@ func output(cmd *exec.Cmd) ([]byte, error) {
 	return out, err
 }
 
-// write writes a file, and makes its folder.
+// write writes a file, creating its directory if necessary.
 func write(path string, text []byte) error {
 	return errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, text, 0o644))
 }

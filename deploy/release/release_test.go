@@ -19,7 +19,8 @@ import (
 
 const root = "../.."
 
-// checkout copies the files that git knows, and those that it will, into a new folder.
+// checkout copies the tracked files, and the untracked ones that are not ignored, into a new
+// directory.
 func checkout(t *testing.T) string {
 	t.Helper()
 	to := t.TempDir()
@@ -32,7 +33,7 @@ func checkout(t *testing.T) string {
 	return to
 }
 
-// make builds a release from a folder, and returns where it is.
+// make builds a release from a directory, and returns the output directory.
 func makeRelease(t *testing.T, from, version string, targets ...Target) string {
 	t.Helper()
 	from, err := filepath.Abs(from)
@@ -46,7 +47,8 @@ func makeRelease(t *testing.T, from, version string, targets ...Target) string {
 	return r.Out
 }
 
-// TestTwoBuildsAreTheSame builds in two folders, under two umasks. The targets have every kind of file.
+// TestTwoBuildsAreTheSame builds in two directories with different umasks. The chosen targets cover
+// every kind of artifact.
 func TestTwoBuildsAreTheSame(t *testing.T) {
 	targets := []Target{{"linux", "amd64"}, {"windows", "amd64"}}
 	first := makeRelease(t, root, version.Binary, targets...)
@@ -86,7 +88,8 @@ func checkArchives(t *testing.T, dir string) {
 		var got []string
 		for file, content := range files {
 			file = strings.TrimPrefix(file, strings.TrimSuffix(strings.TrimSuffix(name, ".zip"), ".tar.gz")+"/")
-			if !strings.HasPrefix(file, "docs/") || slices.Contains(want, file) { // package documents tests the others
+			// Package documents tests the remaining pages.
+			if !strings.HasPrefix(file, "docs/") || slices.Contains(want, file) {
 				got = append(got, file)
 			}
 			if len(content) == 0 {
@@ -104,7 +107,7 @@ func checkArchives(t *testing.T, dir string) {
 	}
 }
 
-// TestInstall runs make install, as the builder of a distribution's package does.
+// TestInstall runs make install the way a distribution's packager would.
 func TestInstall(t *testing.T) {
 	from, to := checkout(t), t.TempDir()
 	run(t, "make", "-C", from, "install", "PREFIX=/usr", "DESTDIR="+to)

@@ -9,7 +9,7 @@ import (
 	cdx "github.com/CycloneDX/cyclonedx-go"
 )
 
-// writeSBOM writes the list of the modules in the form of CycloneDX.
+// writeSBOM writes the list of modules in CycloneDX format.
 func (r Release) writeSBOM(modules []module) error {
 	self := cdx.Component{
 		Type:     cdx.ComponentTypeApplication,
@@ -41,7 +41,7 @@ func (r Release) writeSBOM(modules []module) error {
 	if err != nil {
 		return err
 	}
-	// Not the newest version, because scanners follow later.
+	// Scanners lag behind the specification, so this is not its newest version.
 	return errors.Join(cdx.NewBOMEncoder(f, cdx.BOMFileFormatJSON).SetPretty(true).EncodeVersion(bom,
 		cdx.SpecVersion1_5), f.Close())
 }

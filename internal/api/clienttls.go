@@ -21,8 +21,9 @@ type ClientTLS struct {
 type PlainClient struct {
 	Address   string `json:"address"` // IP address
 	UserAgent string `json:"user_agent"`
-	Path      string `json:"path"`   // of its last request
-	AgoMS     int64  `json:"ago_ms"` // since its last request
+	// Path and AgoMS describe the client's most recent request.
+	Path  string `json:"path"`
+	AgoMS int64  `json:"ago_ms"`
 }
 
 // FailedHandshakes counts the recent TLS handshakes of one client that failed for the same cause.

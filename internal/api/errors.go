@@ -8,75 +8,80 @@ import (
 	"strings"
 )
 
-// Error is what a client gets instead of what it asked for.
+// Error is an error that is reported to clients.
 type Error struct {
-	Code    int    // the HTTP status
-	Message string // a word that programs may compare, such as NO_LEADER
-	Reason  string // a sentence for people, which says what to do
+	// Code is the HTTP status code.
+	Code int
+	// Message is a stable identifier that programs may compare, such as NO_LEADER.
+	Message string
+	// Reason explains the error to people.
+	Reason string
 }
 
 // Error returns the reason.
 func (e *Error) Error() string { return cmp.Or(e.Reason, e.Message) }
 
-// Is implements errors.Is. A target without a reason stands for all errors of its code and message.
+// Is implements errors.Is. A target without a reason matches every error with its code and message.
 func (e *Error) Is(target error) bool {
 	t, ok := target.(*Error)
 	return ok && t.Code == e.Code && t.Message == e.Message && (t.Reason == "" || t.Reason == e.Reason)
 }
 
-// Errorf returns an error of that kind with a reason of its own.
+// Errorf returns an error with the code and message of kind, and a formatted reason.
 func Errorf(kind *Error, format string, args ...any) error {
 	return &Error{kind.Code, kind.Message, fmt.Sprintf(format, args...)}
 }
 
-// AsPermanent returns the Error in err if asking again does not help: it is no "unavailable".
-func AsPermanent(err error) (refusal *Error, ok bool) {
-	return refusal, errors.As(err, &refusal) && refusal.Code != http.StatusServiceUnavailable
+// AsPermanent returns the Error in err, and whether retrying is pointless. That is the case for
+// every status code but 503.
+func AsPermanent(err error) (*Error, bool) {
+	e, ok := errors.AsType[*Error](err)
+	return e, ok && e.Code != http.StatusServiceUnavailable
 }
 
 func unavailable(message, reason string) *Error {
 	return &Error{http.StatusServiceUnavailable, message, reason}
 }
 
-// A replica returns these when it cannot do now what it is asked.
+// These errors have the status code 503: the replica cannot serve the request at present.
 var (
-	ErrNotReady     = unavailable("NOT_READY", "this replica has not caught up since its start")
+	ErrNotReady     = unavailable("NOT_READY", "this replica has not caught up since it started")
 	ErrNoLeader     = unavailable("NO_LEADER", "no leader is known")
-	ErrNotCommitted = unavailable("NOT_COMMITTED", "the change was not committed in time; it may be later")
+	ErrNotCommitted = unavailable("NOT_COMMITTED", "the change was not committed in time; it may still be")
 	ErrNotReached   = unavailable("INDEX_NOT_REACHED", "this replica has not applied that index yet")
-	ErrNotConfirmed = unavailable("NOT_CONFIRMED", "no majority has confirmed in time that the leader leads")
-	ErrOverloaded   = unavailable("OVERLOADED", "too many changes wait to be committed")
-	ErrDiskFull     = unavailable("DISK_FULL", "the disk of this replica is full")
-	ErrInvalid      = unavailable("INVALID_ARGUMENT", "a text is longer than the registry takes")
-	ErrTooLarge     = unavailable("TOO_LARGE", "the change is larger than the log takes")
+	ErrNotConfirmed = unavailable("NOT_CONFIRMED", "a quorum did not confirm the leader in time")
+	ErrOverloaded   = unavailable("OVERLOADED", "too many changes are waiting to be committed")
+	ErrDiskFull     = unavailable("DISK_FULL", "this replica's disk is full")
+	ErrInvalid      = unavailable("INVALID_ARGUMENT", "a string exceeds the registry's length limit")
+	ErrTooLarge     = unavailable("TOO_LARGE", "the change is too large for the Raft log")
 	ErrClosed       = unavailable("CLOSED", "this replica is stopping")
-	ErrIsolated     = unavailable("ISOLATED", "this replica has heard no leader for too long and takes no nsqds")
+	ErrIsolated     = unavailable("ISOLATED", "this replica is rejecting nsqds because it has lost its leader")
 	ErrUnanswered   = unavailable("ISOLATED",
-		"the leader has not answered this replica for too long, so it takes no nsqds")
-	ErrLeft = unavailable("ISOLATED", "this replica leaves its cluster, or has left it, and takes no nsqds")
+		"this replica is rejecting nsqds because the leader has stopped responding to it")
+	ErrLeft = unavailable("ISOLATED", "this replica is rejecting nsqds because it is leaving or has left its cluster")
 )
 
-// ErrLimit is the kind of refusal of a change that would exceed a limit for clients; see Errorf.
+// ErrLimit is the kind, for Errorf, of a change that would exceed one of the limits on clients.
 var ErrLimit = &Error{Code: http.StatusTooManyRequests, Message: "LIMIT_REACHED"}
 
-// The kinds of refusals of an operation on the cluster; see Errorf. HTTP answers ErrRefused with
-// the operation before it, as in JOIN_REFUSED.
+// These are the kinds, for Errorf, of rejected operations on the cluster. The HTTP API prefixes the
+// message of ErrRefused with the operation, as in JOIN_REFUSED.
 var (
 	ErrRefused       = &Error{Code: http.StatusConflict, Message: "REFUSED"}
 	ErrNoSuchReplica = &Error{Code: http.StatusNotFound, Message: "NO_SUCH_REPLICA"}
 	ErrNoAnswer      = &Error{Code: http.StatusBadGateway, Message: "NO_ANSWER"}
 )
 
-// Restoring a backup returns these.
+// These errors are returned when restoring a backup.
 var (
-	// ErrBadBackup wraps what is wrong with the file, an error of package snapfile or fsm.
+	// ErrBadBackup means that the file is invalid. It accompanies an error from package snapfile or fsm.
 	ErrBadBackup = &Error{http.StatusBadRequest, "BAD_SNAPSHOT", "nothing was restored"}
-	// ErrForeignBackup means that the file is of another cluster.
+	// ErrForeignBackup means that the file was saved from another cluster.
 	ErrForeignBackup = &Error{http.StatusConflict, "FOREIGN_SNAPSHOT",
-		"nothing was restored: the file is of another cluster, and is taken only with force"}
-	// ErrRestoring means that another restore is under way at this replica.
+		"nothing was restored: the file is from another cluster; use force to restore it anyway"}
+	// ErrRestoring means that another restore is in progress on this replica.
 	ErrRestoring = &Error{http.StatusConflict, "RESTORING",
-		"nothing was restored: this replica is restoring already, try again when that is done"}
+		"nothing was restored: another restore is in progress on this replica; retry when it is done"}
 )
 
 // OneLine returns an error's text without line breaks.

@@ -1,20 +1,26 @@
 package api
 
-// Keyring tells which keys the replicas of a cluster share, without the keys.
+// Keyring describes the keys that the replicas of a cluster share. It contains no key material.
 type Keyring struct {
-	Keys      []SharedKey   `json:"keys"`
-	Replicas  int           `json:"replicas"`  // how many should have them
-	Replacing bool          `json:"replacing"` // until every replica has only the newest
-	Waiting   []KeysMissing `json:"waiting"`   // for these replicas, before the next step
+	Keys []SharedKey `json:"keys"`
+	// Replicas is the number of replicas that should hold the keys.
+	Replicas int `json:"replicas"`
+	// Replacing reports that a rotation is in progress. It ends when every replica holds only the
+	// newest keys.
+	Replacing bool `json:"replacing"`
+	// Waiting lists the replicas that must confirm the keys before the rotation can continue.
+	Waiting []KeysMissing `json:"waiting"`
 }
 
-// SharedKey is one key.
+// SharedKey describes one key of a Keyring.
 type SharedKey struct {
 	Purpose     KeyPurpose `json:"purpose"`
 	Fingerprint string     `json:"fingerprint"` // 8 hexadecimal digits
-	InUse       bool       `json:"in_use"`      // by the leader; other keys are only accepted
-	Installed   int        `json:"installed"`   // number of replicas that have it
-	UsedBy      int        `json:"used_by"`     // number of replicas that use it
+	// InUse reports that the leader uses this key. Other keys are only accepted.
+	InUse bool `json:"in_use"`
+	// Installed and UsedBy count the replicas that hold the key and that use it.
+	Installed int `json:"installed"`
+	UsedBy    int `json:"used_by"`
 }
 
 // KeysMissing is a replica that has not confirmed the newest keys.

@@ -6,7 +6,7 @@ const AwaitsPromotion = "is waiting to be promoted to voter"
 // Left is the response of /cluster/leave.
 type Left struct {
 	Message string `json:"message"`
-	// Removed lists the dead voters that were removed first, because the request had force.
+	// Removed lists the dead voters that were removed first, because the request set force.
 	Removed []RemovedReplica `json:"removed,omitempty"`
 }
 
@@ -16,5 +16,5 @@ type RemovedReplica struct {
 	ID   string `json:"id"`
 }
 
-// String returns the name and the id.
+// String returns the name and the ID.
 func (r RemovedReplica) String() string { return r.Name + " (id " + r.ID + ")" }

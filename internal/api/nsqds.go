@@ -1,19 +1,22 @@
 package api
 
-// Nsqds is the answer of /cluster/nsqds.
+// Nsqds is the response of /cluster/nsqds.
 type Nsqds struct {
-	Nsqds   []Nsqd    `json:"nsqds"`   // by address and TCP port
-	Drained []Drained `json:"drained"` // likewise; also those that are not connected
+	// Nsqds is sorted by address and TCP port.
+	Nsqds []Nsqd `json:"nsqds"`
+	// Drained is sorted in the same way, and includes nsqds that are not connected.
+	Drained []Drained `json:"drained"`
 }
 
-// Drained is an nsqd that gets no new messages from clients that ask /publishers.
+// Drained is an nsqd that /publishers omits, so that it receives no new messages.
 type Drained struct {
 	Node     string `json:"node"`     // broadcast_address:http_port
 	Producer string `json:"producer"` // broadcast_address:tcp_port
-	Reason   string `json:"reason"`   // that the operator has given, or ""
+	// Reason is the optional reason that the operator gave.
+	Reason string `json:"reason"`
 }
 
-// Nsqd says to which replicas an nsqd is connected.
+// Nsqd is an nsqd and its connections to the replicas.
 type Nsqd struct {
 	BroadcastAddress string    `json:"broadcast_address"`
 	TCPPort          int       `json:"tcp_port"`
@@ -23,8 +26,12 @@ type Nsqd struct {
 
 // Session is a connection of an nsqd to a replica.
 type Session struct {
-	Replica       string `json:"replica"`        // its name
-	RemoteAddress string `json:"remote_address"` // host:port from which the nsqd has connected
-	Hostname      string `json:"hostname"`       // of the nsqd's machine
-	Orphan        bool   `json:"orphan"`         // it was interrupted, and the nsqd has not come back
+	// Replica is the name of the replica.
+	Replica string `json:"replica"`
+	// RemoteAddress is the host:port from which the nsqd connected.
+	RemoteAddress string `json:"remote_address"`
+	// Hostname is the hostname of the nsqd's machine.
+	Hostname string `json:"hostname"`
+	// Orphan reports that the connection was interrupted and the nsqd has not reconnected.
+	Orphan bool `json:"orphan"`
 }

@@ -5,7 +5,7 @@ package api
 type RestoreReport struct {
 	Restored
 	// DryRun reports that nothing was changed. The other fields describe what a restore would do,
-	// and Index is that of the registry with which the file was compared.
+	// and Index is the registry index with which the file was compared.
 	DryRun bool `json:"dry_run,omitempty"`
 	// Removed lists the topics and channels that the restore removed, sorted by topic. The channels
 	// of a removed topic precede it.

@@ -2,7 +2,7 @@ package api
 
 import "slices"
 
-// SharesHTTPAddress reports whether another member announces the same HTTP address as the member
+// SharesHTTPAddress reports whether another member advertises the same HTTP address as the member
 // with this ID. Replicas behind a load balancer do, so the address may lead to any of them.
 func (s *Status) SharesHTTPAddress(id string) bool {
 	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.ID == id })

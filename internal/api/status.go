@@ -6,18 +6,22 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// Restored says what a restore has changed.
+// Restored counts the changes that a restore made.
 type Restored struct {
-	TopicsCreated   int    `json:"topics_created"`
-	ChannelsCreated int    `json:"channels_created"`
-	TopicsRemoved   int    `json:"topics_removed"`
-	ChannelsRemoved int    `json:"channels_removed"`
-	TopicsKept      int    `json:"topics_kept"`   // not in the file, but a living nsqd has them
-	ChannelsKept    int    `json:"channels_kept"` // likewise
-	Index           uint64 `json:"index"`         // of the registry, when all of it was done
+	TopicsCreated   int `json:"topics_created"`
+	ChannelsCreated int `json:"channels_created"`
+	TopicsRemoved   int `json:"topics_removed"`
+	ChannelsRemoved int `json:"channels_removed"`
+	// TopicsKept and ChannelsKept count what is missing from the backup, but was kept because a
+	// live nsqd holds it.
+	TopicsKept   int `json:"topics_kept"`
+	ChannelsKept int `json:"channels_kept"`
+	// Index is the registry index at which the restore was complete.
+	Index uint64 `json:"index"`
 }
 
-// Addresses are where a replica can be reached, each host:port, "" when it does not listen.
+// Addresses holds the host:port of each port of a replica. An address is empty if the port is
+// closed.
 type Addresses struct {
 	TCP     string `json:"tcp"`
 	HTTP    string `json:"http"`
@@ -25,122 +29,151 @@ type Addresses struct {
 	Gossip  string `json:"gossip"`
 }
 
-// Status is the answer of /cluster/status.
+// Status is the response of /cluster/status.
 type Status struct {
-	Name       string `json:"name"`
-	ID         string `json:"id"`
-	Version    string `json:"version"`
-	ClusterID  string `json:"cluster_id"`
-	Role       Role   `json:"role"`
-	Reader     bool   `json:"reader"` // it was started not to vote
-	Leader     string `json:"leader"`
-	Term       uint64 `json:"term"`
-	Ready      bool   `json:"ready"`
-	Reason     string `json:"reason"`      // why it is not ready
-	WaitingFor string `json:"waiting_for"` // why it is not part of a cluster
+	Name      string `json:"name"`
+	ID        string `json:"id"`
+	Version   string `json:"version"`
+	ClusterID string `json:"cluster_id"`
+	Role      Role   `json:"role"`
+	// Reader reports that the replica was started with -reader.
+	Reader bool   `json:"reader"`
+	Leader string `json:"leader"`
+	Term   uint64 `json:"term"`
+	Ready  bool   `json:"ready"`
+	// Reason explains why the replica is not ready.
+	Reason string `json:"reason"`
+	// WaitingFor explains why the replica has not joined a cluster.
+	WaitingFor string `json:"waiting_for"`
 	Progress
-	Incarnation uint64         `json:"incarnation"`
-	Divergences int64          `json:"divergences"` // checkpoints that the registry did not match, since the start
+	Incarnation uint64 `json:"incarnation"`
+	// Divergences counts the checkpoints since startup at which the registry differed from the
+	// leader's.
+	Divergences int64          `json:"divergences"`
 	Addresses   Addresses      `json:"addresses"`
 	Registry    RegistryStatus `json:"registry"`
 	Members     []Member       `json:"members"`
-	// Replaces lists the HTTP addresses of the nsqlookupds that this replica has seen on -join
-	// machines that have not joined the cluster yet.
+	// Replaces lists the HTTP addresses of the nsqlookupds that still run on -join machines which
+	// have not joined the cluster yet.
 	Replaces []string `json:"replaces,omitempty"`
 	Verdict
 }
 
-// Verdict says how the cluster is. Package findings makes it.
+// Verdict is the assessment of the cluster that package findings produces.
 type Verdict struct {
-	Findings     []Finding `json:"findings"`      // what is wrong, problems first
-	LeaderlessMS int64     `json:"leaderless_ms"` // since no leader is known, 0 with one
-	Voting       Voting    `json:"voting"`
-	Summary      Summary   `json:"summary"`
+	// Findings is sorted by severity, the most severe first.
+	Findings []Finding `json:"findings"`
+	// LeaderlessMS is how long no leader has been known, or 0 if there is one.
+	LeaderlessMS int64   `json:"leaderless_ms"`
+	Voting       Voting  `json:"voting"`
+	Summary      Summary `json:"summary"`
 }
 
-// Voting says whether changes can be committed, and how many more voters may fail.
+// Voting describes the cluster's quorum and fault tolerance.
 type Voting struct {
-	Voters  int `json:"voters"`
-	Able    int `json:"able"`     // voters that could lead now, see Fitness.CannotLead
-	Needed  int `json:"needed"`   // for each change
-	MayFail int `json:"may_fail"` // voters without which changes go on, whichever they are
-	// Critical has the names of the voters that must not be stopped, because changes would stop too.
+	Voters int `json:"voters"`
+	// Able counts the voters that could become the leader now; see Fitness.CannotLead.
+	Able int `json:"able"`
+	// Needed is the size of a quorum.
+	Needed int `json:"needed"`
+	// MayFail is how many voters can fail, in any combination, without losing quorum.
+	MayFail int `json:"may_fail"`
+	// Critical names the voters whose failure would lose quorum.
 	Critical []string `json:"critical"`
 }
 
-// Summary says in two sentences how the cluster is.
+// Summary is the banner that describes the cluster's overall state.
 type Summary struct {
-	Severity Severity `json:"severity"` // of the worst finding, "" for none
+	// Severity is that of the worst problem or warning, or empty if there is none.
+	Severity Severity `json:"severity"`
 	Title    string   `json:"title"`
 	Text     string   `json:"text"`
 }
 
-// Progress says how much of the log a replica has.
+// Progress describes how far a replica has followed the Raft log.
 type Progress struct {
 	CommitIndex  uint64 `json:"commit_index"`
 	AppliedIndex uint64 `json:"applied_index"`
-	// since it was last known to have caught up; 0 on the leader, -1 when never
+	// LastContactMS is the time since the replica was last known to be caught up. It is 0 on the
+	// leader, and -1 if the replica has never caught up.
 	LastContactMS int64 `json:"last_contact_ms"`
 }
 
-// Finding is something that is wrong, or will be. Those in the status are the same at every
-// replica. Package findings makes them.
+// Finding describes a current or imminent fault. Every replica reports the same findings in its
+// status.
 type Finding struct {
 	Severity Severity `json:"severity"`
-	Check    string   `json:"check,omitempty"` // the check of lookupctl doctor that has found it; the status has none
-	Kind     string   `json:"kind"`            // such as slow_disk
-	Where    []string `json:"where"`           // names of the replicas
-	// that the text names; only clients that may read all of them see the finding
-	Topics []string  `json:"topics"`
-	Since  time.Time `json:"since,omitzero"` // when it was first found; only the status has it
-	What   string    `json:"what"`
-	Why    string    `json:"why"` // why it matters
-	Do     string    `json:"do"`  // what to do; commands stand between backticks
+	// Check names the check of lookupctl doctor that reported the finding. It is empty in a status.
+	Check string `json:"check,omitempty"`
+	// Kind identifies the type of fault, such as "slow_disk".
+	Kind string `json:"kind"`
+	// Where names the affected replicas.
+	Where []string `json:"where"`
+	// Topics lists the topics that the text names. Only clients that may read all of them see the
+	// finding.
+	Topics []string `json:"topics"`
+	// Since is when the finding first appeared. It is set only in a status.
+	Since time.Time `json:"since,omitzero"`
+	// What is a short headline, optionally followed by a colon and details.
+	What string `json:"what"`
+	// Why describes the impact.
+	Why string `json:"why"`
+	// Do describes the fix. Commands are enclosed in backticks.
+	Do string `json:"do"`
 }
 
-// History is the answer of /cluster/history.
+// History is the response of /cluster/history.
 type History struct {
-	Index   uint64           `json:"index"`   // of the registry; no record up to it will be added
-	Records []history.Record `json:"records"` // oldest first
+	// Index is the registry index up to which the history is final.
+	Index uint64 `json:"index"`
+	// Records is in chronological order.
+	Records []history.Record `json:"records"`
 }
 
-// RegistryStatus says what the registry holds.
+// RegistryStatus summarizes the contents of a replica's registry.
 type RegistryStatus struct {
 	Index       uint64 `json:"index"`
 	Fingerprint string `json:"fingerprint"`
 	Topics      int    `json:"topics"`
 	Channels    int    `json:"channels"`
 	Producers   int    `json:"producers"`
-	Sessions    int    `json:"sessions"` // without orphans
-	Orphans     int    `json:"orphans"`
-	Tombstones  int    `json:"tombstones"`
-	Pending     int    `json:"pending"` // changes of this replica that are not applied
-	// reads include the pending changes, because no majority commits them
+	// Sessions does not include orphans.
+	Sessions   int `json:"sessions"`
+	Orphans    int `json:"orphans"`
+	Tombstones int `json:"tombstones"`
+	// Pending counts this replica's own changes that have not been applied yet.
+	Pending int `json:"pending"`
+	// Overlay reports that reads include the pending changes, because there is no quorum to commit
+	// them.
 	Overlay bool `json:"overlay"`
-	// the format of log entries in force; release 0.2.0 has only log_level
+	// EntryFormat is the format in which log entries are being written. LogLevel holds the same
+	// value under the only name that release 0.2.0 knows.
 	EntryFormat uint64 `json:"entry_format,omitzero"`
-	LogLevel    uint64 `json:"log_level"` // the same, for programs that know this name
-	// WithoutChannels counts the nsqds that did not get the channels of their last new topic from this replica. They do
-	// not follow to HTTPS, or may not read.
+	LogLevel    uint64 `json:"log_level"`
+	// WithoutChannels counts the nsqds that failed to fetch the channels of their latest new topic
+	// from this replica, because they could not follow a redirect to HTTPS or lack read permission.
 	WithoutChannels int `json:"nsqds_without_channels"`
-	// Conflicts lists the producers that nsqds on several machines claim to be. Consumers find only one of these.
+	// Conflicts lists the addresses that nsqds on several machines advertise. Consumers reach only
+	// one nsqd per address.
 	Conflicts []Conflict `json:"conflicts"`
 }
 
-// Conflict is a producer with nsqds on several machines.
+// Conflict is a producer address that nsqds on several machines advertise.
 type Conflict struct {
-	Producer string  `json:"producer"` // broadcast_address:tcp_port
-	Claims   []Claim `json:"claims"`   // one for each machine
+	Producer string `json:"producer"` // broadcast_address:tcp_port
+	// Claims has one element per machine.
+	Claims []Claim `json:"claims"`
 }
 
 // Claim is one of the nsqds of a Conflict.
 type Claim struct {
 	Hostname      string `json:"hostname"`
 	RemoteAddress string `json:"remote_address"`
-	Replica       string `json:"replica"` // name of the replica that it is connected to
+	// Replica names the replica to which the nsqd is connected.
+	Replica string `json:"replica"`
 }
 
-// Member is a replica as the one that is asked sees it.
+// Member describes a replica from the point of view of the replica that responds.
 type Member struct {
 	Name         string `json:"name"`
 	ID           string `json:"id"`
@@ -148,45 +181,60 @@ type Member struct {
 	Alive        bool   `json:"alive"`
 	Health       Health `json:"health"`
 	AppliedIndex uint64 `json:"applied_index"`
-	// entries behind the newest that is known; 0 also when it does not answer
+	// Lag is how many log entries the member is behind the newest known one. It is also 0 if the
+	// member does not respond.
 	Lag uint64 `json:"lag"`
-	// since it was last known to have caught up; 0 on the leader, -1 when that is not known
-	LastContactMS int64     `json:"last_contact_ms"`
-	Divergences   int64     `json:"divergences"` // checkpoints that its registry did not match, since its start
-	Version       string    `json:"version"`
-	EntryFormat   uint64    `json:"entry_format,omitzero"` // newest format of log entries that it is known to know
-	LogLevel      uint64    `json:"log_level"`             // the same, for programs that know this name
-	GoneMS        int64     `json:"gone_ms"`               // since it does not answer, 0 when it lives
-	Leaving       bool      `json:"leaving"`               // or it has left, and waits to be told to join
-	Addresses     Addresses `json:"addresses"`
+	// LastContactMS is the time since the member was last known to be caught up. It is 0 on the
+	// leader, and -1 if it is unknown.
+	LastContactMS int64 `json:"last_contact_ms"`
+	// Divergences counts the checkpoints since the member's startup at which its registry differed
+	// from the leader's.
+	Divergences int64  `json:"divergences"`
+	Version     string `json:"version"`
+	// EntryFormat is the newest log entry format that the member is known to support. LogLevel
+	// holds the same value under its name in release 0.2.0.
+	EntryFormat uint64 `json:"entry_format,omitzero"`
+	LogLevel    uint64 `json:"log_level"`
+	// GoneMS is how long the member has been unresponsive, or 0 if it is alive.
+	GoneMS int64 `json:"gone_ms"`
+	// Leaving reports that the member is leaving, or has left and is waiting to be told to join.
+	Leaving   bool      `json:"leaving"`
+	Addresses Addresses `json:"addresses"`
 
-	// WithoutQuorum is its -without-quorum, or empty if that is not known.
+	// WithoutQuorum is the member's -without-quorum, or empty if that is unknown.
 	WithoutQuorum WithoutQuorum `json:"without_quorum,omitempty"`
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 
-	LedMS      int64      `json:"led_ms"` // for how long it has been the leader, 0 for others
+	// LedMS is how long the member has been the leader, or 0 if it is not.
+	LedMS      int64      `json:"led_ms"`
 	ClusterTLS ClusterTLS `json:"cluster_tls"`
 	ClientTLS  ClientTLS  `json:"client_tls,omitzero"`
-	// fingerprint of the key with which it proves to be part of the cluster, "" without one
+	// Key is the fingerprint of the key with which the member authenticates itself, if it has one.
 	Key string `json:"key"`
 	Fitness
 }
 
-// Fitness says how fast a replica is, and whether it could lead.
+// Fitness describes how fast a replica is, and whether it could become the leader.
 type Fitness struct {
-	WriteMS     int64 `json:"write_ms"`      // how long a write of its log takes
-	RoundTripMS int64 `json:"round_trip_ms"` // of a message from the replica that is asked, rounded up; 0 if not known
-	// why it could not win an election in time, "" if it could; see findings.CannotLead
+	// WriteMS is the latency of a write to the replica's Raft log.
+	WriteMS int64 `json:"write_ms"`
+	// RoundTripMS is the round-trip time from the responding replica, rounded up, or 0 if it is
+	// unknown.
+	RoundTripMS int64 `json:"round_trip_ms"`
+	// CannotLead explains why the replica could not win an election in time, and is empty if it
+	// could.
 	CannotLead string `json:"cannot_lead"`
 }
 
-// ClusterTLS says how a replica connects to others. One that does not answer has only a Mode, as it
-// was heard last. Release 0.1.0 has none.
+// ClusterTLS describes the TLS settings of a replica's cluster port. For an unresponsive replica,
+// only the last known Mode is set. Release 0.1.0 reports nothing.
 type ClusterTLS struct {
-	Mode   TLSMode   `json:"mode"`
-	Cert   string    `json:"certificate"` // common name of its certificate
-	Issuer string    `json:"issuer"`      // likewise
+	Mode TLSMode `json:"mode"`
+	// Cert and Issuer are the common names of the replica's certificate and of its issuer.
+	Cert   string    `json:"certificate"`
+	Issuer string    `json:"issuer"`
 	Until  time.Time `json:"not_after"`
-	Plain  int       `json:"plain"` // replicas that it has a connection with that is not encrypted
+	// Plain counts the replicas with which this one has an unencrypted connection.
+	Plain int `json:"plain"`
 }

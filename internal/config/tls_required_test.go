@@ -11,14 +11,17 @@ func TestTLSRequired(t *testing.T) {
 		required string
 		warning  string
 	}{
-		"":                                       {"false", ""},
-		"-tls-required":                          {"true", ""},
-		"-tls-required all":                      {"all", "-tls-required: write -tls-required=all"},
-		"-tls-required=all":                      {"all", ""},
-		"-tls-required=TCP-HTTPS":                {"tcp-https", "-tls-required: tcp-https redirects plain HTTP and also rejects every nsqd"},
-		"-tls-client-auth-policy=request":        {"false", ""},
-		"-tls-client-auth-policy=require":        {"true", "-tls-client-auth-policy: require also closes plain HTTP"},
-		"-tls-client-auth-policy=require-verify": {"true", "-tls-client-auth-policy: require-verify also closes"},
+		"":                  {"false", ""},
+		"-tls-required":     {"true", ""},
+		"-tls-required all": {"all", "-tls-required: write -tls-required=all"},
+		"-tls-required=all": {"all", ""},
+		"-tls-required=TCP-HTTPS": {"tcp-https",
+			"-tls-required: tcp-https redirects plain HTTP and also rejects every nsqd"},
+		"-tls-client-auth-policy=request": {"false", ""},
+		"-tls-client-auth-policy=require": {"true",
+			"-tls-client-auth-policy: require also closes plain HTTP"},
+		"-tls-client-auth-policy=require-verify": {"true",
+			"-tls-client-auth-policy: require-verify also closes"},
 		"-tls-client-auth-policy=require -tls-required=false": {"false", ""},
 		"-tls-client-auth-policy=require -tls-required=all":   {"all", ""},
 	} {

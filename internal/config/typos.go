@@ -1,6 +1,10 @@
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/spelling"
+)
 
 const (
 	// maxTypos is the largest edit distance at which a name counts as a misspelling of an option.
@@ -55,29 +59,11 @@ func sameWords(name, option string) bool {
 	return true
 }
 
-// distance returns the number of substitutions, insertions, deletions and adjacent swaps that turn
-// a into b. Results above maxTypos may be inexact.
+// distance returns the edit distance between a and b. If their lengths differ by more than maxTypos,
+// it skips the computation and returns maxTypos+1, which keeps very long input cheap.
 func distance(a, b string) int {
 	if len(a) > len(b)+maxTypos || len(b) > len(a)+maxTypos {
 		return maxTypos + 1
 	}
-	rows := make([][]int, len(a)+1)
-	for i := range rows {
-		rows[i] = make([]int, len(b)+1)
-		for j := range rows[i] {
-			switch {
-			case i == 0 || j == 0:
-				rows[i][j] = i + j
-				continue
-			case a[i-1] == b[j-1]:
-				rows[i][j] = rows[i-1][j-1]
-			default:
-				rows[i][j] = 1 + min(rows[i-1][j-1], rows[i-1][j], rows[i][j-1])
-			}
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				rows[i][j] = min(rows[i][j], 1+rows[i-2][j-2])
-			}
-		}
-	}
-	return rows[len(a)][len(b)]
+	return spelling.Distance(a, b)
 }

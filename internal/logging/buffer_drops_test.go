@@ -33,7 +33,7 @@ func TestDropsGoOnUntilHalfIsFree(t *testing.T) {
 	for b.drops.lines == 0 {
 		_ = b.write(slog.LevelInfo, line)
 	}
-	b.head += 10 * len(line) // written
+	b.head += 10 * len(line) // Pretend that ten lines were written.
 	if _ = b.write(slog.LevelInfo, line); b.drops.lines != 2 {
 		t.Errorf("%d lines were dropped, want 2: a little more room is no end of it", b.drops.lines)
 	}
@@ -54,7 +54,7 @@ func TestLineWakesTheWriter(t *testing.T) {
 		w := newGate(false)
 		b := NewBuffer(w, 8<<10)
 		for _, line := range []string{"one\n", "two\n"} {
-			synctest.Wait() // the goroutine has nothing to do
+			synctest.Wait() // The writer goroutine is now idle.
 			_, _ = b.Write([]byte(line))
 			synctest.Wait()
 			if !strings.HasSuffix(w.String(), line) {
@@ -81,7 +81,7 @@ func TestBufferThatIsNeverEmptyStaysSmall(t *testing.T) {
 	}
 }
 
-// After the time limit of Close, a writer with a temporary error is not tried again.
+// Once Close has timed out, a temporary error is no longer retried.
 func TestCloseEndsTheTries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newGate(false)

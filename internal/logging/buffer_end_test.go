@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A failed Write is tried again from where it stopped, so that lines stay whole.
+// A failed Write is retried from where it stopped, so that lines stay whole.
 func TestWriterThatFails(t *testing.T) {
 	for name, cause := range map[string]error{"no room": syscall.ENOSPC, "no patience": syscall.EAGAIN,
 		"no reader": syscall.EPIPE, "short": nil, "interrupted": syscall.EINTR} {
@@ -71,7 +71,7 @@ func TestCloseHasADeadline(t *testing.T) {
 	}
 }
 
-// A pipe with O_NONBLOCK returns temporary errors, so writing is tried again, also during Close.
+// A pipe with O_NONBLOCK returns temporary errors, which are retried even during Close.
 func TestCloseIsPatient(t *testing.T) {
 	w := newGate(true)
 	l, b := buffered(t, w, 1<<20, "text")

@@ -21,13 +21,14 @@ import (
 
 const patience = 30 * time.Second
 
-// gate is a writer that blocks while it is shut. With outcome it returns given results.
+// gate is a writer that blocks while it is shut. If outcome is set, it decides the result of each
+// Write.
 type gate struct {
 	mu      sync.Mutex
 	opened  *sync.Cond
 	shut    bool
 	waiting int
-	outcome func(p []byte) (n int, err error) // nil: every Write succeeds
+	outcome func(p []byte) (n int, err error)
 	text    bytes.Buffer
 	writes  [][]byte
 }
@@ -156,8 +157,8 @@ func TestLinesPassInOrder(t *testing.T) {
 	}
 }
 
-// A writer that blocks does not block calls that log. Once the writer continues, a line in the
-// logger's format has the number of dropped lines, at their place. That needs no further line.
+// A blocked writer must not block logging. Once it resumes, the dropped lines are replaced by a
+// count in the logger's format, without waiting for another line to be logged.
 func TestWriterThatBlocksForLong(t *testing.T) {
 	for format, mark := range map[string]string{
 		"text": `WARNING: ` + dropped + ` lines=LOST warnings_and_errors=0`,
@@ -216,7 +217,7 @@ func TestBufferIsBounded(t *testing.T) {
 	for range 10 * limit / len(line) {
 		_ = b.write(slog.LevelError, line)
 	}
-	const told = 256 // the line about drops
+	const told = 256 // room for the drop report
 	if n := held(); n > limit+told || n < limit-len(line)-told {
 		t.Errorf("%d bytes are kept, of at most %d", n, limit)
 	}
@@ -237,7 +238,8 @@ func (g *gate) stuckAfter(t *testing.T, b *Buffer, line []byte) {
 	g.stuck(t)
 }
 
-// There is room for errors when the buffer is full of other lines, because errors say why a process ends.
+// Errors still fit when the buffer is full of other lines, because they explain why a process
+// exits.
 func TestErrorsAreKeptWhenTheBufferIsFull(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
 		w := newGate(true)
@@ -262,7 +264,7 @@ func TestErrorsAreKeptWhenTheBufferIsFull(t *testing.T) {
 	}
 }
 
-// A line that is longer than an empty buffer is dropped, and the next lines are accepted at once.
+// A line that exceeds the whole buffer is dropped, and later lines are accepted immediately.
 func TestLineThatIsTooLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newGate(false)
@@ -279,7 +281,8 @@ func TestLineThatIsTooLong(t *testing.T) {
 	})
 }
 
-// Every line of many goroutines is written or counted, and lines stay whole if the writer stops and continues.
+// With many goroutines logging and a writer that stalls and resumes, every line is either written
+// whole or counted.
 func TestConcurrentLinesAreWrittenOrCounted(t *testing.T) {
 	w := newGate(false)
 	l, b := buffered(t, w, 8<<10, "text")

@@ -47,7 +47,8 @@ func newJSONHandler(w io.Writer, min slog.Level) slog.Handler {
 		w = jsonLines{b}
 		b.setDropLine(func(d drops) []byte {
 			var line bytes.Buffer
-			_ = slog.NewJSONHandler(&line, options).Handle(context.Background(), d.record()) // Writing to a bytes.Buffer cannot fail.
+			// Writing to a bytes.Buffer cannot fail.
+			_ = slog.NewJSONHandler(&line, options).Handle(context.Background(), d.record())
 			return line.Bytes()
 		})
 	}

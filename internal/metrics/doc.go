@@ -1,9 +1,5 @@
 // Package metrics provides the helpers with which a replica's components export Prometheus metrics.
 //
-//	registry.go   the registry of a replica, metrics that are read at each scrape, and those of package counters
-//	http.go       HTTP: requests, their duration, and reads
-//	libraries.go  Libraries: metrics of hashicorp/raft, raft-boltdb and memberlist
-//
 // Each component registers its own metrics in the registry that it is given. Every metric exists from
 // the first scrape on, except those that only a leader knows. No label names a topic, an
 // nsqd or a client, so cardinality is bounded.

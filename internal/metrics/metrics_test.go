@@ -26,7 +26,7 @@ func gathered(t *testing.T, r *prometheus.Registry) map[string]float64 {
 	return all
 }
 
-// The libraries measure through either go-metrics.
+// Measurements from both go-metrics packages must be captured.
 func TestLibrariesMeasureIntoTheRegistry(t *testing.T) {
 	r := prometheus.NewRegistry()
 	if err := CaptureLibraries(r); err != nil {

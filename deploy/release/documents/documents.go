@@ -1,7 +1,8 @@
-// Package documents collects what users read: pages, their pictures, and example files. Links
-// between them work wherever they are, and links to other files of the repository become URLs.
+// Package documents collects the user documentation: pages, images and example files. It rewrites
+// links so that they work in the installed layout, and turns links to other files of the repository
+// into URLs.
 //
-// It uses the standard library alone, so that `make install` downloads no modules.
+// It uses only the standard library, so that `make install` downloads no modules.
 package documents
 
 import (
@@ -23,18 +24,19 @@ var sources = []string{"README.md", "CHANGELOG.md", "docs/*.md", "docs/reference
 	"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json", "deploy/secure/auth.toml",
 	"deploy/secure/systemd.conf"}
 
-// Installed returns the content of /usr/share/doc/raftlookupd by the paths of the files there. Root
-// is the folder of the repository.
+// Installed returns the contents of /usr/share/doc/raftlookupd, keyed by relative path. root is the
+// repository's directory.
 func Installed(root string) (map[string][]byte, error) {
 	return collect(root, func(source string) string {
 		if source == "docs/README.md" {
-			return "index.md" // because the repository has a README.md too
+			return "index.md" // README.md is taken by the top-level README.
 		}
 		return strings.TrimPrefix(strings.TrimPrefix(source, "docs/"), "deploy/")
 	})
 }
 
-// Archived returns the documents of an archive by their paths there. Its folder docs has the pages.
+// Archived returns the documentation for a release archive, keyed by relative path. The pages are
+// under docs/.
 func Archived(root string) (map[string][]byte, error) {
 	return collect(root, func(source string) string {
 		if source == "docs/raftlookupd.example.toml" {
@@ -44,7 +46,8 @@ func Archived(root string) (map[string][]byte, error) {
 	})
 }
 
-// collect returns the documents by their places. The function place returns the place for a path in the repository.
+// collect returns the documents keyed by their destination, which place computes from their path in
+// the repository.
 func collect(root string, place func(source string) string) (map[string][]byte, error) {
 	places := map[string]string{}
 	for _, pattern := range sources {
@@ -73,26 +76,26 @@ func collect(root string, place func(source string) string) (map[string][]byte, 
 	return files, nil
 }
 
-// link matches the beginning of a link or a picture, up to the anchor.
+// link matches a Markdown link or image up to its anchor.
 var link = regexp.MustCompile(`(\]\(|src=")([^()\s"#]+)`)
 
-// relink changes the links of a page so that they work at its place.
+// relink rewrites the links of a page so that they work from its destination.
 func relink(root, page string, text []byte, places map[string]string) []byte {
 	return link.ReplaceAllFunc(text, func(found []byte) []byte {
 		parts := link.FindSubmatch(found)
 		target := path.Join(path.Dir(page), string(parts[2]))
 		if to, isDocument := places[target]; isDocument {
-			relative, _ := filepath.Rel(path.Dir(places[page]), to) // both are relative, so there is no error
+			relative, _ := filepath.Rel(path.Dir(places[page]), to) // Both paths are relative, so this cannot fail.
 			return append(parts[1], filepath.ToSlash(relative)...)
 		}
 		if _, err := os.Stat(filepath.Join(root, target)); err != nil {
-			return found // a URL, or code
+			return found // This is a URL or code.
 		}
 		return append(parts[1], repository+target...)
 	})
 }
 
-// Write writes files into a folder.
+// Write writes files into a directory.
 func Write(folder string, files map[string][]byte) error {
 	for name, text := range files {
 		to := filepath.Join(folder, name)

@@ -9,7 +9,7 @@ import (
 
 const root = "../../.."
 
-// TestLinksWork holds that each link leads to a document beside it or is a URL, wherever the documents are.
+// TestLinksWork checks that in every layout, each link is a URL or points to an included document.
 func TestLinksWork(t *testing.T) {
 	for name, collect := range map[string]func(string) (map[string][]byte, error){
 		"docs/operations.md": Archived,
@@ -41,7 +41,8 @@ func TestLinksWork(t *testing.T) {
 	}
 }
 
-// TestExamplesNameURLs holds that comments in example files name no page by its path in the repository.
+// TestExamplesNameURLs checks that comments in example files refer to pages by URL, not by
+// repository path.
 func TestExamplesNameURLs(t *testing.T) {
 	files, err := Installed(root)
 	if err != nil {

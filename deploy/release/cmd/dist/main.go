@@ -1,4 +1,4 @@
-// Command dist writes the files of a release into a folder.
+// Command dist writes the artifacts of a release to a directory.
 package main
 
 import (
@@ -69,7 +69,7 @@ func choose(names string) ([]release.Target, error) {
 	return chosen, nil
 }
 
-// sourceTime returns the time of SOURCE_DATE_EPOCH, or that of the commit.
+// sourceTime returns SOURCE_DATE_EPOCH if it is set, and otherwise the time of the commit.
 func sourceTime() (time.Time, error) {
 	seconds := os.Getenv("SOURCE_DATE_EPOCH")
 	if seconds == "" {

@@ -1,4 +1,5 @@
-// Command documents writes the documents into a folder, as packages install them in /usr/share/doc/raftlookupd.
+// Command documents writes the documentation to a directory, in the layout of
+// /usr/share/doc/raftlookupd.
 package main
 
 import (
