@@ -30,29 +30,29 @@ func adminEntries() []entry {
 }
 
 var (
-	answerMissingAddress = message(http.StatusBadRequest, "MISSING_ARG_ADDRESS")
-	answerMissingName    = message(http.StatusBadRequest, "MISSING_ARG_NAME")
-	answerMissingAction  = message(http.StatusBadRequest, "MISSING_ARG_ACTION")
-	answerInvalidForce   = message(http.StatusBadRequest, "INVALID_ARG_FORCE")
+	responseMissingAddress = message(http.StatusBadRequest, "MISSING_ARG_ADDRESS")
+	responseMissingName    = message(http.StatusBadRequest, "MISSING_ARG_NAME")
+	responseMissingAction  = message(http.StatusBadRequest, "MISSING_ARG_ACTION")
+	responseInvalidForce   = message(http.StatusBadRequest, "INVALID_ARG_FORCE")
 )
 
-func (s *Server) join(w http.ResponseWriter, r *http.Request, q query) answer {
+func (s *Server) join(w http.ResponseWriter, r *http.Request, q query) response {
 	address, _ := q.get("address")
 	if address == "" {
-		return answerMissingAddress
+		return responseMissingAddress
 	}
 	member, err := s.cfg.Replica.Join(r.Context(), address)
 	word := "JOINING"
 	if member {
 		word = "MEMBER"
 	}
-	return s.adminAnswer(w, r, "JOIN_REFUSED", err, map[string]string{"message": word})
+	return s.adminResponse(w, r, "JOIN_REFUSED", err, map[string]string{"message": word})
 }
 
-func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) answer {
+func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response {
 	force, ok := q.force()
 	if !ok {
-		return answerInvalidForce
+		return responseInvalidForce
 	}
 	var before []api.Member
 	if force {
@@ -61,19 +61,19 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) answer {
 	err := s.cfg.Replica.Leave(r.Context(), force)
 	left := api.Left{Message: "LEFT"}
 	if force {
-		// Force removes a dead voter only when the quorum depends on this replica. So each such removal
-		// is in this replica's log, even if the leader's response was lost.
+		// A forced leave removes a dead voter only when the quorum depends on this replica, so
+		// every such removal is in this replica's log, even if the leader's response was lost.
 		left.Removed = removedSince(before, s.cfg.Replica.Status(r.Context()))
 	}
 	if err != nil && len(left.Removed) > 0 {
 		s.renewWrite(w)
 		reason := fmt.Sprintf("the replica has not left, but %v had been removed by then: %v", left.Removed, err)
-		return refusal(api.ErrNotCommitted.Code, api.ErrNotCommitted.Message, reason)
+		return errorWithReason(api.ErrNotCommitted.Code, api.ErrNotCommitted.Message, reason)
 	}
-	return s.adminAnswer(w, r, "LEAVE_REFUSED", err, left)
+	return s.adminResponse(w, r, "LEAVE_REFUSED", err, left)
 }
 
-// removedSince returns the other replicas that were members before and are not any more.
+// removedSince returns the other replicas that were members before but are not in now.
 func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
 	var removed []api.RemovedReplica
 	for _, old := range before {
@@ -85,44 +85,44 @@ func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
 	return removed
 }
 
-func (s *Server) remove(w http.ResponseWriter, r *http.Request, q query) answer {
+func (s *Server) remove(w http.ResponseWriter, r *http.Request, q query) response {
 	name, _ := q.get("name")
 	id, _ := q.get("id")
 	force, ok := q.force()
 	switch {
 	case !ok:
-		return answerInvalidForce
+		return responseInvalidForce
 	case name == "" && id == "":
-		return answerMissingName
+		return responseMissingName
 	}
 	removed, err := s.cfg.Replica.Remove(r.Context(), name, id, force)
-	return s.adminAnswer(w, r, "REMOVE_REFUSED", err, map[string]string{"message": "REMOVED", "id": removed})
+	return s.adminResponse(w, r, "REMOVE_REFUSED", err, map[string]string{"message": "REMOVED", "id": removed})
 }
 
-func (s *Server) transfer(w http.ResponseWriter, r *http.Request, q query) answer {
+func (s *Server) transfer(w http.ResponseWriter, r *http.Request, q query) response {
 	name, _ := q.get("name")
 	leader, err := s.cfg.Replica.Transfer(r.Context(), name)
-	return s.adminAnswer(w, r, "TRANSFER_REFUSED", err, map[string]string{"message": "TRANSFERRED", "leader": leader})
+	return s.adminResponse(w, r, "TRANSFER_REFUSED", err, map[string]string{"message": "TRANSFERRED", "leader": leader})
 }
 
-func (s *Server) keyring(w http.ResponseWriter, r *http.Request, q query) answer {
+func (s *Server) keyring(w http.ResponseWriter, r *http.Request, q query) response {
 	action, _ := q.get("action")
 	key, _ := q.get("key")
 	if r.Method != http.MethodPost {
 		action = ""
 	} else if action == "" {
-		return answerMissingAction
+		return responseMissingAction
 	}
 	k, err := s.cfg.Replica.Keyring(r.Context(), action, key)
-	return s.adminAnswer(w, r, "KEYRING_REFUSED", err, k)
+	return s.adminResponse(w, r, "KEYRING_REFUSED", err, k)
 }
 
-// force returns the parameter of that name. It is not ok if it is neither true nor false.
+// force parses the force parameter.
 func (q query) force() (force, ok bool) {
 	return parseFlag(q.get("force"))
 }
 
-// parseFlag returns the value of a parameter that is true or false. It is not ok if it is neither.
+// parseFlag parses an optional boolean parameter. ok is false if the value is invalid.
 func parseFlag(text string, given bool) (is, ok bool) {
 	if !given {
 		return false, true
@@ -131,9 +131,9 @@ func parseFlag(text string, given bool) (is, ok bool) {
 	return is, err == nil
 }
 
-// adminAnswer returns the answer to a request that changes the cluster: done, or the error. refused is the message of a
-// refusal that has none of its own (api.ErrRefused).
-func (s *Server) adminAnswer(w http.ResponseWriter, r *http.Request, refused string, err error, done any) answer {
+// adminResponse returns the response to a cluster operation: done on success, and otherwise the
+// error. refused is the error code to use for a generic api.ErrRefused.
+func (s *Server) adminResponse(w http.ResponseWriter, r *http.Request, refused string, err error, done any) response {
 	s.renewWrite(w)
 	if err == nil {
 		return s.encode(w, done)
@@ -146,5 +146,5 @@ func (s *Server) adminAnswer(w http.ResponseWriter, r *http.Request, refused str
 	if errors.Is(err, api.ErrRefused) {
 		word = refused
 	}
-	return refusal(known.Code, word, err.Error())
+	return errorWithReason(known.Code, word, err.Error())
 }

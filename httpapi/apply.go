@@ -23,12 +23,12 @@ const (
 	// maxApplyObjectBytes is the largest JSON object in that body, with the white space before it.
 	// Decoding an object takes several times its size.
 	maxApplyObjectBytes = 1 << 20
-	// maxApplying is how many changes of all requests together may wait for their commit. A commit
-	// takes as long for many changes as for one.
+	// maxApplying bounds the uncommitted changes of all apply requests together. It is large
+	// because a batch commits as fast as a single change.
 	maxApplying = 512
 )
 
-var answerInvalidAction = message(http.StatusBadRequest, "INVALID_ARG_ACTION")
+var responseInvalidAction = message(http.StatusBadRequest, "INVALID_ARG_ACTION")
 
 // registryChange is one object in the body of applyPath. `lookupctl -o json apply` prints changes in
 // this form.
@@ -39,14 +39,14 @@ type registryChange struct {
 }
 
 // validate returns the response to an invalid change, or nil.
-func (c registryChange) validate() *answer {
+func (c registryChange) validate() *response {
 	switch {
 	case !fsm.ValidName(c.Topic):
-		return &answerInvalidTopic
+		return &responseInvalidTopic
 	case c.Channel != "" && !fsm.ValidName(c.Channel):
-		return &answerInvalidChannel
+		return &responseInvalidChannel
 	case c.Action != "create" && c.Action != "delete":
-		return &answerInvalidAction
+		return &responseInvalidAction
 	}
 	return nil
 }
@@ -84,7 +84,7 @@ func deletion(topic, channel string) fsm.Change {
 
 // apply creates and deletes many topics and channels. It reads all changes first, and makes none if
 // one is invalid. Deletions come first, because they may make room under the registry's limits.
-func (s *Server) apply(w http.ResponseWriter, r *http.Request) answer {
+func (s *Server) apply(w http.ResponseWriter, r *http.Request) response {
 	changes, problem := readChanges(w, r)
 	if problem != nil {
 		return *problem
@@ -97,7 +97,7 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) answer {
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	return answer{
+	return response{
 		code: http.StatusOK,
 		form: formJSON,
 		body: encodeKnown(struct {
@@ -107,8 +107,8 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) answer {
 	}
 }
 
-// applyLines makes the change for each line of a changeSet. After an error it starts no more, but
-// waits for those in flight, so that a client that is told about a limit sees the final registry.
+// applyLines proposes the change for each line of a changeSet. After an error it proposes no more,
+// but waits for those in flight, so that the registry has settled when the client sees the error.
 func (s *Server) applyLines(r *http.Request, lines string, change func(topic, channel string) fsm.Change) error {
 	by := requesterOf(r)
 	g, untilError := errgroup.WithContext(r.Context())
@@ -125,7 +125,8 @@ func (s *Server) applyLines(r *http.Request, lines string, change func(topic, ch
 	return cmp.Or(g.Wait(), r.Context().Err())
 }
 
-// applyOne makes one change. A channel to delete may be gone, with its topic or by another request.
+// applyOne applies one change. Deleting a missing channel is not an error, because it may have been
+// deleted with its topic or by another request.
 func (s *Server) applyOne(ctx context.Context, c fsm.Change) error {
 	if err := s.cfg.Replica.Change(ctx, c); !errors.Is(err, fsm.ErrChannelNotFound) {
 		return err
@@ -134,7 +135,7 @@ func (s *Server) applyOne(ctx context.Context, c fsm.Change) error {
 }
 
 // readChanges returns the changes in a request's body. If problem is not nil, it is the response.
-func readChanges(w http.ResponseWriter, r *http.Request) (changes *changeSet, problem *answer) {
+func readChanges(w http.ResponseWriter, r *http.Request) (changes *changeSet, problem *response) {
 	caller, authorized := r.Context().Value(callerKey{}).(auth.Caller)
 	changes = &changeSet{}
 	body := &objectLimiter{body: r.Body}
@@ -147,14 +148,14 @@ func readChanges(w http.ResponseWriter, r *http.Request) (changes *changeSet, pr
 			return changes, nil
 		}
 		if err != nil {
-			return nil, bodyAnswer(err)
+			return nil, bodyResponse(err)
 		}
 		if problem := change.validate(); problem != nil {
 			return nil, problem
 		}
 		if authorized {
 			if err := caller.May(auth.Write, change.Topic); err != nil {
-				a := refusalAnswer(w, credentialsOf(r), err)
+				a := authError(w, credentialsOf(r), err)
 				return nil, &a
 			}
 		}

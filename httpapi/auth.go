@@ -19,8 +19,8 @@ import (
 // callerKey is the key of the auth.Caller in a request's context.
 type callerKey struct{}
 
-// authorize returns a handler that refuses clients without the permission for a route. Without an
-// auth file everything is allowed, as in nsqlookupd.
+// authorize wraps next to reject clients that lack the route's permission. Without an auth file
+// everything is allowed, as in nsqlookupd.
 func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 	if s.cfg.Auth == nil || openToAll[e.Path] {
 		return next
@@ -36,7 +36,7 @@ func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 		}
 		r = r.WithContext(context.WithValue(r.Context(), callerKey{}, caller))
 		if err != nil {
-			a := refusalAnswer(w, shown, err)
+			a := authError(w, shown, err)
 			if e.Path == channelsPath {
 				s.cfg.Channels.Refused(r.RemoteAddr)
 			}
@@ -47,7 +47,7 @@ func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 				}[a.code]
 			}
 			s.cfg.Counters.Add(counters.Auth, "http", result)
-			refused := s.audited(e, func(*Server, http.ResponseWriter, *http.Request) answer { return a })
+			refused := s.audited(e, func(*Server, http.ResponseWriter, *http.Request) response { return a })
 			s.handle(s.counted(s.metrics.Route(e.Method, e.Path), refused))(w, r, p)
 			return
 		}
@@ -56,14 +56,14 @@ func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 	}
 }
 
-// audited returns h, which then also logs an audit record of each change and each administrative request. A record has
-// the caller, the request, the answer, and the index of the log after it. Without an auth file it returns h itself,
-// because the callers have no names then.
+// audited wraps h to write an audit record for every write and admin request, with the caller, the
+// request, the status and the applied index. Without an auth file callers are anonymous, so it
+// returns h unchanged.
 func (s *Server) audited(e entry, h handlerFunc) handlerFunc {
 	if s.cfg.Auth == nil || e.Kind != Write && e.Kind != Admin {
 		return h
 	}
-	return func(s *Server, w http.ResponseWriter, r *http.Request) answer {
+	return func(s *Server, w http.ResponseWriter, r *http.Request) response {
 		a := h(s, w, r)
 		caller, _ := r.Context().Value(callerKey{}).(auth.Caller)
 		applied, _, _, _ := s.cfg.Replica.Position()
@@ -73,20 +73,20 @@ func (s *Server) audited(e entry, h handlerFunc) handlerFunc {
 	}
 }
 
-// refusalAnswer returns 401 for a client without a valid token or a certificate, and otherwise 403.
-// nsqd never gets a 403, because it has neither, and would take the answer for a redirect to port
-// 0.
-func refusalAnswer(w http.ResponseWriter, shown auth.Credentials, err error) answer {
+// authError returns 401 for a client without a valid token or certificate, and otherwise 403. That
+// ensures that nsqd, which has neither, never gets a 403, which it would treat as a redirect to
+// port 0.
+func authError(w http.ResponseWriter, shown auth.Credentials, err error) response {
 	code, word := http.StatusForbidden, "FORBIDDEN"
 	if errors.As(err, new(*auth.UnauthorizedError)) || shown.Token == "" && shown.Certificate == nil {
 		code, word = http.StatusUnauthorized, "UNAUTHORIZED"
 		w.Header().Set("WWW-Authenticate", `Bearer realm="raftlookupd"`)
 	}
-	return refusal(code, word, err.Error())
+	return errorWithReason(code, word, err.Error())
 }
 
-// credentialsOf returns what a request shows of its client. The token is in Authorization, as
-// Bearer or as the user name of Basic, or in ?access_token= for clients that cannot set a header.
+// credentialsOf extracts a request's credentials. The token is taken from the Authorization header
+// (Bearer or Basic), or from ?access_token= for clients that cannot set headers.
 func credentialsOf(r *http.Request) auth.Credentials {
 	c := auth.Credentials{Token: r.URL.Query().Get("access_token")}
 	if kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(kind, "Bearer") {
@@ -94,7 +94,7 @@ func credentialsOf(r *http.Request) auth.Credentials {
 	} else if user, password, is := r.BasicAuth(); is {
 		c.Token = cmp.Or(user, password)
 	}
-	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 { // only a verified certificate counts
+	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		c.Certificate = r.TLS.VerifiedChains[0][0]
 	}
 	if address, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
@@ -112,8 +112,8 @@ func visibleTopics(r *http.Request) func(topic string) bool {
 	return caller.Visible(auth.Read)
 }
 
-// authorizeAgain returns what visibleTopics returns under the present rules, or an error if the
-// client of a long read may not go on with it.
+// authorizeAgain checks a long-running read against the current auth file. It returns the client's
+// topic filter as visibleTopics does, or an error if the client has lost its permission.
 func (s *Server) authorizeAgain(r *http.Request) (visible func(topic string) bool, err error) {
 	if s.cfg.Auth == nil {
 		return nil, nil
@@ -125,8 +125,8 @@ func (s *Server) authorizeAgain(r *http.Request) (visible func(topic string) boo
 	return caller.Visible(auth.Read), caller.May(auth.Read, r.URL.Query()["topic"]...)
 }
 
-// loggedURI returns the path and the query of a request for the log, without its token. It leaves
-// out what is malformed, because that may have a token too.
+// loggedURI returns the path and query of a request with the access token redacted. Malformed
+// parameters are dropped, because they could contain a token too.
 func loggedURI(r *http.Request) string {
 	if !strings.ContainsAny(r.URL.RawQuery, "%;") && !strings.Contains(r.URL.RawQuery, "access_token") {
 		return r.URL.RequestURI()

@@ -48,21 +48,21 @@ func backupEntries() []entry {
 	}
 }
 
-func (s *Server) snapshot(w http.ResponseWriter, r *http.Request, _ query) answer {
+func (s *Server) snapshot(w http.ResponseWriter, r *http.Request, _ query) response {
 	index, write, err := s.cfg.Replica.Backup(r.Context())
 	if err != nil {
-		return s.adminAnswer(w, r, "", err, nil)
+		return s.adminResponse(w, r, "", err, nil)
 	}
 	h := w.Header()
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="raftlookupd-%d.snapshot"`, index))
 	if err := write(chunkWriter{s, w}); err != nil {
-		s.log.Warn("HTTP: a snapshot was not sent to its end", "to", r.RemoteAddr, "error", err)
-		// With a deadline in the past net/http cannot send the end of the body. So the client gets an error, and not
-		// a file that is too short.
+		s.log.Warn("HTTP: failed to send a snapshot", "to", r.RemoteAddr, "error", err)
+		// A deadline in the past keeps net/http from terminating the body, so the client sees an
+		// error instead of a truncated file.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Unix(1, 0))
 	}
-	return answer{code: http.StatusOK, form: formSent}
+	return response{code: http.StatusOK, form: formSent}
 }
 
 // chunkWriter writes a stream in chunks, and renews the write timeout for each.
@@ -82,14 +82,14 @@ func (c chunkWriter) Write(b []byte) (written int, err error) {
 }
 
 // restore serves restorePath and previewPath.
-func (s *Server) restore(w http.ResponseWriter, r *http.Request) answer {
+func (s *Server) restore(w http.ResponseWriter, r *http.Request) response {
 	q, err := parseQuery(r.URL.RawQuery)
 	if err != nil {
-		return answerInvalidRequest
+		return responseInvalidRequest
 	}
 	force, ok := q.force()
 	if !ok {
-		return answerInvalidForce
+		return responseInvalidForce
 	}
 	var done api.RestoreReport
 	word := "RESTORED"
@@ -99,13 +99,13 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) answer {
 	} else {
 		done, err = s.cfg.Replica.RestoreBackup(r.Context(), requesterOf(r), r.Body, force)
 	}
-	return s.adminAnswer(w, r, "", restoreError(err), struct {
+	return s.adminResponse(w, r, "", restoreError(err), struct {
 		Message string `json:"message"`
 		api.RestoreReport
 	}{word, done})
 }
 
-// restoreError adds to the error of a body limit that nothing was restored.
+// restoreError extends an error about the request body to say that nothing was restored.
 func restoreError(err error) error {
 	var limit *api.Error
 	if (errors.Is(err, errBadBody) || errors.Is(err, errBodyTooLarge)) && errors.As(err, &limit) {

@@ -21,7 +21,8 @@ const (
 	symbolPath = "/debug/pprof/symbol"
 )
 
-// The kinds of errors that reading a body returns. Their reasons name the limit.
+// These are the errors from reading a body. The reason that is attached to them names the exceeded
+// limit.
 var (
 	errBadBody      = &api.Error{Code: http.StatusBadRequest, Message: "INVALID_REQUEST"}
 	errBodyTooLarge = &api.Error{Code: http.StatusRequestEntityTooLarge, Message: "TOO_LARGE"}
@@ -84,8 +85,8 @@ type limitedBody struct {
 
 	chunkLeft int
 	charged   int64
-	// err ended the body. No deadline may be set afterwards, because net/http would take its expiry
-	// for a client that has disconnected.
+	// err is the error that ended the body. No deadline may be set after that, because net/http
+	// would mistake its expiry for a disconnect.
 	err error
 }
 
@@ -126,7 +127,7 @@ func (b *limitedBody) startChunk() {
 	_ = http.NewResponseController(b.w).SetReadDeadline(time.Now().Add(b.server.cfg.BodyTimeout))
 }
 
-// explain replaces an error that a limit has caused by one that names the limit.
+// explain replaces an error caused by a limit with one that names the limit.
 func (b *limitedBody) explain(err error) error {
 	timeout := b.server.cfg.BodyTimeout
 	tooSlow := errors.Is(err, os.ErrDeadlineExceeded)
@@ -146,11 +147,11 @@ func (b *limitedBody) explain(err error) error {
 	return err
 }
 
-// bodyAnswer returns the response to a request whose body could not be read or parsed.
-func bodyAnswer(err error) *answer {
-	a := answerInvalidRequest
+// bodyResponse returns the response to a request whose body could not be read or parsed.
+func bodyResponse(err error) *response {
+	a := responseInvalidRequest
 	if limit, ok := errors.AsType[*api.Error](err); ok {
-		a = refusal(limit.Code, limit.Message, limit.Reason)
+		a = errorWithReason(limit.Code, limit.Message, limit.Reason)
 	}
 	return &a
 }

@@ -14,27 +14,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 )
 
-func (s *Server) createTopic(w http.ResponseWriter, r *http.Request, _ query, topic string) answer {
+func (s *Server) createTopic(w http.ResponseWriter, r *http.Request, _ query, topic string) response {
 	if !fsm.ValidName(topic) {
-		return answerInvalidTopic
+		return responseInvalidTopic
 	}
 	return s.change(w, r, fsm.CreateTopic(topic))
 }
 
-func (s *Server) deleteTopic(w http.ResponseWriter, r *http.Request, _ query, topic string) answer {
+func (s *Server) deleteTopic(w http.ResponseWriter, r *http.Request, _ query, topic string) response {
 	if !mayExist(topic) {
-		return answerDone
+		return responseDone
 	}
 	return s.change(w, r, fsm.DeleteTopic(topic))
 }
 
-func (s *Server) tombstone(w http.ResponseWriter, r *http.Request, q query, topic string) answer {
+func (s *Server) tombstone(w http.ResponseWriter, r *http.Request, q query, topic string) response {
 	node, ok := q.get("node")
 	if !ok {
-		return answerMissingNode
+		return responseMissingNode
 	}
 	if !mayExist(topic) || len(node) > maxNodeLength {
-		return answerDone
+		return responseDone
 	}
 	announced, err := s.announced(r, plainNode(node))
 	if err != nil {
@@ -43,8 +43,8 @@ func (s *Server) tombstone(w http.ResponseWriter, r *http.Request, q query, topi
 	return s.change(w, r, fsm.Tombstone(topic, announced))
 }
 
-// announced returns a node as its nsqd has announced it, because nsqadmin sends the address that a
-// listing has shown it.
+// announced translates a node back to the address that the nsqd announced. nsqadmin sends the
+// address that it saw in a listing, which a networks file may have rewritten.
 func (s *Server) announced(r *http.Request, node string) (announced string, err error) {
 	announced = s.Networks.Announced(r.RemoteAddr, node, func(yield func(fsm.ProducerInfo) bool) {
 		var state *fsm.State
@@ -56,31 +56,31 @@ func (s *Server) announced(r *http.Request, node string) (announced string, err 
 }
 
 var (
-	answerInvalidReason = refusal(http.StatusBadRequest, "INVALID_ARG_REASON",
+	responseInvalidReason = errorWithReason(http.StatusBadRequest, "INVALID_ARG_REASON",
 		fmt.Sprintf("the reason must be UTF-8 within the limit of %d bytes", fsm.MaxReason))
-	answerInvalidUndo = message(http.StatusBadRequest, "INVALID_ARG_UNDO")
+	responseInvalidUndo = message(http.StatusBadRequest, "INVALID_ARG_UNDO")
 )
 
-// drain drains an nsqd, or ends that. It concerns all topics, also those to come, so the client
-// must be allowed to change all.
-func (s *Server) drain(w http.ResponseWriter, r *http.Request, q query) answer {
+// drain drains or undrains an nsqd. That affects all current and future topics, so the client needs
+// write permission for all of them.
+func (s *Server) drain(w http.ResponseWriter, r *http.Request, q query) response {
 	node, ok := q.get("node")
 	if !ok {
-		return answerMissingNode
+		return responseMissingNode
 	}
 	reason, _ := q.get("reason")
 	undo, ok := parseFlag(q.get("undo"))
 	switch {
 	case !ok:
-		return answerInvalidUndo
+		return responseInvalidUndo
 	case len(reason) > fsm.MaxReason || !utf8.ValidString(reason):
-		return answerInvalidReason
+		return responseInvalidReason
 	case len(node) > maxNodeLength:
-		return answerNodeNotFound
+		return responseNodeNotFound
 	}
 	if caller, authorized := r.Context().Value(callerKey{}).(auth.Caller); authorized {
 		if err := caller.May(auth.Write, fsm.AllTopics); err != nil {
-			return refusalAnswer(w, credentialsOf(r), err)
+			return authError(w, credentialsOf(r), err)
 		}
 	}
 	c := fsm.Drain(plainNode(node), reason)
@@ -91,15 +91,16 @@ func (s *Server) drain(w http.ResponseWriter, r *http.Request, q query) answer {
 	s.renewWrite(w)
 	switch {
 	case errors.Is(err, api.ErrRefused):
-		return refusal(api.ErrRefused.Code, "DRAIN_REFUSED", err.Error())
+		return errorWithReason(api.ErrRefused.Code, "DRAIN_REFUSED", err.Error())
 	case err != nil:
 		return s.requestError(r, err)
 	}
-	return answerDone
+	return responseDone
 }
 
-// plainNode returns [::1]:4151 as ::1:4151, because nsqadmin sends the first form, and the producer is known by the
-// second. nsqlookupd does not do this, and hides nothing (nsqio/nsq, nsqlookupd/http.go).
+// plainNode converts [::1]:4151, which nsqadmin sends, to ::1:4151, which is how the registry names
+// the producer. nsqlookupd does not convert it, so its tombstones miss IPv6 nodes (nsqio/nsq,
+// nsqlookupd/http.go).
 func plainNode(node string) string {
 	if host, port, err := net.SplitHostPort(node); err == nil && strings.Contains(host, ":") {
 		return host + ":" + port
@@ -107,31 +108,32 @@ func plainNode(node string) string {
 	return node
 }
 
-// maxNodeLength is the highest length of a node, in bytes. A longer text names no producer, and must not fill the log.
+// maxNodeLength bounds the node parameter, in bytes. A longer value cannot name a producer, and
+// must not bloat the Raft log.
 const maxNodeLength = 4 << 10
 
-// mayExist reports whether name can be that of a topic, or stands for all topics. nsqlookupd accepts any name in
-// /topic/delete and /topic/tombstone; a change of a topic that cannot exist is not proposed.
+// mayExist reports whether topic is a valid name or the wildcard. Like nsqlookupd, /topic/delete
+// and /topic/tombstone accept any name, but nothing is proposed for a topic that cannot exist.
 func mayExist(topic string) bool { return topic == fsm.AllTopics || fsm.ValidName(topic) }
 
-// withChannel returns a handler that makes a change of a channel. It checks the topic first, as
-// nsqlookupd does (nsqio/nsq, internal/http_api/topic_channel_args.go).
+// withChannel returns a handler that applies a change to a channel. It validates the topic first,
+// as nsqlookupd does (nsqio/nsq, internal/http_api/topic_channel_args.go).
 func withChannel(change func(topic, channel string) fsm.Change) handlerFunc {
-	return withTopic(func(s *Server, w http.ResponseWriter, r *http.Request, q query, topic string) answer {
+	return withTopic(func(s *Server, w http.ResponseWriter, r *http.Request, q query, topic string) response {
 		channel, ok := q.get("channel")
 		switch {
 		case !fsm.ValidName(topic):
-			return answerInvalidTopic
+			return responseInvalidTopic
 		case !ok:
-			return answerMissingChannel
+			return responseMissingChannel
 		case !fsm.ValidName(channel):
-			return answerInvalidChannel
+			return responseInvalidChannel
 		}
 		return s.change(w, r, change(topic, channel))
 	})
 }
 
-// requesterOf returns the client that has sent a request, for the history.
+// requesterOf identifies the client of a request for the history.
 func requesterOf(r *http.Request) fsm.Requester {
 	by := fsm.Requester{Address: r.RemoteAddr}
 	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
@@ -143,11 +145,11 @@ func requesterOf(r *http.Request) fsm.Requester {
 	return by
 }
 
-func (s *Server) change(w http.ResponseWriter, r *http.Request, c fsm.Change) answer {
+func (s *Server) change(w http.ResponseWriter, r *http.Request, c fsm.Change) response {
 	err := s.cfg.Replica.Change(r.Context(), c.AskedBy(requesterOf(r)))
 	s.renewWrite(w)
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	return answerDone
+	return responseDone
 }

@@ -58,7 +58,7 @@ func clientConnOf(conn net.Conn) *clientConn {
 	return c
 }
 
-// connPhase is how far a connection has come with its current request.
+// connPhase is the progress of a connection's current request.
 type connPhase = int32
 
 const (
@@ -75,7 +75,8 @@ type clientConn struct {
 	net.Conn
 	server *Server
 	phase  atomic.Int32
-	// unread is set if the client may still be sending a request that has been responded to.
+	// unread is set if the client may still be sending a request that has already received its
+	// response.
 	unread atomic.Bool
 }
 
@@ -118,7 +119,7 @@ func (c *clientConn) Write(p []byte) (int, error) {
 }
 
 // reject sends the connection's last response. It is text, because the request may be one for a
-// listing; see answer.forClient.
+// listing; see response.forClient.
 func (c *clientConn) reject(code int, message, reason string) {
 	c.phase.Store(phaseRejected)
 	c.unread.Store(true)

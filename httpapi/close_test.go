@@ -218,7 +218,7 @@ func TestLateConnectionIsRefused(t *testing.T) {
 	if _, err := early.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the early one, which has had a request, was closed: %v", err)
 	}
-	if n := c.cut(time.Millisecond); n != 1 {
+	if n := c.forceClose(time.Millisecond); n != 1 {
 		t.Errorf("%d connections left, want the early one", n)
 	}
 	if _, err := early.Read(make([]byte, 1)); !errors.Is(err, io.ErrClosedPipe) {

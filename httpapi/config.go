@@ -15,70 +15,75 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// Info is the answer to /info.
+// Info is the body of /info.
 type Info struct {
-	Version     string `json:"version"` // of the nsqlookupd whose API this is; clients choose routes by it
+	// Version is the version of nsqlookupd whose API is served. Clients choose their routes by it.
+	Version     string `json:"version"`
 	Raftlookupd string `json:"raftlookupd_version,omitempty"`
 	Name        string `json:"name,omitempty"`
 	ID          string `json:"id,omitempty"`
-	PID         int    `json:"pid,omitempty"` // process id
+	PID         int    `json:"pid,omitempty"`
 }
 
-// Config configures a Server. A limit of 0 means the default of DefaultConfig.
+// Config configures a Server. A limit of 0 selects the value in DefaultConfig.
 //
-// The limits bound the memory of one connection. It has a goroutine, 8 KiB of buffers, 8 KiB more while a body is read,
-// and the request line and header. An ordinary header takes 1 KiB. One of thousands of tiny lines takes about 16 times
-// its size once it is parsed. Bodies that are kept in memory share one budget, and responses from the registry are
-// shared, not copied.
+// The limits bound the memory of each connection, which consists of a goroutine, 8 KiB of buffers,
+// another 8 KiB while a body is read, and the request line and header. A typical header takes 1
+// KiB, but one with thousands of tiny fields takes about 16 times its size once parsed. Buffered
+// request bodies share one budget, and responses from the registry are shared instead of copied.
 type Config struct {
-	Replica Replica      // required
-	Info    Info         // the answer of /info
-	Logger  *slog.Logger // nil for no logging
+	// Replica is required.
+	Replica Replica
+	// Info is the body of /info.
+	Info Info
+	// Logger may be nil to disable logging.
+	Logger *slog.Logger
 
-	// Auth has the rules of an auth file. If it is nil, every client may do everything.
+	// Auth holds the rules of the auth file. If it is nil, every client may do everything.
 	Auth *auth.File
-	// Watches limits the streams of /watch and the reads that wait; nil for no limit.
+	// Watches limits concurrent /watch streams and long polls. If it is nil, they are unlimited.
 	Watches *gate.Watches
-	// Counters counts refused requests, unless it is nil.
+	// Counters, if not nil, counts rejected requests.
 	Counters *counters.Set
-	// Metrics gets the metrics of the Server, and is what /metrics shows. nil for an empty one.
+	// Metrics is the registry that the Server adds its metrics to and serves at /metrics. If it is
+	// nil, a new one is created.
 	Metrics *prometheus.Registry
-	// Channels notes which nsqds get the channels of new topics, unless it is nil.
+	// Channels, if not nil, is told whether each nsqd could fetch the channels of a new topic.
 	Channels *channelcheck.Check
-	// TLSRequired redirects requests that did not come over TLS, except those of health checks.
+	// TLSRequired redirects plaintext requests to HTTPS, except for health checks.
 	TLSRequired bool
 	// OnPlainRequest, if not nil, is called for each request that TLSRequired would have redirected.
 	OnPlainRequest func(*http.Request)
 
-	// Consistency is the level of reads that do not pass ?consistency=. /channels first tries for half a second to be
-	// linearizable.
+	// Consistency is the default level of reads. /channels first attempts a linearizable read for
+	// half a second, regardless of this setting.
 	Consistency consistency.Level
 	// Watch configures the streams of /watch.
 	Watch WatchConfig
 
-	// ReadHeaderTimeout is the time for a request line and header to arrive. It begins at accept for the first request
-	// of a connection, and at its first byte for each further one.
+	// ReadHeaderTimeout bounds the time to receive a request line and header. It starts at accept
+	// for a connection's first request, and at the first byte for each later one.
 	ReadHeaderTimeout time.Duration
-	// BodyTimeout is the time for a whole body to arrive.
+	// BodyTimeout bounds the time to receive a request body.
 	BodyTimeout time.Duration
-	// WriteTimeout is the time for the client to receive a whole answer. It starts again after a change, after an
-	// encoding, and after the seconds that a profile runs.
+	// WriteTimeout bounds the time to send a response. It restarts after slow steps, such as
+	// waiting for a commit, encoding a large body or running a profile.
 	WriteTimeout time.Duration
 	// IdleTimeout is how long a connection may be idle between two requests.
 	IdleTimeout time.Duration
 	// LingerTimeout is the time for each 64 KiB of a rejected request to arrive. The server discards
 	// them before it closes the connection, so that the client can finish and read the response.
 	LingerTimeout time.Duration
-	// StopTimeout is how long Close waits for handlers after it has closed their connections and canceled their
-	// contexts.
+	// StopTimeout is how long Close waits for handlers to return after it has closed their
+	// connections and canceled their contexts.
 	StopTimeout time.Duration
-	// MaxHeaderBytes is the highest size of a request line and header; net/http allows 4 KiB more.
-	// The default fits a /watch of 1,000 topics with the longest names.
+	// MaxHeaderBytes is the maximum size of a request line and header, to which net/http adds 4
+	// KiB. The default fits a /watch of 1,000 topics with the longest names.
 	MaxHeaderBytes int
-	// MaxBodyBytes is the highest size of a body, except those of /cluster/restore and
-	// /topics/apply. No other route uses its body.
+	// MaxBodyBytes is the maximum size of a request body, except for /cluster/restore and
+	// /topics/apply.
 	MaxBodyBytes int64
-	// MaxSnapshotBytes is the highest size of the file that /cluster/restore takes.
+	// MaxSnapshotBytes is the maximum size of a backup uploaded to /cluster/restore.
 	MaxSnapshotBytes int64
 }
 

@@ -9,25 +9,26 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/listen/connset"
 )
 
-// conns tracks every connection of a Server from accept to the end of its last goroutine. net/http does not do that.
-// Its Shutdown waits five seconds for a connection that has sent nothing, and not for the goroutines of connections
-// that it closes.
+// conns tracks every connection of a Server from accept until its last goroutine exits. net/http's
+// Shutdown is not enough: it waits five seconds for a connection that has sent nothing, and does
+// not wait for the goroutines of the connections that it closes.
 type conns struct {
 	all    connset.Set[net.Conn]
-	unused connset.Set[net.Conn] // those from which no request has been read
+	unused connset.Set[net.Conn] // connections that have not sent a request yet
 
 	// lingering holds the sockets whose input clientConn.Close is discarding.
 	lingering connset.Set[net.Conn]
 }
 
-// onState follows http.Server.ConnState. net/http calls that with StateNew in the goroutine that accepts, and with
-// StateClosed at the end of the connection's own goroutine. A hijacked connection is a longPoll, which removes it.
+// onState is the http.Server.ConnState callback. net/http reports StateNew from the accept loop,
+// and StateClosed as the connection's goroutine exits. A hijacked connection belongs to a longPoll,
+// which removes it itself.
 func (c *conns) onState(conn net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateNew:
 		c.all.Add(conn)
 		if !c.unused.Add(conn) {
-			_ = conn.Close() // no client waits for an answer there
+			_ = conn.Close() // The server is shutting down, and this client has not sent a request.
 		}
 	case http.StateActive:
 		c.unused.Remove(conn)
@@ -37,7 +38,8 @@ func (c *conns) onState(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// finish waits until the context ends, or every connection has been closed. Call it when no listener accepts any more.
+// finish waits until every connection is closed or ctx is canceled. It must be called after the
+// listeners are closed.
 func (c *conns) finish(ctx context.Context) {
 	c.all.Seal()
 	select {
@@ -46,8 +48,9 @@ func (c *conns) finish(ctx context.Context) {
 	}
 }
 
-// cut closes all connections, waits for their goroutines, for d at most, and returns how many have not ended.
-func (c *conns) cut(d time.Duration) int {
+// forceClose closes all connections, waits up to d for their goroutines, and returns how many are
+// still running.
+func (c *conns) forceClose(d time.Duration) int {
 	c.all.Close()
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -6,22 +6,23 @@ import (
 	"strings"
 )
 
-// clusterDigits is how many digits of a cluster's id tell it from every other cluster that a client may have known.
+// clusterDigits is how many digits of the cluster ID a cursor holds, which is enough to distinguish
+// the clusters that one client may have seen.
 const clusterDigits = 8
 
-// cursor is a place in the log of one cluster. An index alone is not, because a cluster that was recovered
-// from one survivor writes other entries at the indexes that were lost.
+// cursor is a position in the log of a particular cluster. An index alone is ambiguous, because a
+// recovered cluster reuses the indexes of the entries that were lost.
 type cursor struct {
-	cluster string // the first digits of its id; "" when a client has named none
+	cluster string // prefix of the cluster ID; empty if the client did not send one
 	index   uint64
 }
 
-// cursorAt returns the cursor of an index in the log of the cluster with that id.
+// cursorAt returns the cursor for an index in the given cluster's log.
 func cursorAt(clusterID string, index uint64) cursor {
 	return cursor{cluster: clusterID[:min(clusterDigits, len(clusterID))], index: index}
 }
 
-// append appends the cursor's text, like 0123abcd-220, or 220 without a cluster. parseCursor reads both.
+// append appends the cursor in the form 0123abcd-220, or 220 if it has no cluster.
 func (c cursor) append(b []byte) []byte {
 	if c.cluster != "" {
 		b = append(append(b, c.cluster...), '-')
@@ -29,10 +30,10 @@ func (c cursor) append(b []byte) []byte {
 	return strconv.AppendUint(b, c.index, 10)
 }
 
-// String returns what append appends.
+// String returns the cursor in the form that parseCursor accepts.
 func (c cursor) String() string { return string(c.append(nil)) }
 
-// parseCursor reads a cursor. A number alone names no cluster.
+// parseCursor parses a cursor, with or without a cluster.
 func parseCursor(text string) (cursor, error) {
 	cluster, digits, found := strings.Cut(text, "-")
 	if !found {
@@ -45,6 +46,6 @@ func parseCursor(text string) (cursor, error) {
 	return cursor{cluster: cluster, index: index}, nil
 }
 
-// isOf reports whether the cursor names the cluster with that id, by its whole id or the beginning
-// of it. One that names no cluster means whichever is asked.
+// isOf reports whether the cursor belongs to the given cluster. A cursor without a cluster matches
+// any.
 func (c cursor) isOf(clusterID string) bool { return strings.HasPrefix(clusterID, c.cluster) }

@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// debugRow is a registration that a session holds. The fields are sorted by name, because nsqlookupd encodes a map
-// (nsqio/nsq, nsqlookupd/http.go).
+// debugRow is one registration of one session. The fields are in alphabetical order, because
+// nsqlookupd encodes a map (nsqio/nsq, nsqlookupd/http.go).
 type debugRow struct {
 	BroadcastAddress string `json:"broadcast_address"`
 	Hostname         string `json:"hostname"`
@@ -26,7 +26,7 @@ type debugRow struct {
 	Version          string `json:"version"`
 }
 
-func (s *Server) debug(w http.ResponseWriter, r *http.Request) answer {
+func (s *Server) debug(w http.ResponseWriter, r *http.Request) response {
 	state, err := s.cfg.Replica.ReadFresh(r.Context(), consistency.Local, "")
 	if err != nil {
 		return s.requestError(r, err)
@@ -40,14 +40,16 @@ func (s *Server) debug(w http.ResponseWriter, r *http.Request) answer {
 	return s.encode(w, rows)
 }
 
-// newDebugRow returns the row of an nsqd's registration. Its times are numbers, as nsqlookupd's
-// (wall clock: people read them).
+// newDebugRow returns the row for a registration. Times are in Unix nanoseconds, as in nsqlookupd.
+//
+//nolint:forbidigo // The times are only displayed.
 func newDebugRow(h fsm.Held, replica Replica) debugRow {
 	var lastUpdate int64
 	if at := replica.LastUpdate(h.Session); !at.IsZero() {
 		lastUpdate = at.UnixNano()
 	}
-	// Without a tombstone nsqlookupd shows the zero time's UnixNano, -6795364578871345152.
+	// Without a tombstone, nsqlookupd shows the zero time's UnixNano, which is
+	// -6795364578871345152.
 	var tombstonedAt time.Time
 	if h.Tombstone != 0 {
 		tombstonedAt, _ = replica.Tombstone(h.Tombstone)
@@ -67,8 +69,8 @@ func newDebugRow(h fsm.Held, replica Replica) debugRow {
 	}
 }
 
-// nsqds answers with the nsqds that have a topic which the client may read.
-func (s *Server) nsqds(w http.ResponseWriter, r *http.Request) answer {
+// nsqds lists the nsqds and their sessions, limited to nsqds with a topic that the client may read.
+func (s *Server) nsqds(w http.ResponseWriter, r *http.Request) response {
 	state, err := s.cfg.Replica.ReadFresh(r.Context(), consistency.Local, "")
 	if err != nil {
 		return s.requestError(r, err)

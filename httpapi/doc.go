@@ -1,20 +1,22 @@
-// Package httpapi serves nsqlookupd's HTTP API and the routes that raftlookupd adds: health, the cluster's status,
-// its administration, and streams of changes.
+// Package httpapi serves nsqlookupd's HTTP API, and the routes that raftlookupd adds for health
+// checks, cluster administration and change streams.
 //
-// A Server turns requests into calls of a Replica, and their results into answers. The Replica decides about
-// consistency; this package knows neither Raft nor the journal, and holds no part of the registry.
+// It is not a supported Go API and may change in any release. The only supported package of this
+// module is discovery.
 //
-// Routes returns all routes. Each has a method, a path, a Kind and a description.
+// A Server translates requests into calls on a Replica, and the results into responses. The Replica
+// is responsible for consistency: this package knows nothing about Raft or the journal, and keeps no
+// copy of the registry. Routes lists every route with the permission that it requires.
 //
-// New starts no goroutines. Serve accepts in the goroutine that calls it, and starts one goroutine for each
-// connection. Close returns when all of them have ended.
+// New starts no goroutines. Serve accepts on the caller's goroutine and starts one goroutine per
+// connection. Close returns once all of them have exited.
 //
-// The package guarantees:
+// The package guarantees the following:
 //
-//   - For a path of nsqlookupd, status, headers and body are those of nsqlookupd v1.3.0. e2e/DIFFERENCES.md lists the
-//     exceptions.
-//   - /lookup, /topics, /channels and /nodes write bytes that the registry has rendered, without a copy.
-//   - A connection takes a bounded amount of memory, and a client that sends or reads too slowly is disconnected:
-//     see Config.
-//   - A panic in a handler ends only that request.
+//   - On nsqlookupd's routes, the status, headers and body match those of nsqlookupd v1.3.0, with the
+//     exceptions listed in e2e/DIFFERENCES.md.
+//   - /lookup, /topics, /channels and /nodes write the registry's cached JSON without copying it.
+//   - Each connection uses a bounded amount of memory, and a client that sends or reads too slowly is
+//     disconnected. See Config.
+//   - A panic in a handler fails only that request.
 package httpapi

@@ -14,22 +14,23 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// longPoll is a read that waits for a change (?index=).
+// longPoll serves a blocking read (?index=) on a hijacked connection.
 //
-// A waiting handler of net/http keeps 25 KiB: the buffers, the request, and the stacks of two goroutines. So the server
-// takes such a connection from net/http and keeps it with two small goroutines, which need a quarter of that. The price
-// is that the connection is closed after the answer.
+// A handler that waits inside net/http holds 25 KiB for buffers, the request and two goroutine
+// stacks. After hijacking, two small goroutines need a quarter of that. The cost is that the
+// connection is closed after the response.
 type longPoll struct {
 	s     *Server
 	conn  net.Conn
-	line  string // of the log, "" for none
+	line  string // the request as it is logged; empty if logging is off
 	start time.Time
 	read  *waitingRead
 	route *metrics.Route
 }
 
-// startLongPoll takes the connection of a request from net/http, and answers once the read has an answer. Then the read
-// leaves Config.Watches. It returns false if it cannot take the connection.
+// startLongPoll hijacks the connection of a request and completes the read in the background, after
+// which it releases the slot in Config.Watches. It returns false if the connection cannot be
+// hijacked.
 func (s *Server) startLongPoll(w http.ResponseWriter, r *http.Request, read *waitingRead) bool {
 	if r.ProtoMajor != 1 {
 		return false
@@ -48,7 +49,7 @@ func (s *Server) startLongPoll(w http.ResponseWriter, r *http.Request, read *wai
 	return true
 }
 
-// run waits for the answer and sends it. It ends early if the connection fails.
+// run waits for the response and sends it. It returns early if the connection fails.
 func (p *longPoll) run() {
 	end, drained := make(chan bool, 1), make(chan struct{})
 	go func() {
@@ -56,31 +57,33 @@ func (p *longPoll) run() {
 		end <- p.drain()
 	}()
 	defer func() {
-		p.s.leaveWaiting() // first, so that a client that sees the end of the connection may wait again
+		// Release the slot first, so that a client that sees the connection close can poll again.
+		p.s.leaveWaiting()
 		_ = p.conn.Close()
 		<-drained
 		p.s.conns.all.Remove(p.conn)
 	}()
-	defer func() { // net/http does so for its handlers
+	// Recover from panics, as net/http does for its handlers.
+	defer func() {
 		if v := recover(); v != nil {
-			p.s.log.Error(fmt.Sprintf("HTTP: panic in a read that waits: %v", v), "stack", string(debug.Stack()))
+			p.s.log.Error(fmt.Sprintf("HTTP: panic in a long poll: %v", v), "stack", string(debug.Stack()))
 		}
 	}()
-	for answered := false; !answered; {
+	for done := false; !done; {
 		over, err := p.read.wait(p.s.base, end)
 		if err != nil {
 			return
 		}
-		answered = p.answer(over)
+		done = p.respond(over)
 	}
 }
 
-// answer sends the answer if there is one now, and reports whether it did. It is a function of its own, so that the
-// stack stays small while the read waits.
-func (p *longPoll) answer(over bool) bool {
+// respond sends the response if there is one yet, and reports whether it did. It is a separate
+// function to keep the stack small while the read waits.
+func (p *longPoll) respond(over bool) bool {
 	a, err := p.read.check(p.s.base, over)
 	if err != nil {
-		a = p.s.errorAnswer(err, "request", p.line)
+		a = p.s.errorResponse(err, "request", p.line)
 	}
 	if a.form == formNone {
 		return false
@@ -94,9 +97,10 @@ func (p *longPoll) answer(over bool) bool {
 	return true
 }
 
-// drain reads until the client has closed its side of the connection. It discards what comes, because the answer closes
-// the connection, and a client must then repeat the requests that it sent ahead (RFC 9112, 9.3.2). It returns false if
-// the connection fails, or if the client sends more than MaxHeaderBytes.
+// drain discards input until the client closes its side of the connection. Discarding is safe
+// because the response closes the connection, so the client must repeat any pipelined requests (RFC
+// 9112, 9.3.2). It returns false if the connection fails or the client sends more than
+// MaxHeaderBytes.
 func (p *longPoll) drain() (ended bool) {
 	var some [128]byte
 	for rest := p.s.cfg.MaxHeaderBytes; rest > 0; {
@@ -109,7 +113,7 @@ func (p *longPoll) drain() (ended bool) {
 	return false
 }
 
-// pollWriter writes an answer to a connection that was taken from net/http.
+// pollWriter writes a response to a hijacked connection.
 type pollWriter struct {
 	conn   net.Conn
 	header http.Header
@@ -125,7 +129,7 @@ func (w *pollWriter) WriteHeader(code int) { w.code = code }
 // Write implements http.ResponseWriter. Call it once, with the whole body.
 func (w *pollWriter) Write(body []byte) (int, error) {
 	w.header.Set("Date", time.Now().UTC().Format(http.TimeFormat))
-	response := http.Response{
+	resp := http.Response{
 		StatusCode:    w.code,
 		ProtoMajor:    1,
 		ProtoMinor:    1,
@@ -134,5 +138,5 @@ func (w *pollWriter) Write(body []byte) (int, error) {
 		Body:          io.NopCloser(bytes.NewReader(body)),
 		ContentLength: int64(len(body)),
 	}
-	return len(body), response.Write(w.conn)
+	return len(body), resp.Write(w.conn)
 }

@@ -9,20 +9,21 @@ import (
 )
 
 const (
-	// maxPairs is the most parameters that url.ParseQuery accepts.
+	// maxPairs is the maximum number of parameters that url.ParseQuery accepts.
 	maxPairs = 10_000
-	// maxPlainPairs is the most parameters of a query that is searched instead of parsed.
+	// maxPlainPairs is the maximum number of parameters for which a query is searched instead of
+	// parsed.
 	maxPlainPairs = 64
 )
 
-var answerTooManyPairs = refusal(http.StatusBadRequest, "INVALID_REQUEST",
+var responseTooManyPairs = errorWithReason(http.StatusBadRequest, "INVALID_REQUEST",
 	fmt.Sprintf("the query exceeds the limit of %d parameters", maxPairs))
 
-// query is a parsed query string. One without escapes, as nearly all are, stays a string that get searches, so that
-// nothing is allocated.
+// query is a parsed query string. Nearly all queries contain no escapes; those are kept as a string
+// that get searches, which avoids allocations.
 type query struct {
 	raw    string
-	values url.Values // not nil when raw is not plain
+	values url.Values // set instead of raw if the query needed parsing
 }
 
 // parseQuery returns an error if and only if url.ParseQuery does.
@@ -35,10 +36,10 @@ func parseQuery(raw string) (query, error) {
 	return query{values: values}, err
 }
 
-// isSingle reports whether the query surely has no second pair. Most lookups have only a topic.
+// isSingle reports whether the query is known to have at most one parameter, as most lookups do.
 func (q query) isSingle() bool { return q.values == nil && strings.IndexByte(q.raw, '&') < 0 }
 
-// get returns the first value of the key, and whether the key is there. The key is not "".
+// get returns the first value of a non-empty key, and whether the key is present.
 func (q query) get(key string) (string, bool) {
 	if q.values != nil {
 		if v := q.values[key]; len(v) > 0 {
@@ -56,29 +57,29 @@ func (q query) get(key string) (string, bool) {
 	return "", false
 }
 
-// params returns the query, and reads the body to its end, as nsqlookupd does for routes with parameters (nsqio/nsq,
-// internal/http_api/req_params.go). If problem is not nil, it is the response.
-func params(r *http.Request) (q query, problem *answer) {
+// params parses the query and discards the body, as nsqlookupd does for routes with parameters
+// (nsqio/nsq, internal/http_api/req_params.go). If problem is not nil, it is the response to send.
+func params(r *http.Request) (q query, problem *response) {
 	q, err := parseQuery(r.URL.RawQuery)
 	if err != nil {
 		if strings.Count(r.URL.RawQuery, "&") >= maxPairs {
-			return query{}, &answerTooManyPairs
+			return query{}, &responseTooManyPairs
 		}
-		return query{}, &answerInvalidRequest
+		return query{}, &responseInvalidRequest
 	}
 	if r.Body == nil || r.Body == http.NoBody {
 		return q, nil
 	}
-	// At the body's end net/http lifts the deadline that guard has set.
+	// At the end of the body, net/http clears the read deadline that guard has set.
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
-		return query{}, bodyAnswer(err)
+		return query{}, bodyResponse(err)
 	}
 	return q, nil
 }
 
 // withQuery returns a handler that calls h with the query, unless params fails.
-func withQuery(h func(*Server, http.ResponseWriter, *http.Request, query) answer) handlerFunc {
-	return func(s *Server, w http.ResponseWriter, r *http.Request) answer {
+func withQuery(h func(*Server, http.ResponseWriter, *http.Request, query) response) handlerFunc {
+	return func(s *Server, w http.ResponseWriter, r *http.Request) response {
 		q, problem := params(r)
 		if problem != nil {
 			return *problem
@@ -87,22 +88,22 @@ func withQuery(h func(*Server, http.ResponseWriter, *http.Request, query) answer
 	}
 }
 
-// topicHandler answers a request with a topic. The topic need not be a valid name.
-type topicHandler func(s *Server, w http.ResponseWriter, r *http.Request, q query, topic string) answer
+// topicHandler handles a request that has a topic parameter, which need not be a valid name.
+type topicHandler func(s *Server, w http.ResponseWriter, r *http.Request, q query, topic string) response
 
-// withTopic returns a handler that calls h with the query and the topic, which the query must have.
+// withTopic returns a handler that requires the topic parameter and passes it to h.
 func withTopic(h topicHandler) handlerFunc {
-	return withQuery(func(s *Server, w http.ResponseWriter, r *http.Request, q query) answer {
+	return withQuery(func(s *Server, w http.ResponseWriter, r *http.Request, q query) response {
 		topic, ok := q.get("topic")
 		if !ok {
-			return answerMissingTopic
+			return responseMissingTopic
 		}
 		return h(s, w, r, q, topic)
 	})
 }
 
-// lenientQuery returns the query, or an empty one if it is malformed. It is for routes without required parameters,
-// because nsqlookupd ignores their query and body.
+// lenientQuery parses the query, and treats a malformed one as empty. It is for the routes on which
+// nsqlookupd ignores the query.
 func lenientQuery(r *http.Request) query {
 	q, err := parseQuery(r.URL.RawQuery)
 	if err != nil {

@@ -11,57 +11,61 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
-// maxWait is the highest ?wait=, and defaultWait the one of a request that has only ?index=.
+// maxWait is the upper limit of ?wait=, and defaultWait applies if a request has ?index= without
+// it.
 const (
 	maxWait     = 10 * time.Minute
 	defaultWait = 30 * time.Second
 )
 
 var (
-	answerInvalidConsistency = message(http.StatusBadRequest, "INVALID_ARG_CONSISTENCY")
-	answerInvalidMaxStale    = message(http.StatusBadRequest, "INVALID_ARG_MAX_STALE")
-	answerInvalidWait        = message(http.StatusBadRequest, "INVALID_ARG_WAIT")
-	answerInvalidNearest     = message(http.StatusBadRequest, "INVALID_ARG_NEAREST")
+	responseInvalidConsistency = message(http.StatusBadRequest, "INVALID_ARG_CONSISTENCY")
+	responseInvalidMaxStale    = message(http.StatusBadRequest, "INVALID_ARG_MAX_STALE")
+	responseInvalidWait        = message(http.StatusBadRequest, "INVALID_ARG_WAIT")
+	responseInvalidNearest     = message(http.StatusBadRequest, "INVALID_ARG_NEAREST")
 )
 
-func (s *Server) ping(http.ResponseWriter, *http.Request) answer { return answerOK }
+func (s *Server) ping(http.ResponseWriter, *http.Request) response { return responseOK }
 
-func (s *Server) showInfo(http.ResponseWriter, *http.Request) answer {
-	return answer{code: http.StatusOK, form: formJSON, body: s.info}
+func (s *Server) showInfo(http.ResponseWriter, *http.Request) response {
+	return response{code: http.StatusOK, form: formJSON, body: s.info}
 }
 
-func (s *Server) lookup(w http.ResponseWriter, r *http.Request, q query, topic string) answer {
+func (s *Server) lookup(w http.ResponseWriter, r *http.Request, q query, topic string) response {
 	return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{Topic: topic}})
 }
 
-func (s *Server) channels(w http.ResponseWriter, r *http.Request, q query, topic string) answer {
+func (s *Server) channels(w http.ResponseWriter, r *http.Request, q query, topic string) response {
 	s.cfg.Channels.Served(r.RemoteAddr)
 	return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{Topic: topic}, channels: true})
 }
 
-func (s *Server) topics(w http.ResponseWriter, r *http.Request) answer {
+func (s *Server) topics(w http.ResponseWriter, r *http.Request) response {
 	q := lenientQuery(r)
 	if with, _ := q.get("channels"); with == "true" {
-		return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{All: true}}) // because a channel may change alone
+		// Watch everything, because a channel can change while the list of topics does not.
+		return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{All: true}})
 	}
 	return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{Topics: true}})
 }
 
-func (s *Server) nodes(w http.ResponseWriter, r *http.Request) answer {
+func (s *Server) nodes(w http.ResponseWriter, r *http.Request) response {
 	return s.read(w, r, lenientQuery(r), resource{WatchKey: fsm.WatchKey{Nodes: true}})
 }
 
-func (s *Server) publishers(w http.ResponseWriter, r *http.Request, q query) answer {
+func (s *Server) publishers(w http.ResponseWriter, r *http.Request, q query) response {
 	topic, _ := q.get("topic")
 	if topic != "" && !fsm.ValidName(topic) {
-		return answerInvalidTopic
+		return responseInvalidTopic
 	}
-	topic = strings.Clone(topic) // not the whole request, should this wait
+	// Copy the topic so that a long poll does not keep the request in memory.
+	topic = strings.Clone(topic)
 	return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{Nodes: true}, publishers: &topic})
 }
 
-// read returns the answer to a read: at once, or with ?index= when the resource has changed after that.
-func (s *Server) read(w http.ResponseWriter, r *http.Request, q query, res resource) answer {
+// read serves a read, either immediately or, with ?index=, once the resource has changed after that
+// index.
+func (s *Server) read(w http.ResponseWriter, r *http.Request, q query, res resource) response {
 	o := s.optionsOf(res)
 	if problem := o.parse(q); problem != nil {
 		return *problem
@@ -75,70 +79,83 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, q query, res resou
 	return s.readAfter(w, r, o)
 }
 
-// readOptions are what a read shows, and the parameters that all reads take.
+// readOptions holds the resource that a read returns and the parameters common to all reads.
 type readOptions struct {
 	resource
-	level    consistency.Level
-	given    bool          // the client has named the level
-	maxStale time.Duration // negative: any
-	after    cursor        // answer once the resource has changed after this; index 0: at once
-	wait     time.Duration // but after this time at the latest
-	asked    time.Time     // when the request came, and the client had that index already
-	tags     []string      // of If-None-Match
-	client   networks.Client
-	// visible reports whether the client may read a topic; nil if it may read all.
+	level consistency.Level
+	// given is set if the client chose the level.
+	given bool
+	// maxStale is the staleness that the client accepts, or negative for any.
+	maxStale time.Duration
+	// after makes the read wait for a change after this position, unless its index is 0.
+	after cursor
+	// wait bounds that wait.
+	wait time.Duration
+	// asked is when the request arrived, by which time the client had already seen after.
+	asked time.Time
+	// tags holds the If-None-Match header.
+	tags   []string
+	client networks.Client
+	// visible reports whether the client may read a topic. It is nil if the client may read all
+	// topics.
 	visible func(topic string) bool
 }
 
-// optionsOf returns the parameters of a read for which the client has named none.
+// optionsOf returns the default options for a read of res.
 func (s *Server) optionsOf(res resource) readOptions {
 	return readOptions{resource: res, level: s.cfg.Consistency, maxStale: -1, wait: defaultWait}
 }
 
-// leavesOut reports whether the answer may lack topics that the client may not read.
+// leavesOut reports whether the response may omit topics that the client is not allowed to read.
 func (o *readOptions) leavesOut() bool { return o.visible != nil && o.Topic == "" }
 
-// parse reads the parameters that all reads take. If problem is not nil, it is the answer.
-func (o *readOptions) parse(q query) (problem *answer) {
-	if o.Topic != "" && q.isSingle() { // it has only the topic
+// parse parses the parameters common to all reads. If problem is not nil, it is the response to
+// send.
+func (o *readOptions) parse(q query) (problem *response) {
+	// The only parameter is the topic.
+	if o.Topic != "" && q.isSingle() {
 		return nil
 	}
 	if text, ok := q.get("consistency"); ok {
 		var err error
 		if o.level, err = consistency.Parse(text); err != nil {
-			return &answerInvalidConsistency
+			return &responseInvalidConsistency
 		}
 		o.given = true
 	}
 	if text, ok := q.get("max_stale"); ok {
 		var err error
 		if o.maxStale, err = time.ParseDuration(text); err != nil || o.maxStale < 0 {
-			return &answerInvalidMaxStale
+			return &responseInvalidMaxStale
 		}
 	}
 	if text, ok := q.get("index"); ok {
 		var err error
 		if o.after.index, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return &answerInvalidIndex
+			return &responseInvalidIndex
 		}
 		cluster, _ := q.get("cluster")
-		o.after.cluster = strings.Clone(cluster) // not the whole request, should this wait
+		// Copy it so that a long poll does not keep the request in memory.
+		o.after.cluster = strings.Clone(cluster)
 		o.asked = time.Now()
 	}
 	if text, ok := q.get("wait"); ok {
 		var err error
 		if o.wait, err = time.ParseDuration(text); err != nil || o.wait < 0 {
-			return &answerInvalidWait
+			return &responseInvalidWait
 		}
 		o.wait = min(o.wait, maxWait)
 	}
 	return nil
 }
 
-// parseClient notes what is known of the client. If problem is not nil, it is the answer.
-func (o *readOptions) parseClient(r *http.Request, q query) (problem *answer) {
-	o.visible, o.tags = visibleTopics(r), r.Header["If-None-Match"]
-	if o.Topics || o.All || o.channels { // it shows no nsqds
+// parseClient records the client's permissions, cache validators and location. If problem is not
+// nil, it is the response to send.
+func (o *readOptions) parseClient(r *http.Request, q query) (problem *response) {
+	o.visible = visibleTopics(r)
+	o.tags = r.Header["If-None-Match"]
+	// These responses list no nsqds, so the client's location is irrelevant.
+	if o.Topics || o.All || o.channels {
 		return nil
 	}
 	o.client.Remote = r.RemoteAddr
@@ -147,12 +164,13 @@ func (o *readOptions) parseClient(r *http.Request, q query) (problem *answer) {
 	}
 	zone, _ := q.get("zone")
 	region, _ := q.get("region")
-	// not the whole request, should this wait
-	o.client.Zone, o.client.Region = strings.Clone(zone), strings.Clone(region)
+	// Copy them so that a long poll does not keep the request in memory.
+	o.client.Zone = strings.Clone(zone)
+	o.client.Region = strings.Clone(region)
 	if text, ok := q.get("nearest"); ok {
 		var err error
 		if o.client.Nearest, err = strconv.Atoi(text); err != nil || o.client.Nearest < 0 {
-			return &answerInvalidNearest
+			return &responseInvalidNearest
 		}
 	}
 	return nil

@@ -9,65 +9,68 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// Replica is the replica whose registry a Server serves; *cluster.Replica implements it. The methods may be called from
-// many goroutines at once. They do not block unless their comments say so.
+// Replica is the replica whose registry a Server serves. *cluster.Replica implements it. Its
+// methods must be safe for concurrent use, and must not block unless documented to.
 //
-// An api.Error is answered with its code and message, fsm.ErrChannelNotFound with 404, fsm.ErrIndexTooOld with 410, and
-// any other error with 500.
+// An api.Error is returned to the client with its own status and code. fsm.ErrChannelNotFound
+// becomes 404, fsm.ErrIndexTooOld 410, and any other error 500.
 type Replica interface {
 	Operations
 
-	// ReadFresh returns a state that lacks nothing of a topic, or of all topics for "", that the
-	// level requires. It blocks for 250 ms at most at consistency.Local, and for a second at most
-	// at the other levels. A state of consistency.Local may have more than the log; then its
-	// Committed differs.
+	// ReadFresh returns a state that satisfies the consistency level for the given topic, or for
+	// all topics if topic is empty. It blocks for at most 250 ms at consistency.Local, and one
+	// second at the other levels. A local state may include uncommitted changes; its Committed
+	// method returns the state without them.
 	ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error)
-	// Change proposes c and blocks until c is committed and applied here, ctx ends, or a timeout of
-	// some seconds is over. After an error the change may still be committed.
+	// Change proposes c and blocks until it is applied on this replica, ctx is canceled, or the
+	// commit timeout expires. After an error, the change may still be committed.
 	Change(ctx context.Context, c fsm.Change) error
 	// Fingerprint returns the registry's fingerprint at a recent applied index, or at the newest one for index 0. It
 	// blocks for up to a second if the index is not applied yet.
 	Fingerprint(ctx context.Context, index uint64) (at uint64, fp fsm.Fingerprint, err error)
-	// Status returns the answer of /cluster/status. It asks the other replicas, and blocks until
-	// they have answered, ctx ends, or half a second is over.
+	// Status returns the body of /cluster/status. It queries the other replicas, and waits up to
+	// half a second for them.
 	Status(ctx context.Context) api.Status
 
-	// Ready reports whether this replica should get requests, and if not, the reason. It may have a
-	// reason for yes, too.
+	// Ready reports whether this replica should receive traffic. reason explains a false result,
+	// and may qualify a true one.
 	Ready() (ok bool, reason string)
-	// WaitingFor returns why this replica is in no cluster, or not in the one that it was told to join; else "".
+	// WaitingFor explains why this replica has not yet joined a cluster, or the one it was told to
+	// join. It returns "" otherwise.
 	WaitingFor() string
-	// FreshAsOf returns a time: a state that is read afterwards has everything that was committed
-	// by then. It returns the zero time if that is unknown.
+	// FreshAsOf returns a time t such that any state read afterwards contains everything that was
+	// committed by t. It returns the zero time if no such time is known.
 	FreshAsOf() time.Time
-	// Position returns the index up to which this replica has applied the log, the cluster's id,
-	// and the leader's name, "" if there is none. lastContact is the time since this replica last
-	// had applied all that the leader had committed: 0 on the leader, negative for never.
+	// Position returns the applied index, the cluster ID and the leader's name, which is empty if
+	// there is no leader. lastContact is the time since this replica was last caught up with the
+	// leader: 0 on the leader, and negative if it never was.
 	Position() (applied uint64, cluster, leader string, lastContact time.Duration)
-	// Watch returns a Watcher for changes of what the keys name.
+	// Watch returns a Watcher for changes to the given keys.
 	Watch(keys ...fsm.WatchKey) *fsm.Watcher
 	// LastUpdate returns when the session last sent something, or the zero time for a session of another replica.
 	LastUpdate(session fsm.SessionKey) time.Time
-	// Tombstone returns when this replica applied the tombstone with that id, and when it ends.
-	// Both are the zero time if there is none.
+	// Tombstone returns when this replica applied the given tombstone, and when it expires. Both
+	// are the zero time if it does not exist.
 	Tombstone(id uint64) (since, until time.Time)
 }
 
-// Operations change the cluster, or save and restore the whole registry. They may block for seconds.
+// Operations are the administrative operations on a cluster. They may block for seconds.
 //
-// A refusal (see api.AsPermanent) is answered with its reason, any other error as Replica says.
+// A permanent error (see api.AsPermanent) is returned to the client with its reason. Other errors
+// are handled as described at Replica.
 type Operations interface {
-	// Join makes this replica look for its cluster at a gossip address. It reports whether the
-	// replica is a member already.
+	// Join tells this replica to join the cluster at a gossip address. It reports whether the
+	// replica is already a member.
 	Join(ctx context.Context, address string) (member bool, err error)
 	// Leave removes this replica from its cluster.
 	Leave(ctx context.Context, force bool) error
-	// Remove removes the dead replica with that name, or with that id, and returns its id.
+	// Remove removes the dead replica with the given name or ID, and returns its ID.
 	Remove(ctx context.Context, name, id string, force bool) (removed string, err error)
-	// Transfer moves leadership to the replica with that name, or to any for "", and returns the new leader's name.
+	// Transfer transfers leadership to the named replica, or to any if name is empty, and returns
+	// the new leader's name.
 	Transfer(ctx context.Context, name string) (leader string, err error)
-	// Keyring changes the keys that the replicas share, as action says, or nothing for "". It
-	// returns what there is then.
+	// Keyring applies action to the cluster's shared keys, and returns their state afterwards. An
+	// empty action changes nothing.
 	Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error)
 
 	Backups

@@ -7,14 +7,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
-// resource is what a read shows.
+// resource identifies what a read returns.
 type resource struct {
 	fsm.WatchKey
-	channels   bool    // only the channels of the topic
-	publishers *string // the topic of /publishers, "" for any; nil for /nodes
+	// channels restricts the response to the channels of the topic.
+	channels bool
+	// publishers is set for /publishers, and points to the requested topic or to "".
+	publishers *string
 }
 
-// waitsFor returns the topic for Replica.ReadFresh.
+// waitsFor returns the topic to pass to Replica.ReadFresh.
 func (r resource) waitsFor() string {
 	if r.Topic == fsm.AllTopics {
 		return ""
@@ -22,13 +24,14 @@ func (r resource) waitsFor() string {
 	return r.Topic
 }
 
-// modified returns the index of the resource's last change. It is at least 1, because index=0 asks for an answer at
-// once, and every log has the cluster's first configuration at index 1.
+// modified returns the index of the resource's last change. It is at least 1, because a client that
+// sends index=0 would not wait. Index 1 is safe to use, since it always holds the initial
+// configuration.
 func (r resource) modified(s *fsm.State) uint64 { return max(1, s.Modified(r.WatchKey)) }
 
-// bodyFor returns the body as the client should see it, and the index of the resource's last
-// change. The body is nil if the topic does not exist. seen is what the client's network adds to
-// the ETag.
+// bodyFor returns the body as this client should see it, and the index of the resource's last
+// change. The body is nil if the topic does not exist. seen is an ETag suffix that identifies the
+// client's network view.
 func (s *Server) bodyFor(o *readOptions, state *fsm.State) (body []byte, modified uint64, seen string) {
 	var r networks.Response
 	switch {

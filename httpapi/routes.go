@@ -13,18 +13,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/httpapi/statuspage"
 )
 
-// Kind says what a route does, and so which permission a client needs for it.
+// Kind classifies a route by the permission that it requires.
 type Kind uint8
 
 // The kinds of routes.
 const (
-	Read  Kind = 1 + iota // shows the registry, or the status of the replica and the cluster
+	Read  Kind = 1 + iota // reads the registry or the cluster status
 	Write                 // changes the registry
 	Admin                 // changes the cluster, or saves or replaces the whole registry
-	Debug                 // shows the inside of the process, and may slow it down
+	Debug                 // exposes internals of the process, and may slow it down
 )
 
-// String returns the kind's word in the documentation.
+// String returns the name of the permission.
 func (k Kind) String() string {
 	switch k {
 	case Read:
@@ -47,16 +47,17 @@ type Route struct {
 	Doc    string // what it answers, for the documentation
 }
 
-// handlerFunc returns the answer to a request. It uses w only to set deadlines, except for an answer with formSent.
-type handlerFunc func(s *Server, w http.ResponseWriter, r *http.Request) answer
+// handlerFunc returns the response to a request. It uses w only to set deadlines, unless it returns
+// formSent.
+type handlerFunc func(s *Server, w http.ResponseWriter, r *http.Request) response
 
-// entry is a Route with its handler, which is either answer or raw. A raw handler writes the answer itself, and its
-// requests are not logged.
+// entry is a Route with its handler, which is either respond or raw. A raw handler writes the
+// response itself, and its requests are not logged.
 type entry struct {
 	Route
-	answer handlerFunc
-	raw    http.Handler
-	quiet  bool // requests are not logged, because an open page sends one a second
+	respond handlerFunc
+	raw     http.Handler
+	quiet   bool // disables the request log, for routes that the web page polls
 }
 
 // Routes returns the table of all routes.
@@ -73,7 +74,7 @@ func table() []entry {
 		backupEntries(), watchEntries(), debugEntries())
 }
 
-// channelsPath is where an nsqd asks for the channels of a new topic.
+// channelsPath is where an nsqd fetches the channels of a new topic.
 const channelsPath = "/channels"
 
 // asReads ends the description of each read.
@@ -81,11 +82,11 @@ const asReads = " Takes `consistency`, `max_stale`, `index`, `cluster` and `wait
 
 // onGet and onPost return an entry of the table.
 func onGet(kind Kind, path, doc string, h handlerFunc) entry {
-	return entry{Route: Route{http.MethodGet, path, kind, doc}, answer: h}
+	return entry{Route: Route{http.MethodGet, path, kind, doc}, respond: h}
 }
 
 func onPost(kind Kind, path, doc string, h handlerFunc) entry {
-	return entry{Route: Route{http.MethodPost, path, kind, doc}, answer: h}
+	return entry{Route: Route{http.MethodPost, path, kind, doc}, respond: h}
 }
 
 func readEntries() []entry {
@@ -146,13 +147,13 @@ func clusterEntries() []entry {
 			Route: Route{http.MethodGet, overviewPath, Read,
 				"What the status page shows: the answer of /cluster/status, a page of the topics that `topics` and `idle` choose " +
 					"from `topics_from` on, and of the nsqds that `nsqds` chooses from `nsqds_from` on."},
-			answer: (*Server).overview,
-			quiet:  true,
+			respond: (*Server).overview,
+			quiet:   true,
 		},
 	}
 }
 
-// debugEntries returns /debug and the profiles that nsqlookupd has, and no other profiles.
+// debugEntries returns /debug and exactly the profiles that nsqlookupd serves.
 func debugEntries() []entry {
 	raw := func(method, path, doc string, h http.Handler) entry {
 		return entry{Route: Route{method, path, Debug, doc}, raw: h}
@@ -177,27 +178,27 @@ func debugEntries() []entry {
 	}
 }
 
-// monitored are the routes that answer HEAD and OPTIONS with the status of GET, because load
-// balancers and monitors ask so: HAProxy's `option httpchk` sends OPTIONS. /ping answers them as in
-// nsqlookupd.
+// monitored lists the routes that respond to HEAD and OPTIONS with the same status as to GET,
+// because health checks use those methods: HAProxy's `option httpchk` sends OPTIONS. /ping behaves
+// as in nsqlookupd.
 var monitored = map[string]bool{"/livez": true, "/readyz": true, "/metrics": true}
 
-// newRouter returns a router that is set up as nsqlookupd's (nsqio/nsq, nsqlookupd/http.go). So its redirects and its
-// answers 404, 405 and to OPTIONS are the same.
+// newRouter configures the router as nsqlookupd does (nsqio/nsq, nsqlookupd/http.go), so that
+// redirects, 404s, 405s and responses to OPTIONS are identical.
 func (s *Server) newRouter() *httprouter.Router {
 	router := httprouter.New()
 	router.HandleMethodNotAllowed = true
-	// no route of its own, so that programs see no difference
-	router.NotFound = statuspage.Handler(s.always(answerNotFound))
-	router.MethodNotAllowed = s.always(answerMethodNotAllowed)
-	internalError := s.always(answerInternalError)
+	// The web page has no route of its own, so that API clients still get nsqlookupd's 404.
+	router.NotFound = statuspage.Handler(s.always(responseNotFound))
+	router.MethodNotAllowed = s.always(responseMethodNotAllowed)
+	internalError := s.always(responseInternalError)
 	router.PanicHandler = func(w http.ResponseWriter, r *http.Request, p any) {
 		s.log.Error(fmt.Sprintf("HTTP: panic in a handler: %v", p),
 			"method", r.Method, "path", r.URL.Path, "stack", string(debug.Stack()))
 		internalError.ServeHTTP(w, r)
 	}
 	for _, e := range table() {
-		respond := s.counted(s.metrics.Route(e.Method, e.Path), s.audited(e, e.answer))
+		respond := s.counted(s.metrics.Route(e.Method, e.Path), s.audited(e, e.respond))
 		handle := s.handle(respond)
 		if e.raw != nil {
 			handle = func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) { e.raw.ServeHTTP(w, r) }
@@ -217,8 +218,8 @@ func (s *Server) newRouter() *httprouter.Router {
 	return router
 }
 
-func (s *Server) always(a answer) http.Handler {
-	h := s.handle(s.counted(s.metrics.Route("", ""), func(*Server, http.ResponseWriter, *http.Request) answer {
+func (s *Server) always(a response) http.Handler {
+	h := s.handle(s.counted(s.metrics.Route("", ""), func(*Server, http.ResponseWriter, *http.Request) response {
 		return a
 	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h(w, r, nil) })

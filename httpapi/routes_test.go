@@ -22,7 +22,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 		if len(e.Doc) < 2 || !strings.HasSuffix(e.Doc, ".") {
 			t.Errorf("%s has no documentation: %q", name, e.Doc)
 		}
-		if (e.answer == nil) == (e.raw == nil) {
+		if (e.respond == nil) == (e.raw == nil) {
 			t.Errorf("%s needs one handler", name)
 		}
 		if e.Method == "GET" && (e.Kind == Write || e.Kind == Admin && e.Path != snapshotPath) {

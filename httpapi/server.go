@@ -17,15 +17,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
-// ErrStuck means that handlers still run although their connections are closed and their contexts canceled.
+// ErrStuck means that handlers are still running after their connections were closed and their
+// contexts canceled.
 var ErrStuck = errors.New("HTTP handlers did not stop")
 
-// Server serves the HTTP API. Make one with New.
+// Server serves the HTTP API. Create one with New.
 type Server struct {
-	// Networks decides how each client sees nsqds. To use a networks file, set it before Serve.
+	// Networks determines the addresses at which each client sees nsqds. To use a networks file,
+	// set it before calling Serve.
 	Networks *networks.File
-	// CAFile is the file with which clients on this machine trust its certificate, nil or "" if
-	// they need none. The status page adds it to commands.
+	// CAFile is the CA file that local clients need to verify this server, or nil or "" if they
+	// need none. The web page includes it in the commands that it suggests.
 	CAFile atomic.Pointer[string]
 
 	cfg     Config
@@ -35,9 +37,9 @@ type Server struct {
 	http    *http.Server
 	conns   conns
 	metrics *metrics.HTTP
-	base    context.Context    // of every request
-	cancel  context.CancelFunc // ends it
-	// stopping is closed when Close begins, so that waiting reads and streams end.
+	base    context.Context    // the parent context of every request
+	cancel  context.CancelFunc // cancels base
+	// stopping is closed when Close begins, which ends long polls and streams.
 	stopping chan struct{}
 
 	// buffered and applying bound the memory of all large requests together.
@@ -70,7 +72,8 @@ func New(cfg Config) *Server {
 	} else if cfg.OnPlainRequest != nil {
 		s.handler = reportPlain(s.handler, cfg.OnPlainRequest)
 	}
-	s.handler = s.guard(s.handler) // around everything, because redirected requests have bodies too
+	// The guard goes outermost, because redirected requests have bodies too.
+	s.handler = s.guard(s.handler)
 	s.http = &http.Server{
 		Handler:           s.handler,
 		ReadHeaderTimeout: cfg.ReadHeaderTimeout,
@@ -90,8 +93,8 @@ func (s *Server) onConnState(conn net.Conn, state http.ConnState) {
 	s.conns.onState(conn, state)
 }
 
-// Serve answers requests on the connections that l accepts. It blocks, and returns nil after Close. It closes l. It may
-// be called for several listeners.
+// Serve serves requests from l until Close is called, and then closes l and returns nil. It may be
+// called for several listeners.
 func (s *Server) Serve(l net.Listener) error {
 	s.log.Info("HTTP: listening on " + l.Addr().String())
 	defer s.log.Info("HTTP: closing " + l.Addr().String())
@@ -101,11 +104,12 @@ func (s *Server) Serve(l net.Listener) error {
 	return nil
 }
 
-// Close stops the server. It closes the listeners and the connections without a request, and lets requests in progress
-// finish until ctx ends. Then it closes their connections and cancels their contexts.
+// Close shuts the server down. It closes the listeners and idle connections, and lets active
+// requests finish until ctx is canceled. It then closes their connections and cancels their
+// contexts.
 //
-// Close returns when the goroutines of all connections have ended. If some have not within StopTimeout, it returns
-// ErrStuck. A second call waits for the first and returns the same.
+// Close returns once all connection goroutines have exited, or with ErrStuck after StopTimeout.
+// Later calls wait for the first and return the same result.
 func (s *Server) Close(ctx context.Context) error {
 	s.closing.Do(func() { s.closeErr = s.stop(ctx) })
 	return s.closeErr
@@ -115,20 +119,20 @@ func (s *Server) stop(ctx context.Context) error {
 	close(s.stopping)
 	s.conns.lingering.Close()
 	s.conns.unused.Close()
-	err := s.http.Shutdown(ctx) // whatever it returns, nothing accepts any more
+	err := s.http.Shutdown(ctx) // This closes the listeners even if it fails.
 	s.conns.finish(ctx)
 	s.cancel()
 	if err != nil {
-		s.log.Warn("HTTP: cutting the requests that have not finished", "reason", err)
-		_ = s.http.Close() // its error is about the listeners, which Shutdown has closed
+		s.log.Warn("HTTP: aborting unfinished requests", "reason", err)
+		_ = s.http.Close() // It can only fail to close the listeners, which are already closed.
 	}
-	if n := s.conns.cut(s.cfg.StopTimeout); n > 0 {
+	if n := s.conns.forceClose(s.cfg.StopTimeout); n > 0 {
 		return fmt.Errorf("close HTTP server: %d connections: %w", n, ErrStuck)
 	}
 	return nil
 }
 
-// guard applies what holds for every request: the default Cache-Control, and the limits of its body.
+// guard applies the default Cache-Control header and the body limits to every request.
 func (s *Server) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet || r.Method == http.MethodHead {
@@ -142,7 +146,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 	})
 }
 
-// renewWrite starts the WriteTimeout again, for an answer that took long to make.
+// renewWrite restarts the WriteTimeout, after a response took a long time to prepare.
 func (s *Server) renewWrite(w http.ResponseWriter) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.cfg.WriteTimeout))
 }

@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// retryMillis is how long a client shall wait before it connects again, in milliseconds.
+// retryMillis is the reconnection delay that the stream tells clients to use.
 const retryMillis = "1000"
 
-// eventWriter writes server-sent events (WHATWG HTML, 9.2). Each write has a WriteTimeout of its own. After a failed
-// write net/http sends nothing more, not even the end of the body, so the client discards an incomplete event.
+// eventWriter writes server-sent events (WHATWG HTML, 9.2). Each write gets its own WriteTimeout.
+// After a failed write net/http sends nothing more, so the client discards the incomplete event.
 type eventWriter struct {
 	s   *Server
 	w   http.ResponseWriter
-	buf []byte // its memory is reused
+	buf []byte // reused between events
 }
 
-// begin sends the header at once. It includes the time between two heartbeats.
+// begin sends and flushes the response header, which announces the heartbeat interval.
 func (o *eventWriter) begin(heartbeat time.Duration) error {
 	h := o.w.Header()
 	h.Set("Content-Type", "text/event-stream")
-	h.Set("X-Accel-Buffering", "no") // asks nginx to pass events on as they come
+	h.Set("X-Accel-Buffering", "no") // Keep nginx from buffering the stream.
 	h.Set(headerHeartbeat, strconv.FormatInt(heartbeat.Milliseconds(), 10))
 	o.w.WriteHeader(http.StatusOK)
 	o.buf = append(o.buf[:0], "retry: "+retryMillis+"\n\n"...)
@@ -31,8 +31,8 @@ func (o *eventWriter) begin(heartbeat time.Duration) error {
 	return o.flush()
 }
 
-// event writes an event whose data is head and tail, which must have no line breaks. The event may stay in a buffer
-// until flush.
+// event writes an event whose data is head followed by tail, neither of which may contain a line
+// break. The event may stay buffered until flush.
 func (o *eventWriter) event(id cursor, kind string, head, tail []byte) error {
 	b := append(o.buf[:0], "id: "...)
 	b = append(append(id.append(b), "\nevent: "...), kind...)
@@ -59,7 +59,6 @@ func (o *eventWriter) write(parts ...[]byte) error {
 	return nil
 }
 
-// flush sends what is in the buffer.
 func (o *eventWriter) flush() error {
 	return http.NewResponseController(o.w).Flush()
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/channelcheck"
 )
 
-// openToAll has the routes that answer without TLS and without a token, whatever is required,
-// because health checks often have neither. They show nothing of the registry.
+// openToAll lists the routes that never require TLS or a token, because health checks often support
+// neither. They reveal nothing about the registry.
 var openToAll = map[string]bool{"/ping": true, "/livez": true, "/readyz": true}
 
-// requireTLS redirects plain requests to the same address with HTTPS. The status is 308, because
-// NSQ's programs and client libraries follow it with the method and the header that they had. They
-// do not all follow nsqd's own 403 with https_port.
+// requireTLS redirects plaintext requests to HTTPS on the same address. It uses status 308, which
+// NSQ's programs and client libraries follow with the original method and headers. Not all of them
+// understand nsqd's own 403 with https_port.
 func requireTLS(next http.Handler, channels *channelcheck.Check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil || openToAll[r.URL.Path] {
@@ -29,11 +29,11 @@ func requireTLS(next http.Handler, channels *channelcheck.Check) http.Handler {
 			port = local.Port
 		}
 		host := r.Host
-		if host == "" { // HTTP/1.0
+		if host == "" { // HTTP/1.0 has no Host header.
 			host = "localhost:" + strconv.Itoa(port)
 		}
 		w.Header().Set("Location", "https://"+host+r.URL.RequestURI())
-		a := answer{
+		a := response{
 			code: http.StatusPermanentRedirect,
 			form: formJSON,
 			body: encodeKnown(struct {

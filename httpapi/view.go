@@ -13,44 +13,48 @@ import (
 )
 
 const (
-	// channelsWait is how long /channels tries to be linearizable if the client has named no level. nsqd asks it once,
-	// when it creates a topic (nsqio/nsq, nsqd/nsqd.go, GetTopic). A channel that is missing then gets no messages
-	// until a consumer subscribes.
+	// channelsWait is how long /channels attempts a linearizable read if the client did not choose
+	// a level. nsqd requests the channels only once, when it creates a topic (nsqio/nsq,
+	// nsqd/nsqd.go, GetTopic). A channel that is missing at that moment gets no messages until a
+	// consumer subscribes.
 	channelsWait = 500 * time.Millisecond
-	// leaseWait is how long a leader has to apply what it has committed, for a client that accepts
-	// nothing older than that.
+	// leaseWait is how long a leader may take to apply its committed entries, for a client whose
+	// max_stale is below that.
 	leaseWait = 250 * time.Millisecond
 )
 
 var (
-	answerStale        = message(http.StatusServiceUnavailable, "STALE")
-	answerNotConfirmed = message(http.StatusServiceUnavailable, "NOT_CONFIRMED")
+	responseStale        = message(http.StatusServiceUnavailable, "STALE")
+	responseNotConfirmed = message(http.StatusServiceUnavailable, "NOT_CONFIRMED")
 )
 
-// readNow answers a read with the freshness that its parameters ask for.
-func (s *Server) readNow(r *http.Request, o *readOptions) answer {
-	// The server's context, because the request's ends when the client closes its side of the
-	// connection. The client may still read the answer.
+// readNow serves a read immediately, at the requested consistency.
+func (s *Server) readNow(r *http.Request, o *readOptions) response {
+	// Use the server's context, because the request's is canceled when the client half-closes the
+	// connection, and such a client can still read the response.
 	v, err := s.view(s.base, o)
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	return s.answerFrom(v, o)
+	return s.responseFrom(v, o)
 }
 
-// view is a state of the registry, with what is known of its age.
+// view is a state of the registry, together with what is known about its staleness.
 type view struct {
-	state    *fsm.State
-	asOf     time.Time // the state has everything that was committed by then; zero for unknown
-	level    consistency.Level
-	maxStale time.Duration // the age that the client accepts; negative: any
-	// current says that this replica leads, and that the state has everything that was committed when it was asked for.
+	state *fsm.State
+	// asOf is a time by which the state contains every commit, or zero if unknown.
+	asOf  time.Time
+	level consistency.Level
+	// maxStale is the staleness that the client accepts, or negative for any.
+	maxStale time.Duration
+	// current is set if this replica is the leader and the state contains everything that was
+	// committed when the request arrived.
 	current bool
-	// unconfirmed says that /channels has tried to be linearizable by itself, and no majority has confirmed it.
+	// unconfirmed is set if the implicit linearizable read of /channels failed.
 	unconfirmed bool
 }
 
-// age returns how old the state may be now. It is negative for unknown.
+// age returns an upper bound on the state's staleness, or a negative value if that is unknown.
 func (v view) age() time.Duration {
 	if v.asOf.IsZero() {
 		return -1
@@ -63,10 +67,11 @@ func (v view) tooStale() bool {
 	return v.maxStale >= 0 && v.level != consistency.Linearizable && !v.current && isTooStale(v.age(), v.maxStale)
 }
 
-// isTooStale reports whether an age is above a limit. A negative age is unknown; a negative limit allows any.
+// isTooStale reports whether age exceeds the allowed staleness. A negative age means unknown, and a
+// negative limit allows any age.
 func isTooStale(age, allowed time.Duration) bool { return allowed >= 0 && (age < 0 || age > allowed) }
 
-// result returns how the metrics count a read.
+// result returns the label under which the read is counted.
 func (v view) result() metrics.ReadResult {
 	switch {
 	case v.tooStale():
@@ -77,7 +82,8 @@ func (v view) result() metrics.ReadResult {
 	return metrics.ReadOK
 }
 
-// view returns what a read is answered from. /channels tries to be linearizable if the client has named no level.
+// view returns the state to serve a read from. /channels first attempts a linearizable read, unless
+// the client chose a level.
 func (s *Server) view(ctx context.Context, o *readOptions) (view, error) {
 	if !o.channels || o.given || o.level == consistency.Linearizable {
 		return s.viewAt(ctx, o.level, o)
@@ -92,12 +98,12 @@ func (s *Server) view(ctx context.Context, o *readOptions) (view, error) {
 	return v, err
 }
 
-// viewAt reads the state at a level. It asks for the state's age first, because the replica may
-// catch up after the read.
+// viewAt reads the state at a consistency level. It takes the freshness first, because the replica
+// may catch up after the state was read.
 func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOptions) (v view, err error) {
-	v.level, v.maxStale, v.asOf = level, o.maxStale, s.cfg.Replica.FreshAsOf()
+	v = view{level: level, maxStale: o.maxStale, asOf: s.cfg.Replica.FreshAsOf()}
 	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
-	// the read may have waited for a leader: it is fresher now
+	// The read may have waited for an election, after which the replica is fresher.
 	if err == nil && level == consistency.Leader && v.tooStale() {
 		v.asOf = s.cfg.Replica.FreshAsOf()
 		v.state, err = s.cfg.Replica.ReadFresh(ctx, consistency.Local, o.waitsFor())
@@ -118,15 +124,17 @@ func (s *Server) leads() bool {
 	return leader != "" && leader == s.cfg.Info.Name
 }
 
-// currentView returns a view with all that is committed now, for a client that accepts so little
-// age that v may exceed it while the answer is made. Only the leader can give one without asking
-// others. Without its lease it returns v.
+// currentView returns a view of everything committed so far, for a client whose max_stale is so
+// small that v could exceed it while the response is built. Only a leader that holds its lease can
+// do that without a round trip; otherwise currentView returns v.
 func (s *Server) currentView(ctx context.Context, v view, o *readOptions) view {
 	ctx, cancel := context.WithTimeout(ctx, leaseWait)
 	defer cancel()
 	asked := time.Now()
 	if state, err := s.cfg.Replica.ReadFresh(ctx, consistency.Leader, o.waitsFor()); err == nil {
-		v.state, v.asOf, v.current = state, asked, true
+		v.state = state
+		v.asOf = asked
+		v.current = true
 	}
 	return v
 }
@@ -134,18 +142,21 @@ func (s *Server) currentView(ctx context.Context, v view, o *readOptions) view {
 // noChannels is the body of /channels for a topic that has none, or does not exist.
 const noChannels = `{"channels":[]}`
 
-// answerFrom returns the answer from a view. It checks the age of the view after it has made the body.
-func (s *Server) answerFrom(v view, o *readOptions) answer {
+// responseFrom builds the response from a view. It checks the view's age last, since rendering the
+// body takes time.
+func (s *Server) responseFrom(v view, o *readOptions) response {
 	applied, cluster, leader, _ := s.cfg.Replica.Position()
 	body, modified, seen := s.bodyFor(o, v.state)
 	s.metrics.Read(v.level, v.result())
 	if v.unconfirmed && string(body) == noChannels {
-		return answerNotConfirmed // nsqd would create no channel; after an error it asks another replica
+		// Given an empty list, nsqd would create no channels. Given an error, it tries another
+		// replica.
+		return responseNotConfirmed
 	}
 	if v.tooStale() {
-		return answerStale
+		return responseStale
 	}
-	a := answer{code: http.StatusOK, form: formJSON, body: body}
+	a := response{code: http.StatusOK, form: formJSON, body: body}
 	fresh := freshHeader{
 		index:       modified,
 		applied:     max(applied, v.state.Index()),
@@ -158,25 +169,26 @@ func (s *Server) answerFrom(v view, o *readOptions) answer {
 	}
 	switch {
 	case body == nil:
-		a = answerTopicNotFound
-	case !fresh.overlay && !o.leavesOut(): // else the same tag would name two answers
+		a = responseTopicNotFound
+	// Overlaid or filtered bodies get no ETag, because the same tag would identify different
+	// bodies.
+	case !fresh.overlay && !o.leavesOut():
 		fresh.tag = entityTag(cluster, fresh.index, seen)
 	}
 	if fresh.tag != "" && matches(o.tags, fresh.tag) {
-		a = answer{code: http.StatusNotModified, form: formEmpty}
+		a = response{code: http.StatusNotModified, form: formEmpty}
 	}
 	a.fresh = fresh
 	return a
 }
 
-// entityTag returns the ETag. It is the same at all replicas of a cluster, because equal indexes
-// mean equal bytes. seen is what Server.bodyFor has returned, because clients may see the same
-// index differently.
+// entityTag returns the ETag, which is the same on all replicas because equal indexes imply equal
+// bodies. seen, from bodyFor, distinguishes clients that see different addresses at the same index.
 func entityTag(cluster string, modified uint64, seen string) string {
 	return `"` + cursorAt(cluster, modified).cluster + "-" + strconv.FormatUint(modified, 16) + seen + `"`
 }
 
-// matches reports whether an If-None-Match names the tag (RFC 9110, 13.1.2).
+// matches reports whether an If-None-Match header contains the tag (RFC 9110, 13.1.2).
 func matches(header []string, tag string) bool {
 	for _, line := range header {
 		for _, is := range strings.Split(line, ",") {
@@ -188,7 +200,8 @@ func matches(header []string, tag string) bool {
 	return false
 }
 
-// freshHeader has the headers that say how fresh an answer is. The zero value writes none.
+// freshHeader holds the headers that describe the freshness of a response. The zero value writes
+// none.
 type freshHeader struct {
 	index, applied uint64
 	cluster        string
@@ -197,10 +210,10 @@ type freshHeader struct {
 	level          consistency.Level
 	tag            string
 	unconfirmed    bool
-	overlay        bool // the answer has changes that are not committed
+	overlay        bool // whether the response includes uncommitted changes
 }
 
-// The headers' names in the form in which net/http keeps them.
+// Header names, in net/http's canonical form.
 const (
 	headerIndex       = "X-Raftlookup-Index"
 	headerApplied     = "X-Raftlookup-Applied-Index"
@@ -237,7 +250,7 @@ func (f *freshHeader) write(h http.Header) {
 	for i, name := range [...]string{headerIndex, headerApplied, headerCluster, headerLeader,
 		headerContact, headerConsistency, headerTag} {
 		if values[i] != "" || name == headerLeader {
-			h[name] = values[i : i+1 : i+1] // one allocation for all of them
+			h[name] = values[i : i+1 : i+1] // All values share one allocation.
 		}
 	}
 	if f.tag != "" {

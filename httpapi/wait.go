@@ -13,71 +13,76 @@ import (
 )
 
 const (
-	// behindWait is how long a waiting read gives this replica to reach the index that the client has. Then the client
-	// should ask another replica.
+	// behindWait is how long a long poll waits for this replica to reach the client's index, before
+	// it tells the client to try another replica.
 	behindWait = 5 * time.Second
-	// behindPeriod is how often such a read checks meanwhile whether that index is of a log that was lost.
+	// behindPeriod is how often such a poll checks whether the client's index belongs to a log that
+	// was lost.
 	behindPeriod = 100 * time.Millisecond
-	// confirmPeriod is how often a waiting read is confirmed again, if its level is above local.
+	// confirmPeriod is how often a long poll above the local level is reconfirmed.
 	confirmPeriod = 10 * time.Second
-	// leastPeriod is the shortest time between two checks without a change.
+	// leastPeriod is the minimum interval between checks while nothing changes.
 	leastPeriod = 10 * time.Millisecond
 )
 
-// answerBehind is for a client that has an index that this replica has not reached.
-var answerBehind = message(http.StatusServiceUnavailable, "INDEX_NOT_REACHED")
+// responseBehind is sent to a client whose index this replica has not reached.
+var responseBehind = message(http.StatusServiceUnavailable, "INDEX_NOT_REACHED")
 
-// waitFacts decide how a read with ?index= continues.
+// waitFacts holds everything that determines whether a long poll keeps waiting.
 type waitFacts struct {
-	after    uint64 // the index that the client has
-	modified uint64 // index of the resource's last change that this replica has applied
-	applied  uint64 // index up to which this replica has applied the log
-	foreign  bool   // the client has its index from another cluster
-	caughtUp bool   // this replica has applied all that was committed when the client asked
-	over     bool   // the wait has ended
-	late     bool   // behindWait has ended
+	after    uint64 // the index that the client has seen
+	modified uint64 // the index of the resource's last applied change
+	applied  uint64 // this replica's applied index
+	foreign  bool   // the client's index is from another cluster
+	caughtUp bool   // everything committed before the request is applied
+	over     bool   // the wait has expired
+	late     bool   // behindWait has expired
 }
 
-// waitResult says how a read with ?index= continues.
+// waitResult is the next step of a long poll.
 type waitResult uint8
 
 const (
 	waitOn        waitResult = iota
-	answerNow                // from the state of this replica
-	replicaBehind            // this replica has not reached the index that the client has
+	respondNow               // respond from this replica's state
+	replicaBehind            // report that this replica has not reached the client's index
 )
 
-// decide compares with the client's index only. What this replica had when the request came says nothing, because it
-// may have been older than what the client has.
+// decide returns the next step. It compares against the client's index, and not against this
+// replica's state when the request arrived, which may have been older.
 func (f waitFacts) decide() waitResult {
 	behind := f.applied < f.after
 	switch {
 	case f.foreign || f.modified > f.after:
-		return answerNow
-	case behind && f.caughtUp: // the index is of a log that was lost, or of no log
-		return answerNow
+		return respondNow
+	// The client's index does not exist in this log, so it must come from one that was lost.
+	case behind && f.caughtUp:
+		return respondNow
 	case behind && (f.over || f.late):
 		return replicaBehind
 	case f.over:
-		return answerNow
+		return respondNow
 	}
 	return waitOn
 }
 
-// waitingRead is a read that waits for a change after the index that the client has. It holds no state, because a state
-// keeps in memory all that has changed since.
+// waitingRead is a read that waits for a change after the client's index. It does not hold on to a
+// state, because that would keep everything that has since been replaced in memory.
 type waitingRead struct {
 	s       *Server
 	options readOptions
-	change  *fsm.Watcher  // made before the last check, so that no change is missed
+	change  *fsm.Watcher  // created before each check, so that no change is missed
 	recheck time.Duration // time until the next check if nothing changes
 }
 
-// readAfter answers a read with ?index=: once the resource has changed after that index, or the wait is over.
-func (s *Server) readAfter(w http.ResponseWriter, r *http.Request, o readOptions) answer {
-	o.Topic = strings.Clone(o.Topic) // not the whole request, should this wait
+// readAfter serves a read with ?index=, once the resource has changed after that index or the wait
+// has expired.
+func (s *Server) readAfter(w http.ResponseWriter, r *http.Request, o readOptions) response {
+	// Copy the topic so that a long poll does not keep the request in memory.
+	o.Topic = strings.Clone(o.Topic)
 	read := &waitingRead{s: s, options: o}
-	a, err := read.check(s.base, false) // the server's context, as in readNow
+	// Use the server's context, for the same reason as readNow.
+	a, err := read.check(s.base, false)
 	if err == nil && a.form == formNone {
 		if err := s.cfg.Watches.Enter(gate.WaitingRead, r.RemoteAddr); err != nil {
 			read.change.Stop()
@@ -85,7 +90,7 @@ func (s *Server) readAfter(w http.ResponseWriter, r *http.Request, o readOptions
 		}
 		s.metrics.Waiting.Inc()
 		if s.startLongPoll(w, r, read) {
-			return answer{form: formSent}
+			return response{form: formSent}
 		}
 		defer s.leaveWaiting()
 		a, err = read.await(r.Context())
@@ -97,14 +102,14 @@ func (s *Server) readAfter(w http.ResponseWriter, r *http.Request, o readOptions
 	return a
 }
 
-// leaveWaiting ends the count of a read that waits.
+// leaveWaiting releases the slot of a long poll.
 func (s *Server) leaveWaiting() {
 	s.cfg.Watches.Leave()
 	s.metrics.Waiting.Dec()
 }
 
-// await blocks until there is an answer.
-func (r *waitingRead) await(ctx context.Context) (a answer, err error) {
+// await blocks until there is a response.
+func (r *waitingRead) await(ctx context.Context) (a response, err error) {
 	for a.form = formNone; err == nil && a.form == formNone; {
 		var over bool
 		if over, err = r.wait(ctx, nil); err == nil {
@@ -114,12 +119,12 @@ func (r *waitingRead) await(ctx context.Context) (a answer, err error) {
 	return a, err
 }
 
-// errClientLeft means that no client is there to answer.
-var errClientLeft = errors.New("the client has left")
+// errClientLeft means that the client has disconnected.
+var errClientLeft = errors.New("the client has disconnected")
 
-// wait blocks until the resource may have changed, or until recheck is over. It returns over if the read must end now:
-// because the server stops, or because the client has closed its side of the connection. end gets true for the latter,
-// and false if the connection has failed.
+// wait blocks until the resource may have changed or the next check is due. over is true if the
+// read must finish now, because the server is stopping or the client has half-closed the
+// connection. end receives true for a half-close, and false if the connection has failed.
 func (r *waitingRead) wait(ctx context.Context, end <-chan bool) (over bool, err error) {
 	defer r.change.Stop()
 	timer := time.NewTimer(r.recheck)
@@ -140,18 +145,19 @@ func (r *waitingRead) wait(ctx context.Context, end <-chan bool) (over bool, err
 	return false, nil
 }
 
-// check returns the answer if there is one now, and otherwise an answer with formNone.
-func (r *waitingRead) check(ctx context.Context, over bool) (a answer, err error) {
+// check returns the response if the read is complete, and otherwise one with formNone.
+func (r *waitingRead) check(ctx context.Context, over bool) (a response, err error) {
 	r.change = r.s.cfg.Replica.Watch(r.options.WatchKey)
 	defer func() {
 		if err != nil || a.form != formNone {
 			r.change.Stop()
 		}
 	}()
-	applied, cluster, _, _ := r.s.cfg.Replica.Position() // before the state, which then has at least as much
+	// Read the position first, so that the state is at least as new.
+	applied, cluster, _, _ := r.s.cfg.Replica.Position()
 	v, err := r.s.view(ctx, &r.options)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	waited := time.Since(r.options.asked)
 	f := waitFacts{
@@ -164,18 +170,18 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a answer, err error
 		late:     waited >= behindWait,
 	}
 	switch next := f.decide(); {
-	case next == answerNow, v.tooStale():
-		return r.s.answerFrom(v, &r.options), nil
+	case next == respondNow, v.tooStale():
+		return r.s.responseFrom(v, &r.options), nil
 	case next == replicaBehind:
-		return answerBehind, nil
+		return responseBehind, nil
 	}
 	r.recheck = min(r.options.wait-waited, v.lasts(f.applied < f.after))
-	return answer{form: formNone}, nil
+	return response{form: formNone}, nil
 }
 
-// lasts returns after what time a view must be checked again if nothing changes. While a read waits, the client
-// believes that nothing has changed. So the wait must end when this replica no longer knows that as the read's
-// parameters demand.
+// lasts returns how long until the view must be checked again if nothing changes. While a poll is
+// waiting, the client assumes that nothing has changed, so the poll must end once this replica can
+// no longer guarantee that at the requested consistency.
 func (v view) lasts(behind bool) time.Duration {
 	switch {
 	case behind:

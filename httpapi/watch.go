@@ -14,16 +14,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 )
 
-// WatchConfig configures the streams of /watch. A zero means the default.
+// WatchConfig configures /watch streams. Zero values select the defaults.
 type WatchConfig struct {
-	// Heartbeat is the time between two heartbeats, unless the client asks for another one. At a heartbeat the stream
-	// ends if the replica is no longer ready, or if the client has lost its permission. The default is 10 s.
+	// Heartbeat is the interval between heartbeats, unless the client requests another. At each
+	// heartbeat, the stream ends if the replica is not ready or the client has lost its permission.
+	// The default is 10 s.
 	Heartbeat time.Duration
-	// Interval is the shortest time between two reads of the registry for one stream. Changes in between are sent
-	// together, and a topic that changes twice is sent once. The default is 20 ms.
+	// Interval is the minimum time between two updates of a stream. Changes in between are
+	// coalesced. The default is 20 ms.
 	Interval time.Duration
-	// MaxStale is the age of the replica's state at which a stream ends, unless the client names another one. The
-	// default is 2 s, because an ordinary election takes less.
+	// MaxStale is the staleness at which a stream ends, unless the client requests another limit.
+	// The default is 2 s, which is longer than a normal election.
 	MaxStale time.Duration
 }
 
@@ -36,24 +37,25 @@ func (c WatchConfig) withDefaults() WatchConfig {
 
 const (
 	watchPath = "/watch"
-	// maxWatched is how many topics a client may name. A client that needs more watches all.
+	// maxWatched is the maximum number of topics in one request. A client that needs more should
+	// watch all topics.
 	maxWatched = 1000
-	// watchPage is how many topics are sent from one state. Then the newest state is used, because a slow client would
-	// keep an old one in memory.
+	// watchPage is how many topics are sent from one state before switching to the newest, so that
+	// a slow client does not keep an old state in memory.
 	watchPage = 1000
-	// minHeartbeat and maxHeartbeat bound the time between heartbeats that a client may ask for.
+	// minHeartbeat and maxHeartbeat bound the heartbeat interval that a client may request.
 	minHeartbeat = 500 * time.Millisecond
 	maxHeartbeat = time.Minute
-	// headerHeartbeat has the time between two heartbeats, in milliseconds.
+	// headerHeartbeat announces the heartbeat interval in milliseconds.
 	headerHeartbeat = "X-Raftlookup-Heartbeat"
 )
 
 var (
-	answerNotReady         = message(http.StatusServiceUnavailable, "NOT_READY")
-	answerInvalidLastSeen  = message(http.StatusBadRequest, "INVALID_LAST_EVENT_ID")
-	answerInvalidHeartbeat = message(http.StatusBadRequest, "INVALID_ARG_HEARTBEAT")
+	responseNotReady         = message(http.StatusServiceUnavailable, "NOT_READY")
+	responseInvalidLastSeen  = message(http.StatusBadRequest, "INVALID_LAST_EVENT_ID")
+	responseInvalidHeartbeat = message(http.StatusBadRequest, "INVALID_ARG_HEARTBEAT")
 
-	answerTooManyTopics = refusal(http.StatusBadRequest, "TOO_MANY_TOPICS",
+	responseTooManyTopics = errorWithReason(http.StatusBadRequest, "TOO_MANY_TOPICS",
 		fmt.Sprintf("the stream exceeds the limit of %d topics; watch all topics, or use several streams", maxWatched))
 )
 
@@ -63,16 +65,16 @@ func watchEntries() []entry {
 			"topic, gone, ready once everything was sent, resync before everything is sent again. The header Last-Event-ID resumes.", (*Server).watch)}
 }
 
-func (s *Server) watch(w http.ResponseWriter, r *http.Request) answer {
+func (s *Server) watch(w http.ResponseWriter, r *http.Request) response {
 	q, problem := s.parseWatchQuery(r)
 	if problem != nil {
 		return *problem
 	}
 	if ok, _ := s.cfg.Replica.Ready(); !ok {
-		return answerNotReady
+		return responseNotReady
 	}
-	if q.stale.refuse(s.age()) {
-		return answerStale
+	if q.stale.rejects(s.age()) {
+		return responseStale
 	}
 	if _, err := s.cfg.Replica.ReadFresh(r.Context(), consistency.Local, ""); err != nil {
 		return s.requestError(r, err)
@@ -97,61 +99,62 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) answer {
 	}
 	switch s.resumption(r.Context(), q, clusterID) {
 	case resumeElsewhere:
-		return answerStale
+		return responseStale
 	case resumeFromCursor:
 		c.sentIndex = q.last.index
 	case resumeFromStart:
-		c.sendAll, c.resyncs = true, q.resumes
+		c.sendAll = true
+		c.resyncs = q.resumes
 	}
 	err := c.run(r.Context(), q.topics, q.heartbeat)
 	if errors.Is(err, errNotReady) || errors.Is(err, errNotFresh) {
 		_ = c.out.comment(err.Error() + ": ask another one")
 	}
-	s.log.Debug("HTTP: a watch ends", "from", r.RemoteAddr, "reason", err)
-	return answer{code: http.StatusOK, form: formSent}
+	s.log.Debug("HTTP: watch ended", "from", r.RemoteAddr, "reason", err)
+	return response{code: http.StatusOK, form: formSent}
 }
 
-// age returns how old the state of this replica may be now. It is negative for unknown.
+// age returns an upper bound on this replica's staleness, or a negative value if that is unknown.
 func (s *Server) age() time.Duration { return view{asOf: s.cfg.Replica.FreshAsOf()}.age() }
 
-// watchQuery has the parameters of a request for /watch.
+// watchQuery holds the parameters of a /watch request.
 type watchQuery struct {
-	topics    []string // empty for all
+	topics    []string // empty for all topics
 	heartbeat time.Duration
 	stale     staleness
-	modern    bool // the client sends parameters that release 0.1.0 did not have
+	modern    bool // whether the client sent a parameter that release 0.1.0 lacked
 	resumes   bool
-	last      cursor // id of the last event that the client has seen, if it resumes
+	last      cursor // the Last-Event-ID, if resumes is set
 }
 
-// namesCluster reports whether the ids of events name the cluster. A client that sends nothing but
-// topics and a number, as release 0.1.0 wrote them, gets numbers, because it may compare them.
+// namesCluster reports whether event IDs include the cluster. Clients that use only what release
+// 0.1.0 offered get plain numbers, because they may compare them.
 func (q watchQuery) namesCluster() bool { return q.modern || q.last.cluster != "" }
 
-// parseWatchQuery returns the parameters of a request for /watch. If problem is not nil, it is the answer.
-func (s *Server) parseWatchQuery(r *http.Request) (q watchQuery, problem *answer) {
+// parseWatchQuery parses a /watch request. If problem is not nil, it is the response to send.
+func (s *Server) parseWatchQuery(r *http.Request) (q watchQuery, problem *response) {
 	if _, problem := params(r); problem != nil {
 		return q, problem
 	}
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return q, &answerInvalidRequest
+		return q, &responseInvalidRequest
 	}
 	q.topics = values["topic"]
 	slices.Sort(q.topics)
 	q.topics = slices.Compact(q.topics)
 	if len(q.topics) > maxWatched {
-		return q, &answerTooManyTopics
+		return q, &responseTooManyTopics
 	}
 	if slices.ContainsFunc(q.topics, func(name string) bool { return !fsm.ValidName(name) }) {
-		return q, &answerInvalidTopic
+		return q, &responseInvalidTopic
 	}
 	q.modern = values.Has("heartbeat") || values.Has("max_stale")
 	q.heartbeat = s.cfg.Watch.Heartbeat
 	if values.Has("heartbeat") {
 		asked, err := time.ParseDuration(values.Get("heartbeat"))
 		if err != nil || asked <= 0 {
-			return q, &answerInvalidHeartbeat
+			return q, &responseInvalidHeartbeat
 		}
 		q.heartbeat = min(max(asked, minHeartbeat), maxHeartbeat)
 	}
@@ -159,12 +162,12 @@ func (s *Server) parseWatchQuery(r *http.Request) (q watchQuery, problem *answer
 	if values.Has("max_stale") {
 		q.stale.requested = true
 		if q.stale.limit, err = time.ParseDuration(values.Get("max_stale")); err != nil || q.stale.limit < 0 {
-			return q, &answerInvalidMaxStale
+			return q, &responseInvalidMaxStale
 		}
 	}
 	if last := r.Header.Get("Last-Event-ID"); last != "" {
 		if q.last, err = parseCursor(last); err != nil {
-			return q, &answerInvalidLastSeen
+			return q, &responseInvalidLastSeen
 		}
 		q.resumes = true
 	}

@@ -7,22 +7,22 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// resumeWait is how long a stream waits for this replica to reach the client's last event. Then the client is sent to
-// another replica.
+// resumeWait is how long a stream waits for this replica to reach the client's last event, before
+// it tells the client to try another replica.
 const resumeWait = time.Second
 
-// resumption says how a stream continues for a client that names the last event that it has seen.
+// resumption is the way a stream continues for a client that sent a Last-Event-ID.
 type resumption uint8
 
 const (
-	resumeFromStart  resumption = iota // the client must forget what it has, and gets everything
-	resumeFromCursor                   // the client gets what has changed since
-	resumeElsewhere                    // this replica may lack what the client has
+	resumeFromStart  resumption = iota // the client discards its state and receives everything
+	resumeFromCursor                   // the client receives the changes since its last event
+	resumeElsewhere                    // this replica may be behind the client
 )
 
-// resumptionAfter returns how a client resumes after an event at a replica that has applied the log of a cluster up to
-// index. confirmed says that the cluster had committed no more when the client asked. Then a later event is of a log
-// that was lost.
+// resumptionAfter decides how a client resumes after the event last, at a replica that has applied
+// the log up to index. confirmed means that nothing beyond index was committed when the client
+// connected, so a later event must come from a log that was lost.
 func resumptionAfter(last cursor, clusterID string, index uint64, confirmed bool) resumption {
 	switch {
 	case !last.isOf(clusterID):
@@ -35,8 +35,8 @@ func resumptionAfter(last cursor, clusterID string, index uint64, confirmed bool
 	return resumeElsewhere
 }
 
-// resumption returns how a stream continues after the last event that its client has seen. It asks
-// the leader how far the log goes, but only if the client is ahead of this replica.
+// resumption decides how a stream continues after the client's last event. It consults the leader
+// only if the client is ahead of this replica.
 func (s *Server) resumption(ctx context.Context, q watchQuery, clusterID string) resumption {
 	if !q.resumes {
 		return resumeFromStart

@@ -11,46 +11,49 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// watcher is one stream of /watch. It keeps no queue of events: when a topic has changed, it sends the newest state of
-// the topic. So a slow client skips older states and costs no memory. A client that does not take an event within the
-// WriteTimeout is disconnected.
+// watcher is one /watch stream. It has no event queue: when a topic changes, it sends that topic's
+// latest state. A slow client therefore skips intermediate states and uses no extra memory. A
+// client that does not accept an event within the WriteTimeout is disconnected.
 //
-// The id of an event is an index up to which the client has everything. Of the topics that are sent together, only the
-// last gets the new index; the others get the one before. So a client that resumes after any event misses nothing.
+// An event's ID is an index up to which the client has everything. In a batch of topics, only the
+// last event carries the new index and the others repeat the previous one, so a client can resume
+// after any event without missing a change.
 type watcher struct {
 	s         *Server
 	out       eventWriter
-	cluster   string // its id, or "" for events whose ids are only numbers
-	client    string // host:port from which it has connected
+	cluster   string // the cluster ID, or empty if event IDs are plain numbers
+	client    string // the client's host:port
 	changes   *fsm.Watcher
-	all       bool            // it sends all topics, not only named ones
-	gone      map[string]bool // named topics of which the client knows that they do not exist
+	all       bool            // whether the stream covers all topics
+	gone      map[string]bool // requested topics that the client knows do not exist
 	sentIndex uint64          // the client has everything up to this index
-	sendAll   bool            // the client has nothing, and gets everything
-	resyncs   bool            // before that the client must forget what it has
+	sendAll   bool            // whether the next update must send every topic
+	resyncs   bool            // whether the client must first discard its state
 	stale     staleness
-	visible   func(topic string) bool // whether the client may read it; nil if it may read all
-	// authorize returns the present visible, or an error if the client may not read any more.
+	visible   func(topic string) bool // the client's topic filter; nil allows all
+	// authorize returns the client's current topic filter, or an error if it has lost its
+	// permission.
 	authorize func() (visible func(topic string) bool, err error)
 }
 
-// The reasons for which a stream ends, besides errors of the connection.
+// These errors explain why the server ended a stream.
 var (
-	errStopping = errors.New("the server stops")
+	errStopping = errors.New("the server is stopping")
 	errNotReady = errors.New("this replica is not ready any more")
 	errNotFresh = errors.New("this replica has lost the leader, and may be behind")
 )
 
-// run sends the topics, and then each change of them, until an error ends the stream.
+// run sends the topics and then each change to them, until an error ends the stream.
 func (c *watcher) run(ctx context.Context, topics []string, period time.Duration) error {
 	heartbeat := time.NewTicker(period)
 	defer heartbeat.Stop()
-	_, again := c.stale.check(c.s.age()) // notes whether the replica is fresh at the beginning
+	_, again := c.stale.check(c.s.age()) // This records whether the replica starts out fresh.
 	recheck := time.NewTimer(again)
 	defer recheck.Stop()
 	c.changes = c.s.cfg.Replica.Watch(watchKeys(topics)...)
 	defer c.changes.Stop()
-	c.all, c.gone = len(topics) == 0, make(map[string]bool)
+	c.all = len(topics) == 0
+	c.gone = make(map[string]bool)
 	if err := c.out.begin(period); err != nil {
 		return err
 	}
@@ -64,7 +67,7 @@ func (c *watcher) run(ctx context.Context, topics []string, period time.Duration
 	}
 }
 
-// watchKeys returns the keys of the topics, or of any topic if there are none.
+// watchKeys returns the watch keys for the topics, or for all topics if there are none.
 func watchKeys(topics []string) []fsm.WatchKey {
 	if len(topics) == 0 {
 		return []fsm.WatchKey{{Topic: fsm.AllTopics}}
@@ -76,7 +79,8 @@ func watchKeys(topics []string) []fsm.WatchKey {
 	return keys
 }
 
-// await blocks until a topic has changed, and for the Interval at least. It sends heartbeats meanwhile.
+// await blocks until a topic has changed and at least Interval has passed. It sends heartbeats
+// while it waits.
 func (c *watcher) await(ctx context.Context, heartbeat <-chan time.Time, recheck *time.Timer) error {
 	interval := time.NewTimer(c.s.cfg.Watch.Interval)
 	defer interval.Stop()
@@ -95,11 +99,11 @@ func (c *watcher) await(ctx context.Context, heartbeat <-chan time.Time, recheck
 			recheck.Reset(again)
 		case <-heartbeat:
 			if ok, _ := c.s.cfg.Replica.Ready(); !ok {
-				return errNotReady // another replica may be
+				return errNotReady // Another replica may be ready.
 			}
 			var err error
 			if c.visible, err = c.authorize(); err != nil {
-				return err // the client is told when it comes back
+				return err // The client sees the error when it reconnects.
 			}
 			if err := c.out.comment("heartbeat"); err != nil {
 				return err
@@ -130,7 +134,9 @@ func (c *watcher) sendChanges(ctx context.Context, first bool) error {
 			if state, err = c.s.cfg.Replica.ReadFresh(ctx, consistency.Local, ""); err != nil {
 				return err
 			}
-			state = state.Committed() // a resuming client would not be told if the rest is lost
+			// Send only committed changes, because a resuming client would never learn that an
+			// uncommitted one was lost.
+			state = state.Committed()
 		}
 		id := c.sentIndex
 		if i == len(names)-1 && !ready {
@@ -145,20 +151,22 @@ func (c *watcher) sendChanges(ctx context.Context, first bool) error {
 			return err
 		}
 	}
-	c.sentIndex, c.sendAll = index, false
+	c.sentIndex = index
+	c.sendAll = false
 	if len(names) == 0 && !ready {
 		return nil
 	}
 	return c.out.flush()
 }
 
-// names returns the topics to send. changed are the topics of the stream that have changed.
+// names returns the topics to send. changed lists the stream's topics that have changed.
 func (c *watcher) names(state *fsm.State, changed []string) ([]string, error) {
 	if !c.sendAll {
 		if names, known := c.changedTopics(state, changed); known {
 			return names, nil
 		}
-		c.sendAll, c.resyncs = true, true
+		c.sendAll = true
+		c.resyncs = true
 	}
 	if c.resyncs {
 		if err := c.resync(); err != nil {
@@ -168,11 +176,13 @@ func (c *watcher) names(state *fsm.State, changed []string) ([]string, error) {
 	if c.all {
 		return state.ModifiedSince(0), nil
 	}
-	return changed, nil // every topic: this is the first Take, or the one after a Restore
+	// changed lists every requested topic, because this is the first Take or the first after a
+	// restore.
+	return changed, nil
 }
 
-// changedTopics returns the topics that have changed after sentIndex. They are not known if that index is too old, or
-// of a log that was lost.
+// changedTopics returns the topics that have changed since sentIndex. known is false if that index
+// is too old or belongs to a log that was lost.
 func (c *watcher) changedTopics(state *fsm.State, changed []string) (names []string, known bool) {
 	if state.Index() < c.sentIndex {
 		return nil, false
@@ -180,9 +190,9 @@ func (c *watcher) changedTopics(state *fsm.State, changed []string) (names []str
 	if c.all {
 		names, known = state.ChangedSince(c.sentIndex)
 		if !known && state.Modified(fsm.WatchKey{Topics: true}) <= c.sentIndex {
-			return state.ModifiedSince(c.sentIndex), true // no topic was deleted
+			return state.ModifiedSince(c.sentIndex), true // No topic was deleted.
 		}
-		// A deleted topic may leave a channel behind. The end of that channel is no event.
+		// A deleted topic may leave a channel behind, whose later removal needs no event.
 		names = slices.DeleteFunc(names, func(name string) bool {
 			_, ok := state.Lookup(name)
 			return !ok && state.Modified(fsm.WatchKey{Topic: name}) <= c.sentIndex
@@ -199,10 +209,11 @@ func (c *watcher) changedTopics(state *fsm.State, changed []string) (names []str
 	return names, true
 }
 
-// resync tells the client to forget what it has. The ids are 0 from then on until everything was sent, so that a client
-// that resumes before that gets everything.
+// resync tells the client to discard its state. Event IDs are 0 until everything has been sent
+// again, so that a client that resumes in between starts over.
 func (c *watcher) resync() error {
-	c.sentIndex, c.resyncs = 0, false
+	c.sentIndex = 0
+	c.resyncs = false
 	clear(c.gone)
 	return c.event(0, "resync", []byte("{}"), nil)
 }
@@ -224,7 +235,7 @@ func (c *watcher) sendTopic(id uint64, state *fsm.State, name string) error {
 		}
 		return c.event(id, "gone", head, []byte("}"))
 	}
-	return c.event(id, "topic", append(head, ','), body[1:]) // body is an object with members
+	return c.event(id, "topic", append(head, ','), body[1:]) // body is a non-empty JSON object.
 }
 
 func (c *watcher) event(index uint64, kind string, head, tail []byte) error {
@@ -235,26 +246,29 @@ func appendIndex(b []byte, index uint64) []byte {
 	return strconv.AppendUint(append(b, `"index":`...), index, 10)
 }
 
-// staleRecheck is how long a stream waits for a second check before it ends at a stale replica. The process may have
-// been paused, and its replica fresh a moment later.
+// staleRecheck is the delay before a stream confirms that its replica is stale. The process may
+// only have been paused, and be fresh again a moment later.
 const staleRecheck = 250 * time.Millisecond
 
-// staleness decides when a stream ends because its replica is stale. A stream that begins at a stale replica goes on if
-// its client has named no limit. Otherwise the client would connect again and again while no replica is fresh.
+// staleness decides when a stream ends because its replica is stale. A stream that starts on a
+// stale replica continues unless the client set a limit. Otherwise clients would reconnect in a
+// loop while no replica is fresh.
 type staleness struct {
 	limit     time.Duration
-	requested bool // the client has named the limit
-	wasFresh  bool // the replica has been fresh during the stream
-	wasStale  bool // it was stale at the last check
+	requested bool // whether the client set the limit
+	wasFresh  bool // whether the replica has been fresh during this stream
+	wasStale  bool // whether it was stale at the last check
 }
 
-// refuse reports whether no stream may begin at that age of the replica's state. A negative age is unknown.
-func (f *staleness) refuse(age time.Duration) bool { return f.requested && isTooStale(age, f.limit) }
+// rejects reports whether a new stream must be rejected at the given age. A negative age means
+// unknown.
+func (f *staleness) rejects(age time.Duration) bool { return f.requested && isTooStale(age, f.limit) }
 
 // check reports whether the stream must end at that age, and returns the time until the next check.
 func (f *staleness) check(age time.Duration) (ends bool, again time.Duration) {
 	if !isTooStale(age, f.limit) {
-		f.wasFresh, f.wasStale = true, false
+		f.wasFresh = true
+		f.wasStale = false
 		return false, max(f.limit-age, staleRecheck)
 	}
 	ends = f.wasStale && (f.wasFresh || f.requested)

@@ -211,7 +211,7 @@ func BenchmarkHandler(b *testing.B) {
 	}
 	body, _ := state.Lookup("t")
 	constant := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		answer{code: http.StatusOK, form: formJSON, body: body}.write(w)
+		response{code: http.StatusOK, form: formJSON, body: body}.write(w)
 	})
 	run := func(name, path string, h http.Handler) {
 		b.Run(name, func(b *testing.B) {
