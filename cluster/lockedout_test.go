@@ -46,7 +46,7 @@ func TestNewReplicaWithoutTheRightCertificate(t *testing.T) {
 	}
 	join(1, "this one has no certificate")
 	c.stop(1) // otherwise it answers the next one
-	join(2, "is of another CA than those in -cluster-tls-ca")
+	join(2, "is not signed by a CA in -cluster-tls-ca")
 	certstest.Write(t, wrong, ours.Issue(t, time.Now(), certs.RoleOf(certstest.Cluster)), ours.Cert)
 	if changed, err := c.replicas[2].Reload(); !changed || err != nil {
 		t.Fatalf("reloaded: %v, %v", changed, err)

@@ -86,7 +86,7 @@ type Discovery struct {
 // New returns a Discovery, or an error that lists every problem with cfg. It starts no goroutines.
 func New(cfg Config) (*Discovery, error) {
 	if cfg.Topic == "" {
-		return newDiscovery(cfg, errors.New("no topic"))
+		return newDiscovery(cfg, errors.New("no topic is set"))
 	}
 	return newDiscovery(cfg)
 }
@@ -96,7 +96,7 @@ func New(cfg Config) (*Discovery, error) {
 func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 	d := &Discovery{cfg: cfg, log: cfg.Logger}
 	if len(cfg.Addresses) == 0 {
-		errs = append(errs, errors.New("no address"))
+		errs = append(errs, errors.New("no addresses are set"))
 	}
 	for _, address := range cfg.Addresses {
 		base, err := baseURL(address, cfg.TLS != Files{})
@@ -108,13 +108,13 @@ func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 		}
 	}
 	if cfg.Linger < 0 || cfg.Silence < 0 || cfg.PollInterval < 0 {
-		errs = append(errs, errors.New("a duration is negative"))
+		errs = append(errs, errors.New("Linger, Silence and PollInterval must not be negative"))
 	}
 	if cfg.Client != nil && cfg.Client.Timeout > 0 {
-		errs = append(errs, errors.New("the client's Timeout would end streams"))
+		errs = append(errs, errors.New("Client.Timeout must be zero, because it would cut off streams"))
 	}
 	if cfg.Client != nil && cfg.TLS != (Files{}) {
-		errs = append(errs, errors.New("give either Client or TLS"))
+		errs = append(errs, errors.New("Client and TLS cannot both be set"))
 	}
 	if _, err := cfg.TLS.config(); err != nil {
 		errs = append(errs, err)
@@ -155,7 +155,7 @@ func baseURL(address string, secure bool) (string, error) {
 		return "", fmt.Errorf("address: %w", err)
 	}
 	if (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("address %q is not like http://host:4161", address)
+		return "", fmt.Errorf("address %q is invalid; expected a form such as http://host:4161", address)
 	}
 	if !hasScheme && u.Port() == "" {
 		u.Host = net.JoinHostPort(u.Hostname(), defaultPort)

@@ -227,7 +227,7 @@ func (c *connector) connected(o outcome, now time.Time) {
 		return
 	}
 	if !p.failed {
-		c.d.log.Warn("cannot connect to nsqd; trying again", "nsqd", o.address, "error", o.err)
+		c.d.log.Warn("cannot connect to nsqd; retrying", "nsqd", o.address, "error", o.err)
 	}
 	p.failed = true
 	p.delay = min(max(firstRetry, 2*p.delay), lastRetry)

@@ -359,14 +359,14 @@ func TestConfig(t *testing.T) {
 			Topic:     "t",
 			Addresses: []string{"r1"},
 			Client:    &http.Client{Timeout: time.Minute},
-		}, []string{"would end streams"}},
+		}, []string{"would cut off streams"}},
 		{Config{
 			Topic:     "t",
 			Addresses: []string{"r1"},
 			Client:    &http.Client{},
 			TLS:       Files{CA: "/none"},
 		}, []string{"either Client or TLS", "/none"}},
-		{Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{Cert: "cert.pem"}}, []string{"go together"}},
+		{Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{Cert: "cert.pem"}}, []string{"set together"}},
 	} {
 		d, err := New(test.cfg)
 		if len(test.want) == 0 {

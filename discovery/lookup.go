@@ -16,7 +16,7 @@ import (
 func (s *source) poll(ctx context.Context, srv *server) view {
 	a, err := s.lookup(ctx, srv.base)
 	if err != nil && !srv.failing && ctx.Err() == nil {
-		s.d.log.Warn("cannot ask for the producers", "address", srv.base, "error", err)
+		s.d.log.Warn("cannot look up producers", "address", srv.base, "error", err)
 	}
 	srv.failing = err != nil
 	return a
@@ -49,7 +49,7 @@ func (s *source) lookup(ctx context.Context, base string) (view, error) {
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	if err != nil {
-		return view{}, fmt.Errorf("read the answer: %w", err)
+		return view{}, fmt.Errorf("read response: %w", err)
 	}
 	if len(body) > maxAnswer {
 		return view{}, errTooLong
@@ -66,7 +66,7 @@ func (s *source) get(ctx context.Context, address, more, accept string) (*http.R
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address+"?"+query, nil)
 	if err != nil {
-		return nil, fmt.Errorf("make a request: %w", err)
+		return nil, fmt.Errorf("create request: %w", err)
 	}
 	req.Header.Set("Accept", accept)
 	if s.d.cfg.Token != "" {
@@ -79,5 +79,5 @@ func (s *source) get(ctx context.Context, address, more, accept string) (*http.R
 func statusError(resp *http.Response) error {
 	const enough = 200
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, enough)) // The text is only for the log.
-	return fmt.Errorf("it answers %s: %q", resp.Status, text)
+	return fmt.Errorf("server returned %s: %q", resp.Status, text)
 }

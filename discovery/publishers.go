@@ -31,7 +31,7 @@ const (
 )
 
 // ErrNoPublisher is returned by Publish if the replicas list no nsqd that accepts messages.
-var ErrNoPublisher = errors.New("discovery: no nsqd takes messages")
+var ErrNoPublisher = errors.New("discovery: no nsqd accepts messages")
 
 // Publishers tracks the nsqds that a program can publish to, which are the ones that are alive and
 // not drained. Create one with NewPublishers and start Run. It is safe for concurrent use.
@@ -91,7 +91,7 @@ func (p *Publishers) Run(ctx context.Context) error {
 			continue
 		case ctx.Err() != nil:
 		case !from.failing:
-			p.source.d.log.Warn("cannot ask for the nsqds that take messages", "address", from.base, "error", err)
+			p.source.d.log.Warn("cannot list nsqds to publish to", "address", from.base, "error", err)
 		}
 		from.failing = true
 		after = ""
@@ -114,14 +114,14 @@ func (p *Publishers) ask(ctx context.Context, base, after string) (next string, 
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode == http.StatusNotFound {
-		return "", errors.New("it has no /publishers: it is an nsqlookupd, or an older raftlookupd")
+		return "", errors.New("server does not support /publishers; it may be nsqlookupd or an older raftlookupd")
 	}
 	if resp.StatusCode != http.StatusOK {
 		return "", statusError(resp)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	if err != nil {
-		return "", fmt.Errorf("read the answer: %w", err)
+		return "", fmt.Errorf("read response: %w", err)
 	}
 	if len(body) > maxAnswer {
 		return "", errTooLong
@@ -222,7 +222,7 @@ func (p *Publishers) Publish(ctx context.Context, send func(address string) erro
 	select {
 	case <-p.known:
 	case <-ctx.Done():
-		return fmt.Errorf("discovery: no replica has answered: %w", context.Cause(ctx))
+		return fmt.Errorf("discovery: no replica has responded: %w", context.Cause(ctx))
 	}
 	errs := []error{}
 	for _, address := range p.Addresses() {

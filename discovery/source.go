@@ -30,8 +30,8 @@ const (
 )
 
 var (
-	errNoWatch = errors.New("it has no /watch")
-	errSilent  = errors.New("it is silent")
+	errNoWatch = errors.New("server does not support /watch")
+	errSilent  = errors.New("stream timed out")
 )
 
 // source follows one replica at a time and sends views of the producers. Its fields belong to the
@@ -79,7 +79,7 @@ func (s *source) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		s.d.log.Warn("lost a replica; asking another", "replica", found.from.base, "error", err)
+		s.d.log.Warn("lost the connection to a replica; failing over", "replica", found.from.base, "error", err)
 		// An incomplete view pauses Linger during the failover.
 		s.send(ctx, view{})
 		s.moveToEnd(found.from, time.Since(began))

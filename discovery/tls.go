@@ -33,7 +33,7 @@ func (f Files) config() (*tls.Config, error) {
 		c.RootCAs = roots
 	}
 	if (f.Cert == "") != (f.Key == "") {
-		return nil, errors.New("TLS.Cert and TLS.Key go together: give both, or neither")
+		return nil, errors.New("TLS.Cert and TLS.Key must be set together")
 	}
 	if f.Cert != "" {
 		pair, err := pemfile.ReadPair(f.Cert, f.Key)

@@ -177,7 +177,7 @@ func TestRefusalSaysWhatToDo(t *testing.T) {
 	defer func() { _ = s.Close(t.Context()) }()
 	w := httptest.NewRecorder()
 	s.handler.ServeHTTP(w, httptest.NewRequest("GET", "/info", nil))
-	const want = `{"message":"UNAUTHORIZED","reason":"a client without a token may not do this: it needs the permission read. ` +
+	const want = `{"message":"UNAUTHORIZED","reason":"a client without a token lacks the read permission. ` +
 		`Send a token as Authorization: Bearer TOKEN, or use a client certificate"}`
 	if w.Body.String() != want || w.Header().Get("WWW-Authenticate") == "" {
 		t.Errorf("%s, %v", w.Body, w.Header())

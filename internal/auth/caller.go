@@ -71,9 +71,9 @@ func (f *File) Identify(c Credentials, now time.Time) (Caller, error) {
 	}
 	if c.Token != "" && !slices.ContainsFunc(caller.entries, func(e *Entry) bool { return e.digest != nil }) {
 		if expired != "" {
-			return Caller{}, &UnauthorizedError{expired + " has expired: create a new one"}
+			return Caller{}, &UnauthorizedError{expired + " has expired; create a new one"}
 		}
-		return Caller{}, &UnauthorizedError{"the token is unknown: the auth file has no entry for it"}
+		return Caller{}, &UnauthorizedError{"the token is unknown: it matches no entry in the auth file"}
 	}
 	return caller, nil
 }
@@ -95,7 +95,7 @@ func (e *Entry) describe() string {
 func (c Caller) String() string {
 	e := c.entry()
 	if e.Name == Anonymous && c.certificate != "" {
-		return fmt.Sprintf("a client with the certificate %q, which has no entry,", c.certificate)
+		return fmt.Sprintf("a client with the unlisted certificate %q", c.certificate)
 	}
 	return e.describe()
 }
@@ -129,7 +129,7 @@ func (e *Entry) rank() int {
 // certificate entry, and a ForbiddenError in all other cases.
 func (c Caller) May(permission string, topics ...string) error {
 	if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return slices.Contains(e.May, permission) }) {
-		text := fmt.Sprintf("%s may not do this: it needs the permission %s", c, permission)
+		text := fmt.Sprintf("%s lacks the %s permission", c, permission)
 		if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return e.rank() < 2 }) {
 			return &UnauthorizedError{text +
 				". Send a token as Authorization: Bearer TOKEN, or use a client certificate"}
@@ -139,7 +139,7 @@ func (c Caller) May(permission string, topics ...string) error {
 	visible := c.Visible(permission)
 	for _, topic := range topics {
 		if visible != nil && !visible(topic) {
-			return &ForbiddenError{fmt.Sprintf("%s may not %s topic %s", c, permission, topic)}
+			return &ForbiddenError{fmt.Sprintf("%s is not allowed to %s topic %s", c, permission, topic)}
 		}
 	}
 	return nil

@@ -61,7 +61,7 @@ func (m *Moment) UnmarshalTOML(value any) (err error) {
 			return nil
 		}
 	}
-	return errors.New("write a time like 2027-12-31 or 2027-12-31T18:00:00Z, without quotes")
+	return errors.New("expected a time such as 2027-12-31 or 2027-12-31T18:00:00Z, without quotes")
 }
 
 // File holds the entries of an auth file. It is safe for concurrent use.
@@ -88,10 +88,10 @@ func Parse(text string) ([]Entry, error) {
 	}
 	found := tomltext.Problems{Text: text}
 	for _, key := range read.Undecoded() {
-		found.Add(key, "there is no key %s", key)
+		found.Add(key, "unknown key %s", key)
 	}
 	if len(file.Entries) == 0 {
-		found.Add(nil, "it has no [[entry]], so no client could do anything")
+		found.Add(nil, "the file has no [[entry]], so it would deny every client")
 	}
 	names := make(map[string]bool, len(file.Entries))
 	for i := range file.Entries {
@@ -143,7 +143,7 @@ func (e *Entry) prepare() (problems []string) {
 	e.May = items(e.May)
 	e.Topics = patterns(e.Topics)
 	if e.Name == "" || strings.ContainsAny(e.Name, "\"\n") {
-		problems = append(problems, "it needs a name, without quotes")
+		problems = append(problems, "name is required and must not contain quotes")
 	}
 	given := 0
 	for _, is := range []string{e.TokenSHA256, e.Certificate, e.Network} {
@@ -157,18 +157,18 @@ func (e *Entry) prepare() (problems []string) {
 	}
 	if given != want {
 		problems = append(problems,
-			"it needs one of token_sha256, certificate and network; only the entry named anonymous has none")
+			"set exactly one of token_sha256, certificate and network, or none for the entry named anonymous")
 	}
 	var err error
 	if e.TokenSHA256 != "" {
 		if e.digest, err = hex.DecodeString(e.TokenSHA256); err != nil || len(e.digest) != sha256.Size {
 			problems = append(problems,
-				"token_sha256 must be 64 hexadecimal digits; lookupctl token create prints them")
+				"token_sha256 must be 64 hexadecimal digits; generate it with lookupctl token create")
 		}
 	}
 	if e.Network != "" {
 		if e.network, err = netip.ParsePrefix(e.Network); err != nil {
-			problems = append(problems, "network must be like 10.0.0.0/8 or 10.1.2.3/32")
+			problems = append(problems, "network must be a CIDR prefix such as 10.0.0.0/8 or 10.1.2.3/32")
 		}
 	}
 	if len(e.May) == 0 {
@@ -177,14 +177,14 @@ func (e *Entry) prepare() (problems []string) {
 	for _, permission := range e.May {
 		if !slices.Contains([]string{Read, Write, Admin, Debug}, permission) {
 			problems = append(problems,
-				fmt.Sprintf("may has %q, but there are only read, write, admin and debug", permission))
+				fmt.Sprintf("unknown permission %q in may; expected read, write, admin or debug", permission))
 		} else if len(e.Topics) > 0 && permission != Read && permission != Write {
-			problems = append(problems, "topics limits only read and write: use another entry for "+permission)
+			problems = append(problems, "topics applies only to read and write; use a separate entry for "+permission)
 		}
 	}
 	for _, pattern := range e.Topics {
 		if _, err := path.Match(pattern, ""); err != nil {
-			problems = append(problems, fmt.Sprintf("topics has %q, which is no pattern", pattern))
+			problems = append(problems, fmt.Sprintf("invalid topic pattern %q", pattern))
 		}
 	}
 	return problems
@@ -216,8 +216,8 @@ func (e *Entry) Warnings() []string {
 	var warnings []string
 	for _, pattern := range e.Topics {
 		if parts := item.FindAllString(pattern, -1); len(parts) != 1 || hasForeignSyntax(pattern) {
-			warnings = append(warnings, fmt.Sprintf("entry %q: topics has %q, which matches no topic: "+
-				"use * for any characters, and one list item for each pattern", e.Name, pattern))
+			warnings = append(warnings, fmt.Sprintf("entry %q: topic pattern %q can never match; "+
+				"use * as the wildcard, and give each pattern its own list item", e.Name, pattern))
 		}
 	}
 	return warnings

@@ -63,7 +63,7 @@ func ReadAuthority(p Pair) (*Authority, error) {
 	}
 	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
 	if !ok || !pair.Leaf.IsCA {
-		return nil, errors.New("it is not a CA with an ECDSA key")
+		return nil, errors.New("not a CA certificate with an ECDSA key")
 	}
 	return &Authority{pair.Leaf, key}, nil
 }
@@ -103,21 +103,21 @@ func (a *Authority) Issue(l Leaf, now time.Time) (Pair, error) {
 func sign(template *x509.Certificate, by *Authority) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return Pair{}, fmt.Errorf("make a key: %w", err)
+		return Pair{}, fmt.Errorf("generate key: %w", err)
 	}
 	if by == nil {
 		by = &Authority{template, key}
 	}
 	if template.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)); err != nil {
-		return Pair{}, fmt.Errorf("make a serial number: %w", err)
+		return Pair{}, fmt.Errorf("generate serial number: %w", err)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, by.cert, key.Public(), by.key)
 	if err != nil {
-		return Pair{}, fmt.Errorf("sign a certificate: %w", err)
+		return Pair{}, fmt.Errorf("sign certificate: %w", err)
 	}
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return Pair{}, fmt.Errorf("encode a key: %w", err)
+		return Pair{}, fmt.Errorf("encode key: %w", err)
 	}
 	return Pair{
 		Cert: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),

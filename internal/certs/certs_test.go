@@ -125,8 +125,8 @@ func TestExplain(t *testing.T) {
 		want   string
 	}{
 		"good":               {clientOf(t, root, &good), ""},
-		"no certificate":     {clientOf(t, root, nil), "has sent no certificate"},
-		"expired":            {clientOf(t, root, &expired), "it has expired: renew it; it is \"CN=leaf\""},
+		"no certificate":     {clientOf(t, root, nil), "sent no certificate"},
+		"expired":            {clientOf(t, root, &expired), "it has expired: renew it; the certificate is \"CN=leaf\""},
 		"not yet valid":      {clientOf(t, root, &future), "it is not valid yet"},
 		"of another CA":      {clientOf(t, root, &foreign), "no CA in -tls-root-ca-file has signed it"},
 		"trusts another CA":  {clientOf(t, otherRoot, &good), "does not trust this replica's certificate"},
@@ -182,7 +182,7 @@ func TestExplainBrokenHandshake(t *testing.T) {
 		_ = there.Close()
 	}()
 	if err := tls.Server(here, s.Config()).Handshake(); err == nil ||
-		!strings.Contains(explained(err), "ended the handshake") {
+		!strings.Contains(explained(err), "aborted the handshake") {
 		t.Errorf("half a handshake: %v", err)
 	}
 }

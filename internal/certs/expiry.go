@@ -31,9 +31,9 @@ func (e *Expiry) Check(end, now time.Time) string {
 		}
 		e.warned = before
 		if left <= 0 {
-			return "has expired, and others refuse it: renew it now"
+			return "has expired and is being rejected; renew it now"
 		}
-		return fmt.Sprintf("expires in %d hours: renew it", int(left.Hours()))
+		return fmt.Sprintf("expires in %d hours; renew it", int(left.Hours()))
 	}
 	return ""
 }

@@ -33,16 +33,16 @@ var (
 		Cert:       "-tls-cert",
 		ClientAuth: "-tls-client-auth-policy",
 		MinVersion: "-tls-min-version",
-		TLSOnly:    "-tls-required demands it",
-		Distrusted: "give it the CA that signed -tls-cert, and connect to a name or an address that the certificate has",
+		TLSOnly:    "-tls-required is set",
+		Distrusted: "give it the CA that signed -tls-cert, and connect using a name or address that the certificate covers",
 	}
 	ForReplicas = FlagNames{
 		CA:         "-cluster-tls-ca",
 		Cert:       "-cluster-tls-cert",
 		ClientAuth: "-cluster-tls",
 		MinVersion: "-cluster-tls",
-		TLSOnly:    "-cluster-tls=require demands it: start the other replica with -cluster-tls=prefer and a certificate of the same CA",
-		Distrusted: "its log has the reason",
+		TLSOnly:    "-cluster-tls=require is set: start the other replica with -cluster-tls=prefer and a certificate from the same CA",
+		Distrusted: "see its log for the reason",
 		NoTLS:      "start it with -cluster-tls=prefer",
 	}
 )
@@ -55,12 +55,12 @@ const CauseInterrupted = "interrupted"
 func (w FlagNames) Explain(err error) (cause, reason string) {
 	var bad *tls.CertificateVerificationError
 	if errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0 {
-		return "certificate", fmt.Sprintf("the client's certificate is refused: %s; it is %s",
+		return "certificate", fmt.Sprintf("the client's certificate was rejected: %s; the certificate is %s",
 			w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0]))
 	}
 	switch text := err.Error(); {
 	case strings.Contains(text, "didn't provide a certificate"):
-		return "no_certificate", "the client has sent no certificate, and " + w.ClientAuth + " requires one"
+		return "no_certificate", "the client sent no certificate, but " + w.ClientAuth + " requires one"
 	case strings.Contains(text, "remote error: tls: unknown certificate authority"),
 		strings.Contains(text, "remote error: tls: bad certificate"),
 		strings.Contains(text, "remote error: tls: unknown certificate"),
@@ -68,9 +68,9 @@ func (w FlagNames) Explain(err error) (cause, reason string) {
 		strings.Contains(text, "bad record MAC"): // OpenSSL sends its alert unencrypted.
 		return "distrusted", "the client does not trust this replica's certificate: " + w.Distrusted
 	case strings.Contains(text, "unsupported versions"):
-		return "version", "the client speaks only older versions of TLS than " + w.MinVersion + " allows"
+		return "version", "the client only supports TLS versions older than " + w.MinVersion + " allows"
 	case isInterrupted(err):
-		return CauseInterrupted, "the client ended the handshake, or did not finish it in time"
+		return CauseInterrupted, "the client aborted the handshake or timed out"
 	default:
 		return "other", text
 	}
@@ -84,12 +84,12 @@ func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 	alert := alertOf(err)
 	switch {
 	case errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0:
-		return fmt.Sprintf("its certificate is refused: %s; it is %s",
+		return fmt.Sprintf("its certificate was rejected: %s; the certificate is %s",
 			w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0])), true
 	case alert != nil:
-		return fmt.Sprintf("it refuses the certificate of %s (%v): its log has the reason", w.Cert, alert), true
+		return fmt.Sprintf("it rejected the certificate in %s (%v); see its log for the reason", w.Cert, alert), true
 	case errors.As(err, &record), isInterrupted(err):
-		return "it speaks no TLS, or has ended the handshake: " + w.NoTLS, false
+		return "it does not use TLS, or aborted the handshake: " + w.NoTLS, false
 	}
 	return err.Error(), true
 }
@@ -136,12 +136,12 @@ func (w FlagNames) rule(err error) string {
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage && w == ForReplicas:
 		return "it needs both extended key usages, clientAuth and serverAuth"
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
-		return "it is not made for clients: it needs the extended key usage clientAuth"
+		return "it is not a client certificate: it needs the extended key usage clientAuth"
 	case errors.As(err, &authority):
 		return "no CA in " + w.CA + " has signed it: add its issuer there, or replace it"
 	case errors.As(err, &host):
 		return fmt.Sprintf(
-			"it is not that of a replica, which has the DNS name %s: see 'lookupctl tls init --help' and -cluster-tls-name", host.Host)
+			"it is not a replica certificate, because it lacks the DNS name %s: see 'lookupctl tls init --help' and -cluster-tls-name", host.Host)
 	}
 	return err.Error()
 }

@@ -34,7 +34,7 @@ const (
 	// round trip.
 	obstacleWait = 2 * time.Second
 
-	needsPair = "this one needs the CA of that cluster (-cluster-tls-ca), and a certificate that this CA has signed (-cluster-tls-cert, -cluster-tls-key)"
+	needsPair = "this replica needs that cluster's CA (-cluster-tls-ca) and a certificate signed by it (-cluster-tls-cert, -cluster-tls-key)"
 )
 
 // Obstacle attempts a handshake with the cluster port at address and diagnoses any failure. It
@@ -59,7 +59,7 @@ func (p *Peers) Obstacle(ctx context.Context, h host.Host, address string) Obsta
 		if _, ours := HasExpired(err); ours {
 			do = "renew it, or check the clocks"
 		}
-		return Obstacle{fmt.Sprintf("the replica at %s refuses the certificate of this one (%v), which is %s",
+		return Obstacle{fmt.Sprintf("the replica at %s rejects this replica's certificate (%v), which is %s",
 			address, alert, Describe(p.Leaf())), do}
 	}
 	return Obstacle{}
@@ -73,14 +73,14 @@ func (p *Peers) obstacleOf(address string, refused *tls.CertificateVerificationE
 	case !slices.ContainsFunc(leaf.DNSNames, func(name string) bool { return strings.HasPrefix(name, RoleOf("")) }):
 		return Obstacle{} // The server is not a replica.
 	case p == nil:
-		return Obstacle{fmt.Sprintf("the replica at %s speaks TLS with others, and this one has no certificate",
+		return Obstacle{fmt.Sprintf("the replica at %s uses TLS, but this replica has no certificate",
 			address),
-			"start this one with -cluster-tls=require, the CA of that cluster (-cluster-tls-ca), and a certificate that this CA has signed (-cluster-tls-cert, -cluster-tls-key)"}
+			"start this replica with -cluster-tls=require, that cluster's CA (-cluster-tls-ca) and a certificate signed by it (-cluster-tls-cert, -cluster-tls-key)"}
 	case errors.As(refused.Err, &authority):
 		return Obstacle{fmt.Sprintf(
-			"the certificate of the replica at %s is of another CA than those in -cluster-tls-ca", address), needsPair}
+			"the certificate of the replica at %s is not signed by a CA in -cluster-tls-ca", address), needsPair}
 	}
-	return Obstacle{fmt.Sprintf("the certificate of the replica at %s is refused, which is %s",
+	return Obstacle{fmt.Sprintf("this replica rejects the certificate of the replica at %s, which is %s",
 		address, Describe(leaf)), ForReplicas.rule(refused.Err)}
 }
 

@@ -108,7 +108,7 @@ func (p *Peers) Reload() (changed bool, err error) {
 		return false, err
 	}
 	if err := p.check(l); err != nil {
-		return false, fmt.Errorf("use certificate %s for replicas: %s; it is %s",
+		return false, fmt.Errorf("use certificate %s for replicas: %s; the certificate is %s",
 			p.files.Cert, ForReplicas.rule(err), Describe(l.pair.Leaf))
 	}
 	p.sum = l.sum

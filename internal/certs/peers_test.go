@@ -21,8 +21,8 @@ func TestPeersCheckTheirOwnCertificate(t *testing.T) {
 		"good":    {ca.Issue(t, now, "lookup1", role), ""},
 		"expired": {ca.Issue(t, now.Add(-2*certs.LeafValidity), role), ""},
 		"another role": {ca.Issue(t, now, "lookup1"),
-			"it is not that of a replica, which has the DNS name replica.test"},
-		"a client":   {ca.Issue(t, now), "it is not that of a replica"},
+			"it is not a replica certificate, because it lacks the DNS name replica.test"},
+		"a client":   {ca.Issue(t, now), "it is not a replica certificate"},
 		"another CA": {certstest.New(t, "another").Issue(t, now, role), "no CA in -cluster-tls-ca has signed it"},
 	} {
 		f := ca.Replica(t)

@@ -132,7 +132,7 @@ func TestAdmission(t *testing.T) {
 	}{
 		"right certificate": {secured, with(ours), ""},
 		"no certificate":    {secured, config.ClusterTLS{Mode: "off"}, "this one has no certificate"},
-		"another CA":        {secured, with(other), "is of another CA"},
+		"another CA":        {secured, with(other), "is not signed by a CA"},
 		"right key":         {keyed, config.ClusterTLS{Mode: "off", GossipKeys: file(right)}, ""},
 		"wrong key": {keyed, config.ClusterTLS{Mode: "off", GossipKeys: file(wrong)},
 			"the gossip key is wrong"},

@@ -37,9 +37,9 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	text := fmt.Sprintf("nsqd %s answers %s", e.Nsqd, e.Message)
+	text := fmt.Sprintf("nsqd %s returned %s", e.Nsqd, e.Message)
 	if e.Message == tlsRequired {
-		text += ", and has no HTTPS port: start it with -https-address"
+		text += ", but has no HTTPS port; start it with -https-address"
 	}
 	return text
 }
@@ -103,7 +103,7 @@ func (c Client) do(ctx context.Context, method, nsqd, path string, query url.Val
 		return &Error{nsqd, resp.StatusCode, cmp.Or(fields.Message, resp.Status)}
 	}
 	if into != nil && json.Unmarshal(answer, into) != nil {
-		return fmt.Errorf("nsqd %s: its answer to %s is not that of an nsqd; is it the HTTP address?", nsqd, path)
+		return fmt.Errorf("nsqd %s: unexpected response to %s; check that this is an nsqd's HTTP address", nsqd, path)
 	}
 	return nil
 }

@@ -18,11 +18,11 @@ const (
 // A Reader returns these errors, wrapped with details.
 var (
 	// ErrDamaged means that the file was altered, truncated or extended after it was written.
-	ErrDamaged = errors.New("the file is damaged, use another copy")
+	ErrDamaged = errors.New("the file is damaged (use another copy)")
 	// ErrNotSnapshot means that the file is not a snapshot.
-	ErrNotSnapshot = errors.New("the file is not a snapshot of raftlookupd, use one that a replica has written")
+	ErrNotSnapshot = errors.New("the file is not a raftlookupd snapshot")
 	// ErrTooNew means that the file uses a format from a newer release.
-	ErrTooNew = errors.New("the file was written by a newer version of raftlookupd, upgrade this one")
+	ErrTooNew = errors.New("the file was written by a newer version of raftlookupd (upgrade to read it)")
 )
 
 // Header describes the registry in a file. Its JSON encoding must not exceed 16 KiB.
@@ -50,10 +50,10 @@ func (h Header) encode() []byte {
 
 func decodeHeader(line []byte) (h Header, err error) {
 	if err := json.Unmarshal(line, &h); err != nil {
-		return h, fmt.Errorf("%w: its header is no JSON: %w", ErrDamaged, err)
+		return h, fmt.Errorf("%w: the header is not valid JSON: %w", ErrDamaged, err)
 	}
 	if h.Format != format {
-		return h, fmt.Errorf("%w: its header is of format %d, its first line of %d", ErrDamaged, h.Format, format)
+		return h, fmt.Errorf("%w: the header says format %d, but the first line says %d", ErrDamaged, h.Format, format)
 	}
 	return h, nil
 }

@@ -56,9 +56,9 @@ func (f *Reader) first() error {
 	case !ok:
 		return ErrNotSnapshot
 	case parseErr != nil || number == 0 || strconv.FormatUint(number, 10) != digits:
-		return fmt.Errorf("%w: its first line is %q", ErrDamaged, line)
+		return fmt.Errorf("%w: invalid first line %q", ErrDamaged, line)
 	case err == nil && number > format:
-		return fmt.Errorf("%w: it is of format %d, this program reads up to %d", ErrTooNew, number, format)
+		return fmt.Errorf("%w: it uses format %d, and this version supports up to %d", ErrTooNew, number, format)
 	}
 	return err
 }
@@ -70,7 +70,7 @@ func (f *Reader) line(limit int) ([]byte, error) {
 	f.sum.Write(line)
 	line = bytes.TrimSuffix(line, []byte("\n"))
 	if len(line) > limit {
-		return line, fmt.Errorf("%w: a line of more than %d bytes", ErrDamaged, limit)
+		return line, fmt.Errorf("%w: a line exceeds %d bytes", ErrDamaged, limit)
 	}
 	if err != nil {
 		return line, cut(err)
@@ -103,7 +103,7 @@ func (f *Reader) next() (int, error) {
 	}
 	n := binary.BigEndian.Uint32(length[:])
 	if n > maxChunk {
-		return 0, fmt.Errorf("%w: a chunk of %d bytes", ErrDamaged, n)
+		return 0, fmt.Errorf("%w: invalid chunk size %d", ErrDamaged, n)
 	}
 	if n == 0 {
 		return 0, f.end()
@@ -119,11 +119,11 @@ func (f *Reader) end() error {
 		return err
 	}
 	if !bytes.Equal(sum[:], want) {
-		return fmt.Errorf("%w: its checksum does not match", ErrDamaged)
+		return fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}
 	switch _, err := f.src.ReadByte(); {
 	case err == nil:
-		return fmt.Errorf("%w: it has data after its end", ErrDamaged)
+		return fmt.Errorf("%w: unexpected data after the checksum", ErrDamaged)
 	case errors.Is(err, io.EOF):
 		return io.EOF
 	default:
@@ -143,7 +143,7 @@ func (f *Reader) whole(b []byte) error {
 // io.EOF, because callers treat that as success.
 func cut(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it is cut short", ErrDamaged)
+		return fmt.Errorf("%w: it is truncated", ErrDamaged)
 	}
 	return fmt.Errorf("read snapshot: %w", err)
 }

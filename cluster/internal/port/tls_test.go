@@ -52,7 +52,7 @@ func certificateCases(t *testing.T, ca certstest.Authority) map[string]certifica
 		"another CA": {certstest.New(t, "another").Issue(t, now, role), "no CA in -cluster-tls-ca has signed it"},
 		"another role": {
 			ca.Issue(t, now, "lookup1"),
-			"it is not that of a replica, which has the DNS name replica.test",
+			"it is not a replica certificate, because it lacks the DNS name replica.test",
 		},
 		"expired":       {ca.Issue(t, now.Add(-2*certs.LeafValidity), role), "it has expired"},
 		"not yet valid": {ca.Issue(t, now.Add(48*time.Hour), role), "it is not valid yet"},
@@ -135,12 +135,12 @@ func TestTLSMismatchesAreExplained(t *testing.T) {
 		if _, err := call(t, strict, plain); err == nil {
 			t.Error("a plaintext accepter was accepted")
 		}
-		strict.output.AwaitLine(t, "it speaks no TLS")
+		strict.output.AwaitLine(t, "it does not use TLS")
 
 		client, _ := n.newHost()
 		for want, sent := range map[string][]byte{
-			"and -cluster-tls=require demands it": []byte("C"),
-			"ended the handshake":                 {0x16, 3, 1, 0, 200, 1},
+			"and -cluster-tls=require is set": []byte("C"),
+			"aborted the handshake":           {0x16, 3, 1, 0, 200, 1},
 		} {
 			p := n.startTLS("a", ca.Peers(t, true))
 			c := connect(t, client, p.address)

@@ -72,13 +72,13 @@ func TestSaveErrors(t *testing.T) {
 		want string
 	}{
 		"damaged": {ok(whole[:len(whole)-1] + "x"),
-			bad + "the file is damaged, use another copy: its checksum does not match" + again},
-		"short": {ok(whole[:len(whole)-1]), bad + "the file is damaged, use another copy: it is cut short" + again},
-		"long":  {ok(whole + "x"), bad + "the file is damaged, use another copy: it has data after its end" + again},
+			bad + "the file is damaged (use another copy): checksum mismatch" + again},
+		"short": {ok(whole[:len(whole)-1]), bad + "the file is damaged (use another copy): it is truncated" + again},
+		"long":  {ok(whole + "x"), bad + "the file is damaged (use another copy): unexpected data after the checksum" + again},
 		"garbage": {ok("<html>\n"),
-			bad + "the file is not a snapshot of raftlookupd, use one that a replica has written" + again},
+			bad + "the file is not a raftlookupd snapshot" + again},
 		"newer": {ok("raftlookupd-snapshot 2\n"),
-			bad + "the file was written by a newer version of raftlookupd, upgrade this one: it is of format 2, this program reads up to 1" + again},
+			bad + "the file was written by a newer version of raftlookupd (upgrade to read it): it uses format 2, and this version supports up to 1" + again},
 		"cut": {cutAfter(whole, 100),
 			"lookupctl: save snapshot: no response: http://a: connection closed before the response was complete" + nobody + "\n"},
 		"refused": {reply(503, `{"message":"NO_LEADER"}`),

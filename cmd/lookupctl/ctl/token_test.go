@@ -17,7 +17,7 @@ func TestTokenForListsOfPatterns(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "auth.toml")
 	for text, want := range map[string]string{
 		"\ufeff" + entry:    "ci-* ab-*",
-		entry + "topic = 1": path + ": line 6: there is no key entry.topic",
+		entry + "topic = 1": path + ": line 6: unknown key entry.topic",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

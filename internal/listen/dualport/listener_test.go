@@ -117,7 +117,7 @@ func TestTLSOnly(t *testing.T) {
 		t.Errorf("plain: %q", got)
 	}
 	eventually.True(t, eventually.Soon, "it is logged", func() error {
-		if !strings.Contains(log.String(), "-tls-required demands it") {
+		if !strings.Contains(log.String(), "-tls-required is set") {
 			return errors.New(log.String())
 		}
 		return nil

@@ -123,7 +123,7 @@ func refused(flags ...string) (string, error) {
 	// override them.
 	_, err := config.Parse(append([]string{"-name=lookup1", "-broadcast-address=lookup1"}, flags...), nil, io.Discard)
 	if err == nil {
-		return "", fmt.Errorf("raftlookupd takes %s", flags)
+		return "", fmt.Errorf("raftlookupd accepts %s, but the template lists it as invalid", flags)
 	}
 	return fmt.Sprintf("| `%s` | %s |", strings.Join(flags, " "), strings.ReplaceAll(err.Error(), "\n", "; ")), nil
 }

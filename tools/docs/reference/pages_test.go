@@ -34,7 +34,7 @@ func TestPagesAreUpToDate(t *testing.T) {
 		if err != nil {
 			t.Errorf("%v: run make docs", err)
 		} else if string(got) != want {
-			t.Errorf("%s is not what the code says: run make docs (%s)", path, firstDifference(string(got), want))
+			t.Errorf("%s is out of date; run make docs (%s)", path, firstDifference(string(got), want))
 		}
 	}
 }

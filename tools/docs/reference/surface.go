@@ -29,8 +29,8 @@ import (
 // line. The list only grows.
 const surfacePath = "docs/reference/surface.txt"
 
-const surfaceHead = `# What programs, scripts and files may rely on, one thing on each line. "make docs" adds what is new. A test fails when the code lacks
-# one of these lines, so a line is never removed, unless the promise in docs/compatibility.md allows it.
+const surfaceHead = `# The public interface that programs, scripts and files can rely on, one item per line. "make docs" adds new items.
+# A test fails if the code stops providing one. Remove a line only if docs/compatibility.md allows it.
 `
 
 // printed holds a value of each type that lookupctl prints with -o json.

@@ -18,7 +18,7 @@ func TestNothingIsRemoved(t *testing.T) {
 	}
 	for _, line := range committed {
 		if _, there := slices.BinarySearch(present, line); !there {
-			t.Errorf("%s has %q, and the code does not: programs of users may need it", surfacePath, line)
+			t.Errorf("%s has %q, but the code no longer provides it; users may depend on it", surfacePath, line)
 		}
 	}
 }
