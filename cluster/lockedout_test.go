@@ -44,7 +44,7 @@ func TestNewReplicaWithoutTheRightCertificate(t *testing.T) {
 		})
 		refused(t, joinError(newcomer, c.replicas[0].gossip.Address), api.ErrNoAnswer, want)
 	}
-	join(1, "this one has no certificate")
+	join(1, "this replica has no certificate")
 	c.stop(1) // otherwise it answers the next one
 	join(2, "is not signed by a CA in -cluster-tls-ca")
 	certstest.Write(t, wrong, ours.Issue(t, time.Now(), certs.RoleOf(certstest.Cluster)), ours.Cert)

@@ -353,7 +353,7 @@ func TestConfig(t *testing.T) {
 		}, nil},
 		{Config{}, []string{"no address", "no topic"}},
 		{Config{Topic: "t", Addresses: []string{"", "ftp://r1", "http://r1/?x=y", "http://r1:x"}, Linger: -1},
-			[]string{`"http://" is not like`, `"ftp://r1" is not like`, `"http://r1/?x=y" is not like`,
+			[]string{`"http://" is invalid`, `"ftp://r1" is invalid`, `"http://r1/?x=y" is invalid`,
 				"invalid port", "negative"}},
 		{Config{
 			Topic:     "t",
@@ -365,7 +365,7 @@ func TestConfig(t *testing.T) {
 			Addresses: []string{"r1"},
 			Client:    &http.Client{},
 			TLS:       Files{CA: "/none"},
-		}, []string{"either Client or TLS", "/none"}},
+		}, []string{"cannot both be set", "/none"}},
 		{Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{Cert: "cert.pem"}}, []string{"set together"}},
 	} {
 		d, err := New(test.cfg)

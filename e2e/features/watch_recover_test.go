@@ -88,7 +88,7 @@ func TestDiscoveryOfTheFirstRelease(t *testing.T) {
 	harness.Eventually(t, harness.Timeout, func() error { _, err := in.TimeOf("one"); return err })
 	// Wait for longer than a replica of the current version is allowed to stay silent.
 	harness.Sleep(t.Context(), 4*time.Second)
-	if lost := strings.Count(said.String(), "lost a replica"); lost > 0 {
+	if lost := strings.Count(said.String(), "lost the connection to a replica"); lost > 0 {
 		t.Errorf("the stream was dropped %d times", lost)
 	}
 }

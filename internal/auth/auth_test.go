@@ -200,7 +200,7 @@ func TestBadFiles(t *testing.T) {
 		"[[entry]]\nname=\"a\"\nnot_after=\"tomorrow\"":                                "line 3 (last key \"entry.not_after\"): expected a time such as 2027-12-31",
 		"[[entry]]\nmay = [\"read\"]":                                                  "entry 1: name is required",
 		"[[entry]]\nname=\"a\"\nmay=[]\n":                                              "may is empty",
-		"[[entry]]\nname=\"a\"\nmay=[\"x\"]":                                           "there are only read, write, admin and debug",
+		"[[entry]]\nname=\"a\"\nmay=[\"x\"]":                                           "expected read, write, admin or debug",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\nnetwork=\"10\"":                        "network must be a CIDR prefix such as",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\ntoken_sha256=\"ab\"":                   "64 hexadecimal digits",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\ntoken=\"ab\"":                          "unknown key entry.token",
@@ -208,7 +208,7 @@ func TestBadFiles(t *testing.T) {
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\nnetwork=\"10.0.0.0/8\"":        "one of token_sha256",
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\n[[entry]]\nname=\"anonymous\"": "two entries are named",
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"admin\"]\ntopics=[\"a\"]":               "topics applies only to read and write",
-		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\"[\"]":                "which is no pattern",
+		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\"[\"]":                "invalid topic pattern",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)

@@ -130,7 +130,7 @@ func TestExplain(t *testing.T) {
 		"not yet valid":      {clientOf(t, root, &future), "it is not valid yet"},
 		"of another CA":      {clientOf(t, root, &foreign), "no CA in -tls-root-ca-file has signed it"},
 		"trusts another CA":  {clientOf(t, otherRoot, &good), "does not trust this replica's certificate"},
-		"an old TLS version": {old, "older versions of TLS"},
+		"an old TLS version": {old, "TLS versions older than"},
 	} {
 		err, dialer := shake(t, s, c.client)
 		if c.want == "" {

@@ -67,23 +67,23 @@ func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) [
 
 // tlsProblem attempts a TLS handshake with a peer's cluster port. The port is not known, so it
 // tries our own cluster port number and the port just below the peer's gossip port.
-func (m machine) tlsProblem(ctx context.Context, ip, address string) certs.Obstacle {
+func (m machine) tlsProblem(ctx context.Context, ip, address string) certs.TLSProblem {
 	var own *certs.Peers
 	if c := m.ClusterTLS; c.Mode != api.TLSOff {
 		var err error
 		if own, err = certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name); err != nil {
-			return certs.Obstacle{} // checkFiles reports the error.
+			return certs.TLSProblem{} // checkFiles reports the error.
 		}
 	}
 	_, gossip, _ := net.SplitHostPort(address)
 	_, port, _ := net.SplitHostPort(m.ClusterAddress)
 	before, _ := strconv.Atoi(gossip)
 	for _, port := range []string{port, strconv.Itoa(before - 1)} {
-		if o := own.Obstacle(ctx, m.host, net.JoinHostPort(ip, port)); o.What != "" {
+		if o := own.Diagnose(ctx, m.host, net.JoinHostPort(ip, port)); o.What != "" {
 			return o
 		}
 	}
-	return certs.Obstacle{}
+	return certs.TLSProblem{}
 }
 
 // ping returns a gossip ping, encrypted with the first key of -gossip-key-file if that is set. The

@@ -131,7 +131,7 @@ func TestAdmission(t *testing.T) {
 		want string // "" for no finding
 	}{
 		"right certificate": {secured, with(ours), ""},
-		"no certificate":    {secured, config.ClusterTLS{Mode: "off"}, "this one has no certificate"},
+		"no certificate":    {secured, config.ClusterTLS{Mode: "off"}, "this replica has no certificate"},
 		"another CA":        {secured, with(other), "is not signed by a CA"},
 		"right key":         {keyed, config.ClusterTLS{Mode: "off", GossipKeys: file(right)}, ""},
 		"wrong key": {keyed, config.ClusterTLS{Mode: "off", GossipKeys: file(wrong)},

@@ -16,7 +16,7 @@ import (
 // one.
 func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello) string {
 	if other.Name == "" || other.TLS != certs.NoTLS {
-		if o := m.tls.Obstacle(ctx, m.host, address); o.What != "" {
+		if o := m.tls.Diagnose(ctx, m.host, address); o.What != "" {
 			return o.String()
 		}
 	}

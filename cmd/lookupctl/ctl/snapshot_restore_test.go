@@ -102,7 +102,7 @@ func TestRestoreErrors(t *testing.T) {
 	calls := len(a.asked("POST"))
 	r := &run{names: []string{path, "FILE"}}
 	r.do(t, "--addr", a.URL, "snapshot", "restore", path).want(t, 1, "",
-		"lookupctl: read snapshot FILE: "+snapfile.ErrDamaged.Error()+": its checksum does not match\n")
+		"lookupctl: read snapshot FILE: "+snapfile.ErrDamaged.Error()+": checksum mismatch\n")
 	if n := len(a.asked("POST")); n != calls {
 		t.Error("it was sent")
 	}

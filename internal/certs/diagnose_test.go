@@ -40,7 +40,7 @@ func serve(t *testing.T, with *tls.Config) (address string) {
 }
 
 // A new replica with a wrong or missing certificate is told what it needs.
-func TestObstacle(t *testing.T) {
+func TestDiagnose(t *testing.T) {
 	ours, other, now := certstest.New(t, "ours"), certstest.New(t, "other"), time.Now()
 	port := serve(t, ours.Peers(t, true).Server())
 	role := certs.RoleOf(certstest.Cluster)
@@ -67,17 +67,17 @@ func TestObstacle(t *testing.T) {
 		want  string // empty if there is no problem
 	}{
 		"right": {ours.Peers(t, true), port, ""},
-		"none":  {nil, port, "this one has no certificate: start this one with -cluster-tls=require"},
+		"none":  {nil, port, "this replica has no certificate: start this replica with -cluster-tls=require"},
 		"another CA": {other.Peers(t, true), port,
 			"is not signed by a CA in -cluster-tls-ca: this replica needs that cluster's CA"},
 		"trusts, not trusted": {with(both), port,
 			"rejects this replica's certificate (tls: unknown certificate authority)"},
 		"expired":          {with(expired), port, "renew it, or check the clocks"},
-		"another cluster":  {ofAnother, port, "which has the DNS name replica.elsewhere"},
+		"another cluster":  {ofAnother, port, "lacks the DNS name replica.elsewhere"},
 		"no TLS there":     {ours.Peers(t, true), serve(t, nil), ""},
 		"no replica there": {nil, serve(t, serverOf(t, ours)), ""},
 	} {
-		got := c.peers.Obstacle(t.Context(), host.Host{}, c.at).String()
+		got := c.peers.Diagnose(t.Context(), host.Host{}, c.at).String()
 		if c.want == "" && got != "" || !strings.Contains(got, c.want) || got != "" && !strings.Contains(got, c.at) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

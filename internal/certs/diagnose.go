@@ -14,15 +14,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// Obstacle describes why this replica cannot establish TLS with another one. The zero value means
+// TLSProblem describes why this replica cannot establish TLS with another one. The zero value means
 // that there is no problem.
-type Obstacle struct {
+type TLSProblem struct {
 	What string // the problem
 	Do   string // the fix
 }
 
 // String returns the problem and its fix as one sentence, or "" for the zero value.
-func (o Obstacle) String() string {
+func (o TLSProblem) String() string {
 	if o.What == "" {
 		return ""
 	}
@@ -30,18 +30,18 @@ func (o Obstacle) String() string {
 }
 
 const (
-	// obstacleWait limits the time that Obstacle takes. A peer rejects a certificate within one
+	// diagnoseWait limits the time that Diagnose takes. A peer rejects a certificate within one
 	// round trip.
-	obstacleWait = 2 * time.Second
+	diagnoseWait = 2 * time.Second
 
 	needsPair = "this replica needs that cluster's CA (-cluster-tls-ca) and a certificate signed by it (-cluster-tls-cert, -cluster-tls-key)"
 )
 
-// Obstacle attempts a handshake with the cluster port at address and diagnoses any failure. It
+// Diagnose attempts a handshake with the cluster port at address and diagnoses any failure. It
 // returns the zero value if the handshake succeeds, or if the server is not a replica that uses
-// TLS. p is nil if this replica has no certificate. Obstacle can block for two seconds.
-func (p *Peers) Obstacle(ctx context.Context, h host.Host, address string) Obstacle {
-	ctx, cancel := context.WithTimeout(ctx, obstacleWait)
+// TLS. p is nil if this replica has no certificate. Diagnose can block for two seconds.
+func (p *Peers) Diagnose(ctx context.Context, h host.Host, address string) TLSProblem {
+	ctx, cancel := context.WithTimeout(ctx, diagnoseWait)
 	defer cancel()
 	// Without a certificate of our own, trust nothing, so that the error carries the peer's
 	// certificate.
@@ -49,44 +49,44 @@ func (p *Peers) Obstacle(ctx context.Context, h host.Host, address string) Obsta
 	if p != nil {
 		with = p.Client()
 	}
-	err := shakeHands(ctx, h, address, with)
+	err := handshake(ctx, h, address, with)
 	var theirs *tls.CertificateVerificationError
 	switch alert := alertOf(err); {
 	case errors.As(err, &theirs) && len(theirs.UnverifiedCertificates) > 0:
-		return p.obstacleOf(address, theirs)
+		return p.diagnoseRejection(address, theirs)
 	case alert != nil && p != nil:
 		do := needsPair
 		if _, ours := HasExpired(err); ours {
 			do = "renew it, or check the clocks"
 		}
-		return Obstacle{fmt.Sprintf("the replica at %s rejects this replica's certificate (%v), which is %s",
+		return TLSProblem{fmt.Sprintf("the replica at %s rejects this replica's certificate (%v), which is %s",
 			address, alert, Describe(p.Leaf())), do}
 	}
-	return Obstacle{}
+	return TLSProblem{}
 }
 
-// obstacleOf diagnoses this replica's rejection of another replica's certificate.
-func (p *Peers) obstacleOf(address string, refused *tls.CertificateVerificationError) Obstacle {
+// diagnoseRejection diagnoses this replica's rejection of another replica's certificate.
+func (p *Peers) diagnoseRejection(address string, refused *tls.CertificateVerificationError) TLSProblem {
 	leaf := refused.UnverifiedCertificates[0]
 	var authority x509.UnknownAuthorityError
 	switch {
 	case !slices.ContainsFunc(leaf.DNSNames, func(name string) bool { return strings.HasPrefix(name, RoleOf("")) }):
-		return Obstacle{} // The server is not a replica.
+		return TLSProblem{} // The server is not a replica.
 	case p == nil:
-		return Obstacle{fmt.Sprintf("the replica at %s uses TLS, but this replica has no certificate",
+		return TLSProblem{fmt.Sprintf("the replica at %s uses TLS, but this replica has no certificate",
 			address),
 			"start this replica with -cluster-tls=require, that cluster's CA (-cluster-tls-ca) and a certificate signed by it (-cluster-tls-cert, -cluster-tls-key)"}
 	case errors.As(refused.Err, &authority):
-		return Obstacle{fmt.Sprintf(
+		return TLSProblem{fmt.Sprintf(
 			"the certificate of the replica at %s is not signed by a CA in -cluster-tls-ca", address), needsPair}
 	}
-	return Obstacle{fmt.Sprintf("this replica rejects the certificate of the replica at %s, which is %s",
+	return TLSProblem{fmt.Sprintf("this replica rejects the certificate of the replica at %s, which is %s",
 		address, Describe(leaf)), ForReplicas.rule(refused.Err)}
 }
 
-// shakeHands opens a TLS connection and waits for the server's verdict on the client certificate,
+// handshake opens a TLS connection and waits for the server's verdict on the client certificate,
 // which in TLS 1.3 arrives after the handshake.
-func shakeHands(ctx context.Context, h host.Host, address string, with *tls.Config) error {
+func handshake(ctx context.Context, h host.Host, address string, with *tls.Config) error {
 	c, err := h.DialTLS(ctx, "tcp", address, with)
 	if err != nil {
 		return err
