@@ -147,7 +147,11 @@ func (p *program) run(ctx context.Context, args []string) int {
 	case err == nil:
 		return exitDone
 	case !p.began || errors.As(err, &usage):
-		p.fail(fmt.Sprintf("%v; see '%s --help'", err, cmd.CommandPath()))
+		see := "; see"
+		if strings.HasSuffix(err.Error(), "?") {
+			see = " See"
+		}
+		p.fail(fmt.Sprintf("%v%s '%s --help'", err, see, cmd.CommandPath()))
 		return exitUsage
 	case ctx.Err() != nil:
 		p.fail(p.interruption())

@@ -56,7 +56,8 @@ func TestUsageErrors(t *testing.T) {
 			"status"},
 	} {
 		r := (&run{}).do(t, strings.Fields(c.args)...)
-		r.want(t, 2, "", "lookupctl: "+c.want+"; see 'lookupctl"+strings.TrimRight(" "+c.help, " ")+" --help'\n")
+		line := strings.Replace("lookupctl: "+c.want+"; see", "?; see", "? See", 1)
+		r.want(t, 2, "", line+" 'lookupctl"+strings.TrimRight(" "+c.help, " ")+" --help'\n")
 	}
 	(&run{env: []string{"LOOKUPCTL_ADDR=ftp://a"}}).do(t, "topics").
 		want(t, 2, "", "lookupctl: \"ftp://a\": the scheme must be http or https; see 'lookupctl topics --help'\n")
