@@ -97,7 +97,8 @@ func TestAddresses(t *testing.T) {
 }
 
 func FuzzEvents(f *testing.F) {
-	f.Add("id: 1\nevent: topic\ndata: {\"producers\":[{\"broadcast_address\":\"h\",\"tcp_port\":4150}]}\n\n: heartbeat\n\n")
+	f.Add("id: 1\nevent: topic\ndata: {\"producers\":[{\"broadcast_address\":\"h\",\"tcp_port\":4150}]}\n\n" +
+		": heartbeat\n\n")
 	f.Add("event\r\ndata:\n\n\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		events := newEventReader(strings.NewReader(text))

@@ -197,18 +197,22 @@ func TestBadFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		"":         "no [[entry]]",
 		"[[entry]": "expected",
-		"[[entry]]\nname=\"a\"\nnot_after=\"tomorrow\"":                                "line 3 (last key \"entry.not_after\"): expected a time such as 2027-12-31",
-		"[[entry]]\nmay = [\"read\"]":                                                  "entry 1: name is required",
-		"[[entry]]\nname=\"a\"\nmay=[]\n":                                              "may is empty",
-		"[[entry]]\nname=\"a\"\nmay=[\"x\"]":                                           "expected read, write, admin or debug",
-		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\nnetwork=\"10\"":                        "network must be a CIDR prefix such as",
+		"[[entry]]\nname=\"a\"\nnot_after=\"tomorrow\"": "line 3 (last key \"entry.not_after\"): expected a time " +
+			"such as 2027-12-31",
+		"[[entry]]\nmay = [\"read\"]":     "entry 1: name is required",
+		"[[entry]]\nname=\"a\"\nmay=[]\n": "may is empty",
+		"[[entry]]\nname=\"a\"\nmay=[\"x\"]": "expected read, write, " +
+			"admin or debug",
+		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\nnetwork=\"10\"": "network must be a CIDR " +
+			"prefix such as",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\ntoken_sha256=\"ab\"":                   "64 hexadecimal digits",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\ntoken=\"ab\"":                          "unknown key entry.token",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]":                                        "one of token_sha256",
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\nnetwork=\"10.0.0.0/8\"":        "one of token_sha256",
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\n[[entry]]\nname=\"anonymous\"": "two entries are named",
-		"[[entry]]\nname=\"anonymous\"\nmay=[\"admin\"]\ntopics=[\"a\"]":               "topics applies only to read and write",
-		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\"[\"]":                "invalid topic pattern",
+		"[[entry]]\nname=\"anonymous\"\nmay=[\"admin\"]\ntopics=[\"a\"]": "topics applies only to " +
+			"read and write",
+		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\"[\"]": "invalid topic pattern",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
@@ -224,7 +228,8 @@ func TestManyClients(t *testing.T) {
 	var text strings.Builder
 	for i := range clients {
 		fmt.Fprintf(&text,
-			"[[entry]]\nname = \"client-%d\"\ntoken_sha256 = \"%064x\"\nmay = [\"read\", \"write\"]\ntopics = [\"team-%d-*\", \"shared\"]\n\n", i, i, i)
+			"[[entry]]\nname = \"client-%d\"\ntoken_sha256 = \"%064x\"\nmay = [\"read\", \"write\"]\n"+
+				"topics = [\"team-%d-*\", \"shared\"]\n\n", i, i, i)
 	}
 	if all := text.Len() * share; all > textfile.Large {
 		t.Errorf("the file has %d bytes, more than may be read", all)

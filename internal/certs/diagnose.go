@@ -34,7 +34,8 @@ const (
 	// round trip.
 	diagnoseWait = 2 * time.Second
 
-	needsPair = "this replica needs that cluster's CA (-cluster-tls-ca) and a certificate signed by it (-cluster-tls-cert, -cluster-tls-key)"
+	needsPair = "this replica needs that cluster's CA (-cluster-tls-ca) and a certificate signed by it " +
+		"(-cluster-tls-cert, -cluster-tls-key)"
 )
 
 // Diagnose attempts a handshake with the cluster port at address and diagnoses any failure. It
@@ -75,7 +76,8 @@ func (p *Peers) diagnoseRejection(address string, refused *tls.CertificateVerifi
 	case p == nil:
 		return TLSProblem{fmt.Sprintf("the replica at %s uses TLS, but this replica has no certificate",
 			address),
-			"start this replica with -cluster-tls=require, that cluster's CA (-cluster-tls-ca) and a certificate signed by it (-cluster-tls-cert, -cluster-tls-key)"}
+			"start this replica with -cluster-tls=require, that cluster's CA (-cluster-tls-ca) and a certificate " +
+				"signed by it (-cluster-tls-cert, -cluster-tls-key)"}
 	case errors.As(refused.Err, &authority):
 		return TLSProblem{fmt.Sprintf(
 			"the certificate of the replica at %s is not signed by a CA in -cluster-tls-ca", address), needsPair}

@@ -34,14 +34,16 @@ var (
 		ClientAuth: "-tls-client-auth-policy",
 		MinVersion: "-tls-min-version",
 		TLSOnly:    "-tls-required is set",
-		Distrusted: "give it the CA that signed -tls-cert, and connect using a name or address that the certificate covers",
+		Distrusted: "give it the CA that signed -tls-cert, and connect using a name or address that the certificate " +
+			"covers",
 	}
 	ForReplicas = FlagNames{
 		CA:         "-cluster-tls-ca",
 		Cert:       "-cluster-tls-cert",
 		ClientAuth: "-cluster-tls",
 		MinVersion: "-cluster-tls",
-		TLSOnly:    "-cluster-tls=require is set: start the other replica with -cluster-tls=prefer and a certificate from the same CA",
+		TLSOnly: "-cluster-tls=require is set: start the other replica with -cluster-tls=prefer and a " +
+			"certificate from the same CA",
 		Distrusted: "see its log for the reason",
 		NoTLS:      "start it with -cluster-tls=prefer",
 	}
@@ -141,7 +143,8 @@ func (w FlagNames) rule(err error) string {
 		return "no CA in " + w.CA + " has signed it: add its issuer there, or replace it"
 	case errors.As(err, &host):
 		return fmt.Sprintf(
-			"it is not a replica certificate, because it lacks the DNS name %s: see 'lookupctl tls init --help' and -cluster-tls-name", host.Host)
+			"it is not a replica certificate, because it lacks the DNS name %s: see 'lookupctl tls init --help' and "+
+				"-cluster-tls-name", host.Host)
 	}
 	return err.Error()
 }

@@ -38,7 +38,8 @@ func TestUnusualResponses(t *testing.T) {
 		t.Errorf("asked %s, %v", asked, err)
 	}
 	body = "<html>"
-	if _, err := c.Info(t.Context(), nsqd); err == nil || !strings.Contains(err.Error(), "check that this is an nsqd's HTTP address") {
+	if _, err := c.Info(t.Context(), nsqd); err == nil ||
+		!strings.Contains(err.Error(), "check that this is an nsqd's HTTP address") {
 		t.Errorf("of another server: %v", err)
 	}
 	status, body = http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`

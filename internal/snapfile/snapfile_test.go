@@ -62,7 +62,8 @@ func readBytes(file []byte) (Header, string, error) { return read(bytes.NewReade
 // golden is a file that all later versions must be able to read.
 const golden = "raftlookupd-snapshot 1\n" +
 	`{"format":1,"cluster_id":"c1","index":42,"fingerprint":"0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f",` +
-	`"taken_at":"2024-02-29T22:59:58Z","taken_by":"r1","version":"0.1.0","topics":1,"channels":2,"producers":3,"sessions":4}` + "\n" +
+	`"taken_at":"2024-02-29T22:59:58Z","taken_by":"r1","version":"0.1.0","topics":1,"channels":2,"producers":3,` +
+	`"sessions":4}` + "\n" +
 	"\x00\x00\x00\x09some body" + "\x00\x00\x00\x00"
 
 const goldenSum = "5b00065250362b3b407bd4069c1e630b50c236c98bdaebc71f264a6b65f6bb0b"

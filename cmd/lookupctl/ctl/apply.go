@@ -61,7 +61,8 @@ unless you pass --skip-nsqds without --prune.`,
 		}),
 	}
 	cmd.Flags().StringVarP(&file, "file", "f", "", "TOML `file` that declares the topics, or - for standard input")
-	cmd.Flags().BoolVar(&o.Prune, "prune", false, "delete topics and channels that are neither in the file nor on an nsqd")
+	cmd.Flags().BoolVar(&o.Prune, "prune", false,
+		"delete topics and channels that are neither in the file nor on an nsqd")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the differences, and exit with 3 if changes are needed")
 	cmd.Flags().BoolVar(&o.SkipNsqds, "skip-nsqds", false, "create channels only in the registry")
 	_ = cmd.MarkFlagFilename("file", "toml")
@@ -129,7 +130,8 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 				n[topology.Create], n[topology.Delete], held)}
 	case held > 0:
 		return fmt.Errorf(
-			"%d not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages", held)
+			"%d not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages",
+			held)
 	}
 	return nil
 }

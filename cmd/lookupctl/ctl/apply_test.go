@@ -20,9 +20,13 @@ func declaring(t *testing.T) *fake {
 		"GET /channels?consistency=linearizable&topic=changed": ok(`{"channels":["used","old","tail#ephemeral"]}`),
 		"GET /channels": ok(`{"channels":[]}`),
 		"GET /debug": ok(
-			`{"client::":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],"topic:changed:":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],"channel:changed:used":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151},{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}]}`),
-		"POST /topic/create":   ok(""),
-		"POST /topic/delete":   reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), // as if someone else had just deleted it
+			`{"client::":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],` +
+				`"topic:changed:":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],` +
+				`"channel:changed:used":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151},` +
+				`{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}]}`),
+		"POST /topic/create": ok(""),
+		"POST /topic/delete": reply(http.StatusNotFound,
+			`{"message":"TOPIC_NOT_FOUND"}`), // as if someone else had just deleted it
 		"POST /channel/create": ok(""),
 		"POST /channel/delete": ok(""),
 	})
@@ -70,7 +74,8 @@ func TestApply(t *testing.T) {
 		t.Errorf("posted %q", calls)
 	}
 	lookupctl(t, a, "apply", "-f", file, "--prune").want(t, 1, pruned+"2 created, 2 deleted\n",
-		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages\n")
+		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their "+
+			"messages\n")
 	if calls := a.asked("POST")[len(created):]; !slices.Equal(calls,
 		append(created, "/channel/delete?channel=old&topic=changed", "/topic/delete?topic=old")) {
 		t.Errorf("posted %q", calls)
@@ -140,8 +145,10 @@ func TestApplyWithNothingToCreate(t *testing.T) {
 	a.set("GET /debug", ok(`{"topic:changed:":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}]}`))
 	r = &run{stdin: strings.NewReader("[topics]\nold = []\nsame = [\"a\", \"b\"]")}
 	r.do(t, "--addr", a.URL, "-o", "json", "apply", "--prune", "-f", "-").want(t, 1, `{"dry_run":false,"changes":[`+
-		`{"action":"held","topic":"changed","channel":"","nsqds":["n1:4151"]},{"action":"create","topic":"same","channel":"b","nsqds":[]}]}`+"\n",
-		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages\n")
+		`{"action":"held","topic":"changed","channel":"","nsqds":["n1:4151"]},{"action":"create","topic":"same",`+
+		`"channel":"b","nsqds":[]}]}`+"\n",
+		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their "+
+			"messages\n")
 }
 
 func TestApplyErrors(t *testing.T) {
@@ -158,7 +165,8 @@ func TestApplyErrors(t *testing.T) {
 	}
 	a.set("GET /debug", reply(http.StatusForbidden, `{"message":"FORBIDDEN","reason":"it needs the permission debug"}`))
 	lookupctl(t, a, "apply", "-f", file, "--prune").want(t, 1, "",
-		"lookupctl: list the nsqds' topics and channels: http://a returned FORBIDDEN: it needs the permission debug; nothing was changed\n")
+		"lookupctl: list the nsqds' topics and channels: http://a returned FORBIDDEN: it needs the permission "+
+			"debug; nothing was changed\n")
 	if calls := a.asked("POST"); len(calls) != 0 {
 		t.Errorf("posted %q", calls)
 	}

@@ -23,7 +23,8 @@ func TestNotCommitted(t *testing.T) {
 		"remove r3":          "the change may still be applied; check with 'lookupctl status'"} {
 		a := serve(t, routes{asks()[args]: reply(503, `{"message":"NOT_COMMITTED"}`)})
 		lookupctl(t, a, strings.Fields(args)...).want(t, 1, "",
-			"lookupctl: http://a returned NOT_COMMITTED: the change was not committed in time; "+look+" before retrying\n")
+			"lookupctl: http://a returned NOT_COMMITTED: the change was not committed in time; "+
+				look+" before retrying\n")
 	}
 }
 
@@ -67,10 +68,11 @@ func TestMissingTargets(t *testing.T) {
 
 func TestDeleteWarnsIfNsqdsStillHaveIt(t *testing.T) {
 	a := serve(t, routes{
-		"GET /topics":          ok(`{"topics":["t1"]}`),
-		"GET /channels":        ok(`{"channels":["held","free"]}`),
-		"GET /nodes":           ok(nodesJSON), // n2 has t1, and is tombstoned for it
-		"GET /debug":           ok(`{"channel:t1:held":[{"broadcast_address":"::1","tcp_port":4150,"http_port":4151}]}`),
+		"GET /topics":   ok(`{"topics":["t1"]}`),
+		"GET /channels": ok(`{"channels":["held","free"]}`),
+		"GET /nodes":    ok(nodesJSON), // n2 has t1, and is tombstoned for it
+		"GET /debug": ok(
+			`{"channel:t1:held":[{"broadcast_address":"::1","tcp_port":4150,"http_port":4151}]}`),
 		"POST /topic/delete":   ok(""),
 		"POST /channel/delete": ok(""),
 	})
@@ -113,7 +115,8 @@ func TestChanges(t *testing.T) {
 		{[]string{"topic", "create", "t#ephemeral"}, "/topic/create?topic=t%23ephemeral", 0,
 			"created topic t#ephemeral\n", ""},
 		{[]string{"topic", "create", "no!"}, "/topic/create?topic=no%21", 1, "",
-			"lookupctl: http://a returned INVALID_ARG_TOPIC: names must be 1 to 64 characters from . _ - a-z A-Z 0-9, and may end in #ephemeral\n"},
+			"lookupctl: http://a returned INVALID_ARG_TOPIC: names must be 1 to 64 characters from . _ - a-z A-Z " +
+				"0-9, and may end in #ephemeral\n"},
 		{[]string{"topic", "delete", "t"}, "/topic/delete?topic=t", 0, "deleted topic t\n", ""},
 		{[]string{"topic", "tombstone", "t", "n:4151"}, "/topic/tombstone?node=n%3A4151&topic=t",
 			0, "tombstoned n:4151 for topic t\n", ""},
@@ -122,7 +125,8 @@ func TestChanges(t *testing.T) {
 		{[]string{"channel", "delete", "t", "c"}, "/channel/delete?channel=c&topic=t", 0,
 			"deleted channel c of topic t\n", ""},
 		{[]string{"channel", "delete", "t", "none"}, "/channel/delete?channel=none&topic=t", 1, "",
-			"lookupctl: http://a returned CHANNEL_NOT_FOUND: list the topic's channels with 'lookupctl channels TOPIC'\n"},
+			"lookupctl: http://a returned CHANNEL_NOT_FOUND: list the topic's channels with 'lookupctl channels " +
+				"TOPIC'\n"},
 	} {
 		lookupctl(t, a, c.args...).want(t, c.code, c.stdout, c.stderr)
 		if calls := a.asked("POST"); calls[len(calls)-1] != c.call {

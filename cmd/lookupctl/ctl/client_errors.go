@@ -37,9 +37,10 @@ func (r *responseError) summary() string {
 
 // adviceFor maps an error code to the advice that is shown if the response has no reason.
 var adviceFor = map[string]string{
-	"NO_LEADER":           "the cluster has no leader; check the replicas with 'lookupctl members'",
-	"NOT_COMMITTED":       "the change was not committed in time",
-	"NOT_READY":           "the replica is not ready; see 'lookupctl status', retry, or choose another replica with --addr",
+	"NO_LEADER":     "the cluster has no leader; check the replicas with 'lookupctl members'",
+	"NOT_COMMITTED": "the change was not committed in time",
+	"NOT_READY": "the replica is not ready; see 'lookupctl status', retry, or choose another replica with " +
+		"--addr",
 	"CLOSED":              "the replica is shutting down; choose another replica with --addr",
 	"OVERLOADED":          "too many changes are waiting to be committed; retry in a moment",
 	"DISK_FULL":           "free disk space on the replica and it will recover, or choose another with --addr",

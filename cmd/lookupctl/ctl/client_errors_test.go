@@ -65,11 +65,15 @@ func prefix(args string) string {
 
 func TestErrorResponses(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"message":"NO_LEADER"}`:                                  "http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'",
-		`{"message":"CLOSED"}`:                                     "http://a returned CLOSED: the replica is shutting down; choose another replica with --addr",
+		`{"message":"NO_LEADER"}`: "http://a returned NO_LEADER: the cluster has " +
+			"no leader; check the replicas with 'lookupctl members'",
+		`{"message":"CLOSED"}`: "http://a returned CLOSED: the replica is " +
+			"shutting down; choose another replica with --addr",
 		`{"message":"SOME","reason":"because\nof \u001b[31mthat"}`: "http://a returned SOME: because of ?[31mthat",
-		`<html>`: "http://a returned 503 Service Unavailable: check that this is a raftlookupd HTTP address, and see the server's log",
-		`[]`:     "http://a returned 503 Service Unavailable: check that this is a raftlookupd HTTP address, and see the server's log",
+		`<html>`: "http://a returned 503 Service Unavailable: check that this is a raftlookupd HTTP address, and " +
+			"see the server's log",
+		`[]`: "http://a returned 503 Service Unavailable: check that this is a raftlookupd HTTP address, and " +
+			"see the server's log",
 	} {
 		each(t, reply(503, body), "", func(_, path string) string { return forChange(want, path) })
 	}
@@ -77,7 +81,8 @@ func TestErrorResponses(t *testing.T) {
 		http.Redirect(w, r, "http://b/", http.StatusMovedPermanently)
 	}
 	each(t, moved, "", func(string, string) string {
-		return "http://a returned 301 Moved Permanently: redirects are not followed; pass the replica's own address with --addr"
+		return "http://a returned 301 Moved Permanently: redirects are not followed; pass the replica's own address " +
+			"with --addr"
 	})
 	each(t, reply(404, `{"message":"NOT_FOUND"}`), "", func(_, path string) string {
 		return "http://a returned NOT_FOUND: the server does not support " + path +
@@ -94,7 +99,8 @@ func TestMalformedResponses(t *testing.T) {
 		`{"topics":7,"channels":7,"producers":7,"id":7,"fingerprint":7,"message":7}`: `"{\"topics\":7,\"channels\":7,\"producers\":7,\""…`,
 	} {
 		each(t, ok(body), "topic channel snapshot watch", func(_, path string) string {
-			return fmt.Sprintf("http://a returned %s for %s; check that this is a raftlookupd HTTP address", shown, path)
+			return fmt.Sprintf("http://a returned %s for %s; check that this is a raftlookupd HTTP address",
+				shown, path)
 		})
 	}
 	for _, args := range []string{"topics", "channels t", "lookup t", "nodes", "status", "transfer"} {
@@ -123,7 +129,8 @@ func TestOversizedResponses(t *testing.T) {
 		w.WriteHeader(500)
 		endless(w, r)
 	}, "", func(string, string) string {
-		return "http://a returned 500 Internal Server Error: check that this is a raftlookupd HTTP address, and see the server's log"
+		return "http://a returned 500 Internal Server Error: check that this is a raftlookupd HTTP address, and see " +
+			"the server's log"
 	})
 }
 
@@ -143,7 +150,8 @@ func TestNoResponse(t *testing.T) {
 			return "no response: http://a: connection closed before the response was complete" + doubt
 		}
 		if look := commandToCheck[path]; look != "" && method == "POST" {
-			return "no response: http://a: connection closed before the response was complete; the change may still be applied; check with 'lookupctl " + look + "' before retrying"
+			return "no response: http://a: connection closed before the response was complete; the change may still " +
+				"be applied; check with 'lookupctl " + look + "' before retrying"
 		}
 		return "no response: http://a: connection closed before the response was complete" + nobody
 	})
@@ -162,7 +170,8 @@ func TestNoResponse(t *testing.T) {
 
 // NO_LEADER and NOT_READY errors include the cause, taken from the replica's status.
 func TestUnavailableErrorsIncludeTheCause(t *testing.T) {
-	const members = `,"members":[{"name":"r1","id":"1","role":"voter","alive":true},{"name":"r2","id":"2","role":"voter"},{"name":"r3","id":"3","role":"voter"}]`
+	const members = `,"members":[{"name":"r1","id":"1","role":"voter","alive":true},{"name":"r2","id":"2",` +
+		`"role":"voter"},{"name":"r3","id":"3","role":"voter"}]`
 	for name, c := range map[string]struct {
 		message, status, want string
 	}{

@@ -7,11 +7,15 @@ import (
 
 const (
 	producersJSON = `"producers":[` +
-		`{"remote_address":"10.0.0.2:5","hostname":"n2","broadcast_address":"n2","tcp_port":4150,"http_port":4151,"version":"1.3.0"},` +
-		`{"remote_address":"10.0.0.1:5","hostname":"n1","broadcast_address":"n1","tcp_port":4150,"http_port":4151,"version":"1.3.0","topology_zone":"z","topology_region":"r"}]`
+		`{"remote_address":"10.0.0.2:5","hostname":"n2","broadcast_address":"n2","tcp_port":4150,"http_port":4151,` +
+		`"version":"1.3.0"},` +
+		`{"remote_address":"10.0.0.1:5","hostname":"n1","broadcast_address":"n1","tcp_port":4150,"http_port":4151,` +
+		`"version":"1.3.0","topology_zone":"z","topology_region":"r"}]`
 	nodesJSON = `{"producers":[` +
-		`{"remote_address":"10.0.0.2:5","hostname":"n2","broadcast_address":"n2","tcp_port":4150,"http_port":4151,"version":"1.3.0","tombstones":[false,true],"topics":["t2","t1"]},` +
-		`{"remote_address":"10.0.0.1:5","hostname":"n1","broadcast_address":"n1","tcp_port":4150,"http_port":4151,"version":"1.3.0","tombstones":[],"topics":[]}]}`
+		`{"remote_address":"10.0.0.2:5","hostname":"n2","broadcast_address":"n2","tcp_port":4150,"http_port":4151,` +
+		`"version":"1.3.0","tombstones":[false,true],"topics":["t2","t1"]},` +
+		`{"remote_address":"10.0.0.1:5","hostname":"n1","broadcast_address":"n1","tcp_port":4150,"http_port":4151,` +
+		`"version":"1.3.0","tombstones":[],"topics":[]}]}`
 )
 
 func TestReads(t *testing.T) {
@@ -50,8 +54,13 @@ n1:4150  4151       n1        1.3.0    -     -       10.0.0.1:5      -
 n2:4150  4151       n2        1.3.0    -     -       10.0.0.2:5      t1 (tombstoned), t2
 `, ""},
 		{[]string{"-o", "json", "nodes"}, 0, `{"producers":[` +
-			`{"node":"n1:4151","remote_address":"10.0.0.1:5","hostname":"n1","broadcast_address":"n1","tcp_port":4150,"http_port":4151,"version":"1.3.0","topology_zone":"","topology_region":"","topics":[]},` +
-			`{"node":"n2:4151","remote_address":"10.0.0.2:5","hostname":"n2","broadcast_address":"n2","tcp_port":4150,"http_port":4151,"version":"1.3.0","topology_zone":"","topology_region":"","topics":[{"name":"t1","tombstoned":true},{"name":"t2","tombstoned":false}]}],"conflicts":[],"drained":[]}` + "\n", ""},
+			`{"node":"n1:4151","remote_address":"10.0.0.1:5","hostname":"n1","broadcast_address":"n1",` +
+			`"tcp_port":4150,"http_port":4151,"version":"1.3.0","topology_zone":"","topology_region":"",` +
+			`"topics":[]},` +
+			`{"node":"n2:4151","remote_address":"10.0.0.2:5","hostname":"n2","broadcast_address":"n2",` +
+			`"tcp_port":4150,"http_port":4151,"version":"1.3.0","topology_zone":"","topology_region":"",` +
+			`"topics":[{"name":"t1","tombstoned":true},{"name":"t2","tombstoned":false}]}],"conflicts":[],` +
+			`"drained":[]}` + "\n", ""},
 	} {
 		lookupctl(t, a, c.args...).want(t, c.code, c.stdout, c.stderr)
 	}

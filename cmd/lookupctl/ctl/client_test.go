@@ -59,7 +59,8 @@ func TestFailover(t *testing.T) {
 		r.want(t, 1, "",
 			"lookupctl: "+
 				forChange(
-					"http://b returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'", strings.Fields(call)[1])+" (no response: "+refused+")\n")
+					"http://b returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl "+
+						"members'", strings.Fields(call)[1])+" (no response: "+refused+")\n")
 		(&run{}).do(t, append([]string{"--addr", gone}, strings.Fields(args)...)...).want(t, 1,
 			"", "lookupctl: no response: "+refused+nobody+"\n")
 	}
@@ -73,7 +74,8 @@ func TestClusterChangesAreNotResent(t *testing.T) {
 			a := serve(t, routes{"POST /cluster/remove": h, "POST /cluster/transfer": h, "POST /cluster/restore": h})
 			b := serve(t, routes{})
 			for _, args := range [][]string{{"remove", "r3"}, {"transfer"}, {"snapshot", "restore", snapshotFile(t)}} {
-				r := (&run{}).do(t, append([]string{"--timeout", "400ms", "--addr", a.URL, "--addr", b.URL}, args...)...)
+				r := (&run{}).do(t,
+					append([]string{"--timeout", "400ms", "--addr", a.URL, "--addr", b.URL}, args...)...)
 				if r.code != 1 || len(b.asked("POST")) != 0 {
 					t.Errorf("%q: exit code %d, %s, second got %q", args, r.code, r.stderr.String(), b.asked("POST"))
 				}
@@ -90,7 +92,8 @@ func TestOldEnvelope(t *testing.T) {
 		"GET /lookup": reply(500, `{"status_code":500,"status_txt":"INVALID_TOPIC","data":null}`)})
 	lookupctl(t, a, "topics").want(t, 0, "t\n", "")
 	lookupctl(t, a, "lookup", "t").want(t, 1, "",
-		"lookupctl: http://a returned INVALID_TOPIC: check that this is a raftlookupd HTTP address, and see the server's log\n")
+		"lookupctl: http://a returned INVALID_TOPIC: check that this is a raftlookupd HTTP address, and see the "+
+			"server's log\n")
 }
 
 // The dial must time out before the request does, because only a dial error proves that nothing was

@@ -61,7 +61,9 @@ exit code is 0 if all required checks pass, and 1 otherwise.`,
 				}
 				p.flags.addrs = []string{http}
 			}
-			return p.online(func(ctx context.Context, _ []string) error { return p.runConformance(ctx, tcp, o) })(cmd, args)
+			return p.online(func(ctx context.Context, _ []string) error {
+				return p.runConformance(ctx, tcp, o)
+			})(cmd, args)
 		},
 	}
 	f := cmd.Flags()
@@ -101,7 +103,8 @@ const defaultTCPPort = "4160"
 
 func (p *program) runConformance(ctx context.Context, tcp string, o conformance.Options) error {
 	if len(p.client.addrs) != 1 {
-		return usagef("conformance tests one lookupd, but %d addresses were given; choose one with --http", len(p.client.addrs))
+		return usagef("conformance tests one lookupd, but %d addresses were given; choose one with --http",
+			len(p.client.addrs))
 	}
 	base, err := url.Parse(p.client.addrs[0])
 	if err != nil {

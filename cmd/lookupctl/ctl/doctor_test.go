@@ -15,8 +15,10 @@ func TestDoctor(t *testing.T) {
 		})
 		r := lookupctl(t, a, "--timeout", "1s", "doctor")
 		for _, want := range []string{
-			"PROBLEM      r3 is down\n  Impact     the cluster still works, but one more failure loses quorum\n  Fix        restart r3; ",
-			"\n1 problem, 0 warnings. Checked: the cluster, as its replicas see it.\nNot checked: the replicas' advertised addresses"} {
+			"PROBLEM      r3 is down\n  Impact     the cluster still works, but one more failure loses quorum\n" +
+				"  Fix        restart r3; ",
+			"\n1 problem, 0 warnings. Checked: the cluster, as its replicas see it.\n" +
+				"Not checked: the replicas' advertised addresses"} {
 			if !strings.Contains(r.stdout.String(), want) {
 				t.Errorf("no %q in\n%s", want, r.stdout.String())
 			}
@@ -27,12 +29,14 @@ func TestDoctor(t *testing.T) {
 
 		machine := (&run{}).do(t, "doctor", "-o", "json", "--", "-raft-timeout", "1ms")
 		machine.want(t, exitFailed,
-			`{"problems":1,"warnings":0,"findings":[{"severity":"problem","check":"configuration","kind":"configuration","where":[],"topics":[],`+
+			`{"problems":1,"warnings":0,"findings":[{"severity":"problem","check":"configuration",`+
+				`"kind":"configuration","where":[],"topics":[],`+
 				`"what":"the configuration is invalid: -raft-timeout: must be from 50ms to 10s, not 1ms",`+
 				`"why":"the replica cannot start",`+
 				"\"do\":\"correct the setting; to list all flags: `raftlookupd -help`\""+
 				`}],`+
-				`"checks":["configuration"],"not_checked":[]}`+"\n", "lookupctl: 1 problem found; see above for details\n")
+				`"checks":["configuration"],"not_checked":[]}`+"\n",
+			"lookupctl: 1 problem found; see above for details\n")
 		if file := (&run{}).do(t, "doctor", "missing.toml"); !strings.Contains(file.stdout.String(),
 			"read config file missing.toml") {
 			t.Errorf("a file: %s", file.stdout.String())

@@ -10,7 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-const drainedJSON = `{"nsqds":[],"drained":[{"node":"n2:4151","producer":"n2:4150","reason":"old disk"},{"node":"gone:4151","producer":"gone:4150","reason":""}]}`
+const drainedJSON = `{"nsqds":[],"drained":[{"node":"n2:4151","producer":"n2:4150","reason":"old disk"},` +
+	`{"node":"gone:4151","producer":"gone:4150","reason":""}]}`
 
 func TestDrain(t *testing.T) {
 	a := serve(t, routes{

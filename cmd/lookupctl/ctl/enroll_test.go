@@ -37,7 +37,8 @@ This change is lost when an nsqd restarts. To make it permanent, use these flags
 		}
 	}
 	if r := lookupctl(t, a, "enroll", "n7"); r.code != 1 ||
-		!strings.Contains(r.stderr.String(), "nsqd n7 is not registered; specify its HTTP address, such as nsqd1:4151") {
+		!strings.Contains(r.stderr.String(),
+			"nsqd n7 is not registered; specify its HTTP address, such as nsqd1:4151") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 	if r := lookupctl(t, a, "enroll", strings.TrimPrefix(dead(t), "http://")); r.code != 1 ||

@@ -214,11 +214,16 @@ func lookupctl(t *testing.T, a *fake, args ...string) *run {
 const statusJSON = `{"name":"r1","id":"1","version":"0.1.0","cluster_id":"c1","role":"leader","leader":"r1","term":3,` +
 	`"ready":true,"reason":"","waiting_for":"","commit_index":123,"applied_index":123,"last_contact_ms":0,` +
 	`"addresses":{"tcp":"h1:4160","http":"h1:4161","cluster":"h1:4162","gossip":"h1:4163"},` +
-	`"registry":{"index":120,"fingerprint":"f1","topics":1,"channels":2,"producers":1,"sessions":3,"orphans":0,"tombstones":0,"pending":0},` +
+	`"registry":{"index":120,"fingerprint":"f1","topics":1,"channels":2,"producers":1,"sessions":3,"orphans":0,` +
+	`"tombstones":0,"pending":0},` +
 	`"members":[` +
-	`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,"gone_ms":192000,"version":"0.1.0","addresses":{}},` +
-	`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,"version":"0.1.0","addresses":{"tcp":"h1:4160","http":"h1:4161"}},` +
-	`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,"version":"0.1.0","addresses":{"tcp":"h2:4160","http":"h2:4161"}}]}`
+	`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,"gone_ms":192000,` +
+	`"version":"0.1.0","addresses":{}},` +
+	`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,` +
+	`"version":"0.1.0","addresses":{"tcp":"h1:4160","http":"h1:4161"}},` +
+	`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,` +
+	`"version":"0.1.0","addresses":{"tcp":"h2:4160","http":"h2:4161"}}]}`
 
 // noTLS is the tail of a member's JSON when TLS and the other optional fields are unset.
-const noTLS = `,"led_ms":0,"cluster_tls":{"mode":"","certificate":"","issuer":"","not_after":"0001-01-01T00:00:00Z","plain":0},"key":"","write_ms":0,"round_trip_ms":0,"cannot_lead":""`
+const noTLS = `,"led_ms":0,"cluster_tls":{"mode":"","certificate":"","issuer":"",` +
+	`"not_after":"0001-01-01T00:00:00Z","plain":0},"key":"","write_ms":0,"round_trip_ms":0,"cannot_lead":""`

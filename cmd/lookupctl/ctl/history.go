@@ -118,16 +118,17 @@ func describeRecord(r history.Record) string {
 		history.Unregistered:     nsqd + " unregistered " + what + " via " + r.Replica,
 		history.NsqdConnected:    nsqd + " connected to " + r.Replica + " from " + r.Address,
 		history.NsqdDisconnected: nsqd + " disconnected from " + r.Replica,
-		history.NsqdCut:          nsqd + " lost its connection to " + r.Replica + " and stays listed for the grace period",
-		history.NsqdExpired:      nsqd + " did not reconnect after losing its connection to " + r.Replica,
-		history.NsqdSilent:       nsqd + " stopped sending heartbeats to " + r.Replica,
-		history.NsqdHeard:        nsqd + " resumed sending heartbeats to " + r.Replica,
-		history.ReplicaStarted:   "replica " + r.Replica + " started",
-		history.ReplicaLost:      "replica " + r.Replica + " went down",
-		history.ReplicaBack:      "replica " + r.Replica + " came back",
-		history.NsqdDrained:      nsqd + " drained" + requester(r),
-		history.NsqdUndrained:    nsqd + " undrained" + requester(r),
-		history.TopicIdle:        what + " lost its last nsqd, " + r.Producer.String(),
+		history.NsqdCut: nsqd + " lost its connection to " + r.Replica +
+			" and stays listed for the grace period",
+		history.NsqdExpired:    nsqd + " did not reconnect after losing its connection to " + r.Replica,
+		history.NsqdSilent:     nsqd + " stopped sending heartbeats to " + r.Replica,
+		history.NsqdHeard:      nsqd + " resumed sending heartbeats to " + r.Replica,
+		history.ReplicaStarted: "replica " + r.Replica + " started",
+		history.ReplicaLost:    "replica " + r.Replica + " went down",
+		history.ReplicaBack:    "replica " + r.Replica + " came back",
+		history.NsqdDrained:    nsqd + " drained" + requester(r),
+		history.NsqdUndrained:  nsqd + " undrained" + requester(r),
+		history.TopicIdle:      what + " lost its last nsqd, " + r.Producer.String(),
 	}[r.Kind]
 	if text == "" {
 		text = "unknown kind of change; upgrade lookupctl to display it"

@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	deletedByAdmin = `{"index":7,"time":"2026-01-02T03:04:05.678Z","kind":"topic_deleted","topic":"orders","channel":"","producer":"",` +
+	deletedByAdmin = `{"index":7,"time":"2026-01-02T03:04:05.678Z","kind":"topic_deleted","topic":"orders",` +
+		`"channel":"","producer":"",` +
 		`"unlisted":false,"replica":"r2","address":"10.0.0.9","caller":"ci"}`
-	nsqdGone = `{"index":9,"time":"2026-01-02T03:04:06Z","kind":"nsqd_disconnected","topic":"","channel":"","producer":"h1:4150",` +
+	nsqdGone = `{"index":9,"time":"2026-01-02T03:04:06Z","kind":"nsqd_disconnected","topic":"","channel":"",` +
+		`"producer":"h1:4150",` +
 		`"unlisted":true,"replica":"r1","address":"10.0.0.3:40000","caller":""}`
 )
 

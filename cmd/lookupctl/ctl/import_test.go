@@ -22,7 +22,8 @@ func oldLookupd(t *testing.T) *fake {
 		"GET /channels?topic=old":    envelope(`{"channels":["o"]}`),
 		"GET /channels?topic=shared": envelope(`{"channels":["x"]}`),
 		"GET /nodes": envelope(
-			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["old","shared"],"tombstones":[true,true]}]}`),
+			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["old","shared"],` +
+				`"tombstones":[true,true]}]}`),
 	})
 }
 
@@ -34,8 +35,10 @@ func newLookupd(t *testing.T) *fake {
 		"GET /channels?topic=new":              ok(`{"channels":[]}`),
 		"GET /channels?topic=temp%23ephemeral": ok(`{"channels":["z"]}`),
 		"GET /nodes": ok(
-			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[false]},` +
-				`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared","new","temp#ephemeral"],"tombstones":[true,true,true]}]}`),
+			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["shared"],` +
+				`"tombstones":[false]},` +
+				`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared","new",` +
+				`"temp#ephemeral"],"tombstones":[true,true,true]}]}`),
 	})
 }
 
@@ -47,8 +50,10 @@ func cluster(t *testing.T) *fake {
 		"GET /topics": ok(`{"topics":["shared","mine"]}`),
 		"GET /channels?consistency=linearizable&topic=shared": ok(`{"channels":["x"]}`),
 		"GET /nodes": ok(
-			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[false]},` +
-				`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared"],"tombstones":[true]}]}`),
+			`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":["shared"],` +
+				`"tombstones":[false]},` +
+				`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared"],` +
+				`"tombstones":[true]}]}`),
 		"POST /topic/create":    ok(""),
 		"POST /channel/create":  ok(""),
 		"POST /topic/tombstone": ok(""),
@@ -76,7 +81,8 @@ func TestImport(t *testing.T) {
 		"/channel/create?channel=o&topic=old /channel/create?channel=y&topic=shared "+
 			// The server does not support /topics/apply, so lookupctl falls back to single
 			// requests.
-			"/topic/create?topic=new /topic/create?topic=old /topic/tombstone?node=n1%3A4151&topic=shared /topics/apply /topics/apply"; got != want {
+			"/topic/create?topic=new /topic/create?topic=old /topic/tombstone?node=n1%3A4151&topic=shared "+
+			"/topics/apply /topics/apply"; got != want {
 		t.Errorf("posted %s, want %s", got, want)
 	}
 	for _, call := range a.asked("GET") {
@@ -105,7 +111,8 @@ func TestImportJSON(t *testing.T) {
 	a, o := cluster(t), oldLookupd(t)
 	r := &run{names: []string{o.URL, "O"}}
 	r.do(t, "--addr", a.URL, "-o", "json", "import", "--from", o.URL).want(t, 0, `{"from":["O"],"dry_run":false,`+
-		`"topics":{"found":2,"created":1,"already":1,"skipped":{}},"channels":{"found":2,"created":1,"already":1,"skipped":{}},`+
+		`"topics":{"found":2,"created":1,"already":1,"skipped":{}},"channels":{"found":2,"created":1,"already":1,`+
+		`"skipped":{}},`+
 		`"tombstones":{"found":2,"created":1,"already":0,"skipped":{"not_registered":1}}}`+"\n", "")
 }
 
@@ -140,22 +147,27 @@ func TestImportErrors(t *testing.T) {
 		a, gone := cluster(t), dead(t)
 		r := &run{names: []string{gone, "GONE", strings.TrimPrefix(gone, "http://"), "GONE"}}
 		r.do(t, "--addr", a.URL, "import", "--from", oldLookupd(t).URL+","+gone).want(t, 1, "",
-			"lookupctl: read from GONE: dial tcp GONE: connect: connection refused; nothing was changed; start it, or remove it from --from\n")
+			"lookupctl: read from GONE: dial tcp GONE: connect: connection refused; nothing was changed; start it, "+
+				"or remove it from --from\n")
 		bad := oldLookupd(t)
 		bad.set("GET /nodes", ok(`{"nodes":[]}`))
 		r = &run{names: []string{bad.host(), "bad"}}
 		r.do(t, "--addr", a.URL, "import", "--from", bad.URL).want(t, 1, "",
-			`lookupctl: read from http://bad: http://bad returned "{\"nodes\":[]}" for /nodes; check that this is a raftlookupd HTTP address; nothing was changed; start it, or remove it from --from`+"\n")
+			`lookupctl: read from http://bad: http://bad returned "{\"nodes\":[]}" for /nodes; check that this is a `+
+				`raftlookupd HTTP address; nothing was changed; start it, or remove it from --from`+"\n")
 		if n := len(a.asked("POST")); n != 0 {
 			t.Errorf("%d posts", n)
 		}
 		a.set("POST /channel/create", reply(503, `{"message":"NO_LEADER"}`))
 		lookupctl(t, a, "--timeout", "300ms", "import", "--from", oldLookupd(t).URL).want(t, 1, "",
-			"lookupctl: create channels: http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'; the change may still be applied; check with 'lookupctl channels TOPIC' before retrying; "+
+			"lookupctl: create channels: http://a returned NO_LEADER: the cluster has no leader; check the replicas "+
+				"with 'lookupctl members'; the change may still be applied; check with 'lookupctl channels TOPIC' "+
+				"before retrying; "+
 				"at least 1 topic and 0 channels were created; run the command again to resume\n")
 		a.set("GET /nodes", reply(503, `{"message":"NOT_READY"}`))
 		lookupctl(t, a, "import", "--from", oldLookupd(t).URL).want(t, 1, "",
-			"lookupctl: read this cluster's registry: http://a returned NOT_READY: the replica is not ready; see 'lookupctl status', retry, or choose another replica with --addr; nothing was changed\n")
+			"lookupctl: read this cluster's registry: http://a returned NOT_READY: the replica is not ready; see "+
+				"'lookupctl status', retry, or choose another replica with --addr; nothing was changed\n")
 	})
 }
 

@@ -64,7 +64,11 @@ func (p *program) join(ctx context.Context, args []string) error {
 		Already:   j.already,
 	}
 	return p.show(document, func(pg *page) {
-		does := map[api.Role]string{api.RoleLeader: "is the leader", api.RoleVoter: "is a voter", api.RoleReader: "is a reader"}[s.Role]
+		does := map[api.Role]string{
+			api.RoleLeader: "is the leader",
+			api.RoleVoter:  "is a voter",
+			api.RoleReader: "is a reader",
+		}[s.Role]
 		pg.line("%s %s in cluster %s, which has %s",
 			s.Name, does, orDash(s.ClusterID), findings.Count(s.Voting.Voters, "voter"))
 	})

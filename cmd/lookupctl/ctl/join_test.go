@@ -13,7 +13,8 @@ func statusOfR4(id, cluster, role, more string) http.HandlerFunc {
 	return ok(fmt.Sprintf(`{"name":"r4","id":%q,"cluster_id":%q,"role":%q,"leader":"r1"%s}`, id, cluster, role, more))
 }
 
-const votersJSON = `,"members":[{"name":"r1","id":"1","role":"leader","applied_index":120},{"name":"r4","id":"4","role":"voter"}]`
+const votersJSON = `,"members":[{"name":"r1","id":"1","role":"leader","applied_index":120},{"name":"r4","id":"4",` +
+	`"role":"voter"}]`
 
 func TestJoin(t *testing.T) {
 	blank := statusOfR4("4", "", "none", `,"waiting_for":"to be told to join"`)
@@ -54,7 +55,8 @@ func TestJoin(t *testing.T) {
 			votes, "contacted h:4163\nwaiting: the cluster has not added it yet\n"},
 		{"reader", status(blank, statusOfR4("4", "c1", "reader", `,"reader":true,"applied_index":1`),
 			statusOfR4("4", "c1", "reader", `,"reader":true,"ready":true`)),
-			"r4 is a reader in cluster c1, which has 0 voters\n", "contacted h:4163\n" + nonVoter + "catching up: 1 of 0\n"},
+			"r4 is a reader in cluster c1, which has 0 voters\n",
+			"contacted h:4163\n" + nonVoter + "catching up: 1 of 0\n"},
 		{"already", routes{
 			"GET /cluster/status": statusOfR4("4", "c1", "voter", votersJSON),
 			"POST /cluster/join":  ok(`{"message":"MEMBER"}`),
@@ -78,7 +80,8 @@ func TestJoin(t *testing.T) {
 func TestJoinErrors(t *testing.T) {
 	blank := statusOfR4("4", "", "none", `,"waiting_for":"a leader to take it in"`)
 	refusedByCluster := statusOfR4("4", "", "none",
-		`,"reason":"is refused by the cluster that it is to join","waiting_for":"r1 refuses this replica: its name is taken"`)
+		`,"reason":"is refused by the cluster that it is to join",`+
+			`"waiting_for":"r1 refuses this replica: its name is taken"`)
 	reader := statusOfR4("4", "c1", "reader", `,"applied_index":50,"commit_index":120`)
 	behind := statusOfR4("4", "c1", "reader", `,"applied_index":120,"commit_index":120,"ready":true`)
 	const late = "; the replica keeps trying; see 'lookupctl --addr http://a status'\n"
@@ -95,18 +98,26 @@ func TestJoinErrors(t *testing.T) {
 			reply(502, `{"message":"NO_ANSWER","reason":"no replica answers at h:4163"}`),
 			"lookupctl: http://a returned NO_ANSWER: no replica answers at h:4163\n"},
 		{"never taken in", []http.HandlerFunc{blank}, ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nwaiting: a leader to take it in\nlookupctl: r4 has not joined after 500ms: a leader to take it in" + late},
+			"contacted h:4163\nwaiting: a leader to take it in\n" +
+				"lookupctl: r4 has not joined after 500ms: a leader to take it in" + late},
 		{"refused by the cluster", []http.HandlerFunc{blank, refusedByCluster}, ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nwaiting: r1 refuses this replica: its name is taken\nlookupctl: r4 cannot join: r1 refuses this replica: its name is taken\n"},
+			"contacted h:4163\nwaiting: r1 refuses this replica: its name is taken\n" +
+				"lookupctl: r4 cannot join: r1 refuses this replica: its name is taken\n"},
 		{"never caught up", []http.HandlerFunc{blank, reader}, ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nadded as non-voter\ncatching up: 50 of 120\nlookupctl: r4 has not joined after 500ms: it is catching up: 50 of 120" + late},
+			"contacted h:4163\nadded as non-voter\ncatching up: 50 of 120\n" +
+				"lookupctl: r4 has not joined after 500ms: it is catching up: 50 of 120" + late},
 		{"never votes", []http.HandlerFunc{blank, behind}, ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nadded as non-voter\ncaught up: 120 of 120\nlookupctl: r4 has not joined after 500ms: it has caught up, but has not been promoted to voter yet" + late},
+			"contacted h:4163\nadded as non-voter\ncaught up: 120 of 120\n" +
+				"lookupctl: r4 has not joined after 500ms: it has caught up, but has not been promoted to voter yet" +
+				late},
 		{"its own cluster for ever", []http.HandlerFunc{statusOfR4("4", "c0", "leader", "")},
 			ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nwaiting: the cluster has not added it yet\nlookupctl: r4 has not joined after 500ms: the cluster has not added it yet" + late},
+			"contacted h:4163\nwaiting: the cluster has not added it yet\n" +
+				"lookupctl: r4 has not joined after 500ms: the cluster has not added it yet" + late},
 		{"silent", []http.HandlerFunc{blank, hangUp}, ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nlookupctl: r4 has not joined after 500ms: no response: http://a: connection closed before the response was complete; check that raftlookupd is running there, or choose another address with --addr" + late},
+			"contacted h:4163\nlookupctl: r4 has not joined after 500ms: no response: http://a: connection closed " +
+				"before the response was complete; check that raftlookupd is running there, or choose another " +
+				"address with --addr" + late},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -128,5 +139,6 @@ func TestInterruptedJoin(t *testing.T) {
 		statusOfR4("4", "", "none", "")(w, r)
 	})
 	(&run{ctx: ctx}).do(t, "--addr", a.URL, "join", "h").want(t, 1, "",
-		"contacted h\nwaiting: the cluster has not added it yet\nlookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n")
+		"contacted h\nwaiting: the cluster has not added it yet\n"+
+			"lookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n")
 }

@@ -59,11 +59,15 @@ rotate again to wait for it to finish.`,
 			RunE:    p.online(p.rotateKeys),
 		},
 		p.keyringChange("install", "Generate a gossip key and install it on every replica",
-			"install generates a gossip key and distributes it to every replica. If gossip\n"+"had no key, it is encrypted from then on. Otherwise the new key is not used\n"+"until you run 'keyring use'."),
+			"install generates a gossip key and distributes it to every replica. If gossip\n"+
+				"had no key, it is encrypted from then on. Otherwise the new key is not used\n"+
+				"until you run 'keyring use'."),
 		p.keyringChange("use FINGERPRINT", "Switch gossip encryption to a key",
-			"use makes every replica encrypt gossip with the key that has this fingerprint.\n"+"It fails if any replica has not installed the key."),
+			"use makes every replica encrypt gossip with the key that has this fingerprint.\n"+
+				"It fails if any replica has not installed the key."),
 		p.keyringChange("remove FINGERPRINT", "Remove a gossip key",
-			"remove deletes the key with this fingerprint from every replica. It fails if the\n"+"key is in use, or if any replica might still be using it."),
+			"remove deletes the key with this fingerprint from every replica. It fails if the\n"+
+				"key is in use, or if any replica might still be using it."),
 	)
 	return cmd
 }

@@ -7,9 +7,11 @@ import (
 
 const (
 	keyringOld = `{"keys":[{"purpose":"members","fingerprint":"aaaaaaaa","in_use":true,"installed":3,"used_by":3},` +
-		`{"purpose":"gossip","fingerprint":"bbbbbbbb","in_use":true,"installed":2,"used_by":2}],"replicas":3,"replacing":true,` +
+		`{"purpose":"gossip","fingerprint":"bbbbbbbb","in_use":true,"installed":2,"used_by":2}],"replicas":3,` +
+		`"replacing":true,` +
 		`"waiting":[{"name":"r3","reason":"connection refused"}]}`
-	keyringNew = `{"keys":[{"purpose":"members","fingerprint":"cccccccc","in_use":true,"installed":3,"used_by":3}],"replicas":3,"replacing":false,"waiting":[]}`
+	keyringNew = `{"keys":[{"purpose":"members","fingerprint":"cccccccc","in_use":true,"installed":3,"used_by":3}],` +
+		`"replicas":3,"replacing":false,"waiting":[]}`
 )
 
 func TestKeyring(t *testing.T) {
@@ -43,7 +45,8 @@ func TestKeyring(t *testing.T) {
 // rotate names the replicas that it waits for, and returns when all keys are replaced.
 func TestKeyringRotate(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		last := strings.Replace(keyringNew, `"waiting":[]`, `"waiting":[{"name":"r2","reason":"it was not asked yet"}]`, 1)
+		last := strings.Replace(keyringNew, `"waiting":[]`, `"waiting":[{"name":"r2","reason":"it was not asked yet"}]`,
+			1)
 		moment := strings.Replace(keyringOld, "connection refused", "it was not asked yet", 1)
 		a := serve(t, routes{
 			"POST /cluster/keyring": ok(moment),
@@ -51,7 +54,8 @@ func TestKeyringRotate(t *testing.T) {
 		})
 		r := lookupctl(t, a, strings.Fields("keyring rotate")...)
 		if r.code != 0 || !strings.Contains(r.stdout.String(), "cccccccc") ||
-			strings.Contains(r.stdout.String(), "Waiting") || r.stderr.String() != "waiting for r3: connection refused\n" {
+			strings.Contains(r.stdout.String(), "Waiting") ||
+			r.stderr.String() != "waiting for r3: connection refused\n" {
 			t.Errorf("%d %s %s", r.code, r.stdout.String(), r.stderr.String())
 		}
 		a.set("GET /cluster/keyring", ok(keyringOld))

@@ -95,7 +95,9 @@ func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]a
 		if err != nil {
 			break
 		}
-		if !slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.ID == before.ID && m.Role != api.RoleNone }) {
+		if !slices.ContainsFunc(s.Members, func(m api.Member) bool {
+			return m.ID == before.ID && m.Role != api.RoleNone
+		}) {
 			return slices.DeleteFunc(s.Members, isOut), true
 		}
 		if !await.Sleep(ctx, p.pollEvery) {

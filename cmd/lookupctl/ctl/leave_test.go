@@ -8,7 +8,8 @@ import (
 )
 
 func TestLeave(t *testing.T) {
-	const others = `{"name":"r2","id":"2","role":"leader","alive":true,"health":"healthy","addresses":{"http":"OTHER"}},` +
+	const others = `{"name":"r2","id":"2","role":"leader","alive":true,"health":"healthy",` +
+		`"addresses":{"http":"OTHER"}},` +
 		`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","addresses":{"http":"OTHER"}}`
 	const r1 = `,{"name":"r1","id":"1","role":"%s","alive":true,"addresses":{"http":"OTHER"}}`
 	mine := func(other string) string {
@@ -35,11 +36,17 @@ func TestLeave(t *testing.T) {
 			statusOfR4("9", "", "none", ""),
 			inOrder(with(fmt.Sprintf(r1, "voter")+`,{"name":"r0","id":"0","role":"voter"}`), with(""))},
 		{"the others are silent",
-			"r1 has left cluster c1\nThe remaining replicas are unreachable from this machine. Their last known state was:\n" + table + "b\nr3       voter   gone     b\n", "leave",
+			"r1 has left cluster c1\n" +
+				"The remaining replicas are unreachable from this machine. Their last known state was:\n" +
+				table + "b\nr3       voter   gone     b\n", "leave",
 			statusOfR4("9", "", "none", ""), hangUp},
 		{"in JSON", `{"name":"r1","id":"1","remain":[` +
-			`{"name":"r2","id":"2","role":"leader","alive":true,"health":"healthy","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `},` +
-			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `}],"seen_out":true}` + "\n",
+			`{"name":"r2","id":"2","role":"leader","alive":true,"health":"healthy","applied_index":0,"lag":0,` +
+			`"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,` +
+			`"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `},` +
+			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,` +
+			`"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,` +
+			`"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `}],"seen_out":true}` + "\n",
 			"-o json leave --force", statusOfR4("9", "", "none", ""), with("")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -71,6 +78,7 @@ func TestLeaveErrors(t *testing.T) {
 			"lookupctl: http://a returned LEAVE_REFUSED: r1 is the only voter: stop it\n")
 		a.set("POST /cluster/leave", ok(`{"message":"LEFT"}`))
 		lookupctl(t, a, "--timeout", "500ms", "leave").want(t, 1, "", "r1 is leaving\n"+
-			"lookupctl: r1 has not left after 500ms: its role is still leader; the replica keeps trying; see 'lookupctl --addr http://a status'\n")
+			"lookupctl: r1 has not left after 500ms: its role is still leader; the replica keeps trying; see "+
+			"'lookupctl --addr http://a status'\n")
 	})
 }

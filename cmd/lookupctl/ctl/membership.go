@@ -34,7 +34,8 @@ func (p *program) changeMembership(
 ) (before *api.Status, answer adminResponse, err error) {
 	// With several addresses, the command would act on whichever replica responds first.
 	if n := len(p.client.addrs); n > 1 {
-		return nil, answer, usagef("%s acts on one replica, but %d addresses were given; choose one with --addr", verb, n)
+		return nil, answer, usagef("%s acts on one replica, but %d addresses were given; choose one with --addr",
+			verb, n)
 	}
 	if before, err = p.client.status(ctx); err != nil {
 		return nil, answer, err
@@ -66,8 +67,9 @@ func (p *program) pollUntil(
 			late = err.Error()
 		}
 		if !await.Sleep(ctx, p.pollEvery) {
-			return nil, fmt.Errorf("%s has not %s after %s: %s; the replica keeps trying; see 'lookupctl --addr %s status'",
-				before.Name, done, timeout, late, p.client.serving())
+			return nil,
+				fmt.Errorf("%s has not %s after %s: %s; the replica keeps trying; see 'lookupctl --addr %s status'",
+					before.Name, done, timeout, late, p.client.serving())
 		}
 	}
 }

@@ -106,6 +106,7 @@ func conflict(c api.Conflict) string {
 			fmt.Sprintf("%s (%s, at %s)", orDash(claim.Hostname), claim.RemoteAddress, claim.Replica))
 	}
 	return fmt.Sprintf(
-		"the nsqds on %s advertise the same address %s, so consumers find only one of them; give each its own -broadcast-address",
+		"the nsqds on %s advertise the same address %s, so consumers find only one of them; give each its own "+
+			"-broadcast-address",
 		strings.Join(machines, " and "), c.Producer)
 }

@@ -35,7 +35,8 @@ Drained: gone:4150, not connected (no reason given).
 func TestConflicts(t *testing.T) {
 	conflicting := strings.Replace(statusJSON, `"pending":0}`,
 		`"pending":0,"conflicts":[{"producer":"n1:4150","claims":[`+
-			`{"hostname":"m1","remote_address":"10.0.0.1:5","replica":"r1"},{"hostname":"m2","remote_address":"10.0.0.2:6","replica":"r2"}]}]}`, 1)
+			`{"hostname":"m1","remote_address":"10.0.0.1:5","replica":"r1"},{"hostname":"m2",`+
+			`"remote_address":"10.0.0.2:6","replica":"r2"}]}]}`, 1)
 	a := serve(t, routes{
 		"GET /cluster/status": ok(conflicting),
 		"GET /nodes":          ok(`{"producers":[` + nodeWith("", "") + `]}`),
@@ -48,7 +49,8 @@ func TestConflicts(t *testing.T) {
 	}
 	lookupctl(t, a, "nodes").want(t, 0,
 		"NODE                HTTP PORT  HOSTNAME  VERSION  ZONE  REGION  REMOTE ADDRESS  TOPICS\n"+
-			"n1:4150 (conflict)  4151       -         -        -     -       -               -\n\nConflict: "+what+".\n",
+			"n1:4150 (conflict)  4151       -         -        -     -       -               -\n\nConflict: "+
+			what+".\n",
 		"")
 	if r := lookupctl(t, a, "-o", "json", "nodes"); !strings.Contains(r.stdout.String(),
 		`"conflicts":[{"producer":"n1:4150","claims":[{"hostname":"m1"`) {

@@ -26,7 +26,8 @@ func TestRemoveAndTransfer(t *testing.T) {
 		{"remove r9", reply(404, `{"message":"NO_SUCH_REPLICA","reason":"there is no r9: see lookupctl members"}`),
 			1, "/cluster/remove?name=r9", "",
 			"lookupctl: http://a returned NO_SUCH_REPLICA: there is no r9: see lookupctl members\n"},
-		{"transfer", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0, "/cluster/transfer", "r2 is now the leader\n", ""},
+		{"transfer", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0, "/cluster/transfer",
+			"r2 is now the leader\n", ""},
 		{"transfer r2 -o json", ok(`{"message":"TRANSFERRED","leader":"r2"}`), 0,
 			"/cluster/transfer?name=r2", `{"leader":"r2"}` + "\n", ""},
 		{"transfer r3", reply(409, `{"message":"TRANSFER_REFUSED","reason":"r3 is gone"}`), 1,
@@ -48,5 +49,6 @@ func TestRemoveSuggestsEnroll(t *testing.T) {
 		"GET /cluster/nsqds":           ok(`{"nsqds":[{"broadcast_address":"n1"}]}`),
 	})
 	lookupctl(t, a, "remove", "r3").want(t, 0, "removed r3 (id 3)\n",
-		"nsqds may still list the removed replica as a lookupd; to update them, run: lookupctl --addr http://a enroll --all\n")
+		"nsqds may still list the removed replica as a lookupd; to update them, run: lookupctl --addr http://a "+
+			"enroll --all\n")
 }

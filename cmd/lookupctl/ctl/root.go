@@ -52,7 +52,8 @@ the last line on stderr describes the problem and the next step.`,
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
 	root.SetUsageTemplate(strings.NewReplacer("{{if .Runnable}}", "{{if not .HasSubCommands}}",
-		"[command]", "COMMAND", ".FlagUsages |", ".FlagUsagesWrapped "+strconv.Itoa(p.width)+" |").Replace(root.UsageTemplate()))
+		"[command]", "COMMAND", ".FlagUsages |",
+		".FlagUsagesWrapped "+strconv.Itoa(p.width)+" |").Replace(root.UsageTemplate()))
 	root.SetVersionTemplate(version.String("lookupctl") + "\n")
 	root.SetFlagErrorFunc(flagError)
 	p.rejectUnknownHelp(root)

@@ -15,8 +15,9 @@ import (
 
 func TestInterruption(t *testing.T) {
 	for args, want := range map[string]string{
-		"topics":   "lookupctl: interrupted\n",
-		"transfer": "lookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n",
+		"topics": "lookupctl: interrupted\n",
+		"transfer": "lookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before " +
+			"retrying\n",
 	} {
 		a := serve(t, routes{"GET /topics": hang, "POST /cluster/transfer": hang})
 		ctx, cancel := context.WithCancel(t.Context())

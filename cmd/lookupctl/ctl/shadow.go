@@ -98,7 +98,8 @@ func (s *shadowRun) run(ctx context.Context) error {
 		s.noteFailure(err)
 		if s.Polls == 1 && noted == began || time.Since(noted) >= min(max(s.total/24, time.Minute), time.Hour) {
 			noted = time.Now()
-			s.note("%s of %s: %s, %s", compactDuration(elapsed), compactDuration(s.total), findings.Count(s.Polls, "poll"),
+			s.note("%s of %s: %s, %s",
+				compactDuration(elapsed), compactDuration(s.total), findings.Count(s.Polls, "poll"),
 				findings.Count(len(s.Differences()), "difference"))
 		}
 		_ = await.Sleep(ctx, s.every) // If ctx is canceled, the next poll fails.
@@ -182,7 +183,12 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Answers, error) 
 			a[shadow.Fact{Path: "/lookup", Topic: topic, Channel: channel}] = true
 		}
 		for _, producer := range l.Producers {
-			a[shadow.Fact{Path: "/lookup", Topic: topic, Nsqd: producer.Node, Detail: describeProducer(producer)}] = true
+			a[shadow.Fact{
+				Path:   "/lookup",
+				Topic:  topic,
+				Nsqd:   producer.Node,
+				Detail: describeProducer(producer),
+			}] = true
 		}
 		return nil
 	})
@@ -245,7 +251,8 @@ func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 		return err
 	case len(differences) > 0:
 		return errors.New(
-			"the responses differ, so do not switch consumers yet; make every nsqd register with both sides, and copy any remaining topics and channels with 'lookupctl import'")
+			"the responses differ, so do not switch consumers yet; make every nsqd register with both sides, and " +
+				"copy any remaining topics and channels with 'lookupctl import'")
 	}
 	return fmt.Errorf("%d of %d polls failed, so the comparison is incomplete; run it again",
 		s.Unanswered, s.Polls+s.Unanswered)

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-const shadowNodes = `{"producers":[{"remote_address":"%R","hostname":"h","broadcast_address":"n1","tcp_port":4150,"http_port":4151,"version":"1.3.0","topics":["t"],"tombstones":[false]}]}`
+const shadowNodes = `{"producers":[{"remote_address":"%R","hostname":"h","broadcast_address":"n1","tcp_port":4150,` +
+	`"http_port":4151,"version":"1.3.0","topics":["t"],"tombstones":[false]}]}`
 
 // shadowed serves topic t with the given channels and one nsqd that is connected from remote.
 func shadowed(t *testing.T, remote string, channels string) *fake {
@@ -48,7 +49,8 @@ func TestShadow(t *testing.T) {
 				t.Errorf("%q is not in\n%s", want, r.stdout.String())
 			}
 		}
-		if r.code != 1 || !strings.Contains(r.stderr.String(), "only raftlookupd has channel y of topic t in /lookup\n") ||
+		if r.code != 1 ||
+			!strings.Contains(r.stderr.String(), "only raftlookupd has channel y of topic t in /lookup\n") ||
 			!strings.Contains(r.stderr.String(), "do not switch consumers yet") {
 			t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 		}

@@ -39,7 +39,8 @@ kept: not in the file, but held by live nsqds
 	}
 	lookupctl(t, a, "-o", "json", "snapshot", "restore", "--force", path).
 		want(t, 0,
-			`{"topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":77}`+"\n", "")
+			`{"topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,"topics_kept":5,`+
+				`"channels_kept":6,"index":77}`+"\n", "")
 	if calls := a.asked("POST"); strings.Join(calls, " ") != "/cluster/restore /cluster/restore?force=true" {
 		t.Errorf("posted %q", calls)
 	}
@@ -86,10 +87,12 @@ func TestRestoreErrors(t *testing.T) {
 			`{"message":"FOREIGN_SNAPSHOT","reason":"it is of cluster c1: force it if you mean it"}`),
 	})
 	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
-		"lookupctl: restore snapshot: http://a returned FOREIGN_SNAPSHOT: it is of cluster c1: force it if you mean it\n")
+		"lookupctl: restore snapshot: http://a returned FOREIGN_SNAPSHOT: it is of cluster c1: force it if you mean "+
+			"it\n")
 	a.set("POST /cluster/restore", ok("{}"))
 	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
-		"lookupctl: restore snapshot: http://a returned \"{}\" for /cluster/restore; check that this is a raftlookupd HTTP address\n")
+		"lookupctl: restore snapshot: http://a returned \"{}\" for /cluster/restore; check that this is a "+
+			"raftlookupd HTTP address\n")
 	// A damaged file is never uploaded.
 	whole, err := os.ReadFile(path)
 	if err == nil {

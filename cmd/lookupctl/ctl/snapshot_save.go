@@ -47,7 +47,8 @@ failed save deletes nothing.`,
 func (p *program) save(ctx context.Context, path string, force bool) error {
 	if path == "-" {
 		if isTerminal(p.stdout) {
-			return usagef("a snapshot is binary and cannot be written to a terminal; specify a file or redirect the output")
+			return usagef(
+				"a snapshot is binary and cannot be written to a terminal; specify a file or redirect the output")
 		}
 		saved, err := p.fetch(ctx, path, p.stdout)
 		if err == nil {
@@ -120,7 +121,8 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 		if errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) ||
 			errors.Is(err, snapfile.ErrTooNew) {
 			return fmt.Errorf(
-				"the downloaded file is not a valid snapshot: %w; try again, or choose another replica with --addr", err)
+				"the downloaded file is not a valid snapshot: %w; try again, or choose another replica with --addr",
+				err)
 		}
 		return err
 	})

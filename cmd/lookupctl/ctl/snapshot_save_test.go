@@ -52,7 +52,8 @@ func TestSaveAndInspect(t *testing.T) {
 	r = &run{names: []string{path, "FILE", size, "SIZE"}}
 	r.do(t, "-o", "json", "snapshot", "inspect", path).want(t, 0,
 		`{"file":"FILE","bytes":SIZE,"snapshot":`+headerJSON+"}\n", "")
-	(&run{stdin: bytes.NewReader(whole)}).do(t, "snapshot", "inspect", "-").want(t, 0, `File         -, 200.2 KiB, verified
+	(&run{stdin: bytes.NewReader(whole)}).do(t, "snapshot", "inspect", "-").want(t, 0,
+		`File         -, 200.2 KiB, verified
 Format       1
 Cluster      c1
 Index        42
@@ -74,22 +75,27 @@ func TestSaveErrors(t *testing.T) {
 		"damaged": {ok(whole[:len(whole)-1] + "x"),
 			bad + "the file is damaged (use another copy): checksum mismatch" + again},
 		"short": {ok(whole[:len(whole)-1]), bad + "the file is damaged (use another copy): it is truncated" + again},
-		"long":  {ok(whole + "x"), bad + "the file is damaged (use another copy): unexpected data after the checksum" + again},
+		"long": {ok(whole + "x"),
+			bad + "the file is damaged (use another copy): unexpected data after the checksum" + again},
 		"garbage": {ok("<html>\n"),
 			bad + "the file is not a raftlookupd snapshot" + again},
 		"newer": {ok("raftlookupd-snapshot 2\n"),
-			bad + "the file was written by a newer version of raftlookupd (upgrade to read it): it uses format 2, and this version supports up to 1" + again},
+			bad + "the file was written by a newer version of raftlookupd (upgrade to read it): it uses format 2, " +
+				"and this version supports up to 1" + again},
 		"cut": {cutAfter(whole, 100),
-			"lookupctl: save snapshot: no response: http://a: connection closed before the response was complete" + nobody + "\n"},
+			"lookupctl: save snapshot: no response: http://a: connection closed before the response was complete" +
+				nobody + "\n"},
 		"refused": {reply(503, `{"message":"NO_LEADER"}`),
-			"lookupctl: save snapshot: http://a returned NO_LEADER: the cluster has no leader; check the replicas with 'lookupctl members'\n"},
+			"lookupctl: save snapshot: http://a returned NO_LEADER: the cluster has no leader; check the replicas " +
+				"with 'lookupctl members'\n"},
 		"too slow": {stallAfter(whole, 100),
 			"lookupctl: save snapshot: no response: http://a: no progress for 500ms" + nobody + "\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				dir := t.TempDir()
-				lookupctl(t, saves(t, c.h), "--timeout", "500ms", "snapshot", "save", dir+"/x.snap").want(t, 1, "", c.want)
+				lookupctl(t, saves(t, c.h), "--timeout", "500ms", "snapshot", "save", dir+"/x.snap").want(t,
+					1, "", c.want)
 				if got := files(t, dir); got != "" {
 					t.Errorf("the directory has %s", got)
 				}

@@ -52,9 +52,11 @@ func snapshotFile(t testing.TB) string {
 	return path
 }
 
-const headerJSON = `{"format":1,"cluster_id":"c1","index":42,"fingerprint":"f1","taken_at":"2024-02-28T10:30:00Z","taken_by":"r1","version":"0.1.0","topics":1,"channels":2,"producers":3,"sessions":4}`
+const headerJSON = `{"format":1,"cluster_id":"c1","index":42,"fingerprint":"f1","taken_at":"2024-02-28T10:30:00Z",` +
+	`"taken_by":"r1","version":"0.1.0","topics":1,"channels":2,"producers":3,"sessions":4}`
 
-const restoredJSON = `{"message":"RESTORED","topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":77}`
+const restoredJSON = `{"message":"RESTORED","topics_created":1,"channels_created":2,"topics_removed":3,` +
+	`"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":77}`
 
 func TestProgress(t *testing.T) {
 	const line = "received 100 B\n"

@@ -38,10 +38,18 @@ Addresses    nsqd h1:4160, HTTP h1:4161
 		ok(strings.TrimSuffix(statusJSON, "}")+
 			`,"summary":{"title":"T"},"findings":[],"voting":{"voters":3,"needed":2,"may_fail":1}}`))
 	lookupctl(t, a, "-o", "json", "members").want(t, 0,
-		`{"asked":"r1","leader":"r1","term":3,"commit_index":123,"voters":3,"voters_alive":2,"quorum":2,"may_fail":1,"members":[`+
-			`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"h1:4160","http":"h1:4161","cluster":"","gossip":""}`+noTLS+`},`+
-			`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,"addresses":{"tcp":"h2:4160","http":"h2:4161","cluster":"","gossip":""}`+noTLS+`},`+
-			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":192000,"leaving":false,"addresses":{"tcp":"","http":"","cluster":"","gossip":""}`+noTLS+`}],"findings":[]}`+"\n", "")
+		`{"asked":"r1","leader":"r1","term":3,"commit_index":123,"voters":3,"voters_alive":2,"quorum":2,`+
+			`"may_fail":1,"members":[`+
+			`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,`+
+			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,`+
+			`"addresses":{"tcp":"h1:4160","http":"h1:4161","cluster":"","gossip":""}`+noTLS+`},`+
+			`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,`+
+			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,`+
+			`"addresses":{"tcp":"h2:4160","http":"h2:4161","cluster":"","gossip":""}`+noTLS+`},`+
+			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,`+
+			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":192000,`+
+			`"leaving":false,"addresses":{"tcp":"","http":"","cluster":"","gossip":""}`+noTLS+`}],"findings":[]}`+"\n",
+		"")
 }
 
 // status and members show which replicas have diverged from the leader.
@@ -81,7 +89,8 @@ func TestStatusWithoutLeader(t *testing.T) {
 		{"name":"r2","id":"2","role":"voter","alive":true,"leaving":true,"health":"has heard no leader for 30s"}]}`
 	for status, want := range map[string][]string{
 		lost: {"r1    voter  gone                                  -        -       -        -    -     1d01h\n" +
-			"r2    voter  has heard no leader for 30s, leaving  -        -       -        -    -     -\n\nPROBLEM      r1 is down\n",
+			"r2    voter  has heard no leader for 30s, leaving  -        -       -        -    -     -\n\n" +
+			"PROBLEM      r1 is down\n",
 			"`raftlookupd recover -help`",
 			"\nNo quorum: read-only. 0 of 2 voters are healthy. Quorum needs 2. There is no leader.\n"},
 		`{"name":"r9","id":"9","role":"none","waiting_for":"3 replicas, 1 is there","members":[]}`: {
@@ -97,7 +106,8 @@ func TestStatusWithoutLeader(t *testing.T) {
 	}
 	a := serve(t, routes{
 		"GET /cluster/status": ok(
-			`{"name":"r9","id":"9","role":"none","reason":"has not caught up since its start","waiting_for":"3 replicas, 1 is there","last_contact_ms":-1,"registry":{}}`),
+			`{"name":"r9","id":"9","role":"none","reason":"has not caught up since its start",` +
+				`"waiting_for":"3 replicas, 1 is there","last_contact_ms":-1,"registry":{}}`),
 	})
 	lookupctl(t, a, "status").want(t, 0, `Name         r9 (id 9, version -)
 Cluster      -
@@ -116,7 +126,8 @@ NAME  ROLE  HEALTH  APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR
 
 PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there
   Impact     it serves no lookups and accepts no nsqds
-  Fix        the replica keeps trying on its own; to make it join an existing cluster, pass the address of any member: `+"`lookupctl --addr http://a join ADDRESS`"+`
+  Fix        the replica keeps trying on its own; to make it join an existing cluster, pass the address of any member: `+
+		"`lookupctl --addr http://a join ADDRESS`"+`
 
 r9 has not joined a cluster. 3 replicas, 1 is there.
 `, "")

@@ -14,7 +14,8 @@ func TestTableLinesUp(t *testing.T) {
 	if got, want := without.String(), "A       LONGER  C\nümlaut  x y     z\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	want := "\x1b[01mA\x1b[0m       \x1b[01mLONGER\x1b[0m  \x1b[01mC\x1b[0m\n\x1b[32mümlaut\x1b[0m  \x1b[31mx y\x1b[0m     \x1b[00mz\x1b[0m\n"
+	want := "\x1b[01mA\x1b[0m       \x1b[01mLONGER\x1b[0m  \x1b[01mC\x1b[0m\n" +
+		"\x1b[32mümlaut\x1b[0m  \x1b[31mx y\x1b[0m     \x1b[00mz\x1b[0m\n"
 	if got := with.String(); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

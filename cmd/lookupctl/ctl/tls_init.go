@@ -76,7 +76,8 @@ Keep ca-key.pem secret. Anyone who has it can impersonate a replica or a client.
 		}),
 	}
 	cmd.Flags().StringVar(&dir, "dir", "certs", "`directory` that holds the certificates")
-	cmd.Flags().StringVar(&cluster, "cluster-name", "raftlookupd", "cluster `name`, as in the replicas' -cluster-tls-name")
+	cmd.Flags().StringVar(&cluster, "cluster-name", "raftlookupd",
+		"cluster `name`, as in the replicas' -cluster-tls-name")
 	cmd.Flags().StringArrayVar(&clients, "client", nil,
 		"`name` of a client, such as an operator or nsqadmin; repeatable")
 	return cmd

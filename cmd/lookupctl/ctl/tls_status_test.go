@@ -7,7 +7,8 @@ import (
 )
 
 func TestTLSStatus(t *testing.T) {
-	const ready = `"cluster_tls":{"mode":"prefer","certificate":"c","issuer":"ca","not_after":"2024-03-20T12:00:00Z","plain":%s},` +
+	const ready = `"cluster_tls":{"mode":"prefer","certificate":"c","issuer":"ca",` +
+		`"not_after":"2024-03-20T12:00:00Z","plain":%s},` +
 		`"client_tls":{"enabled":true,"observed_ms":100000}`
 	member := func(name, rest string) string {
 		return `{"name":"` + name + `","id":"` + name +
@@ -26,10 +27,12 @@ func TestTLSStatus(t *testing.T) {
 		"older": {`"version":"0.1.0"`, "\nNot yet safe to require TLS:\n  r2: upgrade it\n"},
 		"late": {`"applied_index":0`,
 			"\nNot yet safe to require TLS:\n  r2: retry: it did not respond in time\n"},
-		"dead":       {`"alive":false,"health":"gone"`, "\nNot yet safe to require TLS:\n  r2: bring it back up: gone\n"},
-		"expired":    {strings.Replace(with("0"), "2024-03", "2024-01", 1), "\n  r2: renew its certificate\n"},
-		"distrusted": {with("1"), "\n  r2: check its log: other replicas reject its certificate, or it rejects theirs\n"},
-		"no member":  {`"role":"none"`, "\nIt is safe to require TLS.\n"},
+		"dead": {`"alive":false,"health":"gone"`,
+			"\nNot yet safe to require TLS:\n  r2: bring it back up: gone\n"},
+		"expired": {strings.Replace(with("0"), "2024-03", "2024-01", 1), "\n  r2: renew its certificate\n"},
+		"distrusted": {with("1"),
+			"\n  r2: check its log: other replicas reject its certificate, or it rejects theirs\n"},
+		"no member": {`"role":"none"`, "\nIt is safe to require TLS.\n"},
 	} {
 		plain := "0"
 		if name == "off" || name == "older" {

@@ -92,7 +92,8 @@ invalid, it reports all of the errors.`,
 			}
 			p.warn(file.Warnings()...)
 			all := []AuthEntry{}
-			rows := [][]cell{{{"NAME", bold}, {"KIND", bold}, {"PERMISSIONS", bold}, {"TOPICS", bold}, {"EXPIRES", bold}}}
+			rows := [][]cell{{{"NAME", bold}, {"KIND", bold}, {"PERMISSIONS", bold}, {"TOPICS", bold},
+				{"EXPIRES", bold}}}
 			for _, e := range *file.Current() {
 				expired := !e.NotAfter.IsZero() && p.clock().After(e.NotAfter.Time)
 				all = append(all,

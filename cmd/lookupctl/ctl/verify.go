@@ -184,7 +184,8 @@ func (v *Verified) err() error {
 		return nil
 	}
 	if len(v.Replicas) == 0 {
-		return errors.New("there are no members to compare; check that the replica is in a cluster with 'lookupctl status'")
+		return errors.New(
+			"there are no members to compare; check that the replica is in a cluster with 'lookupctl status'")
 	}
 	var differing, unreachable, failed, down []string
 	for _, f := range v.Replicas {

@@ -35,7 +35,8 @@ func printed(fp string) http.HandlerFunc {
 
 func TestVerify(t *testing.T) {
 	const head = "NAME  INDEX  FINGERPRINT  VERDICT\n"
-	const startAnew = "; stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n"
+	const startAnew = "; stop the replica that differs, save its log for a bug report, and restart it with an empty " +
+		"data path\n"
 	const incomplete = "lookupctl: could not compare all replicas at index "
 	tooOld := reply(410, `{"message":"INDEX_TOO_OLD"}`)
 	for _, c := range []struct {
@@ -49,28 +50,36 @@ func TestVerify(t *testing.T) {
 			head + "r1    7      f            same\nr2    7      f            same\nr3    7      f            same\n",
 			""},
 		{"one differs from the leader", printed("x"), printed("f"), printed("f"), false, 1,
-			head + "r1    7      x            differs\nr2    7      f            same\nr3    7      f            same\n",
+			head + "r1    7      x            differs\nr2    7      f            same\nr3    7      f           " +
+				" same\n",
 			"lookupctl: the registry differs at index 7 on r1" + startAnew},
 		{"one is gone", printed("f"), printed("f"), printed("f"), true, 1,
 			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            gone\n",
 			incomplete + "7: restart or remove r3 (gone)\n"},
 		{"one differs and one is gone", printed("f"), printed("x"), printed("f"), true, 1,
-			head + "r1    7      f            differs\nr2    7      x            same\nr3    -      -            gone\n",
+			head + "r1    7      f            differs\nr2    7      x            same\nr3    -      -           " +
+				" gone\n",
 			"lookupctl: the registry differs at index 7 on r1" + startAnew},
 		{"the leader hangs up", printed("f"), hangUp, printed("f"), false, 1,
-			head + "r1    7      f            same\nr2    -      -            no answer: connection closed before the response was complete\nr3    7      f            same\n",
-			incomplete + "7: could not get a fingerprint from r2 (no answer: connection closed before the response was complete), so try again\n"},
+			head + "r1    7      f            same\n" +
+				"r2    -      -            no answer: connection closed before the response was complete\n" +
+				"r3    7      f            same\n",
+			incomplete + "7: could not get a fingerprint from r2 (no answer: connection closed before the response " +
+				"was complete), so try again\n"},
 		{"one is behind", printed("f"), printed("f"), reply(503, `{"message":"INDEX_NOT_REACHED"}`), false, 1,
-			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            no answer: INDEX_NOT_REACHED\n",
+			head + "r1    7      f            same\nr2    7      f            same\n" +
+				"r3    -      -            no answer: INDEX_NOT_REACHED\n",
 			incomplete + "7: could not get a fingerprint from r3 (no answer: INDEX_NOT_REACHED), so try again\n"},
 		{"one answers another index", printed("f"), printed("f"), ok(`{"index":6,"fingerprint":"f"}`), false, 1,
-			head + "r1    7      f            same\nr2    7      f            same\nr3    -      -            answers for index 6\n",
+			head + "r1    7      f            same\nr2    7      f            same\n" +
+				"r3    -      -            answers for index 6\n",
 			incomplete + "7: could not get a fingerprint from r3 (answers for index 6), so try again\n"},
 		{"too old once", printed("f"), inOrder(tooOld, printed("f")), printed("f"), false, 0,
 			head + "r1    9      f            same\nr2    9      f            same\nr3    9      f            same\n",
 			""},
 		{"too old", printed("f"), tooOld, printed("f"), false, 1,
-			head + "r1    9      f            same\nr2    -      -            no answer: INDEX_TOO_OLD\nr3    9      f            same\n",
+			head + "r1    9      f            same\nr2    -      -            no answer: INDEX_TOO_OLD\n" +
+				"r3    9      f            same\n",
 			incomplete + "9: could not get a fingerprint from r2 (no answer: INDEX_TOO_OLD), so try again\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -96,7 +105,8 @@ func TestVerifyFromElsewhere(t *testing.T) {
 	})
 	lookupctl(t, a, "verify").want(t, 1, "NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\n"+
 		"r2    -      -            cannot be reached from here: dial tcp 127.0.0.1:1: connect: connection refused\n",
-		"lookupctl: could not compare all replicas at index 7: this machine cannot reach r2, although the cluster can, "+
+		"lookupctl: could not compare all replicas at index 7: this machine cannot reach r2, although the cluster "+
+			"can, "+
 			"so run verify inside the replicas' network, such as on a replica's machine or in its container\n")
 }
 
@@ -105,10 +115,12 @@ func TestVerifyWhileOneIsPaused(t *testing.T) {
 	a := serve(t, routes{
 		"GET /cluster/fingerprint": printed("f"),
 		"GET /cluster/status": ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[` +
-			`{"name":"r1","id":"1","role":"leader","alive":true},{"name":"r2","id":"2","role":"voter","alive":false,"health":"does not answer"}]}`),
+			`{"name":"r1","id":"1","role":"leader","alive":true},{"name":"r2","id":"2","role":"voter",` +
+			`"alive":false,"health":"does not answer"}]}`),
 	})
 	lookupctl(t, a, "verify").want(t, 1,
-		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    -      -            does not answer\n",
+		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\n"+
+			"r2    -      -            does not answer\n",
 		"lookupctl: could not compare all replicas at index 7: restart or remove r2 (does not answer)\n")
 }
 

@@ -182,7 +182,8 @@ func TestWatchFailsOver(t *testing.T) {
 	b.show(world{index: 6})
 	w.shows("- topic t1")
 	b.set("GET /watch", reply(http.StatusServiceUnavailable, `{"message":"CLOSED"}`))
-	nobody := "http://a returned NOT_READY: the replica is not ready; see 'lookupctl status', retry, or choose another replica with --addr; retrying\n"
+	nobody := "http://a returned NOT_READY: the replica is not ready; see 'lookupctl status', retry, or choose " +
+		"another replica with --addr; retrying\n"
 	w.printed(&w.stderr, began+"connected to "+b.URL+"\n"+strings.Replace(nobody, "http://a", a.URL, 1))
 	b.show(world{index: 7})
 	w.printed(&w.stderr,

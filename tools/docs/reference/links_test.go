@@ -139,7 +139,8 @@ func TestLinks(t *testing.T) {
 }
 
 func TestBrokenLinksAreFound(t *testing.T) {
-	const text = "# A `b`-c: d_e?\n## Twice\n## Twice\n```\n# no heading\n[x](no-link)\n```\n    [x](no-link)\n`[x](no-link)`"
+	const text = "# A `b`-c: d_e?\n## Twice\n## Twice\n```\n# no heading\n[x](no-link)\n```\n    [x](no-link)\n" +
+		"`[x](no-link)`"
 	for target, good := range map[string]bool{
 		"#a-b-c-d_e":            true,
 		"#twice":                true,

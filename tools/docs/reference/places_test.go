@@ -56,7 +56,8 @@ func TestHelpLinksWorkWithoutAClone(t *testing.T) {
 }
 
 func TestPlacelessPagesAreFound(t *testing.T) {
-	const text = "see pages/a.md, 'B' in (b.md) or ../c-d.md#e, https://example.com/f.md#g and /usr/share/doc/raftlookupd/h.md"
+	const text = "see pages/a.md, 'B' in (b.md) or ../c-d.md#e, https://example.com/f.md#g and " +
+		"/usr/share/doc/raftlookupd/h.md"
 	if found := placeless(text); !slices.Equal(found, []string{"pages/a.md", "b.md", "../c-d.md"}) {
 		t.Errorf("found %q", found)
 	}

@@ -29,8 +29,9 @@ import (
 // line. The list only grows.
 const surfacePath = "docs/reference/surface.txt"
 
-const surfaceHead = `# The public interface that programs, scripts and files can rely on, one item per line. "make docs" adds new items.
-# A test fails if the code stops providing one. Remove a line only if docs/compatibility.md allows it.
+const surfaceHead = `# The public interface that programs, scripts and files can rely on, one item per line.
+# "make docs" adds new items, and a test fails if the code stops providing one.
+# Remove a line only if docs/compatibility.md allows it.
 `
 
 // printed holds a value of each type that lookupctl prints with -o json.

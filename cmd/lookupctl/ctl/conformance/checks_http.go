@@ -9,7 +9,8 @@ func readChecks() []check {
 	return []check{
 		required("http-ping", "", httpGo+"pingHandler", "GET /ping returns 200 OK.",
 			get("/ping", 200, "OK")),
-		required("http-info", "", httpGo+"doInfo", "GET /info returns the version, which clients use to choose their requests.",
+		required("http-info", "", httpGo+"doInfo",
+			"GET /info returns the version, which clients use to choose their requests.",
 			object("/info", "version")),
 		required("http-topics", "", httpGo+"doTopics", "GET /topics returns a list of topics, which is never null.",
 			object("/topics", "topics")),

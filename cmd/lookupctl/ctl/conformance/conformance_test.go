@@ -163,7 +163,8 @@ func TestInterruptedRunCleansUp(t *testing.T) {
 		defer cancel()
 		o := everything
 		o.Only = []string{"tombstone-lifetime"}
-		if v, err := Run(ctx, f.target(), o); !errors.Is(err, context.DeadlineExceeded) || len(v.Left)+len(f.left()) > 0 {
+		if v, err := Run(ctx, f.target(), o); !errors.Is(err, context.DeadlineExceeded) ||
+			len(v.Left)+len(f.left()) > 0 {
 			t.Errorf("%+v, %v; it leaves %q", v, err, f.left())
 		}
 	})

@@ -16,7 +16,8 @@ func TestAsk(t *testing.T) {
 			{"channel_name":"slow","depth":1,"client_count":2,"paused":true}]},
 		{"topic_name":"unread","depth":2,"message_count":2,"channels":[]},
 		{"topic_name":"waits","depth":3,"message_count":3,"paused":true,"channels":[{"channel_name":"c"}]}]`
-	const want = "21 left: orders 16 (channel mail has no consumer, channel slow is paused), unread 2 (the topic has no channel), waits 3 (the topic is paused)"
+	const want = "21 left: orders 16 (channel mail has no consumer, channel slow is paused), unread 2 (the topic " +
+		"has no channel), waits 3 (the topic is paused)"
 	for _, answer := range []string{`{"version":"1.3.0",` + topics + `}`,
 		`{"status_code":200,"data":{` + topics + `}}`} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -134,7 +134,8 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 			return fmt.Errorf("cannot determine which replicas nsqd %s is connected to: %w", node, err)
 		case time.Now().After(limit):
 			return fmt.Errorf(
-				"nsqd %s did not connect to %s within %s, so its old addresses were kept; check that it can reach that address",
+				"nsqd %s did not connect to %s within %s, so its old addresses were kept; check that it can reach "+
+					"that address",
 				node, strings.Join(lacking, ", "), c.Patience)
 		case !await.Sleep(ctx, c.PollEvery):
 			return ctx.Err()

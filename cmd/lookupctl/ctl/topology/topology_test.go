@@ -24,16 +24,17 @@ func TestParse(t *testing.T) {
 
 func TestBadFiles(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                  "missing [topics] table",
-		"[topics":                           "line 1",
-		"orders = []":                       "unknown key orders; topics belong under [topics]",
-		"[topics]\norders.eu = []":          `quote names that contain dots, such as "orders.x"`,
-		"[topics]\norders = \"billing\"":    "a list of channels",
-		"[topics]\norders = [1]":            "channel 1 must be a string",
-		"[topics]\norders = [\"a b\"]":      `channel "a b": names must be 1 to 64`,
-		"[topics]\n\"t#ephemeral\" = []":    "topic t#ephemeral is ephemeral",
-		"[topics]\nt = [\"c#ephemeral\"]":   "channel c#ephemeral is ephemeral",
-		"[topics]\n\"a!\" = []\nb = [\"\"]": "line 2: topic \"a!\": names must be 1 to 64 characters from . _ - a-z A-Z 0-9\nline 3: channel \"\"",
+		"":                                "missing [topics] table",
+		"[topics":                         "line 1",
+		"orders = []":                     "unknown key orders; topics belong under [topics]",
+		"[topics]\norders.eu = []":        `quote names that contain dots, such as "orders.x"`,
+		"[topics]\norders = \"billing\"":  "a list of channels",
+		"[topics]\norders = [1]":          "channel 1 must be a string",
+		"[topics]\norders = [\"a b\"]":    `channel "a b": names must be 1 to 64`,
+		"[topics]\n\"t#ephemeral\" = []":  "topic t#ephemeral is ephemeral",
+		"[topics]\nt = [\"c#ephemeral\"]": "channel c#ephemeral is ephemeral",
+		"[topics]\n\"a!\" = []\nb = [\"\"]": "line 2: topic \"a!\": names must be 1 to 64 characters from . _ - a-z " +
+			"A-Z 0-9\nline 3: channel \"\"",
 	} {
 		if got, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, %v; want %q", text, got, err, want)
