@@ -96,7 +96,8 @@ func TestMalformedResponses(t *testing.T) {
 		"OK":                     `"OK"`,
 		"<html>\n<body>":         `"<html>\n<body>"`,
 		strings.Repeat("x", 100): `"` + strings.Repeat("x", 40) + `"…`,
-		`{"topics":7,"channels":7,"producers":7,"id":7,"fingerprint":7,"message":7}`: `"{\"topics\":7,\"channels\":7,\"producers\":7,\""…`,
+		`{"topics":7,"channels":7,"producers":7,"id":7,"fingerprint":7,"message":7}`: `"{\"topics\":7,` +
+			`\"channels\":7,\"producers\":7,\""…`,
 	} {
 		each(t, ok(body), "topic channel snapshot watch", func(_, path string) string {
 			return fmt.Sprintf("http://a returned %s for %s; check that this is a raftlookupd HTTP address",

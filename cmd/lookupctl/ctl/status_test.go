@@ -55,7 +55,8 @@ Addresses    nsqd h1:4160, HTTP h1:4161
 // status and members show which replicas have diverged from the leader.
 func TestDivergences(t *testing.T) {
 	a := serve(t,
-		routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","leader":"r1","divergences":2,"members":[
+		routes{"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","leader":"r1",
+		"divergences":2,"members":[
 		{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","divergences":2,"last_contact_ms":0},
 		{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","divergences":1,"last_contact_ms":70}]}`)})
 	r := lookupctl(t, a, "status")
@@ -84,7 +85,8 @@ func TestStatusOfAnOverlay(t *testing.T) {
 }
 
 func TestStatusWithoutLeader(t *testing.T) {
-	const lost = `{"name":"r2","id":"2","role":"voter","leader":"","ready":false,"reason":"has heard no leader for 30s","last_contact_ms":45000,"registry":{},"members":[
+	const lost = `{"name":"r2","id":"2","role":"voter","leader":"","ready":false,
+		"reason":"has heard no leader for 30s","last_contact_ms":45000,"registry":{},"members":[
 		{"name":"r1","id":"1","role":"voter","alive":false,"health":"gone","gone_ms":90000000},
 		{"name":"r2","id":"2","role":"voter","alive":true,"leaving":true,"health":"has heard no leader for 30s"}]}`
 	for status, want := range map[string][]string{

@@ -27,7 +27,7 @@ func TestTokenForListsOfPatterns(t *testing.T) {
 		}
 	}
 	if r := today().do(t, "token", "create", "ci", "--topics", "{ci,ab}-*"); r.code != 0 ||
-		!strings.Contains(r.stderr.String(), `which matches no topic`) {
+		!strings.Contains(r.stderr.String(), `can never match`) {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }

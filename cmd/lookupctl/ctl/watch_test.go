@@ -206,7 +206,8 @@ func TestWatchDoesNotMixReplicas(t *testing.T) {
 // watch resumes from the last event ID, and starts over if the replica rejects that ID, as release
 // 0.1.0 does.
 func TestWatchResumes(t *testing.T) {
-	const topic, ready = "id: c1-3\nevent: topic\ndata: {\"topic\":%q,\"channels\":[\"c\"]}\n\n", "id: c1-%d\nevent: ready\ndata: {}\n\n"
+	const topic = "id: c1-3\nevent: topic\ndata: {\"topic\":%q,\"channels\":[\"c\"]}\n\n"
+	const ready = "id: c1-%d\nevent: ready\ndata: {}\n\n"
 	all := fmt.Sprintf(topic+topic+ready, "a", "b", 3)
 	a := serve(t, routes{"GET /nodes": ok(`{"producers":[]}`)})
 	a.set("GET /watch", func(w http.ResponseWriter, r *http.Request) {

@@ -47,7 +47,7 @@ func TestJSONPageHasCommandsAndFields(t *testing.T) {
 		var fields, rows []string
 		for i := range is.NumField() {
 			f := is.Field(i)
-			if f.Tag.Get("json") == "-" {
+			if f.Tag.Get("json") == "-" || !f.IsExported() {
 				continue
 			}
 			check(f.Type)

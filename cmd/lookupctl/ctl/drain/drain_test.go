@@ -9,7 +9,8 @@ import (
 
 func TestAsk(t *testing.T) {
 	const topics = `"topics":[
-		{"topic_name":"done","depth":0,"message_count":7,"channels":[{"channel_name":"c","depth":0,"in_flight_count":0,"deferred_count":0,"client_count":1}]},
+		{"topic_name":"done","depth":0,"message_count":7,"channels":[
+			{"channel_name":"c","depth":0,"in_flight_count":0,"deferred_count":0,"client_count":1}]},
 		{"topic_name":"orders","depth":1,"message_count":9,"channels":[
 			{"channel_name":"archive","depth":2,"in_flight_count":3,"deferred_count":4,"client_count":1},
 			{"channel_name":"mail","depth":5,"in_flight_count":0,"deferred_count":0,"client_count":0},
