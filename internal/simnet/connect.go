@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -146,7 +147,7 @@ func (p *Process) dialTCP(ctx context.Context, to netip.AddrPort, remaining int)
 // establish creates both ends of a connection, and returns the client's.
 func (p *Process) establish(syn packet, server *Machine) (net.Conn, error) {
 	l := boundAt(server.listeners, syn.to)
-	if l == nil {
+	if l == nil || slices.Contains(server.network.link(p.machine, server).RefusedPorts, syn.to.Port()) {
 		return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
 	}
 	dialed := newConn(p, syn.from, syn.to)

@@ -67,6 +67,8 @@ type Link struct {
 	NoUDP bool
 	// BlockedPorts drops the packets whose source or destination port is listed.
 	BlockedPorts []uint16
+	// RefusedPorts refuses new connections to the listed ports, as a firewall's reject rule does.
+	RefusedPorts []uint16
 }
 
 // link is a Link and its transmit queue.
