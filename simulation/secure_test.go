@@ -1,0 +1,64 @@
+package simulation_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+// tlsFlags returns the flags that make r1, r2 and r3 require TLS from each other and from HTTP clients.
+func tlsFlags(w *simulation.World) (flags []string, files certs.Files) {
+	ca := certstest.New(w.T, "ca")
+	files = ca.Replica(w.T)
+	certstest.Write(w.T, files, ca.Issue(w.T, time.Now(), certs.RoleOf(certstest.Cluster), "r1", "r2", "r3"), nil)
+	return []string{
+		"-cluster-tls=require",
+		"-cluster-tls-name=" + certstest.Cluster,
+		"-cluster-tls-ca=" + files.CA,
+		"-cluster-tls-cert=" + files.Cert,
+		"-cluster-tls-key=" + files.Key,
+		"-tls-required=true",
+		"-tls-cert=" + files.Cert,
+		"-tls-key=" + files.Key,
+	}, files
+}
+
+func TestClusterWithTLSAndTokens(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		authFile := filepath.Join(w.TempDir(), "auth.toml")
+		allow := func(token string) {
+			const entry = "[[entry]]\nname = 'operator'\ntoken_sha256 = '%x'\nmay = ['read', 'write', 'admin']\n"
+			w.Must(os.WriteFile(authFile, fmt.Appendf(nil, entry, sha256.Sum256([]byte(token))), 0o600))
+		}
+		allow("first")
+		flags, files := tlsFlags(w)
+		trust, err := certs.Files{CA: files.CA}.Client()
+		w.Must(err)
+		c := w.AddCluster("r", 3, append(flags, "-auth-file="+authFile)...)
+		for _, r := range c {
+			r.TLS = trust
+			r.Token = "first"
+			w.Must(r.Start())
+		}
+		w.Await("the cluster forms", c.Healthy)
+
+		c.AwaitLeader().PowerCut()
+		leader := c.AwaitLeader()
+		w.Must(leader.Post("/topic/create?topic=orders"))
+
+		allow("second")
+		leader.Reload()
+		w.Settle()
+		if err := leader.Post("/topic/create?topic=payments"); err == nil {
+			w.Errorf("the old token is still accepted after the reload")
+		}
+	})
+}
