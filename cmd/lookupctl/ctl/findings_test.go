@@ -18,7 +18,7 @@ func TestFindingsWrapWithoutBreakingCommands(t *testing.T) {
 		"  Details    it exited\n" +
 		"  Impact     one more voter failure\n" +
 		"             loses quorum\n" +
-		"  Fix        restart r3; run\n" +
+		"  Fix        on r3, run\n" +
 		"             `sudo systemctl restart raftlookupd`;\n" +
 		"             then wait\n"
 	if got := pg.String(); got != want {
