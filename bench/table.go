@@ -25,7 +25,7 @@ const (
 	inSeconds      = unit(quantity.Seconds)
 	inBytes        = unit(quantity.Bytes)
 	bytesPerSecond = unit(quantity.BytesPerSecond)
-	inPercent      = unit(quantity.Percent) // of one core
+	inPercent      = unit(quantity.Percent) // percent of one core
 	inNumbers      = unit(quantity.Number)
 )
 

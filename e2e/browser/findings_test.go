@@ -58,7 +58,8 @@ var faults = map[string]struct {
 		"gone (3 min)"},
 	"disk-full": {(*replica).fillDisk, "problem", "The disk on lookup3 is full",
 		[]string{"The disk on lookup3 is full\n",
-			"Free some space, and the replica recovers on its own. On lookup3:\n\ndf -h /var/lib/raftlookupd"}, "its disk is full"},
+			"Free some space, and the replica recovers on its own. On lookup3:\n\ndf -h /var/lib/raftlookupd"},
+		"its disk is full"},
 	"slow-disk": {func(r *replica) { r.status.Members[2].WriteMS = 412 }, "warning", "Operational, with 1 warning",
 		[]string{"The disk on lookup3 is slow: a write takes 412ms", "If another voter fails", "iostat -x 5"},
 		"healthy, but see above"},
@@ -74,8 +75,10 @@ var faults = map[string]struct {
 		}}
 	}, "warning", "Operational", []string{"web1 (from 10.0.0.5:9 to lookup1) and web2"}, "healthy"},
 	"no-cluster": {func(r *replica) {
-		r.status.Role, r.status.Leader, r.status.WaitingFor, r.status.Members = "none", "",
-			"2 of 3 replicas are there", r.status.Members[:1]
+		r.status.Role = "none"
+		r.status.Leader = ""
+		r.status.WaitingFor = "2 of 3 replicas are there"
+		r.status.Members = r.status.Members[:1]
 		r.status.Members[0].Role = "none"
 	}, "problem", "lookup1 has not joined a cluster", []string{"2 of 3 replicas are there", " join ADDRESS"}, ""},
 }

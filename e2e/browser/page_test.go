@@ -160,7 +160,8 @@ func (r *replica) change(f func()) {
 func TestPageOfAHealthyCluster(t *testing.T) {
 	r := healthy(t)
 	p := Open(t, r.URL, 1280, 900)
-	p.Shows("#summary", "All is well", "3 of 3 voters are healthy. The cluster tolerates 1 failure. The leader is lookup2.")
+	p.Shows("#summary", "All is well",
+		"3 of 3 voters are healthy. The cluster tolerates 1 failure. The leader is lookup2.")
 	p.Shows("#members", "leader for 2 days")
 	p.Shows("#topics", "clicks", "orders")
 	p.Shows("#nsqds", "queue1:4150")
@@ -192,8 +193,12 @@ const hostile = `<img src=x onerror="window.hit=1"><script>window.hit=1</script>
 func TestNamesAreEscaped(t *testing.T) {
 	r := healthy(t)
 	s := &r.status
-	s.Name, s.Leader, s.Reason, s.WaitingFor, s.Ready, s.Registry.Fingerprint = hostile, hostile,
-		hostile, hostile, false, hostile
+	s.Name = hostile
+	s.Leader = hostile
+	s.Reason = hostile
+	s.WaitingFor = hostile
+	s.Ready = false
+	s.Registry.Fingerprint = hostile
 	for i := range s.Members {
 		m := &s.Members[i]
 		m.Name = hostile

@@ -205,7 +205,7 @@ func TestTokensWithNSQ(t *testing.T) {
 			if err := n.Publish("events", channel); err != nil {
 				return err
 			}
-			if !harness.ReadLines(files).Seen[channel] {
+			if harness.ReadLines(files).Includes(channel) != nil {
 				return fmt.Errorf("no message has arrived on %s", channel)
 			}
 			return nil

@@ -157,7 +157,7 @@ func (w *containers) down(t *testing.T) {
 	}
 	if t.Failed() {
 		var said harness.Output
-		said.Text.WriteString(out)
+		fmt.Fprint(&said, out)
 		t.Log(said.Tail(), err)
 	}
 	w.must(t, append(w.compose, "down", "-v", "-t", "5")...)

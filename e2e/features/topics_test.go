@@ -123,23 +123,11 @@ func TestMissingChannels(t *testing.T) {
 		{"clicks", "a", slices.Concat(early, late)}, // the replica creates this channel first
 		{"clicks", "b", late},
 	} {
-		in := &harness.Inbox{Seen: map[string]bool{}}
+		in := &harness.Inbox{}
 		stop := harness.ConsumeInto(t, of.topic, of.channel, []string{c.Replicas[0].HTTP}, in)
-		harness.Eventually(t, harness.Timeout, func() error { return includes(in, of.want) })
+		harness.Eventually(t, harness.Timeout, func() error { return in.Includes(of.want...) })
 		stop()
 	}
-}
-
-// includes checks that i has received all of want. It may have received others too.
-func includes(i *harness.Inbox, want []string) error {
-	i.Mu.Lock()
-	defer i.Mu.Unlock()
-	for _, m := range want {
-		if !i.Seen[m] {
-			return fmt.Errorf("message %q is missing", m)
-		}
-	}
-	return nil
 }
 
 // TestMissingChannelsStayMissingByDefault checks that the channels are not created without

@@ -89,10 +89,8 @@ func TestZones(t *testing.T) {
 	}
 	harness.Eventually(t, harness.Timeout, func() error {
 		publish("b", 1)
-		read["a"].Mu.Lock()
-		defer read["a"].Mu.Unlock()
 		for _, text := range sent["b"] {
-			if read["a"].Seen[text] {
+			if read["a"].Includes(text) == nil {
 				return nil
 			}
 		}

@@ -125,29 +125,45 @@ func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *In
 	return stop
 }
 
-// Inbox is a go-nsq handler that collects message bodies.
+// Inbox is a go-nsq handler that collects message bodies. The zero value is empty, and its methods
+// are safe for concurrent use.
 type Inbox struct {
-	Mu   sync.Mutex
-	Seen map[string]bool
+	mu   sync.Mutex
+	seen map[string]bool
 }
 
 // HandleMessage implements nsq.Handler.
 func (i *Inbox) HandleMessage(m *nsq.Message) error {
-	i.Mu.Lock()
-	defer i.Mu.Unlock()
-	i.Seen[string(m.Body)] = true
+	i.add(string(m.Body))
 	return nil
+}
+
+func (i *Inbox) add(message string) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.seen == nil {
+		i.seen = make(map[string]bool)
+	}
+	i.seen[message] = true
 }
 
 // Has checks that exactly the wanted messages have arrived.
 func (i *Inbox) Has(want []string) error {
-	i.Mu.Lock()
-	defer i.Mu.Unlock()
-	if len(i.Seen) != len(want) {
-		return fmt.Errorf("%d messages, want %d", len(i.Seen), len(want))
+	i.mu.Lock()
+	n := len(i.seen)
+	i.mu.Unlock()
+	if n != len(want) {
+		return fmt.Errorf("%d messages, want %d", n, len(want))
 	}
+	return i.Includes(want...)
+}
+
+// Includes checks that the wanted messages have arrived, possibly among others.
+func (i *Inbox) Includes(want ...string) error {
+	i.mu.Lock()
+	defer i.mu.Unlock()
 	for _, m := range want {
-		if !i.Seen[m] {
+		if !i.seen[m] {
 			return fmt.Errorf("message %q is missing", m)
 		}
 	}
@@ -166,7 +182,7 @@ func StartConsumer(t *testing.T, l *Lookupd, topic, channel string) *Inbox {
 		t.Fatal(err)
 	}
 	c.SetLogger(log.New(io.Discard, "", 0), nsq.LogLevelError)
-	in := &Inbox{Seen: map[string]bool{}}
+	in := &Inbox{}
 	c.AddHandler(in)
 	if err := c.ConnectToNSQLookupd(l.HTTP); err != nil {
 		t.Fatal(err)
@@ -178,17 +194,19 @@ func StartConsumer(t *testing.T, l *Lookupd, topic, channel string) *Inbox {
 	return in
 }
 
-// ReadLines returns the lines of all files in dir, such as nsq_to_file's output, as messages.
-func ReadLines(dir string) *Inbox {
-	in := &Inbox{Seen: map[string]bool{}}
-	files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is valid
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			continue // nsq_to_file may have renamed the file
-		}
-		for line := range strings.Lines(string(text)) {
-			in.Seen[strings.TrimSuffix(line, "\n")] = true
+// ReadLines returns the lines of all files in dirs, such as nsq_to_file's output, as messages.
+func ReadLines(dirs ...string) *Inbox {
+	in := &Inbox{}
+	for _, dir := range dirs {
+		files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is valid
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				continue // nsq_to_file may have renamed the file
+			}
+			for line := range strings.Lines(string(text)) {
+				in.add(strings.TrimSuffix(line, "\n"))
+			}
 		}
 	}
 	return in

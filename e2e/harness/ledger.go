@@ -11,8 +11,8 @@ import (
 // clients made and the responses that they got. A name is "topic" or "topic channel". Names that
 // nsqds register remain when the nsqds leave. A Ledger is safe for concurrent use.
 type Ledger struct {
-	Mu        sync.Mutex
-	Must, may map[string]bool
+	mu        sync.Mutex
+	must, may map[string]bool
 	// uncertain holds the names with a change whose outcome is unknown. Such a change may take
 	// effect at any later time.
 	uncertain map[string]bool
@@ -22,13 +22,13 @@ type Ledger struct {
 
 // NewLedger returns an empty ledger.
 func NewLedger() *Ledger {
-	return &Ledger{Must: map[string]bool{}, may: map[string]bool{}, uncertain: map[string]bool{}}
+	return &Ledger{must: map[string]bool{}, may: map[string]bool{}, uncertain: map[string]bool{}}
 }
 
 // Attempted records that a request for name is about to be sent, so that the name may exist.
 func (l *Ledger) Attempted(name string) {
-	l.Mu.Lock()
-	defer l.Mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	topic, _, _ := strings.Cut(name, " ")
 	l.may[topic] = true
 	l.may[name] = true
@@ -36,11 +36,11 @@ func (l *Ledger) Attempted(name string) {
 
 // Acknowledged records that the creation of name has been acknowledged, so that it must exist.
 func (l *Ledger) Acknowledged(name string) {
-	l.Mu.Lock()
-	defer l.Mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	topic, _, _ := strings.Cut(name, " ")
-	l.Must[topic] = true
-	l.Must[name] = !l.uncertain[name]
+	l.must[topic] = true
+	l.must[name] = !l.uncertain[name]
 }
 
 // Create calls ask, which must request the creation of name, and records the outcome. No other
@@ -60,31 +60,38 @@ func (l *Ledger) Delete(name string, ask func() error) {
 		l.markUncertain(name)
 		return
 	}
-	l.Mu.Lock()
-	defer l.Mu.Unlock()
-	l.Must[name] = false
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.must[name] = false
 	l.may[name] = l.uncertain[name]
 }
 
 func (l *Ledger) markUncertain(name string) {
-	l.Mu.Lock()
-	defer l.Mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.uncertain[name] = true
-	l.Must[name] = false
+	l.must[name] = false
+}
+
+// Len returns the number of names for which a request has completed, successfully or not.
+func (l *Ledger) Len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.must)
 }
 
 // Fail records an error that Compare will return.
 func (l *Ledger) Fail(err error) {
-	l.Mu.Lock()
-	defer l.Mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.unexpected = err
 }
 
 // Compare checks got, the channels of topic, against the ledger and for duplicates. If topic is
 // empty, got is the list of topics.
 func (l *Ledger) Compare(topic string, got []string) error {
-	l.Mu.Lock()
-	defer l.Mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.unexpected != nil {
 		return l.unexpected
 	}
@@ -94,7 +101,7 @@ func (l *Ledger) Compare(topic string, got []string) error {
 			return fmt.Errorf("%q is unexpected or listed twice in %v", full(name), got)
 		}
 	}
-	for name, must := range l.Must {
+	for name, must := range l.must {
 		parent, child, isChannel := strings.Cut(name, " ")
 		if !isChannel {
 			parent, child = "", name

@@ -20,21 +20,21 @@ const exitTimeout = 10 * time.Second
 // Output collects a running program's output. Its methods are safe for concurrent use.
 type Output struct {
 	mu   sync.Mutex
-	Text bytes.Buffer
+	text bytes.Buffer
 }
 
 // Write implements io.Writer.
 func (o *Output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.Text.Write(p)
+	return o.text.Write(p)
 }
 
 // String returns everything written so far.
 func (o *Output) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.Text.String()
+	return o.text.String()
 }
 
 // Tail returns the last lines for a failure message, omitting the GET requests that polling

@@ -118,12 +118,3 @@ func sameProducers(old, ours *harness.Lookupd) error {
 	}
 	return nil
 }
-
-// linesInAll returns the lines of all files in the directories.
-func linesInAll(dirs []string) *harness.Inbox {
-	all := &harness.Inbox{Seen: map[string]bool{}}
-	for _, dir := range dirs {
-		maps.Copy(all.Seen, harness.ReadLines(dir).Seen)
-	}
-	return all
-}

@@ -71,7 +71,7 @@ func TestMigration(t *testing.T) {
 
 	sent := flow()
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
-		return errors.Join(m.workers.Has(sent), linesInAll(m.archives).Has(sent))
+		return errors.Join(m.workers.Has(sent), harness.ReadLines(m.archives...).Has(sent))
 	})
 	m.stopRead()
 	m.cluster.WaitConverged(t)
@@ -81,7 +81,7 @@ func TestMigration(t *testing.T) {
 // startOldWorld starts the nsqlookupds and nsqds, including a topic and channels that no nsqd has.
 func startOldWorld(t *testing.T) *migration {
 	t.Helper()
-	m := &migration{workers: &harness.Inbox{Seen: map[string]bool{}}}
+	m := &migration{workers: &harness.Inbox{}}
 	for range 2 {
 		m.old = append(m.old, harness.StartNsqlookupd(t, "-tombstone-lifetime", longTombstone))
 	}
@@ -124,7 +124,7 @@ func (m *migration) addresses() []string {
 func (m *migration) checkDiscovery(t *testing.T, addresses []string) {
 	t.Helper()
 	m.stages++
-	topic, in := fmt.Sprintf("stage-%d", m.stages), &harness.Inbox{Seen: map[string]bool{}}
+	topic, in := fmt.Sprintf("stage-%d", m.stages), &harness.Inbox{}
 	stop := harness.ConsumeInto(t, topic, "workers", addresses, in)
 	defer stop()
 	if err := m.nsqds[m.stages%len(m.nsqds)].Publish(topic, "first"); err != nil {
@@ -289,7 +289,7 @@ func (m *migration) testAhead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	in := &harness.Inbox{Seen: map[string]bool{}}
+	in := &harness.Inbox{}
 	harness.ConsumeInto(t, "ahead", "later", m.addresses(), in)
 	harness.Eventually(t, harness.Timeout, func() error {
 		return in.Has([]string{"to " + m.nsqds[0].TCP, "to " + m.nsqds[1].TCP})

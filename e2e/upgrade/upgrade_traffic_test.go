@@ -222,18 +222,11 @@ func (n *changingNsqd) isListed(l *harness.Lookupd) error {
 // progress returns the number of completed commands of the HTTP client, followed by that of each
 // nsqd.
 func (w *traffic) progress() []int {
-	counts := []int{created(w.ledger)}
+	counts := []int{w.ledger.Len()}
 	for _, n := range w.changing {
 		counts = append(counts, n.done())
 	}
 	return counts
-}
-
-// created returns the number of topics whose creation has completed, successfully or not.
-func created(l *harness.Ledger) int {
-	l.Mu.Lock()
-	defer l.Mu.Unlock()
-	return len(l.Must)
 }
 
 func (n *changingNsqd) done() int {
