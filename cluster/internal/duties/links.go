@@ -183,10 +183,10 @@ func blackHoleCondition(id, name, address string) findings.Condition {
 		Kind:     findings.ReplicationStalled,
 		Severity: api.Problem,
 		Subject:  id,
-		What: fmt.Sprintf("large packets are lost between %s and %s: heartbeats arrive, so suspect the MTU",
+		What: fmt.Sprintf("large packets are being dropped: heartbeats pass between %s and %s, so suspect the MTU",
 			findings.Replica, name),
-		Why: fmt.Sprintf("%s cannot receive log entries or cannot forward the changes of its nsqds", name),
-		Do: fmt.Sprintf("lower the MTU of both machines to what the path carries, or let ICMP through; "+
+		Why: fmt.Sprintf("%s cannot receive log entries or forward changes from its nsqds", name),
+		Do: fmt.Sprintf("lower the MTU on both machines to the path MTU, or allow ICMP; "+
 			"on %s: `tracepath %s`", findings.Replica, findings.Quote(host)),
 	}
 }

@@ -219,9 +219,9 @@ func stallCondition(lasted time.Duration) findings.Condition {
 	return findings.Condition{
 		Kind:     findings.ReplicationStalled,
 		Severity: api.Problem,
-		What: fmt.Sprintf("the leader %s has committed nothing for %s: heartbeats arrive, but log entries do not",
+		What: fmt.Sprintf("replication is stalled: the leader %s has committed nothing for %s",
 			findings.Replica, lasted.Round(time.Second)),
-		Why: "changes wait, and no other voter can reach a majority any faster",
+		Why: "heartbeats arrive but log entries do not, and no other voter is better connected",
 		Do:  "check the MTU and the bandwidth between the replicas; on " + findings.Replica + ": `ip link`",
 	}
 }
