@@ -76,7 +76,8 @@ func checkArchives(t *testing.T, dir string) {
 		"monitoring/dashboard.json",
 		"monitoring/rules.yaml", "raftlookupd.example.toml", "secure/auth.toml"}
 	for name, want := range map[string][]string{
-		top + ".linux-amd64.tar.gz": append([]string{"lookupctl", "raftlookupd", "secure/systemd.conf", "systemd/raftlookupd.default",
+		top + ".linux-amd64.tar.gz": append([]string{
+			"lookupctl", "raftlookupd", "secure/systemd.conf", "systemd/raftlookupd.default",
 			"systemd/raftlookupd.service", "systemd/raftlookupd.sysusers",
 			"systemd/raftlookupd-backup.service", "systemd/raftlookupd-backup.timer"}, common...),
 		top + ".windows-amd64.zip": append([]string{"lookupctl.exe", "raftlookupd.exe"}, common...),

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestTextThatIsNoTOML(t *testing.T) {
+func TestInvalidTOML(t *testing.T) {
 	for text, want := range map[string]string{
 		"tcp_address = 127.0.0.1:4160 # x\n": "" +
 			`line 1: TOML needs quotes around this value: write tcp_address = "127.0.0.1:4160"`,

@@ -47,7 +47,7 @@ func TestSlipsInNames(t *testing.T) {
 	}
 }
 
-func TestSlipsInForm(t *testing.T) {
+func TestMalformedFlagsAreRejected(t *testing.T) {
 	protected := file(t, `auth_file = "a"`)
 	for _, c := range []struct{ args, env, file, want string }{
 		{args: "-auth-file= a", want: "did you mean -auth-file=a?"},
@@ -89,7 +89,7 @@ func TestSlipsInForm(t *testing.T) {
 	}
 }
 
-func TestForeignNamesAreNoSlips(t *testing.T) {
+func TestForeignNamesAreAccepted(t *testing.T) {
 	foreign := file(t, `auth_http_addresses = []
 http_client_tls_cert = "a"
 allow_config_from_cidr = "a"
@@ -128,7 +128,7 @@ tls_cert = "a"
 	}
 }
 
-func TestVariablesOfAWrapperScriptAreNoSlips(t *testing.T) {
+func TestVariablesOfAWrapperScriptAreAccepted(t *testing.T) {
 	args := []string{"-tls-cert=/etc/tls/cert.pem", "-tls-key=/etc/tls/key.pem", "-tls-required=false"}
 	for _, variable := range []string{
 		"CERT_FILE=/etc/tls/cert.pem",

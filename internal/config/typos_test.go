@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestNearMisses(t *testing.T) {
+func TestMisspelledNames(t *testing.T) {
 	for _, c := range []struct{ args, env, file, want string }{
 		{file: "auth_flie = \"a\"", want: "line 1: auth_flie: did you mean auth_file?"},
 		{file: "\n\nmax_conections = 5", want: "line 3: max_conections: did you mean max_connections?"},

@@ -103,7 +103,7 @@ func TestQuotesOfEnvFiles(t *testing.T) {
 }
 
 // A data path that was made under an odd name keeps its data.
-func TestPathsThatExistAreTakenAsTheyAre(t *testing.T) {
+func TestExistingPathsAreUsedAsIs(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, path := range []string{"~/lookup", `"/data"`, "blank ", "$HOME"} {
 		if err := os.MkdirAll(path, 0o700); err != nil {
@@ -118,7 +118,7 @@ func TestPathsThatExistAreTakenAsTheyAre(t *testing.T) {
 	}
 }
 
-func TestWordsBesideFlags(t *testing.T) {
+func TestStrayArguments(t *testing.T) {
 	for _, c := range []struct {
 		args []string
 		warn string
