@@ -129,9 +129,9 @@ func TestTheFlagNamesTheFile(t *testing.T) {
 	}
 }
 
-// TestNsqlookupdsOwn tests the flags and files that nsqlookupd accepts (nsqio/nsq, apps/nsqlookupd and
+// TestNsqlookupdSettings tests the flags and files that nsqlookupd accepts (nsqio/nsq, apps/nsqlookupd and
 // contrib/nsqlookupd.cfg.example).
-func TestNsqlookupdsOwn(t *testing.T) {
+func TestNsqlookupdSettings(t *testing.T) {
 	text := `
 log_level = "WARN"
 log_prefix = "[x] "

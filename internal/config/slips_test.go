@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestSlipsInNames gives each name as a key and as a variable.
-func TestSlipsInNames(t *testing.T) {
+// TestParaphrasedNamesAreRejected gives each name as a key and as a variable.
+func TestParaphrasedNamesAreRejected(t *testing.T) {
 	for name, want := range map[string]string{
 		"auth_path":           "auth_file",
 		"authpath":            "auth_file",

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestWhatWasMeant gives values as shells, service managers and containers leave them.
-func TestWhatWasMeant(t *testing.T) {
+// TestValuesAreCleanedOrRejected gives values as shells, service managers and containers leave them.
+func TestValuesAreCleanedOrRejected(t *testing.T) {
 	t.Setenv("HOME", "/home/me")
 	t.Chdir(t.TempDir())
 	const pem = "-----BEGIN PRIVATE KEY-----"
