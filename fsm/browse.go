@@ -37,7 +37,7 @@ func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
 	all := q.Text == "" && q.Visible == nil && !idle
 	s.topics.Scan(func(name string, t *topic) bool {
 		// Check the name first, because loading the topic struct costs a cache miss.
-		if !q.matches(name) || !t.registered || (idle && len(t.holders) > 0) {
+		if !q.matches(name) || !t.registered || (idle && !t.holders.empty()) {
 			return true
 		}
 		if q.Visible != nil && !q.Visible(name) {
@@ -134,8 +134,8 @@ func (s *State) ProducersOf(visible func(topic string) bool) map[ProducerKey]boo
 	found := make(map[ProducerKey]bool)
 	s.topics.Scan(func(name string, t *topic) bool {
 		if visible(name) {
-			for _, h := range t.holders {
-				found[h.session.producer] = true
+			for _, h := range t.holders.all() {
+				found[h.cohort.producer] = true
 			}
 		}
 		return true

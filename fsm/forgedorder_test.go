@@ -17,18 +17,19 @@ func fingerprintOf(s *State) Fingerprint {
 	for _, o := range s.sessionsBySerial() {
 		sum = sum.plus(h.session(o))
 	}
+	index := s.cohortIndex()
 	s.topics.Scan(func(name string, t *topic) bool {
 		if t.registered {
 			sum = sum.plus(h.topic(name))
 		}
 		for _, c := range t.channels {
 			sum = sum.plus(h.channel(name, c.name))
-		}
-		for _, o := range t.holders {
-			sum = sum.plus(h.topicRegistration(o.session.serial, name))
-			for _, c := range o.channels {
-				sum = sum.plus(h.channelRegistration(o.session.serial, name, c))
+			for _, o := range index.appendSessions(nil, &c.holders) {
+				sum = sum.plus(h.channelRegistration(o.serial, name, c.name))
 			}
+		}
+		for _, o := range index.appendSessions(nil, &t.holders) {
+			sum = sum.plus(h.topicRegistration(o.serial, name))
 		}
 		for _, ts := range t.tombstones {
 			sum = sum.plus(h.tombstone(name, ts))
@@ -78,15 +79,8 @@ func TestForgedOrder(t *testing.T) {
 		"two sessions' key":    func(s *State) { s.editIdentity(func(o *identity) { o.key = a.key(one) }) },
 		"channels":             edit(func(t *topic) { swap(t.channels) }),
 		"a channel twice":      edit(func(t *topic) { t.channels = twice(t.channels) }),
-		"holders":              edit(func(t *topic) { swap(t.holders) }),
-		"a holder twice":       edit(func(t *topic) { t.holders = twice(t.holders) }),
-		"a holder's channels":  edit(func(t *topic) { swap(t.ownHolder(0, t.modified).channels) }),
-		"a holder's channel twice": edit(func(t *topic) {
-			h := t.ownHolder(0, t.modified)
-			h.channels = twice(h.channels)
-		}),
-		"tombstones":        edit(func(t *topic) { swap(t.tombstones) }),
-		"a tombstone twice": edit(func(t *topic) { t.tombstones = twice(t.tombstones) }),
+		"tombstones":           edit(func(t *topic) { swap(t.tombstones) }),
+		"a tombstone twice":    edit(func(t *topic) { t.tombstones = twice(t.tombstones) }),
 		// This tombstone would hide the producer as soon as it registered the topic.
 		"tombstone of nobody": edit(func(t *topic) { t.tombstones[1].producer = ProducerKey{"h3", 4150} }),
 		"":                    func(*State) {}, // valid
@@ -95,6 +89,42 @@ func TestForgedOrder(t *testing.T) {
 		tamper(&s)
 		s.fingerprint = fingerprintOf(&s)
 		if err := New().Restore(bytes.NewReader(snapshot(t, &s))); errors.Is(err, ErrCorrupt) != (name != "") {
+			t.Errorf("%s: restored with %v", name, err)
+		}
+	}
+}
+
+// A holderSet cannot represent a wrong order or a duplicate, so this test writes the topic's frame
+// itself, with a matching fingerprint.
+func TestForgedOrderOfHolders(t *testing.T) {
+	l := newTape(t)
+	a := l.journal("a")
+	a.identify(nsqd("h1"))
+	a.identify(nsqd("h2"))
+	a.send(CreateChannel("t", "c"), CreateChannel("t", "d"))
+	// Each holder is a session's position followed by the positions of its channels.
+	for name, holders := range map[string][][]byte{
+		"valid":                    {{0, 0, 1}, {1, 0}},
+		"holders":                  {{1, 0}, {0, 0, 1}},
+		"a holder twice":           {{0}, {0}, {1, 0}},
+		"a holder's channels":      {{0, 1, 0}, {1, 0}},
+		"a holder's channel twice": {{0, 0, 0, 1}, {1, 0}},
+	} {
+		var h hasher
+		s := copyOf(l.r.State())
+		encoded := []byte{byte(len(holders))}
+		for _, holder := range holders {
+			encoded = append(append(encoded, holder[0], byte(len(holder)-1)), holder[1:]...)
+			serial := s.sessionsBySerial()[holder[0]].serial
+			s.fingerprint = s.fingerprint.plus(h.topicRegistration(serial, "t"))
+			for _, c := range holder[1:] {
+				s.fingerprint = s.fingerprint.plus(h.channelRegistration(serial, "t", []string{"c", "d"}[c]))
+			}
+		}
+		parts := frames(t, snapshot(t, &s))
+		frame := parts[len(parts)-1] // It ends with the counts of holders and tombstones, both 0.
+		parts[len(parts)-1] = slices.Concat(frame[:len(frame)-2], encoded, []byte{0})
+		if err := New().Restore(bytes.NewReader(join(parts))); errors.Is(err, ErrCorrupt) != (name != "valid") {
 			t.Errorf("%s: restored with %v", name, err)
 		}
 	}

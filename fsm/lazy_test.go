@@ -186,9 +186,9 @@ func TestSessionIndexIsBounded(t *testing.T) {
 			a.send(Unregister(s, name, ""))
 		}
 	}
-	live := l.r.sessions[a.key(s)]
-	if live.held != 30 || len(live.names) > 3*30+16 {
-		t.Errorf("it has %d topics and %d names", live.held, len(live.names))
+	c := l.r.sessions[a.key(s)].cohort
+	if c.held != 30 || len(c.topics) > 3*30+16 {
+		t.Errorf("it has %d topics and %d names", c.held, len(c.topics))
 	}
 	a.send(CloseSession(s))
 	for i := range 30 {

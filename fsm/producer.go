@@ -1,6 +1,31 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
+
+// identity holds the immutable fields of a session. Identities sort by producer and then by age,
+// oldest first, which is the order of listings.
+type identity struct {
+	key      SessionKey
+	serial   uint64 // unique in the registry; increases with each new session
+	producer ProducerKey
+	info     ProducerInfo
+	rendered []byte // info as JSON
+	// cohort and slot determine the session's bit in holders.
+	cohort *cohort
+	slot   int
+}
+
+func (s *identity) bit() sessionMask { return 1 << s.slot }
+
+func (s *identity) compare(o *identity) int {
+	if c := s.producer.compare(o.producer); c != 0 {
+		return c
+	}
+	return cmp.Compare(s.serial, o.serial)
+}
 
 // session is an immutable version of one nsqd connection.
 type session struct {
@@ -20,13 +45,27 @@ type producer struct {
 	sessions []*session // oldest first; never empty
 }
 
-func (p *producer) session(serial uint64) *session {
+// activeIn reports whether the holders include an active session of the producer.
+func (p *producer) activeIn(holders []holder) bool {
 	for _, s := range p.sessions {
-		if s.serial == serial {
-			return s
+		for _, h := range holders {
+			if s.active && h.cohort == s.cohort && h.sessions&s.bit() != 0 {
+				return true
+			}
 		}
 	}
-	return nil
+	return false
+}
+
+// cohorts returns the cohorts of the producer's sessions.
+func (p *producer) cohorts() []*cohort {
+	var cohorts []*cohort
+	for i, s := range p.sessions {
+		if (i == 0 || s.cohort != p.sessions[i-1].cohort) && !slices.Contains(cohorts, s.cohort) {
+			cohorts = append(cohorts, s.cohort)
+		}
+	}
+	return cohorts
 }
 
 // with returns a copy of p that contains s, replacing any session with the same serial.

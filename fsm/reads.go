@@ -131,11 +131,9 @@ func (s *State) TopicDetail(name string) (TopicDetail, bool) {
 		return TopicDetail{}, false
 	}
 	detail := TopicDetail{Topic: name, Channels: s.ChannelNames(name), Producers: []TopicProducer{}}
-	for i, h := range t.holders {
-		if i == 0 || t.holders[i-1].session.producer != h.session.producer {
-			p := s.producer(h.session.producer)
-			detail.Producers = append(detail.Producers, TopicProducer{p.primary().info, t.registrationOf(p)})
-		}
+	for k := range t.holders.byProducer() {
+		p := s.producer(k)
+		detail.Producers = append(detail.Producers, TopicProducer{p.primary().info, t.registrationOf(p)})
 	}
 	return detail, true
 }
@@ -154,7 +152,7 @@ func (s *State) ProducerDetail(k ProducerKey) (ProducerDetail, bool) {
 	}
 	detail := ProducerDetail{ProducerRow: s.producerRow(p), Topics: []Registration{}}
 	s.topics.Scan(func(_ string, t *topic) bool {
-		if t.holds(k) {
+		if t.holders.hasProducer(k) {
 			detail.Topics = append(detail.Topics, t.registrationOf(p))
 		}
 		return true
@@ -165,13 +163,13 @@ func (s *State) ProducerDetail(k ProducerKey) (ProducerDetail, bool) {
 // registrationOf merges what the sessions of p have registered in the topic.
 func (t *topic) registrationOf(p *producer) Registration {
 	reg := Registration{Topic: t.name, Channels: []string{}, Tombstoned: t.tombstone(p.key) != 0}
-	for _, s := range p.sessions {
-		if i, held := t.findHolder(s.identity); held {
-			reg.Listed = reg.Listed || (s.active && !reg.Tombstoned)
-			reg.Channels = append(reg.Channels, t.holders[i].channels...)
+	reg.Listed = !reg.Tombstoned && slices.ContainsFunc(p.sessions, func(s *session) bool {
+		return s.active && t.holders.has(s.identity)
+	})
+	for i := range t.channels {
+		if c := &t.channels[i]; c.holders.hasProducer(p.key) {
+			reg.Channels = append(reg.Channels, c.name)
 		}
 	}
-	slices.Sort(reg.Channels)
-	reg.Channels = slices.Compact(reg.Channels)
 	return reg
 }

@@ -26,13 +26,10 @@ type Registry struct {
 
 	// mu guards the fields below. It is held while an entry is applied or a State is built.
 	mu sync.Mutex
-	// published is the index of the latest State. Values created after it are not shared with readers
-	// and can be modified in place.
-	published uint64
+	epoch
 	elements
 
 	// The remaining fields are scratch space for the entry being applied.
-	index   uint64
 	entry   entry    // reused between entries
 	touched []string // topics created, modified or deleted
 	notes   notes
@@ -69,15 +66,8 @@ func newElements() elements {
 	}
 }
 
-// liveSession is the registry's mutable record of a session. Topics point to the sessions that hold
-// them, and names is the reverse index that is needed to end a session.
-type liveSession struct {
-	*session
-	// names may contain duplicates and topics that the session has released. Registry.topicsOf
-	// removes both.
-	names []string
-	held  int // number of topics that the session holds
-}
+// liveSession points to the current version of a session.
+type liveSession struct{ *session }
 
 // New returns an empty registry.
 func New() *Registry {

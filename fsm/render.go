@@ -81,13 +81,8 @@ func renderLookup(channels []byte, producers []*session) []byte {
 // listed if one of its active sessions holds the topic and it has no tombstone there.
 func (s *State) visible(t *topic) []*session {
 	var found []*session
-	for i := 0; i < len(t.holders); {
-		p := s.producer(t.holders[i].session.producer)
-		active := false
-		for ; i < len(t.holders) && t.holders[i].session.producer == p.key; i++ {
-			active = active || p.session(t.holders[i].session.serial).active
-		}
-		if active && t.tombstone(p.key) == 0 {
+	for k, holders := range t.holders.byProducer() {
+		if p := s.producer(k); p.activeIn(holders) && t.tombstone(k) == 0 {
 			found = append(found, p.primary())
 		}
 	}
@@ -215,53 +210,46 @@ func (s *State) nodes() []node {
 // order. It then calls addTopic, in the order of topic names, for each topic that an active session
 // of a producer holds. i is the position of that producer among the addNode calls.
 func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, topic string, tombstoned bool)) {
-	positions := make(map[*identity]int, s.counts.Sessions+s.counts.Orphans)
-	var last []*topic
+	type placement struct {
+		node   int
+		active sessionMask
+	}
+	cohorts := make(map[*cohort]placement, s.counts.Producers)
+	var last []*topic // the topic that was added to each node most recently
 	s.producers.Scan(func(p *producer) bool {
 		if !p.active() {
 			return true
 		}
 		for _, o := range p.sessions {
 			if o.active {
-				positions[o.identity] = len(last)
+				cohorts[o.cohort] = placement{len(last), cohorts[o.cohort].active | o.bit()}
 			}
 		}
 		last = append(last, nil)
 		addNode(p.primary())
 		return true
 	})
-	s.holdings(func(t *topic, session *identity) {
-		if i, active := positions[session]; active && last[i] != t {
-			last[i] = t
-			addTopic(i, t.name, t.tombstone(session.producer) != 0)
+	s.holdings(func(t *topic, h holder) {
+		if at := cohorts[h.cohort]; at.active&h.sessions != 0 && last[at.node] != t {
+			last[at.node] = t
+			addTopic(at.node, t.name, t.tombstone(h.cohort.producer) != 0)
 		}
 	})
 }
 
-// holdings calls f for each pair of a topic and a session that holds it, in the order of topic
-// names. It works through 32 topics at a time, one pointer level after another, so that the CPU can
-// overlap the cache misses. That halves the time.
-func (s *State) holdings(f func(*topic, *identity)) {
+// holdings calls f for each holder of each topic, in the order of topic names. It loads 32 topics
+// before it visits them, so that the CPU can overlap the cache misses.
+func (s *State) holdings(f func(*topic, holder)) {
 	var topics [32]*topic
-	var holders [32][]*holder
-	var first [32]*identity
+	var holders [32][]holder
 	n := 0
 	flush := func() {
 		for i, t := range topics[:n] {
-			holders[i] = t.holders
+			holders[i] = t.holders.all()
 		}
-		for i, hs := range holders[:n] {
-			if len(hs) > 0 {
-				first[i] = hs[0].session
-			}
-		}
-		for i, hs := range holders[:n] {
-			for k, h := range hs {
-				session := first[i]
-				if k > 0 {
-					session = h.session
-				}
-				f(topics[i], session)
+		for i, t := range topics[:n] {
+			for _, h := range holders[i] {
+				f(t, h)
 			}
 		}
 		n = 0

@@ -152,6 +152,9 @@ func (b *builder) session(d *decoder) error {
 	if n := len(b.sessions); n > 0 && b.sessions[n-1].serial >= s.serial {
 		return fmt.Errorf("%w: sessions out of order", errMalformed)
 	}
+	if b.r.index == 0 { // Copy-on-write could not tell this session's holders from published ones.
+		return fmt.Errorf("%w: session in a snapshot at index 0", errMalformed)
+	}
 	if s.serial > b.r.serial {
 		return fmt.Errorf("%w: serial %d, the registry's last is %d", errMalformed, s.serial, b.r.serial)
 	}
@@ -165,7 +168,6 @@ func (b *builder) session(d *decoder) error {
 		return fmt.Errorf("%w: a session appears twice", errMalformed)
 	}
 	live := b.r.insert(s)
-	b.r.sessions[s.key] = live
 	b.sessions = append(b.sessions, live)
 	if p := b.r.producer(s.producer); p != nil {
 		b.r.producers.Set(p.with(s))
@@ -214,45 +216,51 @@ func (b *builder) channels(t *topic, d *decoder) error {
 }
 
 func (b *builder) holders(t *topic, d *decoder) error {
+	var previous *identity
 	for n := d.number(); n > 0 && !d.failed; n-- {
 		i := d.number()
 		if i >= uint64(len(b.sessions)) {
 			return fmt.Errorf("%w: no session at position %d", errMalformed, i)
 		}
-		live := b.sessions[i]
-		h := newHolder(live.identity, 0)
-		if at := len(t.holders); at > 0 && t.holders[at-1].session.compare(h.session) >= 0 {
+		s := b.sessions[i].identity
+		if previous != nil && previous.compare(s) >= 0 {
 			return fmt.Errorf("%w: holders out of order", errMalformed)
 		}
-		if err := b.held(t, h, d); err != nil {
+		previous = s
+		if err := b.heldChannels(t, s, d); err != nil {
 			return err
 		}
-		t.holders = append(t.holders, h)
-		live.names = append(live.names, t.name)
-		live.held = live.held + 1
-		b.r.add(b.r.hash.topicRegistration(live.serial, t.name))
+		if b.add(&t.holders, s) {
+			b.r.indexTopic(s.cohort, t.name)
+		}
+		b.r.add(b.r.hash.topicRegistration(s.serial, t.name))
 	}
-	t.holders = slices.Clip(t.holders)
 	return nil
 }
 
-// held reads which of the topic's channels the holder has registered.
-func (b *builder) held(t *topic, h *holder, d *decoder) error {
+// heldChannels reads which of the topic's channels a session has registered.
+func (b *builder) heldChannels(t *topic, s *identity, d *decoder) error {
+	var lowest uint64
 	for n := d.number(); n > 0 && !d.failed; n-- {
 		i := d.number()
 		if i >= uint64(len(t.channels)) {
 			return fmt.Errorf("%w: no channel at position %d", errMalformed, i)
 		}
-		name := t.channels[i].name
-		if at := len(h.channels); at > 0 && h.channels[at-1] >= name {
+		if i < lowest {
 			return fmt.Errorf("%w: a holder's channels out of order", errMalformed)
 		}
-		h.channels = append(h.channels, name)
-		t.channels[i].holders++
-		b.r.add(b.r.hash.channelRegistration(h.session.serial, t.name, name))
+		lowest = i + 1
+		b.add(&t.channels[i].holders, s)
+		b.r.add(b.r.hash.channelRegistration(s.serial, t.name, t.channels[i].name))
 	}
-	h.channels = slices.Clip(h.channels)
 	return nil
+}
+
+// add adds a session to a set and reports whether it is the first one from its cohort.
+func (b *builder) add(set *holderSet, s *identity) bool {
+	i, held := set.find(s.cohort)
+	set.set(i, holder{s.cohort, held | s.bit()}, b.r.epoch)
+	return held == 0
 }
 
 func (b *builder) tombstones(t *topic, d *decoder) error {
@@ -262,7 +270,7 @@ func (b *builder) tombstones(t *topic, d *decoder) error {
 		if ts.id == 0 || ts.id > b.r.serial {
 			return fmt.Errorf("%w: tombstone of id %d", errMalformed, ts.id)
 		}
-		if !t.holds(ts.producer) {
+		if !t.holders.hasProducer(ts.producer) {
 			return fmt.Errorf("%w: tombstone of a producer that does not have the topic", errMalformed)
 		}
 		if at := len(t.tombstones); at > 0 && t.tombstones[at-1].producer.compare(ts.producer) >= 0 {

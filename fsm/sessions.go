@@ -33,8 +33,12 @@ func (r *Registry) openSession(key SessionKey, info ProducerInfo) {
 	r.noteSession(history.NsqdConnected, s)
 }
 
-// insert adds a session to the registry. The caller must add it to its producer.
+// insert adds a session to the registry and to a cohort. The caller must add it to its producer.
 func (r *Registry) insert(s *session) *liveSession {
+	p := r.producer(s.producer)
+	if p == nil || !slices.ContainsFunc(p.cohorts(), func(c *cohort) bool { return c.join(s.identity) }) {
+		(&cohort{producer: s.producer, serial: s.serial}).join(s.identity)
+	}
 	live := &liveSession{session: s}
 	r.sessions[s.key] = live
 	r.count(s, 1)
@@ -65,7 +69,7 @@ func (r *Registry) alter(live *liveSession, next session) {
 	p := r.producer(next.producer)
 	r.replaceProducer(p, p.with(&next))
 	if old.active != next.active {
-		r.invalidateTopics(live)
+		r.invalidateTopics(next.cohort, next.bit())
 	}
 }
 
@@ -75,39 +79,44 @@ func (r *Registry) replaceProducer(old, next *producer) {
 	r.producers.Set(next)
 	r.listed.nodes = r.index
 	if old.primary().serial != next.primary().serial {
-		for _, s := range next.sessions {
-			r.invalidateTopics(r.sessions[s.key])
+		for _, c := range next.cohorts() {
+			r.invalidateTopics(c, ^sessionMask(0))
 		}
 	}
 }
 
-func (r *Registry) invalidateTopics(s *liveSession) {
-	for _, name := range r.topicsOf(s) {
-		r.invalidate(name)
+// invalidateTopics discards the cached responses of the topics that any of the given sessions hold.
+func (r *Registry) invalidateTopics(c *cohort, sessions sessionMask) {
+	for _, name := range c.topics {
+		if t := r.topics.byName[name]; t != nil {
+			if _, held := t.holders.find(c); held&sessions != 0 {
+				r.own(t)
+			}
+		}
 	}
 }
 
-// hold adds a topic to the session's reverse index.
-func (r *Registry) hold(s *liveSession, name string) {
-	if len(s.names) >= 2*s.held+16 {
-		r.topicsOf(s)
+// indexTopic adds a topic that the cohort is about to hold to its reverse index.
+func (r *Registry) indexTopic(c *cohort, name string) {
+	if len(c.topics) >= 2*c.held+16 {
+		r.topicsOf(c)
 	}
-	s.names = append(s.names, name)
-	s.held = s.held + 1
+	c.topics = append(c.topics, name)
+	c.held++
 }
 
-// topicsOf returns the names of the session's topics, sorted.
-func (r *Registry) topicsOf(s *liveSession) []string {
-	slices.Sort(s.names)
-	s.names = slices.DeleteFunc(slices.Compact(s.names), func(name string) bool {
+// topicsOf compacts the cohort's reverse index and returns the names of its topics, sorted.
+func (r *Registry) topicsOf(c *cohort) []string {
+	slices.Sort(c.topics)
+	c.topics = slices.DeleteFunc(slices.Compact(c.topics), func(name string) bool {
 		t := r.topics.byName[name]
 		if t == nil {
 			return true
 		}
-		_, holds := t.findHolder(s.identity)
-		return !holds
+		_, held := t.holders.find(c)
+		return held == 0
 	})
-	return s.names
+	return c.topics
 }
 
 func (r *Registry) setActive(s *liveSession, active bool) {
@@ -199,14 +208,18 @@ func (r *Registry) dropSession(s *liveSession) {
 
 func (r *Registry) endSession(s *liveSession) {
 	// The names are sorted, so every replica emits TombstoneGone events in the same order.
-	for _, name := range r.topicsOf(s) {
-		t := r.own(r.topics.byName[name])
-		i, _ := t.findHolder(s.identity)
-		r.dropHolder(t, i)
-		if len(t.holders) == 0 && len(t.channels) > 0 {
+	for _, name := range r.topicsOf(s.cohort) {
+		t := r.topics.byName[name]
+		if !t.holders.has(s.identity) {
+			continue
+		}
+		t = r.own(t)
+		r.releaseTopic(t, s.identity)
+		if t.holders.empty() && len(t.channels) > 0 {
 			r.noteIdle(t.name, s.session)
 		}
 	}
+	s.cohort.members[s.slot] = nil
 	delete(r.sessions, s.key)
 	r.count(s.session, -1)
 	r.remove(r.hash.session(s.session))

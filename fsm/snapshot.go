@@ -113,13 +113,13 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 	for _, r := range s.Replicas() {
 		_ = f.frame(appendReplica(f.buf[:0], r))
 	}
-	position := make(map[*identity]uint64, len(sessions))
+	topics := topicEncoder{index: s.cohortIndex(), position: make(map[*identity]uint64, len(sessions))}
 	for i, o := range sessions {
-		position[o.identity] = uint64(i)
+		topics.position[o.identity] = uint64(i)
 		_ = f.frame(appendSession(f.buf[:0], o, h.version()))
 	}
 	s.topics.Scan(func(_ string, t *topic) bool {
-		return f.frame(appendTopic(f.buf[:0], t, position)) == nil
+		return f.frame(topics.append(f.buf[:0], t)) == nil
 	})
 	if h.histories > 0 {
 		_ = f.frame(appendRecords(f.buf[:0], records))
@@ -192,25 +192,56 @@ func (d *decoder) drained() Drained {
 	return of
 }
 
-func appendTopic(b []byte, t *topic, position map[*identity]uint64) []byte {
+// topicEncoder encodes the topics of one State. A snapshot lists every session of a topic separately,
+// with the channels that it holds.
+type topicEncoder struct {
+	index    cohortIndex
+	position map[*identity]uint64 // each session's position in the snapshot
+
+	// Scratch space, reused between topics.
+	sessions []*session
+	masks    []sessionMask
+}
+
+func (e *topicEncoder) append(b []byte, t *topic) []byte {
 	b = binary.AppendUvarint(appendString(b, t.name), t.modified)
 	b = appendBool(b, t.registered)
 	b = binary.AppendUvarint(b, uint64(len(t.channels)))
 	for _, c := range t.channels {
 		b = appendString(b, c.name)
 	}
-	b = binary.AppendUvarint(b, uint64(len(t.holders)))
-	for _, h := range t.holders {
-		b = binary.AppendUvarint(b, position[h.session])
-		b = binary.AppendUvarint(b, uint64(len(h.channels)))
-		for _, name := range h.channels {
-			i, _ := t.findChannel(name)
-			b = binary.AppendUvarint(b, uint64(i))
+	e.sessions = e.index.appendSessions(e.sessions[:0], &t.holders)
+	b = binary.AppendUvarint(b, uint64(len(e.sessions)))
+	for i, s := range e.sessions {
+		if i == 0 || s.cohort != e.sessions[i-1].cohort {
+			e.masks = e.masks[:0]
+			for c := range t.channels {
+				_, held := t.channels[c].holders.find(s.cohort)
+				e.masks = append(e.masks, held)
+			}
 		}
+		b = appendPositions(binary.AppendUvarint(b, e.position[s.identity]), e.masks, s.bit())
 	}
 	b = binary.AppendUvarint(b, uint64(len(t.tombstones)))
 	for _, ts := range t.tombstones {
 		b = binary.AppendUvarint(appendProducer(b, ts.producer), ts.id)
+	}
+	return b
+}
+
+// appendPositions appends the number of masks that contain bit, followed by their positions.
+func appendPositions(b []byte, masks []sessionMask, bit sessionMask) []byte {
+	var count uint64
+	for _, m := range masks {
+		if m&bit != 0 {
+			count++
+		}
+	}
+	b = binary.AppendUvarint(b, count)
+	for i, m := range masks {
+		if m&bit != 0 {
+			b = binary.AppendUvarint(b, uint64(i))
+		}
 	}
 	return b
 }

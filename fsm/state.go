@@ -101,7 +101,7 @@ func (s *State) Size(topic, channel string) (exists, has bool, channels int) {
 // Holds reports whether any session of an nsqd has registered a topic.
 func (s *State) Holds(topic string, k ProducerKey) bool {
 	t, _ := s.topics.Get(topic)
-	return t != nil && slices.ContainsFunc(t.holders, func(h *holder) bool { return h.session.producer == k })
+	return t != nil && t.holders.hasProducer(k)
 }
 
 // Registered reports whether the given session of an nsqd has registered a topic and, unless
@@ -114,8 +114,11 @@ func (s *State) Registered(k ProducerKey, key SessionKey, topic, channel string)
 	}
 	for _, o := range p.sessions {
 		if o.key == key {
-			i, holds := t.findHolder(o.identity)
-			return holds && (channel == "" || t.holders[i].has(channel))
+			if channel == "" {
+				return t.holders.has(o.identity)
+			}
+			i, found := t.findChannel(channel)
+			return found && t.channels[i].holders.has(o.identity)
 		}
 	}
 	return false
@@ -239,32 +242,21 @@ func (s *State) Held(yield func(Held) bool) {
 	if !more {
 		return
 	}
-	s.topics.Scan(func(_ string, t *topic) bool { return t.held(yield) })
+	index := s.cohortIndex()
+	s.topics.Scan(func(_ string, t *topic) bool { return t.held(index, yield) })
 }
 
-func (t *topic) held(yield func(Held) bool) bool {
-	for _, h := range t.holders {
-		row := Held{
-			Category:  "topic",
-			Topic:     t.name,
-			Session:   h.session.key,
-			Info:      h.session.info,
-			Tombstone: t.tombstone(h.session.producer),
-		}
+func (t *topic) held(index cohortIndex, yield func(Held) bool) bool {
+	for _, s := range index.appendSessions(nil, &t.holders) {
+		row := Held{Category: "topic", Topic: t.name, Session: s.key, Info: s.info, Tombstone: t.tombstone(s.producer)}
 		if !yield(row) {
 			return false
 		}
 	}
-	for _, c := range t.channels {
-		for _, h := range t.holders {
-			row := Held{
-				Category: "channel",
-				Topic:    t.name,
-				Channel:  c.name,
-				Session:  h.session.key,
-				Info:     h.session.info,
-			}
-			if h.has(c.name) && !yield(row) {
+	for i := range t.channels {
+		c := &t.channels[i]
+		for _, s := range index.appendSessions(nil, &c.holders) {
+			if !yield(Held{Category: "channel", Topic: t.name, Channel: c.name, Session: s.key, Info: s.info}) {
 				return false
 			}
 		}

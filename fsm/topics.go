@@ -29,13 +29,6 @@ func (r *Registry) put(t *topic) *topic {
 	return t
 }
 
-// invalidate discards a topic's cached responses after one of its producers has changed.
-func (r *Registry) invalidate(name string) {
-	if t := r.topics.byName[name]; t != nil {
-		r.own(t)
-	}
-}
-
 // createTopic returns the named topic, creating it if necessary. Call own before modifying the
 // result.
 func (r *Registry) createTopic(name string) *topic {
@@ -55,18 +48,19 @@ func (r *Registry) createTopic(name string) *topic {
 	return t
 }
 
-// addChannel creates the channel if it does not exist, and returns the topic.
-func (r *Registry) addChannel(t *topic, name string) *topic {
+// addChannel creates the channel if it does not exist. It returns the current version of the topic
+// and the channel's position in it.
+func (r *Registry) addChannel(t *topic, name string) (*topic, int) {
 	i, found := t.findChannel(name)
 	if found {
-		return t
+		return t, i
 	}
 	t = r.own(t)
 	t.channels = slices.Insert(t.channels, i, channel{name: r.internChannel(name), released: stamp(r.index)})
 	r.counts.Channels++
 	r.add(r.hash.channel(t.name, name))
 	r.note(history.ChannelCreated, t.name, t.channels[i].name)
-	return t
+	return t, i
 }
 
 // dropChannel removes a channel that no session holds.
@@ -124,11 +118,12 @@ func (r *Registry) deleteTopics(name string) {
 
 func (r *Registry) deleteTopic(t *topic) {
 	t = r.own(t)
-	for len(t.holders) > 0 {
-		r.dropHolder(t, len(t.holders)-1)
+	for i := len(t.channels) - 1; i >= 0; i-- {
+		r.vacateChannel(t, i)
+		r.dropChannel(t, i)
 	}
-	for len(t.channels) > 0 {
-		r.dropChannel(t, len(t.channels)-1)
+	for _, s := range slices.Backward(sessionsIn(&t.holders)) {
+		r.releaseTopic(t, s)
 	}
 	r.dropTopic(t)
 }
@@ -139,12 +134,8 @@ func (r *Registry) deleteChannel(topicName, name string) error {
 		return ErrChannelNotFound
 	}
 	t = r.own(t)
-	for i, h := range t.holders {
-		if h.has(name) {
-			r.releaseChannel(t, i, name)
-		}
-	}
 	i, _ := t.findChannel(name)
+	r.vacateChannel(t, i)
 	r.deleteFreeChannel(t, i)
 	return nil
 }
@@ -163,7 +154,7 @@ func (r *Registry) prune(name, channelName string) error {
 		return nil
 	}
 	if channelName == "" {
-		if len(t.holders) > 0 {
+		if !t.holders.empty() {
 			return ErrHeld
 		}
 		r.deleted(t.name, "")
@@ -174,7 +165,7 @@ func (r *Registry) prune(name, channelName string) error {
 	if !found {
 		return nil
 	}
-	if t.channels[i].holders > 0 {
+	if !t.channels[i].holders.empty() {
 		return ErrHeld
 	}
 	r.deleteFreeChannel(r.own(t), i)
@@ -184,25 +175,24 @@ func (r *Registry) prune(name, channelName string) error {
 // register adds a topic and, unless channelName is empty, a channel to the session's registrations.
 func (r *Registry) register(s *liveSession, name, channelName string) {
 	t := r.createTopic(name)
-	i, held := t.findHolder(s.identity)
-	if held && (channelName == "" || t.holders[i].has(channelName)) {
-		return
-	}
-	t = r.own(t)
-	if !held {
-		t.holders = slices.Insert(t.holders, i, newHolder(s.identity, r.index))
-		r.hold(s, t.name)
+	if i, held := t.holders.find(s.cohort); held&s.bit() == 0 {
+		if held == 0 {
+			r.indexTopic(s.cohort, t.name)
+		}
+		t = r.own(t)
+		t.holders.set(i, holder{s.cohort, held | s.bit()}, r.epoch)
 		r.add(r.hash.topicRegistration(s.serial, t.name))
 		r.listed.nodes = r.index
 	}
 	if channelName == "" {
 		return
 	}
-	t = r.addChannel(t, channelName)
-	c, _ := t.findChannel(channelName)
-	t.channels[c].holders++
-	t.ownHolder(i, r.published).add(t.channels[c].name)
-	r.add(r.hash.channelRegistration(s.serial, t.name, channelName))
+	t, c := r.addChannel(t, channelName)
+	if i, held := t.channels[c].holders.find(s.cohort); held&s.bit() == 0 {
+		t = r.own(t)
+		t.channels[c].holders.set(i, holder{s.cohort, held | s.bit()}, r.epoch)
+		r.add(r.hash.channelRegistration(s.serial, t.name, channelName))
+	}
 }
 
 // unregister removes a channel, or the whole topic if channelName is empty, from the session. It
@@ -218,17 +208,15 @@ func (r *Registry) unregister(s *liveSession, name, channelName string) {
 		return
 	}
 	held := false
+	c, found := t.findChannel(channelName)
 	for _, of := range r.withOrphans(s) {
-		i, found := t.findHolder(of)
 		switch {
-		case !found:
-			continue
-		case channelName == "":
+		case channelName == "" && t.holders.has(of):
 			t = r.own(t)
-			r.dropHolder(t, i)
-		case t.holders[i].has(channelName):
+			r.releaseTopic(t, of)
+		case channelName != "" && found && t.channels[c].holders.has(of):
 			t = r.own(t)
-			r.releaseChannel(t, i, channelName)
+			r.releaseChannel(t, c, of)
 		default:
 			continue
 		}
@@ -238,14 +226,13 @@ func (r *Registry) unregister(s *liveSession, name, channelName string) {
 		r.note(history.Unregistered, t.name, keep(channelName))
 	}
 	if channelName == "" {
-		if len(t.holders) == 0 && t.registered && IsEphemeral(name) {
+		if t.holders.empty() && t.registered && IsEphemeral(name) {
 			r.dropTopic(r.own(t))
 			r.note(history.TopicDeleted, t.name, "")
 		}
 		return
 	}
-	c, found := t.findChannel(channelName)
-	if found && t.channels[c].holders == 0 && IsEphemeral(channelName) {
+	if found && t.channels[c].holders.empty() && IsEphemeral(channelName) {
 		r.deleteFreeChannel(r.own(t), c)
 	}
 }
@@ -261,32 +248,52 @@ func (r *Registry) withOrphans(s *liveSession) []*identity {
 	return found
 }
 
-// releaseChannel removes a channel from the holder at i.
-func (r *Registry) releaseChannel(t *topic, i int, name string) {
-	h := t.ownHolder(i, r.published)
-	c, _ := t.findChannel(name)
-	t.channels[c].holders--
-	t.channels[c].released = stamp(r.index)
-	h.drop(name)
-	r.remove(r.hash.channelRegistration(h.session.serial, t.name, name))
+// sessionsIn returns the sessions in a set, sorted by producer. The caller must hold Registry.mu.
+func sessionsIn(set *holderSet) []*identity {
+	var sessions []*identity
+	for _, h := range set.all() {
+		for slot := range h.sessions.slots {
+			sessions = append(sessions, h.cohort.members[slot])
+		}
+	}
+	return sessions
 }
 
-// dropHolder removes the holder at i, and the producer's tombstone if that was its last holder.
-func (r *Registry) dropHolder(t *topic, i int) {
-	h := t.holders[i]
-	for _, name := range h.channels {
-		c, _ := t.findChannel(name)
-		t.channels[c].holders--
-		t.channels[c].released = stamp(r.index)
-		r.remove(r.hash.channelRegistration(h.session.serial, t.name, name))
+// vacateChannel removes all sessions from the channel at position c.
+func (r *Registry) vacateChannel(t *topic, c int) {
+	ch := &t.channels[c]
+	for _, s := range sessionsIn(&ch.holders) {
+		r.remove(r.hash.channelRegistration(s.serial, t.name, ch.name))
 	}
-	t.holders = slices.Delete(t.holders, i, i+1)
+	ch.holders = holderSet{}
+}
+
+// releaseChannel removes a session from the channel at position c, if the session holds it.
+func (r *Registry) releaseChannel(t *topic, c int, s *identity) {
+	ch := &t.channels[c]
+	if i, held := ch.holders.find(s.cohort); held&s.bit() != 0 {
+		ch.holders.set(i, holder{s.cohort, held &^ s.bit()}, r.epoch)
+		ch.released = stamp(r.index)
+		r.remove(r.hash.channelRegistration(s.serial, t.name, ch.name))
+	}
+}
+
+// releaseTopic removes a session from a topic that it holds, and from the topic's channels. If no
+// other session of the producer holds the topic, it also removes the producer's tombstone.
+func (r *Registry) releaseTopic(t *topic, s *identity) {
+	for c := range t.channels {
+		r.releaseChannel(t, c, s)
+	}
+	i, held := t.holders.find(s.cohort)
+	t.holders.set(i, holder{s.cohort, held &^ s.bit()}, r.epoch)
 	t.released = stamp(r.index)
-	r.sessions[h.session.key].held--
-	r.remove(r.hash.topicRegistration(h.session.serial, t.name))
+	r.remove(r.hash.topicRegistration(s.serial, t.name))
 	r.listed.nodes = r.index
-	if k := h.session.producer; !t.holds(k) {
-		r.dropTombstone(t, k)
+	if held == s.bit() {
+		s.cohort.held--
+		if !t.holders.hasProducer(s.producer) {
+			r.dropTombstone(t, s.producer)
+		}
 	}
 }
 
@@ -295,17 +302,12 @@ func (r *Registry) dropHolder(t *topic, i int) {
 func (r *Registry) setTombstone(name, node string) {
 	var hidden *producer
 	r.eachTopic(name, func(t *topic) {
-		var last *producer
-		for _, h := range t.holders {
-			if last != nil && last.key == h.session.producer {
-				continue
-			}
-			last = r.producer(h.session.producer)
-			if last.primary().info.node() == node {
+		for k := range t.holders.byProducer() {
+			if p := r.producer(k); p.primary().info.node() == node {
 				t = r.own(t)
-				r.dropTombstone(t, last.key)
-				r.addTombstone(t, tombstone{producer: last.key, id: r.nextSerial()})
-				hidden = last
+				r.dropTombstone(t, k)
+				r.addTombstone(t, tombstone{producer: k, id: r.nextSerial()})
+				hidden = p
 			}
 		}
 	})

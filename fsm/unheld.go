@@ -23,11 +23,11 @@ type Vacancy struct {
 // included as long as it has leftover channels. Vacancies reads all topics.
 func (s *State) Vacancies(yield func(Vacancy) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
-		if len(t.holders) == 0 && IsEphemeral(name) && !yield(Vacancy{Name{Topic: name}, t.released}) {
+		if t.holders.empty() && IsEphemeral(name) && !yield(Vacancy{Name{Topic: name}, t.released}) {
 			return false
 		}
 		for _, c := range t.channels {
-			if c.holders == 0 && IsEphemeral(c.name) && !yield(Vacancy{Name{name, c.name}, c.released}) {
+			if c.holders.empty() && IsEphemeral(c.name) && !yield(Vacancy{Name{name, c.name}, c.released}) {
 				return false
 			}
 		}
@@ -41,11 +41,11 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 // Orphans and inactive sessions count as holders. UnheldChannels reads all topics.
 func (s *State) UnheldChannels(yield func(Name) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
-		if len(t.holders) == 0 {
+		if t.holders.empty() {
 			return true
 		}
 		for _, c := range t.channels {
-			if c.holders == 0 && !IsEphemeral(c.name) && !yield(Name{name, c.name}) {
+			if c.holders.empty() && !IsEphemeral(c.name) && !yield(Name{name, c.name}) {
 				return false
 			}
 		}

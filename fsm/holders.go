@@ -1,0 +1,207 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"math/bits"
+	"slices"
+)
+
+// cohortSize is the number of sessions that fit into a sessionMask.
+const cohortSize = 64
+
+// sessionMask is a set of sessions within one cohort, with one bit per slot.
+type sessionMask uint64
+
+// slots yields the slots in the mask in ascending order.
+func (m sessionMask) slots(yield func(int) bool) {
+	for ; m != 0 && yield(bits.TrailingZeros64(uint64(m))); m &= m - 1 {
+	}
+}
+
+// cohort groups the sessions of one producer so that they can share their registrations. An nsqd
+// that is connected to three replicas has three sessions that register the same names, and the
+// second and third only set a bit in the holder that the first one created.
+//
+// A producer needs more than one cohort only if it has more than cohortSize sessions. Cohorts and
+// slots are local to a registry, and affect neither fingerprints nor snapshots.
+type cohort struct {
+	producer ProducerKey
+	// serial is that of the cohort's first session. It orders the cohorts of one producer.
+	serial uint64
+
+	// The remaining fields are mutable and guarded by Registry.mu. A State must not read them.
+
+	// members is indexed by slot. A free slot is nil.
+	members []*identity
+	// topics is the reverse index of the topics that the members hold. It may contain duplicates
+	// and topics that they have released. Registry.topicsOf removes both.
+	topics []string
+	// held is the number of topics that the members hold.
+	held int
+}
+
+func (c *cohort) compare(o *cohort) int {
+	if c == o {
+		return 0
+	}
+	return cmp.Or(c.producer.compare(o.producer), cmp.Compare(c.serial, o.serial))
+}
+
+// join gives a session a free slot. It returns false if the cohort is full.
+func (c *cohort) join(s *identity) bool {
+	slot := slices.Index(c.members, nil)
+	if slot < 0 {
+		if slot = len(c.members); slot == cohortSize {
+			return false
+		}
+		c.members = append(c.members, nil)
+	}
+	c.members[slot] = s
+	s.cohort = c
+	s.slot = slot
+	return true
+}
+
+// holder records which sessions of a cohort have registered a topic or channel.
+type holder struct {
+	cohort   *cohort
+	sessions sessionMask // never empty
+}
+
+// holderSet is the set of sessions that have registered one topic or channel. The zero value is
+// empty. Copying a holderSet is cheap, because a longer list is shared until it is modified.
+type holderSet struct {
+	// single is the only holder if shared is nil. Many names belong to just one producer.
+	single [1]holder
+	shared *holderList
+}
+
+// holderList is the storage of a holderSet that has had several holders. It is immutable once a
+// State contains it.
+type holderList struct {
+	created uint64   // index of the entry that allocated the list
+	holders []holder // sorted by cohort
+}
+
+// epoch tells copy-on-write code which values it may modify in place.
+type epoch struct {
+	// index is that of the entry being applied.
+	index uint64
+	// published is the index of the latest State. Values created after it are not shared with
+	// readers.
+	published uint64
+}
+
+// all returns the holders, sorted by producer. The caller must not modify them.
+func (s *holderSet) all() []holder {
+	switch {
+	case s.shared != nil:
+		return s.shared.holders
+	case s.single[0].cohort == nil:
+		return nil
+	}
+	return s.single[:]
+}
+
+func (s *holderSet) empty() bool { return len(s.all()) == 0 }
+
+// find returns the position that the cohort has or would have, and its sessions in the set.
+func (s *holderSet) find(c *cohort) (int, sessionMask) {
+	all := s.all()
+	i, found := slices.BinarySearchFunc(all, c, func(h holder, c *cohort) int { return h.cohort.compare(c) })
+	if !found {
+		return i, 0
+	}
+	return i, all[i].sessions
+}
+
+// has reports whether the set contains the session.
+func (s *holderSet) has(session *identity) bool {
+	_, held := s.find(session.cohort)
+	return held&session.bit() != 0
+}
+
+// hasProducer reports whether the set contains any session of the producer.
+func (s *holderSet) hasProducer(k ProducerKey) bool {
+	_, found := slices.BinarySearchFunc(s.all(), k, func(h holder, k ProducerKey) int {
+		return h.cohort.producer.compare(k)
+	})
+	return found
+}
+
+// set replaces the sessions of the holder at position i, as returned by find. It inserts or removes
+// the holder as needed. The set must belong to a topic that the current entry owns.
+func (s *holderSet) set(i int, h holder, e epoch) {
+	all := s.all()
+	present := i < len(all) && all[i].cohort == h.cohort
+	if len(all) == 0 || (present && len(all) == 1) {
+		*s = holderSet{}
+		if h.sessions != 0 {
+			s.single[0] = h
+		}
+		return
+	}
+	if s.shared == nil || s.shared.created <= e.published {
+		// Leave room to grow, so that an insertion does not copy the list a second time.
+		all = append(make([]holder, 0, len(all)+len(all)/8+1), all...)
+		*s = holderSet{shared: &holderList{created: e.index}}
+	}
+	switch {
+	case !present:
+		all = slices.Insert(all, i, h)
+	case h.sessions == 0:
+		all = slices.Delete(all, i, i+1)
+	default:
+		all[i] = h
+	}
+	s.shared.holders = all
+}
+
+// byProducer yields each producer in the set, in order, together with its holders.
+func (s *holderSet) byProducer() iter.Seq2[ProducerKey, []holder] {
+	return func(yield func(ProducerKey, []holder) bool) {
+		for rest := s.all(); len(rest) > 0; {
+			k, n := rest[0].cohort.producer, 1
+			for n < len(rest) && rest[n].cohort.producer == k {
+				n++
+			}
+			if !yield(k, rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
+}
+
+// cohortIndex maps holders back to the sessions of one State. Each slice is indexed by slot.
+type cohortIndex map[*cohort][]*session
+
+func (s *State) cohortIndex() cohortIndex {
+	index := make(cohortIndex, s.counts.Producers)
+	s.producers.Scan(func(p *producer) bool {
+		for _, o := range p.sessions {
+			members := index[o.cohort]
+			members = append(members, make([]*session, max(0, o.slot+1-len(members)))...)
+			members[o.slot] = o
+			index[o.cohort] = members
+		}
+		return true
+	})
+	return index
+}
+
+// appendSessions appends the sessions in a set to dst, sorted by producer and then by serial.
+func (x cohortIndex) appendSessions(dst []*session, set *holderSet) []*session {
+	for _, holders := range set.byProducer() {
+		start := len(dst)
+		for _, h := range holders {
+			members := x[h.cohort]
+			for slot := range h.sessions.slots {
+				dst = append(dst, members[slot])
+			}
+		}
+		slices.SortFunc(dst[start:], func(a, b *session) int { return cmp.Compare(a.serial, b.serial) })
+	}
+	return dst
+}
