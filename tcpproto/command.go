@@ -83,7 +83,7 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 func names(command string, params []byte) (topic, channel string, perr *protocolError) {
 	first, rest := cut(params)
 	second, _ := cut(rest)
-	// Use one allocation for both names. Sessions retain them, so exclude the ignored remainder.
+	// Use one allocation for both names, without the ignored remainder.
 	topic, channel, _ = strings.Cut(string(params[:min(len(first)+1+len(second), len(params))]), " ")
 	if !fsm.ValidName(topic) {
 		return "", "", fatal(codeBadTopic, command+" topic name '"+topic+"' is not valid", nil)

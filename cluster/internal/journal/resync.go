@@ -35,7 +35,7 @@ func (s *Session) resync(state *fsm.State, incarnation uint64) error {
 			err = s.appendAcked(fsm.Register(0, topic, channel))
 		}
 	}
-	for topic, channels := range s.topics {
+	for topic, channels := range s.names.all() {
 		rejoins := !registered(topic, "")
 		if rejoins {
 			if exists, _, _ := state.Size(topic, ""); !exists && !fsm.IsEphemeral(topic) {

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -17,20 +16,19 @@ type Session struct {
 	info     fsm.ProducerInfo
 	evict    func() // closes the connection, which makes the nsqd reconnect
 
-	mu            sync.Mutex
-	number        uint64              // see Number
-	topics        map[string][]string // the channels of each registered topic, sorted
-	registrations int                 // number of topics and channels in topics
-	unapplied     int                 // number of this session's unapplied changes
-	shrunk        chan struct{}       // closed when unapplied falls within the window; nil without waiters
-	lastPing      time.Time           // time of IDENTIFY until the first PING
-	silence       time.Duration       // time since lastPing, accumulated in ticks
-	active        bool                // the value last sent to the registry
-	settled       bool                // the nsqd has sent a PING, so it has finished registering
-	closed        bool
-	detached      bool
-	closedAt      time.Time
-	large         int // bytes reserved in the infoBudget
+	mu        sync.Mutex
+	number    uint64        // see Number
+	names     nameSet       // what the nsqd has registered on this connection
+	unapplied int           // number of this session's unapplied changes
+	shrunk    chan struct{} // closed when unapplied falls within the window; nil without waiters
+	lastPing  time.Time     // time of IDENTIFY until the first PING
+	silence   time.Duration // time since lastPing, accumulated in ticks
+	active    bool          // the value last sent to the registry
+	settled   bool          // the nsqd has sent a PING, so it has finished registering
+	closed    bool
+	detached  bool
+	closedAt  time.Time
+	large     int // bytes reserved in the infoBudget
 }
 
 // Register adds a topic and, unless channel is empty, a channel to the session. It may block for up
@@ -72,7 +70,7 @@ func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	return false, nil
 }
 
-// append queues a change and updates s.topics in one critical section. That way reopen includes
+// append queues a change and updates s.names in one critical section. That way reopen includes
 // every earlier change, and every later change carries the new session number.
 func (s *Session) append(c *fsm.Change) (uint64, error) {
 	s.mu.Lock()
@@ -91,9 +89,9 @@ func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (uint64, error) {
 	s.unapplied++
 	switch c.Kind {
 	case fsm.KindRegister:
-		s.addTopic(c.Topic, c.Channel)
+		s.names.add(c.Topic, c.Channel)
 	case fsm.KindUnregister:
-		s.removeTopic(c.Topic, c.Channel)
+		s.names.remove(c.Topic, c.Channel)
 	}
 	return number, nil
 }
@@ -105,9 +103,8 @@ func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 		return func(uint64) {}, nil
 	}
 	s.mu.Lock()
-	channels, known := s.topics[c.Topic]
-	_, has := slices.BinarySearch(channels, c.Channel)
-	before := s.registrations
+	known, has := s.names.has(c.Topic, c.Channel)
+	before := s.names.len()
 	s.mu.Unlock()
 	after := before
 	if !known {
@@ -120,37 +117,6 @@ func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 		after = 0
 	}
 	return s.sessions.cfg.Admit(*c, after)
-}
-
-// addTopic adds a topic and, unless channel is empty, a channel to s.topics.
-func (s *Session) addTopic(topic, channel string) {
-	channels, known := s.topics[topic]
-	i, has := slices.BinarySearch(channels, channel)
-	switch {
-	case channel != "" && !has:
-		s.topics[topic] = slices.Insert(channels, i, channel)
-		s.registrations++
-	case !known:
-		s.topics[topic] = nil
-	}
-	if !known {
-		s.registrations++
-	}
-}
-
-// removeTopic removes a channel, or the whole topic if channel is empty, from s.topics.
-func (s *Session) removeTopic(topic, channel string) {
-	if channel == "" {
-		if channels, known := s.topics[topic]; known {
-			s.registrations -= 1 + len(channels)
-		}
-		delete(s.topics, topic)
-		return
-	}
-	if i, has := slices.BinarySearch(s.topics[topic], channel); has {
-		s.topics[topic] = slices.Delete(s.topics[topic], i, i+1)
-		s.registrations--
-	}
 }
 
 // reopen registers the session and all its topics again under a new number. It does nothing unless
@@ -181,7 +147,7 @@ func (s *Session) reopenLocked(dropped uint64) error {
 		_, err := s.appendLocked(&c, false)
 		errs = append(errs, err)
 	}
-	for topic, channels := range s.topics {
+	for topic, channels := range s.names.all() {
 		if len(channels) == 0 {
 			queue(fsm.Register(0, topic, ""))
 		}
@@ -347,7 +313,7 @@ func (s *Session) Unapplied() int {
 func (s *Session) Has(topic string) (info fsm.ProducerInfo, has bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_, has = s.topics[topic]
+	has, _ = s.names.has(topic, "")
 	return s.info, has
 }
 

@@ -62,7 +62,7 @@ func (ss *Sessions) Open(info fsm.ProducerInfo, evict func()) (*Session, error) 
 	if !ok {
 		return nil, api.ErrOverloaded
 	}
-	s := &Session{sessions: ss, info: info, evict: evict, active: true, topics: make(map[string][]string), large: large}
+	s := &Session{sessions: ss, info: info, evict: evict, active: true, large: large}
 	number, err := s.begin()
 	if err != nil {
 		ss.infos.release(large)

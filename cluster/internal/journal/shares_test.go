@@ -54,7 +54,7 @@ func TestGreedyClientsLeaveRoomForOthers(t *testing.T) {
 func TestReopeningUsesUpNoShare(t *testing.T) {
 	s, j := loneSession(t, testConfig(), func() { t.Error("evicted") })
 	for n := range 40_000 {
-		s.addTopic(fmt.Sprintf("topic-with-a-name-of-a-usual-length-%d", n), "")
+		s.names.add(fmt.Sprintf("topic-with-a-name-of-a-usual-length-%d", n), "")
 	}
 	s.reopen(1)
 	if j.bytes < maxQueuedBytes/clientShare {

@@ -1,0 +1,178 @@
+package journal
+
+import (
+	"hash/maphash"
+	"iter"
+	"slices"
+)
+
+// nameSet is the set of topics and channels that one session has registered. The zero value is
+// empty.
+//
+// A replica holds one set per connected nsqd, and with a map of slices these sets would be among
+// the largest items on its heap. So this is a hash table whose buckets pack names into bytes, which
+// the garbage collector does not have to scan.
+type nameSet struct {
+	// buckets is indexed by the hash of a topic's name. Its length is zero or a power of two.
+	buckets  []bucket
+	topics   int
+	channels int
+}
+
+// topicsPerBucket is the average number of topics at which the table doubles.
+const topicsPerBucket = 16
+
+// bucket is a sequence of records. A record is a length byte followed by a name, and topicFlag in
+// the length byte marks a topic. The records of a topic's channels directly follow the topic's.
+type bucket []byte
+
+// topicFlag is above every length, because fsm.MaxNameLength is 64.
+const topicFlag = 0x80
+
+// record returns the record at an offset, and the offset of the next one.
+func (b bucket) record(at int) (name []byte, isTopic bool, next int) {
+	next = at + 1 + int(b[at]&^topicFlag)
+	return b[at+1 : next], b[at]&topicFlag != 0, next
+}
+
+// findTopic returns the offset of a topic's record, or len(b) and false.
+func (b bucket) findTopic(topic string) (int, bool) {
+	for at := 0; at < len(b); {
+		name, isTopic, next := b.record(at)
+		if isTopic && string(name) == topic {
+			return at, true
+		}
+		at = next
+	}
+	return len(b), false
+}
+
+// findChannel returns the offset of a channel's record within the topic at topicAt. If there is
+// none, it returns the offset at which the topic's records end, and false.
+func (b bucket) findChannel(topicAt int, channel string) (int, bool) {
+	_, _, at := b.record(topicAt)
+	for at < len(b) {
+		name, isTopic, next := b.record(at)
+		if isTopic {
+			break
+		}
+		if string(name) == channel {
+			return at, true
+		}
+		at = next
+	}
+	return at, false
+}
+
+// channelsOf returns the channels of the topic at topicAt, and the offset at which they end.
+func (b bucket) channelsOf(topicAt int) (channels []string, end int) {
+	_, _, end = b.record(topicAt)
+	for end < len(b) && b[end]&topicFlag == 0 {
+		var name []byte
+		name, _, end = b.record(end)
+		channels = append(channels, string(name))
+	}
+	return channels, end
+}
+
+func (b *bucket) insert(at int, flag byte, name string) {
+	end := at + 1 + len(name)
+	*b = append(*b, make([]byte, end-at)...)
+	copy((*b)[end:], (*b)[at:])
+	(*b)[at] = flag | byte(len(name))
+	copy((*b)[at+1:], name)
+}
+
+// len returns the number of topics plus the number of channels.
+func (s *nameSet) len() int { return s.topics + s.channels }
+
+// bucketOf returns the bucket for a topic, allocating the table on first use.
+func (s *nameSet) bucketOf(topic string) *bucket {
+	if len(s.buckets) == 0 {
+		s.buckets = make([]bucket, 1)
+	}
+	return &s.buckets[maphash.String(hashSeed, topic)&uint64(len(s.buckets)-1)]
+}
+
+// has reports whether the set contains a topic, and whether it contains that topic's channel.
+func (s *nameSet) has(topic, channel string) (hasTopic, hasChannel bool) {
+	b := *s.bucketOf(topic)
+	at, hasTopic := b.findTopic(topic)
+	if hasTopic {
+		_, hasChannel = b.findChannel(at, channel)
+	}
+	return hasTopic, hasChannel
+}
+
+// add adds a topic and, unless channel is empty, a channel. Neither may be longer than
+// fsm.MaxNameLength.
+func (s *nameSet) add(topic, channel string) {
+	b := s.bucketOf(topic)
+	at, found := b.findTopic(topic)
+	if !found {
+		b.insert(at, topicFlag, topic)
+		s.topics++
+	}
+	if end, found := b.findChannel(at, channel); !found && channel != "" {
+		b.insert(end, 0, channel)
+		s.channels++
+	}
+	if s.topics > topicsPerBucket*len(s.buckets) {
+		s.grow()
+	}
+}
+
+// grow doubles the number of buckets.
+func (s *nameSet) grow() {
+	old := s.buckets
+	s.buckets = make([]bucket, 2*len(old))
+	for _, b := range old {
+		for at := 0; at < len(b); {
+			topic, _, _ := b.record(at)
+			end, _ := b.findChannel(at, "")
+			to := &s.buckets[maphash.Bytes(hashSeed, topic)&uint64(len(s.buckets)-1)]
+			if *to == nil {
+				// Each half of a split bucket grows back to about the old size before the next split.
+				*to = make(bucket, 0, len(b))
+			}
+			*to = append(*to, b[at:end]...)
+			at = end
+		}
+	}
+}
+
+// remove removes a channel, or a topic with all its channels if channel is empty.
+func (s *nameSet) remove(topic, channel string) {
+	b := s.bucketOf(topic)
+	at, found := b.findTopic(topic)
+	if !found {
+		return
+	}
+	if channel == "" {
+		channels, end := b.channelsOf(at)
+		*b = slices.Delete(*b, at, end)
+		s.topics--
+		s.channels -= len(channels)
+	} else if at, found := b.findChannel(at, channel); found {
+		*b = slices.Delete(*b, at, at+1+len(channel))
+		s.channels--
+	}
+}
+
+// all yields each topic with its sorted channels, in no particular order. The loop body may add
+// names that are already in the set, but must not change the set otherwise.
+func (s *nameSet) all() iter.Seq2[string, []string] {
+	return func(yield func(string, []string) bool) {
+		for _, b := range s.buckets {
+			for at := 0; at < len(b); {
+				topic, _, _ := b.record(at)
+				channels, end := b.channelsOf(at)
+				slices.Sort(channels)
+				if !yield(string(topic), channels) {
+					return
+				}
+				at = end
+			}
+		}
+	}
+}
