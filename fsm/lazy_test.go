@@ -141,7 +141,7 @@ func TestEntryWakes(t *testing.T) {
 	}
 }
 
-// No State is built while nobody reads. After a read, the next few entries build States eagerly. A
+// No State is built while nobody reads. Each read makes one more entry build its State eagerly. A
 // slow entry publishes the preceding State first, so that reads do not wait for it.
 func TestWhenStatesAreBuilt(t *testing.T) {
 	l := newTape(t)
@@ -160,8 +160,11 @@ func TestWhenStatesAreBuilt(t *testing.T) {
 	last := l.index
 	register()
 	made("nobody reads", last)
-	l.r.State()
-	for range eagerEntries {
+	const reads = 3
+	for range reads {
+		l.r.State()
+	}
+	for range reads {
 		register()
 		made("somebody has read", l.index)
 	}

@@ -82,9 +82,9 @@ func New() *Registry {
 	return r
 }
 
-// eagerEntries is the number of entries that build a State eagerly after each read, so that the next
-// reader does not have to wait for the lock.
-const eagerEntries = 8
+// maxEager bounds Registry.eager. Each read makes one more entry build its State eagerly, so
+// frequent readers never wait for the lock, while an occasional one causes little copying.
+const maxEager = 64
 
 // Head returns a summary of the registry after the last applied entry. It does not block.
 func (r *Registry) Head() *Head { return r.head.Load() }
@@ -99,8 +99,8 @@ func newRegistry() *Registry {
 // State returns the registry after the last applied entry. It may block for a few milliseconds
 // while entries are being applied.
 func (r *Registry) State() *State {
-	if r.eager.Load() < 8*eagerEntries {
-		r.eager.Add(eagerEntries)
+	if r.eager.Load() < maxEager {
+		r.eager.Add(1)
 	}
 	h := r.head.Load()
 	if s := r.latest.Load(); s.index >= h.index {
