@@ -151,7 +151,7 @@ func TestHonestRestartsAreNotRefused(t *testing.T) {
 		}
 	}
 	c.checkSameState()
-	if text := c.log.String(); strings.Contains(text, "refused a replica") {
+	if text := c.log.String(); strings.Contains(text, "rejected a replica's data path") {
 		t.Error("an honest restart was refused")
 	}
 }

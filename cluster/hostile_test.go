@@ -31,7 +31,7 @@ func TestRaftAndBatchesOfNoClusterAreRefused(t *testing.T) {
 			if err == nil {
 				_ = c.Close()
 			}
-			if err == nil || !strings.Contains(err.Error(), "of no cluster") {
+			if err == nil || !strings.Contains(err.Error(), "belongs to no cluster") {
 				t.Errorf("kind %q, by a replica %s: error %v", kind, name, err)
 			}
 		}

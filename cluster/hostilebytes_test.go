@@ -152,7 +152,7 @@ func TestBrokenEntriesAndSnapshots(t *testing.T) {
 		Entries:      []*raft.Log{{Index: 2, Term: 1, Data: fsm.EncodeCommands()}},
 	}
 	if answer := ask(t, c.leading, c.follower, sendsEntries, other, nil); !strings.Contains(answer,
-		"is committed here") {
+		"is already committed") {
 		t.Errorf("another entry in place of a committed one: answer %q", answer)
 	}
 	servers := raft.EncodeConfiguration(c.leading.raft.GetConfiguration().Configuration())
@@ -176,7 +176,7 @@ func TestBrokenEntriesAndSnapshots(t *testing.T) {
 		"configuration") {
 		t.Errorf("snapshot with a broken configuration: answer %q", answer)
 	}
-	c.log.AwaitLine(t, "refused a message of Raft", "nothing of it was stored", c.leading.Name())
+	c.log.AwaitLine(t, "rejected an invalid Raft message", c.leading.Name())
 	c.checkUnharmed()
 }
 

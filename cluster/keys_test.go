@@ -321,7 +321,7 @@ func TestKeysWaitForTheDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := open(t, cfg)
-	said.AwaitLine(t, "are not stored")
+	said.AwaitLine(t, "cannot store the cluster's keys")
 	if err := os.Remove(obstacle); err != nil {
 		t.Fatal(err)
 	}
@@ -331,7 +331,7 @@ func TestKeysWaitForTheDisk(t *testing.T) {
 		}
 		return nil
 	})
-	if n := strings.Count(said.String(), "are not stored"); n != 1 {
+	if n := strings.Count(said.String(), "cannot store the cluster's keys"); n != 1 {
 		t.Errorf("%d lines", n)
 	}
 }

@@ -30,7 +30,8 @@ func TestRefusedConnectionsDoNotFillTheLog(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	cfg.Logger = said.Logger()
 	r := openReady(t, cfg)
-	stranger := openPort(t, fixedPeer(port.Peer{ID: "stranger", Cluster: "another cluster"}), new(keys.Store), peers.NewTable())
+	stranger := openPort(t, fixedPeer(port.Peer{ID: "stranger", Cluster: "another cluster"}),
+		new(keys.Store), peers.NewTable())
 	for range 20 {
 		if c, err := stranger.DialAddress(t.Context(), port.KindRaft, r.data.ID,
 			r.port.Addr().String()); err == nil {
@@ -39,7 +40,7 @@ func TestRefusedConnectionsDoNotFillTheLog(t *testing.T) {
 		}
 	}
 	mustClose(t, r)
-	if n := strings.Count(said.String(), "refused a connection"); n != 1 {
+	if n := strings.Count(said.String(), "rejected a connection"); n != 1 {
 		t.Errorf("%d lines: %s", n, said.String())
 	}
 }

@@ -36,7 +36,7 @@ func TestReplicaDoesNotObeyAnotherCluster(t *testing.T) {
 	}{
 		"its member was there":    {port.Peer{ID: "leader", Cluster: "foreign"}, "member", "meant for replica"},
 		"its member had that id":  {port.Peer{ID: "leader", Cluster: "foreign"}, mine.ID, "of cluster"},
-		"it belongs to none":      {port.Peer{ID: "leader", Cluster: ""}, mine.ID, "of no cluster"},
+		"it belongs to none":      {port.Peer{ID: "leader", Cluster: ""}, mine.ID, "belongs to no cluster"},
 		"it gives itself this id": {port.Peer{ID: mine.ID, Cluster: "foreign"}, mine.ID, "of cluster"},
 	} {
 		err := appendAs(t, r, as.from, as.target, overwriteFirst("leader"))
@@ -60,7 +60,11 @@ func appendAs(t *testing.T, r *Replica, from port.Peer, target string, request *
 	t.Helper()
 	table := peers.NewTable()
 	table.AddAddress(target, r.port.Addr().String())
-	sender := raftnet.New(raftnet.Config{ID: from.ID, Dialer: openPort(t, fixedPeer(from), r.keys, table), Peers: table})
+	sender := raftnet.New(raftnet.Config{
+		ID:     from.ID,
+		Dialer: openPort(t, fixedPeer(from), r.keys, table),
+		Peers:  table,
+	})
 	defer func() { _ = sender.Close() }()
 	var answer raft.AppendEntriesResponse
 	return sender.AppendEntries(raft.ServerID(target), raft.ServerAddress(target), request, &answer)

@@ -66,7 +66,7 @@ func TestPlainClusterMovesToTLS(t *testing.T) {
 		}
 		c.awaitTLS(mode)
 	}
-	if strings.Contains(c.log.String(), "cannot agree with a replica on TLS") {
+	if strings.Contains(c.log.String(), "TLS negotiation with a replica failed") {
 		t.Error("a certificate was refused")
 	}
 }

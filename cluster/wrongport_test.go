@@ -28,12 +28,12 @@ func TestJoinAtAWrongPort(t *testing.T) {
 	lookupd := answering(t, "\x00\x00\x00\x02OK")
 	newcomer := open(t, joiningAt(t, "127.0.0.1:1"))
 	for name, c := range map[string]struct{ address, want string }{
-		"HTTP":       {api.Listener.Addr().String(), "an HTTP port, no gossip port: join " + r.gossip.Address},
-		"other HTTP": {other.Listener.Addr().String(), "an HTTP port, no gossip port: gossip is on port 4163"},
+		"HTTP":       {api.Listener.Addr().String(), "an HTTP port, not a gossip port: join " + r.gossip.Address},
+		"other HTTP": {other.Listener.Addr().String(), "an HTTP port, not a gossip port: gossip is on port 4163"},
 		"cluster port": {r.port.Addr().String(),
-			"the cluster port of a replica, no gossip port: join " + r.gossip.Address},
-		"nsqd":       {nsqd, "the port of an nsqd for clients, no gossip port: gossip is on port 4163"},
-		"nsqlookupd": {lookupd, "the port of a lookupd for nsqds, no gossip port: gossip is on port 4163"},
+			"the cluster port of a replica, not a gossip port: join " + r.gossip.Address},
+		"nsqd":       {nsqd, "the TCP port of an nsqd, not a gossip port: gossip is on port 4163"},
+		"nsqlookupd": {lookupd, "the TCP port of a lookupd, not a gossip port: gossip is on port 4163"},
 		"nobody":     {"127.0.0.1:1", "no replica answers at gossip address"},
 	} {
 		if err := joinError(newcomer, c.address); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -41,7 +41,7 @@ func TestJoinAtAWrongPort(t *testing.T) {
 		}
 	}
 	for address, want := range map[string]string{
-		r.port.Addr().String(): "the cluster port of a replica, no gossip port: join " +
+		r.port.Addr().String(): "the cluster port of a replica, not a gossip port: join " +
 			r.gossip.Address,
 		"no..name:4163": "no..name has no IP address", // which no name server is asked for
 	} {
@@ -103,8 +103,8 @@ func TestStrangersAtTheClusterPort(t *testing.T) {
 		}
 		_ = c.Close()
 	}
-	log.AwaitLine(t, "refused a connection", "an HTTP request")
-	if n := strings.Count(log.String(), "cluster port: refused"); n != 1 {
+	log.AwaitLine(t, "rejected a connection", "an HTTP request")
+	if n := strings.Count(log.String(), "cluster port: rejected"); n != 1 {
 		t.Errorf("%d lines:\n%s", n, log.String())
 	}
 }

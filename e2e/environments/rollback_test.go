@@ -106,7 +106,8 @@ func checkMessages(t *testing.T, replicas []*fleet.Replica) {
 	t.Helper()
 	for _, r := range replicas {
 		log := r.Process.Tail(100000)
-		for _, misleading := range []string{"waiting for 2 more", "no replica answers", "cannot tell"} {
+		for _, misleading := range []string{"waiting for 2 more", "no replica answers",
+			"no replica responds", "cannot tell"} {
 			if strings.Contains(log, misleading) {
 				t.Errorf("%s logged %q", r.Name(), misleading)
 			}

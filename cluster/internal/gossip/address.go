@@ -38,7 +38,7 @@ func bind(mc *memberlist.Config, cfg Config) error {
 	if host != "" {
 		ips := hostaddr.LookUp(context.Background(), cfg.Host, host)
 		if len(ips) == 0 {
-			return fmt.Errorf("gossip address %s has no IP address", host)
+			return fmt.Errorf("gossip address %s does not resolve", host)
 		}
 		mc.BindAddr = ips[0].String()
 	}
@@ -49,7 +49,7 @@ func bind(mc *memberlist.Config, cfg Config) error {
 	}
 	ips := hostaddr.LookUp(context.Background(), cfg.Host, host)
 	if len(ips) == 0 {
-		return fmt.Errorf("gossip advertise address %s has no IP address: give -gossip-advertise-address one that has",
+		return fmt.Errorf("gossip advertise address %s does not resolve: set -gossip-advertise-address",
 			host)
 	}
 	mc.AdvertiseAddr = ips[0].String()

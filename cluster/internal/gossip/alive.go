@@ -43,14 +43,14 @@ func checkNode(n *memberlist.Node) (Meta, netip.AddrPort, error) {
 	ip, ok := netip.AddrFromSlice(n.Addr)
 	ip = ip.Unmap()
 	if !ok || ip.IsUnspecified() || ip.IsMulticast() || ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
-		return Meta{}, netip.AddrPort{}, fmt.Errorf("it cannot be reached at its address, %x", []byte(n.Addr))
+		return Meta{}, netip.AddrPort{}, fmt.Errorf("its address %x is unusable", []byte(n.Addr))
 	}
 	if err := checkVersions([6]uint8{n.PMin, n.PMax, n.PCur, n.DMin, n.DMax, n.DCur}); err != nil {
 		return Meta{}, netip.AddrPort{}, err
 	}
 	m, err := decodeMeta(n.Meta)
 	if err == nil && n.Name != nodeName(m) {
-		err = fmt.Errorf("its metadata is that of %s", nodeName(m))
+		err = fmt.Errorf("its metadata belongs to node %s", nodeName(m))
 	}
 	return m, netip.AddrPortFrom(ip, n.Port), err
 }
@@ -79,7 +79,7 @@ func (ms *Members) checkRoom(node, id string) error {
 	servers := ms.servers()
 	what, most := "nodes of this server", maxLives
 	if !servers[id] {
-		what, most = "nodes that are not part of the cluster", maxNonServers
+		what, most = "nodes outside the cluster", maxNonServers
 	}
 	living, recent := 0, 0
 	for _, other := range ms.nodes {
@@ -93,7 +93,7 @@ func (ms *Members) checkRoom(node, id string) error {
 		}
 	}
 	if living >= most || recent >= maxRecent {
-		return fmt.Errorf("%d %s are listed already, %d of them alive: it has to wait", recent, what, living)
+		return fmt.Errorf("the member list is full: it has %d %s, %d of them alive", recent, what, living)
 	}
 	return nil
 }

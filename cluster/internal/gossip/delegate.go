@@ -45,7 +45,7 @@ func (g *Gossip) NotifyLeave(n *memberlist.Node) {
 func (g *Gossip) observe(n *memberlist.Node) {
 	m, err := decodeMeta(n.Meta)
 	if err != nil {
-		g.log.Warn("gossip: a node that is no replica of raftlookupd", "node", n.Name, "error", err)
+		g.log.Warn("gossip: ignoring a node that is not a raftlookupd replica", "node", n.Name, "error", err)
 		return
 	}
 	if g.deaf != nil && g.deaf() && m.ID != g.callbacks.Describe().ID {

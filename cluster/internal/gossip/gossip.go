@@ -203,7 +203,7 @@ func (g *Gossip) Update() {
 	g.updating.Lock()
 	defer g.updating.Unlock()
 	if err := g.list.UpdateNode(leaveWait); err != nil {
-		g.log.Warn("gossip: a change of this replica is not told yet", "error", err)
+		g.log.Warn("gossip: metadata update has not been broadcast yet", "error", err)
 	}
 }
 
@@ -217,7 +217,7 @@ func (g *Gossip) HealthScore() int { return g.list.GetHealthScore() }
 // second.
 func (g *Gossip) Close() error {
 	if err := g.list.Leave(leaveWait); err != nil {
-		g.log.Debug("gossip: no replica was told that this one leaves", "error", err)
+		g.log.Debug("gossip: could not announce that this replica is leaving", "error", err)
 	}
 	defer g.background.Wait()
 	return g.list.Shutdown()

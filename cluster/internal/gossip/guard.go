@@ -110,7 +110,7 @@ func (g *guard) run() {
 // pass splits a packet into its messages, and passes on each valid one as a packet of its own.
 func (g *guard) pass(p *memberlist.Packet) {
 	if len(p.Buf) > maxPacket {
-		g.reject("packet", p.From, "it is longer than any that a replica sends")
+		g.reject("packet", p.From, "message is too large")
 		return
 	}
 	message, label, err := memberlist.RemoveLabelHeaderFromPacket(p.Buf)

@@ -16,7 +16,7 @@ func (g *Gossip) Rekey() {
 	g.rekeying.Lock()
 	defer g.rekeying.Unlock()
 	if err := install(g.keyring, g.ring()); err != nil {
-		g.log.Error("gossip: the new keys cannot be used", "error", err)
+		g.log.Error("gossip: cannot install the new keys", "error", err)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestReplicaWithoutTheKey(t *testing.T) {
 		if err := errors.Join(<-joined, b.Close()); err != nil {
 			t.Error(err)
 		}
-		if lines := log.String(); strings.Contains(lines, "no replica answers") ||
+		if lines := log.String(); strings.Contains(lines, "no replica responds") ||
 			strings.Count(lines, "this replica cannot join") != 2 {
 			t.Error(lines)
 		}

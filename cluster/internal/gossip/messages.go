@@ -84,7 +84,7 @@ func newestIncarnation(now time.Time) uint32 {
 }
 
 // errForeign means that a connection comes from a program other than a replica.
-var errForeign = errors.New("no replica sends this")
+var errForeign = errors.New("not a gossip message from a replica")
 
 // splitPacket unpacks a packet's checksum, compression and compound framing, and returns the
 // messages that memberlist may see. It also returns an error if the packet contains anything that a
@@ -92,7 +92,7 @@ var errForeign = errors.New("no replica sends this")
 func splitPacket(b []byte, now time.Time) ([][]byte, error) {
 	if len(b) > 5 && b[0] == crcMsg {
 		if crc32.ChecksumIEEE(b[5:]) != binary.BigEndian.Uint32(b[1:]) {
-			return nil, errors.New("its checksum is wrong")
+			return nil, errors.New("checksum mismatch")
 		}
 		b = b[5:]
 	}
@@ -112,7 +112,7 @@ func splitPacket(b []byte, now time.Time) ([][]byte, error) {
 	all := len(parts)
 	parts = slices.DeleteFunc(parts, func(part []byte) bool { return !plausible(part, now) })
 	if len(parts) < all || all == 0 {
-		return parts, errors.New("it has a message that no replica sends")
+		return parts, errors.New("packet contains an invalid message")
 	}
 	return parts, nil
 }
@@ -157,7 +157,7 @@ func inflate(dec *codec.Decoder, limit int64) (*bufio.Reader, error) {
 		return nil, fmt.Errorf("decode a compressed message: %w", err)
 	}
 	if c.Algo != 0 {
-		return nil, fmt.Errorf("its compression %d is unknown", c.Algo)
+		return nil, fmt.Errorf("unknown compression algorithm %d", c.Algo)
 	}
 	const litWidth = 8
 	return bufio.NewReader(&bounded{lzw.NewReader(bytes.NewReader(c.Buf), lzw.LSB, litWidth), limit}), nil
@@ -195,7 +195,7 @@ func readStream(conn io.Reader, now time.Time) (io.Reader, error) {
 	case pingMsg, ackMsg, errMsg, encryptMsg:
 		return io.MultiReader(&out, in), nil
 	}
-	return nil, fmt.Errorf("%w: its first byte is %d", errForeign, kind)
+	return nil, fmt.Errorf("%w: first byte is %d", errForeign, kind)
 }
 
 // copyState copies a member list, omitting implausible nodes. memberlist itself would allocate
@@ -206,10 +206,10 @@ func copyState(out io.Writer, in io.Reader, now time.Time) error {
 	dec, enc := codec.NewDecoder(in, &handle), codec.NewEncoder(out, &handle)
 	var header stateHeader
 	if err := dec.Decode(&header); err != nil {
-		return fmt.Errorf("decode a list of nodes: %w", err)
+		return fmt.Errorf("decode a member list: %w", err)
 	}
 	if header.Nodes < 0 || header.Nodes > maxNodes || header.UserStateLen != 0 {
-		return fmt.Errorf("a list of %d nodes and %d other bytes: at most %d nodes are read",
+		return fmt.Errorf("member list has %d nodes and %d bytes of user state; the limits are %d and 0",
 			header.Nodes, header.UserStateLen, maxNodes)
 	}
 	var nodes []nodeState
@@ -236,7 +236,7 @@ func copyState(out io.Writer, in io.Reader, now time.Time) error {
 func checkVersions(v [6]uint8) error {
 	const spoken = memberlist.ProtocolVersion2Compatible
 	if v[0] < 1 || v[0] > spoken || v[1] < spoken || v[2] != spoken || v[3] != 0 || v[5] != 0 {
-		return fmt.Errorf("its protocol versions are %v, and replicas speak %d", v, spoken)
+		return fmt.Errorf("its protocol versions are %v, but replicas use version %d", v, spoken)
 	}
 	return nil
 }
@@ -250,7 +250,7 @@ type bounded struct {
 // Read implements io.Reader.
 func (b *bounded) Read(p []byte) (int, error) {
 	if b.left <= 0 {
-		return 0, errors.New("it is longer than any that a replica sends")
+		return 0, errors.New("message is too large")
 	}
 	n, err := b.Reader.Read(p[:min(int64(len(p)), b.left)])
 	b.left -= int64(n)

@@ -70,7 +70,7 @@ func (m Meta) encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode gossip: %w", err)
 	}
 	if len(b) > maxMeta {
-		return nil, fmt.Errorf("name and addresses take %d bytes, gossip has room for %d: shorten them",
+		return nil, fmt.Errorf("this replica's name and addresses need %d bytes, but gossip allows %d: shorten them",
 			len(b), maxMeta)
 	}
 	return b, nil
@@ -81,13 +81,13 @@ func (m Meta) encode() ([]byte, error) {
 func decodeMeta(b []byte) (Meta, error) {
 	var m Meta
 	if len(b) > maxMeta {
-		return m, fmt.Errorf("decode gossip: %d bytes, and %d are possible", len(b), maxMeta)
+		return m, fmt.Errorf("decode gossip: %d bytes exceed the limit of %d", len(b), maxMeta)
 	}
 	if err := json.Unmarshal(b, &m); err != nil {
 		return m, fmt.Errorf("decode gossip: %w", err)
 	}
 	if m.ID == "" || m.Name == "" {
-		return m, fmt.Errorf("decode gossip: no id or no name")
+		return m, fmt.Errorf("decode gossip: missing ID or name")
 	}
 	return m, nil
 }

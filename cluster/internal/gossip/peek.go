@@ -30,7 +30,7 @@ const encryptionVersion = 1
 
 var (
 	errEncrypted    = errors.New("its gossip is encrypted with a key that this replica does not have")
-	errNotEncrypted = errors.New("its gossip is not encrypted, and this replica's is")
+	errNotEncrypted = errors.New("its gossip is not encrypted, but this replica's is")
 )
 
 // pullMembers asks the replica at the other end of conn for its living members.
@@ -135,7 +135,7 @@ func decodeMembers(response io.Reader) ([]Member, error) {
 	case kind == errMsg:
 		return nil, errRejected
 	case kind != pushPullMsg:
-		return nil, fmt.Errorf("%w: its first byte is %d", errForeign, kind)
+		return nil, fmt.Errorf("%w: first byte is %d", errForeign, kind)
 	}
 	dec := codec.NewDecoder(in, new(codec.MsgpackHandle))
 	var header stateHeader

@@ -121,10 +121,10 @@ func (g *Gossip) diagnose(ctx context.Context, contacts []Contact) {
 		return
 	}
 	addresses := addressesOf(contacts)
-	g.log.Warn("no replica answers at the addresses of -join: trying again", "addresses", addresses, "error", err)
+	g.log.Warn("no replica responds at the -join addresses; retrying", "addresses", addresses, "error", err)
 	wrong := g.callbacks.Diagnose(ctx, addresses)
 	if wrong != "" {
-		g.log.Error("-join names a wrong port: " + wrong)
+		g.log.Error("-join has the wrong port: " + wrong)
 	} else if host, ok := errors.AsType[unknownHost](err); ok {
 		wrong = host.Error()
 	}
@@ -175,8 +175,9 @@ func (g *Gossip) JoinProblem() string { return *g.problem.Load() }
 
 // lacksKey is the explanation of last resort, when all that is known is that the other replicas
 // encrypt.
-const lacksKey = "gossip at the addresses of -join is encrypted with a key that this replica does not have: start it with the same -gossip-key-file as " +
-	"the others, or with -cluster-tls and a certificate of their CA"
+const lacksKey = "gossip at the -join addresses is encrypted with a key that this replica does not have: " +
+	"start it with the same -gossip-key-file as " +
+	"the other replicas, or with -cluster-tls and a certificate from their CA"
 
 // lacksKeyAfter returns the number of failed attempts after which a replica reports lacksKey. When
 // a cluster turns on encryption, its members receive the key one by one, so a member waits about 13

@@ -39,7 +39,7 @@ func signed(node string, address netip.AddrPort, meta []byte) []string {
 }
 
 // errUnsigned rejects a node that claims to be a member without a valid signature.
-var errUnsigned = errors.New("it says that it is part of the cluster, but does not sign that with the cluster's keys")
+var errUnsigned = errors.New("it claims to be a member but has no valid signature")
 
 // verify requires a valid signature from a node that claims to belong to this cluster, or that
 // claims to be one of its servers without a cluster. It accepts every node until all servers have

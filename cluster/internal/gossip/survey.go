@@ -221,7 +221,7 @@ func (g *Gossip) resolve(ctx context.Context, address string) (all []netip.AddrP
 type unknownHost string
 
 func (h unknownHost) Error() string {
-	return string(h) + " has no IP address, or the name servers do not answer"
+	return string(h) + " has no IP address, or DNS is not responding"
 }
 
 // peekAt finds out what is at one IP address. A load balancer routes each connection to a different

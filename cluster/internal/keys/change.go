@@ -10,7 +10,7 @@ import (
 )
 
 // ErrPlain means that gossip keys were withheld because the connection is not encrypted.
-var ErrPlain = errors.New("gossip keys travel only over TLS: start every replica with -cluster-tls")
+var ErrPlain = errors.New("gossip keys are only sent over TLS: start every replica with -cluster-tls")
 
 // Change applies an action of `lookupctl keyring`, and reports the resulting keys. It blocks until they
 // are durable on this replica. The actions are:
@@ -25,7 +25,7 @@ func (d *Distributor) Change(action, fingerprint string) (api.Keyring, error) {
 	cluster := d.cluster.ClusterID()
 	if d.store.Get(cluster).Cluster == "" {
 		return api.Keyring{}, api.Errorf(api.ErrRefused,
-			"the cluster has no keys yet: its leader makes them now, so try again")
+			"the cluster has no keys yet; the leader is creating them, so try again")
 	}
 	if action != "" {
 		d.stepping.Lock()
@@ -78,7 +78,7 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 		}
 		return c.now.Rotated(), nil
 	case c.now.Rotating():
-		return next, api.Errorf(api.ErrRefused, "all keys are being replaced: see 'lookupctl keyring status'")
+		return next, api.Errorf(api.ErrRefused, "a key rotation is in progress: see 'lookupctl keyring status'")
 	case action == "install":
 		if !c.encrypted {
 			return next, api.Errorf(api.ErrRefused, "%s", ErrPlain)
@@ -90,20 +90,22 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 		next.Gossip = next.Gossip.With(New())
 		return next, nil
 	case action != "use" && action != "remove":
-		return next, api.Errorf(api.ErrRefused, "the leader does not know how to %q keys: is it of an older version?",
+		return next, api.Errorf(api.ErrRefused,
+			"the leader does not support the keyring action %q; it may be an older version",
 			action)
 	case i < 0:
-		return next, api.Errorf(api.ErrRefused, "no key of gossip has the fingerprint %q: the ring has %s",
+		return next, api.Errorf(api.ErrRefused, "no gossip key has the fingerprint %q; installed keys: %s",
 			fingerprint, cmp.Or(strings.Join(c.now.Gossip.Fingerprints(), ", "), "none"))
 	case len(c.waiting) > 0:
 		return next, api.Errorf(api.ErrRefused,
-			"%s has not confirmed the present keys, and would be locked out: start it first, or remove it from the cluster",
+			"%s has not confirmed the current keys and would be locked out: start it first, or remove it from the "+
+				"cluster",
 			strings.Join(c.waiting, ", "))
 	case action == "use":
 		next.Gossip = next.Gossip.Using(i)
 		return next, nil
 	case i == 0:
-		return next, api.Errorf(api.ErrRefused, "key %s is in use: use another one first", fingerprint)
+		return next, api.Errorf(api.ErrRefused, "key %s is in use: switch to another key first", fingerprint)
 	}
 	next.Gossip = next.Gossip.Without(i)
 	return next, nil
@@ -140,7 +142,10 @@ func (d *Distributor) describe(now Keys) api.Keyring {
 		}
 	}
 	for _, id := range d.confirmations.lacking(servers, now) {
-		report.Waiting = append(report.Waiting, api.KeysMissing{Name: d.cluster.NameOf(id), Reason: d.confirmations.why(id)})
+		report.Waiting = append(report.Waiting, api.KeysMissing{
+			Name:   d.cluster.NameOf(id),
+			Reason: d.confirmations.why(id),
+		})
 	}
 	return report
 }

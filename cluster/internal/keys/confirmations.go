@@ -48,7 +48,7 @@ func (c *confirmations) why(id string) string {
 	if err := c.failed[id]; err != nil {
 		return err.Error()
 	}
-	return "it was not asked yet"
+	return "it has not been contacted yet"
 }
 
 // lacking returns the IDs of the replicas that have not confirmed k.

@@ -64,7 +64,7 @@ func (d *Distributor) Distribute(ctx context.Context) {
 		again, err := d.round(ctx, &repeats)
 		if err != nil {
 			if _, ok := repeats.Pass(time.Now(), ""); ok {
-				d.log.Warn("the keys of the cluster are not stored, and will be tried again", "error", err)
+				d.log.Warn("cannot store the cluster's keys; retrying", "error", err)
 			}
 		}
 		if !again || err != nil {
@@ -89,7 +89,7 @@ func (d *Distributor) round(ctx context.Context, repeats *logging.Repeats) (agai
 		wg.Go(func() {
 			if err := d.give(ctx, id, now); err != nil && ctx.Err() == nil {
 				if _, ok := repeats.Pass(time.Now(), id); ok {
-					d.log.Warn("a replica has not got the newest keys of the cluster, and will be asked again",
+					d.log.Warn("cannot send the cluster's keys to a replica; retrying",
 						"name", d.cluster.NameOf(id), "error", err)
 				}
 			}
@@ -147,7 +147,7 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	case slices.Contains(d.cluster.OtherServers(), id):
 		err = d.replace(now, has)
 	default:
-		err = errors.New("it has newer keys than the leader: move its data path away, and start it with an empty one")
+		err = errors.New("it has newer keys than the leader: restart it with an empty data path")
 	}
 	d.confirmations.set(id, has, err)
 	return err

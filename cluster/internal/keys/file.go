@@ -25,7 +25,7 @@ func (s *Store) ReadFile(path string, log *slog.Logger) (changed bool, err error
 	changed = !slices.Equal(given.Fingerprints(), s.File().Fingerprints())
 	s.SetFile(given)
 	if used := s.Gossip(); changed && len(given.Keys) > 0 && used.Find(given.Keys[0].Fingerprint()) < 0 {
-		log.Error("the key of -gossip-key-file is not used, because the cluster has replaced it: remove the option",
+		log.Error("ignoring -gossip-key-file because the cluster has rotated its gossip key: remove the option",
 			"file", given.Keys[0], "cluster", used)
 	}
 	return changed, nil
@@ -51,12 +51,13 @@ func readFile(path string) (Ring, error) {
 		if err != nil || !slices.Contains([]int{16, 24, 32}, len(key)) {
 			return Ring{},
 				fmt.Errorf(
-					"%s, line %d: not a key: it needs 16, 24 or 32 bytes in base64, as 'openssl rand -base64 32' makes them", path, i+1)
+					"%s, line %d: not a key: expected 16, 24 or 32 bytes in base64; "+
+						"generate one with 'openssl rand -base64 32'", path, i+1)
 		}
 		r = r.With(key)
 	}
 	if len(r.Keys) == 0 {
-		return r, fmt.Errorf("%s has no key: write one into it with 'openssl rand -base64 32'", path)
+		return r, fmt.Errorf("%s has no key: generate one with 'openssl rand -base64 32'", path)
 	}
 	return r, nil
 }

@@ -60,7 +60,7 @@ func TestJoinRefusals(t *testing.T) {
 		"the cluster port": {
 			address: there.port.Addr().String(),
 			kind:    api.ErrNoAnswer,
-			want:    "the cluster port of a replica, no gossip port",
+			want:    "the cluster port of a replica, not a gossip port",
 		},
 		"from its own cluster, nobody": {
 			voters:  []raft.ServerID{own},

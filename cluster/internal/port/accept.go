@@ -65,7 +65,7 @@ func (p *Port) answer(c *trackedConn, req request) error {
 	}
 	var theirs reply
 	if err := readMessage(c, &theirs); err != nil {
-		return fmt.Errorf("read the dialer's answer: %w", err)
+		return fmt.Errorf("read the dialer's reply: %w", err)
 	}
 	level := p.trustOf(req.from, req.kind, IsEncrypted(c), p.isSigned(toSign, byDialer, theirs.Signature))
 	if err := p.checkReply(theirs, req.from.Cluster, level); err != nil {
@@ -100,14 +100,15 @@ func (p *Port) admit(req request) error {
 	case req.target == "" && req.kind == kindProbe:
 		return nil
 	case req.target != me.ID:
-		return wrongTarget("meant for replica %.8s…, this is %.8s…", req.target, me.ID)
+		return wrongTarget("connection is %s %.8s…, but this is %.8s…", OtherReplicaText, req.target, me.ID)
 	case me.Cluster != "" && from.Cluster != "" && me.Cluster != from.Cluster:
-		return wrongTarget("replica %.8s… is of cluster %.8s…, this one of %.8s…", from.ID, from.Cluster, me.Cluster)
+		return wrongTarget("replica %.8s… %s %.8s…, but this one belongs to %.8s…",
+			from.ID, OtherClusterText, from.Cluster, me.Cluster)
 	case from.Cluster == "" && req.kind != KindCall:
 		// This applies even if this replica has no cluster either. Raft reuses its connections, and
 		// this replica would never learn the cluster's ID over one that was opened before the
 		// cluster formed.
-		return fmt.Errorf("replica %.8s… is of no cluster", from.ID)
+		return fmt.Errorf("replica %.8s… belongs to no cluster", from.ID)
 	case me.Cluster == "" && from.Cluster != "" && req.kind == KindRaft:
 		if invited := p.served().Invited; invited != nil {
 			return invited(from.Cluster)

@@ -26,10 +26,10 @@ func TestMisdirectedHandshakesAreRejected(t *testing.T) {
 		"the same ID in another cluster":      {"c", KindRaft, Peer{"b", "d"}, "a", "of cluster"},
 		"from the same ID in another cluster": {"c", KindRaft, Peer{"a", "d"}, "a", "of cluster"},
 		"unknown kind":                        {"c", 'X', Peer{"b", "c"}, "a", "unknown kind"},
-		"Raft from a newcomer":                {"c", KindRaft, Peer{"b", ""}, "a", "of no cluster"},
-		"journal from a newcomer":             {"c", KindJournal, Peer{"b", ""}, "a", "of no cluster"},
-		"Raft between newcomers":              {"", KindRaft, Peer{"b", ""}, "a", "of no cluster"},
-		"journal between newcomers":           {"", KindJournal, Peer{"b", ""}, "a", "of no cluster"},
+		"Raft from a newcomer":                {"c", KindRaft, Peer{"b", ""}, "a", "belongs to no cluster"},
+		"journal from a newcomer":             {"c", KindJournal, Peer{"b", ""}, "a", "belongs to no cluster"},
+		"Raft between newcomers":              {"", KindRaft, Peer{"b", ""}, "a", "belongs to no cluster"},
+		"journal between newcomers":           {"", KindJournal, Peer{"b", ""}, "a", "belongs to no cluster"},
 	} {
 		simulateCase(t, name, func(t *testing.T, n *testNetwork) {
 			to := n.start(replica{id: "a", cluster: c.own})

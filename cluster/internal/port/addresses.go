@@ -32,7 +32,7 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 	good := p.peers.LastIPs(addresses)
 	addresses = append(good, addresses...)
 	if len(addresses) == 0 {
-		return nil, fmt.Errorf("no address is known of replica %.8s…", id)
+		return nil, fmt.Errorf("no known address for replica %.8s…", id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(HandshakeTimeout))
 	defer cancel()

@@ -14,12 +14,12 @@ const unauthenticatedText = "it does not prove that it is part of the cluster"
 // ErrUnauthenticated rejects a replica that does not hold the cluster's keys.
 var ErrUnauthenticated = errors.New(unauthenticatedText +
 	", because it lacks the cluster's keys (keys.json in the data path); " +
-	"if it is a replica of this cluster, move its data path away and let it join again")
+	"if it belongs to this cluster, restart it with an empty data path so that it rejoins")
 
 // errKeysDiffer is the dialer's version of ErrUnauthenticated. The dialer cannot tell which side
 // has the outdated keys.
 var errKeysDiffer = errors.New(unauthenticatedText + ", because it and this replica have different keys: " +
-	"the one that was away while they were replaced must move its data path away and join again")
+	"the one that missed the key rotation must rejoin with an empty data path")
 
 // claim is the statement that both sides of a connection sign with the cluster's keys. Its random
 // challenges prevent a recorded signature from being replayed.

@@ -33,7 +33,8 @@ func (p *Port) dialOnce(ctx context.Context, kind byte, id, address string, secu
 		err = c.SetDeadline(time.Time{})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("greet replica %.8s… at %s: %w", id, address, errors.Join(err, ctx.Err(), c.Close()))
+		return nil, fmt.Errorf("handshake with replica %.8s… at %s: %w",
+			id, address, errors.Join(err, ctx.Err(), c.Close()))
 	}
 	return c, nil
 }
@@ -97,7 +98,7 @@ func (p *Port) beginHandshake(c *trackedConn, kind byte, id string) (accepter, e
 		return accepter{}, err
 	}
 	if r.Hello == nil {
-		return accepter{}, errors.New("the answer does not describe the replica")
+		return accepter{}, errors.New("the reply does not describe the replica")
 	}
 	toSign := req.claim(id, r.Hello.Challenge)
 	level := p.trustOf(Peer{ID: id}, kind, IsEncrypted(c), p.isSigned(toSign, byAccepter, r.Signature))
@@ -137,7 +138,7 @@ func (p *Port) finishHandshake(c *trackedConn, id string, other accepter) error 
 
 // errHungUp means that the other side closed the connection during the handshake. A replica that
 // requires TLS does so to plaintext dialers.
-var errHungUp = errors.New("it closed the connection without an answer")
+var errHungUp = errors.New("the other side closed the connection without replying")
 
 // hungUp wraps an I/O error from the handshake in errHungUp, unless it is a timeout.
 func hungUp(err error) error {

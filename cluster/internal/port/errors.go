@@ -41,6 +41,13 @@ func IsAbsent(err error) bool {
 	return errors.As(err, &absent)
 }
 
+// These phrases distinguish the two reasons for a wrongTargetError. A rejection carries its reason only
+// as text, and every release sends these words, so they must not change.
+const (
+	OtherClusterText = "is of cluster"
+	OtherReplicaText = "meant for replica"
+)
+
 // wrongTargetError rejects a handshake that is addressed to another replica or cluster.
 type wrongTargetError struct{ reason string }
 

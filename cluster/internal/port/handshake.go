@@ -51,11 +51,11 @@ func (req request) encode() ([]byte, error) {
 
 // errSilent means that a connection closed without sending anything. Health checks, port scans and
 // the TLS diagnostics of package certs do that.
-var errSilent = errors.New("it has sent nothing")
+var errSilent = errors.New("connection closed without sending anything")
 
 // errLegacyVersion rejects a replica of release 0.1.0.
 var errLegacyVersion = errors.New(
-	"release 0.1.0 cannot be part of a cluster with this version: upgrade it to 0.2.0 first")
+	"release 0.1.0 cannot be in a cluster with this version: upgrade it to 0.2.0 first")
 
 // readRequest reads the dialer's request. It does not read past its end.
 func readRequest(r io.Reader) (req request, err error) {
@@ -63,7 +63,7 @@ func readRequest(r io.Reader) (req request, err error) {
 	if _, err := io.ReadFull(r, start[:]); errors.Is(err, io.EOF) {
 		return req, errSilent
 	} else if err != nil {
-		return req, fmt.Errorf("read greeting: %w", err)
+		return req, fmt.Errorf("read handshake: %w", err)
 	}
 	req.kind = start[0]
 	version := start[1]
@@ -71,11 +71,11 @@ func readRequest(r io.Reader) (req request, err error) {
 		return req, errors.New(what)
 	}
 	if version != legacyVersion && version != handshakeVersion {
-		return req, fmt.Errorf("greeting of version %d: upgrade the older of the two replicas", version)
+		return req, fmt.Errorf("unsupported handshake version %d: upgrade the older of the two replicas", version)
 	}
 	for _, field := range []*string{&req.from.Cluster, &req.target, &req.from.ID} {
 		if *field, err = readString(r); err != nil {
-			return req, fmt.Errorf("read greeting: %w", err)
+			return req, fmt.Errorf("read handshake: %w", err)
 		}
 	}
 	if version == legacyVersion {
@@ -164,10 +164,10 @@ func sendReply(to io.Writer, r reply) error {
 func appendMessage(b []byte, m any) ([]byte, error) {
 	raw, err := json.Marshal(m)
 	if err != nil {
-		return nil, fmt.Errorf("encode greeting: %w", err)
+		return nil, fmt.Errorf("encode handshake: %w", err)
 	}
 	if len(raw) > maxMessage {
-		return nil, fmt.Errorf("encode greeting: %d bytes", len(raw))
+		return nil, fmt.Errorf("encode handshake: message of %d bytes is too large", len(raw))
 	}
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(raw))), raw...), nil
 }
@@ -180,14 +180,14 @@ func readMessage(r io.Reader, m any) error {
 	}
 	n := binary.BigEndian.Uint16(length[:])
 	if n > maxMessage {
-		return fmt.Errorf("read greeting: %d bytes", n)
+		return fmt.Errorf("read handshake: message of %d bytes is too large", n)
 	}
 	raw := make([]byte, n)
 	if _, err := io.ReadFull(r, raw); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(raw, m); err != nil {
-		return fmt.Errorf("read greeting: %w", err)
+		return fmt.Errorf("read handshake: %w", err)
 	}
 	return nil
 }

@@ -23,7 +23,8 @@ func (p *Port) checkHistory(c *trackedConn, id string, hello peers.Hello, level 
 		_ = p.peers.Save()
 	}
 	if m.IsNew {
-		p.log.Error("refused a replica", "name", hello.Name, "id", id, "address", hello.Address, "reason", m.Refusal)
+		p.log.Error("rejected a replica's data path",
+			"name", hello.Name, "id", id, "address", hello.Address, "reason", m.Refusal)
 	}
 	if m.Refusal != "" {
 		return &historyError{m.Refusal}

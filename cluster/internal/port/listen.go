@@ -66,7 +66,7 @@ func (l *pendingListener) Accept() (net.Conn, error) {
 
 // errTooManyPending means that a connection was closed during its handshake to make room for a
 // newer one.
-var errTooManyPending = errors.New("too many connections begin at once")
+var errTooManyPending = errors.New("too many pending handshakes")
 
 // accept runs the handshake and then the handler of an inbound connection.
 func (p *Port) accept(raw net.Conn) {
@@ -126,8 +126,8 @@ func (p *Port) logRejected(from net.Addr, id string, err error) {
 		return
 	}
 	if left > 0 {
-		p.log.Warn("cluster port: refused more connections", "from", host, "count", left+1, "newest_error", err)
+		p.log.Warn("cluster port: rejected more connections", "from", host, "count", left+1, "newest_error", err)
 		return
 	}
-	p.log.Warn("cluster port: refused a connection", "from", from.String(), "error", err)
+	p.log.Warn("cluster port: rejected a connection", "from", from.String(), "error", err)
 }

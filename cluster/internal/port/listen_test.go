@@ -63,7 +63,7 @@ func TestSilentConnectionsAreNotLogged(t *testing.T) {
 			_, _ = io.WriteString(c, sent)
 			_ = c.Close()
 			time.Sleep(time.Second)
-			if got := strings.Count(p.output.String(), "refused a connection"); got != want {
+			if got := strings.Count(p.output.String(), "rejected a connection"); got != want {
 				t.Errorf("after %q: got %d lines, want %d: %s", sent, got, want, &p.output)
 			}
 		})
@@ -79,7 +79,7 @@ func TestRejectedReplicaIsLoggedOnce(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if got := strings.Count(to.output.String(), "refused a connection"); got != 1 {
+		if got := strings.Count(to.output.String(), "rejected a connection"); got != 1 {
 			t.Errorf("got %d lines, want 1: %s", got, &to.output)
 		}
 	})
@@ -102,8 +102,8 @@ func TestForeignClientIsIdentifiedAndLoggedOnce(t *testing.T) {
 			_ = c.Close()
 		}
 		time.Sleep(time.Second)
-		p.output.AwaitLine(t, "refused a connection", "an HTTP request")
-		if got := strings.Count(p.output.String(), "cluster port: refused"); got != 1 {
+		p.output.AwaitLine(t, "rejected a connection", "an HTTP request")
+		if got := strings.Count(p.output.String(), "cluster port: rejected"); got != 1 {
 			t.Errorf("got %d lines, want 1: %s", got, &p.output)
 		}
 	})

@@ -44,7 +44,7 @@ const (
 )
 
 // ErrPartitioned is the error for a connection that Config.Partitioned blocks.
-var ErrPartitioned = errors.New("the network is cut")
+var ErrPartitioned = errors.New("the network is partitioned")
 
 // Peer identifies a replica.
 type Peer struct {

@@ -94,7 +94,7 @@ func withTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, e
 // warnTLS logs a TLS mismatch with a replica, at most once per minute for each replica.
 func (p *Port) warnTLS(id, reason string) {
 	if _, ok := p.repeats.Pass(time.Now(), "TLS "+id); ok {
-		p.log.Warn("cluster port: cannot agree with a replica on TLS",
+		p.log.Warn("cluster port: TLS negotiation with a replica failed",
 			"name", p.peers.Name(id), "id", id, "reason", reason)
 	}
 }

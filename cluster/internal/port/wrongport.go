@@ -20,7 +20,7 @@ import (
 const wrongPortTimeout = time.Second
 
 // defaultGossipHint is the advice to give when the replica's gossip address is unknown.
-const defaultGossipHint = "gossip is on port 4163 unless -gossip-address says otherwise"
+const defaultGossipHint = "gossip is on port 4163 unless -gossip-address changes it"
 
 // WrongPort identifies the service at a join address (host:port) where gossip does not respond. It
 // returns a message that names the service and the address to join instead, or "" if it recognizes
@@ -38,9 +38,9 @@ func (p *Port) WrongPort(ctx context.Context, address string) string {
 	case kind == "":
 		return ""
 	case gossip == "":
-		return fmt.Sprintf("%s is %s, no gossip port: %s", address, kind, defaultGossipHint)
+		return fmt.Sprintf("%s is %s, not a gossip port: %s", address, kind, defaultGossipHint)
 	}
-	return fmt.Sprintf("%s is %s, no gossip port: join %s", address, kind, gossip)
+	return fmt.Sprintf("%s is %s, not a gossip port: join %s", address, kind, gossip)
 }
 
 // WrongPorts runs WrongPort on several addresses concurrently, and joins the messages.
@@ -113,10 +113,10 @@ func (p *Port) nsqAt(ctx context.Context, address string) string {
 	n, _ := io.ReadAtLeast(c, answer, 6)
 	switch got := string(answer[:n]); {
 	case got == "\x00\x00\x00\x02OK":
-		return "the port of a lookupd for nsqds"
+		return "the TCP port of a lookupd"
 	// This is the header of nsqd's error frame for a bad protocol (nsqio/nsq, nsqd/tcp.go).
 	case strings.HasPrefix(got, "\x00\x00\x00\x12\x00\x00"):
-		return "the port of an nsqd for clients"
+		return "the TCP port of an nsqd"
 	}
 	return ""
 }
@@ -124,19 +124,19 @@ func (p *Port) nsqAt(ctx context.Context, address string) string {
 // describeForeign guesses from a connection's first two bytes what kind of client has reached the
 // cluster port by mistake. It returns "" for a handshake of any version.
 func describeForeign(kind, version byte) string {
-	const here = "; this is the cluster port, for replicas only"
+	const here = ", but this is the cluster port, which is only for replicas"
 	switch {
 	case kind >= 'A' && kind <= 'Z' && version >= 'A' && version <= 'Z':
 		return "an HTTP request" + here
 	case kind == ' ' && version == ' ':
-		return "an nsqd or another client of nsqlookupd's TCP protocol" + here + ": nsqds use the port of -tcp-address"
+		return "an nsqd or another client of nsqlookupd's TCP protocol" + here + ": point nsqd at the -tcp-address port"
 	case kind == 0x16 && version == 3:
-		return "a TLS handshake" + here + ": to accept replicas with TLS, start this one with -cluster-tls=prefer"
+		return "a TLS handshake" + here + ": to accept TLS, start this replica with -cluster-tls=prefer"
 	// These are memberlist's message types.
 	case kind < ' ' || kind == 244:
-		return "gossip, or no replica" + here + ": -join takes the port of -gossip-address"
+		return "gossip or another protocol" + here + ": -join takes the -gossip-address port"
 	case version >= ' ':
-		return "no replica" + here
+		return "an unknown protocol" + here
 	}
 	return ""
 }

@@ -17,7 +17,7 @@ func TestDescribeForeign(t *testing.T) {
 		"\x16\x03": "TLS",
 		"\x09\x00": "-gossip-address",
 		"\xf4\x01": "-gossip-address",
-		"a ":       "no replica",
+		"a ":       "unknown protocol",
 	} {
 		if got := describeForeign(start[0], start[1]); !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("%q: %q, want %q", start, got, want)

@@ -23,7 +23,7 @@ const (
 	maxUnackedBackoff = 3
 )
 
-var errResponseTooLong = errors.New("the answer is too long")
+var errResponseTooLong = errors.New("response is too large")
 
 // link is the state of bulk requests to one replica. The library sends one at a time.
 type link struct {

@@ -20,7 +20,7 @@ const (
 )
 
 // errCompacted fails a request whose entries were compacted while the library was reading them.
-var errCompacted = errors.New("the entries were removed from the log while they were read")
+var errCompacted = errors.New("the entries were compacted while they were being read")
 
 // appendInPieces splits a request into pieces of at most pieceBytes, and sends them in order until
 // the follower rejects one. resp receives the response to the last piece sent.

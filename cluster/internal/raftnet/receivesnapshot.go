@@ -81,8 +81,8 @@ func (i *incoming) isNewest(number uint64) bool {
 
 var (
 	// errSuperseded fails a snapshot that is not the newest.
-	errSuperseded       = errors.New("a newer one has begun")
-	errTooManySnapshots = errors.New("too many snapshots arrive at once")
+	errSuperseded       = errors.New("superseded by a newer snapshot")
+	errTooManySnapshots = errors.New("too many concurrent snapshots")
 )
 
 // receive spools a snapshot, passes it to Raft, and returns Raft's response.

@@ -103,7 +103,7 @@ func TestCorruptSnapshotIsRejected(t *testing.T) {
 		to, _, send := snapshotReceiver(t)
 		to.incoming.check = storage.CheckSnapshot
 		if err := send(7, strings.NewReader("garbage")); err == nil ||
-			!strings.Contains(err.Error(), "not a snapshot") {
+			!strings.Contains(err.Error(), "not a raftlookupd snapshot") {
 			t.Error(err)
 		}
 		awaitIncoming(t, to, 0)

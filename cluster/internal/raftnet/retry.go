@@ -31,7 +31,7 @@ const (
 )
 
 // errNotStored means that a follower could not write the entries to its disk.
-var errNotStored = errors.New("it does not take the entries")
+var errNotStored = errors.New("the follower could not store the entries")
 
 // retrier tracks the requests that a Transport is retrying instead of returning their errors to
 // Raft.
@@ -246,7 +246,7 @@ func (c *retryLog) failed(err error) {
 	// A single failure is normal when a replica restarts.
 	if c.attempts > 1 && (c.logged.IsZero() || time.Since(c.logged) >= retryLogInterval) {
 		c.logged = time.Now()
-		c.t.log.Warn("a replica cannot be reached: replication to it waits", "name", c.t.peers.Name(c.id), "id", c.id,
+		c.t.log.Warn("cannot replicate to a replica; retrying", "name", c.t.peers.Name(c.id), "id", c.id,
 			"for", time.Since(c.start).Round(time.Millisecond), "attempts", c.attempts, "error", err)
 	}
 }
@@ -254,7 +254,7 @@ func (c *retryLog) failed(err error) {
 // succeeded logs the recovery, if the failures were logged.
 func (c *retryLog) succeeded() {
 	if !c.logged.IsZero() {
-		c.t.log.Info(fmt.Sprintf("a replica can be reached again after %s: replicating to it",
+		c.t.log.Info(fmt.Sprintf("replication to a replica resumed after %s",
 			time.Since(c.start).Round(time.Millisecond)),
 			"name", c.t.peers.Name(c.id), "id", c.id, "attempts", c.attempts)
 	}

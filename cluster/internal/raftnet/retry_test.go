@@ -90,7 +90,7 @@ func TestRetriesAreLoggedOnceAMinute(t *testing.T) {
 	for range 5 {
 		w.failed(errInjected)
 	}
-	if n := bytes.Count(lines.Bytes(), []byte("replication to it waits")); n != 1 ||
+	if n := bytes.Count(lines.Bytes(), []byte("cannot replicate")); n != 1 ||
 		!bytes.Contains(lines.Bytes(), []byte("attempts=2")) {
 		t.Errorf("%d lines: %s", n, lines.String())
 	}
@@ -99,7 +99,7 @@ func TestRetriesAreLoggedOnceAMinute(t *testing.T) {
 	w.succeeded()
 	if all := bytes.Split(bytes.TrimSpace(lines.Bytes()), []byte("\n")); len(all) != 3 ||
 		!slices.ContainsFunc(all, func(l []byte) bool {
-			return bytes.Contains(l, []byte("can be reached again"))
+			return bytes.Contains(l, []byte("resumed after"))
 		}) {
 		t.Errorf("%d lines: %s", len(all), lines.String())
 	}

@@ -80,5 +80,5 @@ func openSnapshot(store raft.SnapshotStore, index, term uint64) (io.ReadCloser, 
 			return data, nil
 		}
 	}
-	return nil, fmt.Errorf("the snapshot at entry %d is kept no longer", index)
+	return nil, fmt.Errorf("the snapshot at entry %d has been deleted", index)
 }

@@ -134,7 +134,7 @@ func (t *Transport) checkResponse(id raft.ServerID, term uint64) error {
 // logRejected logs the first rejected message from each replica, and then one per minute.
 func (t *Transport) logRejected(id string, err error) {
 	if left, ok := t.rejections.Pass(time.Now(), id); ok {
-		t.raftLog.Warn("refused a message of Raft: nothing of it was stored",
+		t.raftLog.Warn("rejected an invalid Raft message",
 			"from", id, "error", err, "left_out", left)
 	}
 }

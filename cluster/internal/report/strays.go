@@ -8,18 +8,13 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // strayProbeWait bounds the handshakes that look for strays.
 const strayProbeWait = 500 * time.Millisecond
-
-// A rejected handshake carries its reason only as text. Every release uses these words.
-const (
-	otherClusterText = "is of cluster"
-	otherReplicaText = "meant for replica"
-)
 
 // whereabouts is what a probe reveals about a replica.
 type whereabouts int
@@ -91,10 +86,10 @@ func (p *Reporter) locate(ctx context.Context, peer storage.FormerPeer) whereabo
 	close(rejections)
 	taken := 0
 	for reason := range rejections {
-		if strings.Contains(reason, otherClusterText) {
+		if strings.Contains(reason, port.OtherClusterText) {
 			return inOtherCluster
 		}
-		if strings.Contains(reason, otherReplicaText) {
+		if strings.Contains(reason, port.OtherReplicaText) {
 			taken++
 		}
 	}

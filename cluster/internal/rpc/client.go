@@ -147,7 +147,7 @@ func (c *Client) Post(ctx context.Context, id, path string, body []byte) ([]byte
 func (c *Client) Get(ctx context.Context, id, path string) ([]byte, error) {
 	a, err := c.call(ctx, id, path)
 	if err != nil {
-		return nil, fmt.Errorf("ask replica %.8s…: %w", id, err)
+		return nil, fmt.Errorf("call replica %.8s…: %w", id, err)
 	}
 	return a.body, a.err(id)
 }
@@ -163,7 +163,7 @@ func (a response) err(id string) error {
 	if a.StatusCode == http.StatusOK {
 		return nil
 	}
-	return fmt.Errorf("ask replica %.8s…: %s", id, a.Status)
+	return fmt.Errorf("call replica %.8s…: %s", id, a.Status)
 }
 
 // call sends a GET to a replica, and records in the peer table whether it responds. It waits at

@@ -55,7 +55,7 @@ var (
 	// ErrRefused means that the leader rejected a batch because it could not decode it, because the
 	// batch belongs to a replica other than its sender, or because the sender cannot have the
 	// batch's incarnation.
-	ErrRefused = errors.New("batch is refused by the leader: is it of an older version?")
+	ErrRefused = errors.New("the leader rejected the batch; it may be an older version")
 )
 
 func encodeResult(err error) [resultLength]byte {

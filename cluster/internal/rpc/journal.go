@@ -55,7 +55,7 @@ func readBatch(r io.Reader) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(length[:])
 	if n > fsm.MaxEntryBytes {
-		return nil, fmt.Errorf("read batch: %d bytes", n)
+		return nil, fmt.Errorf("read batch: %d bytes exceed the limit", n)
 	}
 	entry := make([]byte, n)
 	_, err := io.ReadFull(r, entry)

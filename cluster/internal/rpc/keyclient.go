@@ -85,11 +85,11 @@ func exchange(ctx context.Context, conn net.Conn, method string, body []byte) ([
 	}
 	req.Close = true
 	if err := req.Write(conn); err != nil {
-		return nil, fmt.Errorf("ask for keys: %w", err)
+		return nil, fmt.Errorf("exchange keys: %w", err)
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(conn), req)
 	if err != nil {
-		return nil, fmt.Errorf("ask for keys: %w", err)
+		return nil, fmt.Errorf("exchange keys: %w", err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, MaxKeys))

@@ -50,7 +50,7 @@ func (s *keyServer) receive(w http.ResponseWriter, req *http.Request) {
 	var k keys.Keys
 	err := json.NewDecoder(io.LimitReader(req.Body, MaxKeys)).Decode(&k)
 	if err != nil || k.Cluster == "" || len(k.Members.Keys) == 0 {
-		http.Error(w, "these are no keys of a cluster", http.StatusBadRequest)
+		http.Error(w, "invalid cluster keys", http.StatusBadRequest)
 		return
 	}
 	if s.self().Cluster == "" {
@@ -136,15 +136,15 @@ type keySender struct {
 func (s keySender) check() error {
 	switch {
 	case s.own != "" && s.own != s.cluster:
-		return fmt.Errorf("this replica is already part of cluster %.8s…", s.own)
+		return fmt.Errorf("this replica already belongs to cluster %.8s…", s.own)
 	case s.own == "" && s.reserved != "" && s.reserved != s.cluster:
-		return fmt.Errorf("cluster %.8s… is about to take this replica in: its -join addresses are of two clusters",
+		return fmt.Errorf("cluster %.8s… is about to add this replica, whose -join addresses lead to two clusters",
 			s.reserved)
 	case s.requiresAuth && !s.Authenticated && !s.Encrypted:
 		return errors.New("the sender does not prove that it is part of the cluster")
 	// A deposed leader may have outdated keys.
 	case s.own != "" && s.leader != "" && s.leader != s.ID:
-		return fmt.Errorf("replica %.8s… is not the leader that this replica knows", s.ID)
+		return fmt.Errorf("replica %.8s… is not this replica's current leader", s.ID)
 	}
 	return nil
 }

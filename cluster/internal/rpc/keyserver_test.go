@@ -36,7 +36,7 @@ func TestKeysOfTwoClusters(t *testing.T) {
 		}{
 			{0, "another", "it is to join ours"},
 			{0, "ours", ""},
-			{0, "theirs", "cluster ours… is about to take this replica in"},
+			{0, "theirs", "cluster ours… is about to add this replica"},
 			{0, "ours", ""},
 			{reservationTime, "theirs", ""},
 		} {

@@ -36,7 +36,7 @@ func (c *Client) FreshIndex(
 	if text := a.Header.Get(AgeHeader); text != "" {
 		us, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || us < 0 || us > MaxAge.Microseconds() {
-			return 0, 0, true, fmt.Errorf("the answer of replica %.8s… is of age %q", id, text)
+			return 0, 0, true, fmt.Errorf("replica %.8s… reported the invalid age %q", id, text)
 		}
 		age = time.Duration(us) * time.Microsecond
 	}

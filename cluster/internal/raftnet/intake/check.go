@@ -50,7 +50,7 @@ func Check(request any, from string, s State) error {
 	}
 	// A server's Raft address is its ID.
 	if string(header.ID) != from || !bytes.Equal(header.Addr, header.ID) {
-		return fmt.Errorf("it claims to be from %q at %q", header.ID, header.Addr)
+		return fmt.Errorf("request claims to be from %q at %q", header.ID, header.Addr)
 	}
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:
@@ -61,7 +61,7 @@ func Check(request any, from string, s State) error {
 		return checkCandidate(r.Term, r.LastLogTerm, s)
 	case *raft.RequestVoteRequest:
 		if r.LeadershipTransfer && !isVoter(from, s) {
-			return errors.New("it asks for leadership, and does not vote")
+			return errors.New("leadership cannot be transferred to a replica that is not a voter")
 		}
 		return checkCandidate(r.Term, r.LastLogTerm, s)
 	case *raft.TimeoutNowRequest:
@@ -80,7 +80,8 @@ func CheckTerm(term uint64, s State) error {
 	}
 	if term > now && term-now > maxTermJump {
 		return fmt.Errorf(
-			"term %d is too far ahead of %d: the sender has a fault, or this replica's data path is too old and must be moved away", term, now)
+			"term %d is too far ahead of %d: either the sender is faulty, "+
+				"or this replica's data path is too old and must be replaced with an empty one", term, now)
 	}
 	return nil
 }
@@ -128,11 +129,11 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 	for _, entry := range r.Entries {
 		switch {
 		case entry == nil:
-			return fmt.Errorf("there is nothing behind entry %d", last.Index)
+			return fmt.Errorf("nil entry after entry %d", last.Index)
 		case entry.Index != last.Index+1:
 			return fmt.Errorf("entry %d follows entry %d", entry.Index, last.Index)
 		case entry.Term < last.Term || entry.Term > r.Term:
-			return fmt.Errorf("entry %d of term %d is between terms %d and %d",
+			return fmt.Errorf("entry %d has term %d, which is not between %d and %d",
 				entry.Index, entry.Term, last.Term, r.Term)
 		}
 		if err := checkEntry(entry); err != nil {
@@ -153,7 +154,7 @@ func checkCommitted(entries []*raft.Log, s State) error {
 			return nil
 		}
 		if term, err := s.TermOf(entry.Index); err == nil && term != entry.Term {
-			return fmt.Errorf("entry %d of term %d is committed here with term %d", entry.Index, entry.Term, term)
+			return fmt.Errorf("entry %d of term %d is already committed with term %d", entry.Index, entry.Term, term)
 		}
 	}
 	return nil
@@ -176,9 +177,9 @@ func checkSnapshot(r *raft.InstallSnapshotRequest) error {
 	case r.SnapshotVersion != raft.SnapshotVersionMax:
 		return fmt.Errorf("snapshot of version %d: %w", r.SnapshotVersion, fsm.ErrTooNew)
 	case r.Size <= 0 || r.Size > MaxSnapshot:
-		return fmt.Errorf("snapshot of %d bytes", r.Size)
+		return fmt.Errorf("implausible snapshot size of %d bytes", r.Size)
 	case r.LastLogTerm > r.Term || r.LastLogIndex == 0 || r.ConfigurationIndex > r.LastLogIndex:
-		return fmt.Errorf("snapshot at entry %d of term %d, in term %d, with the configuration of entry %d",
+		return fmt.Errorf("implausible snapshot at entry %d of term %d, in term %d, with the configuration of entry %d",
 			r.LastLogIndex, r.LastLogTerm, r.Term, r.ConfigurationIndex)
 	}
 	_, err := storage.DecodeConfiguration(r.Configuration)

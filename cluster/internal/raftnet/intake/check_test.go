@@ -67,7 +67,7 @@ func TestCheckEntries(t *testing.T) {
 			}, {Index: 11, Term: 4, Type: raft.LogBarrier}}, ""},
 		// Every replica rejects this entry deterministically when applying it, so it may enter the log.
 		"malformed": {[]*raft.Log{{Index: 8, Term: 3, Data: fsm.Header{}.AppendEntry(nil, 9, nil)}}, ""},
-		"nil":       {[]*raft.Log{{Index: 8, Term: 3, Data: good}, nil}, "nothing behind entry 8"},
+		"nil":       {[]*raft.Log{{Index: 8, Term: 3, Data: good}, nil}, "nil entry after entry 8"},
 		"gap":       {[]*raft.Log{{Index: 9, Term: 3, Data: good}}, "entry 9 follows entry 7"},
 		"twice": {[]*raft.Log{{Index: 8, Term: 3, Data: good}, {Index: 8, Term: 3, Data: good}},
 			"entry 8 follows entry 8"},
@@ -165,8 +165,8 @@ func TestCheckSendersAndTerms(t *testing.T) {
 		"and in a pre-vote": {&raft.RequestPreVoteRequest{RPCHeader: header("a"), Term: 5, LastLogTerm: 6},
 			"a", now, "an entry of term 6"},
 		"transfer to a voter":      {vote("a", 5, true), "a", now, ""},
-		"transfer to a reader":     {vote("r", 5, true), "r", now, "does not vote"},
-		"transfer to a stranger":   {vote("x", 5, true), "x", now, "does not vote"},
+		"transfer to a reader":     {vote("r", 5, true), "r", now, "not a voter"},
+		"transfer to a stranger":   {vote("x", 5, true), "x", now, "not a voter"},
 		"TimeoutNow of the leader": {&raft.TimeoutNowRequest{RPCHeader: header("a")}, "a", now, ""},
 		"TimeoutNow of another":    {&raft.TimeoutNowRequest{RPCHeader: header("b")}, "b", now, "only the leader"},
 		"TimeoutNow without any leader": {&raft.TimeoutNowRequest{RPCHeader: header("b")}, "b",
@@ -185,7 +185,7 @@ func TestCheckHistory(t *testing.T) {
 		want  string
 	}{
 		"again":        {[]uint64{1, 1, 1, 2}, ""},
-		"removed here": {[]uint64{2, 2}, "entry 2 of term 2 is committed here with term 1"},
+		"removed here": {[]uint64{2, 2}, "entry 2 of term 2 is already committed with term 1"},
 		"last one":     {[]uint64{1, 1, 2}, "entry 3"},
 		"behind them":  {[]uint64{1, 1, 1, 3}, ""},
 	} {

@@ -123,7 +123,7 @@ func TestRequestsBeyondTheLimits(t *testing.T) {
 			bytes.Repeat([]byte{0x80}, 100_000)...), "values"},
 		"unknown kind":                   {[]byte{9, 0x80}, "kind 9"},
 		"half":                           {encode(t, appendEntries, entries(1, 100))[:50], "unexpected EOF"},
-		"HTTP":                           {[]byte("GET / HTTP/1.1\r\n\r\n"), "not a request"},
+		"HTTP":                           {[]byte("GET / HTTP/1.1\r\n\r\n"), "not a Raft request"},
 		"a type that msgpack never uses": {[]byte{0, 0xc1}, "type 0xc1"},
 	} {
 		requests, err := received(t, c.sent)

@@ -22,7 +22,7 @@ const (
 	readStep = 64 << 10
 )
 
-var errMalformed = errors.New("not a request of Raft")
+var errMalformed = errors.New("not a Raft request")
 
 // msgpackReader buffers one MessagePack value at a time from a connection. It parses only enough to
 // find the value's end, so that limits apply before the real decoder runs.
@@ -128,7 +128,7 @@ func (m *msgpackReader) copy(n uint64) error {
 	for rest := int(n); rest > 0; {
 		step := min(rest, readStep)
 		if len(m.buf) <= largeMessage && len(m.buf)+step > largeMessage && !m.large() {
-			return fmt.Errorf("%w: too many large ones at once", errMalformed)
+			return fmt.Errorf("%w: too many concurrent large requests", errMalformed)
 		}
 		start := len(m.buf)
 		m.buf = slices.Grow(m.buf, step)[:start+step]
