@@ -19,6 +19,8 @@ type logLimiter struct {
 
 	// undecrypted, if set, counts the lines about messages that could not be decrypted.
 	undecrypted *atomic.Uint64
+	// sawUnsigned is set once a line about errUnsigned has been passed on.
+	sawUnsigned atomic.Bool
 }
 
 // fromAddress matches the remote host in lines about a connection or packet (logging.go in
@@ -53,6 +55,11 @@ func (l *logLimiter) Write(line []byte) (int, error) {
 		if _, ok := l.lines.Pass(time.Now(), string(key)); !ok {
 			return len(line), nil
 		}
+	}
+	// An announcement sent just before signatures became required arrives unsigned in every new cluster.
+	// Only a recurrence is worth a warning.
+	if bytes.Contains(line, []byte(errUnsigned.Error())) && !l.sawUnsigned.Swap(true) {
+		line = bytes.Replace(line, []byte("[WARN]"), []byte("[INFO]"), 1)
 	}
 	return l.to.Write(line)
 }

@@ -1,8 +1,10 @@
 package gossip
 
 import (
+	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/logging"
@@ -33,4 +35,20 @@ func TestLogLimit(t *testing.T) {
 		!strings.Contains(got, "without") {
 		t.Error(got)
 	}
+}
+
+// Every new cluster sees one unsigned announcement, which was sent just before signatures became required.
+func TestFirstUnsignedAnnouncementIsNoWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		log := logLimiter{to: &out, lines: logging.Repeats{Every: time.Minute}}
+		line := " memberlist: ignoring alive message for 'a-1': " + errUnsigned.Error() + "\n"
+		for range 2 {
+			_, _ = io.WriteString(&log, "[WARN]"+line)
+			time.Sleep(time.Minute)
+		}
+		if want := "[INFO]" + line + "[WARN]" + line; out.String() != want {
+			t.Errorf("got %q, want %q", out.String(), want)
+		}
+	})
 }

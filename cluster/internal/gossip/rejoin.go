@@ -3,6 +3,7 @@ package gossip
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -20,6 +21,9 @@ const (
 	// joinInterval is the pause when all is well. Joining continues even then, because after a
 	// partition each side may see all the servers that it knows about.
 	joinInterval = 10 * time.Second
+	// startupGrace is how long unresponsive join addresses are not worth a warning, because replicas that
+	// are started together come up a moment apart.
+	startupGrace = 5 * time.Second
 )
 
 // joinState is what KeepJoining carries from one attempt to the next.
@@ -65,7 +69,8 @@ type KeyFetcher func(ctx context.Context, addresses []string) (found bool, why s
 // It retries sooner while a replica is missing, or this one has no cluster. fetch may be nil.
 func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 	var state joinState
-	var warned time.Time
+	var nextDiagnosis time.Time
+	graceEnds := time.Now().Add(startupGrace)
 	for {
 		state.blank = g.callbacks.Describe().Cluster == ""
 		contacts := g.joinRound(ctx)
@@ -82,15 +87,20 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 		}
 		switch {
 		case !lockedOut:
-			warned = time.Time{}
+			nextDiagnosis = time.Time{}
 			state.locked = ""
 			g.problem.Store(new(string))
 		case state.locked != "" || slices.ContainsFunc(contacts, Contact.encrypted):
 		// The warning is repeated because its reason changes: a name that did not resolve may now lead
 		// to a firewall.
-		case (state.blank || g.list.NumMembers() == 1) && time.Since(warned) >= time.Minute && ctx.Err() == nil:
-			warned = time.Now()
-			g.diagnose(ctx, contacts)
+		case (state.blank || g.list.NumMembers() == 1) && !time.Now().Before(nextDiagnosis) && ctx.Err() == nil:
+			level := slog.LevelWarn
+			nextDiagnosis = time.Now().Add(time.Minute)
+			if time.Now().Before(graceEnds) {
+				level = slog.LevelInfo
+				nextDiagnosis = graceEnds
+			}
+			g.diagnose(ctx, contacts, level)
 		}
 		var wait time.Duration
 		if wait, state = state.next(); !g.sleep(ctx, wait, &state) {
@@ -111,8 +121,8 @@ func (g *Gossip) hasFound(contacts []Contact) bool {
 	return count[Answered] > 0 || count[Self] == len(contacts) || (count[Self] > 0 && g.list.NumMembers() > 1)
 }
 
-// diagnose logs why no replica responds, and keeps the reason for JoinProblem.
-func (g *Gossip) diagnose(ctx context.Context, contacts []Contact) {
+// diagnose logs at the given level why no replica responds, and keeps the reason for JoinProblem.
+func (g *Gossip) diagnose(ctx context.Context, contacts []Contact, level slog.Level) {
 	var err error
 	for _, c := range contacts {
 		err = errors.Join(err, c.Err)
@@ -121,7 +131,7 @@ func (g *Gossip) diagnose(ctx context.Context, contacts []Contact) {
 		return
 	}
 	addresses := addressesOf(contacts)
-	g.log.Warn("no replica responds at the -join addresses; retrying", "addresses", addresses, "error", err)
+	g.log.Log(ctx, level, "no replica responds at the -join addresses; retrying", "addresses", addresses, "error", err)
 	wrong := g.callbacks.Diagnose(ctx, addresses)
 	if wrong != "" {
 		g.log.Error("-join has the wrong port: " + wrong)

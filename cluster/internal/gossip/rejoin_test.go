@@ -3,9 +3,13 @@ package gossip
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
 
 // JoinSoon cuts the pause between join attempts short if a Raft server is missing or nobody has
@@ -77,4 +81,29 @@ func TestJoinBackoff(t *testing.T) {
 	if w, _ := (joinState{}).next(); w != joinPauseMin {
 		t.Errorf("before a seed has answered: %s", w)
 	}
+}
+
+// Replicas that are started together come up a moment apart, which deserves no warning.
+func TestUnresponsiveSeedsAreAWarningOnlyAfterStartup(t *testing.T) {
+	simulate(t, func(t *testing.T, h host.Host) {
+		var log output.Text
+		g := startNode(t, h, "a", func(c *Callbacks) {
+			c.Diagnose = func(context.Context, []string) string { return "" }
+		})
+		g.log = log.Logger()
+		g.AddSeeds("127.0.0.1:1")
+		go func() { _ = g.KeepJoining(t.Context(), nil) }()
+		check := func(wantWarnings int) {
+			t.Helper()
+			text := log.String()
+			if strings.Count(text, "no replica responds") != 1+wantWarnings ||
+				strings.Count(text, "WARN") != wantWarnings {
+				t.Errorf("want one notice and %d warnings, got: %s", wantWarnings, text)
+			}
+		}
+		time.Sleep(startupGrace - time.Millisecond)
+		check(0)
+		time.Sleep(30 * time.Second)
+		check(1)
+	})
 }
