@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
@@ -217,6 +218,7 @@ func TestInventedNodes(t *testing.T) {
 		invent := func(i int) aliveNode { return announcement(t, fmt.Sprint("invented", i)) }
 		for i := range 1000 {
 			sendPackets(t, g, message(t, aliveMsg, invent(i)))
+			time.Sleep(simnet.BaseDelay)
 		}
 		eventually.True(t, eventually.Soon, "the list is full", func() error {
 			if n := g.list.NumMembers(); n < 1+maxNonServers {
@@ -234,6 +236,8 @@ func TestInventedNodes(t *testing.T) {
 		for i := range 3000 {
 			n := invent(i)
 			sendPackets(t, g, message(t, aliveMsg, n), message(t, deadMsg, accusation{1, n.Node, "x"}))
+			// In a burst, memberlist would handle all the alive messages first.
+			time.Sleep(simnet.BaseDelay)
 		}
 		eventually.True(t, eventually.Soon, "more nodes are listed", func() error {
 			if n := listed(t, g); n <= 2+maxNonServers || n > 2+maxRecent {
