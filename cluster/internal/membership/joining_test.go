@@ -185,8 +185,8 @@ func TestFetchKeys(t *testing.T) {
 		t.Errorf("it has %+v, and looks for others at %v", r.keys.Get("mine"), r.gossip.Addresses())
 	}
 	for want, settings := range map[string]*certs.Peers{
-		"this one has no certificate": nil,
-		"is of another CA":            certstest.New(t, "another").Peers(t, true),
+		"this replica has no certificate": nil,
+		"is not signed by a CA":           certstest.New(t, "another").Peers(t, true),
 	} {
 		if found, why := newReplica(t, settings).FetchKeys(t.Context(), at); found || !strings.Contains(why, want) {
 			t.Errorf("found %v, %q; want %q", found, why, want)
