@@ -48,7 +48,8 @@ func (n *Network) checkPorts(seeds []string) error {
 		return nil
 	}
 	return fmt.Errorf(
-		"this replica has others (%s), and cannot use a port for them: %s: free it, or give -cluster-address and -gossip-address", strings.Join(seeds, ", "), n.Without.Ports)
+		"this replica has peers (%s) but cannot open its cluster or gossip port: %s: free the port, or set "+
+			"-cluster-address and -gossip-address", strings.Join(seeds, ", "), n.Without.Ports)
 }
 
 // withPort joins host and port. It returns just the host if port is empty.

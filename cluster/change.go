@@ -34,7 +34,7 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	}
 	if needed, inForce := c.Kind.Format(), r.registry.Head().Format(); needed > inForce {
 		return api.Errorf(api.ErrRefused,
-			"this needs format %d of log entries, and format %d is in force: upgrade every replica first; "+
+			"this needs log format %d, but the cluster uses format %d: upgrade every replica first; "+
 				"'lookupctl members' shows their versions", needed, inForce)
 	}
 	queued, err := r.limiter.Admit(c, 0)
@@ -57,7 +57,8 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 			return r.dispatcher.deletions.ignoreRepeated(err, c, time.Now())
 		case <-due.C:
 			r.journal.NoteCommit(time.Since(began))
-			if left := r.journal.CommitWait(changeWait) - time.Since(began); left > 0 && r.leadership.Term().HasLeader() {
+			if left := r.journal.CommitWait(changeWait) - time.Since(began); left > 0 &&
+				r.leadership.Term().HasLeader() {
 				due.Reset(left)
 				continue
 			}

@@ -63,7 +63,7 @@ func (d *dispatcher) dispatch(e fsm.Event) {
 	case fsm.ReplicaLost:
 		d.peers.SetLost(e.Replica, true)
 		if d.journal.Owns(e.Replica, e.Incarnation) {
-			d.log.Warn("the cluster has declared this replica lost: reporting that it is back")
+			d.log.Warn("the cluster declared this replica lost; reporting that it is back")
 			d.journal.SetLost(true)
 		}
 	case fsm.ReplicaFound:
@@ -96,7 +96,7 @@ func (d *dispatcher) started() {
 func (d *dispatcher) restored() {
 	// After an error, the entries are removed before the next append or at the next start.
 	if err := d.stores.DropObsolete(); err != nil {
-		d.log.Warn("cannot remove entries that a snapshot has made obsolete", "error", err)
+		d.log.Warn("cannot delete log entries that a snapshot made obsolete", "error", err)
 	}
 	d.diverges.Store(false) // The snapshot came from the leader.
 	s := d.registry.State()

@@ -91,14 +91,14 @@ func (w *fullDiskWatch) waitForSpace(ctx context.Context, retry time.Duration) b
 		if time.Since(logged) >= fullDiskLogInterval {
 			logged = time.Now()
 			w.log.Error(
-				"the disk is full: this replica is not ready and takes no changes until there is room for its log",
+				"the disk is full: this replica is not ready and rejects changes until space is freed",
 				"data_path", w.data.Dir, "for", time.Since(start).Round(time.Second), "error", err)
 		}
 		if !await.Sleep(ctx, retry) {
 			return false
 		}
 	}
-	w.log.Info(fmt.Sprintf("the disk has room again after %s: taking changes",
+	w.log.Info(fmt.Sprintf("the disk has room again after %s: accepting changes",
 		time.Since(start).Round(time.Millisecond)))
 	w.stores.Space.Clear()
 	return true

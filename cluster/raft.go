@@ -54,7 +54,7 @@ type raftParts struct {
 func startRaft(p raftParts, stores *raftStores, measures *measure.Measures) (node *raft.Raft, err error) {
 	data := stores.data
 	if err := stores.votes.Wait(); err != nil {
-		return nil, storage.DataError(data.Dir, "cannot keep the votes: %w: %s", err, storage.CheckDisk)
+		return nil, storage.DataError(data.Dir, "cannot write the votes file: %w: %s", err, storage.CheckDisk)
 	}
 	defer func() {
 		// The library panics if it cannot read an entry, which can happen even after OpenStores has read it.

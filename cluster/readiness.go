@@ -44,7 +44,7 @@ func (r *Replica) readiness() (ok bool, fault, reason string) {
 		now := time.Now()
 		r.endings.lastUnready.Store(&now)
 	case ok && f.overlay:
-		reason = "answers with changes that no majority has committed"
+		reason = "is serving changes that no quorum has committed"
 	}
 	return ok, fault, reason
 }
@@ -81,19 +81,20 @@ type readiness struct {
 func (f readiness) isReady() (ok bool, fault, reason string) {
 	switch {
 	case f.left:
-		return false, findings.NotReady, "has left its cluster, and is part of none"
+		return false, findings.NotReady, "has left its cluster"
 	case f.refused:
+		// lookupctl join recognizes this exact text, also in older releases.
 		return false, findings.NoCluster, "is refused by the cluster that it is to join"
 	case !f.caughtUp || f.age < 0:
 		return false, findings.NoLeader, "has not caught up since its start"
 	case f.removed:
-		return false, findings.NotReady, "is not part of its cluster any more"
+		return false, findings.NotReady, "was removed from its cluster"
 	case errors.Is(f.refusal, api.ErrDiskFull):
 		return false, findings.DiskFull, "its disk is full"
 	case errors.Is(f.refusal, api.ErrIsolated):
-		return false, findings.NoLeader, fmt.Sprintf("has heard no leader for %s", f.isolation)
+		return false, findings.NoLeader, fmt.Sprintf("has had no leader for %s", f.isolation)
 	case errors.Is(f.refusal, api.ErrUnanswered):
-		return false, findings.NoLeader, fmt.Sprintf("has had no answer from the leader for %s", f.isolation)
+		return false, findings.NoLeader, fmt.Sprintf("has had no response from the leader for %s", f.isolation)
 	case f.closed != nil:
 		return false, findings.Partition, fmt.Sprintf("cannot connect to the leader: %s", api.OneLine(f.closed))
 	case f.diverges:

@@ -68,7 +68,7 @@ func Recover(dir string, dry bool, log *slog.Logger) (*Survivor, error) {
 func inspect(dir string) (*Survivor, error) {
 	d, err := storage.OpenUnchanged(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, storage.DataError(dir, "holds no replica: give the -data-path of one that survived")
+		return nil, storage.DataError(dir, "holds no replica: set -data-path to the directory of a surviving replica")
 	}
 	if err != nil {
 		return nil, err
@@ -76,8 +76,8 @@ func inspect(dir string) (*Survivor, error) {
 	defer d.Close()
 	if d.Identity().Phase == storage.Leaving {
 		return nil, storage.DataError(dir, "belongs to a replica that has left its cluster, or was about to join "+
-			"another, and is blank after its next start: to recover what it held before, take \"reset\" out of %s "+
-			"first, and \"checksum\" too", storage.IdentityFile)
+			"another, and will be wiped at its next start: to recover its data, first remove \"reset\" and "+
+			"\"checksum\" from %s", storage.IdentityFile)
 	}
 	contents, err := d.Verify()
 	if err != nil {
@@ -157,7 +157,7 @@ func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logg
 		return err
 	}
 	if _, err := stores.CloseGap(); err != nil {
-		return storage.DataError(d.Dir, "cannot be put in order: %w: %s", err, storage.CheckDisk)
+		return storage.DataError(d.Dir, "cannot be repaired: %w: %s", err, storage.CheckDisk)
 	}
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = raft.ServerID(d.ID)

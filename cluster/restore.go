@@ -61,7 +61,12 @@ func (r *Replica) RestoreBackup(
 	if err := r.Change(ctx, fsm.Prune("")); err != nil {
 		return api.RestoreReport{}, err
 	}
-	p := restoration{by: by, leadership: r.leadership, journal: r.journal, results: make(chan restoredChange, restoreWindow)}
+	p := restoration{
+		by:         by,
+		leadership: r.leadership,
+		journal:    r.journal,
+		results:    make(chan restoredChange, restoreWindow),
+	}
 	err = p.run(ctx, changesTo(contentsOf(r.registry.State()), wanted))
 	if err == nil {
 		err = r.Change(ctx, fsm.Resync())
@@ -70,7 +75,7 @@ func (r *Replica) RestoreBackup(
 		err = p.awaitJournal(ctx)
 	}
 	if err != nil {
-		return p.done, fmt.Errorf("restore is not complete, repeat it: %w", err)
+		return p.done, fmt.Errorf("restore is incomplete, run it again: %w", err)
 	}
 	state := r.registry.State()
 	p.done.Index = state.Index()
@@ -87,7 +92,7 @@ func (r *Replica) acceptBackup(body io.Reader, foreign bool) (snapfile.Header, [
 	}
 	header, wanted, err := readBackup(body)
 	if cluster := r.data.Cluster(); err == nil && cluster != header.ClusterID && !foreign {
-		err = fmt.Errorf("%w: it is of %.8s…, this replica of %.8s…",
+		err = fmt.Errorf("%w: it is from cluster %.8s…, and this replica is in %.8s…",
 			api.ErrForeignBackup, header.ClusterID, cluster)
 	}
 	return header, wanted, err

@@ -63,7 +63,7 @@ func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 	}
 	if here, _ := r.registry.Head().Replica(r.data.ID); here.Incarnation < known.Known &&
 		!storage.CanFollow(now, known.Known) {
-		r.log.Warn("the leader answered with an incarnation that this replica cannot have: sending the changes again",
+		r.log.Warn("the leader reported an impossible incarnation for this replica: resending the changes",
 			"answer", known.Known, "incarnation", now)
 		return nil
 	}
@@ -79,7 +79,7 @@ func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 		return fmt.Errorf("another process runs under this replica's id %s (%w): stop one of the two, "+
 			"and never copy a data path to a second replica", r.data.ID, known)
 	}
-	r.log.Warn("the registry knows a greater incarnation of this replica: taking the next", "incarnation", next)
+	r.log.Warn("the registry has a higher incarnation for this replica: moving past it", "incarnation", next)
 	r.gossip.UpdateSoon()
 	return nil
 }

@@ -106,7 +106,7 @@ func loadPeers(cfg Config, data *storage.DataPath, space *storage.Space) *peers.
 		Log:         cfg.Logger,
 	})
 	if err != nil {
-		cfg.Logger.Warn("cannot read what was known of the other replicas", "file", storage.PeersFile, "error", err)
+		cfg.Logger.Warn("cannot read the peer table", "file", storage.PeersFile, "error", err)
 	}
 	return table
 }
@@ -116,10 +116,10 @@ func loadPeers(cfg Config, data *storage.DataPath, space *storage.Space) *peers.
 func closeGap(data *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
 	upTo, err := stores.CloseGap()
 	if err != nil {
-		return storage.DataError(data.Dir, "cannot be put in order: %w: %s", err, storage.CheckDisk)
+		return storage.DataError(data.Dir, "cannot be repaired: %w: %s", err, storage.CheckDisk)
 	}
 	if upTo > 0 {
-		log.Info("removed entries that a snapshot has made obsolete from the log", "up_to", upTo,
+		log.Info("deleted log entries that a snapshot made obsolete", "up_to", upTo,
 			"snapshot", stores.Found.Snapshot.Index)
 	}
 	return nil

@@ -115,13 +115,13 @@ func TestClusterRejectsIntruders(t *testing.T) {
 		lone.Stop(t, syscall.SIGTERM)
 		lone.Args = append(lone.Args, "-join", c.JoinList())
 		lone.Launch(t)
-		harness.Eventually(t, harness.Timeout, func() error { return lone.HasLogged("it is of another cluster") })
+		harness.Eventually(t, harness.Timeout, func() error { return lone.HasLogged("it belongs to another cluster") })
 		staysOut(t, c, "r9")
 	})
 	t.Run("name of a live replica", func(t *testing.T) {
 		double := harness.NewReplica(t, "r2", "-join", c.JoinList())
 		double.Launch(t)
-		harness.Eventually(t, harness.Timeout, func() error { return logged(c, "of that name is alive") })
+		harness.Eventually(t, harness.Timeout, func() error { return logged(c, "is taken: replica") })
 		harness.Throughout(t, 3*time.Second, func() error {
 			return double.Unavailable("/lookup?topic=ours", "NOT_READY")
 		})

@@ -64,7 +64,7 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 	added, err := l.keys.Admit(ctx, m.ID)
 	defer added()
 	if err != nil {
-		return Admission{Delayed: "it does not take the keys of the cluster: " + err.Error()}
+		return Admission{Delayed: "it has not accepted the cluster's keys: " + err.Error()}
 	}
 	if err := l.reconfigure(func() error { return l.prepareAdmission(ctx, m, namesakes) }, func() raft.IndexFuture {
 		return l.raft.AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, configTimeout)
@@ -88,9 +88,9 @@ func (l *Leader) prepareAdmission(ctx context.Context, m gossip.Member, namesake
 			err = l.removeLocked(id)
 		}
 		if err != nil {
-			return fmt.Errorf("the dead replica %.8s… of its name is not removed yet: %w", id, err)
+			return fmt.Errorf("the dead replica %.8s… with the same name has not been removed yet: %w", id, err)
 		}
-		l.log.Warn("a new replica replaces a dead one of its name", "name", m.Name, "dead", id, "new", m.ID)
+		l.log.Warn("replaced a dead replica with a new one of the same name", "name", m.Name, "dead", id, "new", m.ID)
 	}
 	return nil
 }
@@ -152,5 +152,5 @@ func afterProbe(answered bool, state peers.State) (add bool, waits Admission) {
 	case state == peers.Dead: // Gossip has not noticed the death yet.
 		return false, Admission{}
 	}
-	return false, Admission{Delayed: "it does not answer at its cluster port"}
+	return false, Admission{Delayed: "it does not respond on its cluster port"}
 }

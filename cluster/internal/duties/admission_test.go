@@ -76,7 +76,7 @@ func TestTooOld(t *testing.T) {
 	for _, c := range []struct {
 		format, inForce uint64
 		want            string
-	}{{1, 0, ""}, {1, 1, ""}, {1, 2, "(0.9) knows log entries up to format 1, and format 2 is in force"},
+	}{{1, 0, ""}, {1, 1, ""}, {1, 2, "(0.9) supports log formats up to 1, but the cluster uses format 2"},
 		{0, 0, "upgrade it to 0.2.0 first"}} {
 		if got := tooOld(c.format, c.inForce, "0.9"); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("format %d, %d in force: %q", c.format, c.inForce, got)
@@ -91,7 +91,7 @@ func TestRemoval(t *testing.T) {
 	}{
 		"dead voter of two":      {removal{votes: true, voters: 2}, ""},
 		"alive":                  {removal{keeps: "is alive", votes: true, voters: 2}, "is alive"},
-		"the only voter":         {removal{votes: true, voters: 1}, "only one that votes"},
+		"the only voter":         {removal{votes: true, voters: 1}, "is the only voter"},
 		"a reader of one voter":  {removal{voters: 1}, ""},
 		"a reader that is alive": {removal{keeps: "is alive", voters: 1}, "is alive"},
 	} {
@@ -124,7 +124,8 @@ func TestCheckTarget(t *testing.T) {
 
 func TestExplicitDeadAfterRemovesFromEvenCountsOnly(t *testing.T) {
 	for voters, want := range map[int]bool{2: true, 3: false, 4: true, 5: false} {
-		if _, got := (settings{Settings: tuning.Settings{DeadAfter: time.Minute}}).deadVoterLimit(voters, 2); got != want {
+		if _, got := (settings{Settings: tuning.Settings{DeadAfter: time.Minute}}).deadVoterLimit(voters,
+			2); got != want {
 			t.Errorf("%d voters: %v", voters, got)
 		}
 	}

@@ -14,7 +14,8 @@ func TestCheckpointIsDue(t *testing.T) {
 		step  time.Duration
 		want  bool
 	}{
-		{0, 0, false}, {checkpointInterval - 1, 0, false}, {checkpointInterval + 5, 0, true}, {checkpointInterval + 6, 0, false},
+		{0, 0, false}, {checkpointInterval - 1, 0, false}, {checkpointInterval + 5, 0, true},
+		{checkpointInterval + 6, 0, false},
 		{2*checkpointInterval + 4, 0, false}, {2*checkpointInterval + 5, 0, true}, {9 * checkpointInterval, 0, true},
 		{9*checkpointInterval + 1, time.Hour, false},
 		{9*checkpointInterval + 1, idleCheckpoint - 1, false}, {9*checkpointInterval + 2, 1, false},

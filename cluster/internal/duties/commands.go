@@ -88,7 +88,7 @@ func (l *Leader) ProposeCommands(changes ...fsm.Change) bool {
 		err := l.Propose(fsm.EncodeCommands(changes[:n]...))(ctx)
 		cancel()
 		if err != nil {
-			l.log.Warn("commands of the leader were not committed, and are tried again",
+			l.log.Warn("failed to commit the leader's commands; will retry",
 				"commands", len(changes), "error", err)
 			return false
 		}

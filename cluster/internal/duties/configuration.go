@@ -90,7 +90,7 @@ func (p pilotRaft) AddVoter(
 		voters[string(id)] = true
 		answering, err := p.leader.servers.CheckMajority(context.Background(), voters)
 		if !answering[string(id)] {
-			return api.Errorf(api.ErrRefused, "replica %s does not answer", p.leader.directory.NameOf(string(id)))
+			return api.Errorf(api.ErrRefused, "replica %s is not responding", p.leader.directory.NameOf(string(id)))
 		}
 		if err != nil {
 			return err

@@ -140,7 +140,7 @@ func (l *Leader) RemoveDeadServer(ctx context.Context, id string) {
 		return l.servers.CheckQuorumWithout(ctx, id)
 	})
 	if err != nil {
-		l.log.Debug("a dead replica is not removed yet", "name", l.directory.NameOf(id), "error", err)
+		l.log.Debug("not removing a dead replica yet", "name", l.directory.NameOf(id), "error", err)
 		return
 	}
 	l.log.Warn("removed a dead replica; it rejoins if it comes back", "name", l.directory.NameOf(id), "id", id)

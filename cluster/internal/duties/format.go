@@ -82,11 +82,11 @@ func (l *Leader) raise(ctx context.Context, format uint64) {
 	ctx, cancel := context.WithTimeout(ctx, journal.MaxCommitWait)
 	defer cancel()
 	if err := l.apply(fsm.EncodeCommands(fsm.RaiseFormat(format)))(ctx); err != nil {
-		l.log.Warn("the format of log entries was not raised, and will be tried again",
+		l.log.Warn("failed to raise the log format; will retry",
 			"format", format, "error", err)
 		return
 	}
-	l.log.Info("raised the format of log entries, because every replica knows it", "format", format)
+	l.log.Info("raised the log format, which every replica now supports", "format", format)
 }
 
 // tooOld returns why a replica that supports formats up to the given one may not join, or "" if it
@@ -94,11 +94,11 @@ func (l *Leader) raise(ctx context.Context, format uint64) {
 func tooOld(format, inForce uint64, version string) string {
 	switch {
 	case format == 0: // Release 0.1.0 reports no format.
-		return fmt.Sprintf("its version (%s) cannot be part of a cluster with this one: upgrade it to 0.2.0 first",
+		return fmt.Sprintf("its version (%s) cannot join a cluster that runs this version: upgrade it to 0.2.0 first",
 			version)
 	case format >= inForce:
 		return ""
 	}
-	return fmt.Sprintf("its version (%s) knows log entries up to format %d, and format %d is in force here: upgrade it",
+	return fmt.Sprintf("its version (%s) supports log formats up to %d, but the cluster uses format %d: upgrade it",
 		version, format, inForce)
 }

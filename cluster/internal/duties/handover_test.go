@@ -31,7 +31,7 @@ func TestTransfer(t *testing.T) {
 			leads:  "z",
 		},
 		"to the leader":   {to: "me", leads: "me"},
-		"to nobody known": {to: "?", leads: "me", err: "no replica of this cluster is called ?"},
+		"to nobody known": {to: "?", leads: "me", err: "no replica in this cluster is called ?"},
 		"to a non-voter": {
 			to:     "new",
 			before: func(t *testing.T, l *leading) { l.newcomer(t, "new"); l.addNonvoter(t, "new") },
@@ -42,7 +42,7 @@ func TestTransfer(t *testing.T) {
 			to:     "y",
 			before: func(_ *testing.T, l *leading) { l.cuts("y") },
 			leads:  "me",
-			err:    "replica y does not answer",
+			err:    "replica y is not responding",
 		},
 		"to one far behind": {
 			to: "y",
@@ -62,7 +62,7 @@ func TestTransfer(t *testing.T) {
 				delete(l.others, "z")
 			},
 			leads: "me",
-			err:   "no other replica that votes answers",
+			err:   "no other voter is responding",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

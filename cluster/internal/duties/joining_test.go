@@ -58,18 +58,18 @@ func TestNewReplicas(t *testing.T) {
 				l.newcomer(t, "new")
 				l.cuts("new")
 			},
-			delayed: "it does not answer at its cluster port",
+			delayed: "it does not respond on its cluster port",
 		},
 		"of another cluster": {
 			arrives: saying(func(m *gossip.Member) { m.Cluster = "theirs" }),
-			refused: "it is of another cluster, theirs…",
+			refused: "it belongs to another cluster, theirs…",
 		},
 		"of the cluster that this one is to join": {
 			arrives: func(t *testing.T, l *leading) {
 				saying(func(m *gossip.Member) { m.Cluster = "theirs" })(t, l)
 				l.membership = joinAdvice("lookupctl join")
 			},
-			refused: "this replica waits: lookupctl join",
+			refused: "this replica is waiting: lookupctl join",
 		},
 		"a copy of another's data path": {
 			arrives: func(t *testing.T, l *leading) {
@@ -95,7 +95,7 @@ func TestNewReplicas(t *testing.T) {
 				l.hasKeys(t)
 				l.newcomer(t, "new")
 			},
-			delayed: "it does not take the keys of the cluster",
+			delayed: "it has not accepted the cluster's keys",
 		},
 		"too old": {
 			arrives: saying(func(m *gossip.Member) { m.Format = 0 }),
@@ -103,14 +103,14 @@ func TestNewReplicas(t *testing.T) {
 		},
 		"with the name of another": {
 			arrives: func(t *testing.T, l *leading) { l.adds("new", "z", nil) },
-			refused: "the name z is taken: replica z… of that name is alive",
+			refused: "the name z is taken: replica z… is alive",
 		},
 		"with the name of one that may be paused": {
 			arrives: func(t *testing.T, l *leading) {
 				l.cuts("z")
 				l.adds("new", "z", nil)
 			},
-			delayed: "replica z… of that name does not answer",
+			delayed: "replica z… has the same name and is not responding",
 		},
 		"one that has just left": {arrives: func(t *testing.T, l *leading) {
 			l.newcomer(t, "new")

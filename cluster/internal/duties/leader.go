@@ -156,7 +156,8 @@ func New(cfg Config) *Leader {
 		membership:  cfg.Membership,
 		log:         cfg.Log,
 		Seen:        cfg.Seen,
-		keys:        keys.NewDistributor(cfg.Keys, keyHolders{cfg.Data, cfg.Servers, cfg.Directory}, cfg.Client, cfg.TLS, cfg.Log),
+		keys: keys.NewDistributor(cfg.Keys, keyHolders{cfg.Data, cfg.Servers, cfg.Directory},
+			cfg.Client, cfg.TLS, cfg.Log),
 		transfers: &transferWatch{
 			call:     cfg.Peers.ScaleTimeout(raftnet.Timeout),
 			failed:   cfg.Fail,

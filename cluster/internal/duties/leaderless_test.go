@@ -89,7 +89,7 @@ func TestServeRequest(t *testing.T) {
 			`{"verb":"remove","name":"?"}`:  `"kind":"no such replica"`,
 			`{"verb":"transfer","id":"me"}`: `"id":"me"`,
 			`{"verb":"keyring"}`:            `has no keys yet`,
-			`{"verb":"dance"}`:              `does not know the request \"dance\"`,
+			`{"verb":"dance"}`:              `does not support the request \"dance\"`,
 			`?`:                             `not a request to the leader`,
 		} {
 			w := httptest.NewRecorder()

@@ -288,7 +288,8 @@ func (l *leading) hasKeys(t *testing.T) {
 	t.Cleanup(data.Close)
 	data.ID = "me"
 	l.data = data
-	l.keys = keys.NewDistributor(l.keyStore, keyHolders{data, l.servers, l.directory}, rejectsKeys{}, certs.NoTLS, l.log)
+	l.keys = keys.NewDistributor(l.keyStore, keyHolders{data, l.servers, l.directory}, rejectsKeys{},
+		certs.NoTLS, l.log)
 	err = errors.Join(data.Enter(storage.Admitted, func(me *storage.Identity) { me.Cluster = "mine" }),
 		l.keyStore.Update(func(keys.Keys) (keys.Keys, error) { return keys.First("mine"), nil }))
 	if err != nil {

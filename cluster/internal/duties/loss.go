@@ -25,7 +25,7 @@ func (l *Leader) markLost(ctx context.Context) {
 		var changes []fsm.Change
 		for _, lost := range newlyLost(l.registry.Head().Replicas(),
 			l.peers.Unreachable(2*l.cfg.RaftTimeout), l.servers.All()) {
-			l.log.Warn("a replica is lost: its nsqds stay listed for the grace",
+			l.log.Warn("a replica is lost: its nsqds stay listed for the grace period",
 				"name", lost.Name, "id", lost.ID, "grace", l.cfg.ReplicaGrace)
 			changes = append(changes, fsm.LoseReplica(lost.ID, lost.Incarnation))
 		}

@@ -41,10 +41,10 @@ func (n *newcomers) waits(now time.Time) string {
 	n.added = slices.DeleteFunc(n.added, func(t time.Time) bool { return now.Sub(t) >= newcomerTime })
 	switch {
 	case len(n.behind) >= maxNewcomers:
-		return fmt.Sprintf("%d new replicas have not caught up yet, and no more are added meanwhile: "+
-			"it follows when one of them has, or within %s", len(n.behind), newcomerTime)
+		return fmt.Sprintf("%d new replicas have not caught up yet: "+
+			"it will be added when one of them has, or within %s", len(n.behind), newcomerTime)
 	case len(n.added) >= maxAdded:
-		return fmt.Sprintf("%d new replicas were added within %s, and no more are: it follows soon",
+		return fmt.Sprintf("%d new replicas were added within %s, which is the limit: it will be added shortly",
 			len(n.added), newcomerTime)
 	}
 	return ""
@@ -97,11 +97,11 @@ func (l *Leader) settleNewcomers(ctx context.Context) {
 			return l.detector.CheckDead(ctx, id)
 		})
 		if err != nil {
-			l.log.Warn("a new replica does not catch up",
+			l.log.Warn("a new replica is not catching up",
 				"name", l.directory.NameOf(id), "id", id, "added_before", newcomerTime, "stays", err)
 			continue
 		}
-		l.log.Warn("removed a new replica, because it died before it had caught up",
+		l.log.Warn("removed a new replica that died before it caught up",
 			"name", l.directory.NameOf(id), "id", id)
 	}
 }

@@ -201,7 +201,7 @@ func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Dura
 	answers, last := askReach(ctx, l.client, responsive, voters, probe), l.raft.LastIndex()
 	maps.DeleteFunc(answers, func(_ string, a reachAnswer) bool { return probe > 0 && !a.Probed })
 	if best, ok := bestConnected(l.data.ID, reached, voters, answers, last); ok {
-		return best, "another voter reaches voters that this leader does not reach"
+		return best, "another voter can reach voters that this leader cannot"
 	}
 	best, ok := quickest(mine, others, answers, last)
 	switch {
@@ -210,6 +210,6 @@ func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Dura
 	case probe > 0:
 		return best, "large packets are lost between this leader and other voters; check the MTU"
 	}
-	return best, fmt.Sprintf("the disk or the links of this leader are slow (a write takes %d ms), "+
+	return best, fmt.Sprintf("this leader's disk or links are slow (a write takes %d ms), "+
 		"and another voter commits much faster", mine.WriteMS)
 }

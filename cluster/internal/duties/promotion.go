@@ -34,7 +34,8 @@ type pilot struct {
 
 func (l *Leader) newPilot() *autopilot.Autopilot {
 	p := pilot{leader: l}
-	return autopilot.New(l.PilotRaft(), p, autopilot.WithLogger(raftlog.Plain(l.log).Named("autopilot")), autopilot.WithPromoter(p),
+	return autopilot.New(l.PilotRaft(), p, autopilot.WithLogger(raftlog.Plain(l.log).Named("autopilot")),
+		autopilot.WithPromoter(p),
 		autopilot.WithUpdateInterval(pilotInterval), autopilot.WithReconcileInterval(pilotReconcile))
 }
 

@@ -88,15 +88,16 @@ func (l *Leader) unreachable(ctx context.Context, id string) string {
 		return ""
 	}
 	return fmt.Sprintf(
-		"it is added to the cluster, but the leader cannot connect to its cluster port (%s): open that port, or set -cluster-advertise-address", api.OneLine(err))
+		"it was added to the cluster, but the leader cannot connect to its cluster port (%s): open that port, or "+
+			"set -cluster-advertise-address", api.OneLine(err))
 }
 
 // foreign returns the reason for rejecting a member of another cluster. If this replica formed a
 // cluster by itself despite -join, the advice is to fix this replica instead.
 func (l *Leader) foreign(m gossip.Member) string {
 	if why := l.membership.JoinsOtherCluster(); why != "" {
-		return fmt.Sprintf("it is of another cluster, %.8s…; this replica waits: %s", m.Cluster, why)
+		return fmt.Sprintf("it belongs to another cluster, %.8s…; this replica is waiting: %s", m.Cluster, why)
 	}
-	return fmt.Sprintf("it is of another cluster, %.8s…, and this is %.8s…: its -join addresses are wrong, "+
+	return fmt.Sprintf("it belongs to another cluster, %.8s…, not to %.8s…: its -join addresses are wrong, "+
 		"or it needs a new data path", m.Cluster, l.data.Cluster())
 }

@@ -49,10 +49,10 @@ func checkTarget(name, id string, in bool, actual string) error {
 	switch {
 	case !in:
 		return api.Errorf(api.ErrNoSuchReplica,
-			"no replica of this cluster has the id %s: lookupctl members lists them", id)
+			"no replica in this cluster has the id %s: run lookupctl members to list them", id)
 	case name != "" && name != actual:
 		return api.Errorf(api.ErrNoSuchReplica,
-			"the replica with the id %s is called %s, not %s: lookupctl members lists them", id, actual, name)
+			"the replica with the id %s is called %s, not %s: run lookupctl members to list them", id, actual, name)
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func (r removal) check() error {
 		return api.Errorf(api.ErrRefused, "replica %s %s", r.name, r.keeps)
 	case r.votes && r.voters == 1:
 		return api.Errorf(api.ErrRefused,
-			"replica %s is the only one that votes, and the cluster cannot go on without it", r.name)
+			"replica %s is the only voter, and the cluster cannot run without it", r.name)
 	}
 	return nil
 }

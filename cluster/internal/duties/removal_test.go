@@ -37,17 +37,17 @@ func TestRemove(t *testing.T) {
 		"by name":    {all, dead("z"), Request{Name: "z"}, "[w x y]", ""},
 		"one that is alive": {all, nil, Request{ID: "z"}, "[w x y z]",
 			"remove replica z: replica z is alive"},
-		"one that may be paused": {all, paused("z"), Request{ID: "z"}, "[w x y z]", "may only be paused"},
+		"one that may be paused": {all, paused("z"), Request{ID: "z"}, "[w x y z]", "may just be paused"},
 		"no such name": {all, nil, Request{Name: "?"}, "[w x y z]",
-			"no replica of this cluster is called ?"},
+			"no replica in this cluster is called ?"},
 		"once more":       {all, nil, Request{ID: "gone"}, "[w x y z]", ""},
 		"one that leaves": {all, nil, Request{ID: "z", Leaving: true}, "[w x y]", ""},
 		"one that leaves too few": {[]string{"y", "z"}, dead("y"), Request{ID: "z", Leaving: true},
-			"[y z]", "2 replicas would vote"},
+			"[y z]", "would leave 2 voters"},
 		"the same, by force": {[]string{"y", "z"}, dead("y"),
 			Request{ID: "z", Leaving: true, Force: true}, "[]", ""},
 		"by force, beside a paused one": {[]string{"y", "z"}, paused("y"),
-			Request{ID: "z", Leaving: true, Force: true}, "[y z]", "2 replicas would vote"},
+			Request{ID: "z", Leaving: true, Force: true}, "[y z]", "would leave 2 voters"},
 		"by force, and enough would stay": {all, dead("y"), Request{ID: "z", Leaving: true, Force: true},
 			"[w x y]", ""},
 		"one that is alive, by force": {[]string{"y", "z"}, dead("y"), Request{ID: "z", Force: true},
@@ -60,9 +60,9 @@ func TestRemove(t *testing.T) {
 					delete(l.others, id) // Raft still reaches it
 				}
 			},
-			Request{ID: "z", Leaving: true, Force: true}, "[u v w x y z]", "6 replicas would vote",
+			Request{ID: "z", Leaving: true, Force: true}, "[u v w x y z]", "would leave 6 voters",
 		},
-		"the only one that votes": {nil, nil, Request{ID: "me", Leaving: true}, "[]", "the only one that votes"},
+		"the only one that votes": {nil, nil, Request{ID: "me", Leaving: true}, "[]", "is the only voter"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

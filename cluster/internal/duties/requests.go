@@ -73,7 +73,7 @@ const (
 )
 
 // errNotDone means that a request failed, although it may still have taken effect.
-var errNotDone = errors.New("the leader could not carry out the request")
+var errNotDone = errors.New("the leader could not complete the request")
 
 // replyOf encodes the result of Leader.handle.
 func replyOf(id string, err error) reply {
@@ -114,7 +114,7 @@ func (l *Leader) forwardToLeader(ctx context.Context, r Request) (id string, err
 		if _, refused := api.AsPermanent(err); err == nil || refused {
 			return id, err
 		}
-		l.log.Debug("the leader has not carried out a request yet", "verb", r.Verb, "error", err)
+		l.log.Debug("request to the leader failed; will retry", "verb", r.Verb, "error", err)
 		if !await.Sleep(ctx, requestRetry) {
 			if !l.leadership.Term().HasLeader() {
 				return "", api.ErrNoLeader
@@ -164,7 +164,8 @@ func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 		raw, err := json.Marshal(has)
 		return string(raw), err
 	}
-	return "", api.Errorf(api.ErrRefused, "the leader, %s, does not know the request %q: is it of an older version?",
+	return "", api.Errorf(api.ErrRefused,
+		"the leader, %s, does not support the request %q: it may run an older version",
 		l.data.Name, r.Verb)
 }
 
@@ -186,7 +187,7 @@ func sendRequest(ctx context.Context, c *rpc.Client, id string, r Request) (resu
 	}
 	var done reply
 	if err := json.Unmarshal(answer, &done); err != nil {
-		return "", fmt.Errorf("read the leader's answer: %w", err)
+		return "", fmt.Errorf("decode the leader's response: %w", err)
 	}
 	return done.result()
 }

@@ -34,8 +34,8 @@ func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]s
 		case refused:
 			return nil, Admission{refused: nameTaken(newcomer.Name, id, l.peers.Get(id).LastKnown())}
 		case !given:
-			const why = "replica %.8s… of that name does not answer: " +
-				"the new one replaces it when it has been dead for %s"
+			const why = "replica %.8s… has the same name and is not responding: " +
+				"the new replica will replace it once it has been dead for %s"
 			return nil, Admission{Delayed: fmt.Sprintf(why, id, takeoverAfter)}
 		}
 		dead = append(dead, id)
@@ -46,6 +46,6 @@ func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]s
 // nameTaken returns the message for a new replica that has the name of a live one.
 func nameTaken(name, holder string, at api.Addresses) string {
 	return fmt.Sprintf(
-		"the name %s is taken: replica %.8s… of that name is alive, at %s; start the new one with another -name",
+		"the name %s is taken: replica %.8s… is alive at %s; start the new one with another -name",
 		name, holder, at.Cluster)
 }

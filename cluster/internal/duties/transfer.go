@@ -29,7 +29,7 @@ func (l *Leader) HandOver() {
 		return
 	}
 	if err := l.TransferTo(ctx, to); err != nil {
-		l.log.Warn("leadership was not transferred: the others elect a leader", "error", err)
+		l.log.Warn("leadership was not transferred: the other voters will hold an election", "error", err)
 	}
 }
 
@@ -62,7 +62,7 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 	case id == "":
 		best, ok := l.successor(ctx)
 		if !ok {
-			return "", api.Errorf(api.ErrRefused, "no other replica that votes answers: %s stays the leader",
+			return "", api.Errorf(api.ErrRefused, "no other voter is responding: %s stays the leader",
 				l.data.Name)
 		}
 		id = best
@@ -81,7 +81,7 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 func cannotLead(s peers.Stats, answered bool, last uint64) string {
 	switch {
 	case !answered:
-		return "does not answer, so it cannot lead"
+		return "is not responding, so it cannot lead"
 	case s.LastIndex+healthyLag < last:
 		return fmt.Sprintf("is %d entries behind: wait until it has caught up", last-s.LastIndex)
 	}
@@ -90,7 +90,7 @@ func cannotLead(s peers.Stats, answered bool, last uint64) string {
 
 // errHeld means that a replica cannot become the leader now, because the transport is backing off
 // from replicating to it.
-var errHeld = errors.New("it does not accept log entries at the moment")
+var errHeld = errors.New("it is not accepting log entries at the moment")
 
 // TransferTo transfers leadership from this replica to the voter with the given ID, and blocks
 // until the transfer has succeeded or failed.

@@ -62,7 +62,7 @@ func TestCannotLead(t *testing.T) {
 		answered bool
 		want     string
 	}{
-		"silent":          {peers.Stats{}, false, "does not answer"},
+		"silent":          {peers.Stats{}, false, "is not responding"},
 		"up to date":      {peers.Stats{LastIndex: last}, true, ""},
 		"a little behind": {peers.Stats{LastIndex: last - healthyLag}, true, ""},
 		"far behind": {peers.Stats{LastIndex: last - healthyLag - 1}, true,

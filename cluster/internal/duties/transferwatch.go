@@ -76,7 +76,7 @@ func (w *transferWatch) observe(err error) {
 	}
 	w.last = now
 	if limit := w.limit(); w.refused > limit {
-		w.failed(fmt.Errorf("a transfer of leadership has not ended for %s, and nothing can be committed: "+
-			"this replica stops so that others can lead; start it again", limit))
+		w.failed(fmt.Errorf("a leadership transfer has been stuck for %s, which blocks all commits: "+
+			"this replica is exiting so that another can lead; start it again", limit))
 	}
 }

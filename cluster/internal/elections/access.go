@@ -125,7 +125,7 @@ func (a *Access) replace(ctx context.Context, leader string) {
 	if nextLeader(len(voters), answers) != me || a.leadership.Term().Leader != leader {
 		return
 	}
-	a.campaign("the leader accepts no new connections from a majority", leader)
+	a.campaign("a majority of voters cannot connect to the leader", leader)
 }
 
 // accessAnswer is a voter's opinion of a leader. Here Ended means that the voter cannot connect to

@@ -77,7 +77,7 @@ func (w *Succession) succeed(ctx context.Context, leader string) {
 	if !ok || id != w.id || w.leadership.Term().Leader != leader {
 		return
 	}
-	w.campaign("the leader's process has ended", leader)
+	w.campaign("the leader's process has exited", leader)
 }
 
 // answer is a voter's opinion of the leader, along with its own fitness to take over.
@@ -126,7 +126,8 @@ func (w *Succession) probe(ctx context.Context, id string) answer {
 	ended := false
 	for range probeAttempts {
 		is, err := w.client.Stats(ctx, id)
-		if ended = port.IsAbsent(err) || err == nil && !is.Leader; ended || err == nil || !await.Sleep(ctx, probeRetry) {
+		if ended = port.IsAbsent(err) || err == nil && !is.Leader; ended || err == nil ||
+			!await.Sleep(ctx, probeRetry) {
 			break
 		}
 	}

@@ -53,9 +53,9 @@ func newVoter(cfg Config) voter {
 
 // campaign logs why the leader must be replaced, and starts an election.
 func (v *voter) campaign(why, leader string) {
-	v.log.Warn(why+": standing for election", "leader", v.directory.NameOf(leader))
+	v.log.Warn(why+": starting an election", "leader", v.directory.NameOf(leader))
 	if err := v.elector.Elect(); err != nil {
-		v.log.Warn("cannot stand for election", "error", err)
+		v.log.Warn("cannot start an election", "error", err)
 	}
 }
 

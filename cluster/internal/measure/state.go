@@ -128,7 +128,8 @@ func (r Replica) ofMembers() []metrics.Reading {
 		metrics.Gauge("raftlookupd_nsqds_gone_longest_seconds", "Time since the first of those nsqds went, or 0.",
 			metrics.Value(func() float64 { return r.Watcher.LongestGone().Seconds() })),
 		metrics.Gauge("raftlookupd_finding",
-			"What is wrong in the cluster, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or nothing.",
+			"What is wrong in the cluster, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or "+
+				"nothing.",
 			func(show metrics.Show) { showFindings(r.Name, r.Watcher.Findings(), show) }, "kind", "replica"),
 	}
 }

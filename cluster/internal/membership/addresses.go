@@ -43,7 +43,7 @@ func (m *Membership) RememberPeers() {
 		}
 	})
 	if err != nil {
-		m.space.WarnOfWrite(m.log, "cannot store the addresses of the other replicas", err)
+		m.space.WarnOfWrite(m.log, "cannot save the addresses of the other replicas", err)
 	}
 }
 
@@ -88,7 +88,7 @@ func (m *Membership) warnOfLoopback(ctx context.Context) (warned bool) {
 		if !mine.IsValid() || mine == theirs.Addr() { // The other replica is on this machine.
 			continue
 		}
-		m.log.Warn("this replica gives the others a loopback address, where each of them finds only itself: set "+
+		m.log.Warn("this replica advertises a loopback address, which replicas on other machines cannot reach: set "+
 			strings.Join(wrong, ", ")+
 			" to an address of this machine", "such_as", mine, "seen_by", other.Name)
 		return true

@@ -44,7 +44,7 @@ func TestJoinAsBlankLosesNothing(t *testing.T) {
 		}
 	}))
 	_, err := r.Join(t.Context(), there.Address)
-	if err == nil || !strings.Contains(err.Error(), "with 1 topics") || r.restarts() || r.left.Load() {
+	if err == nil || !strings.Contains(err.Error(), "registry of 1 topics") || r.restarts() || r.left.Load() {
 		t.Errorf("error %v, restarts %v, leaves %v", err, r.restarts(), r.left.Load())
 	}
 }

@@ -33,7 +33,7 @@ func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
 	survey := m.seeds.Survey()
 	reached := survey.Clusters()
 	if reached[cluster] == 0 {
-		return fmt.Errorf("cluster %.8s… is at none of its -join addresses", cluster)
+		return fmt.Errorf("cluster %.8s… was not found at any of its -join addresses", cluster)
 	}
 	const choose = "correct -join, or choose a cluster with lookupctl join ADDRESS"
 	if survey.NeedsKeys() {
@@ -118,12 +118,13 @@ func unconfirmedAddresses(survey gossip.Survey, expect int, now time.Time) strin
 	}
 	switch {
 	case len(missing) > 0 && !answered:
-		return "no replica answers at the addresses of -join: " + listAddresses(missing)
+		return "no replica responds at the -join addresses: " + listAddresses(missing)
 	case len(silent) >= max(expect, smallestHiddenCluster):
 		return "a cluster may exist at " + listAddresses(silent) + ", which cannot be reached: " +
-			"restore the connection, or take these addresses out of -join"
+			"restore the connection, or remove these addresses from -join"
 	case wait > 0:
-		return "giving " + listAddresses(missing) + " of -join some seconds to respond, in case a cluster exists there"
+		return "giving " + listAddresses(missing) +
+			" from -join a few seconds to respond, in case a cluster exists there"
 	}
 	return ""
 }

@@ -62,9 +62,9 @@ func TestFoundingDependsOnJoinAddresses(t *testing.T) {
 		"encrypted gossip": {[]gossip.Contact{blank, since(gossip.Locked, time.Hour)},
 			"may belong to a cluster"},
 		"a paused replica":          {[]gossip.Contact{blank, since(gossip.Stalled, time.Hour)}, "does not respond"},
-		"it was only contacted":     {[]gossip.Contact{absent}, "no replica answers"},
-		"a replica may be starting": {[]gossip.Contact{blank, since(gossip.Absent, 0)}, "some seconds"},
-		"a machine may be starting": {[]gossip.Contact{blank, since(gossip.Silent, 2*absentGrace)}, "some seconds"},
+		"it was only contacted":     {[]gossip.Contact{absent}, "no replica responds"},
+		"a replica may be starting": {[]gossip.Contact{blank, since(gossip.Absent, 0)}, "a few seconds"},
+		"a machine may be starting": {[]gossip.Contact{blank, since(gossip.Silent, 2*absentGrace)}, "a few seconds"},
 		"unused addresses":          {contacts: []gossip.Contact{blank, absent, absent, absent, silent, silent}},
 		"a partitioned cluster":     {[]gossip.Contact{blank, silent, silent, silent}, "a cluster may exist"},
 	} {

@@ -44,7 +44,7 @@ func (m *Membership) Form(ctx context.Context) error {
 		}
 		m.waiting.Store(&reason)
 		if reason.reason != logged || time.Since(since) >= reason.logEvery() {
-			m.log.Log(ctx, reason.level(), "waiting to be part of a cluster: "+reason.reason)
+			m.log.Log(ctx, reason.level(), "waiting to join a cluster: "+reason.reason)
 			logged, since = reason.reason, time.Now()
 		}
 		if !await.Sleep(ctx, FormationPoll) {
@@ -171,7 +171,7 @@ func (m *Membership) BecomeMember(cluster string, as storage.Phase) error {
 	m.background.Go(func() { _ = m.peers.Save() })
 	// Close the unauthenticated connections that were allowed while it was blank.
 	m.port.DropUnauthenticated()
-	m.log.Info("part of a cluster now", "cluster", cluster)
+	m.log.Info("joined a cluster", "cluster", cluster)
 	m.gossip.UpdateSoon()
 	return nil
 }

@@ -70,7 +70,8 @@ func TestFormTogether(t *testing.T) {
 	for _, c := range []struct {
 		answer any
 		want   string
-	}{{nil, "z has not said yet that it is new"}, {peers.Stats{HasState: true}, "z has been part of a cluster before"},
+	}{{nil, "z has not yet confirmed that it is new"},
+		{peers.Stats{HasState: true}, "z has been part of a cluster before"},
 		{peers.Stats{}, ""}} {
 		if c.answer != nil {
 			r.answers[stats] = c.answer
@@ -92,7 +93,7 @@ func TestFormWaits(t *testing.T) {
 	r.answers["m"+rpc.AdmissionPath] = rpc.AdmissionAnswer{Leader: "m", Name: "m", Refused: "its name is taken"}
 	for left, want := range map[bool]string{
 		true:  "it has left its cluster",
-		false: "refuses this replica: its name is taken",
+		false: "rejects this replica: its name is taken",
 	} {
 		r.left.Store(left)
 		ctx, end := context.WithCancel(t.Context())

@@ -22,12 +22,13 @@ func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why 
 	others := livingExcept(me.ID, members)
 	switch {
 	case me.Left:
-		return "it has left its cluster, and holds and serves nothing: stop it for good, or have it join one (lookupctl join ADDRESS, or start it again with -join)", nil
+		return "it has left its cluster and has no data: decommission it, or make it join a cluster (lookupctl join " +
+			"ADDRESS, or restart it with -join)", nil
 	case me.Expect == 1 && len(seeds) == 0:
 		return "", []gossip.Member{{Meta: me}}
 	// The replicas at the seed addresses may already belong to a cluster.
 	case me.Expect == 1 && len(others) == 0:
-		return "no replica answers at the addresses of -join yet", nil
+		return "no replica responds at the -join addresses yet", nil
 	}
 	if why, founders = expecting(me, members); why != "" {
 		return why, nil
@@ -40,12 +41,12 @@ func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why 
 	case len(founders) < me.Expect:
 		return missingReplicas(founders, me.Expect, len(seeds) > 0), nil
 	case len(founders) > me.Expect:
-		return fmt.Sprintf("%d replicas (%s) expect to be %d: stop the surplus ones",
+		return fmt.Sprintf("found %d replicas (%s), but -bootstrap-expect is %d: stop the surplus ones",
 			len(founders), names(founders), me.Expect), nil
 	}
 	first := slices.MinFunc(founders, func(a, b gossip.Member) int { return strings.Compare(a.ID, b.ID) })
 	if first.ID != me.ID {
-		return fmt.Sprintf("%s forms the cluster of %s", first.Name, names(founders)), nil
+		return fmt.Sprintf("%s is bootstrapping the cluster of %s", first.Name, names(founders)), nil
 	}
 	return "", founders
 }
@@ -58,15 +59,15 @@ func expecting(me gossip.Meta, members []gossip.Member) (why string, with []goss
 		case !m.Alive:
 		case m.Cluster != "" && m.InForce > fsm.MaxFormat:
 			return fmt.Sprintf(
-				"cluster %.8s… exists (%s is part of it), but uses format %d of log entries, and this version (%s) knows "+
-					"only those up to format %d: upgrade it", m.Cluster, m.Name, m.InForce,
+				"cluster %.8s… exists (%s is a member) but uses log format %d, and this version (%s) supports "+
+					"only formats up to %d: upgrade it", m.Cluster, m.Name, m.InForce,
 				me.Version, fsm.MaxFormat), nil
 		case m.Cluster != "":
-			return fmt.Sprintf("cluster %.8s… exists (%s is part of it); its leader takes this replica in",
+			return fmt.Sprintf("cluster %.8s… exists (%s is a member); waiting for its leader to add this replica",
 				m.Cluster, m.Name), nil
 		case m.Reader || m.Expect == 0:
 		case m.Expect != me.Expect && me.Expect > 0:
-			return fmt.Sprintf("%s has -bootstrap-expect %d, this one %d: start all with the same",
+			return fmt.Sprintf("%s has -bootstrap-expect %d, but this replica has %d: use the same value everywhere",
 				m.Name, m.Expect, me.Expect), nil
 		default:
 			with = append(with, m)
@@ -95,7 +96,7 @@ func firstVoters(
 	for i, m := range founders {
 		switch {
 		case errs[i] != nil:
-			return nil, fmt.Sprintf("%s has not said yet that it is new: %v", m.Name, errs[i])
+			return nil, fmt.Sprintf("%s has not yet confirmed that it is new: %v", m.Name, errs[i])
 		case stats[i].HasState:
 			return nil, fmt.Sprintf("%s has been part of a cluster before", m.Name)
 		case stats[i].Objection != "":

@@ -39,7 +39,7 @@ func TestFounders(t *testing.T) {
 	}{
 		"all are there": {one.Meta, seeds, []gossip.Member{one, two, three}, "123", ""},
 		"another has the first id": {two.Meta, seeds, []gossip.Member{one, two, three},
-			"", "r1 forms the cluster of r1, r2, r3"},
+			"", "r1 is bootstrapping the cluster of r1, r2, r3"},
 		"one is missing": {one.Meta, seeds, []gossip.Member{one, two}, "", "2 of 3 seen"},
 		"one is missing, and no -join": {one.Meta, nil, []gossip.Member{one, two}, "",
 			"waiting for 1 more; -join is missing"},
@@ -50,7 +50,7 @@ func TestFounders(t *testing.T) {
 		"one only joins": {one.Meta, seeds, []gossip.Member{one, two, expectingReplica("3", 0)},
 			"", "2 of 3 seen"},
 		"one expects more": {one.Meta, seeds, []gossip.Member{one, two, expectingReplica("3", 5)},
-			"", "r3 has -bootstrap-expect 5, this one 3"},
+			"", "r3 has -bootstrap-expect 5, but this replica has 3"},
 		"one too many": {one.Meta, seeds, []gossip.Member{one, two, three, expectingReplica("4", 3)},
 			"", "stop the surplus ones"},
 		"two of one name": {one.Meta, seeds,
@@ -69,7 +69,7 @@ func TestFounders(t *testing.T) {
 			})}, "", "cluster c… exists"},
 		"a cluster that knows as much": {one.Meta, seeds, []gossip.Member{one, with(formed, func(m *gossip.Member) {
 			m.InForce = fsm.MaxFormat
-		})}, "", "its leader takes this replica in"},
+		})}, "", "waiting for its leader to add this replica"},
 		"a cluster that knows more": {one.Meta, seeds, []gossip.Member{one, with(formed, func(m *gossip.Member) {
 			m.InForce = fsm.MaxFormat + 1
 		})}, "", "upgrade it"},
@@ -78,14 +78,14 @@ func TestFounders(t *testing.T) {
 				m.ID, m.Alive = "4", false
 			})}, "123", ""},
 		"it is a reader": {reader, seeds, []gossip.Member{one, two, three}, "",
-			"no replica of a cluster is seen yet"},
+			"no cluster has been found yet"},
 		"it only joins": {joins, seeds, []gossip.Member{one, two, three}, "",
-			"no replica of a cluster is seen yet"},
+			"no cluster has been found yet"},
 		"it has left": {left, seeds, []gossip.Member{one, two, three}, "",
 			"it has left its cluster"},
 		"one alone": {alone, nil, nil, "1", ""},
 		"one alone, and no answer": {alone, seeds, []gossip.Member{expectingReplica("1", 1)},
-			"", "no replica answers"},
+			"", "no replica responds"},
 		"one alone, and others answer": {alone, seeds,
 			[]gossip.Member{expectingReplica("1", 1), expectingReplica("2", 0)}, "1", ""},
 	} {
@@ -112,7 +112,7 @@ func TestFirstVoters(t *testing.T) {
 		"new":             {},
 		"of a cluster":    {peers.Stats{HasState: true}, nil, "r3 has been part of a cluster before"},
 		"it objects":      {peers.Stats{Objection: "no"}, nil, "r3 is not ready to form a cluster: no"},
-		"it does not say": {peers.Stats{}, errors.New("timeout"), "r3 has not said yet that it is new: timeout"},
+		"it does not say": {peers.Stats{}, errors.New("timeout"), "r3 has not yet confirmed that it is new: timeout"},
 	} {
 		servers, why := firstVoters("1", with, func(id string) (peers.Stats, error) {
 			switch id {

@@ -78,7 +78,7 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	found := cluster != "" && cluster != m.data.Cluster()
 	if !found && !(isLocked(contacts) && m.canFetchKeysAt(ctx, address)) {
 		return cmp.Or(m.checkContacts(ctx, address, contacts), api.Errorf(api.ErrRefused,
-			"the replica at %s is not part of a cluster: start one there first, or name another", address))
+			"the replica at %s is not part of a cluster: start one there first, or give another address", address))
 	}
 	m.left.Store(true) // From here on, accept no nsqds and no new replicas.
 	m.gossip.Update()
@@ -120,15 +120,16 @@ func (h holdings) check() error {
 	switch {
 	case h.servers > 1:
 		return api.Errorf(api.ErrRefused,
-			"replica %s is part of cluster %.8s… of %d replicas: let it leave first (lookupctl leave)",
+			"replica %s is part of cluster %.8s… of %d replicas: run lookupctl leave first",
 			h.name, h.cluster, h.servers)
 	case h.servers == 0 && h.cluster != "":
 		return api.Errorf(api.ErrRefused, "replica %s was added to cluster %.8s…, and has not received its log yet: "+
-			"let it leave first (lookupctl leave), or stop it and move its data path away", h.name, h.cluster)
+			"run lookupctl leave first, or stop it and move its data path away", h.name, h.cluster)
 	case h.topics > 0 || h.producers > 0 || h.sessions > 0 || h.unapplied:
 		return api.Errorf(api.ErrRefused,
-			"replica %s has a registry of its own, with %d topics and %d producers, that it would lose: "+
-				"save it with lookupctl snapshot save, then stop it, move its data path away, and start it again with -join",
+			"replica %s would lose its own registry of %d topics and %d producers: "+
+				"save it with lookupctl snapshot save, then stop it, move its data path away, and start it again "+
+				"with -join",
 			h.name, h.topics, h.producers)
 	}
 	return nil
@@ -159,14 +160,14 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 		failure = errors.Join(failure, c.Err)
 	}
 	if failure == nil {
-		return api.Errorf(api.ErrRefused, "only this replica is at %s: name another replica's gossip address", address)
+		return api.Errorf(api.ErrRefused, "only this replica is at %s: give another replica's gossip address", address)
 	}
 	ctx = context.WithoutCancel(ctx)
 	if wrong := cmp.Or(m.port.WrongPort(ctx, address), m.diagnoseLockoutAt(ctx, address)); wrong != "" {
 		return api.Errorf(api.ErrNoAnswer, "%s", wrong)
 	}
 	return api.Errorf(api.ErrNoAnswer,
-		"no replica answers at gossip address %s (%s): "+
+		"no replica responds at gossip address %s (%s): "+
 			"is it the -gossip-address of a running replica, port %d by default?",
 		address, api.OneLine(failure), gossip.DefaultPort)
 }

@@ -36,11 +36,11 @@ func TestHoldings(t *testing.T) {
 		"alone and empty":        {holdings{servers: 1}, ""},
 		"part of nothing":        {holdings{}, ""},
 		"added, with no log yet": {holdings{cluster: "c"}, "has not received its log"},
-		"others are in":          {holdings{servers: 2}, "let it leave first"},
+		"others are in":          {holdings{servers: 2}, "run lookupctl leave first"},
 		"a topic":                {holdings{servers: 1, topics: 1}, "1 topics and 0 producers"},
 		"a producer":             {holdings{servers: 1, producers: 1}, "0 topics and 1 producers"},
-		"a session":              {holdings{servers: 1, sessions: 1}, "registry of its own"},
-		"a change on its way":    {holdings{servers: 1, unapplied: true}, "registry of its own"},
+		"a session":              {holdings{servers: 1, sessions: 1}, "its own registry"},
+		"a change on its way":    {holdings{servers: 1, unapplied: true}, "its own registry"},
 	} {
 		err := c.holdings.check()
 		if (err == nil) != (c.want == "") ||
@@ -58,9 +58,9 @@ func TestDeparture(t *testing.T) {
 		"one voter of two":          {departure{in: true, hasState: true, votes: true, voters: 2}, ""},
 		"a reader beside one voter": {departure{in: true, hasState: true, voters: 1}, ""},
 		"the only voter": {departure{in: true, hasState: true, votes: true, voters: 1},
-			"only one that votes"},
+			"is the only voter"},
 		"removed already":         {departure{hasState: true, voters: 1}, ""},
-		"never part of a cluster": {departure{}, "part of no cluster"},
+		"never part of a cluster": {departure{}, "is not in a cluster"},
 	} {
 		err := c.departure.check()
 		if (err == nil) != (c.want == "") ||

@@ -54,7 +54,7 @@ func TestJoinRefusals(t *testing.T) {
 		"nobody is there": {
 			address: "127.0.0.1:1",
 			kind:    api.ErrNoAnswer,
-			want:    "no replica answers at gossip address 127.0.0.1:1",
+			want:    "no replica responds at gossip address 127.0.0.1:1",
 		},
 		"only itself": {kind: api.ErrRefused, want: "only this replica is at"},
 		"the cluster port": {
@@ -66,7 +66,7 @@ func TestJoinRefusals(t *testing.T) {
 			voters:  []raft.ServerID{own},
 			address: "127.0.0.1:1",
 			kind:    api.ErrNoAnswer,
-			want:    "no replica answers",
+			want:    "no replica responds",
 		},
 		"from its own cluster, one of none": {
 			voters:  []raft.ServerID{own},
@@ -79,13 +79,13 @@ func TestJoinRefusals(t *testing.T) {
 			topic:   true,
 			address: there.gossip.Address,
 			kind:    api.ErrRefused,
-			want:    "has a registry of its own, with 1 topics",
+			want:    "would lose its own registry of 1 topics",
 		},
 		"from a cluster with others": {
 			voters:  []raft.ServerID{own, "z"},
 			address: there.gossip.Address,
 			kind:    api.ErrRefused,
-			want:    "of 2 replicas: let it leave first",
+			want:    "of 2 replicas: run lookupctl leave first",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -247,7 +247,7 @@ func TestJoinWithAnotherKeyFile(t *testing.T) {
 	member.keys.SetFile(keys.Ring{}.With(key))
 	member.gossip.Rekey()
 	member.serve(t)
-	want := "has the key " + key.Fingerprint() + ", and this replica has no key"
+	want := "uses the key " + key.Fingerprint() + ", but this replica uses no key"
 	if _, err := r.Join(t.Context(), member.gossip.Address); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("error %v, want %q", err, want)
 	}

@@ -32,7 +32,8 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	for i, address := range ports {
 		wg.Go(func() {
 			var other peers.Hello
-			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] && gossipListensOnHost(ctx, m.host, address, addresses) {
+			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] &&
+				gossipListensOnHost(ctx, m.host, address, addresses) {
 				reasons[i] = m.diagnoseLockout(ctx, address, other)
 			}
 		})
@@ -58,7 +59,7 @@ func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []str
 	if m.data.Cluster() != "" {
 		m.gossip.Remember(other.Gossip) // The -join addresses may be out of date.
 	}
-	m.log.Info("got the keys of the cluster", "cluster", k.Cluster, "from", port)
+	m.log.Info("fetched the cluster's keys", "cluster", k.Cluster, "from", port)
 	return true, other
 }
 

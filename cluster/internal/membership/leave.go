@@ -36,7 +36,7 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 		return m.RestartBlank(nil)
 	}
 	if m.left.Swap(true) {
-		return api.Errorf(api.ErrRefused, "replica %s is leaving already", m.data.Name)
+		return api.Errorf(api.ErrRefused, "replica %s is already leaving", m.data.Name)
 	}
 	m.gossip.Update()
 	m.journal.Flush(m.log)
@@ -46,7 +46,7 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 		return err
 	}
 	m.log.Warn(
-		"this replica has left its cluster: restarting as a blank one, which waits to be told to join a cluster")
+		"this replica has left its cluster: restarting without data to wait for lookupctl join")
 	return m.RestartBlank(nil)
 }
 
@@ -66,11 +66,11 @@ type departure struct {
 func (d departure) check() error {
 	switch {
 	case !d.in && !d.hasState:
-		return api.Errorf(api.ErrRefused, "replica %s is part of no cluster", d.name)
+		return api.Errorf(api.ErrRefused, "replica %s is not in a cluster", d.name)
 	case d.votes && d.voters == 1:
 		return api.Errorf(api.ErrRefused,
-			"replica %s is the only one that votes, and the cluster cannot go on without it; "+
-				"to end the cluster, stop its replicas", d.name)
+			"replica %s is the only voter, and the cluster cannot run without it; "+
+				"to shut the cluster down, stop its replicas", d.name)
 	}
 	return nil
 }

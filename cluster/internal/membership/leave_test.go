@@ -50,8 +50,8 @@ func TestLeave(t *testing.T) {
 		"removed, and cut off":  {voters: []raft.ServerID{"y", "z"}, leaderless: true},
 		"an empty log":          {emptyLog: true, did: "remove false"},
 		"an empty log, cut off": {emptyLog: true, leaderless: true, removal: errNo, did: "remove false", err: "no"},
-		"the only voter":        {voters: []raft.ServerID{own}, err: "the only one that votes"},
-		"leaving already":       {voters: []raft.ServerID{own, "z"}, left: true, err: "is leaving already"},
+		"the only voter":        {voters: []raft.ServerID{own}, err: "is the only voter"},
+		"leaving already":       {voters: []raft.ServerID{own, "z"}, left: true, err: "is already leaving"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReplica(t, nil, c.voters...)

@@ -26,7 +26,8 @@ func (m *Membership) diagnoseLockout(ctx context.Context, address string, other 
 		return ""
 	}
 	return fmt.Sprintf(
-		"gossip of %s (%s) has %s, and this replica has %s: start both with the same -gossip-key-file, or with -cluster-tls",
+		"gossip on %s (%s) uses %s, but this replica uses %s: start both with the same -gossip-key-file, or with "+
+			"-cluster-tls",
 		other.Name, other.Gossip, nameKey(other.GossipKey), nameKey(mine))
 }
 

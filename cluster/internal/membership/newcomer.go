@@ -80,7 +80,7 @@ func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen 
 		failed = err
 	}
 	return waitReason{
-		reason: fmt.Sprintf("%s; but its cluster port does not answer this replica: %s", seen, api.OneLine(failed)),
+		reason: fmt.Sprintf("%s; but this replica cannot reach its cluster port: %s", seen, api.OneLine(failed)),
 	}
 }
 
@@ -91,13 +91,17 @@ func admissionReason(a rpc.AdmissionAnswer, cluster, seen string) waitReason {
 	case a.Leader == "":
 		return waitReason{
 			reason: fmt.Sprintf(
-				"cluster %.8s… exists, but has no leader that could take this replica in: see its members (lookupctl members)", cluster),
+				"cluster %.8s… exists, but has no leader to add this replica: check it with lookupctl members",
+				cluster),
 		}
 	case a.Refused != "":
-		return waitReason{fmt.Sprintf("%s, the leader of cluster %.8s…, refuses this replica: %s",
+		return waitReason{fmt.Sprintf("%s, the leader of cluster %.8s…, rejects this replica: %s",
 			a.Name, cluster, a.Refused), true}
 	case a.Delayed != "":
-		return waitReason{reason: fmt.Sprintf("%s, the leader of cluster %.8s…, says: %s", a.Name, cluster, a.Delayed)}
+		return waitReason{
+			reason: fmt.Sprintf("%s, the leader of cluster %.8s…, has not added this replica yet: %s",
+				a.Name, cluster, a.Delayed),
+		}
 	}
 	return waitReason{reason: seen}
 }
@@ -110,7 +114,7 @@ func (m *Membership) admissionAt(ctx context.Context, id string) (rpc.AdmissionA
 		return a, err
 	}
 	if err := json.Unmarshal(body, &a); err != nil {
-		return a, fmt.Errorf("read the answer of replica %.8s…: %w", id, err)
+		return a, fmt.Errorf("decode the response of replica %.8s…: %w", id, err)
 	}
 	return a, nil
 }

@@ -35,21 +35,21 @@ func TestAskAdmission(t *testing.T) {
 	}{
 		"the leader itself": {map[string]any{
 			at("a"): rpc.AdmissionAnswer{Leader: "a", Name: "ra", Delayed: "a disk hangs"},
-		}, []string{at("a")}, "ra, the leader of cluster theirs…, says: a disk hangs"},
+		}, []string{at("a")}, "ra, the leader of cluster theirs…, has not added this replica yet: a disk hangs"},
 		"one that names the leader": {map[string]any{
 			at("a"): rpc.AdmissionAnswer{Leader: "b"},
 			at("b"): refuses,
-		}, []string{at("a"), at("b")}, "rb, the leader of cluster theirs…, refuses this replica: its name is taken"},
+		}, []string{at("a"), at("b")}, "rb, the leader of cluster theirs…, rejects this replica: its name is taken"},
 		"the leader does not answer": {map[string]any{
 			at("a"): rpc.AdmissionAnswer{Leader: "d"},
 			at("b"): refuses,
-		}, []string{at("a"), at("d"), at("b")}, "rb, the leader of cluster theirs…, refuses"},
+		}, []string{at("a"), at("d"), at("b")}, "rb, the leader of cluster theirs…, rejects"},
 		"one that knows no leader": {map[string]any{at("a"): rpc.AdmissionAnswer{}},
 			[]string{at("a")}, "has no leader"},
 		"an answer that is no answer": {map[string]any{at("a"): "?", at("b"): refuses},
 			[]string{at("a"), at("b")}, "rb, the leader"},
 		"none answers": {nil, []string{at("a"), at("b"), at("c")},
-			"as seen; but its cluster port does not answer this replica: "},
+			"as seen; but this replica cannot reach its cluster port: "},
 	} {
 		r, asks := newReplica(t, nil), admissionPoller{}
 		for id, cluster := range map[string]string{

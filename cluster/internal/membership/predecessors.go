@@ -43,10 +43,10 @@ func (m *Membership) explainMigration(ctx context.Context, why string) string {
 	case all:
 		return "nsqlookupd runs on all other machines: checking that no cluster exists before forming one alone"
 	case m.predecessors.Replicas() > len(m.livingOthers()):
-		return "another machine of -join runs a replica, but gossip has not reached it: if this lasts, let the " +
+		return "another machine in -join runs a replica, but gossip has not reached it: if this persists, let the " +
 			"machines reach each other's cluster and gossip ports (by default ports 4162 and 4163)"
 	case n+len(m.livingOthers())+1 >= me.Expect:
-		return fmt.Sprintf("nsqlookupd still runs on %d of the machines of -join: the cluster forms when they run "+
+		return fmt.Sprintf("nsqlookupd still runs on %d of the machines in -join: the cluster forms when they run "+
 			"replicas too", n)
 	}
 	return fmt.Sprintf("nsqlookupd responds on only %d of the %d other machines, so this replica cannot tell whether "+

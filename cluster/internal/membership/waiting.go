@@ -51,15 +51,16 @@ func (s situation) waitsFor() string {
 	case s.catchingUp:
 		return "it has joined a cluster, and is receiving its log"
 	case s.removed:
-		return "it was removed from its cluster, and waits for the leader to add it again; " +
+		return "it was removed from its cluster, and is waiting for the leader to add it again; " +
 			"to join another cluster, run lookupctl leave first"
 	case !s.hasLeader && s.otherKeys:
-		return "a leader; the other replicas of its cluster have other keys: if this one was away while they were replaced, move its data path away and start it again"
+		return "a leader; the other replicas in its cluster use different keys: if this one was down during a key " +
+			"rotation, move its data path away and start it again"
 	case !s.seesOther:
 		return ""
 	case !s.hasLeader:
 		return fmt.Sprintf(
-			"a leader of its cluster, %.8s…; the replicas that it sees are of another: if its own is gone, "+
+			"a leader of its cluster, %.8s…; the replicas that it sees belong to another cluster: if its own is gone, "+
 				"move its data path away and start it again", s.cluster)
 	}
 	return s.joinsOther
@@ -86,13 +87,14 @@ func (m *Membership) wrongCluster() string {
 		how = err.Error()
 	}
 	return fmt.Sprintf(
-		"it is the only replica of its own cluster, %.8s…, and those at its -join addresses are of another: %s",
+		"it is the only replica of its own cluster, %.8s…, and its -join addresses lead to another cluster: %s",
 		m.data.Cluster(), how)
 }
 
 // joinMissing is appended to the reason if a replica expects other founders but has no address for
 // them.
-const joinMissing = "; -join is missing, so this replica does not look for the others: start it with -join and their gossip addresses"
+const joinMissing = "; -join is missing, so this replica does not look for the others: start it with -join and " +
+	"their gossip addresses"
 
 // missingReplicas describes how many founders are still missing. with lists the founders found so
 // far, including this replica. looks is true if this replica has addresses at which to look for
@@ -110,7 +112,7 @@ func missingReplicas(with []gossip.Member, expect int, looks bool) string {
 func duplicateName(with []gossip.Member) string {
 	for i, m := range with[:max(0, len(with)-1)] {
 		if next := with[i+1]; next.Name == m.Name {
-			return fmt.Sprintf("two replicas are called %s (at %s and %s): start each with a -name of its own",
+			return fmt.Sprintf("two replicas are called %s (at %s and %s): give each a different -name",
 				m.Name, m.Gossip, next.Gossip)
 		}
 	}
@@ -124,10 +126,10 @@ func nothingToJoin(addresses []string, others []gossip.Member) string {
 	switch {
 	case len(others) > 0 && !expecting:
 		return fmt.Sprintf(
-			"%s and this replica see each other, but none is part of a cluster, and none is to form one: "+
-				"for a new cluster start those that vote with -bootstrap-expect and their number", names(others))
+			"%s and this replica see each other, but none is in a cluster or configured to form one: "+
+				"to create a cluster, start the voters with -bootstrap-expect set to their number", names(others))
 	case len(addresses) > 0:
-		return "no replica of a cluster is seen yet at " + strings.Join(addresses, ", ")
+		return "no cluster has been found yet at " + strings.Join(addresses, ", ")
 	}
-	return "it only joins clusters, and knows none: name one with lookupctl join ADDRESS, or start it again with -join"
+	return "it does not know which cluster to join: run lookupctl join ADDRESS, or restart it with -join"
 }

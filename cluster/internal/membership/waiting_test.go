@@ -26,14 +26,14 @@ func TestReasons(t *testing.T) {
 		"two names":  {duplicateName([]gossip.Member{r1, r2}), "", "called"},
 		"no replica": {duplicateName(nil), "", "called"},
 		"one name": {duplicateName([]gossip.Member{r1, r2, r2}),
-			"two replicas are called r2 (at 10.0.0.2:4163 and 10.0.0.2:4163): start each with a -name", "r1"},
-		"nobody is there": {nothingToJoin(seeds, nil), "no replica of a cluster is seen yet at 10.0.0.9:4163",
+			"two replicas are called r2 (at 10.0.0.2:4163 and 10.0.0.2:4163): give each a different -name", "r1"},
+		"nobody is there": {nothingToJoin(seeds, nil), "no cluster has been found yet at 10.0.0.9:4163",
 			"expect"},
 		"nobody is to form one": {nothingToJoin(seeds, []gossip.Member{r2, reader}),
-			"r2, r3 and this replica see each other, but none is part of a cluster", "no replica of"},
+			"r2, r3 and this replica see each other, but none is in a cluster", "has been found"},
 		"another forms one": {nothingToJoin(seeds, []gossip.Member{r1, r2}),
-			"no replica of a cluster is seen yet", "bootstrap"},
-		"nobody to look for": {nothingToJoin(nil, nil), "name one with lookupctl join ADDRESS", "seen"},
+			"no cluster has been found yet", "bootstrap"},
+		"nobody to look for": {nothingToJoin(nil, nil), "run lookupctl join ADDRESS", "found"},
 	} {
 		if !strings.Contains(c.got, c.want) || c.want == "" && c.got != "" || strings.Contains(c.got, c.not) {
 			t.Errorf("%s: %q, want %q and not %q in it", name, c.got, c.want, c.not)
@@ -47,11 +47,11 @@ func TestAdmissionReason(t *testing.T) {
 		want    string
 		refused bool
 	}{
-		"no leader": {rpc.AdmissionAnswer{}, "no leader that could take this replica in", false},
+		"no leader": {rpc.AdmissionAnswer{}, "no leader to add this replica", false},
 		"refused": {rpc.AdmissionAnswer{Leader: "1", Name: "r1", Refused: "its name is taken"},
-			"r1, the leader of cluster c…, refuses this replica: its name is taken", true},
+			"r1, the leader of cluster c…, rejects this replica: its name is taken", true},
 		"not yet": {rpc.AdmissionAnswer{Leader: "1", Name: "r1", Delayed: "a disk hangs"},
-			"r1, the leader of cluster c…, says: a disk hangs", false},
+			"r1, the leader of cluster c…, has not added this replica yet: a disk hangs", false},
 		"nothing is wrong": {rpc.AdmissionAnswer{Leader: "1", Name: "r1"}, "as seen", false},
 	} {
 		if got := admissionReason(c.answer, "c", "as seen"); !strings.Contains(got.reason, c.want) ||

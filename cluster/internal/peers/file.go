@@ -95,7 +95,7 @@ func (t *Table) SaveLoop(ctx context.Context) error {
 func (t *Table) Save() error {
 	err := t.save()
 	if err != nil {
-		t.Space.WarnOfWrite(t.Log, "cannot save what is known of the other replicas", err)
+		t.Space.WarnOfWrite(t.Log, "cannot save the peer table", err)
 	}
 	return err
 }

@@ -96,7 +96,8 @@ func TestPeersFileKeepsTheOrder(t *testing.T) {
 	if err := os.WriteFile(path, append(whole, make([]byte, 1<<20)...), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := LoadTable(d, cluster, TableConfig{}); err == nil || len(b.All()) > 0 || !strings.Contains(err.Error(), "bytes") {
+	if b, err := LoadTable(d, cluster, TableConfig{}); err == nil || len(b.All()) > 0 ||
+		!strings.Contains(err.Error(), "bytes") {
 		t.Errorf("too large: error %v, %v", err, b.All())
 	}
 }

@@ -109,8 +109,9 @@ func (l Liveness) WhyNotDead(now time.Time) string {
 		return "is alive: ask it to leave instead (lookupctl leave, with its --addr)"
 	case Unreachable:
 		return fmt.Sprintf(
-			"does not answer, but may only be paused or cut off: end its process, or try again when it has been silent "+
-				"for %s (%s so far) and gossip does not hear it either", deadAfterSilence,
+			"is not responding, but may just be paused or partitioned: stop its process, or try again when it has "+
+				"been silent "+
+				"for %s (%s so far) and gossip has lost it too", deadAfterSilence,
 			max(0, now.Sub(l.Since)).Round(time.Second))
 	}
 	return ""

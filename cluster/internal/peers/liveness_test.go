@@ -114,7 +114,8 @@ func TestFailuresAcrossAPause(t *testing.T) {
 func TestKeeps(t *testing.T) {
 	now := time.Now()
 	for state, want := range map[State]string{Alive: "ask it to leave", Unreachable: "(4s so far)", Dead: ""} {
-		if got := (Liveness{State: state, Since: now.Add(-4 * time.Second)}).WhyNotDead(now); !strings.Contains(got, want) ||
+		if got := (Liveness{State: state, Since: now.Add(-4 * time.Second)}).WhyNotDead(now); !strings.Contains(got,
+			want) ||
 			(got == "") != (want == "") {
 			t.Errorf("%v: %q, want %q", state, got, want)
 		}

@@ -106,9 +106,10 @@ func (j Verdict) Refuses() bool { return j >= OlderStart }
 
 // adviceNewStart tells the operator what to do with the data path of a rejected replica. When a new
 // replica joins under the same name, the leader removes the old one.
-const adviceNewStart = "start it on its newest data path; if that is lost, move this one away and start it with an empty one: " +
-	"it joins as a new replica (one of another name: then take the old one out with lookupctl remove); " +
-	"when a majority is lost that way, see raftlookupd recover"
+const adviceNewStart = "start it on its newest data path; if that is lost, move this one away and start it with an " +
+	"empty one, " +
+	"so that it joins as a new replica (if its name changes, remove the old one with lookupctl remove); " +
+	"if a majority of the data paths is lost, see raftlookupd recover"
 
 // Explain returns one line that says why a replica is rejected and what to do, or "" if it is
 // accepted.
@@ -117,20 +118,21 @@ func (j Verdict) Explain(known Record, said Hello) string {
 	who := fmt.Sprintf("replica %s (%.8s…)", said.Name, known.ID)
 	switch j {
 	case OlderStart:
-		return fmt.Sprintf("%s comes with start %d of its data path, but start %d was seen: this is an older copy: %s",
+		return fmt.Sprintf(
+			"%s reports start %d of its data path, but start %d has already been seen: this is an older copy: %s",
 			who, start, known.Start.Number, adviceNewStart)
 	case CopiedStart:
 		return fmt.Sprintf(
-			"%s comes with start %d of its data path, which is not the history of start %d that was seen: "+
-				"the data path is a copy, and another was started before: %s", who, start,
+			"%s reports start %d of its data path, which does not descend from the known start %d: "+
+				"the data path is a copy, and another copy was started first: %s", who, start,
 			known.Start.Number, adviceNewStart)
 	case ShortLog:
 		return fmt.Sprintf(
 			"the log of %s ends at entry %d, but it has acknowledged entry %d: its data path is an older copy, "+
-				"or has lost something: %s", who, said.Last, known.Acked, adviceNewStart)
+				"or has lost data: %s", who, said.Last, known.Acked, adviceNewStart)
 	case StillRuns:
 		return fmt.Sprintf(
-			"%s runs already, and answers as start %d of its data path: this is a copy (start %d) at %s: "+
+			"%s is already running as start %d of its data path: this is a copy (start %d) at %s: "+
 				"stop it, and never copy a data path to a second replica", who, known.Start.Number, start, said.Address)
 	}
 	return ""

@@ -20,7 +20,7 @@ func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, 
 			// lost.
 			r.Leaderless.Store(int64(-2 * period))
 			if r.Isolated.Swap(false) {
-				r.log.Info("a leader is known again: accepting nsqds")
+				r.log.Info("reconnected to a leader: accepting nsqds")
 			}
 			return
 		}
@@ -32,7 +32,7 @@ func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, 
 			return
 		}
 		if first {
-			r.log.Error("no leader, or no room on the disk, for the isolation timeout: sending nsqds elsewhere",
+			r.log.Error("no leader or no disk space for the isolation timeout: disconnecting nsqds",
 				"timeout", r.isolationTimeout)
 		}
 		sessions.EvictAll()

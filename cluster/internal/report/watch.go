@@ -88,7 +88,7 @@ func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.S
 	w.voting = s.Voting
 }
 
-// Findings returns the current findings that have lasted long enough to report.
+// Findings returns the findings that have not been resolved.
 func (w *Watcher) Findings() []api.Finding { return w.tracker.Current() }
 
 // MayFail returns how many more voters can fail before quorum is lost, as of the last call of
@@ -154,7 +154,7 @@ func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog
 			log.Warn(f.What, "why", f.Why, "do", f.Do, "for", time.Since(f.Since).Round(time.Second))
 		}
 		for _, f := range over {
-			log.Info("this is over: "+f.What, "since", f.Since.Truncate(time.Second))
+			log.Info("resolved: "+f.What, "since", f.Since.Truncate(time.Second))
 		}
 	})
 	return nil

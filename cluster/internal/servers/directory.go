@@ -79,7 +79,7 @@ func onlyID(name string, found []string) (string, error) {
 		return found[0], nil
 	case 0:
 		return "", api.Errorf(api.ErrNoSuchReplica,
-			"no replica of this cluster is called %s: lookupctl members lists them", name)
+			"no replica in this cluster is called %s: run lookupctl members to list them", name)
 	}
 	return "", api.Errorf(api.ErrRefused, "%d replicas have the name %s (ids %s): give the id instead",
 		len(found), name, strings.Join(found, ", "))

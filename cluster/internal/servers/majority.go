@@ -43,6 +43,7 @@ func checkMajority(voters, answering int) error {
 	if answering >= need {
 		return nil
 	}
-	return api.Errorf(api.ErrRefused, "%d replicas would vote, but only %d answer, and each commit needs %d: "+
-		"start the others again first, or remove the dead ones (lookupctl remove)", voters, answering, need)
+	return api.Errorf(api.ErrRefused,
+		"the change would leave %d voters, but only %d are responding and a quorum needs %d: "+
+			"restart the others first, or remove the dead ones (lookupctl remove)", voters, answering, need)
 }
