@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A checkpoint is due after a number of new entries, or after some time without any. It is an entry
-// itself, but does not cause the next one.
+// A checkpoint is due after enough new entries, or after an idle period. The checkpoint's own entry
+// does not trigger the next one.
 func TestCheckpointIsDue(t *testing.T) {
 	var clock checkpointClock
 	for _, c := range []struct {

@@ -66,8 +66,8 @@ func TestCommandsThatFit(t *testing.T) {
 	}
 }
 
-// unresolved is a future that has no outcome before end is closed. hashicorp/raft leaves such
-// futures behind when it stops.
+// unresolved is a future that does not resolve until end is closed. hashicorp/raft leaves such
+// futures behind when it shuts down.
 type unresolved struct {
 	raft.ApplyFuture
 	end <-chan struct{}
@@ -78,8 +78,8 @@ func (u unresolved) Error() error {
 	return raft.ErrRaftShutdown
 }
 
-// outcomeOf returns when its context ends, also if the future never resolves.
-func TestOutcomeOfEndsWithItsContext(t *testing.T) {
+// outcomeOf returns when its context is canceled, even if the future never resolves.
+func TestOutcomeOfHonorsItsContext(t *testing.T) {
 	end := make(chan struct{})
 	defer close(end)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)

@@ -31,7 +31,7 @@ func TestDeadAges(t *testing.T) {
 	}{
 		{was, 5 * s, "a"}, {was, 5*s + 1, ""}, {was, s, "a"}, {nil, 0, ""}, {deadAges{"y": s, "x": s}, s, "x"},
 	} {
-		for range 20 { // because the order of a map is random
+		for range 20 { // Repeat, because map order is random.
 			if got := tc.ages.oldest(tc.limit); got != tc.want {
 				t.Fatalf("%v, %s: %q, want %q", tc.ages, tc.limit, got, tc.want)
 			}
@@ -39,7 +39,7 @@ func TestDeadAges(t *testing.T) {
 	}
 }
 
-// No voter ages without a leader, and a leader removes none at its first step.
+// Dead voters do not age while there is no leader, and a new leader removes none in its first step.
 func TestDeadServerCleanup(t *testing.T) {
 	const s, limit = time.Second, 2 * time.Second
 	var w deadServerCleanup

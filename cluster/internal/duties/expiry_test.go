@@ -8,7 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// Groups of orphans age on every replica, but those of format 0 only on the leader, in one term.
+// Orphans age on every replica, except that groups in format 0 age only on the leader, within one
+// term.
 func TestOrphanAges(t *testing.T) {
 	const s = time.Second
 	a, a2 := fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 7},
@@ -81,7 +82,7 @@ func TestDueOrphans(t *testing.T) {
 	}
 }
 
-// A leader, or a term, counts only if it was the same at two steps in a row.
+// An interval counts as having a leader, or as one term, only if that was true at both of its ends.
 func TestOrphanExpiry(t *testing.T) {
 	const s = time.Second
 	group, old := fsm.OrphanGroup{Replica: "a", Since: 7}, fsm.OrphanGroup{Replica: "a"}

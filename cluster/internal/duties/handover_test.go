@@ -17,7 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// Leadership goes to the replica that was named, or to the best one. A refusal leaves it where it is.
+// Leadership moves to the named replica, or else to the best one. A rejected request does not move
+// it.
 func TestTransfer(t *testing.T) {
 	for name, c := range map[string]struct {
 		to     string
@@ -82,7 +83,7 @@ func TestTransfer(t *testing.T) {
 	}
 }
 
-// addNonvoter adds a replica to the cluster, without a vote.
+// addNonvoter adds a replica to the cluster as a non-voter.
 func (l *leading) addNonvoter(t *testing.T, id string) {
 	t.Helper()
 	if err := l.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(id), 0, time.Minute).Error(); err != nil {
@@ -90,7 +91,8 @@ func (l *leading) addNonvoter(t *testing.T, id string) {
 	}
 }
 
-// A leader that closes hands over, if there is a replica that answers. Others have nothing to hand over.
+// A leader that shuts down hands over if another voter responds. On a follower, HandOver does
+// nothing.
 func TestHandOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "z")
@@ -100,7 +102,7 @@ func TestHandOver(t *testing.T) {
 			t.Error("it leads no more, and the other one does not answer")
 		}
 		l.others["z"] = z
-		for range 2 { // the second time as a follower
+		for range 2 { // The second call runs on a follower.
 			l.HandOver()
 			if term, _ := l.leadership.Await(t.Context(), (*servers.Term).HasLeader); term.Leader != "z" {
 				t.Errorf("%+v", term)
@@ -109,11 +111,11 @@ func TestHandOver(t *testing.T) {
 	})
 }
 
-// A leader makes way for a voter that reaches others that it does not reach itself, or that commits much faster.
+// A leader yields to a voter that has better connectivity, or that commits much faster.
 func TestBetterPlaced(t *testing.T) {
 	silent := 5 * time.Second
 	for name, c := range map[string]struct {
-		off   bool // the leader does not reach z
+		off   bool // off partitions z from the leader.
 		reach []string
 		want  string
 	}{
@@ -141,7 +143,7 @@ func TestBetterPlaced(t *testing.T) {
 	}
 }
 
-// A voter tells a leader which others it reaches, out of the voters that the leader asks for.
+// A voter reports which of the voters in the leader's query it can reach.
 func TestServeReach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "x", "y", "z")
@@ -169,8 +171,8 @@ func (slowLog) StoreLogs([]*raft.Log) error {
 	return nil
 }
 
-// As soon as the disk of a leader becomes slow, it tells a voter that commits much faster to stand for election.
-func TestSlowLeaderMakesWay(t *testing.T) {
+// As soon as the leader's disk becomes slow, it tells a much faster voter to start an election.
+func TestSlowLeaderStandsAside(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
 		dialed := l.dialer.(refusingDialer)
@@ -201,7 +203,7 @@ func TestSlowLeaderMakesWay(t *testing.T) {
 	})
 }
 
-// A term is established when an entry of it is committed, and not if it ends before.
+// A term is established once one of its entries commits, but not if the term ends first.
 func TestEstablish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")

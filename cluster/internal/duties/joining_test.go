@@ -19,7 +19,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 )
 
-// admissionOf returns what the leader tells a replica that asks why it is not part of the cluster.
+// admissionOf returns the leader's response to a replica that asks why it has not been added.
 func (l *leading) admissionOf(t *testing.T, id string) rpc.AdmissionAnswer {
 	t.Helper()
 	w := httptest.NewRecorder()
@@ -31,7 +31,7 @@ func (l *leading) admissionOf(t *testing.T, id string) rpc.AdmissionAnswer {
 	return a
 }
 
-// saying lets a replica arrive of which gossip says something else than of others.
+// saying returns a setup in which the new replica's gossip metadata is altered.
 func saying(alter func(*gossip.Member)) func(*testing.T, *leading) {
 	return func(t *testing.T, l *leading) {
 		l.newcomer(t, "new")
@@ -41,10 +41,10 @@ func saying(alter func(*gossip.Member)) func(*testing.T, *leading) {
 	}
 }
 
-// The leader adds a new replica that answers, and tells each other one why it is not added.
+// The leader adds a new replica that responds, and tells any other why it was not added.
 func TestNewReplicas(t *testing.T) {
 	for name, c := range map[string]struct {
-		arrives          func(t *testing.T, l *leading) // a replica with the id new
+		arrives          func(t *testing.T, l *leading) // arrives adds the replica "new".
 		added            bool
 		refused, delayed string
 	}{
@@ -129,7 +129,7 @@ func TestNewReplicas(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := leads(t, "y", "z")
 				c.arrives(t, l)
-				// not while it looks
+				// Check the result between two rounds of reconciliation.
 				during(t, l.reconcileMembers, func() { time.Sleep(2*time.Second + AdmissionPeriod/2) })
 				_, added := l.servers.All()["new"]
 				a := l.admissionOf(t, "new")
@@ -144,7 +144,7 @@ func TestNewReplicas(t *testing.T) {
 	}
 }
 
-// A new replica takes the place of a dead one of its name, when that has been dead for a while.
+// A new replica replaces a dead one of the same name once that has been dead for a while.
 func TestNewReplicaReplacesADeadOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
@@ -157,7 +157,8 @@ func TestNewReplicaReplacesADeadOne(t *testing.T) {
 	})
 }
 
-// A replica that could not be added waits, and takes no place of a new one.
+// A replica that could not be added keeps waiting, and does not count against the limit on new
+// replicas.
 func TestNewReplicaWithoutAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
@@ -171,13 +172,14 @@ func TestNewReplicaWithoutAMajority(t *testing.T) {
 	})
 }
 
-// The leader adds new replicas only as fast as they catch up. One that dies before it has is removed, and makes room.
+// The leader adds replicas only as fast as they catch up. One that dies before it catches up is
+// removed to make room.
 func TestNewReplicasThatDoNotCatchUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t)
 		during(t, l.reconcileMembers, func() {
 			for i := range maxNewcomers + 1 {
-				l.adds(fmt.Sprint(i), fmt.Sprint(i), nil) // they answer, but get no entries
+				l.adds(fmt.Sprint(i), fmt.Sprint(i), nil) // They respond, but get no entries.
 			}
 			time.Sleep(time.Second)
 			if n := len(l.servers.OtherServers()); n != maxNewcomers {
@@ -204,7 +206,7 @@ func TestNewReplicasThatDoNotCatchUp(t *testing.T) {
 	})
 }
 
-// stranger implements port.Local for a replica of no cluster.
+// stranger implements port.Local for a replica without a cluster.
 type stranger string
 
 func (s stranger) Self() port.Peer { return port.Peer{ID: string(s)} }
@@ -213,7 +215,7 @@ func (s stranger) Hello() peers.Hello { return peers.Hello{Replica: peers.Replic
 
 func (stranger) DataRefused(string) {}
 
-// A replica that was added hears whether the leader can connect to its cluster port.
+// A replica that was added learns whether the leader can connect to its cluster port.
 func TestUnreachable(t *testing.T) {
 	open := func(id string, table *peers.Table) *port.Port {
 		p := port.New(port.Config{

@@ -14,20 +14,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// ledBy is a Raft that knows the leader with this id, or none.
+// ledBy is a fake Raft whose leader has this ID. If it is empty, there is no leader.
 type ledBy string
 
 func (ledBy) CurrentTerm() uint64 { return 1 }
 
 func (l ledBy) LeaderWithID() (raft.ServerAddress, raft.ServerID) { return "", raft.ServerID(l) }
 
-// A follower passes requests on to the leader, and repeats them until it has a clear answer.
+// A follower forwards requests to the leader, and retries until it gets a definite result.
 func TestRequestsToTheLeader(t *testing.T) {
 	errBusy := errors.New("busy")
 	for name, c := range map[string]struct {
 		leader string
 		answer error
-		fails  int // requests that fail before that
+		fails  int // fails is how many requests fail first.
 		err    error
 		took   time.Duration
 	}{
@@ -80,7 +80,7 @@ func TestRequestsToTheLeader(t *testing.T) {
 	}
 }
 
-// The leader answers requests of other replicas with its result, and refuses what it does not know.
+// The leader responds to forwarded requests with their result, and rejects unknown ones.
 func TestServeRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")

@@ -30,27 +30,29 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
-// leading is the leader of a cluster whose servers are in memory. Its registry is real. The others
-// answer calls as the test says. The clock is that of synctest, so waiting takes no time.
+// leading is the leader of an in-memory cluster, with a real registry. The test scripts how the
+// other replicas respond to RPCs. It runs in virtual time.
 type leading struct {
 	*Leader
 	raft     *raftleader.Server
 	keyStore *keys.Store
 
 	mu     sync.Mutex
-	others map[string]*other // by id
+	others map[string]*other
 }
 
-// other is another replica.
+// other is a scripted peer of the leader.
 type other struct {
 	*raftleader.Server
-	stats peers.Stats // the end of its log is that of the Server
+	// stats is the response to a stats request. The last index is filled in from Server.
+	stats peers.Stats
 	reach reachAnswer
-	asked func(Request) (string, error) // carries out the requests to a leader
+	// asked handles the requests that this replica receives as the leader.
+	asked func(Request) (string, error)
 }
 
-// leads returns the replica "me", which leads the given other voters. Their names are their ids. It
-// has to be called in a bubble of synctest.
+// leads returns the replica "me" as the leader of the given other voters, whose names equal their
+// IDs. It must be called inside a synctest bubble.
 func leads(t *testing.T, voters ...string) *leading {
 	t.Helper()
 	l := &leading{others: make(map[string]*other)}
@@ -160,7 +162,7 @@ func (l *leading) settle(t *testing.T) {
 	}
 }
 
-// adds makes gossip report another replica, which is alive.
+// adds makes gossip report another live replica.
 func (l *leading) adds(id, name string, s *raftleader.Server) *other {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,7 +174,7 @@ func (l *leading) adds(id, name string, s *raftleader.Server) *other {
 	return o
 }
 
-// member returns what gossip says of a new replica of this version.
+// member returns the gossip metadata of a new replica that runs this version.
 func (*leading) member(id, name string) gossip.Member {
 	return gossip.Member{
 		Meta:   gossip.Meta{ID: id, Name: name, Format: KnownFormat, Incarnation: 1, Start: 1, Nonce: 1},
@@ -182,12 +184,12 @@ func (*leading) member(id, name string) gossip.Member {
 	}
 }
 
-// newcomer adds a replica that is part of no cluster.
+// newcomer adds a replica that has no cluster.
 func (l *leading) newcomer(t *testing.T, id string) *other {
 	return l.adds(id, id, raftleader.Newcomer(t, raft.ServerID(id), l.raft))
 }
 
-// kills ends another replica, and waits until it counts as dead.
+// kills stops another replica, and waits until it counts as dead.
 func (l *leading) kills(t *testing.T, id string) {
 	t.Helper()
 	l.cuts(id)
@@ -197,7 +199,7 @@ func (l *leading) kills(t *testing.T, id string) {
 	eventually.True(t, time.Minute, id+" is dead", func() error { return l.detector.CheckDead(t.Context(), id) })
 }
 
-// cuts ends the connections with another replica. It may only be paused.
+// cuts disconnects another replica, which then looks paused or partitioned.
 func (l *leading) cuts(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -207,7 +209,7 @@ func (l *leading) cuts(id string) {
 	delete(l.others, id)
 }
 
-// RoundTrip answers the calls of the leader to others.
+// RoundTrip serves the leader's RPCs to the other replicas.
 func (l *leading) RoundTrip(req *http.Request) (*http.Response, error) {
 	l.mu.Lock()
 	o := l.others[req.URL.Host]
@@ -236,7 +238,7 @@ func (l *leading) RoundTrip(req *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(body))}, err
 }
 
-// deaf implements peers.Pinger. No replica answers gossip's ping.
+// deaf implements peers.Pinger for replicas that never respond to a gossip ping.
 type deaf struct{}
 
 func (deaf) Answers(string) bool { return false }
@@ -264,7 +266,7 @@ func (m *machine) ApplyBatch(entries []*raft.Log) []any {
 	return results
 }
 
-// during runs a duty until the function returns.
+// during runs a duty for as long as f runs.
 func during(t *testing.T, duty func(context.Context), f func()) {
 	t.Helper()
 	ctx, end := context.WithCancel(t.Context())
@@ -278,7 +280,7 @@ func during(t *testing.T, duty func(context.Context), f func()) {
 	<-ended
 }
 
-// hasKeys makes the cluster one with keys.
+// hasKeys gives the cluster an ID and keys.
 func (l *leading) hasKeys(t *testing.T) {
 	t.Helper()
 	data, err := storage.OpenDataPath(t.TempDir(), "me", false)

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// The leader adds a limited number of new replicas. It adds the next one when one of them has caught up, or its time is
-// over.
-func TestNewcomersAtATime(t *testing.T) {
+// The leader limits how many replicas are catching up. It adds the next when one has caught up or
+// timed out.
+func TestNewcomerConcurrencyLimit(t *testing.T) {
 	var n newcomers
 	n.reset()
 	now := time.Now()
@@ -32,8 +32,8 @@ func TestNewcomersAtATime(t *testing.T) {
 	}
 }
 
-// The leader also limits how many it adds within a minute, because replicas may catch up at once.
-func TestNewcomersInAMinute(t *testing.T) {
+// The leader also limits additions per minute, because replicas may catch up instantly.
+func TestNewcomerRateLimit(t *testing.T) {
 	var n newcomers
 	now, added := time.Now(), 0
 	for range 10 * maxAdded {

@@ -96,7 +96,7 @@ func TestTransferLimiter(t *testing.T) {
 	}
 }
 
-func TestPlaceClock(t *testing.T) {
+func TestPlacementClock(t *testing.T) {
 	const silent = 30 * time.Second
 	start := time.Now()
 	var clock placementClock

@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// Readers are not promoted. One that votes, because it was started as a reader later, loses its vote; if it leads, a
-// healthy voter has to take over first.
+// Readers are not promoted, and a voter that was restarted as a reader is demoted. If that voter
+// leads, a healthy voter takes over first.
 func TestPromotionsAndDemotions(t *testing.T) {
 	server := func(of autopilot.NodeType, state autopilot.RaftState, healthy bool) *autopilot.ServerState {
 		return &autopilot.ServerState{
@@ -51,8 +51,8 @@ func TestPromotionsAndDemotions(t *testing.T) {
 	}
 }
 
-// Autopilot sees which servers are alive. One that has never caught up is unhealthy, although its
-// last contact is negative.
+// Autopilot sees which servers are alive. A server that has never caught up reports a negative last
+// contact, and must count as unhealthy.
 func TestWhatAutopilotSees(t *testing.T) {
 	l := loneLeader(t)
 	l.detector.Local.(*ownAnswers).stats.LastContactMS = -1
@@ -73,7 +73,7 @@ func TestWhatAutopilotSees(t *testing.T) {
 	}
 }
 
-// A reader gets no vote while gossip does not know it.
+// A reader is not promoted even while gossip does not list it.
 func TestAutopilotKnowsReadersWithoutGossip(t *testing.T) {
 	l := loneLeader(t)
 	if err := l.raft.AddNonvoter("reader", "reader", 0, eventually.Soon).Error(); err != nil {
@@ -88,7 +88,7 @@ func TestAutopilotKnowsReadersWithoutGossip(t *testing.T) {
 // Autopilot may decide to promote a server that was removed meanwhile.
 func TestPromotionOfARemovedServer(t *testing.T) {
 	l := loneLeader(t)
-	for _, id := range []raft.ServerID{"gone", raft.ServerID(l.data.ID)} { // the latter votes already
+	for _, id := range []raft.ServerID{"gone", raft.ServerID(l.data.ID)} { // The second one is a voter already.
 		if err := l.PilotRaft().AddVoter(id, raft.ServerAddress(id), 0, eventually.Soon).Error(); err != nil {
 			t.Errorf("promotion of %s: %v", id, err)
 		}

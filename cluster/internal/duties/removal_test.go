@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// A replica is removed if it is dead or leaves, and if the others have a majority without it. With
-// force, dead voters go first when too few would remain.
+// A replica is removed if it is dead or leaving, and the rest have a quorum without it. With force,
+// dead voters are removed first if that is needed for the quorum.
 func TestRemove(t *testing.T) {
 	dead := func(ids ...string) func(*testing.T, *leading) {
 		return func(t *testing.T, l *leading) {
@@ -27,10 +27,10 @@ func TestRemove(t *testing.T) {
 	}
 	all := []string{"w", "x", "y", "z"}
 	for name, c := range map[string]struct {
-		voters  []string // besides the leader
+		voters  []string // voters excludes the leader.
 		before  func(*testing.T, *leading)
 		request Request
-		servers string // that remain
+		servers string // servers lists the other servers that remain.
 		err     string
 	}{
 		"a dead one": {all, dead("z"), Request{ID: "z"}, "[w x y]", ""},
@@ -57,7 +57,7 @@ func TestRemove(t *testing.T) {
 			func(t *testing.T, l *leading) {
 				l.kills(t, "y")
 				for _, id := range []string{"v", "w", "x"} {
-					delete(l.others, id) // Raft still reaches it
+					delete(l.others, id) // RPCs fail, but Raft still reaches it.
 				}
 			},
 			Request{ID: "z", Leaving: true, Force: true}, "[u v w x y z]", "would leave 6 voters",
@@ -101,7 +101,7 @@ func TestRepeatedRemovalWaitsForCommit(t *testing.T) {
 	})
 }
 
-// People name a replica by its name, its id, or both.
+// An operator identifies a replica by name, by ID, or by both.
 func TestRemoveByNameOrID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "w", "x", "y", "z")
@@ -119,13 +119,14 @@ func TestRemoveByNameOrID(t *testing.T) {
 	})
 }
 
-// A dead voter stays unless a majority of the others answers, because its removal could not be committed.
+// A dead voter stays unless a majority of the rest responds, because its removal could not be
+// committed.
 func TestNoRemovalWithoutAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "x", "y", "z")
 		l.kills(t, "z")
 		for _, id := range []string{"x", "y"} {
-			delete(l.others, id) // Raft still reaches it
+			delete(l.others, id) // RPCs fail, but Raft still reaches it.
 		}
 		l.RemoveDeadServer(t.Context(), "z")
 		if servers := l.servers.OtherServers(); len(servers) != 3 {
@@ -134,11 +135,12 @@ func TestNoRemovalWithoutAMajority(t *testing.T) {
 	})
 }
 
-// A voter that has been dead for DeadAfter is removed if another votes in its place, and the others have a majority.
+// A voter that has been dead for DeadAfter is removed if it has a replacement and the rest have a
+// quorum.
 func TestDeadVotersAreReplaced(t *testing.T) {
 	for name, c := range map[string]struct {
 		voters, dead []string
-		servers      string // that remain
+		servers      string // servers lists the other servers that remain.
 	}{
 		"one of four":  {[]string{"x", "y", "z"}, []string{"z"}, "[x y]"},
 		"one of three": {[]string{"y", "z"}, []string{"z"}, "[y z]"},

@@ -124,7 +124,7 @@ func TestOnlySurplusVotersResign(t *testing.T) {
 func TestNamesakeStaysUnlessNewcomerConsents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
-		l.hasKeys(t) // and the fake newcomer does not accept them
+		l.hasKeys(t) // The fake newcomer does not accept keys.
 		l.kills(t, "z")
 		l.newcomer(t, "new")
 		if waits := l.ReconcileMember(t.Context(), l.member("new", "z")); waits.Delayed == "" {

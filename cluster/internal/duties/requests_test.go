@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// A follower gets the same result from a reply as if it were the leader, but errors that are no refusals become
+// A reply preserves the leader's result, except that errors that are not permanent become
 // errNotDone.
 func TestReply(t *testing.T) {
 	for name, c := range map[string]struct {

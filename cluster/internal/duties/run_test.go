@@ -15,7 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// registers puts a replica into the registry, with an nsqd that has registered a topic, and is hidden from it.
+// registers adds a replica to the registry, along with an nsqd that is tombstoned for its one
+// topic.
 func (l *leading) registers(t *testing.T, id string) {
 	t.Helper()
 	var changes []byte
@@ -29,9 +30,9 @@ func (l *leading) registers(t *testing.T, id string) {
 	}
 }
 
-// In its first minutes, a leader establishes its term, puts the newest format in force, gives a new
-// replica a vote, and declares one lost that does not answer heartbeats. The nsqds of that one stay
-// listed for the grace. It ends tombstones, and commits checkpoints.
+// In its first minutes, a leader establishes its term, raises the log format, promotes a new
+// replica, and declares a replica lost that stops responding to heartbeats. The lost replica's
+// nsqds stay listed for the grace period.
 func TestRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
@@ -67,7 +68,7 @@ func TestRun(t *testing.T) {
 			if hidden() != 1 {
 				t.Error("a tombstone has ended before its lifetime")
 			}
-			for range 8 { // heartbeats
+			for range 8 { // Each iteration is a failed heartbeat.
 				l.peers.Heartbeat("z", port.ErrPartitioned)
 				time.Sleep(l.cfg.RaftTimeout)
 			}
@@ -86,7 +87,7 @@ func TestRun(t *testing.T) {
 	})
 }
 
-// An entry is refused where it cannot be committed, or must not be.
+// Propose rejects an entry that cannot or must not be committed.
 func TestPropose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "z")
@@ -124,10 +125,10 @@ func TestPropose(t *testing.T) {
 	})
 }
 
-// Autopilot's decisions are checked again, because they rest on an older state.
+// Autopilot's decisions are validated again, because they are based on older state.
 func TestPilotRaft(t *testing.T) {
 	for name, c := range map[string]struct {
-		off    string // a replica that does not answer
+		off    string // off is a replica that does not respond.
 		change func(raft.ServerID, *leading) raft.IndexFuture
 		id     string
 		ok     bool

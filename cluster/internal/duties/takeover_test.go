@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-func TestJudgeNameHolder(t *testing.T) {
+func TestDecideTakeover(t *testing.T) {
 	now := time.Now()
 	for name, c := range map[string]struct {
 		state          peers.State

@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 )
 
-// ownTerms is a Raft that leads in the term that it holds, or knows no leader if that is 0.
+// ownTerms is a fake Raft that leads in the stored term, or has no leader if that is 0.
 type ownTerms struct{ atomic.Uint64 }
 
 func (o *ownTerms) CurrentTerm() uint64 { return o.Load() }
@@ -22,15 +22,15 @@ func (o *ownTerms) LeaderWithID() (raft.ServerAddress, raft.ServerID) {
 	return "", map[bool]raft.ServerID{true: "me"}[o.Load() > 0]
 }
 
-// In 100 terms, each duty runs once at a time, never before its term is established, and never after it. Some terms
-// follow each other without a pause. The fake duty takes its time to end.
+// Over 100 terms, some of them back to back, a duty never overlaps with itself, never starts before
+// its term is established, and never outlives the term. The fake duty is slow to return.
 func TestDutiesEndWithTheirTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var term ownTerms
 		leadership := servers.NewLeadership("me", &term)
 		ctx, stop := context.WithCancel(t.Context())
 		var running, begun, established atomic.Int32
-		var led uint64 // only lead's goroutine and the duties after it use it
+		var led uint64 // Only lead and the duties that it starts use led.
 		done := make(chan struct{})
 		go func() {
 			defer close(done)

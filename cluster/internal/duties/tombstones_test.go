@@ -57,7 +57,7 @@ func TestTombstonesDue(t *testing.T) {
 			14*time.Second - retryCommand*2: {[]fsm.Change{clearing(tombstoneSet(1))}, 14*time.Second - retryCommand},
 		} {
 			changes, next := ts.due(start.Add(after), life)
-			for n := 0; n < 20 && next.Equal(start.Add(want.next)); n++ { // because the order of a map is random
+			for n := 0; n < 20 && next.Equal(start.Add(want.next)); n++ { // Repeat, because map order is random.
 				changes, next = ts.due(start.Add(after), life)
 			}
 			if fmt.Sprint(changes) != fmt.Sprint(want.changes) || !next.Equal(start.Add(want.next)) {
@@ -74,7 +74,7 @@ func TestTombstonesDue(t *testing.T) {
 	})
 }
 
-// Clear ends each tombstone within 25 ms of its lifetime, however many are due.
+// Each tombstone is cleared within 25 ms of its expiry, however many expire together.
 func TestTombstonesEndInTime(t *testing.T) {
 	for _, many := range []uint64{1, 10, journal.MaxBatchChanges, 10 * journal.MaxBatchChanges} {
 		t.Run(fmt.Sprint(many), func(t *testing.T) {
@@ -115,7 +115,8 @@ func TestTombstonesEndInTime(t *testing.T) {
 	}
 }
 
-// While commands fail, they are not repeated without a pause; what was due meanwhile ends afterwards.
+// Failed commands are retried after a pause, and tombstones that expired meanwhile are cleared
+// afterwards.
 func TestTombstonesWhileCommandsFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ts := newTombstones()
@@ -154,7 +155,7 @@ func TestTombstonesWhileCommandsFail(t *testing.T) {
 	})
 }
 
-// After a snapshot, known tombstones keep their age, and new ones begin now.
+// After a snapshot is restored, known tombstones keep their age and new ones start at zero.
 func TestTombstonesRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		registry := fsm.New()

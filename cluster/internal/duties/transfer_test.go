@@ -47,7 +47,7 @@ func TestBestSuccessor(t *testing.T) {
 			"b": {LastIndex: last - 1, WriteMS: slow},
 		}, "a"},
 	} {
-		for range 20 { // because the order of a map is random
+		for range 20 { // Repeat, because map order is random.
 			if id, ok := bestSuccessor(c.stats); id != c.want || ok != (c.want != "") {
 				t.Fatalf("%s: %q, %v", name, id, ok)
 			}
@@ -75,12 +75,13 @@ func TestCannotLead(t *testing.T) {
 	}
 }
 
-// testedWatch returns a watch where calls and elections take up to a time.
+// testedWatch returns a transferWatch for calls and elections of the given duration.
 func testedWatch(most time.Duration, failed func(error)) *transferWatch {
 	return &transferWatch{call: most, election: func() time.Duration { return most }, failed: failed}
 }
 
-// A long gap between two refusals does not count, because the process was suspended.
+// A long gap between two rejections does not count, because it means that the process was
+// suspended.
 func TestTransferWatchOfASuspendedReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		failures := 0
@@ -117,7 +118,7 @@ func TestTransferWatch(t *testing.T) {
 	}
 }
 
-// After a failed transfer to a replica the next one has to wait.
+// After a failed transfer to a replica, the next transfer to it has to wait.
 func TestFailedRecently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testedWatch(time.Second, func(error) {})
@@ -132,7 +133,7 @@ func TestFailedRecently(t *testing.T) {
 	})
 }
 
-// ownAnswers implements peers.Own.
+// ownAnswers implements peers.Local.
 type ownAnswers struct {
 	*servers.Configuration
 	stats peers.Stats
@@ -142,13 +143,13 @@ func (o *ownAnswers) Stats() peers.Stats { return o.stats }
 
 func (*ownAnswers) ClusterID() string { return "" }
 
-// loneLeader returns the leader of a cluster that has no other replica.
+// loneLeader returns the leader of a single-server cluster.
 func loneLeader(t *testing.T) *Leader {
 	t.Helper()
 	return New(leaderConfig(t, raftleader.Start(t, "me"), fsm.New(), new(leading)))
 }
 
-// The watch gets the result of each entry.
+// The transferWatch sees the result of every entry.
 func TestAppliedEntryEndsRefusals(t *testing.T) {
 	l := loneLeader(t)
 	l.transfers.observe(raft.ErrLeadershipTransferInProgress)
@@ -157,8 +158,9 @@ func TestAppliedEntryEndsRefusals(t *testing.T) {
 	}
 }
 
-// A failed transfer is not tried again at once, because replication may still have to deal with the first request.
-func TestTransferIsNotRepeatedAtOnce(t *testing.T) {
+// A failed transfer is not retried immediately, because replication may still be handling the first
+// request.
+func TestFailedTransferBacksOff(t *testing.T) {
 	l := loneLeader(t)
 	if err := l.TransferTo(t.Context(), "other"); err == nil || errors.Is(err, errHeld) {
 		t.Errorf("the first time: %v", err)
@@ -168,8 +170,8 @@ func TestTransferIsNotRepeatedAtOnce(t *testing.T) {
 	}
 }
 
-// A request to transfer leadership away from a replica is repeated if its answer was lost. Another
-// replica leads by then.
+// A transfer request is retried if its response was lost. It must not move leadership a second
+// time.
 func TestTransferIsNotDoneTwice(t *testing.T) {
 	l := loneLeader(t)
 	away := Request{Verb: verbTransfer, From: "a former leader"}
@@ -184,9 +186,9 @@ func TestTransferIsNotDoneTwice(t *testing.T) {
 	}
 }
 
-// A leader with a slow disk answers no reads while another voter may be elected. When that voter
-// does nothing, the leader does again.
-func TestStandingAsideInVain(t *testing.T) {
+// A leader that stands aside serves no reads while another voter may be elected. If that voter does
+// nothing, the leader serves reads again.
+func TestReadsResumeIfNoElectionFollows(t *testing.T) {
 	l := loneLeader(t)
 	other, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Second, io.Discard)
 	if err != nil {

@@ -36,8 +36,8 @@ func TestElectionTimeout(t *testing.T) {
 	}
 }
 
-// A vote for itself lengthens Raft's timeout. A leader that lasts brings the configured one back,
-// and a new leader does not.
+// Voting for itself lengthens a replica's election timeout. The configured timeout returns only
+// once a leader has lasted.
 func TestTimeoutFollowsElections(t *testing.T) {
 	server := raftleader.Start(t, "me")
 	leadership := servers.NewLeadership("me", server)

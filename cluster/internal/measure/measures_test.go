@@ -54,7 +54,7 @@ func TestCommitCountsFromTheFirstAttempt(t *testing.T) {
 	})
 }
 
-// machine is a state machine whose snapshot has five bytes.
+// machine is a state machine whose snapshot is five bytes long.
 type machine struct{ raft.BatchingFSM }
 
 func (machine) ApplyBatch(entries []*raft.Log) []any { return make([]any, len(entries)) }

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Each finding has a value for each replica that it concerns. Two replicas may have one name for a moment.
+// A finding has a sample for each replica that it concerns. Two replicas may briefly share a name.
 func TestFindingsAsAMetric(t *testing.T) {
 	of := func(severity api.Severity, kind string, where ...string) api.Finding {
 		return api.Finding{Severity: severity, Kind: kind, Where: where}
@@ -24,7 +24,7 @@ func TestFindingsAsAMetric(t *testing.T) {
 		got[key] = value
 	})
 	want := map[string]float64{"slow_disk r2": 2, "short_raft_timeout r3": 1}
-	for _, kind := range findings.Kinds() { // so that a graph has a line before there is a finding
+	for _, kind := range findings.Kinds() { // Every kind has a sample even without a finding.
 		want[kind+" r1"] = 0
 	}
 	want["short_raft_timeout r1"] = 1

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 )
 
-// otherCluster starts the gossip of a replica of the cluster "theirs".
+// otherCluster starts gossip for a member of the cluster "theirs".
 func otherCluster(t *testing.T) (*gossip.Gossip, *gossip.Members) {
 	return startGossip(t, "127.0.0.1:0", gossip.Callbacks{
 		Describe: func() gossip.Meta { return gossip.Meta{ID: "other", Name: "other", Cluster: "theirs"} },
@@ -16,8 +16,8 @@ func otherCluster(t *testing.T) (*gossip.Gossip, *gossip.Members) {
 	})
 }
 
-// A replica that gives up its own cluster stays unknown to the other one until it has restarted. So no
-// leader adds its old id, and a rejected join leaves no trace.
+// A replica that abandons its own cluster stays invisible to the other cluster until it has
+// restarted. No leader can then add its old ID, and a rejected join leaves no trace.
 func TestJoinAsBlankStaysUnknown(t *testing.T) {
 	t.Parallel()
 	r := newReplica(t, nil, own)
@@ -31,8 +31,8 @@ func TestJoinAsBlankStaysUnknown(t *testing.T) {
 	}
 }
 
-// An nsqd may register until the replica says that it leaves. The replica then stays, because the
-// registration would be lost.
+// An nsqd may register just before the replica announces that it is leaving. The join must then
+// fail, because the registration would be lost.
 func TestJoinAsBlankLosesNothing(t *testing.T) {
 	t.Parallel()
 	r := newReplica(t, nil, own)

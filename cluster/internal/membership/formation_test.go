@@ -41,7 +41,8 @@ func TestMigrationWithBlockedGossip(t *testing.T) {
 	}
 }
 
-// A replica that expects no other forms a cluster at once. So does the first one that replaces an nsqlookupd.
+// A replica that expects no others forms a cluster immediately. So does the first replica that
+// replaces an nsqlookupd.
 func TestFormAlone(t *testing.T) {
 	for expect, others := range map[int]nsqlookupds{1: {}, 3: {running: 2, all: true}} {
 		r := newReplica(t, nil)
@@ -60,7 +61,7 @@ func TestFormAlone(t *testing.T) {
 	}
 }
 
-// Replicas that expect each other form a cluster when the other ones have said that they are new.
+// Founders form a cluster once all of them have confirmed that they are new.
 func TestFormTogether(t *testing.T) {
 	r := newReplica(t, nil)
 	r.expect = 2
@@ -85,7 +86,7 @@ func TestFormTogether(t *testing.T) {
 	}
 }
 
-// A replica that waits says what for, and why the leader of the cluster that it sees refuses it.
+// A blank replica reports what it is waiting for, including the reason why a leader rejects it.
 func TestFormWaits(t *testing.T) {
 	r := newReplica(t, nil)
 	r.sees(gossip.Meta{ID: "m", Name: "m", Cluster: "theirs"})
@@ -112,7 +113,8 @@ func TestFormWaits(t *testing.T) {
 	}
 }
 
-// After a crash between the id of a new cluster and its first entry, the replica forms the cluster of that id.
+// After a crash between saving a new cluster ID and writing the first entry, the replica reuses
+// that ID.
 func TestBootstrapAfterACrash(t *testing.T) {
 	r := newReplica(t, nil)
 	if err := r.data.Enter(storage.Forming, func(me *storage.Identity) { me.Cluster = "begun" }); err != nil {
@@ -127,7 +129,7 @@ func TestBootstrapAfterACrash(t *testing.T) {
 	}
 }
 
-// A replica that has joined a cluster forms none, and joins no other one.
+// A replica that has joined a cluster neither bootstraps nor joins another one.
 func TestOneClusterOnly(t *testing.T) {
 	r := newReplica(t, nil)
 	r.left.Store(true)
@@ -149,8 +151,8 @@ func TestOneClusterOnly(t *testing.T) {
 	}
 }
 
-// A replica that becomes part of a cluster tells that by gossip, stores what it knows of the
-// others, and closes the connections over which it was a newcomer.
+// A replica that joins a cluster advertises that in gossip, saves its peer table, and closes its
+// unauthenticated connections.
 func TestBecomeMember(t *testing.T) {
 	r, other := newReplica(t, nil), newReplica(t, nil)
 	r.peers.AddAddress("z", "10.0.0.9:4162")
@@ -177,8 +179,8 @@ func TestBecomeMember(t *testing.T) {
 	})
 }
 
-// The first replica of a cluster that replaces nsqlookupds finds one on the machine of each other
-// replica. It looks for them when it has seen no other replica for a while.
+// A replica is the first of a migration if it sees no other replica, and nsqlookupd runs on the
+// machine of every other expected replica.
 func TestIsFirst(t *testing.T) {
 	alone := gossip.Meta{ID: "me", Expect: 3}
 	reader, left, lone := alone, alone, alone
@@ -186,7 +188,7 @@ func TestIsFirst(t *testing.T) {
 	for name, c := range map[string]struct {
 		me    gossip.Meta
 		found int
-		other bool // another replica is alive
+		other bool // other adds a live replica to gossip.
 		want  bool
 	}{
 		"on each machine":              {me: alone, found: 2, want: true},

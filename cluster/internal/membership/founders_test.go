@@ -13,12 +13,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// expectingReplica returns a living replica with that -bootstrap-expect.
+// expectingReplica returns a live replica with the given -bootstrap-expect.
 func expectingReplica(id string, expect int) gossip.Member {
 	return gossip.Member{Meta: gossip.Meta{ID: id, Name: "r" + id, Expect: expect}, Gossip: id + ":4163", Alive: true}
 }
 
-// A replica forms a cluster only if all expected ones are there, no cluster exists, and its id is the smallest.
+// A replica bootstraps only if all expected founders are present, no cluster exists, and its ID is
+// the smallest.
 func TestFounders(t *testing.T) {
 	one, two, three := expectingReplica("1", 3), expectingReplica("2", 3), expectingReplica("3", 3)
 	with := func(m gossip.Member, alter func(*gossip.Member)) gossip.Member {
@@ -34,7 +35,7 @@ func TestFounders(t *testing.T) {
 		me      gossip.Meta
 		seeds   []string
 		members []gossip.Member
-		forms   string // ids
+		forms   string // forms lists the IDs of the founders.
 		why     string
 	}{
 		"all are there": {one.Meta, seeds, []gossip.Member{one, two, three}, "123", ""},
@@ -101,7 +102,7 @@ func TestFounders(t *testing.T) {
 	}
 }
 
-// A cluster is formed only when all other founders have said that they are new.
+// A cluster is bootstrapped only once all other founders have confirmed that they are new.
 func TestFirstVoters(t *testing.T) {
 	with := []gossip.Member{expectingReplica("1", 3), expectingReplica("2", 3), expectingReplica("3", 3)}
 	for name, c := range map[string]struct {

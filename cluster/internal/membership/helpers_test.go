@@ -33,20 +33,23 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
-// replica is a Membership and what it works with. Its data path, ports and gossip are real. Its
-// Raft never campaigns, and fakes play the other replicas.
+// replica is a Membership with a real data path, cluster port and gossip. Its Raft never campaigns,
+// and fakes stand in for the other replicas.
 type replica struct {
 	*Membership
 	*fakes
 	clusterPort *port.Port
-	expect      int                                 // -bootstrap-expect
-	learns      atomic.Pointer[func(gossip.Member)] // is called when this replica hears of another one; nil for nothing
+	// expect is the value of -bootstrap-expect.
+	expect int
+	// learns, if set, is called when gossip reports a replica.
+	learns atomic.Pointer[func(gossip.Member)]
 }
 
-// own stands for the replica itself in the voters of newReplica.
+// own is a placeholder for the replica's own ID in the voters passed to newReplica.
 const own = "own"
 
-// newReplica returns a replica of the cluster "mine" with the given voters, or a new one if there are none.
+// newReplica returns a member of the cluster "mine" with the given voters, or a blank replica if
+// there are none.
 func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *replica {
 	t.Helper()
 	data, err := storage.OpenDataPath(t.TempDir(), "me", false)
@@ -138,7 +141,7 @@ func (r *replica) learn(m gossip.Member) {
 	}
 }
 
-// startGossip starts the gossip of a replica until the end of the test.
+// startGossip runs gossip until the test ends.
 func startGossip(t *testing.T, at string, c gossip.Callbacks) (*gossip.Gossip, *gossip.Members) {
 	t.Helper()
 	members := gossip.NewMembers()
@@ -150,7 +153,7 @@ func startGossip(t *testing.T, at string, c gossip.Callbacks) (*gossip.Gossip, *
 	return g, members
 }
 
-// sees makes gossip report another replica, which is alive.
+// sees makes gossip report another live replica.
 func (r *replica) sees(m gossip.Meta) {
 	r.members.Put(gossip.Member{Meta: m, Node: m.ID, Gossip: m.ID + ":4163", Alive: true})
 }
@@ -170,18 +173,21 @@ func (l local) Hello() peers.Hello {
 
 func (local) DataRefused(string) {}
 
-// fakes plays the leader and the other replicas, and Raft as far as it tells who leads.
+// fakes stands in for the leader, the other replicas, and Raft's view of who leads.
 type fakes struct {
-	leader  string         // id of the leader that Raft knows
-	answers map[string]any // to calls of this replica, by id and path; the others fail
+	// leader is the ID of the leader that Raft reports.
+	leader string
+	// answers maps a replica ID followed by an RPC path to the response. All other RPCs fail.
+	answers map[string]any
 
-	contacts []gossip.Contact // what is at the join addresses
+	// contacts is the survey of the join addresses.
+	contacts []gossip.Contact
 
 	mu       sync.Mutex
-	did      []string     // the calls of Leader, and to other replicas
-	check    error        // the result of CheckLeave
-	transfer error        // the result of TransferAway
-	removal  func() error // plays RemoveSelf; nil for success
+	did      []string     // did logs the calls of Leader and the RPCs.
+	check    error        // check is the result of CheckLeave.
+	transfer error        // transfer is the result of TransferAway.
+	removal  func() error // removal implements RemoveSelf, which succeeds if it is nil.
 }
 
 func (f *fakes) note(what string) {
@@ -190,7 +196,7 @@ func (f *fakes) note(what string) {
 	f.did = append(f.did, what)
 }
 
-// done returns what was called since the last time.
+// done returns and clears the log of calls.
 func (f *fakes) done() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -236,7 +242,7 @@ func (f *fakes) RemoveSelf(_ context.Context, force bool) error {
 	return f.removal()
 }
 
-// RoundTrip answers the calls of this replica to others.
+// RoundTrip serves this replica's RPCs to the other replicas.
 func (f *fakes) RoundTrip(req *http.Request) (*http.Response, error) {
 	call := req.URL.Host + req.URL.Path
 	f.note(call)
@@ -248,7 +254,7 @@ func (f *fakes) RoundTrip(req *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(body))}, err
 }
 
-// awaitOwn waits until gossip tells of this replica what is wanted.
+// awaitOwn waits until this replica's own gossip metadata satisfies wanted.
 func (r *replica) awaitOwn(t *testing.T, what string, wanted func(gossip.Meta) bool) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "gossip tells that "+what, func() error {
@@ -277,7 +283,7 @@ func (r *replica) gets(t *testing.T, k keys.Keys) {
 	}
 }
 
-// serve makes the replica answer at its cluster port, and give its keys.
+// serve makes the replica hand out its keys on its cluster port.
 func (r *replica) serve(t *testing.T) {
 	t.Helper()
 	leader := func() string { return r.leader }
@@ -286,7 +292,7 @@ func (r *replica) serve(t *testing.T) {
 	r.clusterPort.Serve(port.Handlers{Call: s.ServeConn, Invited: r.Invited})
 }
 
-// restarts reports whether the replica is to be closed and opened again.
+// restarts reports whether the replica has requested a restart.
 func (r *replica) restarts() bool {
 	select {
 	case <-r.Restart():

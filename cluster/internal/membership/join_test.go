@@ -27,7 +27,7 @@ func TestInvitation(t *testing.T) {
 	}
 }
 
-// A replica gives up its own cluster only if nothing is lost by that.
+// A replica abandons its own cluster only if nothing would be lost.
 func TestHoldings(t *testing.T) {
 	for name, c := range map[string]struct {
 		holdings holdings

@@ -19,7 +19,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 )
 
-// A replica of no cluster that is told to join remembers the address, and may be added from then on.
+// A blank replica that is told to join saves the address, and may be added from then on.
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	r, there := newReplica(t, nil), newReplica(t, nil)
@@ -39,7 +39,7 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// A replica that cannot join says why, and nothing has changed.
+// A join that fails explains why, and changes nothing.
 func TestJoinRefusals(t *testing.T) {
 	t.Parallel()
 	there := newReplica(t, nil)
@@ -47,7 +47,7 @@ func TestJoinRefusals(t *testing.T) {
 	for name, c := range map[string]struct {
 		voters  []raft.ServerID
 		topic   bool
-		address string // "" for its own
+		address string // address defaults to the replica's own.
 		kind    error
 		want    string
 	}{
@@ -109,8 +109,8 @@ func TestJoinRefusals(t *testing.T) {
 	}
 }
 
-// A replica is told that it is a member already if the address is that of another server, also by
-// another address of this machine.
+// Join reports that the replica is already a member if the address belongs to another server, even
+// under a different IP address of this machine.
 func TestIsServerAddress(t *testing.T) {
 	r := newReplica(t, nil, own, "10.0.0.2", "127.0.0.9")
 	r.sees(gossip.Meta{ID: "10.0.0.2"})
@@ -135,7 +135,7 @@ func TestIsServerAddress(t *testing.T) {
 	}
 }
 
-// A replica accepts newer keys of its cluster. One of no cluster accepts those of any.
+// A member accepts newer keys of its own cluster. A blank replica accepts the keys of any cluster.
 func TestAcceptKeys(t *testing.T) {
 	has := keys.Keys{Cluster: "mine", Step: 3}
 	for name, c := range map[string]struct {
@@ -166,7 +166,8 @@ func TestAcceptKeys(t *testing.T) {
 	}
 }
 
-// With a certificate a replica gets the keys of its cluster where gossip is. Otherwise it says what is missing.
+// With a certificate, a replica fetches the keys of the cluster at a gossip address. Without one,
+// it reports what is missing.
 func TestFetchKeys(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	member := newReplica(t, ca.Peers(t, true), own)
@@ -176,7 +177,7 @@ func TestFetchKeys(t *testing.T) {
 	member.serve(t)
 	at := []string{member.gossip.Address}
 	r := newReplica(t, ca.Peers(t, true))
-	for _, want := range []bool{true, false} { // the second time they are not newer
+	for _, want := range []bool{true, false} { // The second fetch finds nothing newer.
 		if found, why := r.FetchKeys(t.Context(), at); found != want || why != "" {
 			t.Errorf("found %v, %q", found, why)
 		}
@@ -209,8 +210,8 @@ func TestFetchKeysIgnoresUnrelatedCluster(t *testing.T) {
 	}
 }
 
-// A replica that encrypts gossip with another key than the cluster that it is told to join gets
-// that of the cluster. If it has a cluster of its own, it gets it after the restart.
+// A replica that is told to join a cluster with a different gossip key fetches that key. If it has
+// a cluster of its own, it does so after the restart.
 func TestJoinWithAnotherKey(t *testing.T) {
 	t.Parallel()
 	ca := certstest.New(t, "ours")
@@ -240,7 +241,7 @@ func TestJoinWithAnotherKey(t *testing.T) {
 	<-alone.Restart()
 }
 
-// Without TLS, a replica whose key of gossip is not that of the others names both.
+// Without TLS, a replica with a mismatched gossip key reports both fingerprints.
 func TestJoinWithAnotherKeyFile(t *testing.T) {
 	member, r := newReplica(t, nil, own), newReplica(t, nil)
 	key := keys.New()
@@ -261,8 +262,8 @@ func TestJoinWithAnotherKeyFile(t *testing.T) {
 	}
 }
 
-// Without a known address, the cluster port of a replica is looked for beside its gossip, at the
-// default, and at the port used here.
+// If a replica's cluster port is unknown, the guesses are the port below its gossip port, the
+// default, and this replica's own port.
 func TestClusterPorts(t *testing.T) {
 	r := newReplica(t, nil)
 	mine := r.meta().ClusterPort
@@ -275,8 +276,9 @@ func TestClusterPorts(t *testing.T) {
 	}
 }
 
-// A cluster port belongs to a gossip address if that has the same host, and gossip listens there.
-func TestHasGossip(t *testing.T) {
+// A cluster port is attributed to a gossip address only if the host is the same and gossip is
+// listening.
+func TestGossipListensOnHost(t *testing.T) {
 	there := newReplica(t, nil).gossip.Address
 	for name, c := range map[string]struct {
 		port, gossip string

@@ -15,9 +15,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// A replica that leaves says so before it is removed, so that no leader adds it again. The leader
-// first transfers its leadership, unless too few voters would remain. After a failure the replica
-// stays.
+// A replica announces that it is leaving before it is removed, so that no leader adds it again. A
+// leader first transfers leadership, unless the request would be rejected. After a failure, the
+// replica stays a member.
 func TestLeave(t *testing.T) {
 	errNo := errors.New("no")
 	both := func() []raft.ServerID { return []raft.ServerID{own, "z"} }
@@ -96,8 +96,8 @@ func TestLeave(t *testing.T) {
 	}
 }
 
-// A replica remembers where the other servers are, so that it finds them after a restart. When it
-// has left them it does not.
+// A replica saves the addresses of the other servers, so that it finds them after a restart. It
+// stops doing so once it has left.
 func TestRemember(t *testing.T) {
 	r := newReplica(t, nil, own, "y", "z")
 	r.sees(gossip.Meta{ID: "z"})

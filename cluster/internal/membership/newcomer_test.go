@@ -23,8 +23,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
-// A newcomer asks members of a cluster for its leader, and that one for the reason, up to maxAsked
-// of them and once in admissionPollInterval.
+// A blank replica asks up to maxAsked members for their leader, and asks the leader why it has not
+// been added. It does so at most once per admissionPollInterval.
 func TestAskAdmission(t *testing.T) {
 	at := func(id string) string { return id + rpc.AdmissionPath }
 	refuses := rpc.AdmissionAnswer{Leader: "b", Name: "rb", Refused: "its name is taken"}
@@ -79,7 +79,8 @@ func TestAskAdmission(t *testing.T) {
 	}
 }
 
-// A replica that is alone despite -join says how it gets into the other cluster, and what it would lose.
+// A replica that is alone despite -join explains how to join the other cluster, and what it would
+// lose.
 func TestAloneDespiteJoin(t *testing.T) {
 	r := newReplica(t, nil, own)
 	r.leader = r.data.ID
@@ -102,7 +103,7 @@ func TestAloneDespiteJoin(t *testing.T) {
 	}
 }
 
-// After a write that fails, a replica is what it was, and does not say that it is more.
+// If the identity cannot be written, the replica's state and what it advertises stay unchanged.
 func TestIdentityThatCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	there := newReplica(t, nil).gossip.Address
@@ -125,7 +126,7 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 	} {
 		r := newReplica(t, nil, c.voters...)
 		before := r.data.Identity()
-		// in the way of each write
+		// This makes every write of the identity fail.
 		if err := os.Mkdir(r.data.Path(storage.IdentityFile)+".tmp", 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -142,9 +143,9 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 	}
 }
 
-// Replicas of one machine may use loopback addresses. A warning says what to set if another machine
-// sees such an address.
-func TestLoopbackAddressIsWarnedOf(t *testing.T) {
+// Replicas on one machine may use loopback addresses. Once another machine is involved, a warning
+// names the flags to set.
+func TestLoopbackAddressWarning(t *testing.T) {
 	r := newReplica(t, nil)
 	var log bytes.Buffer
 	r.log = slog.New(slog.NewTextHandler(&log, nil))
@@ -181,7 +182,7 @@ func TestLoopbackAddressIsWarnedOf(t *testing.T) {
 	}
 }
 
-// The addresses of the others are stored within seconds, for as long as the replica runs.
+// The addresses of the other servers are saved within seconds of each change.
 func TestAddressesAreKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		data, err := storage.OpenDataPath(t.TempDir(), "me", false)

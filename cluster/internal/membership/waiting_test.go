@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 )
 
-// A replica that waits to be part of a cluster says what is missing, and what to do.
+// A replica that is waiting for a cluster reports what is missing and what to do.
 func TestReasons(t *testing.T) {
 	r1 := gossip.Member{Meta: gossip.Meta{Name: "r1", Expect: 3}, Gossip: "10.0.0.1:4163"}
 	r2 := gossip.Member{Meta: gossip.Meta{Name: "r2"}, Gossip: "10.0.0.2:4163"}
@@ -91,7 +91,7 @@ func TestWaitsFor(t *testing.T) {
 	}
 }
 
-// A refusal is logged as an error, and less often than a reason to wait.
+// A rejection is logged as an error, and less often than an ordinary reason to wait.
 func TestWaitReasonInTheLog(t *testing.T) {
 	waits, refused := waitReason{reason: "x"}, waitReason{reason: "x", refused: true}
 	if waits.level() >= refused.level() || waits.logEvery() >= refused.logEvery() {

@@ -53,11 +53,14 @@ func TestNeededRaftTimeout(t *testing.T) {
 	}
 }
 
-// A replica is silent only after more time than a greeting and a call take, and if nothing of it was heard.
+// A timeout counts as silence only if there was time for a handshake and a call, and the replica
+// has not responded to anything else.
 func TestWhatCountsAsSilence(t *testing.T) {
 	const ms = time.Millisecond
 	for name, tc := range map[string]struct {
-		trip, heard time.Duration // a round trip, and when the replica is heard after the call began; 0 for never
+		// trip is the round-trip time. heard is how long after the start of the call the replica
+		// last responded, or 0 for never.
+		trip, heard time.Duration
 		err         error
 		silent      bool
 	}{
@@ -87,8 +90,8 @@ func TestWhatCountsAsSilence(t *testing.T) {
 	}
 }
 
-// All waits are longer with a long -raft-timeout, and none is shorter with a short one.
-func TestWait(t *testing.T) {
+// A long -raft-timeout lengthens all timeouts, but a short one does not shorten them.
+func TestScaleTimeout(t *testing.T) {
 	for timeout, want := range map[time.Duration]time.Duration{
 		0:                      time.Second,
 		300 * time.Millisecond: time.Second,

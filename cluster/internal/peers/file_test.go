@@ -11,9 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// The file has the records of one cluster. A missing or damaged file gives an empty book.
+// The file holds the records of one cluster. A missing or damaged file yields an empty table.
 func TestPeersFile(t *testing.T) {
-	d, b := emptyBook(t)
+	d, b := emptyTable(t)
 	b.LearnGossip(gossipedAs("a", 5, 1))
 	b.AddAddress("a", "h:2")
 	b.SetAcked("a", 12)
@@ -52,10 +52,10 @@ func TestPeersFile(t *testing.T) {
 	}
 }
 
-// The file has the replica that was heard of last at the end, so after a restart the oldest records are removed first.
-// LoadTable does not read a file that is too large.
+// The file lists the most recently seen replica last, so that eviction keeps its order after a
+// restart. LoadTable rejects a file that is too large.
 func TestPeersFileKeepsTheOrder(t *testing.T) {
-	d, b := emptyBook(t)
+	d, b := emptyTable(t)
 	for _, id := range []string{"a", "b", "c"} {
 		b.LearnGossip(gossipedAs(id, 1, 1))
 	}
@@ -102,9 +102,9 @@ func TestPeersFileKeepsTheOrder(t *testing.T) {
 	}
 }
 
-// After a failed Save the next one writes all changes.
-func TestBookIsSavedAfterAFailure(t *testing.T) {
-	d, b := emptyBook(t)
+// After a failed Save, the next Save writes all changes.
+func TestTableIsSavedAfterAFailure(t *testing.T) {
+	d, b := emptyTable(t)
 	path := filepath.Join(d.Dir, storage.PeersFile)
 	if err := b.Save(); err != nil {
 		t.Fatal(err)
@@ -130,11 +130,11 @@ func TestBookIsSavedAfterAFailure(t *testing.T) {
 	}
 }
 
-// cluster is the id of the cluster of the books that tests write.
+// cluster is the cluster ID of the tables that these tests write.
 const cluster = "cluster"
 
-// emptyBook returns a new data path, and its book.
-func emptyBook(t *testing.T) (*storage.DataPath, *Table) {
+// emptyTable returns a new data path and its table.
+func emptyTable(t *testing.T) (*storage.DataPath, *Table) {
 	t.Helper()
 	d, err := storage.OpenDataPath(t.TempDir(), "r1", true)
 	if err != nil {

@@ -60,7 +60,8 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// A replica that died before or during a pause of this process is unreachable some time after the pause.
+// A replica that died before or during a suspension of this process becomes unreachable some time
+// after the process resumes.
 func TestUnreachableAfterAPause(t *testing.T) {
 	const limit = 600 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {

@@ -9,7 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// greet makes a book meet a replica whose known start does not answer, and returns whether the result must be saved.
+// greet passes a Hello to Meet, with a known start that does not respond. It reports whether the
+// table must be saved.
 func greet(t *testing.T, b *Table, id string, said Hello) (changed bool) {
 	t.Helper()
 	m := b.Meet(id, said, func(Record, Hello) bool { return false })
@@ -20,8 +21,8 @@ func greet(t *testing.T, b *Table, id string, said Hello) (changed bool) {
 	return m.Changed
 }
 
-// Gossip of the same or an older start does not change what a greeting has told.
-func TestBookLearns(t *testing.T) {
+// Gossip about the same or an older start does not override what a handshake has established.
+func TestTableLearns(t *testing.T) {
 	b := NewTable()
 	first := storage.Starts{}.Next()
 	said := Hello{Replica: Replica{Name: "n", Version: "2", Format: 1, Incarnation: 5}, Starts: first, Address: "h:1"}
@@ -50,7 +51,7 @@ func TestBookLearns(t *testing.T) {
 	format("a greeting that was under way", 1, "2", 6)
 }
 
-func TestBookHandsOutCopies(t *testing.T) {
+func TestTableHandsOutCopies(t *testing.T) {
 	b := NewTable()
 	b.AddAddress("a", "h:1")
 	b.Get("a").Addresses[0] = "x"
@@ -76,8 +77,8 @@ func TestHeardCreatesNoRecord(t *testing.T) {
 	}
 }
 
-// A record keeps the newest refused starts.
-func TestBookKeepsRefusedStarts(t *testing.T) {
+// A record keeps the most recently rejected starts.
+func TestTableKeepsRefusedStarts(t *testing.T) {
 	b := NewTable()
 	for n := range uint64(2 * maxRefused) {
 		for _, isNew := range []bool{true, false} {
@@ -92,8 +93,8 @@ func TestBookKeepsRefusedStarts(t *testing.T) {
 	}
 }
 
-// A greeting of another version may omit fields. The record keeps their values.
-func TestBookKeepsWhatAGreetingOmits(t *testing.T) {
+// A handshake from another version may omit fields. The record keeps their previous values.
+func TestTableKeepsWhatAHandshakeOmits(t *testing.T) {
 	b := NewTable()
 	l := storage.Starts{}.Next()
 	greet(t, b, "a", Hello{Replica: Replica{Name: "n", Format: 1, Gossip: "h:4163"}, Starts: l})
@@ -103,8 +104,8 @@ func TestBookKeepsWhatAGreetingOmits(t *testing.T) {
 	}
 }
 
-// A record has each address once, and the one that answered last comes first.
-func TestBookKeepsAnAddressOnce(t *testing.T) {
+// A record lists each address once, with the one that responded last in front.
+func TestTableKeepsAnAddressOnce(t *testing.T) {
 	b := NewTable()
 	for _, address := range []string{"h:1", "h:2", "h:1"} {
 		b.AddAddress("a", address)
@@ -139,8 +140,9 @@ func TestHasNewStart(t *testing.T) {
 	}
 }
 
-// A greeting tells whether a replica votes. One of a release that does not tell changes nothing.
-func TestBookLearnsOfReaders(t *testing.T) {
+// A handshake states whether the replica is a reader. One from a release that omits the field
+// changes nothing.
+func TestTableLearnsOfReaders(t *testing.T) {
 	b := NewTable()
 	for i, reader := range []*bool{new(true), nil, new(false), nil} {
 		greet(t, b, "a", Hello{Replica: Replica{Name: "n"}, Reader: reader})
@@ -150,7 +152,7 @@ func TestBookLearnsOfReaders(t *testing.T) {
 	}
 }
 
-// A start does not replace a newer one, or one of another copy.
+// A start never replaces a newer start, or a start from another copy of the data path.
 func TestOlderStartIsNotLearned(t *testing.T) {
 	first := storage.Starts{}.Next()
 	second := first.Next()
@@ -173,8 +175,8 @@ func TestOlderStartIsNotLearned(t *testing.T) {
 	}
 }
 
-// While a newer start is judged, the known one is accepted without delay. The newer one is refused
-// once, and reported once.
+// While a newer start is being judged, the known start is accepted without delay. The newer start
+// is rejected and reported only once.
 func TestKnownStartDoesNotWait(t *testing.T) {
 	b := NewTable()
 	said := func(l storage.Starts) Hello { return Hello{Replica: Replica{Name: "other"}, Starts: l} }

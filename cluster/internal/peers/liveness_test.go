@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestJudgeLiveness(t *testing.T) {
+func TestDecideLiveness(t *testing.T) {
 	now := time.Now()
 	ago := func(seconds float64) time.Time { return now.Add(-time.Duration(seconds * float64(time.Second))) }
 	hears, never, gone := gossipState{hears: true}, gossipState{}, gossipState{gone: ago(3)}
@@ -93,7 +93,8 @@ func TestCanceledCallIsNotRecorded(t *testing.T) {
 	}
 }
 
-// After a pause of this process, the time without answers starts again at zero. A refused connection still counts.
+// After this process was suspended, a replica's silence is measured from zero again. A refused
+// connection still counts.
 func TestFailuresAcrossAPause(t *testing.T) {
 	b := NewTable()
 	b.Failed("silent", time.Now(), Failure{})
@@ -111,7 +112,7 @@ func TestFailuresAcrossAPause(t *testing.T) {
 	}
 }
 
-func TestKeeps(t *testing.T) {
+func TestWhyNotDead(t *testing.T) {
 	now := time.Now()
 	for state, want := range map[State]string{Alive: "ask it to leave", Unreachable: "(4s so far)", Dead: ""} {
 		if got := (Liveness{State: state, Since: now.Add(-4 * time.Second)}).WhyNotDead(now); !strings.Contains(got,

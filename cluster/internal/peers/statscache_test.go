@@ -12,8 +12,9 @@ func said(clock int64) Stats {
 	return Stats{ID: "c", Report: findings.Report{ClockMS: clock}}
 }
 
-// A replica that stops to answer counts as alive for statsMaxAge, whoever has heard it last.
-func TestHeard(t *testing.T) {
+// The Stats of a replica that stops responding stay current for statsMaxAge, whether they arrived
+// directly or were relayed.
+func TestStatsCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var a, b statsCache
 		lately := func(want int64) {
@@ -35,7 +36,7 @@ func TestHeard(t *testing.T) {
 		}
 		time.Sleep(statsMaxAge - time.Second - time.Millisecond)
 		lately(2000 + statsMaxAge.Milliseconds() - 1)
-		a.note("b", Stats{ID: "b", About: b.about([]string{"c"})}, []string{"c"}) // nothing new
+		a.note("b", Stats{ID: "b", About: b.about([]string{"c"})}, []string{"c"}) // This response is no newer.
 		time.Sleep(time.Millisecond)
 		lately(0)
 		if about := b.about([]string{"c"}); len(about) > 0 || a.last("c").Report.ClockMS != 1000 {
@@ -44,8 +45,8 @@ func TestHeard(t *testing.T) {
 	})
 }
 
-// Nobody makes this replica remember what it has not asked for.
-func TestHeardOnlyWhatWasAsked(t *testing.T) {
+// Relayed Stats are cached only if this replica asked for them.
+func TestStatsCacheIgnoresUnrequestedStats(t *testing.T) {
 	var h statsCache
 	h.note("b", Stats{ID: "b", About: map[string]Stats{"c": {ID: "c"}, "x": {ID: "x"}}}, []string{"c"})
 	if h.recent("c").ID != "c" || h.recent("x").ID != "" {
@@ -53,8 +54,8 @@ func TestHeardOnlyWhatWasAsked(t *testing.T) {
 	}
 }
 
-// A replica that does not trust this one any more hides its report, but where its data is stays known.
-func TestHeardDataPath(t *testing.T) {
+// A replica that has stopped trusting this one omits its report, but its data path stays known.
+func TestStatsCacheKeepsTheDataPath(t *testing.T) {
 	var h statsCache
 	h.note("c", Stats{ID: "c", Report: findings.Report{DataPath: "/data"}}, nil)
 	if got := h.note("c", Stats{ID: "c"}, nil); got.Report.DataPath != "/data" {
@@ -62,7 +63,7 @@ func TestHeardDataPath(t *testing.T) {
 	}
 }
 
-func TestHeardForgetsReplicasThatAreNoLongerListed(t *testing.T) {
+func TestStatsCacheForgetsUnlistedReplicas(t *testing.T) {
 	var h statsCache
 	h.note("b", Stats{ID: "b", About: map[string]Stats{"c": {ID: "c"}}}, []string{"c"})
 	h.note("c", Stats{ID: "c"}, nil)

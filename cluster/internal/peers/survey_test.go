@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// startSurveys surveys the replicas a, b and c. The last one takes the given time for each answer.
+// startSurveys surveys the replicas a, b and c. Replica c takes the given time to respond.
 func startSurveys(t *testing.T, slow time.Duration) (s *surveys, probes *atomic.Int32) {
 	probes = new(atomic.Int32)
 	made := newSurveys()
@@ -36,7 +36,7 @@ func TestAThousandRequestsShareASurvey(t *testing.T) {
 		var requests sync.WaitGroup
 		for i := range 1000 {
 			requests.Go(func() {
-				time.Sleep(time.Duration(i) * probeTimeout / 1001) // all come before the first survey is complete
+				time.Sleep(time.Duration(i) * probeTimeout / 1001) // All requests arrive during the first survey.
 				if seen := s.do(t.Context()); len(seen) != 3 || seen["c"].Stats.ID != "c" {
 					t.Errorf("the survey has %v", seen)
 				}

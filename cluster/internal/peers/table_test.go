@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestBookOrdersAddresses(t *testing.T) {
+func TestTableOrdersAddresses(t *testing.T) {
 	b := NewTable()
 	b.LearnGossip(gossipedAs("a", 5, 1))
 	if got := b.Addresses("a"); !slices.Equal(got, []string{"10.0.0.1:1"}) {
@@ -33,7 +33,7 @@ func TestBookOrdersAddresses(t *testing.T) {
 	}
 }
 
-func TestBookIsBounded(t *testing.T) {
+func TestTableIsBounded(t *testing.T) {
 	b := NewTable()
 	b.SetAcked("kept", 7)
 	for n := range 3 * MaxRecords {
@@ -45,8 +45,8 @@ func TestBookIsBounded(t *testing.T) {
 	}
 }
 
-// Gossip about any number of replicas does not remove a replica that has greeted.
-func TestGossipPushesNoGreetedReplicaOut(t *testing.T) {
+// No amount of gossip can evict a replica that has completed a handshake.
+func TestGossipEvictsNoConfirmedReplica(t *testing.T) {
 	b := NewTable()
 	b.AddAddress("server", "h:1")
 	for n := range 3 * MaxRecords {
@@ -75,8 +75,8 @@ func TestNextAnswer(t *testing.T) {
 	}
 }
 
-// The address at which a replica has answered under its name is dialled first from then on. One
-// without a name needs none.
+// The IP address at which a named replica has responded is cached and dialed first. A replica
+// without a host name needs no cached address.
 func TestAddressesOfNames(t *testing.T) {
 	b := NewTable()
 	at := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 7), Port: 9}

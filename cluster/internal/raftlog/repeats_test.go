@@ -48,7 +48,8 @@ func TestRepeatLoggerAndMissingEntries(t *testing.T) {
 	}
 }
 
-// A replica that reaches no majority campaigns twice a second. Most of the lines about that are left out.
+// A replica without a quorum campaigns twice a second. Most of the resulting log lines are
+// suppressed.
 func TestRepeatLoggerLimitsCampaigns(t *testing.T) {
 	var out bytes.Buffer
 	now := time.Unix(0, 0)

@@ -26,14 +26,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// fakeLeader is the leader as a follower sees it: by Raft, and by the answers to its requests. All
-// times are those of synctest.
+// fakeLeader plays the leader for a follower, both in Raft and in RPC responses. It runs in virtual
+// time.
 type fakeLeader struct {
-	gone    atomic.Bool  // Raft knows no leader
-	silent  atomic.Int32 // how many requests fail from now on
+	gone    atomic.Bool  // gone makes Raft report no leader.
+	silent  atomic.Int32 // silent is how many of the next requests fail.
 	index   atomic.Uint64
 	age     time.Duration
-	levels  atomic.Pointer[string] // that the last request has asked for
+	levels  atomic.Pointer[string] // levels is the level of the last request.
 	answers atomic.Int32
 }
 
@@ -78,7 +78,7 @@ func newFollower(cfg Config) (*Reads, *fakeLeader) {
 
 func ok(uint64) error { return nil }
 
-// A read of a topic waits for what clients were answered OK for in that topic, and no longer than ReadWait.
+// A read waits for the acknowledged changes to its topic, for ReadWait at most.
 func TestRead(t *testing.T) {
 	for name, c := range map[string]struct {
 		topic string
@@ -123,13 +123,13 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// A follower asks the leader what a read must see, and answers when it has applied that much.
+// A follower gets a read index from the leader, and serves the read once it has applied that index.
 func TestReadFreshAtAFollower(t *testing.T) {
 	const index = 7
 	for name, c := range map[string]struct {
 		level   consistency.Level
 		gone    bool  // Raft knows no leader
-		silent  int32 // requests that fail before one is answered
+		silent  int32 // silent is how many requests fail first.
 		applied uint64
 		took    time.Duration
 		asked   string
@@ -204,7 +204,8 @@ func TestReadFreshAtAFollower(t *testing.T) {
 	}
 }
 
-// A follower is fresh as of the last request whose index it has applied, also if the leader has committed more since.
+// A follower is fresh as of the last request whose index it has applied, even if the leader has
+// committed more since.
 func TestKeepFresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, leader := newFollower(Config{IsolationTimeout: time.Minute})
@@ -254,7 +255,7 @@ func TestKeepFresh(t *testing.T) {
 	})
 }
 
-// fill makes the disk full, or gives it room again.
+// fill marks the disk as full or as having space.
 func (r *Reads) fill(full bool) {
 	if full {
 		r.space.Fill(storage.ErrDiskFull)
@@ -263,9 +264,9 @@ func (r *Reads) fill(full bool) {
 	}
 }
 
-// A replica without a leader sends its nsqds elsewhere after the isolation timeout, and not before.
-// With an overlay it keeps them, because its reads include their changes. A full disk is as bad as
-// no leader.
+// A replica without a leader disconnects its nsqds after the isolation timeout, but no sooner. With
+// the overlay on it keeps them, because its reads include their changes. A full disk counts as
+// having no leader.
 func TestWatchIsolation(t *testing.T) {
 	const timeout = 10 * time.Second
 	for name, c := range map[string]struct {
@@ -305,7 +306,7 @@ func TestWatchIsolation(t *testing.T) {
 						t.Errorf("%s: isolated %v, want %v; want evictions: %v", when, got, isolated, sent)
 					}
 				}
-				for range 2 { // the second time counts from its own beginning
+				for range 2 { // The second outage is timed from its own start.
 					time.Sleep(time.Second)
 					lose(true)
 					time.Sleep(timeout - time.Second)

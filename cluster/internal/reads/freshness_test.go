@@ -75,7 +75,7 @@ func TestAgeOf(t *testing.T) {
 	}
 }
 
-// A replica waits for an index until it is reached or given up. Then it takes the next one.
+// A replica keeps its target index until it is reached or expires, and only then takes the next.
 func TestNextTarget(t *testing.T) {
 	now := time.Now()
 	good := leaderAnswer{asked: now, index: 9, age: time.Second}
@@ -120,7 +120,8 @@ func TestMajorityContactHolds(t *testing.T) {
 	}
 }
 
-// A leader under load is fresh as of when it had committed no more than it has applied by now.
+// A leader under load is fresh as of the last time at which its commit index was one that it has
+// since applied.
 func TestAppliedAsOf(t *testing.T) {
 	start := time.Now()
 	var c Freshness
@@ -149,8 +150,8 @@ func TestAppliedAsOf(t *testing.T) {
 	}
 }
 
-// The age of an answer is the time since the request, plus the age that the leader has sent.
-func TestAnswerIsAsOldAsItsQuestion(t *testing.T) {
+// The age of a response is the time since the request, plus the age that the leader reported.
+func TestResponseAgeCountsFromTheRequest(t *testing.T) {
 	clock := time.Unix(1000, 0)
 	q := timedAnswer(func() time.Time { return clock }, func() (uint64, time.Duration, bool, error) {
 		clock = clock.Add(5 * time.Second) // the time that the request takes

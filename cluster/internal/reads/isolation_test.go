@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestHearsLeader(t *testing.T) {
+func TestIsConnected(t *testing.T) {
 	for name, c := range map[string]struct {
 		known, itself       bool
 		answered, isolation time.Duration

@@ -28,11 +28,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
-// otherVoter answers requests for its term. It holds that term, or 0 to answer with an error.
+// otherVoter responds to requests for its term with the stored value, or with an error if that is
+// 0.
 type otherVoter struct {
 	atomic.Uint64
-	only  string // id of the only voter that answers, "" for all
-	asked func() // is called with each request, nil for nothing
+	only  string // only, if set, is the one voter that responds.
+	asked func() // asked, if set, is called for each request.
 }
 
 func (o *otherVoter) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -49,8 +50,8 @@ func (o *otherVoter) RoundTrip(req *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// newLeader returns the Reads of a leader that has applied everything. Its id is not that of the
-// only voter, so it needs the answer of that one, which is in its term.
+// newLeader returns the Reads of a leader that has applied everything. It is not a voter itself, so
+// it needs confirmation from the only voter, which is in the same term.
 func newLeader(t *testing.T) (*Reads, *otherVoter) {
 	t.Helper()
 	other, table := new(otherVoter), peers.NewTable()
@@ -91,7 +92,7 @@ func TestConfirmLeadership(t *testing.T) {
 	}
 }
 
-// A leader that has not heard from a majority for the lease asks the voters before it answers.
+// A leader whose lease has expired asks the voters before it serves a read.
 func TestLeaderWithoutContactIsConfirmed(t *testing.T) {
 	r, other := newLeader(t)
 	if _, err := r.askIndex(consistency.Leader)(t.Context()); err != nil {
@@ -123,7 +124,7 @@ func TestReadIndexIsApplied(t *testing.T) {
 	}
 }
 
-// A voter that has not answered is asked again, but not while a request is under way.
+// A voter that did not respond is asked again, but not while a request to it is in flight.
 func TestAskTerm(t *testing.T) {
 	r, other := newLeader(t)
 	other.Store(0)
@@ -142,7 +143,7 @@ func TestAskTerm(t *testing.T) {
 	}
 }
 
-// askedBy returns the answer to a follower that asks r for a read index.
+// askedBy returns r's response to a follower that requests a read index.
 func askedBy(t *testing.T, r *Reads, level consistency.Level) *http.Response {
 	t.Helper()
 	mux := http.NewServeMux()
@@ -157,12 +158,12 @@ func (r *Reads) lastContact(at time.Time) {
 	r.majority.Store(&majorityContact{r.raft.CurrentTerm(), time.Now().Add(time.Hour), at})
 }
 
-// indexFor returns readIndex for one consistency.
+// indexFor binds readIndex to one consistency level.
 func (r *Reads) indexFor(level consistency.Level) func(context.Context) (uint64, error) {
 	return func(ctx context.Context) (uint64, error) { return r.readIndex(ctx, level) }
 }
 
-// running returns a running Batcher of ask.
+// running returns a running Batcher for ask.
 func running(t *testing.T, ask func(context.Context) (uint64, error)) *await.Batcher[uint64] {
 	t.Helper()
 	b := await.NewBatcher(ask)
@@ -179,8 +180,8 @@ func running(t *testing.T, ask func(context.Context) (uint64, error)) *await.Bat
 	return b
 }
 
-// A linearizable read at a follower needs a majority that confirms the leader. A replica that is
-// not the leader does not pass the request on.
+// A linearizable read at a follower needs a majority to confirm the leader. A replica that is not
+// the leader does not forward the request.
 func TestReadIndexForAFollower(t *testing.T) {
 	r, other := newLeader(t)
 	r.LeaderIndex, r.LinearizableIndex = running(t, r.indexFor(consistency.Leader)),
@@ -202,17 +203,17 @@ func TestReadIndexForAFollower(t *testing.T) {
 	check("it is not the leader", consistency.Leader, http.StatusServiceUnavailable)
 }
 
-// A leader whose registry is behind answers before the follower gives up. The follower would take it for silent
-// otherwise, and close the connections of its nsqds.
+// A leader whose registry is behind responds before the follower times out. Otherwise the follower
+// would consider the leader lost, and disconnect its nsqds.
 func TestLeaderThatIsBehindAnswers(t *testing.T) {
 	r, _ := newLeader(t)
-	r.LeaderIndex = await.NewBatcher(func(context.Context) (uint64, error) { return 0, nil }) // it does not run
+	r.LeaderIndex = await.NewBatcher(func(context.Context) (uint64, error) { return 0, nil }) // This batcher never runs.
 	if got := askedBy(t, r, consistency.Leader).StatusCode; got != http.StatusServiceUnavailable {
 		t.Errorf("status %d", got)
 	}
 }
 
-// The age of an answer counts from before the leader looked for the index.
+// The age in a response is measured from before the leader determined the index.
 func TestAgeOfAReadIndex(t *testing.T) {
 	r, _ := newLeader(t)
 	var took time.Duration
@@ -227,7 +228,7 @@ func TestAgeOfAReadIndex(t *testing.T) {
 	}
 }
 
-// ageOfAnswer returns the age that r tells a follower with a read index.
+// ageOfAnswer returns the age that r sends to a follower along with a read index.
 func ageOfAnswer(t *testing.T, r *Reads) time.Duration {
 	t.Helper()
 	us, err := strconv.ParseInt(askedBy(t, r, consistency.Leader).Header.Get(rpc.AgeHeader), 10, 64)
@@ -251,7 +252,7 @@ func TestAgeOfTheLastContact(t *testing.T) {
 	}
 }
 
-// A leader does not count itself twice, as a voter and as one that confirms it.
+// A leader that is also a voter does not count itself twice.
 func TestLeaderDoesNotConfirmItself(t *testing.T) {
 	r, other := newLeader(t)
 	term := r.raft.CurrentTerm()
@@ -273,8 +274,8 @@ func TestLeaderDoesNotConfirmItself(t *testing.T) {
 	}
 }
 
-// A replica that stops to lead while it asks the voters does not answer, because the next leader
-// may have committed more.
+// A replica that loses leadership while it asks the voters returns no index, because the next
+// leader may have committed more.
 func TestReadIndexOfALostTerm(t *testing.T) {
 	r, other := newLeader(t)
 	other.asked = func() {
@@ -287,8 +288,8 @@ func TestReadIndexOfALostTerm(t *testing.T) {
 	}
 }
 
-// The leader is fresh as of now while all that it has committed is applied. While it may answer no
-// reads, only what it knew as a follower counts.
+// A leader is fresh as of now if it has applied everything that it committed. While it may not
+// serve reads, only the freshness that it had as a follower counts.
 func TestFreshnessOfALeader(t *testing.T) {
 	r, _ := newLeader(t)
 	r.journal = journal.New("me", 1)
@@ -309,8 +310,8 @@ func TestFreshnessOfALeader(t *testing.T) {
 	}
 }
 
-// Another replica that asks for the term gets it.
-func TestTermForOthers(t *testing.T) {
+// The term RPC returns this replica's current term.
+func TestTermRPC(t *testing.T) {
 	r, _ := newLeader(t)
 	mux := http.NewServeMux()
 	r.RegisterHandlers(mux)

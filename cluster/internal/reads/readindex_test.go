@@ -14,11 +14,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// pynsq, nsqphp and NsqSharp give up after 2 s, the time to connect included. So a read that cannot
-// be confirmed ends well before.
+// pynsq, nsqphp and NsqSharp give up after 2 s, including the time to connect. A read that cannot
+// be confirmed must therefore fail well before that.
 func TestReadEndsBeforeItsClientGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		silent := await.NewBatcher[uint64](nil) // it never runs, as if no leader answered
+		silent := await.NewBatcher[uint64](nil) // It never runs, like a leader that does not respond.
 		r := &Reads{
 			leadership:        servers.NewLeadership("me", &raft.Raft{}),
 			LeaderIndex:       silent,
@@ -69,11 +69,11 @@ func TestAnswersNeeded(t *testing.T) {
 	}
 }
 
-// A read is confirmed as soon as enough voters agree, and refused only after all have answered.
+// A read is confirmed as soon as enough voters agree, and rejected only after all have responded.
 func TestTally(t *testing.T) {
 	for name, c := range map[string]struct {
 		count              tally
-		answers            string // + agrees, - does not
+		answers            string // answers has + for each voter that agrees, and - for each that does not.
 		decided, confirmed bool
 	}{
 		"the only voter":          {tally{0, 0}, "", true, true},

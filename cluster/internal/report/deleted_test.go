@@ -55,7 +55,7 @@ func TestDeletedTopics(t *testing.T) {
 	}
 }
 
-// Other replicas read no more than 64 KB of what a replica says of itself.
+// A report must stay small, because other replicas read at most 64 KB of it.
 func TestManyDeletedTopics(t *testing.T) {
 	tp := newTape(t, "a")
 	sessions := journal.NewSessions(journal.Config{RegisterWindow: 99, CommitTimeout: time.Minute},

@@ -10,10 +10,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// went is the time of what happens in registries.
+// went is the time of all events in registries.
 var went = begun.Add(time.Minute)
 
-// registries have what happens after the nsqd n1 has registered the topic t at the replica a.
+// registries lists scenarios that start after the nsqd n1 has registered topic t at replica a.
 var registries = map[string]struct {
 	then func(tp *tape, session uint64)
 	want findings.Registry
@@ -208,8 +208,8 @@ func TestRegistryOf(t *testing.T) {
 	}
 }
 
-// The registry is read again when it has changed, but not twice in a second.
-func TestRegistryIsReadSeldom(t *testing.T) {
+// A changed registry is scanned again, but at most once a second.
+func TestRegistryScanIsRateLimited(t *testing.T) {
 	tp := newTape(t, "a")
 	w := &Watcher{}
 	w.registryOf(tp.State())
@@ -223,7 +223,7 @@ func TestRegistryIsReadSeldom(t *testing.T) {
 	}
 }
 
-// After a pause of its replica, an nsqd connects again within 15 s.
+// After its replica was paused, an nsqd reconnects within 15 s.
 func TestUnusedForAWhile(t *testing.T) {
 	tp := newTape(t, "a", "b", "c")
 	tp.connect("a", 1, "t")

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A state lasts since the first look that has found it.
+// A condition is dated from the first observation that found it.
 func TestSince(t *testing.T) {
 	var since time.Time
 	for i, step := range []struct {
@@ -21,9 +21,9 @@ func TestSince(t *testing.T) {
 	}
 }
 
-// A replica that knows only addresses, or names of its own machine, needs no name servers.
-func TestNamesThatAreNotNeeded(t *testing.T) {
-	// without a View it can ask nobody
+// A replica that uses only IP addresses and loopback names does not depend on DNS.
+func TestAddressesThatNeedNoDNS(t *testing.T) {
+	// This Reporter has no resolver, so any lookup would panic.
 	p := &Reporter{needs: []string{"", "10.0.0.1", "10.0.0.1:5163", "[::1]:5163", "localhost:5163", "fe80::1"}}
 	if p.dnsIsDown(context.Background()) {
 		t.Error("name servers are silent")

@@ -8,15 +8,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// begun is the time of the first entry of a tape.
+// begun is the time of a tape's first entry.
 var begun = time.Date(2026, 2, 28, 12, 0, 0, 0, time.UTC)
 
-// tape writes the entries of several replicas into a registry.
+// tape applies the entries of several replicas to a registry.
 type tape struct {
 	*testing.T
 	*fsm.Registry
-	now  time.Time
-	sent map[string]uint64 // number of the last change, by replica
+	now time.Time
+	// sent maps each replica to the number of its last change.
+	sent map[string]uint64
 }
 
 func newTape(t *testing.T, replicas ...string) *tape {
@@ -48,7 +49,7 @@ func (tp *tape) send(replica string, c fsm.Change) uint64 {
 	return tp.sent[replica]
 }
 
-// connect opens a session of an nsqd that has a topic with a channel.
+// connect opens a session for an nsqd that has one topic with one channel.
 func (tp *tape) connect(replica string, nsqd int, topic string) (session uint64) {
 	tp.Helper()
 	session = tp.send(replica, fsm.OpenSession(nsqdInfo(nsqd)))
@@ -56,7 +57,7 @@ func (tp *tape) connect(replica string, nsqd int, topic string) (session uint64)
 	return session
 }
 
-// connectAs opens a session of an nsqd on the machine of the nsqd 1, with the topic t.
+// connectAs opens a session, with topic t, for an nsqd on the same machine as nsqd 1.
 func (tp *tape) connectAs(address string, port int) (session uint64) {
 	tp.Helper()
 	info := nsqdInfo(1)
@@ -66,7 +67,7 @@ func (tp *tape) connectAs(address string, port int) (session uint64) {
 	return session
 }
 
-// connectPod opens a session of an nsqd with a given hostname, at the address of another nsqd.
+// connectPod opens a session for an nsqd with the given hostname, at the address of another nsqd.
 func (tp *tape) connectPod(hostname string, nsqd int) (session uint64) {
 	tp.Helper()
 	info := nsqdInfo(nsqd)

@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
-// fakeRaft knows the leader that it was told last.
+// fakeRaft reports whichever leader the test last set.
 type fakeRaft struct {
 	mu     sync.Mutex
 	leader string
@@ -46,7 +46,7 @@ func isOver(t *Term) bool {
 	}
 }
 
-// A Term lasts until another replica leads, or none, or the same one in a later term.
+// A Term lasts until the leader or Raft's term changes.
 func TestTermsFollowEachOther(t *testing.T) {
 	r := new(fakeRaft)
 	l := NewLeadership("me", r)
@@ -78,7 +78,8 @@ func TestTermsFollowEachOther(t *testing.T) {
 	}
 }
 
-// A leader answers reads when it has committed an entry in its term, and not while another one may be elected.
+// A leader serves reads once it has committed an entry in its term, but not while the term is
+// suspended.
 func TestEstablished(t *testing.T) {
 	r := new(fakeRaft)
 	r.elect("me", 7)
@@ -138,7 +139,7 @@ func TestAwait(t *testing.T) {
 	})
 }
 
-// A term ends as soon as Raft reports it, though nothing else looks.
+// A Term ends as soon as Raft reports a change, even if nobody calls Leadership.Term.
 func TestFollow(t *testing.T) {
 	r := raftleader.Start(t, "me")
 	l := NewLeadership("me", r)
