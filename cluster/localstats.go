@@ -104,7 +104,8 @@ func (r *Replica) stats() peers.Stats {
 	if r.cfg.TLS != nil {
 		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore
 	}
-	s.RaftTimeoutMS, s.RoundTripsMS = r.cfg.RaftTimeout.Milliseconds(), make(map[string]int64)
+	s.RaftTimeoutMS = r.cfg.RaftTimeout.Milliseconds()
+	s.RoundTripsMS = make(map[string]int64)
 	if time.Since(r.reads.Started) < busyStart {
 		return s
 	}

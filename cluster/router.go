@@ -60,7 +60,8 @@ func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.forwarder, r.term = f, term
+	r.forwarder = f
+	r.term = term
 	r.background.Go(func() { closeAfter(term, f) })
 	return f, nil
 }

@@ -74,7 +74,8 @@ func (r *Replica) refusesNsqds() error {
 		isolated: r.reads.IsIsolated() && !r.overlay.On(),
 	}
 	if f.isolated {
-		f.connected, f.leaderKnown = r.reads.ConnectedToLeader(), r.leadership.Term().HasLeader()
+		f.connected = r.reads.ConnectedToLeader()
+		f.leaderKnown = r.leadership.Term().HasLeader()
 	}
 	return f.refusal()
 }

@@ -53,7 +53,8 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 		seen[s.ID] = own
 	}
 	s.Members = r.memberStatus(seen)
-	s.Registry.Pending, s.Registry.Overlay = pending, r.overlay.On()
+	s.Registry.Pending = pending
+	s.Registry.Overlay = r.overlay.On()
 	s.WaitingFor = r.membership.WaitingFor()
 	s.Replaces = r.Migration().Replaces()
 	if term := r.leadership.Term(); term.HasLeader() {
@@ -137,7 +138,8 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 	s.LookupsFail = seen.Stats.Report.LookupsFail
 	s.ClientTLS = seen.Stats.Report.ClientTLS
 	if s.AppliedIndex > 0 {
-		s.LastContactMS, s.Divergences = seen.Stats.LastContactMS, seen.Stats.Divergences
+		s.LastContactMS = seen.Stats.LastContactMS
+		s.Divergences = seen.Stats.Divergences
 	}
 	if s.ClusterTLS.Mode == "" && known.Format > 0 { // The table has the mode from an earlier handshake.
 		s.ClusterTLS.Mode = api.TLSMode(known.TLS.String())
@@ -146,13 +148,19 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		s.GoneMS = max(1, time.Since(seen.Since).Milliseconds())
 	}
 	if m, gossiped := r.members.Get(id); gossiped {
-		s.Name, s.Addresses, s.Leaving = m.Name, m.Addresses(m.Gossip), m.Left
+		s.Name = m.Name
+		s.Addresses = m.Addresses(m.Gossip)
+		s.Leaving = m.Left
 		if m.Alive && !m.IsOf(r.data.Cluster()) {
-			s.Alive, s.Health, s.GoneMS = false, api.HealthOtherCluster, 0
+			s.Alive = false
+			s.Health = api.HealthOtherCluster
+			s.GoneMS = 0
 		}
 	}
 	if seen.State != peers.Alive && seen.Stats.ID != "" { // Other replicas can still reach it.
-		s.Alive, s.Health, s.GoneMS = true, api.HealthHealthy, 0
+		s.Alive = true
+		s.Health = api.HealthHealthy
+		s.GoneMS = 0
 	}
 	if last := seen.Last.TLS; s.ClusterTLS.Until.IsZero() &&
 		(s.ClusterTLS.Mode == "" || s.ClusterTLS.Mode == last.Mode) {

@@ -3,7 +3,7 @@
 //
 // The configuration structs along that path all embed Settings. A new setting therefore needs only a
 // field here, a row in the options table of package config, and the code that uses it. The row holds
-// the default and the bounds, and nothing downstream validates them again.
+// the default and the bounds, which need not be repeated downstream.
 package tuning
 
 import "time"

@@ -43,11 +43,13 @@ type checkpointClock struct {
 // is the time since the previous call.
 func (c *checkpointClock) due(index uint64, step time.Duration) bool {
 	if c.idle += step; index != c.newest {
-		c.newest, c.idle = index, 0
+		c.newest = index
+		c.idle = 0
 	}
 	if index < c.last+checkpointInterval && c.idle < idleCheckpoint {
 		return false
 	}
-	c.last, c.idle = index, 0
+	c.last = index
+	c.idle = 0
 	return true
 }

@@ -71,7 +71,8 @@ func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader 
 	if c.wasLeader && isLeader {
 		oldest = c.ages.oldest(limit)
 	}
-	c.hadLeader, c.wasLeader = hasLeader, isLeader
+	c.hadLeader = hasLeader
+	c.wasLeader = isLeader
 	return oldest
 }
 

@@ -106,9 +106,11 @@ type orphanExpiry struct {
 // term in which this replica leads, or 0. step derives tick.hasLeader and tick.isLeader from these
 // arguments and their previous values.
 func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, term uint64) {
-	tick.hasLeader, tick.isLeader = e.hadLeader && hasLeader, term != 0 && term == e.term
+	tick.hasLeader = e.hadLeader && hasLeader
+	tick.isLeader = term != 0 && term == e.term
 	e.ages = e.ages.advance(tick)
-	e.hadLeader, e.term = hasLeader, term
+	e.hadLeader = hasLeader
+	e.term = term
 }
 
 // WatchOrphans tracks the ages of orphans, and expires them while this replica leads. It runs until

@@ -83,7 +83,9 @@ type transferLimiter struct {
 // "".
 func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	if term != t.term {
-		t.term, t.since, t.choice = term, now, ""
+		t.term = term
+		t.since = now
+		t.choice = ""
 	}
 	twice := choice != "" && choice == t.choice
 	t.choice = choice
@@ -96,7 +98,8 @@ func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	default:
 		t.pause = min(2*t.pause, transferPauseMax)
 	}
-	t.moved, t.choice = now, ""
+	t.moved = now
+	t.choice = ""
 	return true
 }
 
@@ -119,7 +122,8 @@ func (c *placementClock) due(now time.Time, silent time.Duration, slow, found bo
 	if !soon && now.Sub(c.looked) < silent/3 {
 		return false
 	}
-	c.looked, c.wasSlow = now, slow
+	c.looked = now
+	c.wasSlow = slow
 	return true
 }
 

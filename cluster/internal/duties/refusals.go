@@ -69,7 +69,8 @@ func (l *Leader) ServeAdmission(w http.ResponseWriter, req *http.Request) {
 	a := rpc.AdmissionAnswer{Leader: term.Leader, Name: l.directory.NameOf(term.Leader)}
 	if id := req.URL.Query().Get("id"); term.Own {
 		admission := (*l.admissions.Load())[id]
-		a.Refused, a.Delayed = admission.refused, admission.Delayed
+		a.Refused = admission.refused
+		a.Delayed = admission.Delayed
 		if _, in := l.servers.All()[id]; in {
 			a.Delayed = l.unreachable(req.Context(), id)
 		}

@@ -44,7 +44,8 @@ const refusalStep = time.Second
 func (w *transferWatch) noteFailure(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.failedTo, w.failedAt = id, time.Now()
+	w.failedTo = id
+	w.failedAt = time.Now()
 }
 
 // retry returns how long to avoid a replica after a transfer to it has failed. By then the
@@ -67,7 +68,8 @@ func (w *transferWatch) observe(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-		w.refused, w.last = 0, time.Time{}
+		w.refused = 0
+		w.last = time.Time{}
 		return
 	}
 	now := time.Now()

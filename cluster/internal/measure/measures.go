@@ -38,11 +38,11 @@ func New() *Measures {
 	}
 	return &Measures{
 		LeaderChanges: counter("raftlookupd_leader_changes_seen_total",
-			"Times when this replica has heard of a new leader."),
+			"Leader changes that this replica has seen."),
 		commit: histogram("raftlookupd_commit_duration_seconds",
-			"Time until the changes that this replica has sent together are committed and applied, with all attempts."),
+			"Time to commit and apply a batch of this replica's changes, including retries."),
 		apply: histogram("raftlookupd_apply_duration_seconds",
-			"Time to apply the entries that were committed together."),
+			"Time to apply a batch of committed entries."),
 		sync:     histogram("raftlookupd_log_sync_duration_seconds", "Time to write entries to the log, with fsync."),
 		snapshot: histogram("raftlookupd_snapshot_duration_seconds", "Time to write a snapshot."),
 		size:     gauge("raftlookupd_snapshot_size_bytes", "Size of the newest snapshot, 0 for none."),

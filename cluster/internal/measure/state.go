@@ -67,7 +67,8 @@ func (m *Measures) Register(to prometheus.Registerer, r Replica) {
 
 func (r Replica) ofRaft() []metrics.Reading {
 	return []metrics.Reading{
-		metrics.Gauge("raftlookupd_ready", "1 if this replica should get requests, as /readyz.", metrics.Is(r.Ready)),
+		metrics.Gauge("raftlookupd_ready", "1 if this replica is ready for traffic, as reported by /readyz.",
+			metrics.Is(r.Ready)),
 		metrics.Gauge("raftlookupd_has_leader", "1 if this replica knows a leader.", metrics.Is(func() bool {
 			return r.Leadership.Term().HasLeader()
 		})),
@@ -81,12 +82,12 @@ func (r Replica) ofRaft() []metrics.Reading {
 		metrics.Gauge("raftlookupd_applied_index", "Newest log entry that the registry has applied.",
 			metrics.Value(func() uint64 { return r.Local.Stats().AppliedIndex })),
 		metrics.Gauge("raftlookupd_last_contact_seconds",
-			"Time since this replica had applied all that was committed, or since its start. 0 on the leader.",
+			"Time since this replica was last fully caught up, or since it started. 0 on the leader.",
 			metrics.Value(r.lastContact)),
-		metrics.Gauge("raftlookupd_changes_pending", "Changes of this replica that are not applied.",
+		metrics.Gauge("raftlookupd_changes_pending", "Changes submitted to this replica that are not applied yet.",
 			metrics.Value(r.Journal.Length)),
 		metrics.Gauge("raftlookupd_overlay",
-			"1 while reads include changes that no majority has committed (-without-quorum=overlay).",
+			"1 while reads include changes that no quorum has committed (-without-quorum=overlay).",
 			metrics.Is(r.Overlay.On)),
 		metrics.Gauge("raftlookupd_log_store_bytes", "Size of the entries in the log.", metrics.Value(func() int {
 			return r.Log.Sizes().Total
@@ -109,13 +110,13 @@ func (r Replica) ofMembers() []metrics.Reading {
 		metrics.Gauge("raftlookupd_voters_alive", "Voters that are alive, as far as this replica knows.",
 			metrics.Value(r.votersAlive)),
 		metrics.Gauge("raftlookupd_failure_tolerance",
-			"Voters that may fail before the cluster stops. Only the leader has it.", func(show metrics.Show) {
+			"Voters that can fail before quorum is lost. Only the leader reports it.", func(show metrics.Show) {
 				if r.Leadership.Term().Own {
 					show(float64(r.Watcher.MayFail()))
 				}
 			}),
 		metrics.Gauge("raftlookupd_replica_lag_entries",
-			"Committed entries that another replica has not confirmed. Only the leader has it.",
+			"Committed entries that another replica has not acknowledged. Only the leader reports it.",
 			func(show metrics.Show) {
 				if r.Leadership.Term().Own {
 					for name, lag := range r.lags() {
@@ -123,12 +124,13 @@ func (r Replica) ofMembers() []metrics.Reading {
 					}
 				}
 			}, "name"),
-		metrics.Gauge("raftlookupd_nsqds_gone", "nsqds that went, were not drained before, and are not back.",
+		metrics.Gauge("raftlookupd_nsqds_gone", "nsqds that are offline and were not drained first.",
 			metrics.Value(r.Watcher.Gone)),
-		metrics.Gauge("raftlookupd_nsqds_gone_longest_seconds", "Time since the first of those nsqds went, or 0.",
+		metrics.Gauge("raftlookupd_nsqds_gone_longest_seconds",
+			"Longest time that an undrained nsqd has been offline, or 0.",
 			metrics.Value(func() float64 { return r.Watcher.LongestGone().Seconds() })),
 		metrics.Gauge("raftlookupd_finding",
-			"What is wrong in the cluster, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or "+
+			"Current findings, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or "+
 				"nothing.",
 			func(show metrics.Show) { showFindings(r.Name, r.Watcher.Findings(), show) }, "kind", "replica"),
 	}
@@ -199,11 +201,11 @@ func (r Replica) ofRegistry() []metrics.Reading {
 		}),
 		count("tombstones", "Producers that are hidden from a topic.", func(c fsm.Counts) int { return c.Tombstones }),
 		metrics.Counter("raftlookupd_registry_divergences_total",
-			"Times when the registry has differed from the leader's.", metrics.Value(func() int64 {
+			"Checkpoints at which the registry differed from the leader's.", metrics.Value(func() int64 {
 				return r.Local.Stats().Divergences
 			})),
 		metrics.Gauge("raftlookupd_producer_address_conflicts",
-			"Broadcast addresses that nsqds of different machines announce.",
+			"Broadcast addresses that nsqds on different machines both advertise.",
 			metrics.Value(func() int { return len(r.Registry.State().Conflicts()) })),
 	}
 }
@@ -227,9 +229,9 @@ func (r Replica) ofGossip() []metrics.Reading {
 			}
 		}, "state"),
 		metrics.Gauge("raftlookupd_gossip_health_score",
-			"0 if this replica answers gossip in time, more if it is slow itself.",
+			"0 if this replica keeps up with gossip, higher if it is slow.",
 			metrics.Value(r.Gossip.HealthScore)),
-		metrics.Counter("raftlookupd_gossip_decrypt_failures_total", "Messages of gossip with a wrong key.",
+		metrics.Counter("raftlookupd_gossip_decrypt_failures_total", "Gossip messages that could not be decrypted.",
 			metrics.Value(r.Gossip.Undecrypted.Load)),
 	}
 }

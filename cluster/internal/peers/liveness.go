@@ -54,7 +54,8 @@ func (r callResults) failed(now time.Time, f Failure) callResults {
 	if r.since.IsZero() {
 		r.since = now
 	}
-	r.absent, r.why = f.Absent, f.Why
+	r.absent = f.Absent
+	r.why = f.Why
 	return r
 }
 
@@ -154,7 +155,8 @@ func decideLiveness(now time.Time, v callResults, gossip gossipState) Liveness {
 		}
 	}
 	if !gossip.hears && (v.absent || now.Sub(l.Since) >= deadAfterSilence) {
-		l.State, l.Health = Dead, api.HealthGone
+		l.State = Dead
+		l.Health = api.HealthGone
 	}
 	return l
 }

@@ -52,7 +52,9 @@ func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hell
 	defer t.mu.Unlock()
 	r := t.record(id)
 	if v := judge(*r, said, runs); v.Refuses() {
-		m.Refusal, m.IsNew, r.lastRefused = v.Explain(*r, said), r.lastRefused != said.NewestStart(), said.NewestStart()
+		m.Refusal = v.Explain(*r, said)
+		m.IsNew = r.lastRefused != said.NewestStart()
+		r.lastRefused = said.NewestStart()
 		m.Changed = (v == StillRuns || v == CopiedStart) && t.refuse(r, said.NewestStart())
 	} else {
 		m.Changed = t.learn(r, said)
@@ -194,8 +196,9 @@ func (t *Table) learn(known *Record, said Hello) (changed bool) {
 	changed = known.putAddress(said.Address)
 	before := *known
 	known.Replica = said.Replica
-	known.ID, known.Gossip, known.Incarnation = before.ID, cmp.Or(said.Gossip, before.Gossip),
-		max(said.Incarnation, before.Incarnation)
+	known.ID = before.ID
+	known.Gossip = cmp.Or(said.Gossip, before.Gossip)
+	known.Incarnation = max(said.Incarnation, before.Incarnation)
 	if said.Reader != nil {
 		known.Reader = *said.Reader
 	}

@@ -34,7 +34,8 @@ func (h *statsCache) note(id string, s Stats, asked []string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.directly == nil {
-		h.directly, h.through = make(map[string]cachedStats), make(map[string]cachedStats)
+		h.directly = make(map[string]cachedStats)
+		h.through = make(map[string]cachedStats)
 	}
 	now := time.Now()
 	for _, other := range asked {

@@ -251,7 +251,8 @@ func (t *Table) SetAcked(id string, index uint64) {
 		known = t.record(id)
 	}
 	if index > known.Acked {
-		known.Acked, t.dirty = index, true
+		known.Acked = index
+		t.dirty = true
 	}
 }
 
@@ -295,9 +296,13 @@ func (t *Table) LearnGossip(m gossip.Member) {
 	if m.Incarnation > known.Incarnation {
 		known.gossiped.newer = true
 	} else { // Gossip may lack room for these fields, so keep the handshake's values.
-		m.Format, m.Version, m.TLS = known.Format, known.Version, known.TLS
+		m.Format = known.Format
+		m.Version = known.Version
+		m.TLS = known.TLS
 	}
-	known.Replica, known.Reader, known.Hint = Announced(m.Meta, m.Gossip), m.Reader, m.ClusterAddress()
+	known.Replica = Announced(m.Meta, m.Gossip)
+	known.Reader = m.Reader
+	known.Hint = m.ClusterAddress()
 	known.gossiped = gossipedHello{newer: known.gossiped.newer, start: startOf(m.Meta)}
 	if known.HasNewStart() {
 		select {

@@ -205,7 +205,8 @@ func (r *Reads) freshAsOf(now time.Time) time.Time {
 		f.asOf = r.Started
 	}
 	if _, established := r.leadership.Term().Established(); established {
-		f.leads, f.majority = true, r.lastMajority(now)
+		f.leads = true
+		f.majority = r.lastMajority(now)
 		f.applied = r.appliedAsOf(now, r.raft.CommitIndex(), r.applied.Load())
 	}
 	return freshAsOf(now, f)

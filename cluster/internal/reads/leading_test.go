@@ -207,7 +207,8 @@ func TestReadIndexForAFollower(t *testing.T) {
 // would consider the leader lost, and disconnect its nsqds.
 func TestLeaderThatIsBehindAnswers(t *testing.T) {
 	r, _ := newLeader(t)
-	r.LeaderIndex = await.NewBatcher(func(context.Context) (uint64, error) { return 0, nil }) // This batcher never runs.
+	// This batcher never runs.
+	r.LeaderIndex = await.NewBatcher(func(context.Context) (uint64, error) { return 0, nil })
 	if got := askedBy(t, r, consistency.Leader).StatusCode; got != http.StatusServiceUnavailable {
 		t.Errorf("status %d", got)
 	}

@@ -43,7 +43,8 @@ func registryOf(state *fsm.State, now time.Time) findings.Registry {
 	topics, _ := state.FindTopics(fsm.Search{Limit: math.MaxInt}, true)
 	for _, t := range topics {
 		if t.Channels > 0 && !fsm.IsEphemeral(t.Topic) {
-			found.Idle, idle[t.Topic] = append(found.Idle, t.Topic), true
+			found.Idle = append(found.Idle, t.Topic)
+			idle[t.Topic] = true
 		}
 	}
 	found.Gone, found.MoreGone = goneNsqds(state, nsqds, idle, now)

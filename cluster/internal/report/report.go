@@ -125,7 +125,9 @@ func (p *Reporter) Report() findings.Report {
 		}
 	}
 	p.mu.Lock()
-	s.SilentFor, s.PendingMS, s.Deleted = lasted(now, p.silent), lasted(now, p.pending), p.deleted.found
+	s.SilentFor = lasted(now, p.silent)
+	s.PendingMS = lasted(now, p.pending)
+	s.Deleted = p.deleted.found
 	s.RestartLoops = p.loops
 	s.Strays = p.strays
 	p.mu.Unlock()

@@ -127,7 +127,9 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	now := time.Now()
 	if age := now.Sub(w.at); w.at.IsZero() ||
 		w.index != state.Index() && age >= min(max(time.Second, 50*w.took), longestPause) || age >= time.Hour {
-		w.registry, w.index, w.at = registryOf(state, now), state.Index(), now
+		w.registry = registryOf(state, now)
+		w.index = state.Index()
+		w.at = now
 		w.took = time.Since(now)
 		unused := make(map[string]time.Time)
 		for _, name := range w.registry.Unused {
