@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Interval is the polling interval of Until and of a Watcher.
+// Interval is the polling interval of Until, and the shortest one of a Watcher.
 const Interval = 20 * time.Millisecond
 
 // Hold waits for d. It returns ctx's error if ctx is done first.

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// nodesEvery is the number of /lookup requests per /nodes request, which is more expensive.
-const nodesEvery = 5
+// quietInterval is how often a Watcher requests /nodes, and /lookup while nothing changes.
+const quietInterval = 100 * time.Millisecond
 
-// Watcher polls every replica for /lookup of the common topic, and less often for /nodes, which
+// Watcher polls every replica for /lookup of the common topic, and for /nodes, which
 // lists each nsqd's own topic too. It records every period in which an expected nsqd is missing.
 // Only 200 and 404 responses count, because after any other a consumer tries the next replica.
 type Watcher struct {
@@ -99,12 +99,22 @@ func (w *Watcher) LastSeen(n *Nsqd) time.Time {
 	return w.seen[n]
 }
 
+// follow polls one replica. While the topic does not change, each /lookup is a long poll, which
+// reveals a change as promptly as constant polling would at a fraction of the CPU time. A plain
+// request follows any failure, because a long poll could hide a replica that has lost state.
 func (w *Watcher) follow(ctx context.Context, r *Replica) {
 	tick := time.NewTicker(Interval)
 	defer tick.Stop()
-	for i := 0; ; i++ {
-		w.look(ctx, r, "/lookup", "/lookup?topic="+Common)
-		if i%nodesEvery == 0 {
+	var index string
+	var nodesAsked time.Time
+	for {
+		path := "/lookup?topic=" + Common
+		if index != "" {
+			path += "&index=" + index + "&wait=" + quietInterval.String()
+		}
+		index = w.look(ctx, r, "/lookup", path)
+		if time.Since(nodesAsked) >= quietInterval {
+			nodesAsked = time.Now()
 			w.look(ctx, r, "/nodes", "/nodes")
 		}
 		select {
@@ -115,18 +125,23 @@ func (w *Watcher) follow(ctx context.Context, r *Replica) {
 	}
 }
 
-// look sends one request and records the response.
-func (w *Watcher) look(ctx context.Context, r *Replica, listing, path string) {
+// look sends one request and records the response. It returns the index of a 200 response, or ""
+// if there is none, as with nsqlookupd.
+func (w *Watcher) look(ctx context.Context, r *Replica, listing, path string) (index string) {
 	asked := time.Now()
 	a, err := r.Get(ctx, path)
-	if err != nil || a.Status != http.StatusOK && a.Status != http.StatusNotFound {
-		return
+	if err != nil || (a.Status != http.StatusOK && a.Status != http.StatusNotFound) {
+		return ""
 	}
 	var rows listed
-	if a.Status == http.StatusOK && json.Unmarshal(a.Body, &rows) != nil {
-		return
+	if a.Status == http.StatusOK {
+		if json.Unmarshal(a.Body, &rows) != nil {
+			return ""
+		}
+		index = a.Header.Get("X-Raftlookup-Index")
 	}
 	w.note(r, listing, rows, asked, time.Now())
+	return index
 }
 
 // listed is the body of /lookup or /nodes.
