@@ -56,11 +56,15 @@ func (s *hclogSink) Accept(name string, level hclog.Level, msg string, args ...a
 	s.log.LogAttrs(ctx, slogLevel(level), msg, attrs...)
 }
 
-// isRoutine reports whether a warning of hashicorp/raft is part of every normal start, in which case
+// isRoutine reports whether a warning of hashicorp/raft is part of a normal start, in which case
 // it is logged as information.
 func isRoutine(msg string, args []any) bool {
 	switch msg {
 	case "no known peers, aborting election", "appendEntries rejected, sending older logs":
+		return true
+	case "rejecting pre-vote request since we have a leader":
+		// A restarted replica asks before it hears from the leader. One that has lost its leader logs
+		// its own warning.
 		return true
 	case "heartbeat timeout reached, starting election":
 		// An election is worth a warning only if the replica had a leader and lost it.

@@ -114,6 +114,7 @@ func TestRoutineRaftWarningsAreLoggedAsInfo(t *testing.T) {
 	for _, c := range []struct{ message, leader, want string }{
 		{"no known peers, aborting election", "", "level=INFO"},
 		{"appendEntries rejected, sending older logs", "", "level=INFO"},
+		{"rejecting pre-vote request since we have a leader", "", "level=INFO"},
 		{election, "", "level=INFO"},
 		{election, "r1", "level=WARN"},
 		{"failed to contact quorum of nodes, stepping down", "", "level=WARN"},
