@@ -29,6 +29,7 @@ type subject struct {
 
 func subjects() []subject {
 	return []subject{
+		{"headline", (*bench).headline},
 		{"everywhere", (*bench).everywhere},
 		{"storm", (*bench).storm},
 		{"reconnect", (*bench).reconnect},

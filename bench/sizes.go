@@ -8,6 +8,7 @@ type sizes struct {
 	nsqds     int           // nsqds in a storm
 	topics    int           // topics per nsqd, with one channel each
 	shared    int           // topics that all nsqds share
+	common    int           // shared topics in the headline subject
 	channels  int           // channels registered sequentially
 	commits   int           // sequential REGISTERs that each wait for their commit
 	producers int           // producers of the widest topic
@@ -24,13 +25,14 @@ type sizes struct {
 	visible   int   // trials of registration visibility
 }
 
-// full returns the sizes of a real run, which takes under 15 minutes on two cores.
+// full returns the sizes of a real run, which takes under 20 minutes on two cores.
 func full() sizes {
 	return sizes{
 		runs:      3,
 		nsqds:     1000,
 		topics:    100,
 		shared:    50,
+		common:    30,
 		channels:  4000,
 		commits:   2000,
 		producers: 10_000,
@@ -55,6 +57,7 @@ func quick() sizes {
 		nsqds:     50,
 		topics:    20,
 		shared:    5,
+		common:    5,
 		channels:  200,
 		commits:   50,
 		producers: 200,
