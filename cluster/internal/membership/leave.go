@@ -30,9 +30,7 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	if err := d.check(); err != nil {
 		return err
 	}
-	// This replica's log may lag behind, or be empty, so only a leader can confirm that it is out. A
-	// replica that has seen its own removal and has lost touch with the cluster since needs no confirmation.
-	if m.servers.Removed() && !m.leadership.Term().HasLeader() {
+	if m.knownToBeOut() {
 		return m.RestartBlank(nil)
 	}
 	if m.left.Swap(true) {
@@ -40,7 +38,8 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	}
 	m.gossip.Update()
 	m.journal.Flush(m.log)
-	if err := m.removeSelf(ctx, leader, force); err != nil {
+	// A replica that was removed a moment ago loses its leader only now.
+	if err := m.removeSelf(ctx, leader, force); err != nil && !m.knownToBeOut() {
 		m.left.Store(false)
 		m.gossip.Update()
 		return err
@@ -48,6 +47,13 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	m.log.Warn(
 		"this replica has left its cluster: restarting without data to wait for lookupctl join")
 	return m.RestartBlank(nil)
+}
+
+// knownToBeOut reports whether this replica has seen its own removal and has lost touch with the
+// cluster since. In any other case only a leader can confirm that it is out, because its log may lag
+// behind or be empty.
+func (m *Membership) knownToBeOut() bool {
+	return m.servers.Removed() && !m.leadership.Term().HasLeader()
 }
 
 // departure holds the facts that decide whether a replica may leave its cluster.
