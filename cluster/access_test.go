@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 )
 
 // door is a listener that can refuse new connections, while those that are open stay.
@@ -33,7 +32,7 @@ func closeLeader(t *testing.T, n int) (c *testCluster, leader *Replica, open fun
 	t.Helper()
 	all := make([]*door, n)
 	c = newTestCluster(t, n, func(i int, cfg *Config) {
-		all[i] = &door{Listener: ports.Listen()}
+		all[i] = &door{Listener: listenForReplicas(t, *cfg)}
 		cfg.Listener = all[i]
 	})
 	c.commit(0)
@@ -45,44 +44,48 @@ func closeLeader(t *testing.T, n int) (c *testCluster, leader *Replica, open fun
 
 // A leader that accepts no new connections is replaced, although it still reaches all others over the open ones.
 func TestClosedLeaderIsReplaced(t *testing.T) {
-	c, closed, open := closeLeader(t, 3)
-	eventually.True(t, eventually.Soon, "another replica leads", func() error {
+	inBubble(t, func(t *testing.T) {
+		c, closed, open := closeLeader(t, 3)
+		eventually.True(t, eventually.Soon, "another replica leads", func() error {
+			for _, r := range c.replicas {
+				if id := r.leadership.Term().Leader; r != closed && (id == "" || id == closed.ID()) {
+					return errors.New("the closed one leads, or none")
+				}
+			}
+			return nil
+		})
 		for _, r := range c.replicas {
-			if id := r.leadership.Term().Leader; r != closed && (id == "" || id == closed.ID()) {
-				return errors.New("the closed one leads, or none")
+			if r != closed {
+				change(t, r, topicChange(10))
 			}
 		}
-		return nil
+		open()
+		c.commit(2)
 	})
-	for _, r := range c.replicas {
-		if r != closed {
-			change(t, r, topicChange(10))
-		}
-	}
-	open()
-	c.commit(2)
 }
 
 // A replica whose changes cannot reach the leader is not ready.
 func TestReplicaWithoutAWayToTheLeaderIsNotReady(t *testing.T) {
-	c, leader, _ := closeLeader(t, 2) // no majority without the leader, so that it stays
-	other := c.replicas[0]
-	if other == leader {
-		other = c.replicas[1]
-	}
-	eventually.True(t, eventually.Soon, "the leader is known to be closed", func() error {
-		_, err := other.access.Closed()
-		if err == nil {
-			return errors.New("it is not")
+	inBubble(t, func(t *testing.T) {
+		c, leader, _ := closeLeader(t, 2) // no majority without the leader, so that it stays
+		other := c.replicas[0]
+		if other == leader {
+			other = c.replicas[1]
 		}
-		return nil
+		eventually.True(t, eventually.Soon, "the leader is known to be closed", func() error {
+			_, err := other.access.Closed()
+			if err == nil {
+				return errors.New("it is not")
+			}
+			return nil
+		})
+		if ok, reason := other.Ready(); !ok {
+			t.Errorf("it %s, although its own connection is open", reason)
+		}
+		other.router.forwarder.Close()
+		<-other.router.forwarder.Done()
+		if ok, reason := other.Ready(); ok || !strings.Contains(reason, "cannot connect to the leader: ") {
+			t.Errorf("ready %v: %q", ok, reason)
+		}
 	})
-	if ok, reason := other.Ready(); !ok {
-		t.Errorf("it %s, although its own connection is open", reason)
-	}
-	other.router.forwarder.Close()
-	<-other.router.forwarder.Done()
-	if ok, reason := other.Ready(); ok || !strings.Contains(reason, "cannot connect to the leader: ") {
-		t.Errorf("ready %v: %q", ok, reason)
-	}
 }

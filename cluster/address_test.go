@@ -50,24 +50,26 @@ func TestFindAddress(t *testing.T) {
 
 // A replica that others cannot reach serves alone, says so, and does not start or join where it would have others.
 func TestClosedPorts(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	cfg.Without.Ports = "listen tcp 0.0.0.0:4162: in use"
-	r := openReady(t, cfg)
-	if found := r.Status(t.Context()).Findings; !slices.ContainsFunc(found, func(f api.Finding) bool {
-		return f.Kind == findings.ClosedPorts
-	}) {
-		t.Errorf("findings %v", found)
-	}
-	if _, err := r.Join(t.Context(), "127.0.0.1:1"); err == nil || !strings.Contains(err.Error(), cfg.Without.Ports) {
-		t.Errorf("joined: %v", err)
-	}
-	cfg = testConfig(t.TempDir())
-	cfg.Without.Ports, cfg.Gossip.Join = "in use", []string{"127.0.0.1:1"}
-	if r, err := openListening(cfg); err == nil ||
-		!strings.Contains(err.Error(), "this replica has others (127.0.0.1:1)") {
-		t.Errorf("opened: %v", err)
-		if err == nil {
-			_ = r.Close()
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Without.Ports = "listen tcp 0.0.0.0:4162: in use"
+		r := openReady(t, cfg)
+		if found := r.Status(t.Context()).Findings; !slices.ContainsFunc(found, func(f api.Finding) bool {
+			return f.Kind == findings.ClosedPorts
+		}) {
+			t.Errorf("findings %v", found)
 		}
-	}
+		if _, err := r.Join(t.Context(), "127.0.0.1:1"); err == nil || !strings.Contains(err.Error(), cfg.Without.Ports) {
+			t.Errorf("joined: %v", err)
+		}
+		cfg = testConfig(t)
+		cfg.Without.Ports, cfg.Gossip.Join = "in use", []string{"127.0.0.1:1"}
+		if r, err := openListening(t, cfg); err == nil ||
+			!strings.Contains(err.Error(), "this replica has peers (127.0.0.1:1)") {
+			t.Errorf("opened: %v", err)
+			if err == nil {
+				_ = r.Close()
+			}
+		}
+	})
 }

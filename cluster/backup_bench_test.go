@@ -36,7 +36,7 @@ func fill(b *testing.B, r *Replica) {
 
 // BenchmarkBackup measures a backup of 200,000 registrations.
 func BenchmarkBackup(b *testing.B) {
-	r := openReady(b, testConfig(b.TempDir()))
+	r := openReady(b, testConfig(b))
 	fill(b, r)
 	for b.Loop() {
 		_, write, err := r.Backup(context.Background())
@@ -53,7 +53,7 @@ func BenchmarkBackup(b *testing.B) {
 // BenchmarkRestoreBackup measures a restore of 100,000 topics with one channel each: by a follower of three empty
 // replicas, and where all of them exist already.
 func BenchmarkRestoreBackup(b *testing.B) {
-	r := openReady(b, testConfig(b.TempDir()))
+	r := openReady(b, testConfig(b))
 	fill(b, r)
 	file := backup(b, r)
 	mustClose(b, r)
@@ -65,7 +65,7 @@ func BenchmarkRestoreBackup(b *testing.B) {
 	b.Run("empty", func(b *testing.B) {
 		for b.Loop() {
 			b.StopTimer()
-			c := benchCluster(b)
+			c := newTestCluster(b, 3, nil)
 			at := c.follower()
 			b.StartTimer()
 			restore(b, at)
@@ -77,7 +77,7 @@ func BenchmarkRestoreBackup(b *testing.B) {
 		}
 	})
 	b.Run("same", func(b *testing.B) {
-		c := benchCluster(b)
+		c := newTestCluster(b, 3, nil)
 		at := c.follower()
 		restore(b, at)
 		for b.Loop() {

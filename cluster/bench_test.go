@@ -3,42 +3,16 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
-
-func benchConfig(dir string) Config {
-	return Config{
-		Name:     "r1",
-		DataPath: dir,
-		Version:  "0.0.0",
-		Limits:   Limits{RegisterWindow: 256},
-		Settings: tuning.Settings{
-			CommitTimeout:    5 * time.Second,
-			ReplicaGrace:     time.Minute,
-			IsolationTimeout: time.Minute,
-			RaftTimeout:      300 * time.Millisecond,
-			InactiveTimeout:  5 * time.Minute,
-			DeadAfter:        time.Hour,
-		},
-		Network: Network{
-			Gossip:           gossip.Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"},
-			ClusterAdvertise: "127.0.0.1",
-		},
-		BootstrapExpect: 1,
-		Logger:          slog.New(slog.DiscardHandler),
-	}
-}
 
 func benchOpen(b *testing.B, dir string) *Replica {
 	b.Helper()
-	r, err := openListening(benchConfig(dir))
+	r, err := openListening(b, configAt(b, dir))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -133,9 +107,9 @@ func BenchmarkRestart(b *testing.B) {
 
 // BenchmarkRegisterCommitted measures REGISTERs of one nsqd without a window, which each wait for a commit.
 func BenchmarkRegisterCommitted(b *testing.B) {
-	cfg := benchConfig(b.TempDir())
+	cfg := testConfig(b)
 	cfg.Limits.RegisterWindow = 0
-	r, err := openListening(cfg)
+	r, err := openListening(b, cfg)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
 func gossipedAs(id string, incarnation uint64, port int) gossip.Member {
@@ -23,26 +22,27 @@ func gossipedAs(id string, incarnation uint64, port int) gossip.Member {
 
 // The book with the acknowledged indexes is saved periodically, and when the replica closes.
 func TestAcknowledgementsAreKept(t *testing.T) {
-	parallel.Test(t)
-	r := openReady(t, testConfig(t.TempDir()))
-	cluster := r.data.Cluster()
-	kept := func() uint64 {
-		b, err := peers.LoadTable(r.data, cluster, peers.TableConfig{})
-		if err != nil {
-			t.Error(err)
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		cluster := r.data.Cluster()
+		kept := func() uint64 {
+			b, err := peers.LoadTable(r.data, cluster, peers.TableConfig{})
+			if err != nil {
+				t.Error(err)
+			}
+			return b.Get("a").Acked
 		}
-		return b.Get("a").Acked
-	}
-	r.peers.SetAcked("a", 12)
-	eventually.True(t, eventually.Soon, "it is written", func() error {
-		if got := kept(); got != 12 {
-			return fmt.Errorf("%d is", got)
+		r.peers.SetAcked("a", 12)
+		eventually.True(t, eventually.Soon, "it is written", func() error {
+			if got := kept(); got != 12 {
+				return fmt.Errorf("%d is", got)
+			}
+			return nil
+		})
+		r.peers.SetAcked("a", 13)
+		mustClose(t, r)
+		if got := kept(); got != 13 {
+			t.Errorf("%d was written at the end", got)
 		}
-		return nil
 	})
-	r.peers.SetAcked("a", 13)
-	mustClose(t, r)
-	if got := kept(); got != 13 {
-		t.Errorf("%d was written at the end", got)
-	}
 }

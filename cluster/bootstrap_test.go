@@ -63,9 +63,9 @@ func TestCrashInTheFirstStart(t *testing.T) {
 			}
 		}),
 	} {
-		t.Run(name, func(t *testing.T) {
+		runInBubble(t, name, func(t *testing.T) {
 			dir := crashed(t, prepare)
-			r := openReady(t, testConfig(dir))
+			r := openReady(t, configAt(t, dir))
 			register(t, session(t, r, 1), "topic", "")
 			if !lists(read(t, r), "topic", 1) {
 				t.Error("the registration is missing")
@@ -79,18 +79,20 @@ func TestCrashInTheFirstStart(t *testing.T) {
 
 // A log with a first entry is kept, even if the identity does not say that it has entries.
 func TestCrashAfterTheBootstrap(t *testing.T) {
-	dir := storagetest.New(t)
-	whole := identityOf(t, dir)
-	half := whole
-	half.Phase = storage.Admitted
-	writeIdentity(t, dir, half)
-	r := openReady(t, testConfig(dir))
-	if !lists(read(t, r), "topic-1", 1) {
-		t.Error("the registry was forgotten")
-	}
-	if got := identityOf(t, dir); got.Phase != storage.Member || got.Cluster != whole.Cluster {
-		t.Errorf("identity %+v, want bootstrapped and of cluster %s", got, whole.Cluster)
-	}
+	inBubble(t, func(t *testing.T) {
+		dir := storagetest.New(t)
+		whole := identityOf(t, dir)
+		half := whole
+		half.Phase = storage.Admitted
+		writeIdentity(t, dir, half)
+		r := openReady(t, configAt(t, dir))
+		if !lists(read(t, r), "topic-1", 1) {
+			t.Error("the registry was forgotten")
+		}
+		if got := identityOf(t, dir); got.Phase != storage.Member || got.Cluster != whole.Cluster {
+			t.Errorf("identity %+v, want bootstrapped and of cluster %s", got, whole.Cluster)
+		}
+	})
 }
 
 func identityOf(t testing.TB, dir string) storage.Identity {

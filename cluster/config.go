@@ -6,11 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
@@ -57,7 +54,9 @@ type Config struct {
 	// Paused reports whether this process was suspended at some time since then. nil means that it never was.
 	Paused func(since time.Time) bool
 
-	hooks hooks
+	// format makes the replica advertise an older log entry format. Only tests set it, because no
+	// machine can make this program behave like an earlier release.
+	format func() uint64
 }
 
 // Limits bounds what clients can add to the registry, and controls how far responses may run ahead
@@ -85,8 +84,8 @@ func (l Limits) max() limits.Max {
 
 // knownFormat returns the newest log entry format that this replica advertises.
 func (c Config) knownFormat() uint64 {
-	if c.hooks.format != nil {
-		return c.hooks.format()
+	if c.format != nil {
+		return c.format()
 	}
 	return duties.KnownFormat
 }
@@ -135,38 +134,4 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("logger is missing"))
 	}
 	return errors.Join(errs...)
-}
-
-// hooks let tests alter a replica. The zero value changes nothing.
-type hooks struct {
-	// raft adjusts Raft's configuration.
-	raft func(*raft.Config)
-	// wrapLog wraps the log store, for example to make it hang or fail.
-	wrapLog func(raft.LogStore) raft.LogStore
-	// watch adjusts the watchdog of the log.
-	watch func(*storage.WatchedLog)
-	// limits overrides the size limits of the log unless it is zero.
-	limits storage.LogLimits
-	// trySpace replaces the test write to a full disk.
-	trySpace func() error
-
-	// format overrides the result of Config.knownFormat.
-	format func() uint64
-	// fault is passed on as raftnet.Config.Fault.
-	fault func(to string, heartbeat bool) error
-	// deaf is passed on as gossip.Config.Deaf.
-	deaf func() bool
-
-	// closeAge overrides journal.CloseAge if it is positive.
-	closeAge time.Duration
-	// readWait overrides reads.ReadWait if it is positive.
-	readWait time.Duration
-}
-
-// watched applies the watch hook to w, and returns w.
-func (h hooks) watched(w *storage.WatchedLog) *storage.WatchedLog {
-	if h.watch != nil {
-		h.watch(w)
-	}
-	return w
 }

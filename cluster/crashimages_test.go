@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
@@ -81,22 +80,22 @@ func liveAsNewcomer(t *testing.T) []image {
 }
 
 func TestStartAfterACrashOfANewcomer(t *testing.T) {
-	for n, i := range liveAsNewcomer(t) {
-		i.start(t, n, new(int))
-	}
+	inBubble(t, func(t *testing.T) {
+		for n, i := range liveAsNewcomer(t) {
+			i.start(t, n, new(int))
+		}
+	})
 }
 
 // A replica starts after a crash at any write. It has what it has acknowledged, can be recovered, and catches up by
 // entries and by a snapshot.
 func TestStartAfterACrashAtEachWrite(t *testing.T) {
-	parallel.Test(t)
 	for _, trailing := range []uint64{3, trailingLogs} {
 		for _, released := range []bool{false, true} {
 			if released && trailing < trailingLogs {
 				continue // the release keeps so many
 			}
-			t.Run(fmt.Sprintf("trailing %d, as released %v", trailing, released), func(t *testing.T) {
-				parallel.Test(t)
+			runInBubble(t, fmt.Sprintf("trailing %d, as released %v", trailing, released), func(t *testing.T) {
 				holes := 0
 				for n, i := range live(t, trailing, released) {
 					i.start(t, n, &holes)

@@ -80,45 +80,49 @@ func (c *testCluster) checkCounts(sessions, orphans int) {
 
 // The sessions of a lost replica are orphans. If their connections end afterwards, they stay listed for the grace.
 func TestHangUpAtALostReplica(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	c.raiseFormat()
-	r := c.follower()
-	nsqd := connect(t, r, 1)
-	nsqd.Ping()
-	c.checkSameState()
-	all := c.running()
-	defer watchListed(t, func() []*Replica { return all }, 1)()
-	r.journal.SetLost(true) // as if it had just been applied here, and not yet been answered
-	nsqd.Close()
-	c.checkCounts(0, 1)
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		c.raiseFormat()
+		r := c.follower()
+		nsqd := connect(t, r, 1)
+		nsqd.Ping()
+		c.checkSameState()
+		all := c.running()
+		defer watchListed(t, func() []*Replica { return all }, 1)()
+		r.journal.SetLost(true) // as if it had just been applied here, and not yet been answered
+		nsqd.Close()
+		c.checkCounts(0, 1)
+	})
 }
 
 // Orphans expire after the grace, and not before, even if leadership moves twice in that time.
 func TestOrphansAgeAcrossElections(t *testing.T) {
-	const grace = 3 * time.Second
-	c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.ReplicaGrace = grace })
-	c.raiseFormat()
-	nsqd := connect(t, c.replicas[0], 1)
-	c.checkSameState()
-	began := time.Now()
-	nsqd.Detach()
-	moved := began
-	eventually.True(t, eventually.Soon, "the orphan expires", func() error {
-		if time.Since(moved) > grace/2 {
-			for err := errors.New("not yet"); err != nil && time.Since(began) < eventually.Soon; {
-				err = c.leader().raft.LeadershipTransfer().Error()
+	inBubble(t, func(t *testing.T) {
+		const grace = 3 * time.Second
+		c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.ReplicaGrace = grace })
+		c.raiseFormat()
+		nsqd := connect(t, c.replicas[0], 1)
+		c.checkSameState()
+		began := time.Now()
+		nsqd.Detach()
+		moved := began
+		eventually.True(t, eventually.Soon, "the orphan expires", func() error {
+			if time.Since(moved) > grace/2 {
+				for err := errors.New("not yet"); err != nil && time.Since(began) < eventually.Soon; {
+					err = c.leader().raft.LeadershipTransfer().Error()
+				}
+				moved = time.Now()
 			}
-			moved = time.Now()
-		}
-		for _, r := range c.running() {
-			if lists(r.registry.State(), "topic", 1) {
-				return errors.New("it is listed")
+			for _, r := range c.running() {
+				if lists(r.registry.State(), "topic", 1) {
+					return errors.New("it is listed")
+				}
 			}
+			return nil
+		})
+		if took := time.Since(began); took < grace {
+			t.Errorf("expired after %s, before the grace of %s", took, grace)
 		}
-		return nil
+		c.checkCounts(0, 0)
 	})
-	if took := time.Since(began); took < grace {
-		t.Errorf("expired after %s, before the grace of %s", took, grace)
-	}
-	c.checkCounts(0, 0)
 }

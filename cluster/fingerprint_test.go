@@ -11,7 +11,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
 func fingerprint(t testing.TB, r *Replica, index uint64) fsm.Fingerprint {
@@ -27,109 +26,119 @@ func fingerprint(t testing.TB, r *Replica, index uint64) fsm.Fingerprint {
 }
 
 func TestFingerprintNow(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	register(t, session(t, r, 1), "topic", "")
-	awaitApplied(t, r)
-	s := r.registry.State()
-	at, fp, err := r.Fingerprint(context.Background(), 0)
-	if err != nil || at != s.Index() || fp != s.Fingerprint() {
-		t.Errorf("index %d, fingerprint %s, error %v; want %d, %s", at, fp, err, s.Index(), s.Fingerprint())
-	}
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		register(t, session(t, r, 1), "topic", "")
+		awaitApplied(t, r)
+		s := r.registry.State()
+		at, fp, err := r.Fingerprint(context.Background(), 0)
+		if err != nil || at != s.Index() || fp != s.Fingerprint() {
+			t.Errorf("index %d, fingerprint %s, error %v; want %d, %s", at, fp, err, s.Index(), s.Fingerprint())
+		}
+	})
 }
 
 func TestFingerprintsOfThePast(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	want := make(map[uint64]fsm.Fingerprint)
-	for i := range 10 {
-		change(t, r, fsm.CreateTopic(fmt.Sprintf("topic-%d", i)))
-		s := r.registry.State()
-		want[s.Index()] = s.Fingerprint()
-	}
-	for index, fp := range want {
-		if got := fingerprint(t, r, index); got != fp {
-			t.Errorf("at %d: %s, want %s", index, got, fp)
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		want := make(map[uint64]fsm.Fingerprint)
+		for i := range 10 {
+			change(t, r, fsm.CreateTopic(fmt.Sprintf("topic-%d", i)))
+			s := r.registry.State()
+			want[s.Index()] = s.Fingerprint()
 		}
-	}
-	if got := fingerprint(t, r, 1); got != fsm.New().State().Fingerprint() {
-		t.Errorf("before the first change: %s, want that of an empty registry", got)
-	}
+		for index, fp := range want {
+			if got := fingerprint(t, r, index); got != fp {
+				t.Errorf("at %d: %s, want %s", index, got, fp)
+			}
+		}
+		if got := fingerprint(t, r, 1); got != fsm.New().State().Fingerprint() {
+			t.Errorf("before the first change: %s, want that of an empty registry", got)
+		}
+	})
 }
 
 func TestFingerprintTooOld(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	first := openReady(t, cfg)
-	populate(t, first)
-	compact(t, first)
-	old := first.registry.State().Index() - 1
-	mustClose(t, first)
-	r := openReady(t, cfg)
-	if _, _, err := r.Fingerprint(context.Background(), old); !errors.Is(err, fsm.ErrIndexTooOld) {
-		t.Errorf("error %v, want ErrIndexTooOld", err)
-	}
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		first := openReady(t, cfg)
+		populate(t, first)
+		compact(t, first)
+		old := first.registry.State().Index() - 1
+		mustClose(t, first)
+		r := openReady(t, cfg)
+		if _, _, err := r.Fingerprint(context.Background(), old); !errors.Is(err, fsm.ErrIndexTooOld) {
+			t.Errorf("error %v, want ErrIndexTooOld", err)
+		}
+	})
 }
 
 func TestFingerprintNotReached(t *testing.T) {
-	parallel.Test(t)
-	r := openReady(t, testConfig(t.TempDir()))
-	awaitApplied(t, r)
-	ahead := r.registry.State().Index() + 2
-	for _, index := range []uint64{ahead, 1 << 62} {
-		if _, _, err := r.Fingerprint(context.Background(), index); !errors.Is(err, api.ErrNotReached) {
-			t.Errorf("at %d: error %v, want ErrNotReached", index, err)
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		awaitApplied(t, r)
+		ahead := r.registry.State().Index() + 2
+		for _, index := range []uint64{ahead, 1 << 62} {
+			if _, _, err := r.Fingerprint(context.Background(), index); !errors.Is(err, api.ErrNotReached) {
+				t.Errorf("at %d: error %v, want ErrNotReached", index, err)
+			}
 		}
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	if _, _, err := r.Fingerprint(ctx, ahead); !errors.Is(err, api.ErrNotReached) {
-		t.Errorf("error %v, want ErrNotReached", err)
-	}
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		if _, _, err := r.Fingerprint(ctx, ahead); !errors.Is(err, api.ErrNotReached) {
+			t.Errorf("error %v, want ErrNotReached", err)
+		}
+	})
 }
 
 func TestFingerprintWaitsBriefly(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	awaitApplied(t, r)
-	next := r.registry.State().Index() + 1
-	type answer struct {
-		fp  fsm.Fingerprint
-		err error
-	}
-	got := make(chan answer)
-	go func() {
-		_, fp, err := r.Fingerprint(context.Background(), next)
-		got <- answer{fp, err}
-	}()
-	change(t, r, fsm.CreateTopic("topic"))
-	if a := <-got; a.err != nil || a.fp != r.registry.State().Fingerprint() {
-		t.Errorf("fingerprint %s, error %v", a.fp, a.err)
-	}
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		awaitApplied(t, r)
+		next := r.registry.State().Index() + 1
+		type answer struct {
+			fp  fsm.Fingerprint
+			err error
+		}
+		got := make(chan answer)
+		go func() {
+			_, fp, err := r.Fingerprint(context.Background(), next)
+			got <- answer{fp, err}
+		}()
+		change(t, r, fsm.CreateTopic("topic"))
+		if a := <-got; a.err != nil || a.fp != r.registry.State().Fingerprint() {
+			t.Errorf("fingerprint %s, error %v", a.fp, a.err)
+		}
+	})
 }
 
 // At an entry of Raft itself, the registry has the fingerprint of the entry before.
 func TestFingerprintAtAnEntryOfRaft(t *testing.T) {
-	parallel.Test(t)
-	r := openReady(t, testConfig(t.TempDir()))
-	change(t, r, fsm.CreateTopic("topic"))
-	awaitApplied(t, r)
-	awaitFormat(t, r)
-	before := r.registry.State()
-	future := r.raft.Barrier(eventually.Soon)
-	if err := future.Error(); err != nil {
-		t.Fatal(err)
-	}
-	barrier := future.(raft.IndexFuture).Index()
-	if barrier <= before.Index() {
-		t.Fatalf("the barrier is entry %d, the registry at %d", barrier, before.Index())
-	}
-	eventually.True(t, eventually.Soon, "the barrier counts as applied", func() error {
-		if at := r.local.appliedIndex(); at < barrier {
-			return fmt.Errorf("entry %d does", at)
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		change(t, r, fsm.CreateTopic("topic"))
+		awaitApplied(t, r)
+		awaitFormat(t, r)
+		before := r.registry.State()
+		future := r.raft.Barrier(eventually.Soon)
+		if err := future.Error(); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		barrier := future.(raft.IndexFuture).Index()
+		if barrier <= before.Index() {
+			t.Fatalf("the barrier is entry %d, the registry at %d", barrier, before.Index())
+		}
+		eventually.True(t, eventually.Soon, "the barrier counts as applied", func() error {
+			if at := r.local.appliedIndex(); at < barrier {
+				return fmt.Errorf("entry %d does", at)
+			}
+			return nil
+		})
+		if got := fingerprint(t, r, barrier); got != before.Fingerprint() {
+			t.Errorf("fingerprint %s, want %s", got, before.Fingerprint())
+		}
+		if _, _, err := r.Fingerprint(context.Background(), barrier+1); !errors.Is(err, api.ErrNotReached) {
+			t.Errorf("error %v, want ErrNotReached", err)
+		}
 	})
-	if got := fingerprint(t, r, barrier); got != before.Fingerprint() {
-		t.Errorf("fingerprint %s, want %s", got, before.Fingerprint())
-	}
-	if _, _, err := r.Fingerprint(context.Background(), barrier+1); !errors.Is(err, api.ErrNotReached) {
-		t.Errorf("error %v, want ErrNotReached", err)
-	}
 }

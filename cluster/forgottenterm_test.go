@@ -3,30 +3,39 @@ package cluster
 import (
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
 // A follower that has accepted a commit index from a leader must not restart in an older term, even
 // if it has neither voted in the leader's term nor stored an entry of it. A deposed leader could
 // otherwise truncate entries that the follower has acknowledged as committed.
 func TestTermOfACommitSurvivesACrash(t *testing.T) {
-	checkTermSurvivesACrash(t, func(request *raft.AppendEntriesRequest, last *raft.Log) {
-		request.PrevLogEntry = last.Index
-		request.PrevLogTerm = last.Term
-		request.LeaderCommitIndex = last.Index
+	inBubble(t, func(t *testing.T) {
+		checkTermSurvivesACrash(t, func(request *raft.AppendEntriesRequest, last *raft.Log) {
+			request.PrevLogEntry = last.Index
+			request.PrevLogTerm = last.Term
+			request.LeaderCommitIndex = last.Index
+		})
 	})
 }
 
 // A request that overlaps the log may truncate the only entries from which a restart would recover a term.
 func TestTermOfAnOverlapSurvivesACrash(t *testing.T) {
-	checkTermSurvivesACrash(t, func(request *raft.AppendEntriesRequest, last *raft.Log) {
-		request.PrevLogEntry = last.Index - 1
-		request.PrevLogTerm = last.Term
-		request.Entries = []*raft.Log{last}
+	inBubble(t, func(t *testing.T) {
+		checkTermSurvivesACrash(t, func(request *raft.AppendEntriesRequest, last *raft.Log) {
+			request.PrevLogEntry = last.Index - 1
+			request.PrevLogTerm = last.Term
+			request.Entries = []*raft.Log{last}
+		})
 	})
 }
 
@@ -34,7 +43,7 @@ func TestTermOfAnOverlapSurvivesACrash(t *testing.T) {
 // data path. fill completes the request, given the last entry that the follower has applied.
 func checkTermSurvivesACrash(t *testing.T, fill func(request *raft.AppendEntriesRequest, last *raft.Log)) {
 	t.Helper()
-	c := newTestCluster(t, 2, longTimeouts)
+	c := newTestCluster(t, 2, nil)
 	c.checkSameState()
 	leader, follower := c.leader(), c.follower()
 	var last raft.Log
@@ -69,4 +78,39 @@ func checkTermSurvivesACrash(t *testing.T, fill func(request *raft.AppendEntries
 	if term, err := stores.Stable.GetUint64([]byte("CurrentTerm")); err != nil || term != request.Term {
 		t.Errorf("after a crash the term is %d (error %v), want %d", term, err, request.Term)
 	}
+}
+
+// Raft's own writes of the term are not the only ones: the transport writes it too, and must not hang unnoticed.
+func TestHungWriteOfTheTermShutsTheReplicaDown(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var hangs atomic.Bool
+		cfg := testConfig(t)
+		cfg.Host.SyncHook = onSync(storage.VotesFile, func() error {
+			if hangs.Load() {
+				<-t.Context().Done()
+			}
+			return nil
+		})
+		r := openReady(t, cfg)
+		var last raft.Log
+		if err := r.stores.Log.GetLog(r.applied.Load(), &last); err != nil {
+			t.Fatal(err)
+		}
+		hangs.Store(true)
+		start := time.Now()
+		err := appendAs(t, r, port.Peer{ID: "leader", Cluster: r.data.Cluster()}, r.ID(), &raft.AppendEntriesRequest{
+			RPCHeader:         plainraft.HeaderOf("leader"),
+			Term:              last.Term + 100,
+			PrevLogEntry:      last.Index,
+			PrevLogTerm:       last.Term,
+			LeaderCommitIndex: last.Index,
+		})
+		if err == nil {
+			t.Error("the request was accepted before its term was on disk")
+		}
+		checkFailure(t, r, "cannot write the term", "the disk hangs")
+		if took := time.Since(start); took < storage.WriteLimit {
+			t.Errorf("the replica shut down after %s, before the limit of %s", took, storage.WriteLimit)
+		}
+	})
 }

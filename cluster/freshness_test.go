@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
@@ -20,17 +18,17 @@ import (
 func TestReadiness(t *testing.T) {
 	good := readiness{caughtUp: true, isolation: 30 * time.Second}
 	for want, spoil := range map[string]func(*readiness){
-		"":                                    func(*readiness) {},
-		"has not caught up since its start":   func(f *readiness) { f.caughtUp = false },
-		"has not caught up since its start ":  func(f *readiness) { f.age = -1 },
-		"is not part of its cluster any more": func(f *readiness) { f.removed = true },
-		"has heard no leader for 30s": func(f *readiness) {
+		"":                                   func(*readiness) {},
+		"has not caught up since its start":  func(f *readiness) { f.caughtUp = false },
+		"has not caught up since its start ": func(f *readiness) { f.age = -1 },
+		"was removed from its cluster":       func(f *readiness) { f.removed = true },
+		"has had no leader for 30s": func(f *readiness) {
 			f.refusal, f.age = api.ErrIsolated, time.Minute
 		},
-		"has had no answer from the leader for 30s": func(f *readiness) {
+		"has had no response from the leader for 30s": func(f *readiness) {
 			f.refusal, f.age = api.ErrUnanswered, time.Minute
 		},
-		"has left its cluster, and is part of none":    func(f *readiness) { f.left, f.caughtUp = true, false },
+		"has left its cluster":                         func(f *readiness) { f.left, f.caughtUp = true, false },
 		"is refused by the cluster that it is to join": func(f *readiness) { f.refused, f.caughtUp = true, false },
 		"its registry differs from the leader's":       func(f *readiness) { f.diverges = true },
 		api.AwaitsPromotion:                            func(f *readiness) { f.joining = true },
@@ -51,56 +49,51 @@ func TestReadiness(t *testing.T) {
 // A follower that gets heartbeats, but no entries, does not count as fresh. After the isolation timeout it is not
 // ready.
 func TestHeartbeatsDoNotMakeFresh(t *testing.T) {
-	var starved atomic.Pointer[string]
-	c := newTestCluster(t, 3, func(_ int, cfg *Config) {
-		cfg.IsolationTimeout = 2 * time.Second
-		cfg.hooks.fault = func(to string, beat bool) error {
-			if id := starved.Load(); id != nil && *id == to && !beat {
-				return port.ErrPartitioned
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, func(_ int, cfg *Config) {
+			cfg.IsolationTimeout = 2 * time.Second
+		})
+		c.checkSameState()
+		leader, f := c.leader(), c.follower()
+		if _, _, _, age := leader.Position(); age != 0 {
+			t.Errorf("the leader's age is %s", age)
+		}
+		c.starve(f)
+		change(t, leader, fsm.CreateTopic("topic"))
+		committed := time.Now()
+		eventually.True(t, eventually.Soon, "the follower is not ready", func() error {
+			if asOf := f.reads.FreshAsOf(); asOf.After(committed) {
+				t.Fatal("the follower says that it is fresh")
+			}
+			if known := f.format(); known.At.After(committed) {
+				t.Fatal("the follower says that it knows the level in force")
+			}
+			if ok, _ := f.Ready(); ok {
+				return errors.New("it is")
 			}
 			return nil
+		})
+		if _, reason := f.Ready(); !strings.Contains(reason, "has not caught up with the leader for ") {
+			t.Errorf("reason %q", reason)
 		}
-	})
-	c.checkSameState()
-	leader, f := c.leader(), c.follower()
-	if _, _, _, age := leader.Position(); age != 0 {
-		t.Errorf("the leader's age is %s", age)
-	}
-	starved.Store(&f.data.ID)
-	change(t, leader, fsm.CreateTopic("topic"))
-	committed := time.Now()
-	eventually.True(t, eventually.Soon, "the follower is not ready", func() error {
-		if asOf := f.reads.FreshAsOf(); asOf.After(committed) {
-			t.Fatal("the follower says that it is fresh")
+		if f.leadership.Term().Leader == "" || !f.Admits() {
+			t.Errorf("leader %q, accepts nsqds: %v", f.leadership.Term().Leader, f.Admits())
 		}
-		if known := f.format(); known.At.After(committed) {
-			t.Fatal("the follower says that it knows the level in force")
+		if ms := f.Status(t.Context()).LastContactMS; ms < 2000 {
+			t.Errorf("the status says %d ms", ms)
 		}
-		if ok, _ := f.Ready(); ok {
-			return errors.New("it is")
+		c.heal()
+		waitReady(t, f)
+		if !strings.Contains(listings(f.registry.State()), `"topic"`) {
+			t.Error("it is ready without the topic")
 		}
-		return nil
-	})
-	if _, reason := f.Ready(); !strings.Contains(reason, "has not caught up with the leader for ") {
-		t.Errorf("reason %q", reason)
-	}
-	if f.leadership.Term().Leader == "" || !f.Admits() {
-		t.Errorf("leader %q, accepts nsqds: %v", f.leadership.Term().Leader, f.Admits())
-	}
-	if ms := f.Status(t.Context()).LastContactMS; ms < 2000 {
-		t.Errorf("the status says %d ms", ms)
-	}
-	starved.Store(nil)
-	waitReady(t, f)
-	if !strings.Contains(listings(f.registry.State()), `"topic"`) {
-		t.Error("it is ready without the topic")
-	}
-	// At first it may be fresh as of a question that it asked while the topic was committed.
-	eventually.True(t, eventually.Soon, "the follower is fresh", func() error {
-		if asOf := f.reads.FreshAsOf(); !asOf.After(committed) {
-			return fmt.Errorf("as of %s before the topic", committed.Sub(asOf))
-		}
-		return nil
+		// At first it may be fresh as of a question that it asked while the topic was committed.
+		eventually.True(t, eventually.Soon, "the follower is fresh", func() error {
+			if asOf := f.reads.FreshAsOf(); !asOf.After(committed) {
+				return fmt.Errorf("as of %s before the topic", committed.Sub(asOf))
+			}
+			return nil
+		})
 	})
 }
 
@@ -117,7 +110,7 @@ type committedTopic struct {
 
 // Write makes topics at a replica until the context ends.
 func (h *committedTopics) Write(ctx context.Context, r *Replica) {
-	for n := 0; ctx.Err() == nil; n++ {
+	for n := 0; await.Sleep(ctx, 30*time.Millisecond); n++ {
 		name := fmt.Sprintf("t-%s-%d", r.Name(), n)
 		if r.Change(context.Background(), fsm.CreateTopic(name)) == nil {
 			h.mu.Lock()
@@ -145,43 +138,45 @@ func (h *committedTopics) check(r *Replica) error {
 
 // During partitions too, a state that is read after FreshAsOf has everything that was committed by that time.
 func TestFreshAsOfIsTrue(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	ctx, stop := context.WithCancel(t.Context())
-	var h committedTopics
-	var all sync.WaitGroup
-	for _, r := range c.replicas {
-		all.Go(func() { h.Write(ctx, r) })
-		all.Go(func() {
-			for ctx.Err() == nil {
-				if err := h.check(r); err != nil {
-					t.Error(err)
-					return
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		ctx, stop := context.WithCancel(t.Context())
+		var h committedTopics
+		var all sync.WaitGroup
+		for _, r := range c.replicas {
+			all.Go(func() { h.Write(ctx, r) })
+			all.Go(func() {
+				for ctx.Err() == nil {
+					if err := h.check(r); err != nil {
+						t.Error(err)
+						return
+					}
+					await.Sleep(ctx, 5*time.Millisecond)
 				}
-				await.Sleep(ctx, time.Millisecond)
-			}
-		})
-	}
-	for i := range 4 {
-		await.Sleep(ctx, 500*time.Millisecond)
-		cut := c.replicas[i%3]
-		if i%2 == 0 {
-			cut = c.leader()
+			})
 		}
-		c.cutOff(cut, true)
-		await.Sleep(ctx, 700*time.Millisecond)
-		c.heal()
-		c.leader()
-	}
-	stop()
-	all.Wait()
-	c.checkSameState()
-	for _, r := range c.replicas {
-		begin := time.Now()
-		eventually.True(t, eventually.Soon, "fresh again", func() error {
-			if !r.reads.FreshAsOf().After(begin) {
-				return errors.New(r.Name())
+		for i := range 4 {
+			await.Sleep(ctx, 500*time.Millisecond)
+			cut := c.replicas[i%3]
+			if i%2 == 0 {
+				cut = c.leader()
 			}
-			return nil
-		})
-	}
+			c.cutOff(cut)
+			await.Sleep(ctx, 700*time.Millisecond)
+			c.heal()
+			c.leader()
+		}
+		stop()
+		all.Wait()
+		c.checkSameState()
+		for _, r := range c.replicas {
+			begin := time.Now()
+			eventually.True(t, eventually.Soon, "fresh again", func() error {
+				if !r.reads.FreshAsOf().After(begin) {
+					return errors.New(r.Name())
+				}
+				return nil
+			})
+		}
+	})
 }

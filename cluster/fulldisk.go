@@ -29,16 +29,6 @@ type fullDiskWatch struct {
 	data   *storage.DataPath
 	stores *storage.Stores
 	log    *slog.Logger
-	// trySpace is storage.Stores.TrySpace, unless a test replaces it.
-	trySpace func() error
-}
-
-func newFullDiskWatch(data *storage.DataPath, stores *storage.Stores, hooks hooks, log *slog.Logger) *fullDiskWatch {
-	w := &fullDiskWatch{data: data, stores: stores, log: log, trySpace: stores.TrySpace}
-	if hooks.trySpace != nil {
-		w.trySpace = hooks.trySpace
-	}
-	return w
 }
 
 // run waits for free space whenever the disk is full, until ctx is canceled.
@@ -87,7 +77,7 @@ func (w *fullDiskWatch) checkFreeSpace() {
 func (w *fullDiskWatch) waitForSpace(ctx context.Context, retry time.Duration) bool {
 	start := time.Now()
 	var logged time.Time
-	for err := w.stores.Space.Full(); err != nil; err = w.trySpace() {
+	for err := w.stores.Space.Full(); err != nil; err = w.stores.TrySpace() {
 		if time.Since(logged) >= fullDiskLogInterval {
 			logged = time.Now()
 			w.log.Error(

@@ -4,14 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -19,41 +17,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
-
-// fullDisk is a log that accepts small entries, as those of an election, and no others.
-type fullDisk struct {
-	raft.LogStore
-	full   atomic.Bool
-	failed atomic.Int32 // writes
-}
-
-func (d *fullDisk) StoreLog(entry *raft.Log) error { return d.StoreLogs([]*raft.Log{entry}) }
-
-func (d *fullDisk) StoreLogs(entries []*raft.Log) error {
-	for _, entry := range entries {
-		if d.full.Load() && len(entry.Data) > 0 {
-			d.failed.Add(1)
-			return diskError("write", syscall.ENOSPC)
-		}
-	}
-	return d.LogStore.StoreLogs(entries)
-}
-
-func (d *fullDisk) try() error {
-	if d.full.Load() {
-		return diskError("write", syscall.ENOSPC)
-	}
-	return nil
-}
-
-// on makes a replica use the disk.
-func (d *fullDisk) on(cfg *Config) {
-	cfg.hooks.trySpace = d.try
-	cfg.hooks.wrapLog = func(log raft.LogStore) raft.LogStore {
-		d.LogStore = log
-		return d
-	}
-}
 
 // checkFull waits until the replica reports a full disk, and checks that it accepts no changes then.
 func checkFull(t *testing.T, r *Replica, s *journal.Session) {
@@ -78,75 +41,73 @@ func checkFull(t *testing.T, r *Replica, s *journal.Session) {
 // A single replica with a full disk goes on answering reads, and holds no further elections. It accepts changes again
 // when there is space.
 func TestLoneReplicaOutlivesAFullDisk(t *testing.T) {
-	disk := &fullDisk{}
-	cfg := testConfig(t.TempDir())
-	disk.on(&cfg)
-	r := openReady(t, cfg)
-	s := session(t, r, 1)
-	register(t, s, "before", "")
-	awaitApplied(t, r)
-	disk.full.Store(true)
-	register(t, s, "told-ok", "")
-	checkFull(t, r, s)
-	term, failed := r.raft.CurrentTerm(), disk.failed.Load()
-	if plainraft.BecomesTrue(20*cfg.RaftTimeout, func() bool {
-		return r.raft.CurrentTerm() != term || disk.failed.Load() != failed
-	}) {
-		t.Errorf("%d elections and %d writes while the disk is full",
-			r.raft.CurrentTerm()-term, disk.failed.Load()-failed)
-	}
-	start := time.Now()
-	if !lists(read(t, r), "before", 1) {
-		t.Error("a lookup lacks what was there")
-	}
-	if took := time.Since(start); took >= eventually.Soon {
-		t.Errorf("a lookup took %s", took)
-	}
-	disk.full.Store(false)
-	eventually.True(t, eventually.Soon, "a change", func() error {
-		return r.Change(t.Context(), fsm.CreateTopic("after"))
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		r := openReady(t, cfg)
+		s := session(t, r, 1)
+		register(t, s, "before", "")
+		awaitApplied(t, r)
+		disk.fill()
+		register(t, s, "told-ok", "")
+		checkFull(t, r, s)
+		const probes = 6 // Each probe for free space is two writes.
+		term, failed := r.raft.CurrentTerm(), disk.faults()
+		time.Sleep(probes * fullDiskRetry)
+		if r.raft.CurrentTerm() != term || disk.faults()-failed > 2*probes {
+			t.Errorf("%d elections and %d writes while the disk is full", r.raft.CurrentTerm()-term, disk.faults()-failed)
+		}
+		start := time.Now()
+		if !lists(read(t, r), "before", 1) {
+			t.Error("a lookup lacks what was there")
+		}
+		if took := time.Since(start); took > reads.ReadWait {
+			t.Errorf("a lookup took %s", took)
+		}
+		disk.repair()
+		eventually.True(t, eventually.Soon, "a change", func() error {
+			return r.Change(t.Context(), fsm.CreateTopic("after"))
+		})
+		waitReady(t, r)
+		if !lists(read(t, r), "told-ok", 1) {
+			t.Error("what was answered OK before is lost")
+		}
+		if len(r.Failed()) > 0 {
+			t.Errorf("it ended: %v", <-r.Failed())
+		}
 	})
-	waitReady(t, r)
-	if !lists(read(t, r), "told-ok", 1) {
-		t.Error("what was answered OK before is lost")
-	}
-	if len(r.Failed()) > 0 {
-		t.Errorf("it ended: %v", <-r.Failed())
-	}
 }
 
 // A replica with a full disk does not disturb the others, and catches up when there is space.
 func TestFullDiskOfOneInACluster(t *testing.T) {
-	disks := make(map[int]*fullDisk)
-	c := newTestCluster(t, 3, func(i int, cfg *Config) {
-		disks[i] = &fullDisk{}
-		disks[i].on(cfg)
-	})
-	for n, role := range []string{"leader", "follower"} {
-		sick := (&faultyCluster{testCluster: c}).choose(role)
-		s := session(t, c.replicas[sick], n)
-		awaitApplied(t, c.replicas[sick])
-		disks[sick].full.Store(true)
-		commit := func(topic string) {
-			t.Helper()
-			for i, r := range c.replicas {
-				if i != sick {
-					eventually.True(t, 2*eventually.Soon, topic, func() error {
-						return r.Change(t.Context(), fsm.CreateTopic(topic))
-					})
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		for n, role := range []string{"leader", "follower"} {
+			sick := c.choose(role)
+			s := session(t, c.replicas[sick], n)
+			awaitApplied(t, c.replicas[sick])
+			c.disks[sick].fill()
+			commit := func(topic string) {
+				t.Helper()
+				for i, r := range c.replicas {
+					if i != sick {
+						eventually.True(t, 2*eventually.Soon, topic, func() error {
+							return r.Change(t.Context(), fsm.CreateTopic(topic))
+						})
+					}
 				}
 			}
+			commit("during-" + role)
+			checkFull(t, c.replicas[sick], s)
+			commit("without-" + role)
+			c.disks[sick].repair()
+			c.ready()
+			c.checkSameState()
+			if _, found := c.replicas[sick].registry.State().Lookup("without-" + role); !found {
+				t.Errorf("the %s has not caught up", role)
+			}
 		}
-		commit("during-" + role)
-		checkFull(t, c.replicas[sick], s)
-		commit("without-" + role)
-		disks[sick].full.Store(false)
-		c.ready()
-		c.checkSameState()
-		if _, found := c.replicas[sick].registry.State().Lookup("without-" + role); !found {
-			t.Errorf("the %s has not caught up", role)
-		}
-	}
+	})
 }
 
 // While the disk is full, failed writes are not logged one by one.
@@ -164,23 +125,21 @@ func TestFullDiskIsToldOnce(t *testing.T) {
 
 // Leadership is not transferred to a replica with a full disk, even if it has written nothing since the disk filled up.
 func TestFullDiskDoesNotLead(t *testing.T) {
-	disks := make(map[int]*fullDisk)
-	c := newTestCluster(t, 3, func(i int, cfg *Config) {
-		disks[i] = &fullDisk{}
-		disks[i].on(cfg)
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		for _, r := range c.replicas {
+			awaitFormat(t, r)
+			awaitApplied(t, r)
+		}
+		leader, sick := c.leader(), c.follower()
+		c.disks[c.index(sick)].fill()
+		sick.stores.Space.Fill(syscall.ENOSPC)
+		term := leader.raft.CurrentTerm()
+		if err := leader.leader.TransferTo(t.Context(), sick.ID()); err == nil {
+			t.Error("it was told to lead")
+		}
+		if plainraft.BecomesTrue(5*leader.cfg.RaftTimeout, func() bool { return leader.raft.CurrentTerm() > term }) {
+			t.Error("there was an election")
+		}
 	})
-	for _, r := range c.replicas {
-		awaitFormat(t, r)
-		awaitApplied(t, r)
-	}
-	leader, sick := c.leader(), c.follower()
-	disks[c.index(sick)].full.Store(true)
-	sick.stores.Space.Fill(syscall.ENOSPC)
-	term := leader.raft.CurrentTerm()
-	if err := leader.leader.TransferTo(t.Context(), sick.ID()); err == nil {
-		t.Error("it was told to lead")
-	}
-	if plainraft.BecomesTrue(5*leader.cfg.RaftTimeout, func() bool { return leader.raft.CurrentTerm() > term }) {
-		t.Error("there was an election")
-	}
 }

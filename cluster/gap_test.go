@@ -4,34 +4,25 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
 
-// shortLogs makes a replica take snapshots often, and keep few entries.
-func shortLogs(trailing uint64) func(*raft.Config) {
-	return func(c *raft.Config) {
-		c.SnapshotInterval, c.SnapshotThreshold, c.TrailingLogs = 5*time.Millisecond, 8, trailing
-	}
-}
-
 // newGapCluster returns three replicas. The last one was away for so long that it gets a snapshot. It keeps as many
 // entries as with default flags.
 func newGapCluster(t *testing.T) *testCluster {
 	t.Helper()
-	c := newTestCluster(t, 3, func(i int, cfg *Config) {
-		cfg.hooks.raft = func(rc *raft.Config) {
-			if i < 2 {
-				shortLogs(4)(rc)
-			}
-		}
-	})
+	c := newTestCluster(t, 3, nil)
+	for _, r := range c.others(2) {
+		quickSnapshots(t, r)
+	}
 	register(t, session(t, c.replicas[0], 1), "topic", "channel")
 	c.checkSameState()
 	missed := c.replicas[2].raft.LastIndex()
@@ -62,58 +53,59 @@ func spansOf(t testing.TB, dir string) storage.LogState {
 
 // A replica that has caught up by a snapshot can restart, more than once.
 func TestStartAfterCatchingUpByASnapshot(t *testing.T) {
-	c := newGapCluster(t)
-	dir := filepath.Join(c.dir, "2")
-	for life := range 3 {
-		c.start(2)
+	inBubble(t, func(t *testing.T) {
+		c := newGapCluster(t)
+		dir := filepath.Join(c.dir, "2")
+		for life := range 3 {
+			c.start(2)
+			c.ready()
+			change(t, c.replicas[2], fsm.CreateTopic(fmt.Sprintf("life-%d", life)))
+			c.checkSameState()
+			c.stop(2)
+			state := spansOf(t, dir)
+			if state.Snapshot.Index == 0 || state.Gap() != 0 || state.Obsolete() != 0 || len(state.Spans) == 0 {
+				t.Errorf("life %d: it leaves %+v", life, state)
+			}
+			if _, err := Recover(dir, true, discard); err != nil {
+				t.Errorf("life %d: recover: %v", life, err)
+			}
+		}
+		for i := range 2 {
+			c.stop(i)
+		}
+		for i := range 3 { // all of them have been away
+			c.start(i)
+		}
 		c.ready()
-		change(t, c.replicas[2], fsm.CreateTopic(fmt.Sprintf("life-%d", life)))
 		c.checkSameState()
-		c.stop(2)
-		state := spansOf(t, dir)
-		if state.Snapshot.Index == 0 || state.Gap() != 0 || state.Obsolete() != 0 || len(state.Spans) == 0 {
-			t.Errorf("life %d: it leaves %+v", life, state)
+		if !lists(read(t, c.replicas[2]), "topic", 1) {
+			t.Error("a registration is lost")
 		}
-		if _, err := Recover(dir, true, discard); err != nil {
-			t.Errorf("life %d: recover: %v", life, err)
-		}
-	}
-	for i := range 2 {
-		c.stop(i)
-	}
-	for i := range 3 { // all of them have been away
-		c.start(i)
-	}
-	c.ready()
-	c.checkSameState()
-	if !lists(read(t, c.replicas[2]), "topic", 1) {
-		t.Error("a registration is lost")
-	}
+	})
 }
-
-// asReleased is the log of release 0.1.0, which kept the entries that an installed snapshot covers.
-type asReleased struct{ raft.LogStore }
-
-func (asReleased) DeleteRange(_, _ uint64) error { return nil }
 
 // leaveHole makes the third replica catch up by a snapshot as release 0.1.0 did, which leaves a hole in the log. It
 // returns the closed data path.
 func leaveHole(t *testing.T, c *testCluster) (dir string) {
 	t.Helper()
-	short := c.alter
-	c.alter = func(i int, cfg *Config) {
-		short(i, cfg)
-		cfg.hooks.wrapLog = func(log raft.LogStore) raft.LogStore {
-			return asReleased{log.(*storage.AnchoredLog).LogStore}
+	dir = c.dataPath(2)
+	var old []*raft.Log
+	storagetest.WithLog(t, dir, func(log *raftboltdb.BoltStore) {
+		for i, entry := uint64(1), new(raft.Log); log.GetLog(i, entry) == nil; i, entry = i+1, new(raft.Log) {
+			old = append(old, entry)
 		}
-	}
+	})
 	c.start(2)
 	c.ready()
 	change(t, c.replicas[2], fsm.CreateTopic("above the hole"))
 	c.checkSameState()
 	c.stop(2)
-	c.alter = short
-	dir = filepath.Join(c.dir, "2")
+	// Release 0.1.0 kept the entries that an installed snapshot covers.
+	storagetest.WithLog(t, dir, func(log *raftboltdb.BoltStore) {
+		if err := log.StoreLogs(old); err != nil {
+			t.Fatal(err)
+		}
+	})
 	if state := spansOf(t, dir); state.Gap() == 0 || state.Gap() != state.Obsolete() {
 		t.Fatalf("there is no hole in %+v", state)
 	}
@@ -122,37 +114,39 @@ func leaveHole(t *testing.T, c *testCluster) (dir string) {
 
 // A start accepts the hole that release 0.1.0 has left, and removes it.
 func TestStartWithAHoleThatAReleaseLeft(t *testing.T) {
-	c := newGapCluster(t)
-	want := c.replicas[0].registry.State().Counts().Topics + 1
-	dir := leaveHole(t, c)
-	before := spansOf(t, dir)
-	for _, dry := range []bool{true, true, false} {
-		copied := trees.Copy(t, dir)
-		s, err := Recover(copied, dry, discard)
-		if err != nil {
-			t.Fatalf("dry %v: %v", dry, err)
-		}
-		if s.Registry.Topics != want {
-			t.Errorf("dry %v: it recovers %d topics, want %d", dry, s.Registry.Topics, want)
-		}
-		if after := spansOf(t, copied); dry && fmt.Sprint(after) != fmt.Sprint(before) {
-			t.Errorf("a dry run made %+v of %+v", after, before)
-		}
-		if !dry {
-			r := openReady(t, testConfig(copied))
-			if got := read(t, r).Counts().Topics; got != want {
-				t.Errorf("after recovering it has %d topics, want %d", got, want)
+	inBubble(t, func(t *testing.T) {
+		c := newGapCluster(t)
+		want := c.replicas[0].registry.State().Counts().Topics + 1
+		dir := leaveHole(t, c)
+		before := spansOf(t, dir)
+		for _, dry := range []bool{true, true, false} {
+			copied := trees.Copy(t, dir)
+			s, err := Recover(copied, dry, discard)
+			if err != nil {
+				t.Fatalf("dry %v: %v", dry, err)
 			}
-			mustClose(t, r)
+			if s.Registry.Topics != want {
+				t.Errorf("dry %v: it recovers %d topics, want %d", dry, s.Registry.Topics, want)
+			}
+			if after := spansOf(t, copied); dry && fmt.Sprint(after) != fmt.Sprint(before) {
+				t.Errorf("a dry run made %+v of %+v", after, before)
+			}
+			if !dry {
+				r := openReady(t, configAt(t, copied))
+				if got := read(t, r).Counts().Topics; got != want {
+					t.Errorf("after recovering it has %d topics, want %d", got, want)
+				}
+				mustClose(t, r)
+			}
 		}
-	}
-	for range 2 {
-		c.start(2)
-		c.ready()
-		c.checkSameState()
-		c.stop(2)
-		if state := spansOf(t, dir); state.Gap() != 0 {
-			t.Errorf("the hole is there still: %+v", state)
+		for range 2 {
+			c.start(2)
+			c.ready()
+			c.checkSameState()
+			c.stop(2)
+			if state := spansOf(t, dir); state.Gap() != 0 {
+				t.Errorf("the hole is there still: %+v", state)
+			}
 		}
-	}
+	})
 }

@@ -23,7 +23,6 @@ func startGossip(
 	members *gossip.Members,
 ) (*gossip.Gossip, error) {
 	cfg.Gossip.Host = cfg.Host
-	cfg.Gossip.Deaf = cfg.hooks.deaf
 	g, err := gossip.Start(cfg.Gossip, callbacks, members, cfg.Logger)
 	if err != nil {
 		return nil, err

@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -19,69 +18,65 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
-	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
-// testConfig returns the configuration of a replica named r1, which forms a cluster by itself, elects itself quickly
-// and expires nothing.
-func testConfig(dir string) Config {
+// testConfig returns the default configuration for a replica named r1 that forms a cluster by itself. It has its own
+// machine and an empty data path.
+func testConfig(t testing.TB) Config {
+	t.Helper()
+	return configAt(t, t.TempDir())
+}
+
+// configAt is like testConfig with the given data path.
+func configAt(t testing.TB, dir string) Config {
+	t.Helper()
+	h, ip := newHost(t)
+	bind := fmt.Sprint(ip, ":", gossipPortNumber)
+	if _, ok := t.(*testing.B); ok {
+		bind = ip + ":0"
+	}
+	defaults := config.Default("r1")
 	return Config{
-		Name:     "r1",
-		DataPath: dir,
-		Version:  "0.0.0",
-		Limits:   Limits{RegisterWindow: 256},
-		Settings: tuning.Settings{
-			CommitTimeout:     eventually.Soon,
-			ReplicaGrace:      time.Hour,
-			IsolationTimeout:  time.Hour,
-			RaftTimeout:       50 * time.Millisecond,
-			InactiveTimeout:   time.Hour,
-			TombstoneLifetime: time.Hour,
-			DeadAfter:         time.Hour,
-		},
-		Network: Network{
-			Gossip:           gossip.Config{Bind: "127.0.0.1:0", Advertise: "127.0.0.1"},
-			ClusterAdvertise: "127.0.0.1",
-		},
+		Host:            h,
+		Name:            "r1",
+		DataPath:        dir,
+		Version:         "0.0.0",
+		Limits:          Limits{RegisterWindow: defaults.RegisterWindow},
+		Settings:        defaults.Settings,
+		Network:         Network{Gossip: gossip.Config{Bind: bind, Advertise: ip}, ClusterAdvertise: ip},
 		BootstrapExpect: 1,
-		Logger:          slog.New(slog.DiscardHandler),
-		hooks:           hooks{closeAge: time.Hour, readWait: eventually.Soon}, // a busy machine commits late
+		Logger:          discard,
 	}
 }
 
-// openListening opens a replica with a new cluster port and a new gossip port.
-func openListening(cfg Config) (*Replica, error) {
-	cluster, gossip := ports.Pair()
-	if cfg.Listener == nil {
-		cfg.Listener = cluster
-	} else {
-		_ = cluster.Close()
+// listenForReplicas opens the cluster port of a replica. On a simulated machine it is the default port.
+func listenForReplicas(t testing.TB, cfg Config) net.Listener {
+	t.Helper()
+	if _, ok := t.(*testing.B); ok {
+		return listen(t)
 	}
-	if cfg.Gossip.Bind == "127.0.0.1:0" {
-		cfg.Gossip.Bind = gossip
+	return listenOn(t, cfg.Host, net.JoinHostPort(cfg.Gossip.Advertise, clusterPortNumber))
+}
+
+// openListening calls Open, after opening the cluster port unless cfg has one.
+func openListening(t testing.TB, cfg Config) (*Replica, error) {
+	t.Helper()
+	if cfg.Listener == nil {
+		cfg.Listener = listenForReplicas(t, cfg)
 	}
 	return Open(cfg)
-}
-
-// reopen opens a replica, once the one before has let go of the data path.
-func reopen(t testing.TB, cfg Config) (r *Replica) {
-	t.Helper()
-	eventually.True(t, eventually.Soon, "the data path is free", func() (err error) {
-		if r, err = openListening(cfg); err != nil && !strings.Contains(err.Error(), "in use by another process") {
-			t.Fatal(err)
-		}
-		return err
-	})
-	return r
 }
 
 // open opens a replica. It is closed at the end of the test, at the latest.
 func open(t testing.TB, cfg Config) *Replica {
 	t.Helper()
-	r := reopen(t, cfg)
+	r, err := openListening(t, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() { _ = r.Close() })
 	return r
 }
@@ -123,7 +118,9 @@ func impersonate(t testing.TB, r *Replica, as port.Local) *port.Port {
 
 // openPort returns a cluster port that is not part of any replica. It is closed when the test ends.
 func openPort(t testing.TB, as port.Local, store *keys.Store, table *peers.Table) *port.Port {
-	p := port.New(port.Config{Listener: ports.Listen(), Local: as, Peers: table, Keys: store, Log: discard})
+	h, ip := newHost(t)
+	l := listenOn(t, h, ip+":0")
+	p := port.New(port.Config{Host: h, Listener: l, Local: as, Peers: table, Keys: store, Log: discard})
 	t.Cleanup(func() { p.Close(); p.Wait() })
 	return p
 }
@@ -165,11 +162,10 @@ func dataOf(t testing.TB, dir string) (d *storage.DataPath, s *storage.Stores, c
 	}
 }
 
-// mustClose closes a replica. On a busy machine Close may return before all is closed, which is no
-// fault of the replica.
+// mustClose closes a replica, and fails the test if that returns an error.
 func mustClose(t testing.TB, r *Replica) {
 	t.Helper()
-	if err := r.Close(); err != nil && !strings.Contains(err.Error(), "not done in") {
+	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -247,7 +243,7 @@ func lists(s *fsm.State, topic string, n int) bool {
 func refuses(t testing.TB, cfg Config, advice ...string) error {
 	t.Helper()
 	before := trees.Read(t, cfg.DataPath, storage.LockFile)
-	r, err := openListening(cfg)
+	r, err := openListening(t, cfg)
 	if err == nil {
 		_ = r.Close()
 		t.Fatal("Open took the data path")

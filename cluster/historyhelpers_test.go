@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 // replaceData replaces the data path of the i-th replica by a copy. The replica must be stopped.
 func (c *testCluster) replaceData(i int, copied string) {
 	c.t.Helper()
-	dir := filepath.Join(c.dir, string(rune('0'+i)))
+	dir := c.dataPath(i)
 	if err := os.RemoveAll(dir); err != nil {
 		c.t.Fatal(err)
 	}
@@ -25,13 +24,13 @@ func (c *testCluster) replaceData(i int, copied string) {
 
 // copyPath copies the data path of the i-th replica.
 func (c *testCluster) copyPath(i int) string {
-	return trees.Copy(c.t, filepath.Join(c.dir, string(rune('0'+i))))
+	return trees.Copy(c.t, c.dataPath(i))
 }
 
 // checkRefused opens the i-th replica. It must end with an error of one line that contains all parts.
 func (c *testCluster) checkRefused(i int, parts ...string) {
 	c.t.Helper()
-	c.checkEndsRefused(i, filepath.Join(c.dir, string(rune('0'+i))), parts...)
+	c.checkEndsRefused(i, c.dataPath(i), parts...)
 }
 
 func (c *testCluster) checkEndsRefused(i int, dir string, parts ...string) {
@@ -54,18 +53,11 @@ func (c *testCluster) checkEndsRefused(i int, dir string, parts ...string) {
 
 // tryOpen opens the i-th replica as start does, on any data path.
 func (c *testCluster) tryOpen(i int, dir string) (*Replica, error) {
-	cfg := testConfig(dir)
-	cfg.Name = "r" + string(rune('0'+i))
-	cfg.RaftTimeout = clusterTimeout()
-	cfg.Logger = c.log.Logger().With("replica", cfg.Name+" copy")
-	cfg.BootstrapExpect = len(c.replicas)
-	for _, r := range c.running() {
-		cfg.Gossip.Join = append(cfg.Gossip.Join, r.gossip.Address)
-	}
+	cfg := c.config(i, dir)
 	if c.alter != nil {
 		c.alter(i, &cfg)
 	}
-	return openListening(cfg)
+	return openListening(c.t, cfg)
 }
 
 // awaitKnownStart waits until the other replicas know the present start of a replica.

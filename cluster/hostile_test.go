@@ -2,9 +2,10 @@ package cluster
 
 import (
 	"fmt"
-	"runtime"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,117 +20,116 @@ import (
 )
 
 func TestRaftAndBatchesOfNoClusterAreRefused(t *testing.T) {
-	blank := testConfig(t.TempDir())
-	joining(&blank)
-	for name, r := range map[string]*Replica{
-		"of a cluster": openReady(t, testConfig(t.TempDir())),
-		"of none":      open(t, blank),
-	} {
-		stranger := openPort(t, fixedPeer{ID: "stranger"}, new(keys.Store), peers.NewTable())
-		for _, kind := range []byte{port.KindRaft, port.KindJournal} {
-			c, err := stranger.DialAddress(t.Context(), kind, r.ID(), r.port.Addr().String())
-			if err == nil {
-				_ = c.Close()
-			}
-			if err == nil || !strings.Contains(err.Error(), "belongs to no cluster") {
-				t.Errorf("kind %q, by a replica %s: error %v", kind, name, err)
+	inBubble(t, func(t *testing.T) {
+		blank := testConfig(t)
+		joining(&blank)
+		for name, r := range map[string]*Replica{
+			"of a cluster": openReady(t, testConfig(t)),
+			"of none":      open(t, blank),
+		} {
+			stranger := openPort(t, fixedPeer{ID: "stranger"}, new(keys.Store), peers.NewTable())
+			for _, kind := range []byte{port.KindRaft, port.KindJournal} {
+				c, err := stranger.DialAddress(t.Context(), kind, r.ID(), r.port.Addr().String())
+				if err == nil {
+					_ = c.Close()
+				}
+				if err == nil || !strings.Contains(err.Error(), "belongs to no cluster") {
+					t.Errorf("kind %q, by a replica %s: error %v", kind, name, err)
+				}
 			}
 		}
-	}
+	})
 }
 
 // The replica that forms a cluster may hold an election before its identity says that it is a
 // member. Those that vote for it know the cluster already.
 func TestElectionWhileForming(t *testing.T) {
-	for range 50 {
-		c := newUnformedCluster(t, 3, nil)
+	inBubble(t, func(t *testing.T) {
+		// The founder's first write after its first entry is the one that records its membership.
+		var founder atomic.Pointer[string]
+		released := make(chan struct{})
+		c := newUnformedCluster(t, 3, func(_ int, cfg *Config) {
+			name := cfg.Name
+			noteFounder := onFirstEntry(func() { founder.CompareAndSwap(nil, &name) })
+			cfg.Host.SyncHook = func(path string) error {
+				if strings.HasPrefix(filepath.Base(path), storage.IdentityFile) && founder.Load() == &name {
+					<-released
+				}
+				return noteFounder(path)
+			}
+		})
 		first := slices.MinFunc(c.replicas, func(a, b *Replica) int { return strings.Compare(a.ID(), b.ID()) })
-		for me := first.data.Identity(); me.Phase != storage.Forming &&
-			me.Cluster == ""; me = first.data.Identity() {
-			runtime.Gosched()
+		if !plainraft.BecomesTrue(time.Minute, func() bool { return founder.Load() != nil }) {
+			t.Error("no replica has written a first entry")
 		}
-		release := holdIdentity(first.data)
-		// otherwise this goroutine was too late, as on a busy machine
-		inTime := first.data.Identity().Phase == storage.Forming
-		cluster := first.data.Identity().Cluster
-		if inTime && plainraft.BecomesTrue(4*first.cfg.RaftTimeout, func() bool {
+		me := first.data.Identity()
+		if plainraft.BecomesTrue(4*first.cfg.RaftTimeout, func() bool {
 			return first.leadership.Term().Own && !slices.ContainsFunc(c.replicas, func(r *Replica) bool {
-				return r != first && r.data.Cluster() == cluster
+				return r != first && r.data.Cluster() == me.Cluster
 			})
 		}) {
-			t.Error("it leads replicas that do not know of which cluster they are")
+			t.Error("it leads replicas that do not know their cluster")
 		}
-		release()
+		if phase := first.data.Identity().Phase; phase != storage.Forming {
+			t.Errorf("the founder was not held up, and is in phase %v", phase)
+		}
+		close(released)
 		c.ready()
-		if inTime {
-			return
-		}
-		for i := range c.replicas {
-			c.stop(i)
-		}
-	}
-	t.Error("it had always formed the cluster before it could be held up")
+	})
 }
 
 // A replica may crash after it has chosen the id of a cluster, and before the first entry. The next start forms that
 // cluster.
 func TestCrashWhileForming(t *testing.T) {
-	dir := crashed(t, func(string) {})
-	id := identityOf(t, dir)
-	id.Cluster, id.Phase = storage.RandomID(), storage.Forming
-	writeIdentity(t, dir, id)
-	r := openReady(t, testConfig(dir))
-	if got := r.data.Cluster(); got != id.Cluster {
-		t.Errorf("cluster %s, want %s", got, id.Cluster)
-	}
-	if identityOf(t, dir).Phase == storage.Forming {
-		t.Error("still forming")
-	}
+	inBubble(t, func(t *testing.T) {
+		dir := crashed(t, func(string) {})
+		id := identityOf(t, dir)
+		id.Cluster, id.Phase = storage.RandomID(), storage.Forming
+		writeIdentity(t, dir, id)
+		r := openReady(t, configAt(t, dir))
+		if got := r.data.Cluster(); got != id.Cluster {
+			t.Errorf("cluster %s, want %s", got, id.Cluster)
+		}
+		if identityOf(t, dir).Phase == storage.Forming {
+			t.Error("still forming")
+		}
+	})
 }
 
 // With -join a replica forms no cluster before another one has answered, even if it expects only itself.
 func TestJoinComesFirst(t *testing.T) {
-	one := openReady(t, testConfig(t.TempDir()))
-	cfg := testConfig(t.TempDir())
-	cfg.Name, cfg.Gossip.Join = "r2", []string{one.gossip.Address}
-	two := openReady(t, cfg)
-	if a, b := one.data.Cluster(), two.data.Cluster(); a != b {
-		t.Errorf("clusters %s and %s", a, b)
-	}
+	inBubble(t, func(t *testing.T) {
+		one := openReady(t, testConfig(t))
+		cfg := testConfig(t)
+		cfg.Name, cfg.Gossip.Join = "r2", []string{one.gossip.Address}
+		two := openReady(t, cfg)
+		if a, b := one.data.Cluster(), two.data.Cluster(); a != b {
+			t.Errorf("clusters %s and %s", a, b)
+		}
+	})
 }
 
 // Leader commands with long texts are split into several entries, so that each has a valid size.
 func TestManyCommandsWithLongTexts(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	cfg.TombstoneLifetime = 100 * time.Millisecond
-	r := openReady(t, cfg)
-	info := nsqd(1)
-	info.BroadcastAddress = strings.Repeat("a", 3000)
-	s, err := r.OpenSession(info, func() {})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for n := range journal.MaxBatchChanges {
-		register(t, s, fmt.Sprintf("topic-%d", n), "")
-	}
-	change(t, r, fsm.Tombstone(fsm.AllTopics, info.BroadcastAddress+":4151"))
-	eventually.True(t, eventually.Soon, "the tombstones end", func() error {
-		if n := r.registry.State().Counts().Tombstones; n > 0 {
-			return fmt.Errorf("%d are left", n)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.TombstoneLifetime = 100 * time.Millisecond
+		r := openReady(t, cfg)
+		info := nsqd(1)
+		info.BroadcastAddress = strings.Repeat("a", 3000)
+		s, err := r.OpenSession(info, func() {})
+		if err != nil {
+			t.Fatal(err)
 		}
-		return nil
-	})
-}
-
-// holdIdentity blocks all updates of a replica's identity until release is called.
-func holdIdentity(d *storage.DataPath) (release func()) {
-	held, ends := make(chan struct{}), make(chan struct{})
-	go func() {
-		_ = d.Update(func(*storage.Identity) {
-			close(held)
-			<-ends
+		for n := range journal.MaxBatchChanges {
+			register(t, s, fmt.Sprintf("topic-%d", n), "")
+		}
+		change(t, r, fsm.Tombstone(fsm.AllTopics, info.BroadcastAddress+":4151"))
+		eventually.True(t, eventually.Soon, "the tombstones end", func() error {
+			if n := r.registry.State().Counts().Tombstones; n > 0 {
+				return fmt.Errorf("%d are left", n)
+			}
+			return nil
 		})
-	}()
-	<-held
-	return func() { close(ends) }
+	})
 }

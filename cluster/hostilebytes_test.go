@@ -8,7 +8,6 @@ import (
 	"io"
 	"math"
 	"net"
-	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -20,8 +19,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
 // The kinds of requests on a connection of Raft.
@@ -76,7 +75,7 @@ type hostileCluster struct {
 
 func newHostileCluster(t *testing.T) *hostileCluster {
 	t.Helper()
-	c := &hostileCluster{testCluster: newTestCluster(t, 3, longTimeouts)}
+	c := &hostileCluster{testCluster: newTestCluster(t, 3, nil)}
 	c.leading = c.leader()
 	for _, r := range c.replicas {
 		awaitFormat(t, r)
@@ -93,7 +92,7 @@ func newHostileCluster(t *testing.T) *hostileCluster {
 // checkUnharmed checks that all replicas go on as before, and start again.
 func (c *hostileCluster) checkUnharmed() {
 	c.t.Helper()
-	if now := c.leader(); now.raft.CurrentTerm() > c.term+3 { // a busy machine may elect another leader
+	if now := c.leader(); now.raft.CurrentTerm() != c.term {
 		c.t.Errorf("term %d, it was %d", now.raft.CurrentTerm(), c.term)
 	}
 	change(c.t, c.follower, fsm.CreateTopic("after"))
@@ -117,154 +116,160 @@ func (c *hostileCluster) checkUnharmed() {
 
 // A leader with a fault sends entries and snapshots that would end a follower, now or at its next start.
 func TestBrokenEntriesAndSnapshots(t *testing.T) {
-	c := newHostileCluster(t)
-	header, last := requestHeader(c.leading), c.follower.raft.LastIndex()
-	next := func(entries ...*raft.Log) *raft.AppendEntriesRequest {
-		r := &raft.AppendEntriesRequest{
+	inBubble(t, func(t *testing.T) {
+		c := newHostileCluster(t)
+		header, last := requestHeader(c.leading), c.follower.raft.LastIndex()
+		next := func(entries ...*raft.Log) *raft.AppendEntriesRequest {
+			r := &raft.AppendEntriesRequest{
+				RPCHeader:         header,
+				Term:              c.term,
+				PrevLogEntry:      last,
+				PrevLogTerm:       c.term,
+				LeaderCommitIndex: last + 1,
+			}
+			for _, e := range entries {
+				if e != nil {
+					e.Index, e.Term = last+1, c.term
+				}
+				r.Entries = append(r.Entries, e)
+			}
+			return r
+		}
+		for name, broken := range map[string]*raft.Log{
+			"nil": nil, "configuration": {Type: raft.LogConfiguration, Data: []byte("garbage")}, "type": {Type: 77},
+			"command": {Data: []byte("garbage")}, "kind": {Data: fsm.Header{Replica: "x"}.AppendEntry(nil, 1, []byte{200})},
+		} {
+			if answer := ask(t, c.leading, c.follower, sendsEntries, next(broken), nil); answer == "" ||
+				strings.HasPrefix(answer, "closed") {
+				t.Errorf("%s: answer %q", name, answer)
+			}
+		}
+		other := &raft.AppendEntriesRequest{
+			RPCHeader:    header,
+			Term:         c.term,
+			PrevLogEntry: 1,
+			PrevLogTerm:  1,
+			Entries:      []*raft.Log{{Index: 2, Term: 1, Data: fsm.EncodeCommands()}},
+		}
+		if answer := ask(t, c.leading, c.follower, sendsEntries, other, nil); !strings.Contains(answer,
+			"is already committed") {
+			t.Errorf("another entry in place of a committed one: answer %q", answer)
+		}
+		servers := raft.EncodeConfiguration(c.leading.raft.GetConfiguration().Configuration())
+		snapshot := raft.InstallSnapshotRequest{
+			RPCHeader:          header,
+			SnapshotVersion:    1,
+			Term:               c.term,
+			LastLogIndex:       last + 100,
+			LastLogTerm:        c.term,
+			Configuration:      servers,
+			ConfigurationIndex: 1,
+			Size:               1000,
+		}
+		for range 3 { // the store keeps two
+			if answer := ask(t, c.leading, c.follower, sendsSnapshot, &snapshot, make([]byte, 1000)); answer == "" {
+				t.Error("garbage was installed")
+			}
+		}
+		snapshot.Configuration = []byte("garbage")
+		if answer := ask(t, c.leading, c.follower, sendsSnapshot, &snapshot, nil); !strings.Contains(answer,
+			"configuration") {
+			t.Errorf("snapshot with a broken configuration: answer %q", answer)
+		}
+		c.log.AwaitLine(t, "rejected an invalid Raft message", c.leading.Name())
+		c.checkUnharmed()
+	})
+}
+
+// A follower with a fault acts as the leader, or asks for another one.
+func TestFalseLeaders(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newHostileCluster(t)
+		header, last := requestHeader(c.third), c.leading.raft.LastIndex()
+		forged := &raft.AppendEntriesRequest{
 			RPCHeader:         header,
 			Term:              c.term,
 			PrevLogEntry:      last,
 			PrevLogTerm:       c.term,
 			LeaderCommitIndex: last + 1,
+			Entries: []*raft.Log{{
+				Index: last + 1,
+				Term:  c.term,
+				Data:  fsm.EncodeCommands(fsm.LoseReplica(c.leading.ID(), 1)),
+			}},
 		}
-		for _, e := range entries {
-			if e != nil {
-				e.Index, e.Term = last+1, c.term
-			}
-			r.Entries = append(r.Entries, e)
+		inTheNameOfTheLeader := *forged
+		inTheNameOfTheLeader.RPCHeader = requestHeader(c.leading)
+		slow := &raft.InstallSnapshotRequest{
+			RPCHeader:       header,
+			SnapshotVersion: 1,
+			Term:            c.term,
+			LastLogIndex:    last,
+			LastLogTerm:     c.term,
+			Configuration:   raft.EncodeConfiguration(c.leading.raft.GetConfiguration().Configuration()),
+			Size:            1 << 20,
 		}
-		return r
-	}
-	for name, broken := range map[string]*raft.Log{
-		"nil": nil, "configuration": {Type: raft.LogConfiguration, Data: []byte("garbage")}, "type": {Type: 77},
-		"command": {Data: []byte("garbage")}, "kind": {Data: fsm.Header{Replica: "x"}.AppendEntry(nil, 1, []byte{200})},
-	} {
-		if answer := ask(t, c.leading, c.follower, sendsEntries, next(broken), nil); answer == "" ||
-			strings.HasPrefix(answer, "closed") {
-			t.Errorf("%s: answer %q", name, answer)
-		}
-	}
-	other := &raft.AppendEntriesRequest{
-		RPCHeader:    header,
-		Term:         c.term,
-		PrevLogEntry: 1,
-		PrevLogTerm:  1,
-		Entries:      []*raft.Log{{Index: 2, Term: 1, Data: fsm.EncodeCommands()}},
-	}
-	if answer := ask(t, c.leading, c.follower, sendsEntries, other, nil); !strings.Contains(answer,
-		"is already committed") {
-		t.Errorf("another entry in place of a committed one: answer %q", answer)
-	}
-	servers := raft.EncodeConfiguration(c.leading.raft.GetConfiguration().Configuration())
-	snapshot := raft.InstallSnapshotRequest{
-		RPCHeader:          header,
-		SnapshotVersion:    1,
-		Term:               c.term,
-		LastLogIndex:       last + 100,
-		LastLogTerm:        c.term,
-		Configuration:      servers,
-		ConfigurationIndex: 1,
-		Size:               1000,
-	}
-	for range 3 { // the store keeps two
-		if answer := ask(t, c.leading, c.follower, sendsSnapshot, &snapshot, make([]byte, 1000)); answer == "" {
-			t.Error("garbage was installed")
-		}
-	}
-	snapshot.Configuration = []byte("garbage")
-	if answer := ask(t, c.leading, c.follower, sendsSnapshot, &snapshot, nil); !strings.Contains(answer,
-		"configuration") {
-		t.Errorf("snapshot with a broken configuration: answer %q", answer)
-	}
-	c.log.AwaitLine(t, "rejected an invalid Raft message", c.leading.Name())
-	c.checkUnharmed()
-}
-
-// A follower with a fault acts as the leader, or asks for another one.
-func TestFalseLeaders(t *testing.T) {
-	c := newHostileCluster(t)
-	header, last := requestHeader(c.third), c.leading.raft.LastIndex()
-	forged := &raft.AppendEntriesRequest{
-		RPCHeader:         header,
-		Term:              c.term,
-		PrevLogEntry:      last,
-		PrevLogTerm:       c.term,
-		LeaderCommitIndex: last + 1,
-		Entries: []*raft.Log{{
-			Index: last + 1,
-			Term:  c.term,
-			Data:  fsm.EncodeCommands(fsm.LoseReplica(c.leading.ID(), 1)),
-		}},
-	}
-	inTheNameOfTheLeader := *forged
-	inTheNameOfTheLeader.RPCHeader = requestHeader(c.leading)
-	slow := &raft.InstallSnapshotRequest{
-		RPCHeader:       header,
-		SnapshotVersion: 1,
-		Term:            c.term,
-		LastLogIndex:    last,
-		LastLogTerm:     c.term,
-		Configuration:   raft.EncodeConfiguration(c.leading.raft.GetConfiguration().Configuration()),
-		Size:            1 << 20,
-	}
-	for name, m := range map[string]struct {
-		kind    byte
-		request any
-		want    string
-	}{
-		"entries":                           {sendsEntries, forged, "the leader of term"},
-		"entries in the name of the leader": {sendsEntries, &inTheNameOfTheLeader, "claims to be"},
-		"snapshot":                          {sendsSnapshot, slow, "the leader of term"},
-		"last term": {sendsEntries,
-			&raft.AppendEntriesRequest{RPCHeader: header, Term: math.MaxUint64 - 1}, "too far ahead"},
-		"vote in the last term": {asksForVote, &raft.RequestVoteRequest{
-			RPCHeader:          header,
-			Term:               math.MaxUint64 - 1,
-			LastLogTerm:        c.term,
-			LeadershipTransfer: true,
-		}, "too far ahead"},
-		"vote for an impossible log": {asksForVote, &raft.RequestVoteRequest{
-			RPCHeader:    header,
-			Term:         c.term + 1,
-			LastLogIndex: last,
-			LastLogTerm:  c.term + 1,
-		}, "a candidate in term"},
-		"TimeoutNow": {asksToLead, &raft.TimeoutNowRequest{RPCHeader: header},
-			"only the leader"},
-	} {
-		for _, to := range []*Replica{c.leading, c.follower} {
-			if answer := ask(t, c.third, to, m.kind, m.request, nil); !strings.Contains(answer, m.want) {
-				t.Errorf("%s, to %s: answer %q", name, to.Name(), answer)
+		for name, m := range map[string]struct {
+			kind    byte
+			request any
+			want    string
+		}{
+			"entries":                           {sendsEntries, forged, "the leader of term"},
+			"entries in the name of the leader": {sendsEntries, &inTheNameOfTheLeader, "claims to be"},
+			"snapshot":                          {sendsSnapshot, slow, "the leader of term"},
+			"last term": {sendsEntries,
+				&raft.AppendEntriesRequest{RPCHeader: header, Term: math.MaxUint64 - 1}, "too far ahead"},
+			"vote in the last term": {asksForVote, &raft.RequestVoteRequest{
+				RPCHeader:          header,
+				Term:               math.MaxUint64 - 1,
+				LastLogTerm:        c.term,
+				LeadershipTransfer: true,
+			}, "too far ahead"},
+			"vote for an impossible log": {asksForVote, &raft.RequestVoteRequest{
+				RPCHeader:    header,
+				Term:         c.term + 1,
+				LastLogIndex: last,
+				LastLogTerm:  c.term + 1,
+			}, "a candidate in term"},
+			"TimeoutNow": {asksToLead, &raft.TimeoutNowRequest{RPCHeader: header},
+				"only the leader"},
+		} {
+			for _, to := range []*Replica{c.leading, c.follower} {
+				if answer := ask(t, c.third, to, m.kind, m.request, nil); !strings.Contains(answer, m.want) {
+					t.Errorf("%s, to %s: answer %q", name, to.Name(), answer)
+				}
 			}
 		}
-	}
-	c.checkUnharmed()
+		c.checkUnharmed()
+	})
 }
 
 // A replica cannot get an incarnation from which it could not go on.
 func TestImpossibleIncarnation(t *testing.T) {
-	c := newHostileCluster(t)
-	open := fsm.AppendChange(nil, new(fsm.OpenReplica("x")))
-	for _, incarnation := range []uint64{1 << 60, math.MaxUint64 - 1, math.MaxUint64} {
-		f, err := c.third.client.DialLeader(t.Context(), c.leading.ID())
-		if err != nil {
-			t.Fatal(err)
+	inBubble(t, func(t *testing.T) {
+		c := newHostileCluster(t)
+		open := fsm.AppendChange(nil, new(fsm.OpenReplica("x")))
+		for _, incarnation := range []uint64{1 << 60, math.MaxUint64 - 1, math.MaxUint64} {
+			f, err := c.third.client.DialLeader(t.Context(), c.leading.ID())
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(f.Close)
+			entry := fsm.Header{Replica: c.third.ID(), Incarnation: incarnation, First: 1}.AppendEntry(nil, 1, open)
+			if err := f.Propose(entry)(t.Context()); !errors.Is(err, rpc.ErrRefused) {
+				t.Errorf("incarnation %d: error %v", incarnation, err)
+			}
 		}
-		t.Cleanup(f.Close)
-		entry := fsm.Header{Replica: c.third.ID(), Incarnation: incarnation, First: 1}.AppendEntry(nil, 1, open)
-		if err := f.Propose(entry)(t.Context()); !errors.Is(err, rpc.ErrRefused) {
-			t.Errorf("incarnation %d: error %v", incarnation, err)
+		// A leader with a fault answers that a later one is known.
+		now := c.third.data.Identity().Incarnation
+		for _, known := range []uint64{1 << 60, math.MaxUint64} {
+			if err := c.third.replaceIncarnation(&fsm.IncarnationError{Known: known}); err != nil ||
+				c.third.data.Identity().Incarnation != now {
+				t.Errorf("it believed incarnation %d: error %v", known, err)
+			}
 		}
-	}
-	// A leader with a fault answers that a later one is known.
-	now := c.third.data.Identity().Incarnation
-	for _, known := range []uint64{1 << 60, math.MaxUint64} {
-		if err := c.third.replaceIncarnation(&fsm.IncarnationError{Known: known}); err != nil ||
-			c.third.data.Identity().Incarnation != now {
-			t.Errorf("it believed incarnation %d: error %v", known, err)
-		}
-	}
-	c.checkUnharmed()
+		c.checkUnharmed()
+	})
 }
 
 // allocated returns how many bytes this process has allocated so far.
@@ -276,69 +281,61 @@ func allocated() uint64 {
 
 // Long messages cannot use up the memory, and held connections cannot use up the descriptors.
 func TestLongMessagesAndHeldConnections(t *testing.T) {
-	parallel.Alone(t)
-	c := newHostileCluster(t)
-	before := allocated()
-	for name, m := range map[string]struct {
-		kind byte
-		sent []byte
-	}{
-		"entry of 500 MB": {port.KindRaft,
-			append([]byte("\x00\x81\xa7Entries\x91\x81\xa4Data\xc6"), binary.BigEndian.AppendUint32(nil, 500<<20)...)},
-		"batch of 500 MB": {port.KindJournal, binary.BigEndian.AppendUint32(nil, 500<<20)},
-	} {
-		conn := connectAs(t, c.third, c.leading, m.kind)
-		if _, err := conn.Write(m.sent); err != nil {
-			t.Fatal(err)
-		}
-		_ = conn.SetReadDeadline(time.Now().Add(eventually.Soon))
-		if _, err := io.Copy(io.Discard, conn); isTimeout(err) {
-			t.Errorf("%s: the connection stays", name)
-		}
-	}
-	if taken := allocated() - before; taken > 100<<20 {
-		t.Errorf("%d bytes were allocated", taken)
-	}
-	descriptors := openFiles(t)
-	for kind, most := range map[byte]int{port.KindRaft: 16, port.KindJournal: 8} {
-		open := make(map[net.Conn]bool)
-		for range 200 {
-			open[connectAs(t, c.third, c.leading, kind)] = true
-		}
-		eventually.True(t, eventually.Soon, "most connections are closed", func() error {
-			for conn := range open {
-				_ = conn.SetReadDeadline(time.Now().Add(time.Millisecond))
-				if _, err := conn.Read(make([]byte, 1)); !isTimeout(err) {
-					_ = conn.Close()
-					delete(open, conn)
-				}
+	inBubble(t, func(t *testing.T) {
+		c := newHostileCluster(t)
+		before := allocated()
+		for name, m := range map[string]struct {
+			kind byte
+			sent []byte
+		}{
+			"entry of 500 MB": {port.KindRaft,
+				append([]byte("\x00\x81\xa7Entries\x91\x81\xa4Data\xc6"), binary.BigEndian.AppendUint32(nil, 500<<20)...)},
+			"batch of 500 MB": {port.KindJournal, binary.BigEndian.AppendUint32(nil, 500<<20)},
+		} {
+			conn := connectAs(t, c.third, c.leading, m.kind)
+			if _, err := conn.Write(m.sent); err != nil {
+				t.Fatal(err)
 			}
-			if len(open) > most {
-				return fmt.Errorf("%d of kind %c are open", len(open), kind)
+			_ = conn.SetReadDeadline(time.Now().Add(eventually.Soon))
+			if _, err := io.Copy(io.Discard, conn); isTimeout(err) {
+				t.Errorf("%s: the connection stays", name)
+			}
+		}
+		if taken := allocated() - before; taken > 100<<20 {
+			t.Errorf("%d bytes were allocated", taken)
+		}
+		sockets := c.leading.cfg.Host.Network.(dialingNetwork).Network.(*simnet.Process)
+		descriptors := sockets.OpenSockets()
+		for kind, most := range map[byte]int{port.KindRaft: 16, port.KindJournal: 8} {
+			open := make(map[net.Conn]bool)
+			for range 200 {
+				open[connectAs(t, c.third, c.leading, kind)] = true
+			}
+			eventually.True(t, eventually.Soon, "most connections are closed", func() error {
+				for conn := range open {
+					_ = conn.SetReadDeadline(time.Now().Add(time.Millisecond))
+					if _, err := conn.Read(make([]byte, 1)); !isTimeout(err) {
+						_ = conn.Close()
+						delete(open, conn)
+					}
+				}
+				if len(open) > most {
+					return fmt.Errorf("%d of kind %c are open", len(open), kind)
+				}
+				return nil
+			})
+			for conn := range open {
+				_ = conn.Close()
+			}
+		}
+		eventually.True(t, eventually.Soon, "the descriptors are back", func() error {
+			if now := sockets.OpenSockets(); now > descriptors+20 { // the replicas dial each other meanwhile
+				return fmt.Errorf("%d are open, %d were", now, descriptors)
 			}
 			return nil
 		})
-		for conn := range open {
-			_ = conn.Close()
-		}
-	}
-	eventually.True(t, eventually.Soon, "the descriptors are back", func() error {
-		if now := openFiles(t); now > descriptors+20 { // the replicas dial each other meanwhile
-			return fmt.Errorf("%d are open, %d were", now, descriptors)
-		}
-		return nil
+		c.checkUnharmed()
 	})
-	c.checkUnharmed()
-}
-
-// openFiles returns the number of open descriptors of this process.
-func openFiles(t *testing.T) int {
-	t.Helper()
-	files, err := os.ReadDir("/dev/fd")
-	if err != nil {
-		t.Skip(err)
-	}
-	return len(files)
 }
 
 func isTimeout(err error) bool {

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"runtime"
 	"strings"
 	"sync"
@@ -28,7 +29,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
 // aliveNode is memberlist's message that a node is alive. Its type is 4.
@@ -90,20 +90,21 @@ func gossipBomb(t testing.TB) []byte {
 // sendGossip sends packets to the gossip of a replica, and then the bomb over 30 connections at once.
 func sendGossip(t testing.TB, r *Replica, bomb []byte, packets ...[]byte) {
 	t.Helper()
-	udp, err := net.Dial("udp", r.gossip.Address)
+	h, _ := newHost(t)
+	udp, err := h.ListenPacket("udp", ":0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer udp.Close()
 	for _, p := range packets {
-		if _, err := udp.Write(p); err != nil {
+		if _, err := udp.WriteTo(p, net.UDPAddrFromAddrPort(netip.MustParseAddrPort(r.gossip.Address))); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var all sync.WaitGroup
 	for range 30 {
 		all.Go(func() {
-			c, err := net.Dial("tcp", r.gossip.Address)
+			c, err := h.DialContext(t.Context(), "tcp", r.gossip.Address)
 			if err != nil {
 				t.Error(err)
 				return
@@ -135,85 +136,88 @@ func (c *testCluster) checkGossip() {
 // Whatever a program sends to the gossip ports, the cluster goes on with the same leader, and adds no replica. A
 // follower that restarts comes back.
 func TestHostileGossip(t *testing.T) {
-	parallel.Alone(t)
-	c := newTestCluster(t, 3, longTimeouts)
-	c.checkGossip()
-	leading := c.leader()
-	term := leading.raft.CurrentTerm()
-	packets := [][]byte{gossipMessage(t, 4, struct {
-		Node string
-		Addr []byte
-	}{"ghost", []byte{1}}), []byte("GET / HTTP/1.1\r\n\r\n"), make([]byte, 60000)}
-	for _, r := range c.running() {
-		wrong := r.self.meta()
-		wrong.ClusterPort, wrong.TCP, wrong.HTTP = 1, 1, 1
-		n := announcementOf(t, wrong)
-		n.Incarnation, n.Port = math.MaxUint32, uint16(r.gossip.Port)
-		packets = append(packets, gossipMessage(t, 4, n))
-	}
-	invented := leading.self.meta()
-	for i := range 1000 { // the leader answers at its cluster port, but under another id
-		invented.ID, invented.Name = fmt.Sprintf("%032d", i), fmt.Sprint("invented", i)
-		packets = append(packets, gossipMessage(t, 4, announcementOf(t, invented)))
-	}
-	var before, after runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&before)
-	bomb := gossipBomb(t)
-	for _, r := range c.running() {
-		sendGossip(t, r, bomb, packets...)
-	}
-	c.checkGossip()
-	change(t, c.follower(), fsm.CreateTopic("afterwards"))
-	stopped := c.index(c.follower())
-	c.stop(stopped)
-	c.start(stopped)
-	c.ready()
-	c.checkGossip()
-	c.checkSameState()
-	if now := c.leader(); now != leading || now.raft.CurrentTerm() != term || len(now.servers.All()) != 3 {
-		t.Errorf("%s leads in term %d, with %d servers",
-			now.Name(), now.raft.CurrentTerm(), len(now.servers.All()))
-	}
-	eventually.True(t, eventually.Soon, "memory is free again", func() error { // other tests run too
-		runtime.GC()
-		runtime.ReadMemStats(&after)
-		if after.HeapAlloc > before.HeapAlloc+100<<20 {
-			return fmt.Errorf("%d MB are used, and before %d", after.HeapAlloc>>20, before.HeapAlloc>>20)
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		c.checkGossip()
+		leading := c.leader()
+		term := leading.raft.CurrentTerm()
+		packets := [][]byte{gossipMessage(t, 4, struct {
+			Node string
+			Addr []byte
+		}{"ghost", []byte{1}}), []byte("GET / HTTP/1.1\r\n\r\n"), make([]byte, 60000)}
+		for _, r := range c.running() {
+			wrong := r.self.meta()
+			wrong.ClusterPort, wrong.TCP, wrong.HTTP = 1, 1, 1
+			n := announcementOf(t, wrong)
+			n.Incarnation, n.Port = math.MaxUint32, uint16(r.gossip.Port)
+			packets = append(packets, gossipMessage(t, 4, n))
 		}
-		return nil
+		invented := leading.self.meta()
+		for i := range 1000 { // the leader answers at its cluster port, but under another id
+			invented.ID, invented.Name = fmt.Sprintf("%032d", i), fmt.Sprint("invented", i)
+			packets = append(packets, gossipMessage(t, 4, announcementOf(t, invented)))
+		}
+		var before, after runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&before)
+		bomb := gossipBomb(t)
+		for _, r := range c.running() {
+			sendGossip(t, r, bomb, packets...)
+		}
+		c.checkGossip()
+		change(t, c.follower(), fsm.CreateTopic("afterwards"))
+		stopped := c.index(c.follower())
+		c.stop(stopped)
+		c.start(stopped)
+		c.ready()
+		c.checkGossip()
+		c.checkSameState()
+		if now := c.leader(); now != leading || now.raft.CurrentTerm() != term || len(now.servers.All()) != 3 {
+			t.Errorf("%s leads in term %d, with %d servers",
+				now.Name(), now.raft.CurrentTerm(), len(now.servers.All()))
+		}
+		eventually.True(t, eventually.Soon, "memory is free again", func() error {
+			runtime.GC()
+			runtime.ReadMemStats(&after)
+			if after.HeapAlloc > before.HeapAlloc+100<<20 {
+				return fmt.Errorf("%d MB are used, and before %d", after.HeapAlloc>>20, before.HeapAlloc>>20)
+			}
+			return nil
+		})
 	})
 }
 
 // Gossip that a server is of another cluster now is not signed, as after a recovery. It changes
 // nothing about the server, which would otherwise lose its vote and its address.
 func TestServerOfAnotherCluster(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	c.sharesKeys()
-	c.checkGossip()
-	victim, leading := c.follower(), c.leader()
-	said := victim.self.meta()
-	said.Cluster, said.Incarnation, said.Reader, said.ClusterPort = "other", math.MaxUint64, true, 1
-	alive := announcementOf(t, said)
-	node := &memberlist.Node{
-		Name: alive.Node,
-		Addr: alive.Addr,
-		Port: alive.Port,
-		Meta: alive.Meta,
-		PMin: 1,
-		PMax: 5,
-		PCur: 2,
-	}
-	if err := leading.gossip.NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "another cluster") {
-		t.Errorf("the announcement is not rejected: %v", err)
-	}
-	if m, _ := leading.members.Get(victim.ID()); m.Meta != victim.self.meta() {
-		t.Errorf("gossip lists the server as %+v", m)
-	}
-	if known := leading.peers.Get(victim.ID()); known.Reader ||
-		known.Incarnation != victim.self.meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
-		t.Errorf("the book has %+v", known)
-	}
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		c.sharesKeys()
+		c.checkGossip()
+		victim, leading := c.follower(), c.leader()
+		said := victim.self.meta()
+		said.Cluster, said.Incarnation, said.Reader, said.ClusterPort = "other", math.MaxUint64, true, 1
+		alive := announcementOf(t, said)
+		node := &memberlist.Node{
+			Name: alive.Node,
+			Addr: alive.Addr,
+			Port: alive.Port,
+			Meta: alive.Meta,
+			PMin: 1,
+			PMax: 5,
+			PCur: 2,
+		}
+		if err := leading.gossip.NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "another cluster") {
+			t.Errorf("the announcement is not rejected: %v", err)
+		}
+		if m, _ := leading.members.Get(victim.ID()); m.Meta != victim.self.meta() {
+			t.Errorf("gossip lists the server as %+v", m)
+		}
+		if known := leading.peers.Get(victim.ID()); known.Reader ||
+			known.Incarnation != victim.self.meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
+			t.Errorf("the book has %+v", known)
+		}
+	})
 }
 
 // impostor is a replica that answers on the cluster port, and never catches up.
@@ -238,41 +242,43 @@ func (i impostor) start(t testing.TB) gossip.Meta {
 		Incarnation: 1,
 		Cluster:     i.Cluster,
 		Format:      duties.KnownFormat,
-		ClusterHost: "127.0.0.1",
+		ClusterHost: p.Addr().(*net.TCPAddr).IP.String(),
 		ClusterPort: p.Addr().(*net.TCPAddr).Port,
 	}
 }
 
 // While new replicas do not catch up, further ones have to wait, and get the reason.
 func TestFewNewReplicasAtATime(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	const many, most = 12, 8
-	var ids []string
-	for n := range many {
-		i := impostor{fixedPeer{fmt.Sprintf("%032d", n), r.data.Cluster()}}
-		ids = append(ids, i.ID)
-		m := gossip.Member{Meta: i.start(t), Node: i.ID + "-1", Alive: true}
-		r.peers.LearnGossip(m)
-		r.members.Put(m)
-	}
-	waiting := func() (n int) {
-		servers := r.servers.All()
-		for _, id := range ids {
-			if _, in := servers[id]; in {
-				continue
-			}
-			w := httptest.NewRecorder()
-			r.leader.ServeAdmission(w, httptest.NewRequest(http.MethodGet, rpc.AdmissionPath+"?id="+id, nil))
-			if strings.Contains(w.Body.String(), "have not caught up yet") {
-				n++
-			}
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		const many, most = 12, 8
+		var ids []string
+		for n := range many {
+			i := impostor{fixedPeer{fmt.Sprintf("%032d", n), r.data.Cluster()}}
+			ids = append(ids, i.ID)
+			m := gossip.Member{Meta: i.start(t), Node: i.ID + "-1", Alive: true}
+			r.peers.LearnGossip(m)
+			r.members.Put(m)
 		}
-		return n
-	}
-	eventually.True(t, eventually.Soon, "some are added, and the others wait", func() error {
-		if n, in := waiting(), len(r.servers.All())-1; n != many-most || in != most {
-			return fmt.Errorf("%d wait, %d are added", n, in)
+		waiting := func() (n int) {
+			servers := r.servers.All()
+			for _, id := range ids {
+				if _, in := servers[id]; in {
+					continue
+				}
+				w := httptest.NewRecorder()
+				r.leader.ServeAdmission(w, httptest.NewRequest(http.MethodGet, rpc.AdmissionPath+"?id="+id, nil))
+				if strings.Contains(w.Body.String(), "have not caught up yet") {
+					n++
+				}
+			}
+			return n
 		}
-		return nil
+		eventually.True(t, eventually.Soon, "some are added, and the others wait", func() error {
+			if n, in := waiting(), len(r.servers.All())-1; n != many-most || in != most {
+				return fmt.Errorf("%d wait, %d are added", n, in)
+			}
+			return nil
+		})
 	})
 }

@@ -14,7 +14,7 @@ import (
 // BenchmarkReadLevels measures a read of each level at the leader and at a follower of an idle cluster, with one client
 // and with 64.
 func BenchmarkReadLevels(b *testing.B) {
-	c := benchCluster(b)
+	c := newTestCluster(b, 3, nil)
 	change(b, c.leader(), fsm.CreateTopic("topic"))
 	c.checkSameState()
 	leader := c.leader()

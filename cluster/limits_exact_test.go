@@ -31,63 +31,71 @@ func admitted(t *testing.T, n int, create func(i int) error) int {
 }
 
 func TestLimitsHoldAcrossReplicas(t *testing.T) {
-	c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.Limits = Limits{Topics: 100, ChannelsPerTopic: 10} })
-	c.checkSameState()
-	replicas := c.running()
-	topics := admitted(t, 900, func(i int) error {
-		return replicas[i%3].Change(t.Context(), fsm.CreateTopic(fmt.Sprint("t", i)))
-	})
-	if topics != 100 {
-		t.Fatalf("%d topics were created under a limit of 100", topics)
-	}
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.Limits = Limits{Topics: 100, ChannelsPerTopic: 10} })
+		c.checkSameState()
+		replicas := c.running()
+		topics := admitted(t, 900, func(i int) error {
+			return replicas[i%3].Change(t.Context(), fsm.CreateTopic(fmt.Sprint("t", i)))
+		})
+		if topics != 100 {
+			t.Fatalf("%d topics were created under a limit of 100", topics)
+		}
 
-	// The deletion frees every slot at once, including those that the leader had granted.
-	for _, r := range replicas {
-		change(t, r, fsm.DeleteTopic(fsm.AllTopics))
-	}
-	channels := admitted(t, 90, func(i int) error {
-		return replicas[i%3].Change(t.Context(), fsm.CreateChannel("shared", fmt.Sprint("c", i)))
+		// The deletion frees every slot at once, including those that the leader had granted.
+		for _, r := range replicas {
+			change(t, r, fsm.DeleteTopic(fsm.AllTopics))
+		}
+		channels := admitted(t, 90, func(i int) error {
+			return replicas[i%3].Change(t.Context(), fsm.CreateChannel("shared", fmt.Sprint("c", i)))
+		})
+		if counts := read(t, c.leader()).Counts(); channels != 10 || counts.Channels != 10 {
+			t.Errorf("%d channels were accepted and %d exist under a limit of 10", channels, counts.Channels)
+		}
 	})
-	if counts := read(t, c.leader()).Counts(); channels != 10 || counts.Channels != 10 {
-		t.Errorf("%d channels were accepted and %d exist under a limit of 10", channels, counts.Channels)
-	}
 }
 
 // REGISTER is acknowledged before it commits, so one nsqd can outrun the applied state by itself.
 func TestLimitsHoldForPipelinedRegistrations(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	cfg.Limits = Limits{RegisterWindow: 256, Topics: 20}
-	r := openReady(t, cfg)
-	s := session(t, r, 1)
-	accepted := admitted(t, 200, func(i int) error {
-		_, err := s.Register(fmt.Sprint("t", i), "")
-		return err
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Limits = Limits{RegisterWindow: 256, Topics: 20}
+		r := openReady(t, cfg)
+		s := session(t, r, 1)
+		accepted := admitted(t, 200, func(i int) error {
+			_, err := s.Register(fmt.Sprint("t", i), "")
+			return err
+		})
+		awaitApplied(t, r)
+		if exist := read(t, r).Counts().Topics; accepted != 20 || exist != 20 {
+			t.Errorf("%d topics were accepted and %d exist under a limit of 20", accepted, exist)
+		}
 	})
-	awaitApplied(t, r)
-	if exist := read(t, r).Counts().Topics; accepted != 20 || exist != 20 {
-		t.Errorf("%d topics were accepted and %d exist under a limit of 20", accepted, exist)
-	}
 }
 
 func TestRegisteringADeletedTopicAgainNeedsASlot(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	cfg.Limits = Limits{Topics: 1}
-	r := openReady(t, cfg)
-	s := session(t, r, 1)
-	register(t, s, "a", "")
-	change(t, r, fsm.DeleteTopic("a"))
-	change(t, r, fsm.CreateTopic("b"))
-	if _, err := s.Register("a", ""); !errors.Is(err, api.ErrLimit) {
-		t.Errorf("a second topic under a limit of 1: %v", err)
-	}
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Limits = Limits{Topics: 1}
+		r := openReady(t, cfg)
+		s := session(t, r, 1)
+		register(t, s, "a", "")
+		change(t, r, fsm.DeleteTopic("a"))
+		change(t, r, fsm.CreateTopic("b"))
+		if _, err := s.Register("a", ""); !errors.Is(err, api.ErrLimit) {
+			t.Errorf("a second topic under a limit of 1: %v", err)
+		}
+	})
 }
 
 func TestRegistrationOfTopicAndChannelCountsTwice(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	cfg.Limits = Limits{Registrations: 3}
-	s := session(t, openReady(t, cfg), 1)
-	register(t, s, "a", "c")
-	if _, err := s.Register("b", "c"); !errors.Is(err, api.ErrLimit) {
-		t.Errorf("a fourth registration under a limit of 3: %v", err)
-	}
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Limits = Limits{Registrations: 3}
+		s := session(t, openReady(t, cfg), 1)
+		register(t, s, "a", "c")
+		if _, err := s.Register("b", "c"); !errors.Is(err, api.ErrLimit) {
+			t.Errorf("a fourth registration under a limit of 3: %v", err)
+		}
+	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
@@ -77,7 +78,7 @@ const forever = int64(1) << 62
 // play changes and reads topics at random replicas, as one client, until the context ends.
 func (h *recorder) play(ctx context.Context, client int, level consistency.Level) {
 	random := rand.New(rand.NewPCG(7, uint64(client)))
-	for ctx.Err() == nil {
+	for await.Sleep(ctx, time.Duration(random.IntN(40_000))*time.Microsecond) {
 		in := topicInput{topic: fmt.Sprintf("topic-%d", random.IntN(3))}
 		// A change at a replica that is cut off may take effect at any time, and would explain any read.
 		changing, reading := h.replicas[1+random.IntN(2)].Load(), h.replicas[random.IntN(3)].Load()
@@ -132,7 +133,7 @@ func record(t *testing.T, level consistency.Level) []porcupine.Operation {
 			continue
 		}
 		i := c.index(killed)
-		c.cutOff(killed, true)
+		c.cutOff(killed)
 		c.stop(i)
 		c.heal()
 		h.replicas[i].Store(c.start(i))
@@ -188,9 +189,11 @@ func (h *recorder) readMissing(ctx context.Context, old, leader *Replica, n int,
 // Linearizable reads are linearizable during elections and partitions. TestCheckerRejectsAStaleRead
 // shows that the checker would notice others.
 func TestLinearizable(t *testing.T) {
-	if got, history := checked(t, consistency.Linearizable); got != porcupine.Ok {
-		t.Errorf("%d operations: %s", len(history), got)
-	}
+	inBubble(t, func(t *testing.T) {
+		if got, history := checked(t, consistency.Linearizable); got != porcupine.Ok {
+			t.Errorf("%d operations: %s", len(history), got)
+		}
+	})
 }
 
 // checked records a history and checks it.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
 // largeNsqd returns an info with the longest texts that nsqlookupd accepts.
@@ -22,66 +22,76 @@ func largeNsqd(n int) fsm.ProducerInfo {
 
 // A few large entries are removed behind a snapshot long before the library would do so.
 func TestLogIsBoundedInBytes(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	cfg.hooks.limits = storage.LogLimits{Snapshot: 512 << 10, Trailing: 512 << 10}
-	r := openReady(t, cfg)
-	register(t, session(t, r, 1), "kept", "")
-	for n := range 100 {
-		s, err := r.OpenSession(largeNsqd(n+2), func() {})
-		if err != nil {
-			t.Fatal(err)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		bounds := storage.LogLimits{Snapshot: 512 << 10, Trailing: 512 << 10}
+		r := openReady(t, cfg)
+		limitLog(r, bounds)
+		register(t, session(t, r, 1), "kept", "")
+		for n := range 100 {
+			s, err := r.OpenSession(largeNsqd(n+2), func() {})
+			if err != nil {
+				t.Fatal(err)
+			}
+			endSession(s)
 		}
-		endSession(s)
-	}
-	awaitApplied(t, r)
-	sizes := r.stores.Counted.Sizes
-	eventually.True(t, eventually.Soon, "a short log", func() error {
-		if s, most := sizes(), cfg.hooks.limits.Snapshot+cfg.hooks.limits.Trailing; s.Total > most ||
-			s.Total < cfg.hooks.limits.Trailing/2 {
-			return fmt.Errorf("the log has %d bytes, want %d at most", s.Total, most)
+		awaitApplied(t, r)
+		sizes := r.stores.Counted.Sizes
+		eventually.True(t, eventually.Soon, "a short log", func() error {
+			if s, most := sizes(), bounds.Snapshot+bounds.Trailing; s.Total > most ||
+				s.Total < bounds.Trailing/2 {
+				return fmt.Errorf("the log has %d bytes, want %d at most", s.Total, most)
+			}
+			return nil
+		})
+		before := sizes()
+		last := before.Last()
+		mustClose(t, r)
+		r = openReady(t, cfg)
+		if s := r.stores.Found.Sizes; s.Last() < last || s.Total < bounds.Trailing/2 ||
+			s.Total > 2*(bounds.Snapshot+bounds.Trailing) {
+			t.Errorf("after a restart the log ends at %d with %d bytes, want at least %d", s.Last(), s.Total, last)
 		}
-		return nil
+		if !lists(read(t, r), "kept", 1) {
+			t.Error("a registration is lost")
+		}
 	})
-	before := sizes()
-	last := before.Last()
-	mustClose(t, r)
-	r = openReady(t, cfg)
-	if s := r.stores.Found.Sizes; s.Last() < last || s.Total < cfg.hooks.limits.Trailing/2 ||
-		s.Total > 2*(cfg.hooks.limits.Snapshot+cfg.hooks.limits.Trailing) {
-		t.Errorf("after a restart the log ends at %d with %d bytes, want at least %d", s.Last(), s.Total, last)
-	}
-	if !lists(read(t, r), "kept", 1) {
-		t.Error("a registration is lost")
-	}
 }
 
 // A snapshot needs Raft's main loop, which waits while the disk of a single replica is full. A compaction gives up
 // then.
 func TestSnapshotIsNotWaitedForWithoutEnd(t *testing.T) {
-	parallel.Test(t)
-	disk := &fullDisk{}
-	cfg := testConfig(t.TempDir())
-	disk.on(&cfg)
-	r := openReady(t, cfg)
-	s := session(t, r, 1)
-	awaitApplied(t, r)
-	disk.full.Store(true)
-	register(t, s, "topic", "")
-	checkFull(t, r, s)
-	r.stores.Counted.Limits = storage.LogLimits{}
-	<-r.stores.Space.Blocked // the main loop waits
-	done := make(chan error)
-	for range 3 {
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		go func() { done <- r.compactor.compact(ctx) }()
-		select {
-		case err := <-done:
-			if err == nil {
-				t.Error("there is a snapshot")
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		r := openReady(t, cfg)
+		s := session(t, r, 1)
+		awaitApplied(t, r)
+		disk.fill()
+		register(t, s, "topic", "")
+		checkFull(t, r, s)
+		limitLog(r, storage.LogLimits{})
+		<-r.stores.Space.Blocked // the main loop waits
+		done := make(chan error)
+		for range 3 {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			go func() { done <- r.compactor.compact(ctx) }()
+			select {
+			case err := <-done:
+				if err == nil {
+					t.Error("there is a snapshot")
+				}
+			case <-time.After(eventually.Soon):
+				t.Error("it waits without end")
 			}
-		case <-time.After(eventually.Soon):
-			t.Error("it waits without end")
+			cancel()
 		}
-		cancel()
-	}
+	})
+}
+
+// limitLog changes the size at which a running replica compacts its log.
+func limitLog(r *Replica, bounds storage.LogLimits) {
+	synctest.Wait()
+	r.stores.Counted.Limits = bounds
+	r.stores.Counted.Sizes() // Taking the log's lock publishes the change to the goroutine that writes the log.
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
@@ -39,48 +38,52 @@ func TestNewsOfLostReplicas(t *testing.T) {
 
 // A replica that was declared lost may learn that from a snapshot, without an event.
 func TestLostByASnapshot(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	awaitApplied(t, r)
-	registry, incarnation := fsm.New(), r.data.Identity().Incarnation
-	h := fsm.Header{Replica: r.ID(), Incarnation: incarnation, First: 1}
-	for i, entry := range [][]byte{h.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.OpenReplica("r1")))),
-		fsm.EncodeCommands(fsm.LoseReplica(r.ID(), incarnation))} {
-		if _, err := registry.Apply(uint64(i+1), entry); err != nil {
-			t.Fatal(err)
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		awaitApplied(t, r)
+		registry, incarnation := fsm.New(), r.data.Identity().Incarnation
+		h := fsm.Header{Replica: r.ID(), Incarnation: incarnation, First: 1}
+		for i, entry := range [][]byte{h.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.OpenReplica("r1")))),
+			fsm.EncodeCommands(fsm.LoseReplica(r.ID(), incarnation))} {
+			if _, err := registry.Apply(uint64(i+1), entry); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	r.dispatcher.catchUp(registry.State())
-	if !r.journal.IsLost() {
-		t.Error("it does not deny that it is lost")
-	}
-	r.dispatcher.catchUp(r.registry.State())
-	if r.journal.IsLost() {
-		t.Error("it denies what nobody says")
-	}
+		r.dispatcher.catchUp(registry.State())
+		if !r.journal.IsLost() {
+			t.Error("it does not deny that it is lost")
+		}
+		r.dispatcher.catchUp(r.registry.State())
+		if r.journal.IsLost() {
+			t.Error("it denies what nobody says")
+		}
+	})
 }
 
 // After an election, failed heartbeats of the earlier leader do not count, and batches do not wait for that leader.
 func TestNewsOfAnotherLeader(t *testing.T) {
-	c := newTestCluster(t, 3, longTimeouts)
-	leading := c.leader()
-	var follower, next *Replica
-	for _, r := range c.running() {
-		if r != leading {
-			follower, next = next, r
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		leading := c.leader()
+		var follower, next *Replica
+		for _, r := range c.running() {
+			if r != leading {
+				follower, next = next, r
+			}
 		}
-	}
-	change(t, follower, fsm.CreateTopic("over a connection"))
-	old := follower.router.forwarder
-	follower.peers.Heartbeat(leading.ID(), port.ErrPartitioned)
-	if _, err := leading.leader.Transfer(t.Context(), next.Name()); err != nil {
-		t.Fatal(err)
-	}
-	eventually.True(t, eventually.Soon, "the follower has heard", func() error {
-		if failing := follower.peers.Unreachable(0); old.Alive() || len(failing) > 0 {
-			return fmt.Errorf("connection to the former leader open: %v, failing heartbeats to %v",
-				old.Alive(), failing)
+		change(t, follower, fsm.CreateTopic("over a connection"))
+		old := follower.router.forwarder
+		follower.peers.Heartbeat(leading.ID(), errCut)
+		if _, err := leading.leader.Transfer(t.Context(), next.Name()); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		eventually.True(t, eventually.Soon, "the follower has heard", func() error {
+			if failing := follower.peers.Unreachable(0); old.Alive() || len(failing) > 0 {
+				return fmt.Errorf("connection to the former leader open: %v, failing heartbeats to %v",
+					old.Alive(), failing)
+			}
+			return nil
+		})
+		change(t, follower, fsm.CreateTopic("over another connection"))
 	})
-	change(t, follower, fsm.CreateTopic("over another connection"))
 }

@@ -1,16 +1,23 @@
 package cluster
 
 import (
+	"flag"
+	"os"
 	"testing"
 
 	"go.uber.org/goleak"
-
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
 func TestMain(m *testing.M) {
-	parallel.Limit(6) // those with several replicas, which mostly wait
-	// memberlist's Shutdown does not wait for all of its goroutines: those that probe end with their timeouts.
+	flag.Parse()
+	// Syncs to a real disk would dominate the run time of the tests. Benchmarks are meant to include them.
+	if flag.Lookup("test.bench").Value.String() == "" {
+		if dir, err := os.MkdirTemp("/dev/shm", "raftlookupd-"); err == nil {
+			_ = os.Remove(dir)
+			_ = os.Setenv("TMPDIR", "/dev/shm")
+		}
+	}
+	// memberlist's Shutdown does not wait for its probes, which outlive a benchmark until they time out.
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"),
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).pushPullNode"))

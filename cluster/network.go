@@ -33,9 +33,6 @@ type Without struct {
 	Ports string
 	// Disk is true if the data path is deleted when the process exits.
 	Disk bool
-	// Replicas, if set, reports whether this replica is partitioned from the one with the given ID.
-	// Only tests set it.
-	Replicas func(id string) bool
 }
 
 // ClientPorts describes where consumers and nsqds reach a replica.

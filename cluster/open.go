@@ -104,14 +104,13 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 
 	// The port answers handshakes from here on. Everything else waits for Replica.serve.
 	clusterPort := port.New(port.Config{
-		Host:        cfg.Host,
-		Listener:    cfg.Listener,
-		Local:       self,
-		Peers:       table,
-		Keys:        keyStore,
-		TLS:         cfg.TLS,
-		Log:         log,
-		Partitioned: cfg.Without.Replicas,
+		Host:     cfg.Host,
+		Listener: cfg.Listener,
+		Local:    self,
+		Peers:    table,
+		Keys:     keyStore,
+		TLS:      cfg.TLS,
+		Log:      log,
 	})
 	client := rpc.NewClient(clusterPort, table)
 	life.atRelease(func() error {
@@ -155,7 +154,6 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Dir:       data.Dir,
 		Log:       log,
 		RaftLog:   raftlog.New(log, data, table),
-		Fault:     cfg.hooks.fault,
 	})
 	life.atRelease(func() error { _ = transport.Close(); return nil })
 	electionTimeout := elections.NewTimeout(data.ID, late.Load, cfg.RaftTimeout, log)
@@ -165,7 +163,6 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		ID:               data.ID,
 		RaftTimeout:      cfg.RaftTimeout,
 		IsolationTimeout: cfg.IsolationTimeout,
-		ReadWait:         cfg.hooks.readWait,
 		Started:          start.at,
 		Raft:             late,
 		Contacts:         transport,
@@ -216,7 +213,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	}
 
 	measures := measure.New()
-	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout, cfg.hooks)
+	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout)
 	node, err := startRaft(raftParts{
 		config:    raftConfig(cfg, data.ID, raftlog.New(log, data, table)),
 		fsm:       newRaftFSM(registry, applied, dispatcher),
@@ -369,7 +366,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		data:      data,
 		stores:    stores.Stores,
 		keys:      keyStore,
-		fullDisk:  newFullDiskWatch(data, stores.Stores, cfg.hooks, log),
+		fullDisk:  &fullDiskWatch{data: data, stores: stores.Stores, log: log},
 		compactor: &compactor{stores: stores.Stores, raft: node, log: log},
 
 		self:      self,

@@ -12,7 +12,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
@@ -73,18 +72,20 @@ func (c *testCluster) awaitDead(id string) {
 
 // If a replica is told to join while it is about to form a cluster, it does only one of the two.
 func TestJoinAtTheStart(t *testing.T) {
-	c := newTestCluster(t, 1, nil)
-	c.replicas = append(c.replicas, nil)
-	c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
-	second := c.start(1)
-	if err := joinError(second, c.replicas[0].gossip.Address); err != nil {
-		t.Fatal(err)
-	}
-	if second.data.Cluster() != "" && second.data.Cluster() != c.replicas[0].data.Cluster() {
-		second = c.reopen(1)
-	}
-	c.awaitRole(second.ID(), "voter")
-	waitReady(t, second)
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 1, nil)
+		c.replicas = append(c.replicas, nil)
+		c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
+		second := c.start(1)
+		if err := joinError(second, c.replicas[0].gossip.Address); err != nil {
+			t.Fatal(err)
+		}
+		if second.data.Cluster() != "" && second.data.Cluster() != c.replicas[0].data.Cluster() {
+			second = c.reopen(1)
+		}
+		c.awaitRole(second.ID(), "voter")
+		waitReady(t, second)
+	})
 }
 
 func joinError(r *Replica, address string) error {
@@ -94,43 +95,47 @@ func joinError(r *Replica, address string) error {
 
 // A replica may crash after it has decided to restart as a blank one, and before its data is deleted.
 func TestResetAfterACrash(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	r := openReady(t, cfg)
-	change(t, r, fsm.CreateTopic("topic"))
-	if err := r.membership.RestartBlank([]string{"127.0.0.1:1"}); err != nil {
-		t.Fatal(err)
-	}
-	id := r.ID()
-	mustClose(t, r)
-	r = open(t, cfg)
-	if r.ID() == id || r.data.Cluster() != "" || r.registry.State().Counts().Topics != 0 {
-		t.Errorf("it is not blank: id %s, %+v", r.ID(), r.local.Stats())
-	}
-	if got := r.gossip.Addresses(); len(got) != 1 || got[0] != "127.0.0.1:1" {
-		t.Errorf("it looks at %v", got)
-	}
-	await.Sleep(t.Context(), 2*membership.FormationPoll)
-	if r.data.Cluster() != "" {
-		t.Error("it formed a cluster of its own")
-	}
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		r := openReady(t, cfg)
+		change(t, r, fsm.CreateTopic("topic"))
+		if err := r.membership.RestartBlank([]string{"127.0.0.1:1"}); err != nil {
+			t.Fatal(err)
+		}
+		id := r.ID()
+		mustClose(t, r)
+		r = open(t, cfg)
+		if r.ID() == id || r.data.Cluster() != "" || r.registry.State().Counts().Topics != 0 {
+			t.Errorf("it is not blank: id %s, %+v", r.ID(), r.local.Stats())
+		}
+		if got := r.gossip.Addresses(); len(got) != 1 || got[0] != "127.0.0.1:1" {
+			t.Errorf("it looks at %v", got)
+		}
+		time.Sleep(2 * membership.FormationPoll)
+		if r.data.Cluster() != "" {
+			t.Error("it formed a cluster of its own")
+		}
+	})
 }
 
 // If one of three voters is dead, the cluster cannot lose another vote. So no voter is demoted, and only a living
 // replica is promoted.
 func TestVotesAreNotChangedWithoutAMajority(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	gone := c.follower()
-	c.stop(c.index(gone))
-	leading, other := c.leader(), c.follower()
-	pilot := leading.leader.PilotRaft()
-	if err := pilot.DemoteVoter(raft.ServerID(other.ID()), 0, eventually.Soon).Error(); err == nil {
-		t.Error("a voter was demoted")
-	}
-	if err := leading.raft.AddNonvoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err != nil {
-		t.Fatal(err)
-	}
-	if err := pilot.AddVoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err == nil {
-		t.Error("one that does not answer was promoted")
-	}
-	change(t, leading, fsm.CreateTopic("topic"))
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		gone := c.follower()
+		c.stop(c.index(gone))
+		leading, other := c.leader(), c.follower()
+		pilot := leading.leader.PilotRaft()
+		if err := pilot.DemoteVoter(raft.ServerID(other.ID()), 0, eventually.Soon).Error(); err == nil {
+			t.Error("a voter was demoted")
+		}
+		if err := leading.raft.AddNonvoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err != nil {
+			t.Fatal(err)
+		}
+		if err := pilot.AddVoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err == nil {
+			t.Error("one that does not answer was promoted")
+		}
+		change(t, leading, fsm.CreateTopic("topic"))
+	})
 }

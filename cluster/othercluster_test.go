@@ -24,35 +24,37 @@ func overwriteFirst(from string) *raft.AppendEntriesRequest {
 // A replica refuses the greeting of another cluster, and does not read the message. From its own cluster it would
 // accept the same message.
 func TestReplicaDoesNotObeyAnotherCluster(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	register(t, session(t, r, 1), "topic", "")
-	awaitApplied(t, r)
-	awaitFormat(t, r)
-	term, last, mine := r.raft.CurrentTerm(), r.raft.LastIndex(), r.self.Self()
-	for name, as := range map[string]struct {
-		from   port.Peer
-		target string
-		want   string
-	}{
-		"its member was there":    {port.Peer{ID: "leader", Cluster: "foreign"}, "member", "meant for replica"},
-		"its member had that id":  {port.Peer{ID: "leader", Cluster: "foreign"}, mine.ID, "of cluster"},
-		"it belongs to none":      {port.Peer{ID: "leader", Cluster: ""}, mine.ID, "belongs to no cluster"},
-		"it gives itself this id": {port.Peer{ID: mine.ID, Cluster: "foreign"}, mine.ID, "of cluster"},
-	} {
-		err := appendAs(t, r, as.from, as.target, overwriteFirst("leader"))
-		if err == nil || !strings.Contains(err.Error(), as.want) {
-			t.Errorf("%s: error %v, want %q", name, err, as.want)
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		register(t, session(t, r, 1), "topic", "")
+		awaitApplied(t, r)
+		awaitFormat(t, r)
+		term, last, mine := r.raft.CurrentTerm(), r.raft.LastIndex(), r.self.Self()
+		for name, as := range map[string]struct {
+			from   port.Peer
+			target string
+			want   string
+		}{
+			"its member was there":    {port.Peer{ID: "leader", Cluster: "foreign"}, "member", "meant for replica"},
+			"its member had that id":  {port.Peer{ID: "leader", Cluster: "foreign"}, mine.ID, "of cluster"},
+			"it belongs to none":      {port.Peer{ID: "leader", Cluster: ""}, mine.ID, "belongs to no cluster"},
+			"it gives itself this id": {port.Peer{ID: mine.ID, Cluster: "foreign"}, mine.ID, "of cluster"},
+		} {
+			err := appendAs(t, r, as.from, as.target, overwriteFirst("leader"))
+			if err == nil || !strings.Contains(err.Error(), as.want) {
+				t.Errorf("%s: error %v, want %q", name, err, as.want)
+			}
 		}
-	}
-	if r.raft.CurrentTerm() != term || r.raft.LastIndex() != last || !r.leadership.Term().Own {
-		t.Errorf("term %d, was %d; %d entries, were %d; leads: %v",
-			r.raft.CurrentTerm(), term, r.raft.LastIndex(), last, r.leadership.Term().Own)
-	}
-	beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("leader"), Term: 100}
-	if err := appendAs(t, r, port.Peer{ID: "leader", Cluster: mine.Cluster}, mine.ID, beat); err != nil ||
-		r.raft.CurrentTerm() < 100 {
-		t.Errorf("from its own cluster: error %v, term %d", err, r.raft.CurrentTerm())
-	}
+		if r.raft.CurrentTerm() != term || r.raft.LastIndex() != last || !r.leadership.Term().Own {
+			t.Errorf("term %d, was %d; %d entries, were %d; leads: %v",
+				r.raft.CurrentTerm(), term, r.raft.LastIndex(), last, r.leadership.Term().Own)
+		}
+		beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("leader"), Term: 100}
+		if err := appendAs(t, r, port.Peer{ID: "leader", Cluster: mine.Cluster}, mine.ID, beat); err != nil ||
+			r.raft.CurrentTerm() < 100 {
+			t.Errorf("from its own cluster: error %v, term %d", err, r.raft.CurrentTerm())
+		}
+	})
 }
 
 // appendAs sends an AppendEntries to a replica, over the transport of another replica.
@@ -67,5 +69,5 @@ func appendAs(t *testing.T, r *Replica, from port.Peer, target string, request *
 	})
 	defer func() { _ = sender.Close() }()
 	var answer raft.AppendEntriesResponse
-	return sender.AppendEntries(raft.ServerID(target), raft.ServerAddress(target), request, &answer)
+	return sender.AppendOnce(raft.ServerID(target), raft.ServerAddress(target), request, &answer)
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
@@ -18,7 +17,6 @@ import (
 func withOverlay(_ int, cfg *Config) {
 	cfg.Limits.Overlay, cfg.Limits.RegisterWindow = true, 2
 	cfg.IsolationTimeout = 3 * time.Second
-	cfg.hooks.readWait = reads.ReadWait
 }
 
 // local returns what a client of the replica reads.
@@ -56,91 +54,95 @@ func checkAlone(t *testing.T, last *Replica) {
 // With an overlay, the last of three replicas goes on as an nsqlookupd would. When the others are
 // back, all have what it has said OK to, and none of its reads lacks it in between.
 func TestLastReplicaWithOverlay(t *testing.T) {
-	c := newTestCluster(t, 3, withOverlay)
-	register(t, session(t, c.replicas[2], 1), "old", "channel")
-	c.checkSameState()
-	last := c.replicas[2]
-	if s := local(t, last); s.Committed() != s || last.overlay.On() {
-		t.Fatal("an overlay in spite of a majority")
-	}
-	c.stop(0)
-	c.stop(1)
-	var evicted atomic.Int32
-	early, err := last.OpenSession(nsqd(2), func() { evicted.Add(1) })
-	if err != nil {
-		t.Fatal(err)
-	}
-	register(t, early, "new", "channel") // within the window
-	if s := local(t, last); !lists(s, "new", 2) || !lists(s, "old", 1) {
-		t.Fatalf("a read lacks what was answered OK: %s", listings(s))
-	}
-	checkAlone(t, last)
-	for i := range 10 {
-		register(t, early, fmt.Sprintf("more-%d", i), "channel")
-	}
-	whole := func() {
-		t.Helper()
-		if s := local(t, last); !lists(s, "new", 2) || !lists(s, "old", 1) || !lists(s, "more-9", 2) {
-			t.Fatalf("a read lacks an nsqd: %s", listings(s))
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, withOverlay)
+		register(t, session(t, c.replicas[2], 1), "old", "channel")
+		c.checkSameState()
+		last := c.replicas[2]
+		if s := local(t, last); s.Committed() != s || last.overlay.On() {
+			t.Fatal("an overlay in spite of a majority")
 		}
-	}
-	whole()
-	if n := evicted.Load(); n > 0 {
-		t.Errorf("the nsqd was disconnected %d times", n)
-	}
-	c.start(0)
-	c.start(1)
-	eventually.True(t, 2*eventually.Soon, "the end of the overlay", func() error {
+		c.stop(0)
+		c.stop(1)
+		var evicted atomic.Int32
+		early, err := last.OpenSession(nsqd(2), func() { evicted.Add(1) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		register(t, early, "new", "channel") // within the window
+		if s := local(t, last); !lists(s, "new", 2) || !lists(s, "old", 1) {
+			t.Fatalf("a read lacks what was answered OK: %s", listings(s))
+		}
+		checkAlone(t, last)
+		for i := range 10 {
+			register(t, early, fmt.Sprintf("more-%d", i), "channel")
+		}
+		whole := func() {
+			t.Helper()
+			if s := local(t, last); !lists(s, "new", 2) || !lists(s, "old", 1) || !lists(s, "more-9", 2) {
+				t.Fatalf("a read lacks an nsqd: %s", listings(s))
+			}
+		}
 		whole()
-		if last.overlay.On() {
-			return errors.New("on")
+		if n := evicted.Load(); n > 0 {
+			t.Errorf("the nsqd was disconnected %d times", n)
 		}
-		return nil
+		c.start(0)
+		c.start(1)
+		eventually.True(t, 2*eventually.Soon, "the end of the overlay", func() error {
+			whole()
+			if last.overlay.On() {
+				return errors.New("on")
+			}
+			return nil
+		})
+		c.checkSameState()
+		whole()
+		if s := local(t, last); s.Committed() != s {
+			t.Error("still marked")
+		}
 	})
-	c.checkSameState()
-	whole()
-	if s := local(t, last); s.Committed() != s {
-		t.Error("still marked")
-	}
 }
 
 // A replica that was cut off from a majority for longer than the grace is back. The others have
 // dropped its nsqds meanwhile. It lists them all the time, and in the end so do the others.
 func TestBackFromACutWithOverlay(t *testing.T) {
-	c := newTestCluster(t, 3, func(i int, cfg *Config) {
-		withOverlay(i, cfg)
-		cfg.ReplicaGrace = time.Second
-	})
-	far := c.follower()
-	register(t, session(t, far, 1), "old", "channel")
-	awaitFormat(t, c.leader())
-	c.checkSameState()
-	c.cutOff(far, true)
-	register(t, session(t, far, 2), "new", "channel")
-	whole := func() {
-		t.Helper()
-		if s := local(t, far); !lists(s, "new", 2) || !lists(s, "old", 1) {
-			t.Fatalf("a read lacks an nsqd: %s", listings(s))
-		}
-	}
-	eventually.True(t, eventually.Soon, "the others drop the nsqd", func() error {
-		whole()
-		for _, r := range c.running() {
-			if r != far && lists(local(t, r), "old", 1) {
-				return fmt.Errorf("%s lists it", r.Name())
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, func(i int, cfg *Config) {
+			withOverlay(i, cfg)
+			cfg.ReplicaGrace = time.Second
+		})
+		far := c.follower()
+		register(t, session(t, far, 1), "old", "channel")
+		awaitFormat(t, c.leader())
+		c.checkSameState()
+		c.cutOff(far)
+		register(t, session(t, far, 2), "new", "channel")
+		whole := func() {
+			t.Helper()
+			if s := local(t, far); !lists(s, "new", 2) || !lists(s, "old", 1) {
+				t.Fatalf("a read lacks an nsqd: %s", listings(s))
 			}
 		}
-		return nil
-	})
-	c.heal()
-	eventually.True(t, 2*eventually.Soon, "the end of the overlay", func() error {
+		eventually.True(t, eventually.Soon, "the others drop the nsqd", func() error {
+			whole()
+			for _, r := range c.running() {
+				if r != far && lists(local(t, r), "old", 1) {
+					return fmt.Errorf("%s lists it", r.Name())
+				}
+			}
+			return nil
+		})
+		c.heal()
+		eventually.True(t, 2*eventually.Soon, "the end of the overlay", func() error {
+			whole()
+			if far.overlay.On() {
+				return errors.New("on")
+			}
+			return nil
+		})
 		whole()
-		if far.overlay.On() {
-			return errors.New("on")
-		}
-		return nil
+		c.checkSameState()
+		whole()
 	})
-	whole()
-	c.checkSameState()
-	whole()
 }

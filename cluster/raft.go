@@ -35,9 +35,6 @@ func raftConfig(cfg Config, id string, logger hclog.Logger) *raft.Config {
 	c.TrailingLogs = trailingLogs
 	c.NoLegacyTelemetry = true
 	c.Logger = logger
-	if cfg.hooks.raft != nil {
-		cfg.hooks.raft(c)
-	}
 	return c
 }
 

@@ -48,97 +48,103 @@ func eachFile(t *testing.T, dir string, visit func(path string, info fs.FileInfo
 }
 
 func TestRecoverDryRunWritesNothing(t *testing.T) {
-	withSnapshot := storagetest.New(t)
-	storagetest.Snapshot(t, withSnapshot, 1)
-	for _, dir := range []string{looseDataPath(t), withSnapshot} {
-		// Even a file that is created and deleted again changes the time of its directory.
-		eachFile(t, dir, func(path string, _ fs.FileInfo) error {
-			return os.Chtimes(path, time.Time{}, time.Unix(1, 0))
-		})
-		list := func() map[string]string {
-			files := make(map[string]string)
-			eachFile(t, dir, func(path string, info fs.FileInfo) error {
-				files[path] = fmt.Sprint(info.Size(), info.ModTime().Unix())
-				return nil
+	inBubble(t, func(t *testing.T) {
+		withSnapshot := storagetest.New(t)
+		storagetest.Snapshot(t, withSnapshot, 1)
+		for _, dir := range []string{looseDataPath(t), withSnapshot} {
+			// Even a file that is created and deleted again changes the time of its directory.
+			eachFile(t, dir, func(path string, _ fs.FileInfo) error {
+				return os.Chtimes(path, time.Time{}, time.Unix(1, 0))
 			})
-			return files
+			list := func() map[string]string {
+				files := make(map[string]string)
+				eachFile(t, dir, func(path string, info fs.FileInfo) error {
+					files[path] = fmt.Sprint(info.Size(), info.ModTime().Unix())
+					return nil
+				})
+				return files
+			}
+			before := list()
+			if s, err := Recover(dir, true, discard); err != nil || s.Registry.Topics != 3 {
+				t.Fatalf("found %+v, error %v", s, err)
+			}
+			if after := list(); !maps.Equal(before, after) {
+				t.Errorf("before: %v\nafter: %v", before, after)
+			}
 		}
-		before := list()
-		if s, err := Recover(dir, true, discard); err != nil || s.Registry.Topics != 3 {
-			t.Fatalf("found %+v, error %v", s, err)
-		}
-		if after := list(); !maps.Equal(before, after) {
-			t.Errorf("before: %v\nafter: %v", before, after)
-		}
-	}
+	})
 }
 
 // Run as root, this test also checks that all files still belong to the service user.
 func TestRecoverPreservesOwnerModeAndLinks(t *testing.T) {
-	dir, elsewhere := looseDataPath(t), t.TempDir()
-	linked := []string{storage.LogFile, storage.IdentityFile}
-	for _, file := range linked {
-		link, target := filepath.Join(dir, file), filepath.Join(elsewhere, file)
-		if err := errors.Join(os.Rename(link, target), os.Symlink(target, link), os.Chmod(target, 0o640)); err != nil {
+	inBubble(t, func(t *testing.T) {
+		dir, elsewhere := looseDataPath(t), t.TempDir()
+		linked := []string{storage.LogFile, storage.IdentityFile}
+		for _, file := range linked {
+			link, target := filepath.Join(dir, file), filepath.Join(elsewhere, file)
+			if err := errors.Join(os.Rename(link, target), os.Symlink(target, link), os.Chmod(target, 0o640)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		service := platform.Owner{UID: os.Geteuid(), GID: os.Getegid()}
+		if service.UID == 0 {
+			service = platform.Owner{UID: 1234, GID: 5678}
+		}
+		for _, root := range []string{dir, elsewhere} {
+			eachFile(t, root, func(path string, _ fs.FileInfo) error { return os.Lchown(path, service.UID, service.GID) })
+		}
+
+		if _, err := Recover(dir, false, discard); err != nil {
 			t.Fatal(err)
 		}
-	}
-	service := platform.Owner{UID: os.Geteuid(), GID: os.Getegid()}
-	if service.UID == 0 {
-		service = platform.Owner{UID: 1234, GID: 5678}
-	}
-	for _, root := range []string{dir, elsewhere} {
-		eachFile(t, root, func(path string, _ fs.FileInfo) error { return os.Lchown(path, service.UID, service.GID) })
-	}
 
-	if _, err := Recover(dir, false, discard); err != nil {
-		t.Fatal(err)
-	}
-
-	for _, root := range []string{dir, elsewhere} {
-		eachFile(t, root, func(path string, info fs.FileInfo) error {
-			if owner := platform.OwnerOf(info); owner != service {
-				t.Errorf("%s belongs to %v", path, owner)
+		for _, root := range []string{dir, elsewhere} {
+			eachFile(t, root, func(path string, info fs.FileInfo) error {
+				if owner := platform.OwnerOf(info); owner != service {
+					t.Errorf("%s belongs to %v", path, owner)
+				}
+				return nil
+			})
+		}
+		for _, file := range linked {
+			if _, err := os.Readlink(filepath.Join(dir, file)); err != nil {
+				t.Error(err)
 			}
-			return nil
-		})
-	}
-	for _, file := range linked {
-		if _, err := os.Readlink(filepath.Join(dir, file)); err != nil {
-			t.Error(err)
+			if info, err := os.Stat(filepath.Join(elsewhere, file)); err != nil {
+				t.Error(err)
+			} else if info.Mode() != 0o640 || info.Size() > 1<<20 {
+				t.Errorf("%s has mode %v and %d bytes", file, info.Mode(), info.Size())
+			}
 		}
-		if info, err := os.Stat(filepath.Join(elsewhere, file)); err != nil {
-			t.Error(err)
-		} else if info.Mode() != 0o640 || info.Size() > 1<<20 {
-			t.Errorf("%s has mode %v and %d bytes", file, info.Mode(), info.Size())
-		}
-	}
+	})
 }
 
 // A replica that leaves its cluster deletes its data, but keeps the links to where it was.
 func TestResetPreservesLinks(t *testing.T) {
-	dir, elsewhere := storagetest.New(t), t.TempDir()
-	storagetest.Snapshot(t, dir, 1)
-	linked := []string{storage.LogFile, storage.SnapshotDir}
-	for _, file := range linked {
-		link, target := filepath.Join(dir, file), filepath.Join(elsewhere, file)
-		if err := errors.Join(os.Rename(link, target), os.Symlink(target, link)); err != nil {
-			t.Fatal(err)
+	inBubble(t, func(t *testing.T) {
+		dir, elsewhere := storagetest.New(t), t.TempDir()
+		storagetest.Snapshot(t, dir, 1)
+		linked := []string{storage.LogFile, storage.SnapshotDir}
+		for _, file := range linked {
+			link, target := filepath.Join(dir, file), filepath.Join(elsewhere, file)
+			if err := errors.Join(os.Rename(link, target), os.Symlink(target, link)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	identity := identityOf(t, dir)
-	identity.Phase = storage.Leaving
-	writeIdentity(t, dir, identity)
+		identity := identityOf(t, dir)
+		identity.Phase = storage.Leaving
+		writeIdentity(t, dir, identity)
 
-	_, stores, closeData := dataOf(t, dir)
-	defer closeData()
+		_, stores, closeData := dataOf(t, dir)
+		defer closeData()
 
-	if !stores.Found.Empty() {
-		t.Errorf("the data is still there: %+v", stores.Found)
-	}
-	for _, file := range linked {
-		if _, err := os.Readlink(filepath.Join(dir, file)); err != nil {
-			t.Error(err)
+		if !stores.Found.Empty() {
+			t.Errorf("the data is still there: %+v", stores.Found)
 		}
-	}
+		for _, file := range linked {
+			if _, err := os.Readlink(filepath.Join(dir, file)); err != nil {
+				t.Error(err)
+			}
+		}
+	})
 }

@@ -22,137 +22,149 @@ var discard = slog.New(slog.DiscardHandler)
 
 // Recover does not delete the data of a replica that has left, because it may be the last copy.
 func TestRecoverOfOneThatHasLeft(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	r := openReady(t, cfg)
-	if err := r.membership.RestartBlank(nil); err != nil {
-		t.Fatal(err)
-	}
-	mustClose(t, r)
-	for _, dry := range []bool{true, false} {
-		if _, err := Recover(cfg.DataPath, dry, discard); err == nil ||
-			!strings.Contains(err.Error(), `take "reset" out`) {
-			t.Errorf("dry %v: %v", dry, err)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		r := openReady(t, cfg)
+		if err := r.membership.RestartBlank(nil); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if got := identityOf(t, cfg.DataPath); got.ID != r.ID() || got.Phase != storage.Leaving {
-		t.Errorf("it is %+v", got)
-	}
+		mustClose(t, r)
+		for _, dry := range []bool{true, false} {
+			if _, err := Recover(cfg.DataPath, dry, discard); err == nil ||
+				!strings.Contains(err.Error(), `remove "reset"`) {
+				t.Errorf("dry %v: %v", dry, err)
+			}
+		}
+		if got := identityOf(t, cfg.DataPath); got.ID != r.ID() || got.Phase != storage.Leaving {
+			t.Errorf("it is %+v", got)
+		}
+	})
 }
 
 // The new cluster has no addresses of the old one, because the replicas would look for each other.
 func TestRecoverForgetsTheOldCluster(t *testing.T) {
-	dir := storagetest.New(t)
-	old := identityOf(t, dir)
-	old.Peers, old.Phase = []string{"10.0.0.1:4163"}, storage.Forming
-	writeIdentity(t, dir, old)
-	if _, err := Recover(dir, false, discard); err != nil {
-		t.Fatal(err)
-	}
-	if is := identityOf(t, dir); is.Cluster == old.Cluster || is.Cluster == "" || len(is.Peers) > 0 ||
-		is.Phase != storage.Member || is.ID != old.ID {
-		t.Errorf("it is %+v, was %+v", is, old)
-	}
+	inBubble(t, func(t *testing.T) {
+		dir := storagetest.New(t)
+		old := identityOf(t, dir)
+		old.Peers, old.Phase = []string{"10.0.0.1:4163"}, storage.Forming
+		writeIdentity(t, dir, old)
+		if _, err := Recover(dir, false, discard); err != nil {
+			t.Fatal(err)
+		}
+		if is := identityOf(t, dir); is.Cluster == old.Cluster || is.Cluster == "" || len(is.Peers) > 0 ||
+			is.Phase != storage.Member || is.ID != old.ID {
+			t.Errorf("it is %+v, was %+v", is, old)
+		}
+	})
 }
 
 // Recover returns the state after the last entry, even if the replica crashed before its identity said that the log has
 // entries.
 func TestRecoverTellsTheNewestConfiguration(t *testing.T) {
-	dir := storagetest.New(t)
-	id := identityOf(t, dir)
-	id.Phase = storage.Admitted
-	writeIdentity(t, dir, id)
-	var last uint64
-	storagetest.WithLog(t, dir, func(bolt *raftboltdb.BoltStore) {
-		var before raft.Log
-		last, _ = bolt.LastIndex()
-		if err := bolt.GetLog(last, &before); err != nil {
+	inBubble(t, func(t *testing.T) {
+		dir := storagetest.New(t)
+		id := identityOf(t, dir)
+		id.Phase = storage.Admitted
+		writeIdentity(t, dir, id)
+		var last uint64
+		storagetest.WithLog(t, dir, func(bolt *raftboltdb.BoltStore) {
+			var before raft.Log
+			last, _ = bolt.LastIndex()
+			if err := bolt.GetLog(last, &before); err != nil {
+				t.Fatal(err)
+			}
+			servers := []raft.Server{{ID: raft.ServerID(id.ID), Address: "a"},
+				{ID: "reader", Address: "r", Suffrage: raft.Nonvoter}}
+			entry := &raft.Log{
+				Index: last + 1,
+				Term:  before.Term,
+				Type:  raft.LogConfiguration,
+				Data:  raft.EncodeConfiguration(raft.Configuration{Servers: servers}),
+			}
+			if err := bolt.StoreLog(entry); err != nil {
+				t.Fatal(err)
+			}
+		})
+		s, err := Recover(dir, true, discard)
+		if err != nil {
 			t.Fatal(err)
 		}
-		servers := []raft.Server{{ID: raft.ServerID(id.ID), Address: "a"},
-			{ID: "reader", Address: "r", Suffrage: raft.Nonvoter}}
-		entry := &raft.Log{
-			Index: last + 1,
-			Term:  before.Term,
-			Type:  raft.LogConfiguration,
-			Data:  raft.EncodeConfiguration(raft.Configuration{Servers: servers}),
-		}
-		if err := bolt.StoreLog(entry); err != nil {
-			t.Fatal(err)
+		want := []Server{{ID: "reader"}, {Name: "r1", ID: id.ID, Votes: true}}
+		if !slices.Equal(s.Servers, want) || s.LastIndex != last+1 {
+			t.Errorf("at entry %d its servers are %+v, want %+v at %d", s.LastIndex, s.Servers, want, last+1)
 		}
 	})
-	s, err := Recover(dir, true, discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := []Server{{ID: "reader"}, {Name: "r1", ID: id.ID, Votes: true}}
-	if !slices.Equal(s.Servers, want) || s.LastIndex != last+1 {
-		t.Errorf("at entry %d its servers are %+v, want %+v at %d", s.LastIndex, s.Servers, want, last+1)
-	}
 }
 
 // Recover returns an error if it cannot write the new cluster.
 func TestRecoverThatCannotBeWritten(t *testing.T) {
-	dir := storagetest.New(t)
-	d, s, closeData := dataOf(t, dir)
-	defer closeData()
-	if err := os.RemoveAll(d.Path(storage.SnapshotDir)); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(d.Path(storage.SnapshotDir), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	checkDataError(t, writeNewCluster(d, s, discard), dir, "cannot be recovered")
+	inBubble(t, func(t *testing.T) {
+		dir := storagetest.New(t)
+		d, s, closeData := dataOf(t, dir)
+		defer closeData()
+		if err := os.RemoveAll(d.Path(storage.SnapshotDir)); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(d.Path(storage.SnapshotDir), nil, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		checkDataError(t, writeNewCluster(d, s, discard), dir, "cannot be recovered")
+	})
 }
 
 func TestRecoverWhatCannotBe(t *testing.T) {
-	blank := t.TempDir()
-	d, err := storage.OpenDataPath(filepath.Join(blank, "data"), "r1", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.Close()
-	running := testConfig(t.TempDir())
-	openReady(t, running)
-	for dir, want := range map[string]string{
-		filepath.Join(blank, "none"): "holds no replica",
-		blank:                        "holds no replica",
-		filepath.Join(blank, "data"): "never part of a cluster",
-		running.DataPath:             "in use",
-	} {
-		if _, err := Recover(dir, false, discard); !errors.Is(err, ErrData) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", dir, err, want)
+	inBubble(t, func(t *testing.T) {
+		blank := t.TempDir()
+		d, err := storage.OpenDataPath(filepath.Join(blank, "data"), "r1", false)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if _, err := os.Stat(filepath.Join(blank, "none")); err == nil {
-		t.Error("it made the folder")
-	}
+		d.Close()
+		running := testConfig(t)
+		openReady(t, running)
+		for dir, want := range map[string]string{
+			filepath.Join(blank, "none"): "holds no replica",
+			blank:                        "holds no replica",
+			filepath.Join(blank, "data"): "never part of a cluster",
+			running.DataPath:             "in use",
+		} {
+			if _, err := Recover(dir, false, discard); !errors.Is(err, ErrData) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v, want %q", dir, err, want)
+			}
+		}
+		if _, err := os.Stat(filepath.Join(blank, "none")); err == nil {
+			t.Error("it made the folder")
+		}
+	})
 }
 
 // Recover reads the snapshot, because its entries are not in the log any more.
 func TestRecoverFromASnapshot(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	r := openReady(t, cfg)
-	change(t, r, fsm.CreateTopic("before"))
-	if err := r.raft.Snapshot().Error(); err != nil {
-		t.Fatal(err)
-	}
-	change(t, r, fsm.CreateTopic("after"))
-	want := r.registry.State().Fingerprint()
-	mustClose(t, r)
-	for _, dry := range []bool{true, false, true} {
-		s, err := Recover(cfg.DataPath, dry, discard)
-		if err != nil {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		r := openReady(t, cfg)
+		change(t, r, fsm.CreateTopic("before"))
+		if err := r.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
-		if s.Registry.Topics != 2 || s.Registry.Fingerprint != want.String() || len(s.Servers) != 1 {
-			t.Errorf("dry %v: %+v", dry, s)
+		change(t, r, fsm.CreateTopic("after"))
+		want := r.registry.State().Fingerprint()
+		mustClose(t, r)
+		for _, dry := range []bool{true, false, true} {
+			s, err := Recover(cfg.DataPath, dry, discard)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if s.Registry.Topics != 2 || s.Registry.Fingerprint != want.String() || len(s.Servers) != 1 {
+				t.Errorf("dry %v: %+v", dry, s)
+			}
 		}
-	}
-	r = openReady(t, cfg)
-	eventually.True(t, eventually.Soon, "both topics", func() error {
-		if n := r.registry.State().Counts().Topics; n != 2 {
-			return errors.New(listings(r.registry.State()))
-		}
-		return nil
+		r = openReady(t, cfg)
+		eventually.True(t, eventually.Soon, "both topics", func() error {
+			if n := r.registry.State().Counts().Topics; n != 2 {
+				return errors.New(listings(r.registry.State()))
+			}
+			return nil
+		})
 	})
 }

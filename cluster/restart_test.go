@@ -36,104 +36,111 @@ func populate(t testing.TB, r *Replica) {
 }
 
 func TestRestart(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	first := openReady(t, cfg)
-	populate(t, first)
-	want, incarnation := listings(read(t, first)), first.Status(t.Context()).Incarnation
-	mustClose(t, first)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		first := openReady(t, cfg)
+		populate(t, first)
+		want, incarnation := listings(read(t, first)), first.Status(t.Context()).Incarnation
+		mustClose(t, first)
 
-	r := openReady(t, cfg)
-	if got := listings(read(t, r)); got != want {
-		t.Errorf("after the restart\n%s, before\n%s", got, want)
-	}
-	if got := read(t, r).Counts(); got.Orphans != 5 || got.Sessions != 0 {
-		t.Errorf("%d sessions and %d orphans, want 0 and 5", got.Sessions, got.Orphans)
-	}
-	if got := r.Status(t.Context()).Incarnation; got <= incarnation {
-		t.Errorf("incarnation %d after %d", got, incarnation)
-	}
-	again := session(t, r, 1)
-	register(t, again, "topic", "")
-	if got := read(t, r).Counts(); got.Orphans != 5 || got.Sessions != 1 {
-		t.Errorf("%d sessions and %d orphans, want 1 and 5: it has not pinged", got.Sessions, got.Orphans)
-	}
-	again.Ping()
-	if got := read(t, r).Counts(); got.Orphans != 4 || got.Sessions != 1 {
-		t.Errorf("%d sessions and %d orphans, want 1 and 4", got.Sessions, got.Orphans)
-	}
-	if now := read(t, r); !lists(now, "topic", 1) || lists(now, "topic-1", 1) || !lists(now, "topic", 2) {
-		t.Errorf("the registry has %s", listings(now))
-	}
+		r := openReady(t, cfg)
+		if got := listings(read(t, r)); got != want {
+			t.Errorf("after the restart\n%s, before\n%s", got, want)
+		}
+		if got := read(t, r).Counts(); got.Orphans != 5 || got.Sessions != 0 {
+			t.Errorf("%d sessions and %d orphans, want 0 and 5", got.Sessions, got.Orphans)
+		}
+		if got := r.Status(t.Context()).Incarnation; got <= incarnation {
+			t.Errorf("incarnation %d after %d", got, incarnation)
+		}
+		again := session(t, r, 1)
+		register(t, again, "topic", "")
+		if got := read(t, r).Counts(); got.Orphans != 5 || got.Sessions != 1 {
+			t.Errorf("%d sessions and %d orphans, want 1 and 5: it has not pinged", got.Sessions, got.Orphans)
+		}
+		again.Ping()
+		if got := read(t, r).Counts(); got.Orphans != 4 || got.Sessions != 1 {
+			t.Errorf("%d sessions and %d orphans, want 1 and 4", got.Sessions, got.Orphans)
+		}
+		if now := read(t, r); !lists(now, "topic", 1) || lists(now, "topic-1", 1) || !lists(now, "topic", 2) {
+			t.Errorf("the registry has %s", listings(now))
+		}
+	})
 }
 
 // The grace of orphans begins when their replica restarts, and not when it stopped.
 func TestGraceCountsFromTheStart(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	first := openReady(t, cfg)
-	populate(t, first)
-	mustClose(t, first)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		first := openReady(t, cfg)
+		populate(t, first)
+		mustClose(t, first)
 
-	cfg.ReplicaGrace = 300 * time.Millisecond
-	start := time.Now()
-	r := openReady(t, cfg)
-	if got := read(t, r).Counts().Orphans; got != 5 && time.Since(start) < cfg.ReplicaGrace {
-		t.Errorf("%d orphans at the start", got)
-	}
-	live := session(t, r, 9)
-	register(t, live, "topic", "")
-	eventually.True(t, eventually.Soon, "grace over", func() error {
-		if n := read(t, r).Counts().Orphans; n > 0 {
-			return fmt.Errorf("%d orphans", n)
+		cfg.ReplicaGrace = 300 * time.Millisecond
+		start := time.Now()
+		r := openReady(t, cfg)
+		if got := read(t, r).Counts().Orphans; got != 5 && time.Since(start) < cfg.ReplicaGrace {
+			t.Errorf("%d orphans at the start", got)
 		}
-		return nil
+		live := session(t, r, 9)
+		register(t, live, "topic", "")
+		eventually.True(t, eventually.Soon, "grace over", func() error {
+			if n := read(t, r).Counts().Orphans; n > 0 {
+				return fmt.Errorf("%d orphans", n)
+			}
+			return nil
+		})
+		if after := time.Since(start); after < cfg.ReplicaGrace {
+			t.Errorf("orphans were dropped after %s", after)
+		}
+		now := read(t, r)
+		if lists(now, "topic", 1) || !lists(now, "topic", 9) || now.Counts().Sessions != 1 {
+			t.Errorf("the registry has %s", listings(now))
+		}
+		if _, ok := now.Lookup("empty"); !ok {
+			t.Error("topics must outlive their producers")
+		}
 	})
-	if after := time.Since(start); after < cfg.ReplicaGrace {
-		t.Errorf("orphans were dropped after %s", after)
-	}
-	now := read(t, r)
-	if lists(now, "topic", 1) || !lists(now, "topic", 9) || now.Counts().Sessions != 1 {
-		t.Errorf("the registry has %s", listings(now))
-	}
-	if _, ok := now.Lookup("empty"); !ok {
-		t.Error("topics must outlive their producers")
-	}
 }
 
 // A killed process leaves the data path as it is at that time.
 func TestKilled(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	first := openReady(t, cfg)
-	for round := range 3 {
-		register(t, session(t, first, round), "topic", "")
-		awaitApplied(t, first)
-		want := listings(read(t, first))
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		first := openReady(t, cfg)
+		for round := range 3 {
+			register(t, session(t, first, round), "topic", "")
+			awaitApplied(t, first)
+			want := listings(read(t, first))
 
-		killed := cfg
-		killed.DataPath = trees.Copy(t, cfg.DataPath)
-		r := openReady(t, killed)
-		if got := listings(read(t, r)); got != want {
-			t.Errorf("round %d: after the crash\n%s, before\n%s", round, got, want)
+			killed := configAt(t, trees.Copy(t, cfg.DataPath))
+			r := openReady(t, killed)
+			if got := listings(read(t, r)); got != want {
+				t.Errorf("round %d: after the crash\n%s, before\n%s", round, got, want)
+			}
+			register(t, session(t, r, 50), "more", "")
+			mustClose(t, r)
 		}
-		register(t, session(t, r, 50), "more", "")
-		mustClose(t, r)
-	}
+	})
 }
 
 func TestManyRestarts(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	for life := range 10 {
-		r := openReady(t, cfg)
-		if life > 0 && !lists(read(t, r), "topic", life-1) {
-			t.Fatalf("life %d: the registration of the life before is missing", life)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		for life := range 10 {
+			r := openReady(t, cfg)
+			if life > 0 && !lists(read(t, r), "topic", life-1) {
+				t.Fatalf("life %d: the registration of the life before is missing", life)
+			}
+			s := session(t, r, life)
+			register(t, s, "topic", "")
+			s.Ping()
+			if life%3 == 0 {
+				compact(t, r)
+			}
+			mustClose(t, r)
 		}
-		s := session(t, r, life)
-		register(t, s, "topic", "")
-		s.Ping()
-		if life%3 == 0 {
-			compact(t, r)
-		}
-		mustClose(t, r)
-	}
+	})
 }
 
 // quickSnapshots makes Raft take snapshots and compact the log all the time.
@@ -141,7 +148,7 @@ func quickSnapshots(t testing.TB, r *Replica) {
 	t.Helper()
 	err := r.raft.ReloadConfig(raft.ReloadableConfig{
 		TrailingLogs:      3,
-		SnapshotInterval:  5 * time.Millisecond,
+		SnapshotInterval:  50 * time.Millisecond,
 		SnapshotThreshold: 10,
 		HeartbeatTimeout:  r.cfg.RaftTimeout,
 		ElectionTimeout:   r.cfg.RaftTimeout,
@@ -155,86 +162,94 @@ func quickSnapshots(t testing.TB, r *Replica) {
 }
 
 func TestRestartFromSnapshots(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	cfg.Limits.RegisterWindow = 0 // an entry each
-	want := ""
-	for life := range 3 {
-		r := openReady(t, cfg)
-		if life > 0 && listings(read(t, r)) != want {
-			t.Errorf("life %d: the registry has\n%s, had\n%s", life, listings(read(t, r)), want)
-		}
-		populate(t, r)
-		quickSnapshots(t, r)
-		s := session(t, r, 70+life)
-		first, err := r.stores.Log.FirstIndex()
-		if err != nil {
-			t.Fatal(err)
-		}
-		i := 0
-		eventually.True(t, eventually.Soon, "compacted by itself", func() error {
-			for range 20 {
-				i++
-				register(t, s, fmt.Sprintf("life-%d-%d", life, i), "")
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Limits.RegisterWindow = 0 // an entry each
+		want := ""
+		for life := range 3 {
+			r := openReady(t, cfg)
+			if life > 0 && listings(read(t, r)) != want {
+				t.Errorf("life %d: the registry has\n%s, had\n%s", life, listings(read(t, r)), want)
 			}
-			if now, err := r.stores.Log.FirstIndex(); err != nil || now <= first {
-				return fmt.Errorf("the log begins at %d, error %v", now, err)
+			populate(t, r)
+			quickSnapshots(t, r)
+			s := session(t, r, 70+life)
+			first, err := r.stores.Log.FirstIndex()
+			if err != nil {
+				t.Fatal(err)
 			}
-			return nil
-		})
-		awaitApplied(t, r)
-		want = listings(read(t, r))
-		mustClose(t, r)
-	}
+			i := 0
+			eventually.True(t, eventually.Soon, "compacted by itself", func() error {
+				for range 20 {
+					i++
+					register(t, s, fmt.Sprintf("life-%d-%d", life, i), "")
+				}
+				if now, err := r.stores.Log.FirstIndex(); err != nil || now <= first {
+					return fmt.Errorf("the log begins at %d, error %v", now, err)
+				}
+				return nil
+			})
+			awaitApplied(t, r)
+			want = listings(read(t, r))
+			mustClose(t, r)
+		}
+	})
 }
 
 // Entries are applied while a snapshot is written, and are not in that snapshot.
 func TestSnapshotsUnderLoad(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	r := openReady(t, cfg)
-	stop, ended := make(chan struct{}), make(chan int)
-	go func() {
-		i := 0
-		for {
-			select {
-			case <-stop:
-				ended <- i
-				return
-			default:
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		r := openReady(t, cfg)
+		stop, ended := make(chan struct{}), make(chan int)
+		go func() {
+			i := 0
+			for {
+				select {
+				case <-stop:
+					ended <- i
+					return
+				default:
+				}
+				s, err := r.OpenSession(nsqd(i), func() {})
+				if err == nil {
+					_, err = s.Register(fmt.Sprintf("topic-%d", i%50), fmt.Sprintf("channel-%d", i%7))
+				}
+				if err == nil && i%2 == 0 {
+					endSession(s)
+				}
+				if err != nil {
+					t.Error(err)
+				}
+				if i++; i%20 == 0 {
+					time.Sleep(time.Millisecond)
+				}
 			}
-			s, err := r.OpenSession(nsqd(i), func() {})
-			if err == nil {
-				_, err = s.Register(fmt.Sprintf("topic-%d", i%50), fmt.Sprintf("channel-%d", i%7))
+		}()
+		for range 5 {
+			time.Sleep(time.Millisecond)
+			if err := r.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+				t.Fatal(err)
 			}
-			if err == nil && i%2 == 0 {
-				endSession(s)
-			}
-			if err != nil {
-				t.Error(err)
-			}
-			i++
 		}
-	}()
-	for range 5 {
-		if err := r.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-			t.Fatal(err)
+		compact(t, r)
+		close(stop)
+		if <-ended == 0 {
+			t.Fatal("no load")
 		}
-	}
-	compact(t, r)
-	close(stop)
-	if <-ended == 0 {
-		t.Fatal("no load")
-	}
-	awaitApplied(t, r)
-	want := listings(read(t, r))
-	mustClose(t, r)
-	if got := listings(read(t, openReady(t, cfg))); got != want {
-		t.Errorf("after the restart\n%s, before\n%s", got, want)
-	}
+		awaitApplied(t, r)
+		want := listings(read(t, r))
+		mustClose(t, r)
+		if got := listings(read(t, openReady(t, cfg))); got != want {
+			t.Errorf("after the restart\n%s, before\n%s", got, want)
+		}
+	})
 }
 
 // compact takes a snapshot, and removes all entries that it covers.
 func compact(t testing.TB, r *Replica) {
 	t.Helper()
+	time.Sleep(time.Millisecond) // Snapshots are named after the millisecond.
 	keep := raft.ReloadableConfig{
 		TrailingLogs:      1,
 		SnapshotInterval:  snapshotInterval,

@@ -9,14 +9,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 )
-
-// benchCluster returns three replicas with the default -raft-timeout.
-func benchCluster(b *testing.B) *testCluster {
-	b.Helper()
-	return newTestCluster(b, 3, func(_ int, cfg *Config) { cfg.RaftTimeout = 300 * time.Millisecond })
-}
 
 // report reports the median, the 99th percentile and the maximum of the durations.
 func reportOf(b *testing.B, took []time.Duration) {
@@ -38,16 +31,16 @@ func committed(b *testing.B, r *Replica, topic string) {
 
 // BenchmarkFailover measures the time from the loss of the leader to the next committed change at another replica.
 func BenchmarkFailover(b *testing.B) {
-	c := benchCluster(b)
+	c := newTestCluster(b, 3, nil)
 	var took []time.Duration
 	for n := 0; b.Loop(); n++ {
 		old := c.leader()
 		other := c.follower()
 		c.checkSameState()
 		start := time.Now()
-		c.cutOff(old, true)
+		c.cutOff(old)
 		for other.leadership.Term().Leader == old.ID() || other.leadership.Term().Leader == "" {
-			await.Sleep(context.Background(), time.Millisecond)
+			time.Sleep(time.Millisecond)
 		}
 		committed(b, other, fmt.Sprintf("topic-%d", n))
 		took = append(took, time.Since(start))
@@ -60,7 +53,7 @@ func BenchmarkFailover(b *testing.B) {
 
 // BenchmarkHandOver measures the time from a transfer of leadership to the next committed change at the former leader.
 func BenchmarkHandOver(b *testing.B) {
-	c := benchCluster(b)
+	c := newTestCluster(b, 3, nil)
 	var took []time.Duration
 	for n := 0; b.Loop(); n++ {
 		old := c.leader()
@@ -75,7 +68,7 @@ func BenchmarkHandOver(b *testing.B) {
 
 // BenchmarkVisible measures the time from a REGISTER at one replica until all three list it, in an idle cluster.
 func BenchmarkVisible(b *testing.B) {
-	c := benchCluster(b)
+	c := newTestCluster(b, 3, nil)
 	sessions := make([]*journal.Session, len(c.replicas))
 	for i, r := range c.replicas {
 		sessions[i] = session(b, r, i)
@@ -89,11 +82,11 @@ func BenchmarkVisible(b *testing.B) {
 		register(b, sessions[i], topic, "")
 		for _, r := range c.replicas {
 			for !lists(r.registry.State(), topic, i) {
-				await.Sleep(context.Background(), 50*time.Microsecond)
+				time.Sleep(50 * time.Microsecond)
 			}
 		}
 		took = append(took, time.Since(start))
-		await.Sleep(context.Background(), 10*time.Millisecond)
+		time.Sleep(10 * time.Millisecond)
 	}
 	reportOf(b, took)
 }

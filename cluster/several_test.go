@@ -4,42 +4,23 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"sync"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/pace"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
 // testCluster is a number of replicas in one process. The test can cut the network between them.
 type testCluster struct {
 	t        testing.TB
 	dir      string
-	replicas []*Replica // nil while stopped
-	net      *testNet
+	replicas []*Replica       // nil while stopped
+	disks    map[int]*logDisk // of the most recent start
+	net      *firewall
 	alter    func(i int, cfg *Config)
 	log      *output.Text // of every replica; shown when the test fails
-}
-
-// clusterTimeout returns the Raft timeout of clusters. With a shorter one, a busy machine would cause elections.
-func clusterTimeout() time.Duration { return pace.Of(500 * time.Millisecond) }
-
-// longTimeouts makes elections unlikely, even on a busy machine.
-func longTimeouts(_ int, cfg *Config) { cfg.RaftTimeout = pace.Of(2 * time.Second) }
-
-// testNet holds the pairs of ids between which the network is cut.
-type testNet struct {
-	mu   sync.Mutex
-	cuts map[[2]string]bool
-}
-
-func (n *testNet) cut(from, to string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.cuts[[2]string{from, to}]
 }
 
 func newTestCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *testCluster {
@@ -52,17 +33,16 @@ func newTestCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *testCl
 	return c
 }
 
-// newUnformedCluster starts the replicas, and does not wait until they have formed a cluster. The test runs in parallel
-// from then on.
+// newUnformedCluster starts the replicas, and does not wait until they have formed a cluster.
 func newUnformedCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *testCluster {
 	t.Helper()
-	parallel.Test(t)
 	c := &testCluster{
 		t:        t,
 		dir:      t.TempDir(),
 		replicas: make([]*Replica, n),
 		alter:    alter,
-		net:      &testNet{cuts: make(map[[2]string]bool)},
+		net:      newFirewall(),
+		disks:    make(map[int]*logDisk),
 		log:      &output.Text{},
 	}
 	t.Cleanup(func() {
@@ -76,36 +56,35 @@ func newUnformedCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *te
 	return c
 }
 
-// start starts the i-th replica on its data path. It gets new ports, and joins the running replicas.
-func (c *testCluster) start(i int) *Replica {
+// config returns the configuration of the i-th replica, on a new machine. It joins the running replicas.
+func (c *testCluster) config(i int, dir string) Config {
 	c.t.Helper()
-	cfg := testConfig(filepath.Join(c.dir, fmt.Sprint(i)))
+	cfg := configAt(c.t, dir)
 	cfg.Name = fmt.Sprintf("r%d", i)
-	cfg.RaftTimeout = clusterTimeout()
 	cfg.Logger = c.log.Logger().With("replica", cfg.Name)
 	cfg.BootstrapExpect = len(c.replicas)
-	for _, r := range c.replicas {
-		if r != nil {
-			cfg.Gossip.Join = append(cfg.Gossip.Join, r.gossip.Address)
-		}
+	for _, r := range c.running() {
+		cfg.Gossip.Join = append(cfg.Gossip.Join, r.gossip.Address)
 	}
-	var me *Replica
-	var mu sync.Mutex
-	cfg.Without.Replicas = func(id string) bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return me != nil && c.net.cut(me.data.ID, id)
-	}
+	return cfg
+}
+
+func (c *testCluster) dataPath(i int) string { return filepath.Join(c.dir, fmt.Sprint(i)) }
+
+// start starts the i-th replica on its data path. Every start has a new address and a healthy disk.
+func (c *testCluster) start(i int) *Replica {
+	c.t.Helper()
+	cfg := c.config(i, c.dataPath(i))
+	c.disks[i] = withDisk(c.t, &cfg)
 	if c.alter != nil {
 		c.alter(i, &cfg)
 	}
-	r := reopen(c.t, cfg)
-	mu.Lock()
-	me = r
-	mu.Unlock()
-	c.t.Cleanup(func() { _ = r.Close() })
-	c.replicas[i] = r
-	return r
+	if cfg.Listener == nil {
+		cfg.Listener = listenForReplicas(c.t, cfg)
+	}
+	c.net.protect(i, &cfg)
+	c.replicas[i] = open(c.t, cfg)
+	return c.replicas[i]
 }
 
 func (c *testCluster) stop(i int) {
@@ -164,24 +143,46 @@ func (c *testCluster) follower() *Replica {
 	return nil
 }
 
-// cutOff cuts the connections from the other replicas to r, and with both also those from r to them.
-func (c *testCluster) cutOff(r *Replica, both bool) {
-	c.net.mu.Lock()
-	for _, o := range c.running() {
-		c.net.cuts[[2]string{o.data.ID, r.data.ID}] = o != r
-		c.net.cuts[[2]string{r.data.ID, o.data.ID}] = o != r && both
+// choose returns the index of the leader, or of a follower.
+func (c *testCluster) choose(role string) int {
+	c.t.Helper()
+	if role == "leader" {
+		return c.index(c.leader())
 	}
-	c.net.mu.Unlock()
-	for _, o := range c.running() {
-		o.port.CloseConns()
+	return c.index(c.follower())
+}
+
+// others returns all replicas but the i-th.
+func (c *testCluster) others(i int) []*Replica {
+	return slices.Delete(slices.Clone(c.replicas), i, i+1)
+}
+
+// cutOff cuts the cluster port's connections between r and all other replicas until heal is called, even if they
+// restart. Gossip is not affected.
+func (c *testCluster) cutOff(r *Replica) {
+	for _, other := range c.running() {
+		if other != r {
+			c.cutLink(r, other)
+		}
 	}
 }
 
-func (c *testCluster) heal() {
-	c.net.mu.Lock()
-	clear(c.net.cuts)
-	c.net.mu.Unlock()
+// cutLink is like cutOff for one pair of replicas.
+func (c *testCluster) cutLink(a, b *Replica) {
+	c.net.block(link{c.index(a), c.index(b)})
+	c.net.block(link{c.index(b), c.index(a)})
 }
+
+// starve makes r receive heartbeats, but no entries, until heal is called.
+func (c *testCluster) starve(r *Replica) {
+	i := c.index(r)
+	c.net.dropAppends(func(l link, heartbeat bool) bool { return l.to == i && !heartbeat })
+}
+
+// keepDeadVoters stops the leader from removing a dead voter as soon as the cluster can spare it.
+func keepDeadVoters(_ int, cfg *Config) { cfg.DeadAfter = time.Hour }
+
+func (c *testCluster) heal() { c.net.heal() }
 
 // checkSameState waits until all running replicas have applied the same entries, and compares all their answers.
 func (c *testCluster) checkSameState() {

@@ -37,7 +37,15 @@ func twoSnapshots(t testing.TB) (dir string, folders []string) {
 
 // A crash may leave parts of a snapshot that was being renamed or removed.
 func TestStartWithPartsOfSnapshots(t *testing.T) {
-	base, folders := twoSnapshots(t)
+	base := filepath.Join(t.TempDir(), "data")
+	var folders []string
+	inBubble(t, func(t *testing.T) {
+		var dir string
+		dir, folders = twoSnapshots(t)
+		if err := os.CopyFS(base, os.DirFS(dir)); err != nil {
+			t.Fatal(err)
+		}
+	})
 	final, _, _ := crashBranches(t)
 	older, newer := filepath.Base(folders[0]), filepath.Base(folders[1])
 	at := func(dir string, path ...string) string {
@@ -66,7 +74,7 @@ func TestStartWithPartsOfSnapshots(t *testing.T) {
 		"folders of a person":       func(dir string) error { return os.Mkdir(at(dir, "lost+found"), 0o755) },
 		"a third without its state": func(dir string) error { return copyMeta(at(dir, older), at(dir, third)) },
 	} {
-		t.Run(name, func(t *testing.T) {
+		runInBubble(t, name, func(t *testing.T) {
 			dir := trees.Copy(t, base)
 			if err := leave(dir); err != nil {
 				t.Fatal(err)
@@ -108,34 +116,38 @@ func copyMeta(from, to string) error {
 
 // The log begins after the newest snapshot. If that is damaged after the check, Raft does not start from the older one.
 func TestRaftTakesNoOlderSnapshot(t *testing.T) {
-	dir, folders := twoSnapshots(t)
-	s, closeStores := storesOf(t, dir)
-	defer closeStores()
-	if err := os.Truncate(filepath.Join(folders[1], "state.bin"), 9); err != nil {
-		t.Fatal(err)
-	}
-	c := raft.DefaultConfig()
-	c.LocalID, c.Logger, c.NoLegacyTelemetry = "node", hclog.NewNullLogger(), true
-	_, wire := raft.NewInmemTransport("node")
-	if r, err := raft.NewRaft(c, plainraft.IdleFSM{}, s.Log, s.Stable, s.Snapshots, wire); err == nil {
-		t.Errorf("it has started from %d", r.LastIndex())
-		_ = r.Shutdown().Error()
-	}
+	inBubble(t, func(t *testing.T) {
+		dir, folders := twoSnapshots(t)
+		s, closeStores := storesOf(t, dir)
+		defer closeStores()
+		if err := os.Truncate(filepath.Join(folders[1], "state.bin"), 9); err != nil {
+			t.Fatal(err)
+		}
+		c := raft.DefaultConfig()
+		c.LocalID, c.Logger, c.NoLegacyTelemetry = "node", hclog.NewNullLogger(), true
+		_, wire := raft.NewInmemTransport("node")
+		if r, err := raft.NewRaft(c, plainraft.IdleFSM{}, s.Log, s.Stable, s.Snapshots, wire); err == nil {
+			t.Errorf("it has started from %d", r.LastIndex())
+			_ = r.Shutdown().Error()
+		}
+	})
 }
 
 // A delayed snapshot must not replace a newer state, because the log has no entries to catch up again.
 func TestNoOlderSnapshotIsInstalled(t *testing.T) {
-	final, _, _ := crashBranches(t)
-	dir, _ := twoSnapshots(t)
-	n := startCrashNode(t, dir, trailingLogs, nil, false)
-	defer n.close()
-	if err := n.lead(final, 9, 1); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := n.stores.Snapshots.Create(1, 39, 4, crashServers, 1, n.Wire); err == nil {
-		t.Error("an older snapshot was begun")
-	}
-	if got := n.stores.Snapshots.Newest(); got != (storage.Entry{Index: 40, Term: 4}) {
-		t.Errorf("the newest is %+v", got)
-	}
+	inBubble(t, func(t *testing.T) {
+		final, _, _ := crashBranches(t)
+		dir, _ := twoSnapshots(t)
+		n := startCrashNode(t, dir, trailingLogs, nil, false)
+		defer n.close()
+		if err := n.lead(final, 9, 1); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := n.stores.Snapshots.Create(1, 39, 4, crashServers, 1, n.Wire); err == nil {
+			t.Error("an older snapshot was begun")
+		}
+		if got := n.stores.Snapshots.Newest(); got != (storage.Entry{Index: 40, Term: 4}) {
+			t.Errorf("the newest is %+v", got)
+		}
+	})
 }

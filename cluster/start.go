@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -48,7 +47,7 @@ func beginStart(data *storage.DataPath, stores *storage.Stores) (s start, err er
 func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal, error) {
 	j := journal.New(data.ID, s.incarnation)
 	j.NoteCommit(2 * s.took) // A commit is two writes in sequence: the leader's, then a follower's.
-	j.LateClose = journal.LateClose{After: cmp.Or(cfg.hooks.closeAge, journal.CloseAge), Paused: cfg.paused}
+	j.LateClose = journal.LateClose{After: journal.CloseAge, Paused: cfg.paused}
 	_, err := j.Append(fsm.OpenReplica(data.Name), nil)
 	return j, err
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -10,230 +9,226 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
 func TestStatus(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	cfg.Version = "1.2.3"
-	g := withGate(t, &cfg)
-	defer g.open()
-	cfg.Clients = ClientPorts{Host: "h", TCP: 4160, HTTP: 4161}
-	r := openReady(t, cfg)
-	register(t, session(t, r, 1), "topic", "channel")
-	change(t, r, fsm.Tombstone("topic", "nsqd-1:4151"))
-	awaitApplied(t, r)
-	awaitFormat(t, r)
-	addresses := api.Addresses{
-		TCP:     "h:4160",
-		HTTP:    "h:4161",
-		Cluster: r.port.Addr().String(),
-		Gossip:  r.gossip.Address,
-	}
-	state := r.registry.State()
-	term := r.raft.CurrentTerm()
-	want := api.Status{
-		Name:        "r1",
-		ID:          r.ID(),
-		Version:     "1.2.3",
-		ClusterID:   identityOf(t, cfg.DataPath).Cluster,
-		Role:        "leader",
-		Leader:      "r1",
-		Term:        term,
-		Ready:       true,
-		Progress:    api.Progress{CommitIndex: state.Index(), AppliedIndex: state.Index()},
-		Incarnation: identityOf(t, cfg.DataPath).Incarnation,
-		Addresses:   addresses,
-		Registry: api.RegistryStatus{
-			Index:       state.Index(),
-			Fingerprint: state.Fingerprint().String(),
-			Topics:      1,
-			Channels:    1,
-			Producers:   1,
-			Sessions:    1,
-			Tombstones:  1,
-			EntryFormat: duties.KnownFormat,
-			LogLevel:    duties.KnownFormat,
-			Conflicts:   []api.Conflict{},
-		},
-		Members: []api.Member{{
-			Name:          "r1",
-			ID:            r.ID(),
-			Role:          "leader",
-			Alive:         true,
-			Health:        "healthy",
-			AppliedIndex:  state.Index(),
-			Version:       "1.2.3",
-			EntryFormat:   duties.KnownFormat,
-			LogLevel:      duties.KnownFormat,
-			Addresses:     addresses,
-			ClusterTLS:    api.ClusterTLS{Mode: "off"},
-			WithoutQuorum: "serve",
-			Key:           r.keys.Get(r.data.Cluster()).Members.Used(),
-		}},
-		Verdict: api.Verdict{
-			Findings: []api.Finding{},
-			Voting:   api.Voting{Voters: 1, Able: 1, Needed: 1, Critical: []string{"r1"}},
-			Summary: api.Summary{
-				Title: "All is well",
-				Text:  "This is the only replica, so lookups fail whenever it is down. The leader is r1.",
-			},
-		},
-	}
-	got := r.Status(t.Context())
-	for _, age := range []*int64{&got.LastContactMS, &got.Members[0].LastContactMS,
-		&got.Members[0].LedMS, &got.Members[0].WriteMS} {
-		if *age < 0 || *age > time.Minute.Milliseconds() {
-			t.Errorf("it has led, or had caught up, for %d ms, or a write takes that long", *age)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Version = "1.2.3"
+		disk := withDisk(t, &cfg)
+		cfg.Clients = ClientPorts{Host: "h", TCP: 4160, HTTP: 4161}
+		r := openReady(t, cfg)
+		register(t, session(t, r, 1), "topic", "channel")
+		change(t, r, fsm.Tombstone("topic", "nsqd-1:4151"))
+		awaitApplied(t, r)
+		awaitFormat(t, r)
+		addresses := api.Addresses{
+			TCP:     "h:4160",
+			HTTP:    "h:4161",
+			Cluster: r.port.Addr().String(),
+			Gossip:  r.gossip.Address,
 		}
-		*age = 0
-	}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("status\n%+v, want\n%+v", got, want)
-	}
-	if len(want.ClusterID) != 32 || term == 0 {
-		t.Errorf("cluster %q, term %d", want.ClusterID, term)
-	}
+		state := r.registry.State()
+		term := r.raft.CurrentTerm()
+		want := api.Status{
+			Name:        "r1",
+			ID:          r.ID(),
+			Version:     "1.2.3",
+			ClusterID:   identityOf(t, cfg.DataPath).Cluster,
+			Role:        "leader",
+			Leader:      "r1",
+			Term:        term,
+			Ready:       true,
+			Progress:    api.Progress{CommitIndex: state.Index(), AppliedIndex: state.Index()},
+			Incarnation: identityOf(t, cfg.DataPath).Incarnation,
+			Addresses:   addresses,
+			Registry: api.RegistryStatus{
+				Index:       state.Index(),
+				Fingerprint: state.Fingerprint().String(),
+				Topics:      1,
+				Channels:    1,
+				Producers:   1,
+				Sessions:    1,
+				Tombstones:  1,
+				EntryFormat: duties.KnownFormat,
+				LogLevel:    duties.KnownFormat,
+				Conflicts:   []api.Conflict{},
+			},
+			Members: []api.Member{{
+				Name:          "r1",
+				ID:            r.ID(),
+				Role:          "leader",
+				Alive:         true,
+				Health:        "healthy",
+				AppliedIndex:  state.Index(),
+				Version:       "1.2.3",
+				EntryFormat:   duties.KnownFormat,
+				LogLevel:      duties.KnownFormat,
+				Addresses:     addresses,
+				ClusterTLS:    api.ClusterTLS{Mode: "off"},
+				WithoutQuorum: "serve",
+				Key:           r.keys.Get(r.data.Cluster()).Members.Used(),
+			}},
+			Verdict: api.Verdict{
+				Findings: []api.Finding{},
+				Voting:   api.Voting{Voters: 1, Able: 1, Needed: 1, Critical: []string{"r1"}},
+				Summary: api.Summary{
+					Title: "All is well",
+					Text:  "This is the only replica, so lookups fail whenever it is down. The leader is r1.",
+				},
+			},
+		}
+		got := r.Status(t.Context())
+		for _, age := range []*int64{&got.LastContactMS, &got.Members[0].LastContactMS,
+			&got.Members[0].LedMS, &got.Members[0].WriteMS} {
+			if *age < 0 || *age > time.Minute.Milliseconds() {
+				t.Errorf("it has led, or had caught up, for %d ms, or a write takes that long", *age)
+			}
+			*age = 0
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("status\n%+v, want\n%+v", got, want)
+		}
+		if len(want.ClusterID) != 32 || term == 0 {
+			t.Errorf("cluster %q, term %d", want.ClusterID, term)
+		}
 
-	r.dispatcher.divergences.Add(2)
-	if got := r.Status(t.Context()); got.Divergences != 2 || got.Members[0].Divergences != 2 {
-		t.Errorf("%d divergences, and %d of the member, want 2", got.Divergences, got.Members[0].Divergences)
-	}
-	g.hang(0)
-	register(t, session(t, r, 2), "other", "")
-	if got := r.Status(t.Context()).Registry.Pending; got != 2 {
-		t.Errorf("%d changes pending, want 2", got)
-	}
+		r.dispatcher.divergences.Add(2)
+		if got := r.Status(t.Context()); got.Divergences != 2 || got.Members[0].Divergences != 2 {
+			t.Errorf("%d divergences, and %d of the member, want 2", got.Divergences, got.Members[0].Divergences)
+		}
+		disk.hang()
+		register(t, session(t, r, 2), "other", "")
+		if got := r.Status(t.Context()).Registry.Pending; got != 2 {
+			t.Errorf("%d changes pending, want 2", got)
+		}
+	})
 }
 
 func TestStatusBeforeItIsReady(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	g := withGate(t, &cfg)
-	defer g.open()
-	g.hang(2)
-	r := open(t, cfg)
-	if s := r.Status(t.Context()); s.Ready || s.Reason == "" || s.Members[0].Health != api.Health(s.Reason) {
-		t.Errorf("status %+v", s)
-	}
-	eventually.True(t, eventually.Soon, "its first change is pending once it is part of a cluster", func() error {
-		if n := r.Status(t.Context()).Registry.Pending; n != 1 {
-			return fmt.Errorf("%d are", n)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		disk.hangAfter(writesBeforeFirstEntry + 1)
+		r := open(t, cfg)
+		if s := r.Status(t.Context()); s.Ready || s.Reason == "" || s.Members[0].Health != api.Health(s.Reason) {
+			t.Errorf("status %+v", s)
 		}
-		return nil
+		eventually.True(t, eventually.Soon, "its first change is pending once it is part of a cluster", func() error {
+			if n := r.Status(t.Context()).Registry.Pending; n != 1 {
+				return fmt.Errorf("%d are", n)
+			}
+			return nil
+		})
 	})
 }
 
 func TestStatusWithoutALeader(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	awaitApplied(t, r)
-	if err := r.raft.Shutdown().Error(); err != nil {
-		t.Fatal(err)
-	}
-	s := r.Status(t.Context())
-	if s.Role == "leader" || s.Leader != "" || s.LastContactMS < 0 {
-		t.Errorf("role %q, leader %q, last contact %d", s.Role, s.Leader, s.LastContactMS)
-	}
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		awaitApplied(t, r)
+		if err := r.raft.Shutdown().Error(); err != nil {
+			t.Fatal(err)
+		}
+		s := r.Status(t.Context())
+		if s.Role == "leader" || s.Leader != "" || s.LastContactMS < 0 {
+			t.Errorf("role %q, leader %q, last contact %d", s.Role, s.Leader, s.LastContactMS)
+		}
+	})
 }
 
 // The status shows nsqds on different machines that have the same address.
 func TestStatusHasConflicts(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	for _, host := range []string{"m1", "m2"} {
-		info := nsqd(1)
-		info.Hostname = host
-		s, err := r.OpenSession(info, func() {})
-		if err != nil {
-			t.Fatal(err)
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		for _, host := range []string{"m1", "m2"} {
+			info := nsqd(1)
+			info.Hostname = host
+			s, err := r.OpenSession(info, func() {})
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.Ping()
 		}
-		s.Ping()
-	}
-	awaitApplied(t, r)
-	claim := func(host string) api.Claim {
-		return api.Claim{Hostname: host, RemoteAddress: "10.0.0.1:50001", Replica: "r1"}
-	}
-	want := []api.Conflict{{Producer: "nsqd-1:4150", Claims: []api.Claim{claim("m1"), claim("m2")}}}
-	if got := r.Status(t.Context()).Registry.Conflicts; !reflect.DeepEqual(got, want) {
-		t.Errorf("conflicts %+v, want %+v", got, want)
-	}
+		awaitApplied(t, r)
+		claim := func(host string) api.Claim {
+			return api.Claim{Hostname: host, RemoteAddress: "10.0.0.1:50001", Replica: "r1"}
+		}
+		want := []api.Conflict{{Producer: "nsqd-1:4150", Claims: []api.Claim{claim("m1"), claim("m2")}}}
+		if got := r.Status(t.Context()).Registry.Conflicts; !reflect.DeepEqual(got, want) {
+			t.Errorf("conflicts %+v, want %+v", got, want)
+		}
+	})
 }
 
 // A change in the log has the client that asked for it, and a time.
 func TestHistoryHasRequesterAndTime(t *testing.T) {
-	start := time.Now().Truncate(time.Millisecond)
-	r := openReady(t, testConfig(t.TempDir()))
-	awaitFormat(t, r)
-	change(t, r, fsm.CreateTopic("t").AskedBy(fsm.Requester{Address: "10.0.0.9", Caller: "ci"}))
-	got := read(t, r).History(history.Filter{Topic: "t"})
-	if len(got) != 1 || got[0].Address != "10.0.0.9" || got[0].Caller != "ci" || got[0].Replica != "r1" ||
-		got[0].Time.Before(start) || got[0].Time.After(time.Now()) {
-		t.Errorf("the history is %+v", got)
-	}
+	inBubble(t, func(t *testing.T) {
+		start := time.Now().Truncate(time.Millisecond)
+		r := openReady(t, testConfig(t))
+		awaitFormat(t, r)
+		change(t, r, fsm.CreateTopic("t").AskedBy(fsm.Requester{Address: "10.0.0.9", Caller: "ci"}))
+		got := read(t, r).History(history.Filter{Topic: "t"})
+		if len(got) != 1 || got[0].Address != "10.0.0.9" || got[0].Caller != "ci" || got[0].Replica != "r1" ||
+			got[0].Time.Before(start) || got[0].Time.After(time.Now()) {
+			t.Errorf("the history is %+v", got)
+		}
+	})
 }
 
 // Every replica names one that has a slow disk, or that is not ready. So do the logs of that replica and of the leader.
 func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
-	parallel.Test(t)
-	disks, logs := map[int]*plainraft.FaultLog{}, map[int]*output.Text{}
-	c := newTestCluster(t, 3, func(i int, cfg *Config) {
-		disks[i], logs[i] = &plainraft.FaultLog{}, new(output.Text)
-		cfg.Logger = logs[i].Logger()
-		cfg.hooks.wrapLog = func(log raft.LogStore) raft.LogStore {
-			disks[i].LogStore = log
-			return disks[i]
-		}
-	})
-	sick := (&faultyCluster{testCluster: c}).choose("follower")
-	name := c.replicas[sick].Name()
-	disks[sick].SetFault(func(write func() error) error {
-		await.Sleep(context.Background(), storage.SlowWrite)
-		return write()
-	})
-	defer disks[sick].SetFault(nil)
-	tell := func(what string, is func(s api.Status, m api.Member) bool) {
-		t.Helper()
-		for _, r := range c.replicas {
-			eventually.True(t, 2*eventually.Soon, r.Name()+" tells "+what, func() error {
-				_ = r.Change(t.Context(), fsm.CreateTopic("writes")) // may be late
-				s := r.Status(t.Context())
-				i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name })
-				if i < 0 || !is(s, s.Members[i]) {
-					return fmt.Errorf("it says %+v", s)
-				}
-				return nil
-			})
-		}
-	}
-	tell("a slow disk", func(s api.Status, m api.Member) bool {
-		return m.WriteMS >= storage.SlowWrite.Milliseconds() &&
-			slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
-				return f.Kind == findings.SlowDisk && slices.Equal(f.Where, []string{name}) && !f.Since.IsZero()
-			})
-	})
-	logs[sick].AwaitLine(t, "the disk on "+name+" is slow")
-	eventually.True(t, eventually.Soon, "the log of the leader has it", func() error {
-		for i, r := range c.replicas {
-			if r.leadership.Term().Own && strings.Contains(logs[i].String(), "the disk on "+name+" is slow") {
-				return nil
+	inBubble(t, func(t *testing.T) {
+		logs := map[int]*output.Text{}
+		c := newTestCluster(t, 3, func(i int, cfg *Config) {
+			logs[i] = new(output.Text)
+			cfg.Logger = logs[i].Logger()
+		})
+		sick := c.choose("follower")
+		name := c.replicas[sick].Name()
+		c.disks[sick].slow(storage.SlowWrite)
+		tell := func(what string, is func(s api.Status, m api.Member) bool) {
+			t.Helper()
+			for _, r := range c.replicas {
+				eventually.True(t, 2*eventually.Soon, r.Name()+" tells "+what, func() error {
+					_ = r.Change(t.Context(), fsm.CreateTopic("writes")) // may be late
+					s := r.Status(t.Context())
+					i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name })
+					if i < 0 || !is(s, s.Members[i]) {
+						return fmt.Errorf("it says %+v", s)
+					}
+					return nil
+				})
 			}
 		}
-		return errors.New("it lacks it")
-	})
-	c.replicas[sick].dispatcher.diverges.Store(true)
-	tell("that it is not ready", func(_ api.Status, m api.Member) bool {
-		return m.Health == "its registry differs from the leader's" && m.CannotLead == string(m.Health)
+		tell("a slow disk", func(s api.Status, m api.Member) bool {
+			return m.WriteMS >= storage.SlowWrite.Milliseconds() &&
+				slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
+					return f.Kind == findings.SlowDisk && slices.Equal(f.Where, []string{name}) && !f.Since.IsZero()
+				})
+		})
+		logs[sick].AwaitLine(t, "the disk on "+name+" is slow")
+		eventually.True(t, eventually.Soon, "the log of the leader has it", func() error {
+			for i, r := range c.replicas {
+				if r.leadership.Term().Own && strings.Contains(logs[i].String(), "the disk on "+name+" is slow") {
+					return nil
+				}
+			}
+			return errors.New("it lacks it")
+		})
+		c.replicas[sick].dispatcher.diverges.Store(true)
+		tell("that it is not ready", func(_ api.Status, m api.Member) bool {
+			return m.Health == "its registry differs from the leader's" && m.CannotLead == string(m.Health)
+		})
 	})
 }
 

@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
@@ -21,57 +17,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
-// faultyCluster is a testCluster in which the log of one replica at a time can fail.
+// faultyCluster is a testCluster that checks that no acknowledged change is lost when a disk fails.
 type faultyCluster struct {
 	*testCluster
-	logs map[int]*plainraft.FaultLog // by number; a restart makes a healthy one
 	acks *ledger
-}
-
-func newFaultyCluster(t *testing.T, watch func(*storage.WatchedLog), alter ...func(int, *Config)) *faultyCluster {
-	t.Helper()
-	c := &faultyCluster{logs: make(map[int]*plainraft.FaultLog), acks: &ledger{t: t}}
-	c.testCluster = newTestCluster(t, 3, func(i int, cfg *Config) {
-		f := &plainraft.FaultLog{}
-		c.logs[i] = f
-		cfg.hooks.wrapLog = func(log raft.LogStore) raft.LogStore {
-			f.LogStore = log
-			return f
-		}
-		cfg.hooks.watch = watch
-		for _, f := range alter {
-			f(i, cfg)
-		}
-	})
-	t.Cleanup(func() { // before the replicas are closed
-		for _, f := range c.logs {
-			f.SetFault(nil)
-		}
-	})
-	return c
-}
-
-// choose returns the number of the leader, or of a follower.
-func (c *faultyCluster) choose(role string) int {
-	c.t.Helper()
-	leader := c.leader()
-	for i, r := range c.replicas {
-		if (r == leader) == (role == "leader") {
-			return i
-		}
-	}
-	return 0
-}
-
-// others returns all replicas but one.
-func (c *faultyCluster) others(sick int) []*Replica {
-	var all []*Replica
-	for i, r := range c.replicas {
-		if i != sick {
-			all = append(all, r)
-		}
-	}
-	return all
 }
 
 // ledger holds the topics that clients have created successfully.
@@ -95,7 +44,7 @@ func (l *ledger) Write(ctx context.Context, r *Replica) {
 		case !errors.As(err, &known):
 			l.t.Errorf("%s: %v", topic, err)
 		}
-		await.Sleep(ctx, time.Millisecond)
+		await.Sleep(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -129,27 +78,10 @@ func (c *faultyCluster) commits(r *Replica) {
 	c.acks.topics = append(c.acks.topics, topic)
 }
 
-// ending describes how the log of a replica fails. nil functions do nothing.
-type ending struct {
-	fault func(write func() error) error
-	ended func() // called after the replica has reported that it ends
-	heal  func() // called after the others have continued
-}
-
-func (e ending) Complete() ending {
-	if e.ended == nil {
-		e.ended = func() {}
-	}
-	if e.heal == nil {
-		e.heal = func() {}
-	}
-	return e
-}
-
 // survive makes the log of one replica fail while all three accept changes. The replica must end with an error that
 // contains all the given words, and the others must go on. After a restart with a working log, no acknowledged change
 // may be missing at any replica.
-func (c *faultyCluster) survive(sick int, e ending, says ...string) {
+func (c *faultyCluster) survive(sick int, hangs bool, outcome error, says ...string) {
 	c.t.Helper()
 	r := c.replicas[sick]
 	register(c.t, session(c.t, r, 1), "acknowledged", "channel")
@@ -165,19 +97,25 @@ func (c *faultyCluster) survive(sick int, e ending, says ...string) {
 		}
 		return nil
 	})
-	e = e.Complete()
-	c.logs[sick].SetFault(e.fault)
+	if hangs {
+		c.disks[sick].hang()
+	} else {
+		c.disks[sick].fail(outcome)
+	}
 	checkFailure(c.t, r, says...)
-	e.ended()
+	if hangs {
+		c.cutOff(r) // A process that has exited sends nothing.
+	}
 	closed := make(chan error, 1)
 	go func() { closed <- r.Close() }() // as the daemon does
 	for _, o := range c.others(sick) {
 		c.commits(o)
 	}
-	e.heal()
+	c.disks[sick].fail(outcome)
 	stop()
 	storm.Wait()
-	if err := <-closed; err != nil {
+	// Close also writes to the log file, so it may report the injected error.
+	if err := <-closed; err != nil && !errors.Is(err, outcome) {
 		c.t.Error(err)
 	}
 	c.heal()
@@ -207,40 +145,27 @@ func checkFailure(t testing.TB, r *Replica, says ...string) {
 	}
 }
 
-// diskError returns the error of a system call.
-func diskError(call string, cause syscall.Errno) error {
-	return &fs.PathError{Op: call, Path: storage.LogFile, Err: cause}
-}
-
 // A replica whose log fails or hangs ends with an error that says what to do, and the others go on.
 // A write that hangs may reach the disk later. When the replica ends, its network is cut too,
 // because an ended process sends nothing.
 func TestReplicaWithABadLogEnds(t *testing.T) {
-	c := newFaultyCluster(t, shortWriteLimit)
-	const failed, hung = "free up space or replace the disk, then restart", "shutting down so that another replica " +
-		"can lead"
-	for _, e := range []struct {
-		role    string
-		outcome func(write func() error) error
-		hangs   bool
-		says    []string
-	}{
-		{"leader", func(func() error) error {
-			return diskError("write", syscall.EIO)
-		}, false, []string{"input/output error", failed}},
-		{"follower", func(write func() error) error {
-			return errors.Join(diskError("fsync", syscall.EIO), write())
-		}, false,
-			[]string{"input/output error", failed}},
-		{"leader", lands, true, []string{"the disk hangs", hung}},
-		{"follower", isLost, true, []string{"the disk hangs", hung}},
-	} {
-		t.Logf("%s: %s", e.role, e.says[0])
-		how, sick := ending{fault: e.outcome}, c.choose(e.role)
-		if e.hangs {
-			how.fault, how.heal = hang(e.outcome)
-			how.ended = func() { c.cutOff(c.replicas[sick], true) }
+	inBubble(t, func(t *testing.T) {
+		c := &faultyCluster{newTestCluster(t, 3, nil), &ledger{t: t}}
+		const failed, hung = "free up space or replace the disk, then restart", "shutting down so that another replica " +
+			"can lead"
+		for _, e := range []struct {
+			role    string
+			outcome error
+			hangs   bool
+			says    []string
+		}{
+			{"leader", diskError("write", syscall.EIO), false, []string{"input/output error", failed}},
+			{"follower", diskError("fsync", syscall.EIO), false, []string{"input/output error", failed}},
+			{"leader", nil, true, []string{"the disk hangs", hung}},
+			{"follower", plainraft.ErrInjected, true, []string{"the disk hangs", hung}},
+		} {
+			t.Logf("%s: %s", e.role, e.says[0])
+			c.survive(c.choose(e.role), e.hangs, e.outcome, append(e.says, "log store")...)
 		}
-		c.survive(sick, how, append(e.says, "log store")...)
-	}
+	})
 }

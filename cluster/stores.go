@@ -57,16 +57,8 @@ func (s *raftStores) forRaft(
 	disk *storage.DiskWatch,
 	measures *measure.Measures,
 	timeout *elections.Timeout,
-	hooks hooks,
 ) (raft.LogStore, raft.StableStore) {
-	below := s.Log
-	if hooks.wrapLog != nil {
-		below = hooks.wrapLog(below)
-	}
-	if hooks.limits != (storage.LogLimits{}) {
-		s.Counted.Limits = hooks.limits
-	}
-	watched := hooks.watched(&storage.WatchedLog{LogStore: measures.Log(below), DiskWatch: disk})
+	watched := &storage.WatchedLog{LogStore: measures.Log(s.Log), DiskWatch: disk}
 	s.RaftLog = watched
 	log := &storage.SpaceGuard{
 		LogStore: &storage.TruncationWatch{LogStore: watched, Dir: s.data.Dir, Failed: disk.Failed, Space: s.Space},

@@ -21,36 +21,36 @@ func (c *testCluster) patient(followers ...*Replica) {
 
 // When the process of the leader ends, the others elect a leader without waiting for its heartbeats.
 func TestProcessOfTheLeaderEnds(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	leader := c.leader()
-	var others []*Replica
-	for _, r := range c.replicas {
-		if r != leader {
-			others = append(others, r)
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		leader := c.leader()
+		var others []*Replica
+		for _, r := range c.replicas {
+			if r != leader {
+				others = append(others, r)
+			}
 		}
-	}
-	c.patient(others...)
-	leader.port.Close()
-	next := c.leader(others...)
-	change(t, next, fsm.CreateTopic("after"))
+		c.patient(others...)
+		leader.port.Close()
+		next := c.leader(others...)
+		change(t, next, fsm.CreateTopic("after"))
+	})
 }
 
 // Connections end for other reasons too. Then the leader stays. On a busy machine there may be an
 // election; then the next leader is tried.
 func TestConnectionWithTheLeaderEnds(t *testing.T) {
-	c := newTestCluster(t, 3, nil)
-	for range 5 {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
 		leader := c.leader()
 		term := leader.raft.CurrentTerm()
 		for _, r := range c.replicas {
 			r.succession.Ended(leader.ID())
-			for range 20 { // it takes some milliseconds
-				change(t, r, fsm.CreateTopic("t"))
-			}
+			time.Sleep(time.Second)
+			change(t, r, fsm.CreateTopic("t"))
 		}
-		if leader.raft.CurrentTerm() == term {
-			return
+		if leader.raft.CurrentTerm() != term {
+			t.Error("the end of a connection has caused an election")
 		}
-	}
-	t.Error("each end of a connection causes an election")
+	})
 }

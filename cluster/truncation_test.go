@@ -27,7 +27,7 @@ func TestWriteFailsAfterATruncation(t *testing.T) {
 		"the entries, which land":     {passes: 1, lands: true},
 		"the deletion, which happens": {lands: true},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runInBubble(t, name, func(t *testing.T) {
 			dir := crashPath(t)
 			var ended error
 			fault := &plainraft.FaultLog{}
@@ -54,7 +54,7 @@ func TestWriteFailsAfterATruncation(t *testing.T) {
 				t.Error("the entries were taken")
 			}
 			fault.SetFault(nil)
-			if ended == nil || !strings.Contains(ended.Error(), dir) || !strings.Contains(ended.Error(), "make room") {
+			if ended == nil || !strings.Contains(ended.Error(), dir) || !strings.Contains(ended.Error(), "free up space") {
 				t.Errorf("it ended with %v", ended)
 			}
 			n.close()
@@ -70,43 +70,39 @@ func TestWriteFailsAfterATruncation(t *testing.T) {
 // A leader that was cut off has uncommitted entries, which are replaced when it is back. Its disk fails once during
 // that.
 func TestReplicaEndsWhenItsTruncationFails(t *testing.T) {
-	c := newFaultyCluster(t, nil)
-	var sick int
-	var old *Replica
-	var own uint64
-	eventually.True(t, 2*eventually.Soon, "a leader that is cut off writes an entry", func() error {
-		c.heal()
-		sick = c.choose("leader")
-		old = c.replicas[sick]
-		own = old.raft.LastIndex() + 1
-		c.cutOff(old, true)
-		if err := old.raft.Apply(fsm.EncodeCommands(), eventually.Soon).Error(); old.raft.LastIndex() < own {
-			return fmt.Errorf("it was deposed before: %w", err)
-		}
-		return nil
-	})
-	next := c.leader(c.others(sick)...)
-	change(t, next, fsm.CreateTopic("instead"))
-	eventually.True(t, eventually.Soon, "the others' log is longer", func() error {
-		if at := next.raft.LastIndex(); at >= own {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		var sick int
+		var old *Replica
+		var own uint64
+		eventually.True(t, 2*eventually.Soon, "a leader that is cut off writes an entry", func() error {
+			c.heal()
+			sick = c.choose("leader")
+			old = c.replicas[sick]
+			own = old.raft.LastIndex() + 1
+			c.cutOff(old)
+			if err := old.raft.Apply(fsm.EncodeCommands(), eventually.Soon).Error(); old.raft.LastIndex() < own {
+				return fmt.Errorf("it was deposed before: %w", err)
+			}
 			return nil
+		})
+		next := c.leader(c.others(sick)...)
+		change(t, next, fsm.CreateTopic("instead"))
+		eventually.True(t, eventually.Soon, "the others' log is longer", func() error {
+			if at := next.raft.LastIndex(); at >= own {
+				return nil
+			}
+			return errors.Join(errors.New("it is not"), next.Change(t.Context(), fsm.CreateTopic("instead")))
+		})
+		c.disks[sick].failAfter(1, plainraft.ErrInjected) // The truncation succeeds.
+		c.heal()
+		select {
+		case err := <-old.Failed():
+			if !strings.Contains(err.Error(), "truncated entries") {
+				t.Errorf("it ends with %v", err)
+			}
+		case <-time.After(eventually.Soon):
+			t.Error("it does not end")
 		}
-		return errors.Join(errors.New("it is not"), next.Change(t.Context(), fsm.CreateTopic("instead")))
 	})
-	writes := 0
-	c.logs[sick].SetFault(func(write func() error) error {
-		if writes++; writes == 2 {
-			return plainraft.ErrInjected
-		}
-		return write()
-	})
-	c.heal()
-	select {
-	case err := <-old.Failed():
-		if !strings.Contains(err.Error(), "truncated entries") {
-			t.Errorf("it ends with %v", err)
-		}
-	case <-time.After(eventually.Soon):
-		t.Error("it does not end")
-	}
 }

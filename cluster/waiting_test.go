@@ -27,39 +27,43 @@ func TestWhyNsqdsAreRefused(t *testing.T) {
 
 // A replica that becomes the leader after an isolation accepts nsqds at once.
 func TestLeaderAfterIsolationTakesNsqds(t *testing.T) {
-	r := openReady(t, testConfig(t.TempDir()))
-	r.reads.Isolated.Store(true) // until WatchIsolation looks again, within a second
-	if err := r.refusesNsqds(); err != nil {
-		t.Errorf("the leader refuses nsqds: %v", err)
-	}
-	if ok, reason := r.Ready(); !ok {
-		t.Errorf("the leader is not ready: %s", reason)
-	}
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		r.reads.Isolated.Store(true) // until WatchIsolation looks again, within a second
+		if err := r.refusesNsqds(); err != nil {
+			t.Errorf("the leader refuses nsqds: %v", err)
+		}
+		if ok, reason := r.Ready(); !ok {
+			t.Errorf("the leader is not ready: %s", reason)
+		}
+	})
 }
 
 // A replica that has left has no pending changes. It reports that it has left, after a restart too.
 func TestLeftReplicaSaysSo(t *testing.T) {
-	c := newTestCluster(t, 2, nil)
-	c.checkSameState()
-	leaves := c.follower()
-	i := c.index(leaves)
-	if err := leaves.Leave(t.Context(), false); err != nil {
-		t.Fatal(err)
-	}
-	left := c.reopen(i)
-	check := func() {
-		t.Helper()
-		if s := left.Status(t.Context()); s.Registry.Pending != 0 ||
-			!strings.Contains(s.Reason, "has left its cluster") {
-			t.Errorf("%d changes pending, not ready because it %q", s.Registry.Pending, s.Reason)
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 2, nil)
+		c.checkSameState()
+		leaves := c.follower()
+		i := c.index(leaves)
+		if err := leaves.Leave(t.Context(), false); err != nil {
+			t.Fatal(err)
 		}
-		if err := left.refusesNsqds(); !errors.Is(err, api.ErrLeft) {
-			t.Errorf("it refuses nsqds because of %v", err)
+		left := c.reopen(i)
+		check := func() {
+			t.Helper()
+			if s := left.Status(t.Context()); s.Registry.Pending != 0 ||
+				!strings.Contains(s.Reason, "has left its cluster") {
+				t.Errorf("%d changes pending, not ready because it %q", s.Registry.Pending, s.Reason)
+			}
+			if err := left.refusesNsqds(); !errors.Is(err, api.ErrLeft) {
+				t.Errorf("it refuses nsqds because of %v", err)
+			}
 		}
-	}
-	check()
-	c.stop(i)
-	c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
-	left = c.start(i)
-	check()
+		check()
+		c.stop(i)
+		c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
+		left = c.start(i)
+		check()
+	})
 }

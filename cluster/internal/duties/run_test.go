@@ -10,7 +10,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
@@ -69,7 +68,7 @@ func TestRun(t *testing.T) {
 				t.Error("a tombstone has ended before its lifetime")
 			}
 			for range 8 { // Each iteration is a failed heartbeat.
-				l.peers.Heartbeat("z", port.ErrPartitioned)
+				l.peers.Heartbeat("z", errors.New("no response"))
 				time.Sleep(l.cfg.RaftTimeout)
 			}
 			if z, _ := l.registry.Head().Replica("z"); !z.Lost || listed() != 1 || hidden() != 0 {

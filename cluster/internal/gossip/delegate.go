@@ -48,9 +48,6 @@ func (g *Gossip) observe(n *memberlist.Node) {
 		g.log.Warn("gossip: ignoring a node that is not a raftlookupd replica", "node", n.Name, "error", err)
 		return
 	}
-	if g.deaf != nil && g.deaf() && m.ID != g.callbacks.Describe().ID {
-		return
-	}
 	seen := Member{Meta: g.asListed(m), Node: n.Name, Gossip: n.Address(), Alive: true}
 	if before := g.members.node(n.Name); !before.Alive || before.Cluster != m.Cluster {
 		g.noteArrival(m)

@@ -56,7 +56,6 @@ type Gossip struct {
 	rekeying sync.Mutex
 
 	callbacks Callbacks
-	deaf      func() bool
 	// Undecrypted counts the messages that could not be decrypted.
 	Undecrypted atomic.Uint64
 	// wake carries the signal from JoinSoon to KeepJoining.
@@ -99,9 +98,6 @@ type Config struct {
 	Given bool
 	// Join lists the host[:port] addresses of other replicas.
 	Join []string
-
-	// Deaf, if set, makes gossip ignore other replicas while it returns true. Only tests set it.
-	Deaf func() bool
 }
 
 // Callbacks connect gossip to the rest of the replica. The functions must not block unless stated
@@ -140,7 +136,6 @@ func Start(cfg Config, callbacks Callbacks, ms *Members, log *slog.Logger) (*Gos
 		log:       log,
 		callbacks: callbacks,
 		name:      nodeName(me),
-		deaf:      cfg.Deaf,
 		wake:      make(chan struct{}, 1),
 	}
 	g.problem.Store(new(string))

@@ -92,8 +92,6 @@ func (p *Port) answer(c *trackedConn, req request) error {
 func (p *Port) admit(req request) error {
 	me, from := p.local.Self(), req.from
 	switch {
-	case p.partitioned(from.ID):
-		return ErrPartitioned
 	case !slices.Contains([]byte{KindRaft, KindJournal, KindCall, kindProbe}, req.kind):
 		return fmt.Errorf("connection of unknown kind %q", req.kind)
 	// The dialer is asking which replica listens here.

@@ -59,9 +59,6 @@ func (p *Port) connect(ctx context.Context, id, address string, secure bool) (*t
 
 // probeOnce returns the Hello of the replica at an address. An empty id accepts any replica.
 func (p *Port) probeOnce(ctx context.Context, id, address string, secure bool) (peers.Hello, error) {
-	if p.partitioned(id) {
-		return peers.Hello{}, ErrPartitioned
-	}
 	c, err := p.connect(ctx, id, address, secure)
 	if err != nil {
 		return peers.Hello{}, err
@@ -151,9 +148,6 @@ func hungUp(err error) error {
 // DialAddress connects to a replica at one address (host:port), using TLS if both sides can. It
 // blocks for at most HandshakeTimeout.
 func (p *Port) DialAddress(ctx context.Context, kind byte, id, address string) (net.Conn, error) {
-	if p.partitioned(id) {
-		return nil, ErrPartitioned
-	}
 	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(HandshakeTimeout))
 	defer cancel()
 	tried := false

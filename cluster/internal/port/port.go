@@ -2,7 +2,6 @@ package port
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"sync"
@@ -43,9 +42,6 @@ const (
 	maxCalls = 64
 )
 
-// ErrPartitioned is the error for a connection that Config.Partitioned blocks.
-var ErrPartitioned = errors.New("the network is partitioned")
-
 // Peer identifies a replica.
 type Peer struct {
 	// ID consists of 32 hexadecimal digits.
@@ -79,9 +75,6 @@ type Config struct {
 	// TLS holds the certificates and the TLS mode. If it is nil, all connections are plaintext.
 	TLS *certs.Peers
 	Log *slog.Logger
-	// Partitioned, if set, makes new connections to and from a replica fail while it returns true.
-	// Only tests set it.
-	Partitioned func(id string) bool
 }
 
 // Handler serves a connection whose handshake has succeeded. It runs in its own goroutine, which
@@ -108,14 +101,13 @@ type Handlers struct {
 // Port is the cluster port. It accepts and dials connections, runs their handshakes, and passes each
 // accepted connection to the handler for its kind. It is safe for concurrent use.
 type Port struct {
-	host        host.Host
-	listener    net.Listener
-	local       Local
-	peers       *peers.Table
-	keys        *keys.Store
-	tls         *certs.Peers
-	log         *slog.Logger
-	partitioned func(id string) bool
+	host     host.Host
+	listener net.Listener
+	local    Local
+	peers    *peers.Table
+	keys     *keys.Store
+	tls      *certs.Peers
+	log      *slog.Logger
 
 	// handlers may be read once serving is closed.
 	handlers Handlers
@@ -145,18 +137,17 @@ type Port struct {
 func New(cfg Config) *Port {
 	running, cancel := context.WithCancel(context.Background())
 	p := &Port{
-		host:        cfg.Host,
-		listener:    newListener(cfg),
-		local:       cfg.Local,
-		peers:       cfg.Peers,
-		keys:        cfg.Keys,
-		tls:         cfg.TLS,
-		log:         cfg.Log,
-		partitioned: func(id string) bool { return cfg.Partitioned != nil && cfg.Partitioned(id) },
-		serving:     make(chan struct{}),
-		running:     running,
-		cancel:      cancel,
-		repeats:     logging.Repeats{Every: logging.RepeatEvery},
+		host:     cfg.Host,
+		listener: newListener(cfg),
+		local:    cfg.Local,
+		peers:    cfg.Peers,
+		keys:     cfg.Keys,
+		tls:      cfg.TLS,
+		log:      cfg.Log,
+		serving:  make(chan struct{}),
+		running:  running,
+		cancel:   cancel,
+		repeats:  logging.Repeats{Every: logging.RepeatEvery},
 	}
 	p.journals = flow.Limiter{Max: maxJournals, Known: p.isKnownServer}
 	p.calls = flow.Limiter{Max: maxCalls, Known: p.isKnownServer}
@@ -221,9 +212,6 @@ func (p *Port) Close() {
 	p.cancel()
 	p.open.Close()
 }
-
-// CloseConns closes every connection but keeps the port open.
-func (p *Port) CloseConns() { p.open.CloseIf(func(*trackedConn) bool { return true }) }
 
 // Wait blocks until all handlers and other goroutines of the Port have returned. Call Close first.
 func (p *Port) Wait() { p.wg.Wait() }

@@ -109,7 +109,7 @@ func (c *trackedConn) encrypt(ctx context.Context, id, address string) error {
 		return nil
 	}
 	_ = c.Close()
-	// Do not blame TLS if this side aborted the handshake, as Port.CloseConns may at any time.
+	// Do not blame TLS if this side aborted the handshake, as Port.Close may at any time.
 	if ctx.Err() == nil && !c.port.IsClosed() && !errors.Is(err, net.ErrClosed) {
 		reason, begun := certs.ForReplicas.ExplainServer(err)
 		err = &tlsError{reason, begun, failureReason(err)}

@@ -262,7 +262,8 @@ func TestTLSIsRetried(t *testing.T) {
 
 // Aborting a TLS handshake locally takes effect immediately, and is not reported as a TLS problem.
 func TestAbortedTLSHandshake(t *testing.T) {
-	for name, abort := range map[string]func(*Port){"Close": (*Port).Close, "CloseConns": (*Port).CloseConns} {
+	closeConns := func(p *Port) { p.open.CloseIf(func(*trackedConn) bool { return true }) }
+	for name, abort := range map[string]func(*Port){"port": (*Port).Close, "connection": closeConns} {
 		simulateCase(t, name, func(t *testing.T, n *testNetwork) {
 			_, hung := n.listen()
 			from := n.startTLS("a", certstest.New(t, "ours").Peers(t, true))

@@ -46,7 +46,7 @@ type Dialer interface {
 	Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 }
 
-// Config holds the dependencies of a Transport. A replica sets all of them except Fault. Tests may
+// Config holds the dependencies of a Transport. A replica sets all of them . Tests may
 // omit all but Peers, which turns off the features that depend on them.
 type Config struct {
 	// ID is this replica's ID, which is also its Raft address.
@@ -72,10 +72,6 @@ type Config struct {
 	Log *slog.Logger
 	// RaftLog receives the library's messages and those about rejected requests.
 	RaftLog hclog.Logger
-
-	// Fault, if set, is called before each AppendEntries, and fails it by returning an error. Only
-	// tests set it.
-	Fault func(to string, heartbeat bool) error
 }
 
 // library lets Transport embed the library's transport without exporting the field.
@@ -96,7 +92,6 @@ type Transport struct {
 	snapshots raft.SnapshotStore
 	log       *slog.Logger
 	raftLog   hclog.Logger
-	fault     func(to string, heartbeat bool) error
 
 	inbound  flow.Limiter
 	incoming incoming
@@ -146,7 +141,6 @@ func New(cfg Config) *Transport {
 		snapshots:  cfg.Snapshots,
 		log:        cfg.Log,
 		raftLog:    cfg.RaftLog,
-		fault:      cfg.Fault,
 		incoming:   newIncoming(cfg.Dir),
 		requests:   make(chan raft.RPC),
 		rejections: logging.Repeats{Every: logging.RepeatEvery},
@@ -235,11 +229,6 @@ func (t *Transport) AppendOnce(id raft.ServerID, to raft.ServerAddress, req *raf
 	}
 	sent := time.Now()
 	err := t.call(id, func() error {
-		if t.fault != nil {
-			if err := t.fault(string(id), isHeartbeat(req)); err != nil {
-				return err
-			}
-		}
 		return t.library.AppendEntries(id, to, req, resp)
 	})
 	err = cmp.Or(err, t.checkResponse(id, resp.Term))

@@ -82,7 +82,6 @@ func ok(uint64) error { return nil }
 func TestRead(t *testing.T) {
 	for name, c := range map[string]struct {
 		topic string
-		wait  time.Duration // Config.ReadWait
 		full  bool
 		took  time.Duration
 	}{
@@ -90,12 +89,11 @@ func TestRead(t *testing.T) {
 		"a topic that is not":          {topic: "never", took: ReadWait},
 		"a topic without changes":      {topic: "other"},
 		"all topics":                   {topic: "", took: ReadWait},
-		"a longer wait":                {topic: "never", wait: time.Second, took: time.Second},
 		"nothing can be applied":       {topic: "never", full: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r, _ := newFollower(Config{ReadWait: c.wait})
+				r, _ := newFollower(Config{})
 				if _, err := r.Read(t.Context(), c.topic); !errors.Is(err, api.ErrNotReady) {
 					t.Errorf("before its first change is applied: error %v", err)
 				}

@@ -42,7 +42,7 @@ func (r *Reads) Read(ctx context.Context, topic string) (*fsm.State, error) {
 		return nil, api.ErrNotReady
 	}
 	if acked := r.journal.AckedFor(topic); acked > r.journal.Applied.Load() && r.space.Full() == nil {
-		ctx, cancel := context.WithTimeout(ctx, r.readWait)
+		ctx, cancel := context.WithTimeout(ctx, ReadWait)
 		defer cancel()
 		_ = r.journal.Wait(ctx, acked) // After a timeout, serve the state as it is.
 	}

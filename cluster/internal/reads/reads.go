@@ -1,7 +1,6 @@
 package reads
 
 import (
-	"cmp"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -35,8 +34,6 @@ type Config struct {
 	ID               string
 	RaftTimeout      time.Duration
 	IsolationTimeout time.Duration
-	// ReadWait overrides the constant of the same name if it is positive.
-	ReadWait time.Duration
 	// Started is a time before this replica queued its first change.
 	Started time.Time
 
@@ -61,7 +58,6 @@ type Reads struct {
 	id               string
 	raftTimeout      time.Duration
 	isolationTimeout time.Duration
-	readWait         time.Duration
 
 	raft       Raft
 	contacts   Contacts
@@ -96,7 +92,6 @@ func New(cfg Config) *Reads {
 		id:               cfg.ID,
 		raftTimeout:      cfg.RaftTimeout,
 		isolationTimeout: cfg.IsolationTimeout,
-		readWait:         cmp.Or(cfg.ReadWait, ReadWait),
 		raft:             cfg.Raft,
 		contacts:         cfg.Contacts,
 		servers:          cfg.Servers,

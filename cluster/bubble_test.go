@@ -1,0 +1,323 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+)
+
+const (
+	clusterPortNumber = "4162"
+	gossipPortNumber  = 4163
+	// drainTime lets the goroutines finish that outlive a replica, such as memberlist's probes.
+	drainTime = time.Minute
+)
+
+// world is the simulated network of one test.
+type world struct {
+	*simnet.Network
+	machines atomic.Int32
+}
+
+// worlds maps each test that runs in inBubble to its *world.
+var worlds sync.Map
+
+// inBubble runs a test in a synctest bubble, with a simulated network for its replicas.
+//
+// The tests of this package do not run in parallel. They never wait in real time, and some of them measure the heap.
+func inBubble(t *testing.T, test func(t *testing.T)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		worlds.Store(t, &world{Network: simnet.New(1)})
+		t.Cleanup(func() {
+			time.Sleep(drainTime)
+			worlds.Delete(t)
+		})
+		test(t)
+	})
+}
+
+// runInBubble is like inBubble for a subtest. A bubble cannot have subtests, so each needs its own.
+func runInBubble(t *testing.T, name string, test func(t *testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { inBubble(t, test) })
+}
+
+func worldOf(t testing.TB) *world {
+	t.Helper()
+	w, ok := worlds.Load(t)
+	if !ok {
+		t.Fatal("a test that uses the network must run in inBubble")
+	}
+	return w.(*world)
+}
+
+// newHost adds a machine to the test's network, and returns it with its IP address. A benchmark gets the real machine.
+func newHost(t testing.TB) (h host.Host, ip string) {
+	t.Helper()
+	if _, ok := t.(*testing.B); ok {
+		return host.Host{Network: realNetwork{}}, "127.0.0.1"
+	}
+	w := worldOf(t)
+	n := w.machines.Add(1)
+	ip = fmt.Sprintf("10.1.%d.%d", n/250, n%250+1)
+	return w.Add(fmt.Sprint("host", n), ip).Host(), ip
+}
+
+// realNetwork is the operating system's network in a form that can be wrapped.
+type realNetwork struct{ host.Host }
+
+func (realNetwork) Hostname() (string, error) { return os.Hostname() }
+
+// listen opens a TCP port on a new machine.
+func listen(t testing.TB) net.Listener {
+	t.Helper()
+	h, ip := newHost(t)
+	return listenOn(t, h, net.JoinHostPort(ip, "0"))
+}
+
+func listenOn(t testing.TB, h host.Host, address string) net.Listener {
+	t.Helper()
+	l, err := h.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// dialingNetwork is a network whose dials go through a function of the test.
+type dialingNetwork struct {
+	host.Network
+	dial dialFunc
+}
+
+func (n dialingNetwork) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	return n.dial(ctx, network, address)
+}
+
+var errCut = errors.New("the network is cut")
+
+// link is the direction from the replica with one index in a testCluster to another.
+type link struct{ from, to int }
+
+// firewall filters the connections between the cluster ports of a testCluster. It leaves gossip alone. Unlike a link of
+// package simnet, it distinguishes who has opened a connection, and it also works on the real network of a benchmark.
+type firewall struct {
+	mu      sync.Mutex
+	indexOf map[string]int // by the address of the cluster port
+	blocked map[link]bool
+	conns   map[link][]net.Conn
+	drops   func(l link, heartbeat bool) bool
+}
+
+func newFirewall() *firewall {
+	return &firewall{indexOf: map[string]int{}, blocked: map[link]bool{}, conns: map[link][]net.Conn{}}
+}
+
+// protect puts the i-th replica behind the firewall. cfg must have its listener.
+func (f *firewall) protect(i int, cfg *Config) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.indexOf[cfg.Listener.Addr().String()] = i
+	below := cfg.Host.Network
+	_, isReal := below.(realNetwork)
+	cfg.Host.Network = dialingNetwork{below, func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := below.DialContext(ctx, network, address)
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		to, known := f.indexOf[address]
+		if err != nil || !known {
+			return conn, err
+		}
+		l := link{i, to}
+		if f.blocked[l] {
+			_ = conn.Close()
+			return nil, errCut
+		}
+		f.conns[l] = append(f.conns[l], conn)
+		if isReal {
+			return conn, nil
+		}
+		return filteredConn{conn.(host.TCPConn), f, l}, nil
+	}}
+}
+
+// block closes the connections that were opened over a link, and makes further dials fail.
+func (f *firewall) block(l link) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.blocked[l] = true
+	for _, conn := range f.conns[l] {
+		_ = conn.Close()
+	}
+	delete(f.conns, l)
+}
+
+// dropAppends makes the AppendEntries requests fail for which drops returns true. It does not work with TLS.
+func (f *firewall) dropAppends(drops func(l link, heartbeat bool) bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.drops = drops
+}
+
+func (f *firewall) heal() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	clear(f.blocked)
+	f.drops = nil
+}
+
+// filteredConn implements dropAppends. It recognizes a request by a field name in its MessagePack encoding.
+type filteredConn struct {
+	host.TCPConn
+	firewall *firewall
+	link     link
+}
+
+func (c filteredConn) Write(p []byte) (int, error) {
+	c.firewall.mu.Lock()
+	drops := c.firewall.drops
+	c.firewall.mu.Unlock()
+	if drops != nil && bytes.Contains(p, []byte("PrevLogEntry")) &&
+		drops(c.link, bytes.Contains(p, []byte("PrevLogEntry\x00"))) {
+		return 0, errCut
+	}
+	return c.TCPConn.Write(p)
+}
+
+// logDisk injects faults into the syncs of a replica's log.
+type logDisk struct {
+	mu       sync.Mutex
+	repaired chan struct{} // non-nil while the disk hangs
+	spared   int           // number of syncs that succeed before the disk hangs or fails
+	err      error
+	delay    time.Duration
+	hits     int // number of syncs that have hung or failed
+}
+
+// withDisk gives a replica that is not open yet a logDisk. The disk is repaired when the test ends.
+func withDisk(t testing.TB, cfg *Config) *logDisk {
+	d := new(logDisk)
+	cfg.Host.SyncHook = onSync(storage.LogFile, d.sync)
+	context.AfterFunc(t.Context(), d.repair)
+	return d
+}
+
+// onSync returns a host.Host.SyncHook that calls hook before each sync of one file in the data path.
+func onSync(file string, hook func() error) func(path string) error {
+	return func(path string) error {
+		if filepath.Base(path) != file {
+			return nil
+		}
+		return hook()
+	}
+}
+
+// hang blocks all writes until repair is called.
+func (d *logDisk) hang() { d.hangAfter(0) }
+
+// hangAfter is like hang, but lets n more writes succeed first.
+func (d *logDisk) hangAfter(n int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.spared = n
+	d.repaired = make(chan struct{})
+}
+
+// fail makes all writes fail until repair is called. That includes the ones that hang now.
+func (d *logDisk) fail(err error) { d.failAfter(0, err) }
+
+// failAfter is like fail, but lets n more writes succeed first.
+func (d *logDisk) failAfter(n int, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.spared = n
+	d.err = err
+	d.release()
+}
+
+func (d *logDisk) fill() { d.fail(diskError("write", syscall.ENOSPC)) }
+
+func (d *logDisk) slow(delay time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.delay = delay
+}
+
+// repair removes all faults. Writes that hang succeed.
+func (d *logDisk) repair() {
+	d.slow(0)
+	d.fail(nil)
+}
+
+func (d *logDisk) release() {
+	if d.repaired != nil {
+		close(d.repaired)
+		d.repaired = nil
+	}
+}
+
+func (d *logDisk) faults() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.hits
+}
+
+func (d *logDisk) sync() error {
+	d.mu.Lock()
+	if d.spared > 0 {
+		d.spared--
+		d.mu.Unlock()
+		return nil
+	}
+	repaired, delay := d.repaired, d.delay
+	if repaired != nil || d.err != nil {
+		d.hits++
+	}
+	d.mu.Unlock()
+	if repaired != nil {
+		<-repaired
+	}
+	time.Sleep(delay)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.err
+}
+
+// diskError returns the error of a system call on the log.
+func diskError(call string, cause syscall.Errno) error {
+	return &fs.PathError{Op: call, Path: storage.LogFile, Err: cause}
+}
+
+// writesBeforeFirstEntry is the number of writes to a new replica's log file that precede its first entry. The vote
+// store records its term ceiling there.
+const writesBeforeFirstEntry = 1
+
+// onFirstEntry returns a host.Host.SyncHook that calls hook just before a new replica stores its first log entry.
+func onFirstEntry(hook func()) func(path string) error {
+	var writes atomic.Int32
+	return onSync(storage.LogFile, func() error {
+		if writes.Add(1) == writesBeforeFirstEntry+1 {
+			hook()
+		}
+		return nil
+	})
+}
