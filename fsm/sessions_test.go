@@ -38,7 +38,8 @@ func TestMergedSessions(t *testing.T) {
 	s1 := a.identify(nsqd("h"))
 	a.send(Register(s1, "t", "c"))
 	s2 := b.identify(secondInfo("h"))
-	wantLookup(t, l.r, "t", `{"channels":["c"],"producers":[`+secondBody+`}]}`) // Only the first session holds the topic.
+	// Only the first session holds the topic.
+	wantLookup(t, l.r, "t", `{"channels":["c"],"producers":[`+secondBody+`}]}`)
 	b.send(Register(s2, "t", "d"), Register(s2, "t2", ""))
 	wantLookup(t, l.r, "t", `{"channels":["c","d"],"producers":[`+secondBody+`}]}`)
 	wantBody(t, l.r.State().Nodes(), `{"producers":[`+secondBody+`,"tombstones":[false,false],"topics":["t","t2"]}]}`)

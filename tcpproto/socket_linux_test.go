@@ -102,7 +102,8 @@ func TestUnreadResponse(t *testing.T) {
 		"reads one of two answers": {func(t *testing.T, nc *net.TCPConn) {
 			send(t, nc, "PING\nPING\n")
 			expect(t, nc, "OK")
-			if _, err := io.ReadFull(nc, make([]byte, 3)); err != nil { // Wait until the second response has arrived too.
+			// Wait until the second response has arrived too.
+			if _, err := io.ReadFull(nc, make([]byte, 3)); err != nil {
 				t.Error(err)
 			}
 			_ = nc.Close()
