@@ -20,7 +20,10 @@ func (w *World) AddCluster(prefix string, size int, flags ...string) Cluster {
 	for i := range size {
 		names = append(names, fmt.Sprint(prefix, i+1))
 	}
-	flags = append([]string{"-join=" + strings.Join(names, ","), fmt.Sprint("-bootstrap-expect=", size)}, flags...)
+	flags = append([]string{fmt.Sprint("-bootstrap-expect=", size)}, flags...)
+	if size > 1 { // With -join, a single replica would wait for another one to respond.
+		flags = append([]string{"-join=" + strings.Join(names, ",")}, flags...)
+	}
 	var c Cluster
 	for _, name := range names {
 		c = append(c, w.AddReplica(name, flags...))
