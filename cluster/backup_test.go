@@ -102,7 +102,7 @@ func unchanged(t testing.TB, r *Replica, restore func() error) error {
 	return err
 }
 
-func TestBackupSaysWhatItHolds(t *testing.T) {
+func TestBackupHeader(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
 		populate(t, r)
@@ -129,8 +129,7 @@ func TestBackupSaysWhatItHolds(t *testing.T) {
 	})
 }
 
-// A backup includes every change that a client of the replica was answered OK for.
-func TestBackupHasWhatWasSaidOKTo(t *testing.T) {
+func TestBackupIncludesAcknowledgedChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
 		s := session(t, r, 1)
@@ -144,8 +143,7 @@ func TestBackupHasWhatWasSaidOKTo(t *testing.T) {
 	})
 }
 
-// Changes during the writing of a backup are not in it.
-func TestBackupIsOfOneMoment(t *testing.T) {
+func TestBackupExcludesLaterChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
 		change(t, r, fsm.CreateChannel("topic", "channel"))
@@ -164,7 +162,7 @@ func TestBackupIsOfOneMoment(t *testing.T) {
 	})
 }
 
-func TestBackupThatCannotBeWritten(t *testing.T) {
+func TestBackupWriteError(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
 		populate(t, r)
@@ -185,7 +183,7 @@ func TestBackupThatCannotBeWritten(t *testing.T) {
 	})
 }
 
-// short fails after room bytes.
+// short is a writer that fails after room bytes.
 type short struct {
 	to   io.Writer
 	room int
@@ -293,7 +291,7 @@ func headerFor(s *fsm.State) snapfile.Header {
 	}
 }
 
-// A file that no replica has written is refused, even if its checksum is right.
+// A file that no replica could have written is rejected, even if its checksum is correct.
 func TestForgedBackupIsRefused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
@@ -335,8 +333,8 @@ func TestForgedBackupIsRefused(t *testing.T) {
 	})
 }
 
-// An error of the reader is returned as it is, and not as a damaged file.
-func TestBackupThatDoesNotCome(t *testing.T) {
+// An error of the reader must not be reported as a damaged file.
+func TestRestoreReturnsReadErrors(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
 		populate(t, r)
@@ -374,9 +372,10 @@ func TestForeignBackup(t *testing.T) {
 			counts.Sessions != 0 {
 			t.Errorf("restored %+v; counts %+v", done, counts)
 		}
-		// Damage is told before the foreign id, of which nothing is known then.
+		// Damage takes precedence, because the cluster ID in a damaged file cannot be trusted.
 		file[bytes.Index(file, []byte(a.data.Cluster()))] ^= 1
-		if _, err := restore(a, file, false); !errors.Is(err, api.ErrBadBackup) || errors.Is(err, api.ErrForeignBackup) {
+		if _, err := restore(a, file, false); !errors.Is(err, api.ErrBadBackup) ||
+			errors.Is(err, api.ErrForeignBackup) {
 			t.Error(err)
 		}
 	})

@@ -1,13 +1,19 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
 func benchOpen(b *testing.B, dir string) *Replica {
@@ -126,4 +132,205 @@ func BenchmarkRegisterCommitted(b *testing.B) {
 	if err := r.Close(); err != nil {
 		b.Fatal(err)
 	}
+}
+
+// fill creates 200,000 registrations: 1,000 producers with 100 topics each, and one channel per topic.
+func fill(b *testing.B, r *Replica) {
+	b.Helper()
+	for p := range 1000 {
+		number, err := r.journal.Append(fsm.OpenSession(nsqd(p)), nil)
+		if err != nil {
+			b.Fatal(err)
+		}
+		for n := range 100 {
+			if _, err := r.journal.Append(fsm.Register(number, fmt.Sprintf("topic-%d-%d", p, n), "channel"),
+				nil); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	eventually.True(b, 10*eventually.Soon, "all registered", func() error {
+		if n := r.journal.Length(); n > 0 {
+			return fmt.Errorf("%d changes wait", n)
+		}
+		return nil
+	})
+}
+
+// BenchmarkBackup measures a backup of 200,000 registrations.
+func BenchmarkBackup(b *testing.B) {
+	r := openReady(b, testConfig(b))
+	fill(b, r)
+	for b.Loop() {
+		_, write, err := r.Backup(context.Background())
+		if err != nil {
+			b.Fatal(err)
+		}
+		if err := write(io.Discard); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric(float64(len(backup(b, r))), "B/file")
+}
+
+// BenchmarkRestoreBackup measures a restore of 100,000 topics with one channel each: by a follower of three empty
+// replicas, and where all of them exist already.
+func BenchmarkRestoreBackup(b *testing.B) {
+	r := openReady(b, testConfig(b))
+	fill(b, r)
+	file := backup(b, r)
+	mustClose(b, r)
+	restore := func(b *testing.B, at *Replica) {
+		if _, err := at.RestoreBackup(context.Background(), fsm.Requester{}, bytes.NewReader(file), true); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.Run("empty", func(b *testing.B) {
+		for b.Loop() {
+			b.StopTimer()
+			c := newTestCluster(b, 3, nil)
+			at := c.follower()
+			b.StartTimer()
+			restore(b, at)
+			b.StopTimer()
+			for i := range c.replicas {
+				c.stop(i)
+			}
+			b.StartTimer()
+		}
+	})
+	b.Run("same", func(b *testing.B) {
+		c := newTestCluster(b, 3, nil)
+		at := c.follower()
+		restore(b, at)
+		for b.Loop() {
+			restore(b, at)
+		}
+	})
+}
+
+// report reports the median, the 99th percentile and the maximum of the durations.
+func reportOf(b *testing.B, took []time.Duration) {
+	b.Helper()
+	slices.Sort(took)
+	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+	b.ReportMetric(ms(took[len(took)/2]), "p50-ms")
+	b.ReportMetric(ms(took[len(took)*99/100]), "p99-ms")
+	b.ReportMetric(ms(took[len(took)-1]), "worst-ms")
+}
+
+// committed repeats a change at a replica until it is committed.
+func committed(b *testing.B, r *Replica, topic string) {
+	b.Helper()
+	for r.Change(context.Background(), fsm.CreateTopic(topic)) != nil {
+		continue
+	}
+}
+
+// BenchmarkFailover measures the time from the loss of the leader to the next committed change at another replica.
+func BenchmarkFailover(b *testing.B) {
+	c := newTestCluster(b, 3, nil)
+	var took []time.Duration
+	for n := 0; b.Loop(); n++ {
+		old := c.leader()
+		other := c.follower()
+		c.checkSameState()
+		start := time.Now()
+		c.cutOff(old)
+		for other.leadership.Term().Leader == old.ID() || other.leadership.Term().Leader == "" {
+			time.Sleep(time.Millisecond)
+		}
+		committed(b, other, fmt.Sprintf("topic-%d", n))
+		took = append(took, time.Since(start))
+		c.heal()
+		c.leader()
+		c.checkSameState()
+	}
+	reportOf(b, took)
+}
+
+// BenchmarkHandOver measures the time from a transfer of leadership to the next committed change at the former leader.
+func BenchmarkHandOver(b *testing.B) {
+	c := newTestCluster(b, 3, nil)
+	var took []time.Duration
+	for n := 0; b.Loop(); n++ {
+		old := c.leader()
+		c.checkSameState()
+		start := time.Now()
+		old.leader.HandOver()
+		committed(b, old, fmt.Sprintf("topic-%d", n))
+		took = append(took, time.Since(start))
+	}
+	reportOf(b, took)
+}
+
+// BenchmarkVisible measures the time from a REGISTER at one replica until all three list it, in an idle cluster.
+func BenchmarkVisible(b *testing.B) {
+	c := newTestCluster(b, 3, nil)
+	sessions := make([]*journal.Session, len(c.replicas))
+	for i, r := range c.replicas {
+		sessions[i] = session(b, r, i)
+	}
+	c.checkSameState()
+	var took []time.Duration
+	for n := 0; b.Loop(); n++ {
+		i := n % len(sessions)
+		topic := fmt.Sprintf("topic-%d", n)
+		start := time.Now()
+		register(b, sessions[i], topic, "")
+		for _, r := range c.replicas {
+			for !lists(r.registry.State(), topic, i) {
+				time.Sleep(50 * time.Microsecond)
+			}
+		}
+		took = append(took, time.Since(start))
+		time.Sleep(10 * time.Millisecond)
+	}
+	reportOf(b, took)
+}
+
+// BenchmarkReadLevels measures a read of each level at the leader and at a follower of an idle cluster, with one client
+// and with 64.
+func BenchmarkReadLevels(b *testing.B) {
+	c := newTestCluster(b, 3, nil)
+	change(b, c.leader(), fsm.CreateTopic("topic"))
+	c.checkSameState()
+	leader := c.leader()
+	for _, level := range []consistency.Level{consistency.Local, consistency.Leader, consistency.Linearizable} {
+		for role, r := range map[string]*Replica{"leader": leader, "follower": c.follower()} {
+			for _, clients := range []int{1, 64} {
+				b.Run(fmt.Sprintf("%s/at=%s/clients=%d", level, role, clients), func(b *testing.B) {
+					reportOf(b, readBy(b, r, level, clients))
+				})
+			}
+		}
+	}
+}
+
+// readBy makes b.N reads by the given number of clients, and returns the duration of each.
+func readBy(b *testing.B, r *Replica, level consistency.Level, clients int) []time.Duration {
+	b.Helper()
+	took := make([]time.Duration, b.N)
+	next := make(chan int)
+	var reading sync.WaitGroup
+	b.ResetTimer()
+	for range clients {
+		reading.Go(func() {
+			for i := range next {
+				start := time.Now()
+				if _, err := r.reads.ReadFresh(context.Background(), level, ""); err != nil {
+					b.Error(err)
+				}
+				took[i] = time.Since(start)
+			}
+		})
+	}
+	for i := range b.N {
+		next <- i
+	}
+	close(next)
+	reading.Wait()
+	b.StopTimer()
+	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "reads/s")
+	return took
 }

@@ -2,19 +2,29 @@ package cluster
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
+	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
-// crashed returns the data path of a replica that has crashed during its first start. It has an identity, and what
-// prepare has done to the log.
+// crashed returns the data path of a replica that crashed during its first start. It has an identity file, and whatever
+// prepare adds.
 func crashed(t testing.TB, prepare func(dir string)) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")
@@ -30,8 +40,8 @@ func crashed(t testing.TB, prepare func(dir string)) string {
 	return dir
 }
 
-// A crash is possible after each step of the first start. The next start goes on or begins again.
-func TestCrashInTheFirstStart(t *testing.T) {
+// After a crash at any step of the first start, the next start succeeds.
+func TestCrashDuringTheFirstStart(t *testing.T) {
 	log := func(prepare func(*raftboltdb.BoltStore)) func(string) {
 		return func(dir string) { storagetest.WithLog(t, dir, prepare) }
 	}
@@ -77,7 +87,7 @@ func TestCrashInTheFirstStart(t *testing.T) {
 	}
 }
 
-// A log with a first entry is kept, even if the identity does not say that it has entries.
+// A log that has entries is kept, even if the identity file does not record that yet.
 func TestCrashAfterTheBootstrap(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := storagetest.New(t)
@@ -95,26 +105,182 @@ func TestCrashAfterTheBootstrap(t *testing.T) {
 	})
 }
 
-func identityOf(t testing.TB, dir string) storage.Identity {
-	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(dir, storage.IdentityFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var id storage.Identity
-	if err := json.Unmarshal(raw, &id); err != nil {
-		t.Fatal(err)
-	}
-	return id
+// The founder may hold an election before its identity file records its membership. The replicas that vote for it must
+// already know the cluster ID.
+func TestElectionWhileForming(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		// The founder's first write after its first entry is the one that records its membership.
+		var founder atomic.Pointer[string]
+		released := make(chan struct{})
+		c := newUnformedCluster(t, 3, func(_ int, cfg *Config) {
+			name := cfg.Name
+			noteFounder := onFirstEntry(func() { founder.CompareAndSwap(nil, &name) })
+			cfg.Host.SyncHook = func(path string) error {
+				if strings.HasPrefix(filepath.Base(path), storage.IdentityFile) && founder.Load() == &name {
+					<-released
+				}
+				return noteFounder(path)
+			}
+		})
+		first := slices.MinFunc(c.replicas, func(a, b *Replica) int { return strings.Compare(a.ID(), b.ID()) })
+		if !plainraft.BecomesTrue(time.Minute, func() bool { return founder.Load() != nil }) {
+			t.Error("no replica has written a first entry")
+		}
+		me := first.data.Identity()
+		if plainraft.BecomesTrue(4*first.cfg.RaftTimeout, func() bool {
+			return first.leadership.Term().Own && !slices.ContainsFunc(c.replicas, func(r *Replica) bool {
+				return r != first && r.data.Cluster() == me.Cluster
+			})
+		}) {
+			t.Error("it leads replicas that do not know their cluster")
+		}
+		if phase := first.data.Identity().Phase; phase != storage.Forming {
+			t.Errorf("the founder was not held up, and is in phase %v", phase)
+		}
+		close(released)
+		c.ready()
+	})
 }
 
-func writeIdentity(t testing.TB, dir string, id storage.Identity) {
+// A replica may crash after choosing a cluster ID and before storing the first entry. The next start uses the same ID.
+func TestCrashWhileForming(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		dir := crashed(t, func(string) {})
+		id := identityOf(t, dir)
+		id.Cluster, id.Phase = storage.RandomID(), storage.Forming
+		writeIdentity(t, dir, id)
+		r := openReady(t, configAt(t, dir))
+		if got := r.data.Cluster(); got != id.Cluster {
+			t.Errorf("cluster %s, want %s", got, id.Cluster)
+		}
+		if identityOf(t, dir).Phase == storage.Forming {
+			t.Error("still forming")
+		}
+	})
+}
+
+// formingReplica returns a replica that waits for two others to form a cluster.
+func formingReplica(t *testing.T) *Replica {
 	t.Helper()
-	raw, err := json.Marshal(id)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, storage.IdentityFile), raw, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	cfg := testConfig(t)
+	cfg.BootstrapExpect = 3
+	return open(t, cfg)
+}
+
+// If the identity file cannot be written after the first log entry, the cluster forms as soon as it can be.
+func TestBootstrapRetriesTheIdentityWrite(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var once sync.Once
+		var inTheWay string
+		said := new(output.Text)
+		c := newUnformedCluster(t, 3, func(_ int, cfg *Config) {
+			dir := cfg.DataPath
+			cfg.Logger = said.Logger()
+			cfg.Host.SyncHook = onFirstEntry(func() {
+				once.Do(func() { inTheWay = blocked(t, dir, storage.IdentityFile) })
+			})
+		})
+		said.AwaitLine(t, "waiting to join a cluster", "cannot write "+storage.IdentityFile)
+		if err := os.Remove(inTheWay); err != nil {
+			t.Fatal(err)
+		}
+		c.ready()
+	})
+}
+
+// A replica may crash after its first entry, before the identity file records that the cluster has formed.
+func TestCrashAfterTheFirstEntry(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		dir := storagetest.New(t)
+		id := identityOf(t, dir)
+		id.Phase = storage.Forming
+		writeIdentity(t, dir, id)
+		r := openReady(t, configAt(t, dir))
+		if got := r.data.Cluster(); got != id.Cluster {
+			t.Errorf("it is of cluster %q, want %q", got, id.Cluster)
+		}
+	})
+}
+
+func TestClusterIDIsStoredBeforeTheFirstEntry(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.BootstrapExpect = 3
+		written := make(chan []byte, 1)
+		cfg.Host.SyncHook = onFirstEntry(func() {
+			raw, _ := os.ReadFile(filepath.Join(cfg.DataPath, storage.IdentityFile))
+			written <- raw
+		})
+		r := open(t, cfg)
+		me := []raft.Server{{ID: raft.ServerID(r.ID()), Address: raft.ServerAddress(r.ID())}}
+		inTheWay := blocked(t, r.data.Dir, storage.IdentityFile)
+		if err := r.membership.Bootstrap(me); err == nil || !strings.Contains(err.Error(), "cannot write") ||
+			r.raft.LastIndex() > 0 {
+			t.Errorf("error %v, and %d entries", err, r.raft.LastIndex())
+		}
+		if err := os.Remove(inTheWay); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.membership.Bootstrap(me); err != nil {
+			t.Fatal(err)
+		}
+		var is storage.Identity
+		if err := json.Unmarshal(<-written, &is); err != nil || is.Phase != storage.Forming || is.Cluster == "" {
+			t.Errorf("after a crash at the first entry it would not know that it forms a cluster: %+v, %v", is, err)
+		}
+		waitReady(t, r)
+	})
+}
+
+// If the disk is full at the first start, the replica bootstraps once there is space. It must not store the term before
+// that, although the term would fit, because the library would then refuse a second attempt.
+func TestBootstrapWaitsForSpace(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		syncLog, filled := cfg.Host.SyncHook, make(chan struct{})
+		cfg.Host.SyncHook = func(path string) error {
+			// Hold the bootstrap at its first step, which stores the cluster ID, until the disk is full.
+			var id storage.Identity
+			if strings.HasPrefix(filepath.Base(path), storage.IdentityFile) {
+				if raw, _ := os.ReadFile(path); json.Unmarshal(raw, &id) == nil && id.Phase == storage.Forming {
+					<-filled
+				}
+			}
+			return syncLog(path)
+		}
+		r := open(t, cfg)
+		disk.fill()
+		r.stores.Space.Fill(syscall.ENOSPC)
+		close(filled)
+		if plainraft.BecomesTrue(30*time.Second, func() bool { return r.data.Cluster() != "" }) {
+			t.Error("it has formed a cluster on a full disk")
+		}
+		disk.repair()
+		waitReady(t, r)
+		if term, err := r.stores.Stable.GetUint64([]byte("CurrentTerm")); err != nil || term == 0 {
+			t.Errorf("term %d, error %v", term, err)
+		}
+	})
+}
+
+// A bootstrap that cannot write its entry leaves its term behind, so the library would refuse another attempt until the
+// replica has restarted.
+func TestFailedBootstrapShutsTheReplicaDown(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		disk.failAfter(writesBeforeFirstEntry, diskError("write", syscall.ENOSPC))
+		r := open(t, cfg)
+		checkFailure(t, r, cfg.DataPath, "free up space")
+		disk.repair()
+		again := raft.Configuration{
+			Servers: []raft.Server{{ID: raft.ServerID(r.data.ID), Address: raft.ServerAddress(r.data.ID)}},
+		}
+		if err := r.raft.BootstrapCluster(again).Error(); err == nil || errors.Is(err, raft.ErrCantBootstrap) {
+			t.Errorf("tried again before the replica has closed: %v", err)
+		}
+		mustClose(t, r)
+		openReady(t, configAt(t, cfg.DataPath))
+	})
 }

@@ -11,24 +11,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// change makes a change. It tries again during an election, as a user of nsqadmin would. So the first attempt of a
-// deletion may have succeeded.
-func change(t testing.TB, r *Replica, c fsm.Change) {
-	t.Helper()
-	again := false
-	eventually.True(t, eventually.Soon, "a change", func() error {
-		err := r.Change(context.Background(), c)
-		if errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrNotCommitted) {
-			again = true
-			return err
-		}
-		if err != nil && !(again && errors.Is(err, fsm.ErrChannelNotFound)) {
-			t.Fatal(err)
-		}
-		return nil
-	})
-}
-
 func TestChangeIsAppliedWhenItReturns(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
@@ -47,7 +29,7 @@ func TestChangeIsAppliedWhenItReturns(t *testing.T) {
 	})
 }
 
-func TestChangeThatIsNotCommittedInTime(t *testing.T) {
+func TestChangeTimesOut(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		disk := withDisk(t, &cfg)
@@ -76,7 +58,7 @@ func TestChangeThatIsNotCommittedInTime(t *testing.T) {
 	})
 }
 
-// A change that will be committed is answered OK, though the disk takes longer for it than a change usually may.
+// A change succeeds even if the disk takes longer to write it than changeWait.
 func TestChangeOnASlowDisk(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
@@ -103,38 +85,6 @@ func TestChangeWithoutALeader(t *testing.T) {
 		}
 		if ok, reason := r.Ready(); ok || reason != "is stopping" {
 			t.Errorf("ready %v, reason %q", ok, reason)
-		}
-	})
-}
-
-// If the disk refuses writes for a while, changes are only delayed.
-func TestLogThatFailsForAWhile(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		cfg := testConfig(t)
-		disk := withDisk(t, &cfg)
-		r := openReady(t, cfg)
-		s := session(t, r, 1)
-		awaitApplied(t, r)
-		disk.fail(errors.New("input/output error"))
-		register(t, s, "topic", "")
-		done := make(chan error)
-		go func() { done <- r.Change(context.Background(), fsm.CreateTopic("other")) }()
-		eventually.True(t, eventually.Soon, "no leader", func() error {
-			if r.leadership.Term().Own {
-				return errors.New("still leads")
-			}
-			return nil
-		})
-		disk.repair()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-		if !lists(read(t, r), "topic", 1) {
-			t.Error("the registration is missing")
-		}
-		awaitApplied(t, r)
-		if got := read(t, r).Counts(); got.Topics != 2 || got.Sessions != 1 {
-			t.Errorf("registry has %+v", got)
 		}
 	})
 }

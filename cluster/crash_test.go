@@ -1,409 +1,300 @@
 package cluster
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
 
-// image is a copy of a data path at the time of a crash, with what the replica had promised to others by then.
-type image struct {
-	dir, what string
-	acked     storage.Entry // the newest entry that it has told a leader that it has
-	voted     uint64        // the newest term that it has voted in
-}
-
-// camera copies a data path after each write of Raft.
-type camera struct {
-	t   testing.TB
-	dir string
-
-	mu     sync.Mutex
-	images []image
-	now    image
-}
-
-func (c *camera) shoot(what string, args ...any) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	to := c.now
-	to.what = fmt.Sprintf("%d: after %s", len(c.images), fmt.Sprintf(what, args...))
-	to.dir = filepath.Join(c.t.TempDir(), "data")
-	if err := os.CopyFS(to.dir, os.DirFS(c.dir)); err != nil {
-		c.t.Error(err)
-	}
-	c.images = append(c.images, to)
-}
-
-// tell records a promise that the replica has made to others.
-func (c *camera) tell(note func(now *image)) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	note(&c.now)
-}
-
-type shotLog struct {
-	raft.LogStore
-	*camera
-}
-
-func (l shotLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
-
-func (l shotLog) StoreLogs(logs []*raft.Log) error {
-	defer l.shoot("storing %d to %d", logs[0].Index, logs[len(logs)-1].Index)
-	return l.LogStore.StoreLogs(logs)
-}
-
-func (l shotLog) DeleteRange(first, last uint64) error {
-	defer l.shoot("deleting %d to %d", first, last)
-	return l.LogStore.DeleteRange(first, last)
-}
-
-type shotStable struct {
-	raft.StableStore
-	*camera
-}
-
-func (s shotStable) Set(key, value []byte) error {
-	defer s.shoot("setting %s", key)
-	return s.StableStore.Set(key, value)
-}
-
-func (s shotStable) SetUint64(key []byte, n uint64) error {
-	defer s.shoot("setting %s to %d", key, n)
-	return s.StableStore.SetUint64(key, n)
-}
-
-// releasedVotes writes the term and the votes to raft.db, as releases 0.1.0 and 0.2.0 do.
-type releasedVotes struct {
-	raft.StableStore
-	term uint64
-}
-
-func (v *releasedVotes) SetUint64(key []byte, n uint64) error {
-	if string(key) == "LastVoteTerm" {
-		v.term = n
-		return nil
-	}
-	return v.StableStore.SetUint64(key, n)
-}
-
-func (v *releasedVotes) Set(_, candidate []byte) error {
-	return v.StableStore.Set([]byte("LastVote"), append(binary.BigEndian.AppendUint64(nil, v.term), candidate...))
-}
-
-type shotSnapshots struct {
-	raft.SnapshotStore
-	*camera
-}
-
-func (s shotSnapshots) Create(
-	v raft.SnapshotVersion,
-	index, term uint64,
-	c raft.Configuration,
-	at uint64,
-	t raft.Transport,
-) (raft.SnapshotSink, error) {
-	sink, err := s.SnapshotStore.Create(v, index, term, c, at, t)
-	s.shoot("creating snapshot %d", index)
-	return shotSink{sink, s.camera, index}, err
-}
-
-type shotSink struct {
-	raft.SnapshotSink
-	*camera
-	index uint64
-}
-
-func (s shotSink) Write(b []byte) (int, error) {
-	n, err := s.SnapshotSink.Write(b)
-	s.shoot("writing to snapshot %d", s.index)
-	return n, err
-}
-
-func (s shotSink) Close() error {
-	defer s.shoot("closing snapshot %d", s.index)
-	return s.SnapshotSink.Close()
-}
-
-// branch is a log, and the state of the registry after each of its entries.
-type branch struct {
-	entries []*raft.Log // by index
-	states  []*fsm.State
-}
-
-// crashServers is the configuration of the replica under test, which never campaigns.
-var crashServers = raft.Configuration{
-	Servers: []raft.Server{{ID: "leader", Address: "leader"}, {ID: "node", Address: "node"},
-		{ID: "third", Address: "third"}},
-}
-
-// branchOf returns a log of the given length. termOf returns the term of each entry.
-func branchOf(t testing.TB, length uint64, termOf func(index uint64) uint64) *branch {
-	h, registry := &branch{entries: []*raft.Log{nil}, states: []*fsm.State{nil}}, fsm.New()
-	for i := uint64(1); i <= length; i++ {
-		entry := &raft.Log{Index: i, Term: termOf(i)}
-		switch i {
-		case 1:
-			entry.Type, entry.Data = raft.LogConfiguration, raft.EncodeConfiguration(crashServers)
-		case 2:
-			entry.Data = journalEntry(1, 1, fsm.OpenReplica("r9"))
-		default:
-			entry.Data = journalEntry(1, i-1, fsm.CreateTopic(fmt.Sprintf("topic-%d-of-%d", i, entry.Term)))
-		}
-		if entry.Type == raft.LogCommand {
-			if _, err := registry.Apply(i, entry.Data); err != nil {
-				t.Fatal(err)
-			}
-		}
-		h.entries, h.states = append(h.entries, entry), append(h.states, registry.State())
-	}
-	return h
-}
-
-// has reports whether the log has the entry.
-func (h *branch) has(m storage.Entry) bool {
-	return m.Index > 0 && m.Index < uint64(len(h.entries)) && h.entries[m.Index].Term == m.Term
-}
-
-// finalTerm returns the terms of the log that is committed in the end. The other logs are those of two deposed leaders.
-func finalTerm(i uint64) uint64 {
-	switch {
-	case i <= 12:
-		return 2
-	case i <= 60:
-		return 4
-	case i <= 63:
-		return 5
-	}
-	return 6
-}
-
-func crashBranches(t testing.TB) (final, thirteen, sixtyFour *branch) {
-	deposed := func(from, term uint64) func(uint64) uint64 {
-		return func(i uint64) uint64 {
-			if i >= from {
-				return term
-			}
-			return finalTerm(i)
+// recordCrashImages takes a replica through every kind of write that Raft makes, and returns an image of the data path
+// after each. The writes are a bootstrap, appends, votes, a truncation, its own snapshots and installed ones.
+func recordCrashImages(t *testing.T, trailing uint64, released bool) []image {
+	final, thirteen, sixtyFour := crashBranches(t)
+	dir := crashPath(t)
+	c := &camera{t: t, dir: dir}
+	n := startCrashNode(t, dir, trailing, c, released)
+	defer n.close()
+	taken := func(answer raft.AppendEntriesResponse) {
+		t.Helper()
+		if !answer.Success {
+			t.Fatal("entries were refused")
 		}
 	}
-	return branchOf(t, 80, finalTerm), branchOf(t, 16, deposed(13, 3)), branchOf(t, 72, deposed(64, 5))
-}
-
-// crashNode runs Raft over a replica's stores. The test plays the leader.
-type crashNode struct {
-	*plainraft.Node
-	t        testing.TB
-	stores   *storage.Stores
-	data     *storage.DataPath
-	camera   *camera // may be nil
-	registry *fsm.Registry
-	s        plainraft.Client
-}
-
-// crashPath returns the data path of a replica that was just added to a cluster.
-func crashPath(t testing.TB) string {
-	t.Helper()
-	dir := filepath.Join(t.TempDir(), "data")
-	d, err := storage.OpenDataPath(dir, "r1", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer d.Close()
-	if err := d.Update(func(me *storage.Identity) { me.Cluster = "cluster" }); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
-
-// startCrashNode starts Raft on a data path, with or without the code that keeps the log free of holes. The camera may
-// be nil.
-func startCrashNode(t testing.TB, dir string, trailing uint64, c *camera, released bool) *crashNode {
-	t.Helper()
-	return startCrashNodeOn(t, dir, crashOptions{trailing: trailing, camera: c, released: released})
-}
-
-type crashOptions struct {
-	trailing uint64
-	camera   *camera
-	released bool                              // as release 0.1.0 was
-	wrap     func(raft.LogStore) raft.LogStore // the log, may be nil
-}
-
-// startCrashNodeOn starts Raft on a data path.
-func startCrashNodeOn(t testing.TB, dir string, with crashOptions) *crashNode {
-	t.Helper()
-	c := with.camera
-	d, err := storage.OpenDataPath(dir, "r1", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, err := storage.OpenStores(d, hclog.NewNullLogger())
-	if err != nil {
-		d.Close()
-		t.Fatal(err)
-	}
-	if _, err := s.CloseGap(); err != nil {
-		t.Fatal(err)
-	}
-	network := plainraft.NewNetwork(t)
-	n := &crashNode{t: t, stores: s, data: d, camera: c, registry: fsm.New(), s: network.NewClient()}
-	o := plainraft.Options{
-		Log:       s.Log,
-		Stable:    s.Stable,
-		Snapshots: s.Snapshots,
-		Config: func(c *raft.Config) {
-			c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.TrailingLogs = time.Hour,
-				time.Hour, time.Hour, with.trailing
-		},
-	}
-	if with.released {
-		o.Log, o.Stable, o.Snapshots = s.Counted, &releasedVotes{StableStore: s.Bolt}, s.Snapshots.SnapshotStore
-	}
-	if c != nil {
-		o.Log, o.Stable, o.Snapshots = shotLog{o.Log, c}, shotStable{o.Stable, c}, shotSnapshots{o.Snapshots, c}
-	}
-	if with.wrap != nil {
-		o.Log = with.wrap(o.Log)
-	}
-	restored := func() {
-		if err := s.DropObsolete(); err != nil {
-			t.Error(err)
+	snapshot := func() {
+		t.Helper()
+		if err := n.Snapshot().Error(); err != nil {
+			t.Fatal(err)
 		}
 	}
-	if !with.released {
-		s.RaftLog = o.Log
+	taken(n.append(final, 2, 1, 9, 0))
+	taken(n.append(final, 2, 10, 12, 12))
+	vote := raft.RequestVoteRequest{
+		RPCHeader:          plainraft.HeaderOf("third"),
+		Term:               3,
+		LastLogIndex:       12,
+		LastLogTerm:        2,
+		LeadershipTransfer: true,
 	}
-	o.Machine = &raftFSM{
-		registry: n.registry,
-		progress: new(await.Progress),
-		applied:  func(*fsm.Outcome) {},
-		restored: restored,
-		failed:   func(err error) { t.Error(err) },
-		started: func() {
-			if err := d.Update(func(me *storage.Identity) { me.Phase = storage.Member }); err != nil {
-				t.Error(err)
-			}
-		},
+	var granted raft.RequestVoteResponse
+	if err := n.s.RequestVote(n.ID, n.Address, &vote, &granted); err != nil || !granted.Granted {
+		t.Fatalf("no vote: %+v, error %v", granted, err)
 	}
-	n.Node = network.Start(o)
-	return n
+	n.camera.tell(func(now *image) { now.voted = 3 })
+	taken(n.append(thirteen, 3, 13, 16, 12))
+	taken(n.append(final, 4, 13, 16, 16)) // This truncates the log.
+	snapshot()
+	n.install(final, 4, 40)
+	taken(n.append(final, 4, 41, 44, 44))
+	snapshot()
+	n.install(final, 5, 60) // The third snapshot makes the store delete the first.
+	taken(n.append(final, 5, 61, 63, 63))
+	taken(n.append(sixtyFour, 5, 64, 72, 63))
+	n.install(final, 6, 66) // This conflicts with the end of the log.
+	if answer := n.append(final, 6, 67, 70, 70); answer.Success == released {
+		t.Fatalf("after the tail of a deposed leader: %+v", answer)
+	} else if released {
+		return c.images
+	}
+	snapshot()
+	taken(n.append(final, 6, 71, 72, 72))
+	return c.images
 }
 
-func (n *crashNode) close() {
-	n.Stop()
-	if err := n.stores.Close(); err != nil {
-		n.t.Error(err)
+// liveAsNewcomer is like recordCrashImages, for a replica whose first entries come as a snapshot.
+func liveAsNewcomer(t *testing.T) []image {
+	final, _, _ := crashBranches(t)
+	dir := crashPath(t)
+	c := &camera{t: t, dir: dir}
+	n := startCrashNode(t, dir, trailingLogs, c, false)
+	defer n.close()
+	n.install(final, 4, 40)
+	if answer := n.append(final, 4, 41, 44, 44); !answer.Success {
+		t.Error("entries were refused")
 	}
-	n.data.Close()
+	return c.images
 }
 
-// append sends entries of a log, and reports whether the replica has accepted them.
-func (n *crashNode) append(h *branch, term, first, last, commit uint64) raft.AppendEntriesResponse {
-	r := &raft.AppendEntriesRequest{
-		RPCHeader:         plainraft.HeaderOf("leader"),
-		Term:              term,
-		PrevLogEntry:      first - 1,
-		LeaderCommitIndex: commit,
-	}
-	if first > 1 {
-		r.PrevLogTerm = h.entries[first-1].Term
-	}
-	if last >= first {
-		r.Entries = h.entries[first : last+1]
-	}
-	n.overrule(h)
-	answer := n.s.Append(n.Node, r)
-	if answer.Success && commit > 1 {
-		eventually.True(n.t, eventually.Soon, "applied", func() error {
-			if at := n.registry.State().Index(); at < commit {
-				return fmt.Errorf("%d of %d", at, commit)
-			}
-			return nil
-		})
-	}
-	if answer.Success && n.camera != nil {
-		n.camera.tell(func(now *image) { now.acked = storage.Entry{Index: last, Term: h.entries[last].Term} })
-	}
-	return answer
-}
-
-// overrule forgets acknowledged entries of a deposed leader that a newer one has replaced, because they may be deleted.
-func (n *crashNode) overrule(h *branch) {
-	if n.camera == nil {
-		return
-	}
-	n.camera.tell(func(now *image) {
-		switch last := now.acked; {
-		case last.Index == 0 || h.has(last):
-		case last.Term == 3:
-			now.acked = storage.Entry{Index: 12, Term: 2}
-		default:
-			now.acked = storage.Entry{Index: 63, Term: 5}
+func TestStartAfterACrashOfANewcomer(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		for n, i := range liveAsNewcomer(t) {
+			i.start(t, n, new(int))
 		}
 	})
 }
 
-// install sends a snapshot that ends at the given index of a log.
-func (n *crashNode) install(h *branch, term, at uint64) {
-	n.t.Helper()
-	var state bytes.Buffer
-	if _, err := h.states[at].WriteTo(&state); err != nil {
-		n.t.Fatal(err)
-	}
-	r := &raft.InstallSnapshotRequest{
-		RPCHeader:          plainraft.HeaderOf("leader"),
-		SnapshotVersion:    1,
-		Term:               term,
-		LastLogIndex:       at,
-		LastLogTerm:        h.entries[at].Term,
-		Configuration:      raft.EncodeConfiguration(crashServers),
-		ConfigurationIndex: 1,
-		Size:               int64(state.Len()),
-	}
-	n.overrule(h)
-	var answer raft.InstallSnapshotResponse
-	if err := n.s.InstallSnapshot(n.ID, n.Address, r, &answer, io.Reader(&state)); err != nil || !answer.Success {
-		n.t.Fatalf("snapshot %d: %+v, error %v", at, answer, err)
-	}
-	if n.camera != nil {
-		n.camera.tell(func(now *image) { now.acked = storage.Entry{Index: at, Term: h.entries[at].Term} })
+// After a crash at any write, a replica starts, still has what it acknowledged, can be recovered, and can catch up from
+// entries or from a snapshot.
+func TestStartAfterACrashAtEachWrite(t *testing.T) {
+	for _, trailing := range []uint64{3, trailingLogs} {
+		for _, released := range []bool{false, true} {
+			if released && trailing < trailingLogs {
+				continue // That release always kept the default number.
+			}
+			runInBubble(t, fmt.Sprintf("trailing %d, as released %v", trailing, released), func(t *testing.T) {
+				holes := 0
+				for n, i := range recordCrashImages(t, trailing, released) {
+					i.start(t, n, &holes)
+					if t.Failed() {
+						return
+					}
+				}
+				if released && trailing == trailingLogs && holes == 0 {
+					t.Error("no image had a hole")
+				}
+				if !released && holes > 0 {
+					t.Errorf("%d images had a hole", holes)
+				}
+			})
+		}
 	}
 }
 
-// lead brings the replica to the end of a log as hashicorp/raft does (replication.go, replicateTo). The leader's log
-// begins at the given index, after a snapshot.
-func (n *crashNode) lead(h *branch, term, begins uint64) error {
-	last := uint64(len(h.entries) - 1)
-	next := last + 1
-	for range 3 * last {
-		if next < begins {
-			n.install(h, term, begins-1)
-			next = begins
-			continue
+// start starts the n-th image as a replica does. Each image is led by one of three leaders, and
+// every third is recovered too.
+func (i *image) start(t *testing.T, n int, holes *int) {
+	final, thirteen, sixtyFour := crashBranches(t)
+	defer func() {
+		if t.Failed() {
+			t.Logf("it is the image %s", i.what)
 		}
-		answer := n.append(h, term, next, last, last)
-		if answer.Success {
-			return nil
-		}
-		next = max(min(next-1, answer.LastLog+1), 1)
+	}()
+	before := i.found(t)
+	if before.Gap() > 0 {
+		*holes++
 	}
-	return errors.New("it is stuck")
+	i.keeps(t, before)
+	if !before.Empty() && n/3%3 == 0 {
+		i.recover(t, final, thirteen, sixtyFour)
+	}
+	for _, begins := range []uint64{1, 78, 67}[n%3 : n%3+1] { // This is where the leader's log begins.
+		dir := trees.Copy(t, i.dir)
+		n := startCrashNode(t, dir, 3, nil, false)
+		if err := n.lead(final, 9, begins); err != nil {
+			t.Errorf("led by one whose log begins at %d: %v", begins, err)
+		}
+		if got, want := n.registry.State().Fingerprint(), final.states[80].Fingerprint(); got != want {
+			t.Errorf("led by one whose log begins at %d: the registry differs", begins)
+		}
+		n.close()
+		after := image{dir: dir, acked: storage.Entry{Index: 80, Term: 6}}
+		state := after.found(t)
+		if after.keeps(t, state); state.Gap() != 0 || state.Obsolete() != 0 {
+			t.Errorf("led by one whose log begins at %d it has %+v", begins, state)
+		}
+	}
+}
+
+// recover makes a cluster from the image. Its registry must be one of the states in branches.
+func (i *image) recover(t *testing.T, branches ...*branch) {
+	dir := trees.Copy(t, i.dir)
+	var said *Survivor
+	for _, dry := range []bool{true, false, true} { // The last dry run shows the result.
+		s, err := Recover(dir, dry, discard)
+		if err != nil {
+			t.Fatalf("recover, dry %v: %v", dry, err)
+		}
+		at, known := storage.Entry{Index: s.LastIndex, Term: s.LastTerm}, false
+		for _, b := range branches {
+			known = known || b.has(at) && s.Registry.Fingerprint == b.states[at.Index].Fingerprint().String()
+		}
+		if !known {
+			t.Errorf("recover, dry %v: at %+v the registry is none that ever was", dry, at)
+		}
+		if said != nil && (s.LastIndex != said.LastIndex || s.LastTerm != said.LastTerm) {
+			t.Errorf("recover, dry %v: it ends at %+v, said %+v", dry, at, said)
+		}
+		said = s
+	}
+	if len(said.Servers) != 1 || said.Servers[0].ID != said.ID {
+		t.Errorf("after recovering its cluster is %+v", said.Servers)
+	}
+	if found := (&image{dir: dir}).found(t); len(found.Spans) > 0 || found.Snapshot.Index != said.LastIndex {
+		t.Errorf("recovering has left %+v", found)
+	}
+}
+
+// found reads the image as a start does.
+func (i *image) found(t *testing.T) storage.LogState {
+	t.Helper()
+	s, closeStores := storesOf(t, i.dir)
+	defer closeStores()
+	if term, err := s.Stable.GetUint64([]byte("LastVoteTerm")); i.voted > 0 && (err != nil || term < i.voted) {
+		t.Errorf("its last vote is of term %d, error %v; it has voted in %d", term, err, i.voted)
+	}
+	return s.Found
+}
+
+// keeps checks that the acknowledged entries are there after the obsolete ones are removed.
+func (i *image) keeps(t *testing.T, s storage.LogState) {
+	t.Helper()
+	for _, p := range s.Spans {
+		if p.Last > s.Obsolete() && p.First <= i.acked.Index && i.acked.Index <= p.Last && p.Term == i.acked.Term {
+			return
+		}
+	}
+	if s.Snapshot.Index < i.acked.Index {
+		t.Errorf("%+v was acknowledged, it has %+v", i.acked, s)
+	}
+}
+
+// If a write fails after a truncation, the library still counts the removed entries and makes no progress.
+// TruncationWatch shuts the replica down, and it works after a restart.
+func TestWriteFailsAfterATruncation(t *testing.T) {
+	final, thirteen, _ := crashBranches(t)
+	for name, c := range map[string]struct {
+		passes int  // writes before the one that fails: the deletion, the entries
+		lands  bool // whether the failed write still reaches the disk
+	}{
+		"the entries":                 {passes: 1},
+		"the entries, which land":     {passes: 1, lands: true},
+		"the deletion, which happens": {lands: true},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			dir := crashPath(t)
+			var ended error
+			fault := &plainraft.FaultLog{}
+			n := startCrashNodeOn(t, dir, crashOptions{
+				trailing: trailingLogs,
+				wrap: func(log raft.LogStore) raft.LogStore {
+					fault.LogStore = log
+					return &storage.TruncationWatch{LogStore: fault, Dir: dir, Failed: func(err error) { ended = err }}
+				},
+			})
+			n.append(final, 2, 1, 12, 12)
+			n.append(thirteen, 3, 13, 16, 12)
+			writes := 0
+			fault.SetFault(func(write func() error) error {
+				if writes++; writes <= c.passes {
+					return write()
+				}
+				if c.lands {
+					return errors.Join(write(), plainraft.ErrInjected)
+				}
+				return plainraft.ErrInjected
+			})
+			if n.append(final, 4, 13, 14, 12).Success {
+				t.Error("the entries were taken")
+			}
+			fault.SetFault(nil)
+			if ended == nil || !strings.Contains(ended.Error(), dir) ||
+				!strings.Contains(ended.Error(), "free up space") {
+				t.Errorf("it ended with %v", ended)
+			}
+			n.close()
+			n = startCrashNode(t, dir, trailingLogs, nil, false)
+			defer n.close()
+			if err := n.lead(final, 6, 1); err != nil {
+				t.Errorf("after a start: %v", err)
+			}
+		})
+	}
+}
+
+// A leader that was cut off has uncommitted entries. Its disk fails while the new leader replaces them.
+func TestReplicaShutsDownIfAWriteFailsAfterATruncation(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		var sick int
+		var old *Replica
+		var own uint64
+		eventually.True(t, 2*eventually.Soon, "a leader that is cut off writes an entry", func() error {
+			c.heal()
+			sick = c.choose("leader")
+			old = c.replicas[sick]
+			own = old.raft.LastIndex() + 1
+			c.cutOff(old)
+			if err := old.raft.Apply(fsm.EncodeCommands(), eventually.Soon).Error(); old.raft.LastIndex() < own {
+				return fmt.Errorf("it was deposed before: %w", err)
+			}
+			return nil
+		})
+		next := c.leader(c.others(sick)...)
+		change(t, next, fsm.CreateTopic("instead"))
+		eventually.True(t, eventually.Soon, "the others' log is longer", func() error {
+			if at := next.raft.LastIndex(); at >= own {
+				return nil
+			}
+			return errors.Join(errors.New("it is not"), next.Change(t.Context(), fsm.CreateTopic("instead")))
+		})
+		c.disks[sick].failAfter(1, plainraft.ErrInjected) // The truncation succeeds.
+		c.heal()
+		select {
+		case err := <-old.Failed():
+			if !strings.Contains(err.Error(), "truncated entries") {
+				t.Errorf("it ends with %v", err)
+			}
+		case <-time.After(eventually.Soon):
+			t.Error("it does not end")
+		}
+	})
 }

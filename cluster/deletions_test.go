@@ -22,7 +22,7 @@ func TestDeletions(t *testing.T) {
 		{"t", "c", deletionKept - 1, true},
 		{"t", "c", deletionKept, false},
 		{"t", "d", 0, false},
-		{"u", "any", 0, true}, // it went with its topic
+		{"u", "any", 0, true}, // A channel is deleted with its topic.
 		{"own", "c", 0, false},
 		{"v", "c", 0, false},
 	} {

@@ -14,10 +14,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
-// olderFormat is what a replica knows whose version is one format behind.
+// olderFormat is the newest log format that the previous release supports.
 const olderFormat = duties.KnownFormat - 1
 
-// formatWhile returns a hook with which a replica knows only olderFormat while old is true.
+// formatWhile returns a Config.format that advertises olderFormat while old is true.
 func formatWhile(old *atomic.Bool) func() uint64 {
 	return func() uint64 {
 		if old.Load() {
@@ -27,8 +27,7 @@ func formatWhile(old *atomic.Bool) func() uint64 {
 	}
 }
 
-// The format rises once every server knows it, including readers.
-func TestFormatRisesWhenAllKnowIt(t *testing.T) {
+func TestFormatRisesOnceAllReplicasSupportIt(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var old atomic.Bool
 		old.Store(true)
@@ -70,8 +69,8 @@ func TestFormatRisesWhenAllKnowIt(t *testing.T) {
 	})
 }
 
-// A new replica that does not know the format in force is not added, and both sides log the reason.
-func TestTooOldForTheFormatInForce(t *testing.T) {
+// A new replica that does not support the cluster's log format is not added, and both sides report why.
+func TestReplicaThatLacksTheFormatIsRejected(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 1, nil)
 		eventually.True(t, eventually.Soon, "the format is in force", func() error {
@@ -99,8 +98,8 @@ func TestTooOldForTheFormatInForce(t *testing.T) {
 	})
 }
 
-// A reader that does not know a format holds it back, because it would stop at an entry of that format.
-func TestReaderKeepsTheFormatDown(t *testing.T) {
+// A reader counts too, because it would stop at an entry in a format that it does not support.
+func TestOldReaderHoldsTheFormatBack(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var voterIsOld, readerIsOld atomic.Bool
 		voterIsOld.Store(true)

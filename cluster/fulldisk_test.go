@@ -10,11 +10,9 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
@@ -38,9 +36,9 @@ func checkFull(t *testing.T, r *Replica, s *journal.Session) {
 	}
 }
 
-// A single replica with a full disk goes on answering reads, and holds no further elections. It accepts changes again
-// when there is space.
-func TestLoneReplicaOutlivesAFullDisk(t *testing.T) {
+// A single replica with a full disk keeps serving reads and holds no further elections. It accepts changes again when
+// there is space.
+func TestSingleReplicaSurvivesAFullDisk(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		disk := withDisk(t, &cfg)
@@ -55,7 +53,8 @@ func TestLoneReplicaOutlivesAFullDisk(t *testing.T) {
 		term, failed := r.raft.CurrentTerm(), disk.faults()
 		time.Sleep(probes * fullDiskRetry)
 		if r.raft.CurrentTerm() != term || disk.faults()-failed > 2*probes {
-			t.Errorf("%d elections and %d writes while the disk is full", r.raft.CurrentTerm()-term, disk.faults()-failed)
+			t.Errorf("%d elections and %d writes while the disk is full",
+				r.raft.CurrentTerm()-term, disk.faults()-failed)
 		}
 		start := time.Now()
 		if !lists(read(t, r), "before", 1) {
@@ -70,7 +69,7 @@ func TestLoneReplicaOutlivesAFullDisk(t *testing.T) {
 		})
 		waitReady(t, r)
 		if !lists(read(t, r), "told-ok", 1) {
-			t.Error("what was answered OK before is lost")
+			t.Error("what was acknowledged before is lost")
 		}
 		if len(r.Failed()) > 0 {
 			t.Errorf("it ended: %v", <-r.Failed())
@@ -79,7 +78,7 @@ func TestLoneReplicaOutlivesAFullDisk(t *testing.T) {
 }
 
 // A replica with a full disk does not disturb the others, and catches up when there is space.
-func TestFullDiskOfOneInACluster(t *testing.T) {
+func TestFullDiskAtOneOfThreeReplicas(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
 		for n, role := range []string{"leader", "follower"} {
@@ -110,21 +109,8 @@ func TestFullDiskOfOneInACluster(t *testing.T) {
 	})
 }
 
-// While the disk is full, failed writes are not logged one by one.
-func TestFullDiskIsToldOnce(t *testing.T) {
-	lines := &output.Text{}
-	space := storage.NewSpace()
-	space.WarnOfWrite(lines.Logger(), "one", diskError("write", syscall.ENOSPC))
-	space.Fill(syscall.ENOSPC)
-	space.WarnOfWrite(lines.Logger(), "two", diskError("write", syscall.ENOSPC))
-	space.WarnOfWrite(lines.Logger(), "three", diskError("write", syscall.EIO))
-	if all := lines.String(); strings.Count(all, "\n") != 2 || strings.Contains(all, "two") {
-		t.Errorf("the log has %s", all)
-	}
-}
-
-// Leadership is not transferred to a replica with a full disk, even if it has written nothing since the disk filled up.
-func TestFullDiskDoesNotLead(t *testing.T) {
+// This holds even if the replica has written nothing since its disk filled up.
+func TestNoTransferToAReplicaWithAFullDisk(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
 		for _, r := range c.replicas {

@@ -2,11 +2,16 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -18,6 +23,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
@@ -111,7 +117,7 @@ func awaitKeys(t testing.TB, r *Replica) {
 	})
 }
 
-// impersonate returns the port of a replica that has the keys of r's cluster.
+// impersonate returns a cluster port with the given identity and the keys of r's cluster.
 func impersonate(t testing.TB, r *Replica, as port.Local) *port.Port {
 	return openPort(t, as, r.keys, peers.NewTable())
 }
@@ -170,7 +176,7 @@ func mustClose(t testing.TB, r *Replica) {
 	}
 }
 
-// awaitFormat waits until the newest format of log entries is in force, which takes a log entry.
+// awaitFormat waits until the cluster has switched to the newest log format, which takes a log entry.
 func awaitFormat(t testing.TB, r *Replica) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "the format is in force", func() error {
@@ -238,8 +244,8 @@ func lists(s *fsm.State, topic string, n int) bool {
 	return ok && strings.Contains(string(body), fmt.Sprintf(`"nsqd-%d"`, n))
 }
 
-// refuses checks that Open refuses a data path and changes nothing in it. The error must be an ErrData of one line that
-// contains one of the advice.
+// refuses checks that Open rejects a data path without changing it. The error must be a one-line ErrData that contains
+// all of advice.
 func refuses(t testing.TB, cfg Config, advice ...string) error {
 	t.Helper()
 	before := trees.Read(t, cfg.DataPath, storage.LockFile)
@@ -285,3 +291,124 @@ func mustAppend(t testing.TB, j *journal.Journal, c fsm.Change, owner journal.Co
 	}
 	return n
 }
+
+var discard = slog.New(slog.DiscardHandler)
+
+// change commits a change. It retries during an election, so a deletion may find that an earlier attempt has
+// succeeded.
+func change(t testing.TB, r *Replica, c fsm.Change) {
+	t.Helper()
+	again := false
+	eventually.True(t, eventually.Soon, "a change", func() error {
+		err := r.Change(context.Background(), c)
+		if errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrNotCommitted) {
+			again = true
+			return err
+		}
+		if err != nil && !(again && errors.Is(err, fsm.ErrChannelNotFound)) {
+			t.Fatal(err)
+		}
+		return nil
+	})
+}
+
+// listings returns the concatenated responses to all kinds of lookups.
+func listings(s *fsm.State) string {
+	text := string(s.Topics()) + string(s.Nodes()) + string(s.Channels(fsm.AllTopics))
+	all, _ := s.Lookup(fsm.AllTopics)
+	return text + string(all)
+}
+
+func exists(s *fsm.State, topic string) bool {
+	_, ok := s.Lookup(topic)
+	return ok
+}
+
+// populate creates topics, channels, producers, orphans and tombstones on a replica.
+func populate(t testing.TB, r *Replica) {
+	t.Helper()
+	for n := range 5 {
+		s := session(t, r, n)
+		register(t, s, "topic", fmt.Sprintf("channel-%d", n))
+		register(t, s, fmt.Sprintf("topic-%d", n), "x#ephemeral")
+		s.Ping()
+	}
+	change(t, r, fsm.CreateTopic("empty"))
+	change(t, r, fsm.CreateChannel("topic", "extra"))
+	change(t, r, fsm.Tombstone("topic", "nsqd-3:4151"))
+	awaitApplied(t, r)
+}
+
+func identityOf(t testing.TB, dir string) storage.Identity {
+	t.Helper()
+	raw, err := os.ReadFile(filepath.Join(dir, storage.IdentityFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var id storage.Identity
+	if err := json.Unmarshal(raw, &id); err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+func writeIdentity(t testing.TB, dir string, id storage.Identity) {
+	t.Helper()
+	raw, err := json.Marshal(id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, storage.IdentityFile), raw, 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// blocked makes every write of a file in a data path fail, until the returned path is removed.
+func blocked(t testing.TB, dir, file string) (path string) {
+	t.Helper()
+	path = filepath.Join(dir, file+".tmp")
+	if err := os.Mkdir(path, 0o755); err != nil {
+		t.Error(err)
+	}
+	return path
+}
+
+func checkFailure(t testing.TB, r *Replica, says ...string) {
+	t.Helper()
+	select {
+	case err := <-r.Failed():
+		for _, part := range says {
+			if !strings.Contains(err.Error(), part) {
+				t.Errorf("says %q, without %q", err, part)
+			}
+		}
+	case <-time.After(2 * eventually.Soon):
+		t.Fatal("the replica does not say that its log is bad")
+	}
+}
+
+// refused checks that err is a permanent rejection of the given kind whose reason contains all the given words.
+func refused(t *testing.T, err, kind error, words ...string) {
+	t.Helper()
+	refusal, ok := api.AsPermanent(err)
+	if !ok || !errors.Is(err, kind) {
+		t.Errorf("error %v, want a refusal (%v)", err, kind)
+		return
+	}
+	for _, w := range words {
+		if !strings.Contains(refusal.Reason, w) {
+			t.Errorf("reason %q, want %q in it", refusal.Reason, w)
+		}
+	}
+}
+
+func joinError(r *Replica, address string) error {
+	_, err := r.membership.Join(context.Background(), address)
+	return err
+}
+
+type fixedPeer port.Peer
+
+func (i fixedPeer) Self() port.Peer    { return port.Peer(i) }
+func (i fixedPeer) Hello() peers.Hello { return peers.Hello{} }
+func (i fixedPeer) DataRefused(string) {}

@@ -26,7 +26,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
 
-// sharesKeys waits until every replica of the cluster has the same keys, and no step is left.
+// sharesKeys waits until all replicas have the same keys and no rotation is in progress.
 func (c *testCluster) sharesKeys() keys.Keys {
 	c.t.Helper()
 	var shared keys.Keys
@@ -45,7 +45,7 @@ func (c *testCluster) sharesKeys() keys.Keys {
 	return shared
 }
 
-// encryptsGossip waits until every replica has the same key of gossip.
+// encryptsGossip waits until all replicas have the same gossip key.
 func (c *testCluster) encryptsGossip() (shared keys.Keys) {
 	c.t.Helper()
 	eventually.True(c.t, eventually.Soon, "gossip has a key", func() error {
@@ -57,8 +57,8 @@ func (c *testCluster) encryptsGossip() (shared keys.Keys) {
 	return shared
 }
 
-// A program that reaches the cluster port, and knows all ids, can neither vote nor change anything nor ask members.
-func TestStrangerWithoutKeysIsRefused(t *testing.T) {
+// A program that knows all IDs but has no keys can neither vote, nor change anything, nor fetch the keys.
+func TestPeerWithoutKeysIsRejected(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
 		c.sharesKeys()
@@ -96,16 +96,15 @@ func TestStrangerWithoutKeysIsRefused(t *testing.T) {
 			t.Errorf("the term is %d, was %d", now, term)
 		}
 		beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf(member.ID()), Term: term}
-		// with the keys it is let in
+		// The same request succeeds with the keys.
 		if err := appendAs(t, victim, member.self.Self(), victim.ID(), beat); err != nil {
 			t.Errorf("with the keys: %v", err)
 		}
 	})
 }
 
-// All keys are replaced while replicas restart. One that is down delays it, and is not locked out.
-// So does a new leader.
-func TestKeysAreReplaced(t *testing.T) {
+// A rotation waits for a replica that is down, does not lock it out, and survives a change of leader.
+func TestKeyRotation(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
 		before := c.sharesKeys()
@@ -120,7 +119,8 @@ func TestKeysAreReplaced(t *testing.T) {
 		eventually.True(t, eventually.Soon, "the others have it, and it waits for one", func() error {
 			k, err := c.leader().Keyring(t.Context(), "", "")
 			if err == nil &&
-				(len(k.Waiting) != 1 || k.Waiting[0].Name != down.Name() || len(k.Keys) != 2 || k.Keys[1].Installed != 2) {
+				(len(k.Waiting) != 1 || k.Waiting[0].Name != down.Name() || len(k.Keys) != 2 ||
+					k.Keys[1].Installed != 2) {
 				err = fmt.Errorf("%+v", k)
 			}
 			return err
@@ -140,12 +140,12 @@ func TestKeysAreReplaced(t *testing.T) {
 		}
 		c.checkSameState()
 		_, err = c.leader().Keyring(t.Context(), "install", "")
-		refused(t, err, api.ErrRefused, "TLS") // such a key must not travel without
+		refused(t, err, api.ErrRefused, "TLS") // A gossip key must not be sent in plaintext.
 	})
 }
 
-// With TLS the replicas make a key for gossip. A new replica gets it before it can gossip, and so
-// does one that was away while all keys were replaced and has lost them.
+// With TLS, the cluster creates a gossip key. A new replica fetches it before it can gossip, and so does a member that
+// has lost its keys.
 func TestGossipIsEncryptedWithTLS(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		ca := certstest.New(t, "ours")
@@ -179,7 +179,7 @@ func TestGossipIsEncryptedWithTLS(t *testing.T) {
 
 // A replica that has formed its own cluster, or has left one, lacks the gossip key of the cluster that it is told to
 // join.
-func TestJoinWhereGossipHasAnotherKey(t *testing.T) {
+func TestJoinAClusterWithADifferentGossipKey(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		ca := certstest.New(t, "ours")
 		c := newTestCluster(t, 1, func(i int, cfg *Config) {
@@ -267,7 +267,7 @@ func TestLostKeysWithoutAnAddress(t *testing.T) {
 	})
 }
 
-// Without TLS a key comes from a file. A replica with another one says what to do. It goes on when
+// Without TLS, the gossip key comes from a file. A replica with the wrong key reports both fingerprints, and joins when
 // the file is corrected.
 func TestGossipKeyFile(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
@@ -304,7 +304,7 @@ func TestGossipKeyFile(t *testing.T) {
 	})
 }
 
-// A replica that was about to join, and comes back after the cluster has replaced its keys, is taken in.
+// A replica that was about to join, and returns after the cluster has rotated its keys, is admitted.
 func TestNewReplicaWithOldKeys(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 1, nil)
@@ -322,8 +322,8 @@ func TestNewReplicaWithOldKeys(t *testing.T) {
 	})
 }
 
-// Keys that cannot be stored are tried again, and the log says so once.
-func TestKeysWaitForTheDisk(t *testing.T) {
+// The failure is logged only once.
+func TestStoringKeysIsRetried(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		said := new(output.Text)
 		cfg := testConfig(t)
@@ -349,8 +349,8 @@ func TestKeysWaitForTheDisk(t *testing.T) {
 	})
 }
 
-// A replica that was removed while it was down, and has missed a rotation, says what to do. So its operator does not
-// take the others for dead.
+// A replica that was removed while it was down and has missed a rotation reports that, so that the operator does not
+// assume that the others are dead.
 func TestRemovedReplicaWithOldKeys(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 4, keepDeadVoters)

@@ -23,7 +23,7 @@ type topicInput struct {
 	kind  fsm.Kind // CreateTopic or DeleteTopic; 0 is a read
 }
 
-// topicModel is the specification: a topic that one client after another changes and reads.
+// topicModel is the sequential specification: each topic either exists or does not.
 var topicModel = porcupine.Model{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		byTopic := make(map[string][]porcupine.Operation)
@@ -72,7 +72,7 @@ func (h *recorder) add(client int, in topicInput, out any, call, end int64) {
 	})
 }
 
-// forever is the end of an operation without a known result, because it may take effect at any time.
+// forever is the return time of an operation with an unknown result, which may take effect at any time.
 const forever = int64(1) << 62
 
 // play changes and reads topics at random replicas, as one client, until the context ends.
@@ -108,9 +108,9 @@ func (h *recorder) change(ctx context.Context, r *Replica, client int, in topicI
 	h.add(client, in, nil, call, end)
 }
 
-// record runs clients while a leader is deposed without noticing it, and the partition heals. In between, the leader is
-// killed and restarted, unless the test must find the stale reads of the level. After a kill many changes have no known
-// result, which could explain nearly any read.
+// record runs clients while the leader is twice deposed without noticing. For linearizable reads it also restarts the
+// leader in between. It does not for other levels, because the many changes with unknown results could explain a stale
+// read.
 func record(t *testing.T, level consistency.Level) []porcupine.Operation {
 	t.Helper()
 	c := newClusterOfTwoLeaders(t)
@@ -170,11 +170,11 @@ func (h *recorder) reads() int {
 
 // readMissing reads a topic at a replica that is cut off and lacks it. A linearizable read must fail there.
 func (h *recorder) readMissing(ctx context.Context, old, leader *Replica, n int, level consistency.Level) {
-	const client = 8 // of its own
+	const client = 8 // Clients 0 to 7 are busy.
 	in := topicInput{topic: fmt.Sprintf("unseen-%d", n), kind: fsm.KindCreateTopic}
 	call := h.now()
 	if err := leader.Change(ctx, fsm.CreateTopic(in.topic)); err != nil {
-		return // a change that may still be made explains any read
+		return // A change with an unknown result would explain any read.
 	}
 	h.add(client, in, nil, call, h.now())
 	in.kind = 0
@@ -186,8 +186,8 @@ func (h *recorder) readMissing(ctx context.Context, old, leader *Replica, n int,
 	}
 }
 
-// Linearizable reads are linearizable during elections and partitions. TestCheckerRejectsAStaleRead
-// shows that the checker would notice others.
+// Linearizable reads stay linearizable during elections and partitions. TestCheckerRejectsAStaleRead shows that the
+// checker would notice a violation.
 func TestLinearizable(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		if got, history := checked(t, consistency.Linearizable); got != porcupine.Ok {
@@ -203,7 +203,6 @@ func checked(t *testing.T, level consistency.Level) (porcupine.CheckResult, []po
 	return porcupine.CheckOperationsTimeout(topicModel, history, time.Minute), history
 }
 
-// The checker rejects a read that lacks a change from before the read.
 func TestCheckerRejectsAStaleRead(t *testing.T) {
 	create := porcupine.Operation{Input: topicInput{"topic", fsm.KindCreateTopic}, Call: 1, Return: 2}
 	for at, want := range map[int64]bool{1: true, 3: false} {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,28 +11,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
-
-// joining makes a replica join a cluster, and form none.
-func joining(cfg *Config) { cfg.BootstrapExpect = 0 }
-
-func (c *testCluster) role(id string) string { return string(c.leader().directory.Role(id)) }
-
-func (c *testCluster) awaitRole(id, role string) {
-	c.t.Helper()
-	eventually.True(c.t, 2*eventually.Soon, "role "+role, func() error {
-		if got := c.role(id); got != role {
-			return fmt.Errorf("is %s", got)
-		}
-		return nil
-	})
-}
 
 func TestForeignReplicaIsRefused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
@@ -49,7 +36,7 @@ func TestForeignReplicaIsRefused(t *testing.T) {
 	})
 }
 
-func TestNameOfALivingReplicaIsRefused(t *testing.T) {
+func TestDuplicateNameIsRejected(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var log output.Text
 		c := newTestCluster(t, 1, func(_ int, cfg *Config) { cfg.Logger = log.Logger() })
@@ -74,7 +61,7 @@ func TestNameOfALivingReplicaIsRefused(t *testing.T) {
 			t.Errorf("the leader has logged the refusal %d times within a minute", n)
 		}
 
-		// What the refusal advises works, with the data path as it is.
+		// The advice to use another name works without wiping the data path.
 		c.stop(1)
 		c.alter = func(_ int, cfg *Config) {
 			joining(cfg)
@@ -89,143 +76,217 @@ func TestNameOfALivingReplicaIsRefused(t *testing.T) {
 	})
 }
 
-// The cluster port accepts only connections to its own id and of its own cluster.
-func TestPortRefusesStrangers(t *testing.T) {
+// Gossip keeps listing a dead replica for some seconds after its removal. The leader must not add it again until it
+// responds.
+func TestRemovedDeadReplicaIsNotAddedAgain(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 4, keepDeadVoters)
+		gone := c.follower()
+		listed, _ := c.leader().members.Get(gone.ID())
+		if !listed.Alive {
+			t.Fatal("gossip does not know it")
+		}
+		at := c.index(gone)
+		c.stop(at)
+		c.awaitDead(gone.ID())
+		leading := c.leader()
+
+		eventually.True(t, eventually.Soon, "it is removed", func() error {
+			_, err := leading.leader.Remove(t.Context(), gone.Name(), "")
+			return err
+		})
+		leading.members.Put(listed)
+		stopping, stop := context.WithCancel(t.Context())
+		stop()
+		for name, ctx := range map[string]context.Context{"leader is stopping": stopping, "leader asks": t.Context()} {
+			for _, heard := range []bool{false, true} {
+				if heard {
+					leading.peers.Heard(gone.ID()) // An old connection is accepted late.
+				}
+				is := leading.leader.ReconcileMember(ctx, listed)
+				if _, in := leading.servers.All()[gone.ID()]; in {
+					t.Fatalf("%s, heard %v: it is taken in again: %+v", name, heard, is)
+				}
+			}
+		}
+		if plainraft.BecomesTrue(4*duties.AdmissionPeriod, func() bool {
+			_, in := leading.servers.All()[gone.ID()]
+			return in
+		}) {
+			t.Error("it was taken in again")
+		}
+		c.start(at)
+		c.awaitRole(gone.ID(), "voter")
+	})
+}
+
+// A replica that is told to join while it is about to bootstrap ends up in only one cluster.
+func TestJoinDuringBootstrap(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 1, nil)
+		c.replicas = append(c.replicas, nil)
+		c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
+		second := c.start(1)
+		if err := joinError(second, c.replicas[0].gossip.Address); err != nil {
+			t.Fatal(err)
+		}
+		if second.data.Cluster() != "" && second.data.Cluster() != c.replicas[0].data.Cluster() {
+			second = c.reopen(1)
+		}
+		c.awaitRole(second.ID(), "voter")
+		waitReady(t, second)
+	})
+}
+
+// A replica may crash after deciding to reset itself, and before deleting its data.
+func TestResetAfterACrash(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		r := openReady(t, cfg)
+		change(t, r, fsm.CreateTopic("topic"))
+		if err := r.membership.RestartBlank([]string{"127.0.0.1:1"}); err != nil {
+			t.Fatal(err)
+		}
+		id := r.ID()
+		mustClose(t, r)
+		r = open(t, cfg)
+		if r.ID() == id || r.data.Cluster() != "" || r.registry.State().Counts().Topics != 0 {
+			t.Errorf("it is not blank: id %s, %+v", r.ID(), r.local.Stats())
+		}
+		if got := r.gossip.Addresses(); len(got) != 1 || got[0] != "127.0.0.1:1" {
+			t.Errorf("it looks at %v", got)
+		}
+		time.Sleep(2 * membership.FormationPoll)
+		if r.data.Cluster() != "" {
+			t.Error("it formed a cluster of its own")
+		}
+	})
+}
+
+// With one of three voters dead, no voter may be demoted, and only a live replica may be promoted.
+func TestSuffrageChangesPreserveTheQuorum(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		gone := c.follower()
+		c.stop(c.index(gone))
+		leading, other := c.leader(), c.follower()
+		pilot := leading.leader.PilotRaft()
+		if err := pilot.DemoteVoter(raft.ServerID(other.ID()), 0, eventually.Soon).Error(); err == nil {
+			t.Error("a voter was demoted")
+		}
+		if err := leading.raft.AddNonvoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err != nil {
+			t.Fatal(err)
+		}
+		if err := pilot.AddVoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err == nil {
+			t.Error("one that does not answer was promoted")
+		}
+		change(t, leading, fsm.CreateTopic("topic"))
+	})
+}
+
+func TestLeaveFlushesAcknowledgedChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 2, nil)
-		a, b := c.replicas[0], c.replicas[1]
-		address := a.peers.Addresses(b.ID())[0]
-		me := a.self.Self()
-		for name, as := range map[string]struct {
-			kind   byte
-			target string
-			from   port.Peer
-			want   string
-		}{
-			"another target":  {port.KindRaft, me.ID, me, "meant for replica"},
-			"another cluster": {port.KindRaft, b.ID(), port.Peer{ID: me.ID, Cluster: "other"}, "of cluster"},
-			"unknown kind":    {'X', b.ID(), me, "unknown kind"},
-		} {
-			stranger := openPort(t, fixedPeer(as.from), new(keys.Store), peers.NewTable())
-			conn, err := stranger.DialAddress(t.Context(), as.kind, as.target, address)
-			if err == nil {
-				_ = conn.Close()
-			}
-			if err == nil || !strings.Contains(err.Error(), as.want) {
-				t.Errorf("%s: error %v, want %q", name, err, as.want)
-			}
+		leader, leaves := c.leader(), c.follower()
+		awaitApplied(t, leaves)
+		leaves.journal.Ack(leaves.journal.Applied.Load() + 1) // The change is appended below.
+		start, left := time.Now(), make(chan error, 1)
+		go func() { left <- leaves.Leave(t.Context(), false) }()
+		out := plainraft.BecomesTrue(500*time.Millisecond, func() bool { return !leader.servers.Voters()[leaves.ID()] })
+		if out && time.Since(start) < journal.FlushWait {
+			t.Error("it was taken out before")
+		}
+		mustAppend(t, leaves.journal, topicChange(1), nil)
+		if err := <-left; err != nil {
+			t.Error(err)
 		}
 	})
 }
 
-type fixedPeer port.Peer
-
-func (i fixedPeer) Self() port.Peer    { return port.Peer(i) }
-func (i fixedPeer) Hello() peers.Hello { return peers.Hello{} }
-func (i fixedPeer) DataRefused(string) {}
-
-// hashicorp/raft issue 612: replication goes on to a follower that has refused an AppendEntries once.
-func TestFollowerThatFailsOnce(t *testing.T) {
+// A replica can be removed without having reset itself, for example if it crashes during Leave. It reports that, and
+// another Leave resets it, even if it still knew a leader when Leave began.
+func TestLeaveAfterRemoval(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
-		leader, bad := c.leader(), c.disks[c.choose("follower")]
-		s := session(t, leader, 1)
-		for round := range 5 {
-			bad.fail(errors.New("failing once"))
-			for n := range 50 {
-				register(t, s, fmt.Sprintf("topic-%d-%d", round, n), "")
-			}
-			awaitApplied(t, leader)
-			bad.repair()
+		leader, out := c.leader(), c.follower()
+		// Keep the leader from adding it again at once.
+		leader.leader.Leaving.Store(out.ID(), out.data.Identity().Incarnation)
+		if err := leader.raft.RemoveServer(raft.ServerID(out.ID()), 0, eventually.Soon).Error(); err != nil {
+			t.Fatal(err)
 		}
-		c.checkSameState()
-	})
-}
-
-// A replica that the leader has declared lost by mistake opens its sessions again.
-func TestFalselyLost(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, nil)
-		r := c.follower()
-		one := session(t, r, 1)
-		register(t, one, "topic", "channel")
-		leader := c.leader()
-		elsewhere := session(t, leader, 1) // the same nsqd, with a session that needs no orphans
-		register(t, elsewhere, "topic", "channel")
-		elsewhere.Ping()
-		c.checkSameState()
-		known, _ := leader.registry.State().Replica(r.ID())
-		before := one.Number()
-		leader.leader.ProposeCommands(fsm.LoseReplica(r.ID(), known.Incarnation))
-		eventually.True(t, eventually.Soon, "opened again", func() error {
-			if one.Number() == before {
-				return errors.New("it has its old number")
+		eventually.True(t, eventually.Soon, "it knows", func() error {
+			if ok, reason := out.Ready(); ok || !strings.Contains(reason, "was removed") {
+				return fmt.Errorf("ready %v: %s", ok, reason)
 			}
 			return nil
 		})
-		c.checkSameState()
-		endSession(elsewhere)
-		c.checkSameState()
-		state := leader.registry.State()
-		if !lists(state, "topic", 1) || state.Counts().Sessions != 1 || state.Counts().Orphans != 0 {
-			t.Errorf("%s, %+v", listings(state), state.Counts())
+		if s := out.Status(t.Context()); !strings.Contains(s.WaitingFor, "lookupctl leave") {
+			t.Errorf("it waits for %q", s.WaitingFor)
 		}
+		i, id := c.index(out), out.ID()
+		if err := out.Leave(t.Context(), false); err != nil {
+			t.Fatal(err)
+		}
+		if blank := c.reopen(i); blank.ID() == id || !blank.membership.HasLeft() {
+			t.Error("it is not blank")
+		}
+
+		// A replica that stops and restarts without leaving is added again.
+		back := c.leader()
+		other := c.follower()
+		back.leader.Leaving.Store(other.ID(), other.data.Identity().Incarnation)
+		if err := back.raft.RemoveServer(raft.ServerID(other.ID()), 0, eventually.Soon).Error(); err != nil {
+			t.Fatal(err)
+		}
+		j := c.index(other)
+		c.stop(j)
+		c.awaitRole(c.start(j).ID(), "voter")
 	})
 }
 
-// A replica whose registry differs from the leader's is not ready, and reports the reason.
-func TestDivergence(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 1, nil)
-		r := c.leader()
-		register(t, session(t, r, 1), "topic", "")
-		awaitApplied(t, r)
-		state := r.registry.State()
-		r.leader.ProposeCommands(fsm.Checkpoint(state.Index(), state.Fingerprint()))
-		if ok, reason := r.Ready(); !ok {
-			t.Fatalf("not ready after a true checkpoint: %s", reason)
-		}
-		r.leader.ProposeCommands(fsm.Checkpoint(state.Index(), fsm.New().State().Fingerprint()))
-		if ok, reason := r.Ready(); ok || !strings.Contains(reason, "differs") {
-			t.Errorf("ready %v, reason %q", ok, reason)
-		}
-		if n := r.Status(t.Context()).Divergences; n != 1 {
-			t.Errorf("%d divergences counted", n)
-		}
-		r.dispatcher.restored() // as after a snapshot of the leader's
-		if ok, reason := r.Ready(); !ok {
-			t.Errorf("with the leader's registry: %s", reason)
-		}
-	})
-}
-
-// A leader that closes transfers leadership first. So the next leader needs no election timeout, and has all changes
-// that were answered OK.
-func TestHandOver(t *testing.T) {
+// Stored addresses must not lead a replica back into the cluster that it has left.
+func TestLeavingForgetsPeers(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
-		old := c.leader()
-		register(t, session(t, old, 1), "topic", "")
-		term := old.raft.CurrentTerm()
-		for i, r := range c.replicas {
-			if r == old {
-				c.stop(i)
+		r := c.follower()
+		if err := r.membership.RestartBlank(nil); err != nil {
+			t.Fatal(err)
+		}
+		r.membership.RememberPeers()
+		if me := r.data.Identity(); !r.membership.HasLeft() || len(me.Peers) > 0 {
+			t.Errorf("left %v, peers %v", r.membership.HasLeft(), me.Peers)
+		}
+		if err := r.Change(t.Context(), fsm.CreateTopic("topic")); !errors.Is(err, api.ErrNoLeader) {
+			t.Errorf("a change that it may not live to apply: %v", err)
+		}
+	})
+}
+
+// A replica that has left has no pending changes, and reports that it has left, even after a restart.
+func TestStatusAfterLeaving(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 2, nil)
+		c.checkSameState()
+		leaves := c.follower()
+		i := c.index(leaves)
+		if err := leaves.Leave(t.Context(), false); err != nil {
+			t.Fatal(err)
+		}
+		left := c.reopen(i)
+		check := func() {
+			t.Helper()
+			if s := left.Status(t.Context()); s.Registry.Pending != 0 ||
+				!strings.Contains(s.Reason, "has left its cluster") {
+				t.Errorf("%d changes pending, not ready because it %q", s.Registry.Pending, s.Reason)
+			}
+			if err := left.refusesNsqds(); !errors.Is(err, api.ErrLeft) {
+				t.Errorf("it refuses nsqds because of %v", err)
 			}
 		}
-		next := c.running()[0]
-		if next.leadership.Term().Leader == "" || next.leadership.Term().Leader == old.ID() {
-			next = c.running()[1]
-		}
-		if got := next.raft.CurrentTerm(); got != term+1 {
-			t.Errorf("term %d, want %d", got, term+1)
-		}
-		leader := c.leader()
-		if state := leader.raft.State(); state != raft.Leader {
-			t.Errorf("state %s", state)
-		}
-		c.checkSameState()
-		if !lists(leader.registry.State(), "topic", 1) {
-			t.Error("the registration is missing")
-		}
+		check()
+		c.stop(i)
+		c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
+		left = c.start(i)
+		check()
 	})
 }

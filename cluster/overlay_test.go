@@ -29,7 +29,8 @@ func local(t testing.TB, r *Replica) *fsm.State {
 	return s
 }
 
-// checkAlone waits until a replica with an overlay is isolated. It has to go on, and to say that it has no majority.
+// checkAlone waits until a replica with an overlay is isolated, and checks that it keeps serving and reports the lost
+// quorum.
 func checkAlone(t *testing.T, last *Replica) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "isolated", func() error {
@@ -51,8 +52,8 @@ func checkAlone(t *testing.T, last *Replica) {
 	}
 }
 
-// With an overlay, the last of three replicas goes on as an nsqlookupd would. When the others are
-// back, all have what it has said OK to, and none of its reads lacks it in between.
+// With the overlay, the last of three replicas keeps working as nsqlookupd would. Its reads always include what it has
+// acknowledged, and the other replicas get those changes when they return.
 func TestLastReplicaWithOverlay(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, withOverlay)
@@ -71,7 +72,7 @@ func TestLastReplicaWithOverlay(t *testing.T) {
 		}
 		register(t, early, "new", "channel") // within the window
 		if s := local(t, last); !lists(s, "new", 2) || !lists(s, "old", 1) {
-			t.Fatalf("a read lacks what was answered OK: %s", listings(s))
+			t.Fatalf("a read lacks what was acknowledged: %s", listings(s))
 		}
 		checkAlone(t, last)
 		for i := range 10 {
@@ -104,9 +105,9 @@ func TestLastReplicaWithOverlay(t *testing.T) {
 	})
 }
 
-// A replica that was cut off from a majority for longer than the grace is back. The others have
-// dropped its nsqds meanwhile. It lists them all the time, and in the end so do the others.
-func TestBackFromACutWithOverlay(t *testing.T) {
+// A replica is cut off for longer than the grace period, so the others drop its nsqds. It lists them throughout, and
+// after the partition the others do too.
+func TestLongPartitionWithOverlay(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, func(i int, cfg *Config) {
 			withOverlay(i, cfg)

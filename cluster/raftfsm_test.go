@@ -42,7 +42,7 @@ func journalEntry(incarnation, first uint64, changes ...fsm.Change) []byte {
 	return h.AppendEntry(nil, len(changes), encoded)
 }
 
-func TestMachineTellsRefusals(t *testing.T) {
+func TestFSMReturnsRejections(t *testing.T) {
 	l := newFSMCalls()
 	if got := l.Apply(&raft.Log{Index: 2, Data: journalEntry(3, 1, fsm.OpenReplica("r1"))}); got != nil {
 		t.Errorf("answered %v", got)
@@ -58,9 +58,8 @@ func TestMachineTellsRefusals(t *testing.T) {
 	}
 }
 
-// After an entry that cannot be applied, raftFSM applies no further ones, because its state would differ from that of
-// the others.
-func TestMachineThatCannotGoOn(t *testing.T) {
+// Applying further entries would make the state differ from that of the other replicas.
+func TestFSMStopsAtAnInvalidEntry(t *testing.T) {
 	for name, data := range map[string][]byte{
 		"newer change": fsm.EncodeCommands(fsm.Change{Kind: 99}),
 		"corrupt":      []byte("corrupt"),
@@ -86,7 +85,7 @@ func TestMachineThatCannotGoOn(t *testing.T) {
 	}
 }
 
-func TestMachineCountsConfigurations(t *testing.T) {
+func TestFSMCountsConfigurationEntries(t *testing.T) {
 	l := newFSMCalls()
 	l.Apply(&raft.Log{Index: 1, Type: raft.LogConfiguration})
 	if l.progress.Load() != 1 || l.begins != 1 || l.told != 0 {
@@ -95,7 +94,7 @@ func TestMachineCountsConfigurations(t *testing.T) {
 }
 
 // A batch has the same results as its entries one by one. After an entry that cannot be applied, the rest is ignored.
-func TestMachineBatch(t *testing.T) {
+func TestFSMBatch(t *testing.T) {
 	entries := []*raft.Log{
 		{Index: 2, Data: journalEntry(1, 1, fsm.OpenReplica("r1"))},
 		{Index: 3, Type: raft.LogConfiguration},
@@ -130,7 +129,7 @@ func TestMachineBatch(t *testing.T) {
 	}
 }
 
-func TestMachineRestore(t *testing.T) {
+func TestFSMRestore(t *testing.T) {
 	from := newFSMCalls()
 	from.Apply(&raft.Log{Index: 7, Data: journalEntry(1, 1, fsm.OpenReplica("r1"), topicChange(1))})
 	view, err := from.Snapshot()
@@ -156,8 +155,7 @@ func TestMachineRestore(t *testing.T) {
 	}
 }
 
-// If the disk is full, a snapshot is canceled, and leaves no partial file.
-func TestSnapshotThatCannotBeWritten(t *testing.T) {
+func TestFailedSnapshotIsCanceled(t *testing.T) {
 	full := errors.New("no space left on device")
 	sink := &memorySink{fails: full}
 	if err := (snapshot{fsm.New().State()}).Persist(sink); !errors.Is(err, full) {

@@ -9,11 +9,13 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// A client reads its changes as soon as they are answered OK, even with a slow disk.
+// A read includes every acknowledged change, even with a slow disk.
 func TestReadYourWrites(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
@@ -37,7 +39,7 @@ func TestReadYourWrites(t *testing.T) {
 				t.Fatalf("round %d: unregistered, but still listed", i)
 			}
 			register(t, s, topic, "")
-			awaitApplied(t, r) // else the end would be in one entry with that
+			awaitApplied(t, r) // Otherwise the close would share an entry with the registration.
 			endSession(s)
 			if s := read(t, r); lists(s, topic, i) || s.Counts().Sessions != 0 {
 				t.Fatalf("round %d: closed, but still there", i)
@@ -71,7 +73,7 @@ func TestReadAfterPing(t *testing.T) {
 	})
 }
 
-// A read waits for acknowledged changes for 250 ms at most, and then returns the present state.
+// A read waits for acknowledged changes for at most reads.ReadWait, and then returns the current state.
 func TestReadGivesUpWaiting(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
@@ -108,7 +110,7 @@ func TestReadGivesUpWaiting(t *testing.T) {
 	})
 }
 
-func TestReadEndsWithItsWait(t *testing.T) {
+func TestReadWaitsForAcknowledgedChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		disk := withDisk(t, &cfg)
@@ -161,8 +163,8 @@ func TestNotReadyBeforeItHasCaughtUp(t *testing.T) {
 	})
 }
 
-// After a restart the entries of the log are not committed yet. Reads fail until they are applied.
-func TestNotReadyBeforeItHasCaughtUpAgain(t *testing.T) {
+// After a restart, the replica does not know which entries are committed. Reads fail until it has applied them.
+func TestNotReadyAfterARestartUntilCaughtUp(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := storagetest.New(t)
 
@@ -178,5 +180,74 @@ func TestNotReadyBeforeItHasCaughtUpAgain(t *testing.T) {
 		if !lists(read(t, r), "topic-2", 2) {
 			t.Error("the registry is not whole")
 		}
+	})
+}
+
+// newClusterOfTwoLeaders returns three replicas. The first has a long lease, so if it is cut off as the leader, it
+// keeps leading long after the others have elected a new one.
+func newClusterOfTwoLeaders(t *testing.T) *testCluster {
+	t.Helper()
+	return newTestCluster(t, 3, func(i int, cfg *Config) {
+		cfg.RaftTimeout = 400 * time.Millisecond
+		if i == 0 {
+			cfg.RaftTimeout = 2 * time.Second
+		}
+	})
+}
+
+// cutOffLeader makes the first replica the leader, cuts it off, and waits until there is another leader.
+func (c *testCluster) cutOffLeader() (old, leader *Replica) {
+	c.t.Helper()
+	old = c.replicas[0]
+	eventually.True(c.t, 2*eventually.Soon, "the first replica leads", func() error {
+		_, err := c.leader().leader.Transfer(c.t.Context(), old.Name())
+		if _, established := old.leadership.Term().Established(); err == nil && !established {
+			err = errors.New("it has committed nothing in its term yet")
+		}
+		return err
+	})
+	c.cutOff(old)
+	return old, c.leader(c.replicas[1:]...)
+}
+
+// A leader that is cut off keeps believing for a while that it leads. It serves stale reads at the leader level, but
+// linearizable reads fail until the partition heals.
+func TestReadsAtADeposedLeader(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newClusterOfTwoLeaders(t)
+		change(t, c.leader(), fsm.CreateTopic("before"))
+		var old *Replica
+		tries := 0
+		eventually.True(t, 4*eventually.Soon, "reads at a deposed leader", func() error {
+			c.heal()
+			c.checkSameState()
+			var leader *Replica
+			old, leader = c.cutOffLeader()
+			tries++
+			topic := fmt.Sprintf("after-%d", tries)
+			change(t, leader, fsm.CreateTopic(topic))
+			s, err := old.reads.ReadFresh(t.Context(), consistency.Leader, "")
+			if !old.leadership.Term().Own || err != nil {
+				return fmt.Errorf("it has noticed before it was asked: %w", err)
+			}
+			if exists(s, topic) || !exists(s, "before") {
+				t.Errorf("a read of the leader's state, at one that takes itself for the leader: %v", err)
+			}
+			if s, err := old.reads.ReadFresh(t.Context(), consistency.Linearizable, ""); err == nil {
+				t.Errorf("a replica that is cut off answered a linearizable read, with %q %v", topic, exists(s, topic))
+			} else if !errors.Is(err, api.ErrNotConfirmed) && !errors.Is(err, api.ErrNoLeader) {
+				t.Errorf("error %v", err)
+			}
+			change(t, leader, fsm.CreateTopic("after"))
+			return nil
+		})
+		c.heal()
+		eventually.True(t, 2*eventually.Soon, "the read goes on after the cut", func() error {
+			s, err := old.reads.ReadFresh(t.Context(), consistency.Linearizable, "")
+			if err == nil && !exists(s, "after") {
+				t.Fatal("it does not see what was committed before")
+			}
+			return err
+		})
 	})
 }

@@ -82,7 +82,8 @@ func TestRecoverPreservesOwnerModeAndLinks(t *testing.T) {
 		linked := []string{storage.LogFile, storage.IdentityFile}
 		for _, file := range linked {
 			link, target := filepath.Join(dir, file), filepath.Join(elsewhere, file)
-			if err := errors.Join(os.Rename(link, target), os.Symlink(target, link), os.Chmod(target, 0o640)); err != nil {
+			if err := errors.Join(os.Rename(link, target), os.Symlink(target, link),
+				os.Chmod(target, 0o640)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -91,7 +92,9 @@ func TestRecoverPreservesOwnerModeAndLinks(t *testing.T) {
 			service = platform.Owner{UID: 1234, GID: 5678}
 		}
 		for _, root := range []string{dir, elsewhere} {
-			eachFile(t, root, func(path string, _ fs.FileInfo) error { return os.Lchown(path, service.UID, service.GID) })
+			eachFile(t, root, func(path string, _ fs.FileInfo) error {
+				return os.Lchown(path, service.UID, service.GID)
+			})
 		}
 
 		if _, err := Recover(dir, false, discard); err != nil {

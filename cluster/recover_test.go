@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"errors"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,10 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-var discard = slog.New(slog.DiscardHandler)
-
-// Recover does not delete the data of a replica that has left, because it may be the last copy.
-func TestRecoverOfOneThatHasLeft(t *testing.T) {
+// That data may be the last copy.
+func TestRecoverKeepsTheDataOfAReplicaThatLeft(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		r := openReady(t, cfg)
@@ -41,7 +38,7 @@ func TestRecoverOfOneThatHasLeft(t *testing.T) {
 	})
 }
 
-// The new cluster has no addresses of the old one, because the replicas would look for each other.
+// The recovered replica keeps no addresses of the old cluster, so that it does not contact its members.
 func TestRecoverForgetsTheOldCluster(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := storagetest.New(t)
@@ -58,9 +55,8 @@ func TestRecoverForgetsTheOldCluster(t *testing.T) {
 	})
 }
 
-// Recover returns the state after the last entry, even if the replica crashed before its identity said that the log has
-// entries.
-func TestRecoverTellsTheNewestConfiguration(t *testing.T) {
+// This holds even if the replica crashed before its identity file recorded that the log has entries.
+func TestRecoverReportsTheNewestConfiguration(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := storagetest.New(t)
 		id := identityOf(t, dir)
@@ -96,8 +92,7 @@ func TestRecoverTellsTheNewestConfiguration(t *testing.T) {
 	})
 }
 
-// Recover returns an error if it cannot write the new cluster.
-func TestRecoverThatCannotBeWritten(t *testing.T) {
+func TestRecoverReportsAFailedWrite(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := storagetest.New(t)
 		d, s, closeData := dataOf(t, dir)
@@ -112,7 +107,7 @@ func TestRecoverThatCannotBeWritten(t *testing.T) {
 	})
 }
 
-func TestRecoverWhatCannotBe(t *testing.T) {
+func TestRecoverRejectsUnusableDataPaths(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		blank := t.TempDir()
 		d, err := storage.OpenDataPath(filepath.Join(blank, "data"), "r1", false)
@@ -128,7 +123,8 @@ func TestRecoverWhatCannotBe(t *testing.T) {
 			filepath.Join(blank, "data"): "never part of a cluster",
 			running.DataPath:             "in use",
 		} {
-			if _, err := Recover(dir, false, discard); !errors.Is(err, ErrData) || !strings.Contains(err.Error(), want) {
+			if _, err := Recover(dir, false, discard); !errors.Is(err, ErrData) ||
+				!strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %q", dir, err, want)
 			}
 		}
@@ -138,7 +134,7 @@ func TestRecoverWhatCannotBe(t *testing.T) {
 	})
 }
 
-// Recover reads the snapshot, because its entries are not in the log any more.
+// Recover must read the snapshot, because the log may lack the entries that it covers.
 func TestRecoverFromASnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)

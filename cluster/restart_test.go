@@ -8,32 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
-
-// listings returns all answers that clients can get from a state.
-func listings(s *fsm.State) string {
-	text := string(s.Topics()) + string(s.Nodes()) + string(s.Channels(fsm.AllTopics))
-	all, _ := s.Lookup(fsm.AllTopics)
-	return text + string(all)
-}
-
-// populate creates topics, channels, producers, orphans and tombstones on a replica.
-func populate(t testing.TB, r *Replica) {
-	t.Helper()
-	for n := range 5 {
-		s := session(t, r, n)
-		register(t, s, "topic", fmt.Sprintf("channel-%d", n))
-		register(t, s, fmt.Sprintf("topic-%d", n), "x#ephemeral")
-		s.Ping()
-	}
-	change(t, r, fsm.CreateTopic("empty"))
-	change(t, r, fsm.CreateChannel("topic", "extra"))
-	change(t, r, fsm.Tombstone("topic", "nsqd-3:4151"))
-	awaitApplied(t, r)
-}
 
 func TestRestart(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
@@ -68,8 +45,8 @@ func TestRestart(t *testing.T) {
 	})
 }
 
-// The grace of orphans begins when their replica restarts, and not when it stopped.
-func TestGraceCountsFromTheStart(t *testing.T) {
+// The time for which the replica was stopped does not count.
+func TestGracePeriodBeginsAtTheRestart(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		first := openReady(t, cfg)
@@ -103,8 +80,8 @@ func TestGraceCountsFromTheStart(t *testing.T) {
 	})
 }
 
-// A killed process leaves the data path as it is at that time.
-func TestKilled(t *testing.T) {
+// A copy of a running replica's data path is what a kill would leave.
+func TestStartFromACrashImage(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		first := openReady(t, cfg)
@@ -127,15 +104,15 @@ func TestKilled(t *testing.T) {
 func TestManyRestarts(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
-		for life := range 10 {
+		for run := range 10 {
 			r := openReady(t, cfg)
-			if life > 0 && !lists(read(t, r), "topic", life-1) {
-				t.Fatalf("life %d: the registration of the life before is missing", life)
+			if run > 0 && !lists(read(t, r), "topic", run-1) {
+				t.Fatalf("start %d: the registration of the previous start is missing", run)
 			}
-			s := session(t, r, life)
+			s := session(t, r, run)
 			register(t, s, "topic", "")
 			s.Ping()
-			if life%3 == 0 {
+			if run%3 == 0 {
 				compact(t, r)
 			}
 			mustClose(t, r)
@@ -156,7 +133,7 @@ func quickSnapshots(t testing.TB, r *Replica) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := r.raft.Snapshot().Error(); err != nil { // the interval before this one is long
+	if err := r.raft.Snapshot().Error(); err != nil { // Restart the snapshot timer.
 		t.Fatal(err)
 	}
 }
@@ -164,16 +141,16 @@ func quickSnapshots(t testing.TB, r *Replica) {
 func TestRestartFromSnapshots(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
-		cfg.Limits.RegisterWindow = 0 // an entry each
+		cfg.Limits.RegisterWindow = 0 // Each registration gets its own entry.
 		want := ""
-		for life := range 3 {
+		for run := range 3 {
 			r := openReady(t, cfg)
-			if life > 0 && listings(read(t, r)) != want {
-				t.Errorf("life %d: the registry has\n%s, had\n%s", life, listings(read(t, r)), want)
+			if run > 0 && listings(read(t, r)) != want {
+				t.Errorf("start %d: the registry has\n%s, had\n%s", run, listings(read(t, r)), want)
 			}
 			populate(t, r)
 			quickSnapshots(t, r)
-			s := session(t, r, 70+life)
+			s := session(t, r, 70+run)
 			first, err := r.stores.Log.FirstIndex()
 			if err != nil {
 				t.Fatal(err)
@@ -182,7 +159,7 @@ func TestRestartFromSnapshots(t *testing.T) {
 			eventually.True(t, eventually.Soon, "compacted by itself", func() error {
 				for range 20 {
 					i++
-					register(t, s, fmt.Sprintf("life-%d-%d", life, i), "")
+					register(t, s, fmt.Sprintf("life-%d-%d", run, i), "")
 				}
 				if now, err := r.stores.Log.FirstIndex(); err != nil || now <= first {
 					return fmt.Errorf("the log begins at %d, error %v", now, err)

@@ -68,15 +68,15 @@ func TestChangesToContents(t *testing.T) {
 			left := n
 			for range changesTo(topicsOf(c.now), topicsOf(c.wanted)) {
 				if left--; left < 0 {
-					break // must end the iteration, or it panics
+					break // The runtime panics if the iterator ignores this.
 				}
 			}
 		}
 	}
 }
 
-// A replica restores the backup of another one. Then every replica has the topics and channels of the file and of the
-// nsqds.
+// A backup of one replica is restored at another. Afterwards every replica has the topics and channels in the backup,
+// and those that connected nsqds hold.
 func TestRestoreThroughAnotherReplica(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
@@ -122,7 +122,8 @@ func TestRestoreThroughAnotherReplica(t *testing.T) {
 		if got := contents(state); !sameTopics(got, want+"held(true)[held] ") {
 			t.Errorf("contents %s\nthe file's and what is held: %s", got, want)
 		}
-		if !lists(state, "live", 0) || !lists(state, "held", 2) || lists(state, "left", 1) || state.Counts().Sessions != 2 {
+		if !lists(state, "live", 0) || !lists(state, "held", 2) || lists(state, "left", 1) ||
+			state.Counts().Sessions != 2 {
 			t.Errorf("registry has %s, %+v", listings(state), state.Counts())
 		}
 		if done.Index > state.Index() || done.Index <= header(t, file).Index {
@@ -208,8 +209,7 @@ func manyTopics(t testing.TB, n int) []byte {
 	return backup(t, r)
 }
 
-// Registrations and new topics during a restore are not lost.
-func TestRestoreWhileChangesStreamIn(t *testing.T) {
+func TestRestoreKeepsConcurrentRegistrations(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		file := manyTopics(t, 3000)
 		c := newTestCluster(t, 3, nil)
@@ -249,8 +249,7 @@ func TestRestoreWhileChangesStreamIn(t *testing.T) {
 	})
 }
 
-// A restore that cannot commit ends with its context, never has more changes in the journal than its window, and can be
-// repeated.
+// A restore that cannot commit returns when its context is canceled, never exceeds its window, and can be repeated.
 func TestRestoreThatCannotCommit(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		file := manyTopics(t, 2*restoreWindow)
@@ -259,7 +258,7 @@ func TestRestoreThatCannotCommit(t *testing.T) {
 		r := openReady(t, cfg)
 		awaitApplied(t, r)
 		awaitFormat(t, r)
-		disk.hangAfter(1) // the first of the restore's entries goes through
+		disk.hangAfter(1) // The restore's first entry succeeds.
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
 		ended := make(chan error, 1)
@@ -299,7 +298,7 @@ func TestOneRestoreAtATime(t *testing.T) {
 			_, err := r.RestoreBackup(context.Background(), restorer, body, false)
 			ended <- err
 		}()
-		if _, err := feed.Write(file[:10]); err != nil { // it reads: so it has begun
+		if _, err := feed.Write(file[:10]); err != nil { // The restore has now begun.
 			t.Fatal(err)
 		}
 		if _, err := restore(r, file, false); !errors.Is(err, api.ErrRestoring) {
@@ -336,7 +335,12 @@ func TestRestoreWithoutALeader(t *testing.T) {
 func TestRestoreStopsAtAnError(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
-		p := restoration{leadership: r.leadership, journal: r.journal, results: make(chan restoredChange, 1), inFlight: 1}
+		p := restoration{
+			leadership: r.leadership,
+			journal:    r.journal,
+			results:    make(chan restoredChange, 1),
+			inFlight:   1,
+		}
 		p.results <- restoredChange{fsm.CreateTopic("topic"), api.ErrClosed}
 		none := func(func(fsm.Change) bool) {}
 		if err := p.run(t.Context(), none); !errors.Is(err, api.ErrClosed) || p.done.Restored != (api.Restored{}) {

@@ -1,20 +1,179 @@
 package cluster
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
 
-// twoSnapshots returns a data path with two snapshots, whose log begins after the newer one, and the folders of both.
+// newGapCluster returns a cluster whose third replica is stopped, and is so far behind that it needs a snapshot. That
+// replica keeps the default number of trailing entries.
+func newGapCluster(t *testing.T) *testCluster {
+	t.Helper()
+	c := newTestCluster(t, 3, nil)
+	for _, r := range c.others(2) {
+		quickSnapshots(t, r)
+	}
+	register(t, session(t, c.replicas[0], 1), "topic", "channel")
+	c.checkSameState()
+	missed := c.replicas[2].raft.LastIndex()
+	c.stop(2)
+	n := 0
+	eventually.True(t, eventually.Soon, "the others' logs begin after what the third has", func() error {
+		for range 20 {
+			n++
+			change(t, c.replicas[0], fsm.CreateTopic(fmt.Sprintf("missed-%d", n)))
+		}
+		for _, r := range c.running() {
+			if first, err := r.stores.Log.FirstIndex(); err != nil || first <= missed+1 {
+				return fmt.Errorf("%s begins at %d, %d is needed, error %v", r.Name(), first, missed+2, err)
+			}
+		}
+		return nil
+	})
+	return c
+}
+
+// spansOf reads the state of a closed data path's log, as a start does.
+func spansOf(t testing.TB, dir string) storage.LogState {
+	t.Helper()
+	s, closeStores := storesOf(t, dir)
+	defer closeStores()
+	return s.Found
+}
+
+func TestRestartsAfterInstallingASnapshot(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newGapCluster(t)
+		dir := filepath.Join(c.dir, "2")
+		for run := range 3 {
+			c.start(2)
+			c.ready()
+			change(t, c.replicas[2], fsm.CreateTopic(fmt.Sprintf("life-%d", run)))
+			c.checkSameState()
+			c.stop(2)
+			state := spansOf(t, dir)
+			if state.Snapshot.Index == 0 || state.Gap() != 0 || state.Obsolete() != 0 || len(state.Spans) == 0 {
+				t.Errorf("start %d: it leaves %+v", run, state)
+			}
+			if _, err := Recover(dir, true, discard); err != nil {
+				t.Errorf("start %d: recover: %v", run, err)
+			}
+		}
+		for i := range 2 {
+			c.stop(i)
+		}
+		for i := range 3 { // Restart the whole cluster.
+			c.start(i)
+		}
+		c.ready()
+		c.checkSameState()
+		if !lists(read(t, c.replicas[2]), "topic", 1) {
+			t.Error("a registration is lost")
+		}
+	})
+}
+
+// leaveHole makes the third replica catch up by a snapshot as release 0.1.0 did, which leaves a hole in the log. It
+// returns the closed data path.
+func leaveHole(t *testing.T, c *testCluster) (dir string) {
+	t.Helper()
+	dir = c.dataPath(2)
+	var old []*raft.Log
+	storagetest.WithLog(t, dir, func(log *raftboltdb.BoltStore) {
+		for i, entry := uint64(1), new(raft.Log); log.GetLog(i, entry) == nil; i, entry = i+1, new(raft.Log) {
+			old = append(old, entry)
+		}
+	})
+	c.start(2)
+	c.ready()
+	change(t, c.replicas[2], fsm.CreateTopic("above the hole"))
+	c.checkSameState()
+	c.stop(2)
+	// Release 0.1.0 kept the entries that an installed snapshot covers.
+	storagetest.WithLog(t, dir, func(log *raftboltdb.BoltStore) {
+		if err := log.StoreLogs(old); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if state := spansOf(t, dir); state.Gap() == 0 || state.Gap() != state.Obsolete() {
+		t.Fatalf("there is no hole in %+v", state)
+	}
+	return dir
+}
+
+func TestStartClosesAGapLeftByRelease010(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newGapCluster(t)
+		want := c.replicas[0].registry.State().Counts().Topics + 1
+		dir := leaveHole(t, c)
+		before := spansOf(t, dir)
+		for _, dry := range []bool{true, true, false} {
+			copied := trees.Copy(t, dir)
+			s, err := Recover(copied, dry, discard)
+			if err != nil {
+				t.Fatalf("dry %v: %v", dry, err)
+			}
+			if s.Registry.Topics != want {
+				t.Errorf("dry %v: it recovers %d topics, want %d", dry, s.Registry.Topics, want)
+			}
+			if after := spansOf(t, copied); dry && fmt.Sprint(after) != fmt.Sprint(before) {
+				t.Errorf("a dry run made %+v of %+v", after, before)
+			}
+			if !dry {
+				r := openReady(t, configAt(t, copied))
+				if got := read(t, r).Counts().Topics; got != want {
+					t.Errorf("after recovering it has %d topics, want %d", got, want)
+				}
+				mustClose(t, r)
+			}
+		}
+		for range 2 {
+			c.start(2)
+			c.ready()
+			c.checkSameState()
+			c.stop(2)
+			if state := spansOf(t, dir); state.Gap() != 0 {
+				t.Errorf("the hole is there still: %+v", state)
+			}
+		}
+	})
+}
+
+func TestInstalledSnapshotDropsOlderEntries(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newGapCluster(t)
+		r := c.start(2)
+		waitReady(t, r)
+		if r.stores.RaftLog == nil {
+			t.Error("the log is not followed while Raft runs")
+		}
+		eventually.True(t, eventually.Soon, "the log begins after the snapshot", func() error {
+			first, err := r.stores.Log.FirstIndex()
+			if end := r.stores.Snapshots.Newest().Index; err != nil || end == 0 || first > 0 && first <= end {
+				return fmt.Errorf("it begins at %d, the snapshot ends at %d, error %v", first, end, err)
+			}
+			return nil
+		})
+	})
+}
+
+// twoSnapshots returns a data path with two snapshots and a log that begins after the newer one. It also returns the
+// directories of the snapshots.
 func twoSnapshots(t testing.TB) (dir string, folders []string) {
 	t.Helper()
 	final, _, _ := crashBranches(t)
@@ -36,7 +195,7 @@ func twoSnapshots(t testing.TB) (dir string, folders []string) {
 }
 
 // A crash may leave parts of a snapshot that was being renamed or removed.
-func TestStartWithPartsOfSnapshots(t *testing.T) {
+func TestStartWithPartialSnapshots(t *testing.T) {
 	base := filepath.Join(t.TempDir(), "data")
 	var folders []string
 	inBubble(t, func(t *testing.T) {
@@ -51,7 +210,7 @@ func TestStartWithPartsOfSnapshots(t *testing.T) {
 	at := func(dir string, path ...string) string {
 		return filepath.Join(append([]string{dir, storage.SnapshotDir}, path...)...)
 	}
-	third := strings.Replace(older, "4-20-", "4-15-", 1) // all of it but what was removed
+	third := strings.Replace(older, "4-20-", "4-15-", 1) // This snapshot was being deleted.
 	for name, leave := range map[string]func(dir string) error{
 		"an unfinished one": func(dir string) error {
 			return os.CopyFS(at(dir, "4-44-1.tmp"), os.DirFS(at(dir, newer)))
@@ -114,8 +273,9 @@ func copyMeta(from, to string) error {
 	return os.WriteFile(filepath.Join(to, "meta.json"), raw, 0o644)
 }
 
-// The log begins after the newest snapshot. If that is damaged after the check, Raft does not start from the older one.
-func TestRaftTakesNoOlderSnapshot(t *testing.T) {
+// The log begins after the newest snapshot. If that is damaged after it was verified, starting from the older one would
+// skip entries.
+func TestRaftDoesNotFallBackToAnOlderSnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir, folders := twoSnapshots(t)
 		s, closeStores := storesOf(t, dir)
@@ -148,6 +308,46 @@ func TestNoOlderSnapshotIsInstalled(t *testing.T) {
 		}
 		if got := n.stores.Snapshots.Newest(); got != (storage.Entry{Index: 40, Term: 4}) {
 			t.Errorf("the newest is %+v", got)
+		}
+	})
+}
+
+// A replica that has just installed a snapshot takes none of its own until it has a new entry.
+func TestNoSnapshotsWhileTheLogIsEmpty(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		final, _, _ := crashBranches(t)
+		for run, what := range []string{"after the snapshot", "after a start"} {
+			dir := crashPath(t)
+			n := startCrashNode(t, dir, trailingLogs, nil, false)
+			n.append(final, 2, 1, 12, 12)
+			n.install(final, 4, 40)
+			if run == 1 {
+				n.close()
+				n = startCrashNode(t, dir, trailingLogs, nil, false)
+			}
+			err := n.ReloadConfig(raft.ReloadableConfig{
+				TrailingLogs:      trailingLogs,
+				SnapshotInterval:  5 * time.Millisecond,
+				SnapshotThreshold: 8,
+				HeartbeatTimeout:  time.Hour,
+				ElectionTimeout:   time.Hour,
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = n.Snapshot().Error() // Restart the snapshot timer.
+			before := trees.Read(t, filepath.Join(dir, storage.SnapshotDir))
+			changed := ""
+			if plainraft.BecomesTrue(200*time.Millisecond, func() bool {
+				changed = trees.Difference(before, trees.Read(t, filepath.Join(dir, storage.SnapshotDir)))
+				return changed != ""
+			}) {
+				t.Errorf("%s it takes snapshots: %s", what, changed)
+			}
+			if err := n.lead(final, 9, 1); err != nil {
+				t.Error(err)
+			}
+			n.close()
 		}
 	})
 }

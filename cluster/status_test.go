@@ -170,7 +170,6 @@ func TestStatusHasConflicts(t *testing.T) {
 	})
 }
 
-// A change in the log has the client that asked for it, and a time.
 func TestHistoryHasRequesterAndTime(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		start := time.Now().Truncate(time.Millisecond)
@@ -185,8 +184,9 @@ func TestHistoryHasRequesterAndTime(t *testing.T) {
 	})
 }
 
-// Every replica names one that has a slow disk, or that is not ready. So do the logs of that replica and of the leader.
-func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
+// Every replica's status names a peer that has a slow disk or is not ready. A slow disk is also logged by that peer and
+// by the leader.
+func TestEveryReplicaReportsAnUnhealthyPeer(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		logs := map[int]*output.Text{}
 		c := newTestCluster(t, 3, func(i int, cfg *Config) {
@@ -200,7 +200,7 @@ func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
 			t.Helper()
 			for _, r := range c.replicas {
 				eventually.True(t, 2*eventually.Soon, r.Name()+" tells "+what, func() error {
-					_ = r.Change(t.Context(), fsm.CreateTopic("writes")) // may be late
+					_ = r.Change(t.Context(), fsm.CreateTopic("writes")) // The slow disk may make this time out.
 					s := r.Status(t.Context())
 					i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name })
 					if i < 0 || !is(s, s.Members[i]) {
@@ -232,8 +232,8 @@ func TestEveryReplicaTellsWhatIsWrong(t *testing.T) {
 	})
 }
 
-// A removed replica is not shown any more, even while gossip believes that it lives. One that only
-// looks for the cluster is.
+// A removed replica is hidden from the status even while gossip considers it alive. A replica that is trying to join is
+// shown.
 func TestIsOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		role  string

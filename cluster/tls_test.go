@@ -1,18 +1,20 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// awaitTLS waits until every replica reports that it speaks with all others as mode says.
+// awaitTLS waits until every replica reports that all members use the given TLS mode and no plaintext connections.
 func (c *testCluster) awaitTLS(mode string) {
 	c.t.Helper()
 	eventually.True(c.t, eventually.Soon, "all speak TLS", func() error {
@@ -28,15 +30,6 @@ func (c *testCluster) awaitTLS(mode string) {
 	})
 }
 
-// commit makes a change at every replica, and waits until all have all of them.
-func (c *testCluster) commit(n int) {
-	c.t.Helper()
-	for i, r := range c.running() {
-		change(c.t, r, topicChange(10*n+i))
-	}
-	c.checkSameState()
-}
-
 func peersOf(t *testing.T, f certs.Files) *certs.Peers {
 	t.Helper()
 	p, err := certs.NewPeers(f, certstest.Cluster)
@@ -46,8 +39,8 @@ func peersOf(t *testing.T, f certs.Files) *certs.Peers {
 	return p
 }
 
-// A running cluster goes from plain connections to required TLS, one replica after the other.
-func TestPlainClusterMovesToTLS(t *testing.T) {
+// A running cluster moves from plaintext to required TLS, one replica at a time.
+func TestRollingUpgradeToTLS(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		ca := certstest.New(t, "ours")
 		modes := make([]string, 3)
@@ -73,7 +66,7 @@ func TestPlainClusterMovesToTLS(t *testing.T) {
 	})
 }
 
-// A replica without TLS that the others refuse is named as such.
+// The status shows that a rejected replica has no TLS, and its log says how to fix that.
 func TestStatusOfAReplicaWithoutTLS(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		ca := certstest.New(t, "ours")
@@ -83,7 +76,7 @@ func TestStatusOfAReplicaWithoutTLS(t *testing.T) {
 				cfg.TLS = ca.Peers(t, true)
 			}
 		})
-		c.encryptsGossip() // r2 tells by gossip that it has no TLS
+		c.encryptsGossip() // r2 needs the key to announce that it has no TLS.
 		c.stop(2)
 		off = true
 		id := c.start(2).ID()
@@ -100,7 +93,7 @@ func TestStatusOfAReplicaWithoutTLS(t *testing.T) {
 }
 
 // The CA of a running cluster is replaced, and no connection is refused meanwhile.
-func TestRotationOfTheCA(t *testing.T) {
+func TestCARotation(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		was, is := certstest.New(t, "old"), certstest.New(t, "new")
 		files := make([]certs.Files, 3)
@@ -135,8 +128,7 @@ func TestRotationOfTheCA(t *testing.T) {
 	})
 }
 
-// While TLS is not required, a replica with a wrong certificate takes part without it, until the
-// certificate is replaced.
+// While TLS is optional, a replica with a wrong certificate uses plaintext until the certificate is replaced.
 func TestWrongCertificateIsReplaced(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		ca := certstest.New(t, "ours")
@@ -151,5 +143,49 @@ func TestWrongCertificateIsReplaced(t *testing.T) {
 			t.Fatalf("changed %v, %v", changed, err)
 		}
 		c.awaitTLS("prefer")
+	})
+}
+
+// A new replica reports that its certificate is missing or wrong, and joins once it has the right one.
+func TestNewReplicaWithoutTheRightCertificate(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		ours := certstest.New(t, "ours")
+		wrong := certstest.New(t, "other").Replica(t)
+		c := newTestCluster(t, 1, func(i int, cfg *Config) {
+			switch i {
+			case 0:
+				cfg.TLS = ours.Peers(t, true)
+			case 2:
+				cfg.TLS = peersOf(t, wrong)
+				cfg.TLS.Required = true
+			}
+		})
+		eventually.True(t, eventually.Soon, "gossip has a key", func() error {
+			if len(c.sharesKeys().Gossip.Keys) != 1 {
+				return errors.New("it has none")
+			}
+			return nil
+		})
+		join := func(i int, want string) {
+			c.replicas = append(c.replicas, nil)
+			first, newcomer := c.replicas[0], c.start(i)
+			// Tell the newcomer where the cluster port is.
+			newcomer.peers.AddAddress(first.ID(), first.port.Addr().String())
+			eventually.True(t, eventually.Soon, "it says what is wrong", func() error {
+				if waits := newcomer.WaitingFor(); !strings.Contains(waits, want) {
+					return errors.New(waits)
+				}
+				return nil
+			})
+			refused(t, joinError(newcomer, c.replicas[0].gossip.Address), api.ErrNoAnswer, want)
+		}
+		join(1, "this replica has no certificate")
+		c.stop(1) // Otherwise it would respond to the next newcomer.
+		join(2, "is not signed by a CA in -cluster-tls-ca")
+		certstest.Write(t, wrong, ours.Issue(t, time.Now(), certs.RoleOf(certstest.Cluster)), ours.Cert)
+		if changed, err := c.replicas[2].Reload(); !changed || err != nil {
+			t.Fatalf("reloaded: %v, %v", changed, err)
+		}
+		c.awaitRole(c.replicas[2].ID(), "voter")
 	})
 }

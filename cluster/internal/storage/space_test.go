@@ -3,10 +3,12 @@ package storage
 import (
 	"fmt"
 	"io/fs"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/platform"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
 
 // A write that waits for space resumes when there is some, and returns when the replica shuts down.
@@ -47,5 +49,18 @@ func TestIsDiskFull(t *testing.T) {
 	}
 	if IsDiskFull(nil) {
 		t.Error("no error")
+	}
+}
+
+// While the disk is full, failed writes are not logged one by one.
+func TestFullDiskIsLoggedOnce(t *testing.T) {
+	lines := &output.Text{}
+	space := NewSpace()
+	space.WarnOfWrite(lines.Logger(), "one", syscall.ENOSPC)
+	space.Fill(syscall.ENOSPC)
+	space.WarnOfWrite(lines.Logger(), "two", syscall.ENOSPC)
+	space.WarnOfWrite(lines.Logger(), "three", syscall.EIO)
+	if all := lines.String(); strings.Count(all, "\n") != 2 || strings.Contains(all, "two") {
+		t.Errorf("the log has %s", all)
 	}
 }

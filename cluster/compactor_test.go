@@ -1,0 +1,149 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
+)
+
+// largeNsqd returns an nsqd whose IDENTIFY takes 60 KiB in the log.
+func largeNsqd(n int) fsm.ProducerInfo {
+	info := nsqd(n)
+	info.Hostname = strings.Repeat("h", 60<<10)
+	return info
+}
+
+// A few large entries trigger a snapshot and a compaction long before the library's entry count would.
+func TestLogIsBoundedInBytes(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		bounds := storage.LogLimits{Snapshot: 512 << 10, Trailing: 512 << 10}
+		r := openReady(t, cfg)
+		limitLog(r, bounds)
+		register(t, session(t, r, 1), "kept", "")
+		for n := range 100 {
+			s, err := r.OpenSession(largeNsqd(n+2), func() {})
+			if err != nil {
+				t.Fatal(err)
+			}
+			endSession(s)
+		}
+		awaitApplied(t, r)
+		sizes := r.stores.Counted.Sizes
+		eventually.True(t, eventually.Soon, "a short log", func() error {
+			if s, most := sizes(), bounds.Snapshot+bounds.Trailing; s.Total > most ||
+				s.Total < bounds.Trailing/2 {
+				return fmt.Errorf("the log has %d bytes, want %d at most", s.Total, most)
+			}
+			return nil
+		})
+		before := sizes()
+		last := before.Last()
+		mustClose(t, r)
+		r = openReady(t, cfg)
+		if s := r.stores.Found.Sizes; s.Last() < last || s.Total < bounds.Trailing/2 ||
+			s.Total > 2*(bounds.Snapshot+bounds.Trailing) {
+			t.Errorf("after a restart the log ends at %d with %d bytes, want at least %d", s.Last(), s.Total, last)
+		}
+		if !lists(read(t, r), "kept", 1) {
+			t.Error("a registration is lost")
+		}
+	})
+}
+
+// A snapshot needs Raft's main loop, which blocks while the disk of a single replica is full.
+func TestCompactionGivesUpOnABlockedSnapshot(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		r := openReady(t, cfg)
+		s := session(t, r, 1)
+		awaitApplied(t, r)
+		disk.fill()
+		register(t, s, "topic", "")
+		checkFull(t, r, s)
+		limitLog(r, storage.LogLimits{})
+		<-r.stores.Space.Blocked // Raft's main loop is now blocked.
+		done := make(chan error)
+		for range 3 {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			go func() { done <- r.compactor.compact(ctx) }()
+			select {
+			case err := <-done:
+				if err == nil {
+					t.Error("there is a snapshot")
+				}
+			case <-time.After(eventually.Soon):
+				t.Error("it waits without end")
+			}
+			cancel()
+		}
+	})
+}
+
+// limitLog changes the size at which a running replica compacts its log.
+func limitLog(r *Replica, bounds storage.LogLimits) {
+	synctest.Wait()
+	r.stores.Counted.Limits = bounds
+	r.stores.Counted.Sizes() // Taking the log's lock publishes the change to the goroutine that writes the log.
+}
+
+func TestFollowersCatchUpAfterCompactionBySize(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		bounds := storage.LogLimits{Snapshot: 256 << 10, Trailing: 1 << 20}
+		c := newTestCluster(t, 3, nil)
+		for _, r := range c.replicas {
+			limitLog(r, bounds)
+		}
+		n := 0
+		write := func(count int) {
+			leader := c.leader()
+			for range count {
+				n++
+				s, err := leader.OpenSession(largeNsqd(n), func() {})
+				if err != nil { // It has lost leadership, or is behind.
+					time.Sleep(50 * time.Millisecond)
+					leader = c.leader()
+					continue
+				}
+				_, _ = s.Register("topic", "")
+				endSession(s)
+				time.Sleep(5 * time.Millisecond)
+			}
+		}
+		for range 2 {
+			f := c.follower()
+			c.cutOff(f)
+			write(40)
+			c.heal()
+			write(10)
+			at := c.index(c.follower())
+			c.stop(at)
+			write(40)
+			limitLog(c.start(at), bounds)
+			write(10)
+		}
+		c.ready()
+		c.checkSameState()
+		sent := strings.Count(c.log.String(), "Installed remote snapshot")
+		for _, r := range c.replicas {
+			eventually.True(t, eventually.Soon, "a short log", func() error {
+				first, err := r.stores.Log.FirstIndex()
+				if err == nil && first < uint64(n)/4 { // An entry may hold two sessions.
+					err = fmt.Errorf("the log of %s begins at %d", r.Name(), first)
+				}
+				return err
+			})
+		}
+		if sent == 0 {
+			t.Error("the log reached back far enough for every follower")
+		}
+	})
+}

@@ -1,0 +1,283 @@
+package cluster
+
+import (
+	"bytes"
+	"compress/lzw"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+	"github.com/hashicorp/memberlist"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
+)
+
+// aliveNode is memberlist's message that a node is alive. Its type is 4.
+type aliveNode struct {
+	Incarnation uint32
+	Node        string
+	Addr        []byte
+	Port        uint16
+	Meta        []byte
+	Vsn         []uint8
+}
+
+// gossipMessage encodes a message as memberlist does.
+func gossipMessage(t testing.TB, kind byte, content any) []byte {
+	t.Helper()
+	b := bytes.NewBuffer([]byte{kind})
+	if err := codec.NewEncoder(b, new(codec.MsgpackHandle)).Encode(content); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+// announcementOf returns memberlist's message that a replica is alive, with a gossip port on which nothing listens.
+func announcementOf(t testing.TB, m gossip.Meta) aliveNode {
+	t.Helper()
+	meta, err := json.Marshal(m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return aliveNode{
+		Incarnation: 1,
+		Node:        fmt.Sprint(m.ID, "-", m.Incarnation),
+		Addr:        []byte{127, 0, 0, 1},
+		Port:        1,
+		Meta:        meta,
+		Vsn:         []uint8{1, 5, 2, 0, 0, 0},
+	}
+}
+
+// gossipBomb returns a compressed message of a few KiB that inflates to 40 MB.
+func gossipBomb(t testing.TB) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	w := lzw.NewWriter(&b, lzw.LSB, 8)
+	for block := make([]byte, 1<<20); b.Len() < 30<<10; {
+		if _, err := w.Write(block); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return gossipMessage(t, 9, struct {
+		Algo uint8
+		Buf  []byte
+	}{Buf: b.Bytes()})
+}
+
+// sendGossip sends packets to the gossip of a replica, and then the bomb over 30 connections at once.
+func sendGossip(t testing.TB, r *Replica, bomb []byte, packets ...[]byte) {
+	t.Helper()
+	h, _ := newHost(t)
+	udp, err := h.ListenPacket("udp", ":0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer udp.Close()
+	for _, p := range packets {
+		if _, err := udp.WriteTo(p, net.UDPAddrFromAddrPort(netip.MustParseAddrPort(r.gossip.Address))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var all sync.WaitGroup
+	for range 30 {
+		all.Go(func() {
+			c, err := h.DialContext(t.Context(), "tcp", r.gossip.Address)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer c.Close()
+			_ = c.SetDeadline(time.Now().Add(eventually.Soon))
+			_, _ = c.Write(bomb) // the replica may have closed it
+			_, _ = io.Copy(io.Discard, c)
+		})
+	}
+	all.Wait()
+}
+
+// checkGossip waits until all running replicas see each other as alive, with the correct metadata.
+func (c *testCluster) checkGossip() {
+	c.t.Helper()
+	eventually.True(c.t, 2*eventually.Soon, "all know each other", func() error {
+		for _, r := range c.running() {
+			for _, o := range c.running() {
+				if m, _ := r.members.Get(o.ID()); !m.Alive || m.Meta != o.self.meta() {
+					return fmt.Errorf("%s sees %s as %+v", r.Name(), o.Name(), m)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// Whatever arrives at the gossip ports, the cluster keeps its leader and its members, and a follower can restart.
+func TestInvalidGossipIsHarmless(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		c.checkGossip()
+		leading := c.leader()
+		term := leading.raft.CurrentTerm()
+		packets := [][]byte{gossipMessage(t, 4, struct {
+			Node string
+			Addr []byte
+		}{"ghost", []byte{1}}), []byte("GET / HTTP/1.1\r\n\r\n"), make([]byte, 60000)}
+		for _, r := range c.running() {
+			wrong := r.self.meta()
+			wrong.ClusterPort, wrong.TCP, wrong.HTTP = 1, 1, 1
+			n := announcementOf(t, wrong)
+			n.Incarnation, n.Port = math.MaxUint32, uint16(r.gossip.Port)
+			packets = append(packets, gossipMessage(t, 4, n))
+		}
+		invented := leading.self.meta()
+		for i := range 1000 { // These all point at the leader's port.
+			invented.ID, invented.Name = fmt.Sprintf("%032d", i), fmt.Sprint("invented", i)
+			packets = append(packets, gossipMessage(t, 4, announcementOf(t, invented)))
+		}
+		var before, after runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&before)
+		bomb := gossipBomb(t)
+		for _, r := range c.running() {
+			sendGossip(t, r, bomb, packets...)
+		}
+		c.checkGossip()
+		change(t, c.follower(), fsm.CreateTopic("afterwards"))
+		stopped := c.index(c.follower())
+		c.stop(stopped)
+		c.start(stopped)
+		c.ready()
+		c.checkGossip()
+		c.checkSameState()
+		if now := c.leader(); now != leading || now.raft.CurrentTerm() != term || len(now.servers.All()) != 3 {
+			t.Errorf("%s leads in term %d, with %d servers",
+				now.Name(), now.raft.CurrentTerm(), len(now.servers.All()))
+		}
+		eventually.True(t, eventually.Soon, "memory is free again", func() error {
+			runtime.GC()
+			runtime.ReadMemStats(&after)
+			if after.HeapAlloc > before.HeapAlloc+100<<20 {
+				return fmt.Errorf("%d MB are used, and before %d", after.HeapAlloc>>20, before.HeapAlloc>>20)
+			}
+			return nil
+		})
+	})
+}
+
+// After a recovery, a former member announces another cluster without this cluster's signature. That must not cost the
+// member its vote or its address.
+func TestUnsignedGossipCannotMoveAMember(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 3, nil)
+		c.sharesKeys()
+		c.checkGossip()
+		victim, leading := c.follower(), c.leader()
+		said := victim.self.meta()
+		said.Cluster, said.Incarnation, said.Reader, said.ClusterPort = "other", math.MaxUint64, true, 1
+		alive := announcementOf(t, said)
+		node := &memberlist.Node{
+			Name: alive.Node,
+			Addr: alive.Addr,
+			Port: alive.Port,
+			Meta: alive.Meta,
+			PMin: 1,
+			PMax: 5,
+			PCur: 2,
+		}
+		if err := leading.gossip.NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "another cluster") {
+			t.Errorf("the announcement is not rejected: %v", err)
+		}
+		if m, _ := leading.members.Get(victim.ID()); m.Meta != victim.self.meta() {
+			t.Errorf("gossip lists the server as %+v", m)
+		}
+		if known := leading.peers.Get(victim.ID()); known.Reader ||
+			known.Incarnation != victim.self.meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
+			t.Errorf("the peer table has %+v", known)
+		}
+	})
+}
+
+// impostor is a replica that responds on its cluster port, but never catches up.
+type impostor struct{ fixedPeer }
+
+func (i impostor) Hello() peers.Hello {
+	return peers.Hello{Replica: peers.Replica{Name: i.ID}, Starts: storage.Starts{Count: 1, Nonces: []uint32{1}}}
+}
+
+// start opens the cluster port, and returns the Meta to announce.
+func (i impostor) start(t testing.TB) gossip.Meta {
+	table := peers.NewTable()
+	p := openPort(t, i, new(keys.Store), table)
+	s := rpc.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(peers.Stats{ID: i.ID, Cluster: i.Cluster})
+	}), table, discard)
+	t.Cleanup(s.Close)
+	p.Serve(port.Handlers{Call: s.ServeConn})
+	return gossip.Meta{
+		ID:          i.ID,
+		Name:        i.ID,
+		Incarnation: 1,
+		Cluster:     i.Cluster,
+		Format:      duties.KnownFormat,
+		ClusterHost: p.Addr().(*net.TCPAddr).IP.String(),
+		ClusterPort: p.Addr().(*net.TCPAddr).Port,
+	}
+}
+
+// While too many new replicas have not caught up, further ones must wait and are told why.
+func TestJoiningReplicasAreLimited(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		const many, most = 12, 8
+		var ids []string
+		for n := range many {
+			i := impostor{fixedPeer{fmt.Sprintf("%032d", n), r.data.Cluster()}}
+			ids = append(ids, i.ID)
+			m := gossip.Member{Meta: i.start(t), Node: i.ID + "-1", Alive: true}
+			r.peers.LearnGossip(m)
+			r.members.Put(m)
+		}
+		waiting := func() (n int) {
+			servers := r.servers.All()
+			for _, id := range ids {
+				if _, in := servers[id]; in {
+					continue
+				}
+				w := httptest.NewRecorder()
+				r.leader.ServeAdmission(w, httptest.NewRequest(http.MethodGet, rpc.AdmissionPath+"?id="+id, nil))
+				if strings.Contains(w.Body.String(), "have not caught up yet") {
+					n++
+				}
+			}
+			return n
+		}
+		eventually.True(t, eventually.Soon, "some are added, and the others wait", func() error {
+			if n, in := waiting(), len(r.servers.All())-1; n != many-most || in != most {
+				return fmt.Errorf("%d wait, %d are added", n, in)
+			}
+			return nil
+		})
+	})
+}
