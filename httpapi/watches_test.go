@@ -44,7 +44,7 @@ func TestLimitOfWatches(t *testing.T) {
 		})
 		for _, other := range []string{waiting, stream} {
 			if got := exchange(t, s.addr, other, ""); !strings.Contains(got,
-				`{"message":"LIMIT_REACHED","reason":"this replica has 1 `) {
+				`{"message":"LIMIT_REACHED","reason":"this replica has reached its limit of 1 `) {
 				t.Errorf("%s beside %s: %s", other, open, got)
 			}
 		}
