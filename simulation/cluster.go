@@ -14,7 +14,7 @@ import (
 type Cluster []*Replica
 
 // AddCluster installs replicas named prefix1, prefix2 and so on. They all get the same command line: -join with all
-// their hostnames, -bootstrap-expect, and the given flags. It does not start them.
+// their hostnames (unless there is only one), -bootstrap-expect, and the given flags. It does not start them.
 func (w *World) AddCluster(prefix string, size int, flags ...string) Cluster {
 	var names []string
 	for i := range size {
