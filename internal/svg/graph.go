@@ -10,6 +10,8 @@ import (
 
 // graphStyle is added only to pictures that contain a graph. Classes c0 to c7 color the curves in
 // order.
+//
+//nolint:lll // The CSS is minified.
 const graphStyle = `
 .c0{color:#0969da}.c1{color:#bc4c00}.c2{color:#1a7f37}.c3{color:#8250df}.c4{color:#bf8700}.c5{color:#bf3989}.c6{color:#1b7c83}.c7{color:#6e7781}
 .curve{fill:none;stroke:currentColor;stroke-width:1.5;stroke-linejoin:round}.key{fill:currentColor}

@@ -9,6 +9,8 @@ import (
 )
 
 // style defines the CSS classes for elements, followed by their overrides for dark mode.
+//
+//nolint:lll // The CSS is minified.
 const style = `
 text{font:13px system-ui,-apple-system,"Segoe UI",Roboto,"Helvetica Neue",Arial,sans-serif;fill:#1f2328}
 .small{font-size:11px}.large{font-size:16px}.strong{font-weight:600}.middle{text-anchor:middle}.end{text-anchor:end}
@@ -79,6 +81,8 @@ func (c *Canvas) add(format string, args ...any) {
 }
 
 // String returns the SVG document.
+//
+//nolint:lll // Wrapping the markup would change the output.
 func (c *Canvas) String() string {
 	w, h := number(c.width), number(c.height)
 	return fmt.Sprintf(

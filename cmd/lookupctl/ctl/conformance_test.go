@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//nolint:lll // The expected output is quoted verbatim.
 func TestConformance(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a := serve(t, routes{"GET /info": ok(`{"version":"1.2.1"}`), "GET /ping": ok("PONG")})

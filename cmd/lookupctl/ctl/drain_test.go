@@ -72,6 +72,7 @@ func drainAndWait(ctx context.Context, t *testing.T, nsqd *fake, more ...string)
 	return r.do(t, append([]string{"--addr", a.URL, "drain", nsqd.host(), "--wait"}, more...)...)
 }
 
+//nolint:lll // The expected output is quoted verbatim.
 func TestDrainWaits(t *testing.T) {
 	nsqd := serve(t, routes{"GET /stats": inOrder(stats("9", "5"), stats("9", "5"), stats("9", "2"),
 		reply(http.StatusInternalServerError, ""), stats("9", "0"), stats("11", "0"), stats("11", "0"))})
