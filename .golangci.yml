@@ -91,7 +91,10 @@ linters:
           list-mode: lax
           deny:
           - {pkg: *module, desc: lookupctl only uses the HTTP API}
-          allow: [github.com/raftlookupd/raftlookupd/cmd/lookupctl, *internal]
+          allow:
+          - github.com/raftlookupd/raftlookupd/cmd/lookupctl
+          - github.com/raftlookupd/raftlookupd/httpapi/networks
+          - *internal
         discovery:
           files: ["${config-path}/discovery/**", "!$test"]
           list-mode: lax

@@ -108,13 +108,13 @@ func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 		}
 	}
 	if cfg.Linger < 0 || cfg.Silence < 0 || cfg.PollInterval < 0 {
-		errs = append(errs, errors.New("Linger, Silence and PollInterval must not be negative"))
+		errs = append(errs, errors.New("the Linger, Silence and PollInterval fields must not be negative"))
 	}
 	if cfg.Client != nil && cfg.Client.Timeout > 0 {
 		errs = append(errs, errors.New("Client.Timeout must be zero, because it would cut off streams"))
 	}
 	if cfg.Client != nil && cfg.TLS != (Files{}) {
-		errs = append(errs, errors.New("Client and TLS cannot both be set"))
+		errs = append(errs, errors.New("the Client and TLS fields cannot both be set"))
 	}
 	if _, err := cfg.TLS.config(); err != nil {
 		errs = append(errs, err)

@@ -168,6 +168,7 @@ func appendRecords(b []byte, records []history.Record) []byte {
 	b = binary.AppendUvarint(b, uint64(len(records)))
 	for i := range records {
 		r := &records[i]
+		//nolint:forbidigo // The time is only displayed.
 		b = binary.AppendVarint(binary.AppendUvarint(b, r.Index), r.Time.UnixMilli())
 		b = appendBool(append(b, byte(r.Kind)), r.Unlisted)
 		b = appendProducer(b, ProducerKey(r.Producer))

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
+	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
 // maxWait is the upper limit of ?wait=, and defaultWait applies if a request has ?index= without

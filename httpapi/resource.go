@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
+	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 )
 
 // resource identifies what a read returns.

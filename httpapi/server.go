@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
 // ErrStuck means that handlers are still running after their connections were closed and their

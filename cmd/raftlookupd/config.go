@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/doctor"
 )
 
 const configHelp = `raftlookupd config validates the settings with which a replica would start, and

@@ -55,6 +55,6 @@ func (m *Mutex) Unlock() {
 	select {
 	case <-m.slot:
 	default:
-		panic("await: unlock of unlocked Mutex")
+		panic("await: unlock of unlocked Mutex") //nolint:forbidigo // This is a programming error, as in sync.
 	}
 }

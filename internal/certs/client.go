@@ -39,5 +39,6 @@ func (f Files) DialTLS(ctx context.Context, network, address string) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
+	//nolint:forbidigo // Only the health check uses this, and it runs outside the daemon.
 	return (&tls.Dialer{Config: c}).DialContext(ctx, network, address)
 }

@@ -24,7 +24,7 @@ func (c *checker) checkClocks() {
 	var plausibleNames []string
 	for _, m := range c.members {
 		if r := c.Reports[m.ID]; r.ClockMS > 0 {
-			offsets[m.ID] = time.UnixMilli(r.ClockMS).Sub(c.Now) //nolint:forbidigo // This check compares wall clocks.
+			offsets[m.ID] = time.UnixMilli(r.ClockMS).Sub(c.Now)
 			if !wrongClocks[m.ID] {
 				plausible = append(plausible, offsets[m.ID])
 				plausibleNames = append(plausibleNames, m.Name)

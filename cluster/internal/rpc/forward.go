@@ -33,7 +33,10 @@ const (
 	resultNotOpen     byte = 4
 	// resultRejected stands for ErrRefused. The batch will never be in the log.
 	resultRejected byte = 5
-	resultLength        = 9
+)
+
+const (
+	resultLength = 9
 
 	// maxForwarded bounds the batches on one connection that are waiting for their result.
 	maxForwarded = 8

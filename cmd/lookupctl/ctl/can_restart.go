@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/await"
-	"github.com/raftlookupd/raftlookupd/internal/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/httpapi"
+	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
@@ -23,7 +24,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 	"github.com/raftlookupd/raftlookupd/internal/platform/pause"
 	"github.com/raftlookupd/raftlookupd/internal/tlsclients"

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/files/reload"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
 // loadFiles reads the certificates, the auth file and the networks file, as far as they are

@@ -7,33 +7,33 @@ import (
 
 // registerMetrics registers the metrics of the replica and the expiry times of its certificates.
 // The servers register their own.
+//
+//nolint:forbidigo // Prometheus uses Unix time.
 func (d *Daemon) registerMetrics() {
 	cluster.RegisterMetrics(d.metrics, d.replica)
 	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_after_timestamp_seconds",
 		"Expiry time of each certificate in use, for clients and for other replicas.", func(show metrics.Show) {
 			if d.certs != nil {
-				show(float64(d.certs.Leaf().NotAfter.Unix()),
-					"clients") //nolint:forbidigo // Prometheus uses Unix time.
+				show(float64(d.certs.Leaf().NotAfter.Unix()), "clients")
 			}
 			if d.peers != nil {
-				show(float64(d.peers.Leaf().NotAfter.Unix()),
-					"replicas") //nolint:forbidigo // Prometheus uses Unix time.
+				show(float64(d.peers.Leaf().NotAfter.Unix()), "replicas")
 			}
 		}, "usage"))
 }
 
 // registerCertificateStart registers the metric from which alerts compute a certificate's total
 // lifetime.
+//
+//nolint:forbidigo // Prometheus uses Unix time.
 func (d *Daemon) registerCertificateStart() {
 	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_before_timestamp_seconds",
 		"Start of the validity period of each certificate in use.", func(show metrics.Show) {
 			if d.certs != nil {
-				show(float64(d.certs.Leaf().NotBefore.Unix()),
-					"clients") //nolint:forbidigo // Prometheus uses Unix time.
+				show(float64(d.certs.Leaf().NotBefore.Unix()), "clients")
 			}
 			if d.peers != nil {
-				show(float64(d.peers.Leaf().NotBefore.Unix()),
-					"replicas") //nolint:forbidigo // Prometheus uses Unix time.
+				show(float64(d.peers.Leaf().NotBefore.Unix()), "replicas")
 			}
 		}, "usage"))
 }

@@ -19,9 +19,9 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 

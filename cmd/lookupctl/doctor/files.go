@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/files/textfile"
-	"github.com/raftlookupd/raftlookupd/internal/networks"
 )
 
 // checkFiles checks the certificates, the gossip keys, the auth file and the networks file.
