@@ -102,7 +102,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	}
 	self.left.Store(cfg.Left || (data.Identity().HasLeft() && len(cfg.Gossip.Join) == 0))
 
-	// The port answers handshakes from here on. Everything else waits for Replica.serve.
+	// From here on, the port responds to handshakes. Everything else waits for Replica.serve.
 	clusterPort := port.New(port.Config{
 		Host:     cfg.Host,
 		Listener: cfg.Listener,

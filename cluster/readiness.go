@@ -11,9 +11,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Ready reports whether this replica should get traffic. reason is set if it should not, or if it
-// is serving without a quorum, and continues a sentence that starts with the replica's name. Ready
-// does not block.
+// Ready reports whether this replica should get traffic. It does not block.
+//
+// reason is set if the replica is not ready, or if it is serving without a quorum. It is worded to
+// follow the replica's name in a sentence.
 func (r *Replica) Ready() (ok bool, reason string) {
 	ok, _, reason = r.readiness()
 	return ok, reason

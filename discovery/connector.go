@@ -101,8 +101,9 @@ func (c *connector) run(ctx context.Context, views <-chan view) {
 	}
 }
 
-// update connects the producers that a view lists, including connected ones, because a connection
-// may have been lost without notice. It starts Linger for the producers that are newly missing.
+// update queues a connection attempt for every producer that a view lists. That includes connected
+// producers, because a connection may have been lost without notice. If the view is complete,
+// update also starts the Linger period of each producer that has just disappeared from it.
 func (c *connector) update(v view, now time.Time) {
 	c.setPaused(!v.complete, now)
 	listed := make(map[string]bool, len(v.producers))
@@ -243,7 +244,8 @@ func (c *connector) retryBy(at, now time.Time) {
 	}
 }
 
-// retryAll queues the listed producers whose connection failed and whose backoff has elapsed.
+// retryAll queues a new connection attempt for each listed producer whose last attempt failed and
+// whose backoff has elapsed.
 func (c *connector) retryAll(now time.Time) {
 	c.retryAt = time.Time{}
 	for address, p := range c.producers {

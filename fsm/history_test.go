@@ -139,7 +139,8 @@ func TestSnapshotWithoutHistory(t *testing.T) {
 	}
 }
 
-// In format 0 the requester is stripped, because release 0.1.0 would stop at it.
+// In format 0 the requester is stripped, because release 0.1.0 would stop at an entry that contains
+// one.
 func TestInFormat(t *testing.T) {
 	asked := AppendChange(nil, new(DeleteTopic("t").AskedBy(Requester{strings.Repeat("a", 999), "ci"})))
 	if got, want := InFormat(asked, 0), AppendChange(nil, new(DeleteTopic("t"))); !bytes.Equal(got, want) {

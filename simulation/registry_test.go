@@ -48,7 +48,7 @@ func TestTombstoneExpiresAfterItsLifetime(t *testing.T) {
 	})
 }
 
-// nsqlookupd accepts a lifetime of 0, and then lists the producer again at once.
+// nsqlookupd accepts a tombstone lifetime of 0, and then lists the producer again immediately.
 func TestTombstoneWithZeroLifetime(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {

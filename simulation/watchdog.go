@@ -15,8 +15,9 @@ const (
 	beatInterval = 20 * time.Millisecond
 	// checkInterval is how often, in real time, the watchdog looks.
 	checkInterval = time.Second
-	// blockedChecks is the number of consecutive checks at which nothing in the bubble can run before the watchdog
-	// gives up. One is not enough, because the bubble may be waiting for a global lock that another test holds.
+	// blockedChecks is how many consecutive checks must find every goroutine in the synctest bubble
+	// blocked before the watchdog gives up. One check is not enough, because the bubble may be
+	// waiting for a global lock that another test holds.
 	blockedChecks = 3
 	// busyChecks is the number of checks without a beat after which the watchdog assumes an endless loop.
 	busyChecks = 60

@@ -10,10 +10,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// nsqd waits one second for a response. After that it closes the connection, and it reconnects and
+// nsqd closes its connection if a response takes more than one second. It then reconnects and
 // registers everything again at its next command or PING, up to 15 s later (nsqio/nsq,
-// nsqd/lookup_peer.go). A closed connection therefore means that the nsqd has stopped only if this
-// replica cannot have caused it.
+// nsqd/lookup_peer.go). A closed connection therefore does not always mean that the nsqd has
+// stopped. This replica assumes that it has only if it can rule out its own slowness as the cause.
 const (
 	// lateResponse is the response time beyond which nsqd may have given up. Added to the longest
 	// undetected pause (600 ms, see internal/platform/pause), it stays below nsqd's one-second

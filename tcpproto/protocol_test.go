@@ -74,7 +74,8 @@ func goodChanges() []exchange {
 	}
 }
 
-// badChanges returns fatal commands, so the PING that follows each gets no response.
+// badChanges returns exchanges whose command is a fatal error. Each command is followed by a PING,
+// which must get no response.
 func badChanges() []exchange {
 	bad := func(name, say, answer string) exchange {
 		return exchange{name: name, say: say + "\nPING\n", answers: []string{answer}}

@@ -12,7 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// These name the topic and channel that are created while the follower is away.
+// made and madeChannel are the topic and channel that are created while the follower is
+// partitioned.
 const made, madeChannel = "made-during-the-cut", "archive"
 
 // maxStale is the max_stale of the reads.

@@ -67,7 +67,8 @@ func installSteps(t *testing.T) installation {
 func (s *site) configure(names ...string) {
 	s.t.Helper()
 	for _, name := range names {
-		// The tests share a few cores, so the replicas need the timeout for machines that pause.
+		// The tests share a few cores and can starve a replica, so use the longer -raft-timeout
+		// that the manual recommends for machines that pause.
 		s.on(name).run(installSteps(s.t).configure + "echo RAFTLOOKUPD_RAFT_TIMEOUT=1s >>/etc/default/raftlookupd")
 	}
 }

@@ -108,8 +108,8 @@ func (r *run) during(ctx context.Context, f fault.Fault, meanwhile func() error)
 	return r.inject(ctx, f)
 }
 
-// expectCommits returns a function that checks that the replicas, a majority unaffected by f, can
-// commit. A failure is recorded rather than returned.
+// expectCommits returns a function that checks that the given replicas can commit. They must form a
+// majority that f does not affect. A failure is recorded rather than returned.
 func (r *run) expectCommits(ctx context.Context, f fault.Fault, replicas ...*fleet.Replica) func() error {
 	return func() error {
 		r.commits(ctx, f.What, replicas...)

@@ -211,7 +211,7 @@ func TestUpgradeReadsSnapshot(t *testing.T) {
 	harness.MustConnect(t, r.Lookupd, "nsqd-old", "registered c")
 	harness.Eventually(t, harness.Timeout, func() error { return r.HasProducers("registered", "nsqd-old:4150") })
 	r.Stop(t, syscall.SIGTERM)
-	// recover leaves a snapshot and no log.
+	// "raftlookupd recover" leaves a snapshot and an empty log.
 	recovery := exec.Command(r.Bin, "recover", "-data-path", r.DataPath, "-yes")
 	recovery.Env = subprocess.Environ()
 	if out, err := recovery.CombinedOutput(); err != nil {

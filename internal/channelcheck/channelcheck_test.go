@@ -47,7 +47,7 @@ func TestCheck(t *testing.T) {
 		c.Redirected("10.0.0.2:1")
 		c.Served("10.0.0.2:2") // follows
 		c.Redirected("10.0.0.3:1")
-		c.Refused("10.0.0.3:2")    // follows, and is refused
+		c.Refused("10.0.0.3:2")    // follows, and is denied
 		c.Redirected("10.0.0.9:1") // no nsqd
 		expect(2, 2)
 		c.Redirected("10.0.0.1:3") // once more: counted, and not logged again

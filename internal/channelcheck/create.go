@@ -39,7 +39,8 @@ type Session interface {
 
 // creator holds the state that all sessions share.
 type creator struct {
-	ctx     context.Context // for the background requests to nsqds
+	// ctx bounds the background requests to nsqds.
+	ctx     context.Context
 	stop    context.CancelFunc
 	running await.Group
 	nsqds   nsqdapi.Client

@@ -72,7 +72,8 @@ func TestNestedKeysTakeNoMemory(t *testing.T) {
 	}
 }
 
-// TestMessagesUseTheFormOfTheSource gives one contradiction in each way.
+// TestMessagesUseTheFormOfTheSource passes the same invalid setting as a flag, an environment
+// variable and a configuration key. The error must name the settings in the form that was used.
 func TestMessagesUseTheFormOfTheSource(t *testing.T) {
 	const tail = " must be below "
 	path := file(t, "isolation_timeout = \"2m\"")

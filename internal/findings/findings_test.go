@@ -253,7 +253,8 @@ var causes = map[string]struct {
 	"our own clock": {func(f *Facts) {
 		f.Now = now.Add(-time.Hour)
 		f.report(0, func(r *Report) { r.ClockMS -= 3600000 })
-		f.Status.Members[1].ClusterTLS.Until = now.Add(RenewBefore + time.Minute) // by the clock of the others
+		// According to the other replicas' clocks, the certificate is not yet due for renewal.
+		f.Status.Members[1].ClusterTLS.Until = now.Add(RenewBefore + time.Minute)
 	}, []string{"warning|wrong_clock|r1|the clock on r1 is 1h0m behind"}, "Operational"},
 	"a clock that causes rejections": {func(f *Facts) {
 		f.fail(2, Partition, "cannot connect to the leader: TLS")

@@ -48,7 +48,7 @@ func TestDropsGoOnUntilHalfIsFree(t *testing.T) {
 	}
 }
 
-// A line is written at once, not when a timer fires.
+// A line is written immediately, not when a timer fires.
 func TestLineWakesTheWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newGate(false)

@@ -188,8 +188,9 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 	}
 }
 
-// survey probes the other machines. It returns none, and sends nothing, while no replica is missing.
-// superseded reports whether a replica of another cluster is waiting to replace this machine.
+// survey probes the other machines. If no replica is missing from the cluster, it returns no
+// machines and sends no requests. superseded reports whether a replica of another cluster is
+// waiting to replace this machine.
 func (m *Migration) survey(ctx context.Context, cluster Cluster) (machines []machine, superseded bool) {
 	members := cluster.Members()
 	if len(members)+1 >= max(m.expect, len(m.finder.Hosts), 2) {

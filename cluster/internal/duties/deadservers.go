@@ -80,9 +80,9 @@ func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader 
 // dead voters must stay.
 //
 // An even number of voters tolerates as many failures as the odd number below it, so removing one
-// costs nothing. Removing one of an odd number would, so it stays until a replacement arrives. Two
-// dead voters of an oversized cluster go together: that is what remains after several machines were
-// replaced at once.
+// costs nothing. Removing one of an odd number would reduce fault tolerance, so the dead voter
+// stays until a replacement arrives. The exception is an oversized cluster with two dead voters, as
+// is left after several machines were replaced together. Both of those are removed.
 func (c settings) deadVoterLimit(voters, dead int) (limit time.Duration, removable bool) {
 	switch {
 	case voters%2 == 0:

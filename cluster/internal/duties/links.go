@@ -38,7 +38,7 @@ type linkState struct {
 	probing bool
 	// suspect asks for a probe: see suspectLinks.
 	suspect bool
-	// lost counts the consecutive probes that timed out although heartbeats were answered.
+	// lost counts the consecutive probes that timed out although heartbeats succeeded.
 	lost int
 }
 

@@ -134,7 +134,8 @@ func TestNamesakeStaysUnlessNewcomerConsents(t *testing.T) {
 	})
 }
 
-// A script that removes the machine that it has replaced must not fail because the leader was quicker.
+// A script that replaces a machine and then removes the old replica must not fail if the leader has
+// already removed it.
 func TestRemovingAFormerMemberSucceeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "x", "y", "z")

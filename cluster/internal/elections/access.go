@@ -136,9 +136,9 @@ type accessAnswer struct {
 	Follows bool `json:"follows"`
 }
 
-// nextLeader returns the ID of the voter that should replace the leader, or "" unless a majority
-// cannot connect to the leader. It picks among the voters that still follow the leader, because
-// only they run the check that starts the election.
+// nextLeader returns the ID of the voter that should take over if a majority cannot connect to the
+// leader, and "" otherwise. Only voters that still follow the leader are eligible, because only
+// they run the check that starts the election.
 func nextLeader(voters int, answers map[string]accessAnswer) string {
 	all, following := make(map[string]answer), make(map[string]answer)
 	for id, a := range answers {

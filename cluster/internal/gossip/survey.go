@@ -93,7 +93,8 @@ func (c Contact) mayHideCluster() bool {
 // Survey is what this replica last found at its join addresses.
 type Survey struct {
 	Contacts []Contact
-	// Current is false before the first survey, and after a known replica has joined a cluster since.
+	// Current is false until the first survey. It is also false if a known replica has joined a
+	// cluster since the last survey.
 	Current bool
 }
 

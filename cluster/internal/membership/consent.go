@@ -17,8 +17,8 @@ import (
 // own join addresses, never on who has contacted it.
 
 const (
-	// absentGrace is how long founding waits for a join address at which no replica runs. A member of
-	// an existing cluster may be restarting there.
+	// absentGrace is how long bootstrapping waits for a -join address at which no replica runs. A
+	// member of an existing cluster may be restarting there.
 	absentGrace = 10 * time.Second
 	// silentGrace is the same for an address that does not respond at all.
 	silentGrace = 30 * time.Second

@@ -10,7 +10,8 @@ type Predecessors interface {
 	// Nsqlookupds returns how many machines of -join run nsqlookupd, and whether one runs in place of
 	// each other expected replica. Its first call may block for seconds.
 	Nsqlookupds(ctx context.Context) (n int, all bool)
-	// Replicas returns how many other machines of -join respond as a replica at their HTTP port.
+	// Replicas returns the number of other hosts in -join on whose HTTP port a raftlookupd
+	// responds.
 	Replicas() int
 }
 

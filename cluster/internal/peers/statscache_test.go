@@ -54,7 +54,8 @@ func TestStatsCacheIgnoresUnrequestedStats(t *testing.T) {
 	}
 }
 
-// A replica that has stopped trusting this one omits its report, but its data path stays known.
+// A peer that has stopped trusting this replica omits its report from its Stats. The cache must
+// still remember the peer's data path.
 func TestStatsCacheKeepsTheDataPath(t *testing.T) {
 	var h statsCache
 	h.note("c", Stats{ID: "c", Report: findings.Report{DataPath: "/data"}}, nil)

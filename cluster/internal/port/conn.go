@@ -59,7 +59,7 @@ func (c *trackedConn) setPeer(id string, start storage.Start, authenticated bool
 }
 
 // dropOtherStarts closes the connections to every start of a replica except the given one, so that
-// a superseded process cannot go on voting or acknowledging entries.
+// a superseded process cannot continue to vote or acknowledge entries.
 func (p *Port) dropOtherStarts(id string, now storage.Start) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

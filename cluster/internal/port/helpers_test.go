@@ -76,7 +76,7 @@ type replica struct {
 	starts  storage.Starts
 	keys    keys.Keys
 	tls     *certs.Peers
-	// noServers makes the replica regard no other replica as a Raft server, instead of all.
+	// noServers makes the replica treat no peer as a Raft server. By default, every peer is one.
 	noServers bool
 	// starting leaves the call of Serve to the test.
 	starting bool

@@ -231,7 +231,8 @@ func TestNewStartClosesConnectionsThatAreBeingSaved(t *testing.T) {
 			}
 			return far
 		}
-		// The table logs a failure to save, which lets the test act in the middle of Save.
+		// The table logs an error when it fails to save. The test hooks that log call to act in the
+		// middle of Save.
 		first, failures := storage.Starts{}.Next(), 0
 		p, data := startWithDataPath(n, peers.TableConfig{Log: slog.New(onRecord(func() {
 			if failures++; failures == 1 {

@@ -185,8 +185,8 @@ func TestSnapshotDoesNotBlockOtherRequests(t *testing.T) {
 	})
 }
 
-// A snapshot is not installed after one that began later, because entries may have followed the
-// later one.
+// A snapshot is discarded if one that began to arrive later has already been installed, because log
+// entries may have been appended since.
 func TestSupersededSnapshotIsDiscarded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to, _, send := snapshotReceiver(t)

@@ -49,7 +49,8 @@ func TestNotStored(t *testing.T) {
 	}
 }
 
-// A request may be retried only to a server, and only by the leader of the request's term.
+// A request is retried only while its recipient is in the Raft configuration and its sender is
+// still the leader of the request's term.
 func TestStillValid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, h := leadingRaft(t), newTestTransport(t, Config{})

@@ -38,7 +38,7 @@ type Freshness struct {
 	Started time.Time
 	// asOf is the freshness established by requests to the leader, or nil before the first.
 	asOf atomic.Pointer[time.Time]
-	// answered is when the last request that got a response from the leader was sent.
+	// answered is the send time of the latest request that the leader responded to.
 	answered atomic.Pointer[time.Time]
 	// majority caches the result of lastMajority.
 	majority atomic.Pointer[majorityContact]
@@ -141,8 +141,9 @@ func timedAnswer(
 // may have been committed while the response was in transit.
 func (a leaderAnswer) target() freshTarget { return freshTarget{a.index, a.asked.Add(-a.age)} }
 
-// isNextTarget reports whether this response should replace the present target. A pending target is
-// kept, because its lower index will be reached sooner.
+// isNextTarget reports whether this response should become the target that the replica catches up
+// to. It must be a success from a leader that recently heard from a majority. It never replaces a
+// pending target, whose lower index will be reached sooner.
 func (a leaderAnswer) isNextTarget(present freshTarget) bool {
 	return !present.pending(a.asked) && a.err == nil && a.age <= rpc.MaxAge
 }
@@ -212,9 +213,9 @@ func (r *Reads) freshAsOf(now time.Time) time.Time {
 	return freshAsOf(now, f)
 }
 
-// appliedAsOf returns the latest time by which the leader is known to have applied everything that
-// it had committed. That is now, or a few milliseconds ago under load. applied must have been read
-// after committed.
+// appliedAsOf returns the latest time at which the leader is known to have had no committed entries
+// left to apply. The result is usually now, and a few milliseconds earlier under load. The caller
+// must read the commit index before the applied index.
 func (c *Freshness) appliedAsOf(now time.Time, committed, applied uint64) time.Time {
 	if applied >= committed {
 		return now
@@ -252,9 +253,10 @@ type freshFacts struct {
 	asOf time.Time
 }
 
-// freshAsOf returns the time as of which a replica is fresh. While its lease holds, a leader is as
-// fresh as its registry. Once the lease has expired, for example after the process was suspended,
-// only its last contact with a majority counts.
+// freshAsOf returns the latest time at which a replica's registry is known to have been up to date.
+// For a leader with a valid lease, that is when it had last applied every committed entry. Once the
+// lease has expired, for example after the process was suspended, the time is capped at the
+// leader's last contact with a majority.
 func freshAsOf(now time.Time, f freshFacts) time.Time {
 	leading := f.applied
 	if now.Sub(f.majority) > f.lease && f.majority.Before(leading) {

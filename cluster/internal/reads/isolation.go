@@ -44,7 +44,8 @@ func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, 
 func isolated(leaderless, timeout time.Duration) bool { return leaderless >= timeout }
 
 // ConnectedToLeader reports whether this replica can commit changes: it is the leader or is
-// connected to the leader, and its disk is not full. It does not block.
+// connected to the leader, and its disk is not full. A follower with queued changes does not count
+// as connected if its link to the leader drops batches. ConnectedToLeader does not block.
 func (r *Reads) ConnectedToLeader() bool {
 	term := r.leadership.Term()
 	if !term.Own && r.client.LosesBatches() && r.journal.Length() > 0 {

@@ -88,8 +88,8 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 		Path: d.Path(LogFile),
 		BoltOptions: &bbolt.Options{
 			Timeout: lockTimeout,
-			// Rebuild the freelist at startup instead of writing it with every commit, because it
-			// is long after a burst of entries has been compacted.
+			// The freelist grows large when a burst of entries is compacted, so rebuild it at
+			// startup instead of writing it with every commit.
 			NoFreelistSync: true,
 			FreelistType:   bbolt.FreelistMapType,
 		},

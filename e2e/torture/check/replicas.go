@@ -80,9 +80,11 @@ func members(run *history.Run) []Violation {
 // recoveries finds cases in which the cluster took too long to commit, after or during a fault.
 func recoveries(run *history.Run) []Violation {
 	const (
-		bound    = 5 * time.Second
-		handOver = 10 * time.Second // for a faulty leader to step down, and an election
-		rejoin   = 20 * time.Second // for a wiped replica to replace its old identity
+		bound = 5 * time.Second
+		// handOver is the time allowed for a faulty leader to step down and another to be elected.
+		handOver = 10 * time.Second
+		// rejoin is the time allowed for a wiped replica to replace its old identity.
+		rejoin = 20 * time.Second
 	)
 	var found []Violation
 	for _, r := range run.Recoveries {

@@ -58,8 +58,8 @@ type Answer struct {
 	Overlay bool `json:"overlay,omitempty"`
 }
 
-// Event is one server-sent event from /watch. A client keeps its name when it resumes at another
-// replica.
+// Event is one server-sent event from /watch. Client stays the same when the client resumes its
+// stream on another replica.
 type Event struct {
 	Client   string   `json:"client"`
 	Replica  string   `json:"replica"`
