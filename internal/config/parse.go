@@ -45,7 +45,6 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 	if path, err := p.takeConfigPath(line, env); err != nil {
 		p.problems = append(p.problems, err)
 	} else if path != "" {
-		// Skip validation after a parse error, which would otherwise be reported twice.
 		p.given["config"] = place{name: "-config"}
 		p.apply(p.readSettings(path))
 	}
@@ -53,12 +52,11 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 	p.apply(line)
 	p.rejectSlips()
 	p.config.complete(p.given)
-	if len(p.problems) == 0 { // else a value that cannot be parsed would be reported twice
+	// Skip validation after a parse error, which would otherwise be reported twice.
+	if len(p.problems) == 0 {
 		p.problems = append(p.problems, p.asTyped(p.config.Validate()))
 	}
 	if err := errors.Join(p.problems...); err != nil {
-		// takeConfigPath returns the path given by -config or its environment variable, and removes that
-		// option from both maps.
 		return Config{}, err
 	}
 	p.config.warnAboutRisks(p.warn)
@@ -66,7 +64,8 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 	return p.config, nil
 }
 
-// takeConfigPath returns the path in -config, or else in its variable. It takes both away.
+// takeConfigPath returns the path given by -config or its environment variable, and removes that
+// option from both maps.
 func (p *parser) takeConfigPath(line, env map[string]typed) (string, error) {
 	named, ok := line["config"]
 	if !ok {
@@ -99,8 +98,6 @@ type parser struct {
 }
 
 func (p *parser) fail(format string, args ...any) {
-	// environment returns the values in the environment by option name. An empty variable counts as
-	// unset, because Docker Compose turns unset variables into empty ones.
 	p.problems = append(p.problems, fmt.Errorf(format, args...))
 }
 
@@ -108,8 +105,8 @@ func (p *parser) warn(format string, args ...any) {
 	p.warnings = append(p.warnings, fmt.Sprintf(format, args...))
 }
 
-// environment returns the values in the environment by option name. An empty variable counts as unset,
-// because compose files make one of each unset variable.
+// environment returns the values in the environment by option name. An empty variable counts as
+// unset, because Docker Compose turns unset variables into empty ones.
 func (p *parser) environment(environ []string) map[string]typed {
 	known := map[string]string{}
 	for _, o := range p.options {
@@ -147,29 +144,27 @@ func (p *parser) unknownVariable(key, value string) {
 	}
 	if value != "" {
 		p.slips = append(p.slips, slip{
-			at:    place{name: key},
-			value: value,
-			// serviceVariablePattern matches the variables that Kubernetes sets in every container for a Service
-			// named raftlookupd or raftlookupd-…, and that Docker sets for a link to a container
-			// with such a name.
+			at:         place{name: key},
+			value:      value,
 			candidates: p.paraphrasedBy(name),
 			spell:      option.env,
 		})
 	}
 	p.warn("%s: ignored, because raftlookupd has no such setting", key)
-	// serviceVariable reports whether Kubernetes or Docker generated the variable.
 }
 
-// apply sets options in table order, so that problems are reported in a stable order.
+// serviceVariablePattern matches the variables that Kubernetes sets in every container for a Service
+// named raftlookupd or raftlookupd-…, and that Docker sets for a link to a container with such a
+// name.
 var serviceVariablePattern = regexp.MustCompile(
 	`^[^=]*(_SERVICE_(HOST|PORT)|_PORT_[0-9]+(_|=)|_PORT=.*://|_ENV_|_NAME=/[^/]+/[^/]+$)`)
 
-// serviceVariable reports whether another program has made a variable, for a service of the name raftlookupd.
+// serviceVariable reports whether Kubernetes or Docker generated the variable.
 func serviceVariable(key, value string) bool {
 	return serviceVariablePattern.MatchString(key + "=" + value)
 }
 
-// apply sets options in the order of the table, so that problems are reported in one order.
+// apply sets options in table order, so that problems are reported in a stable order.
 func (p *parser) apply(values map[string]typed) {
 	for _, o := range p.options {
 		if t, ok := values[o.name]; ok {
