@@ -11,13 +11,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// fakeAdmin answers with what it was called with.
+// fakeAdmin echoes its arguments in its results.
 type fakeAdmin struct {
 	Operations
 	err error
 }
 
-// withOperations returns a replica whose operations a test has made.
+// withOperations returns a replica that uses the given operations.
 func withOperations(t *testing.T, o Operations) *fakeReplica {
 	f := newFakeReplica(t)
 	f.Operations = o

@@ -13,15 +13,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// agingFresh is 99 hours behind at the first call of FreshAsOf, and an hour less at each further call. It records calls
-// of FreshAsOf (F), states taken (R), and linearizable reads (C).
+// agingFresh is 99 hours behind at the first call of FreshAsOf, and one hour less at each later
+// call. It records each call of FreshAsOf (F), each state read (R) and each linearizable read (C).
 type agingFresh struct {
 	*fakeReplica
 	mu      sync.Mutex
 	calls   string
-	lost    bool         // it is a hundred hours behind again
-	confirm func() error // of ReadFresh; may be nil
-	read    func(n int)  // called after the n-th time that the state was taken; may be nil
+	lost    bool         // puts the replica 100 hours behind again
+	confirm func() error // called by ReadFresh; may be nil
+	read    func(n int)  // called after the nth state read; may be nil
 }
 
 func (f *agingFresh) FreshAsOf() time.Time {
@@ -70,8 +70,8 @@ func newAging(t *testing.T) *agingFresh {
 	return f
 }
 
-// The age of an answer is what FreshAsOf returned last before the state was taken.
-func TestAgeIsAskedBeforeEachState(t *testing.T) {
+// The age of a response is the last value that FreshAsOf returned before the state was read.
+func TestAgeIsSampledBeforeEachState(t *testing.T) {
 	for name, c := range map[string]struct {
 		target      string
 		unconfirmed bool
@@ -112,7 +112,7 @@ func TestAgeIsAskedBeforeEachState(t *testing.T) {
 	}
 }
 
-// A waiting read is refused at once if the replica is stale, and later if it becomes stale.
+// A long poll fails immediately if the replica is stale, and later if it becomes stale.
 func TestStaleReadThatWaits(t *testing.T) {
 	f := newAging(t)
 	s := start(t, Config{Replica: f})
@@ -126,8 +126,7 @@ func TestStaleReadThatWaits(t *testing.T) {
 	await(t, answered, "the answer").expect(t, "since", 503, stale)
 }
 
-// A read of /channels that could not be linearizable at first is linearizable after its wait, if that is possible by
-// then.
+// A long poll of /channels that could not be confirmed at first tries again after its wait.
 func TestReadIsConfirmedAfterItsWait(t *testing.T) {
 	f := newAging(t)
 	var mu sync.Mutex
@@ -150,8 +149,8 @@ func TestReadIsConfirmedAfterItsWait(t *testing.T) {
 	}
 }
 
-// A change between the check of a waiting read and its wait is not missed.
-func TestNoChangeFallsBetweenLookAndWait(t *testing.T) {
+// A long poll does not miss a change that lands between its check and its wait.
+func TestNoChangeIsLostBetweenCheckAndWait(t *testing.T) {
 	f := newAging(t)
 	f.read = func(n int) {
 		if n == 1 {
@@ -162,7 +161,7 @@ func TestNoChangeFallsBetweenLookAndWait(t *testing.T) {
 	await(t, later(t, s, "/topics?index=2&wait=10m"), "the change").expect(t, "topics", 200, `{"topics":["t","u"]}`)
 }
 
-// A read that waits for a leader takes a second state if the age of the first one is too high.
+// A read at the leader level reads the state again if the first one is too old.
 func TestLeaderReadIsFreshAfterItsWait(t *testing.T) {
 	f := newFakeReplica(t)
 	f.contact = time.Hour
@@ -174,7 +173,7 @@ func TestLeaderReadIsFreshAfterItsWait(t *testing.T) {
 		"topics", 200, `{"topics":[]}`)
 }
 
-// A read at any level takes one state.
+// A read fetches the state only once, at every consistency level.
 func TestReadsTakeOneState(t *testing.T) {
 	f := newFakeReplica(t)
 	var reads atomic.Int32
@@ -189,8 +188,8 @@ func TestReadsTakeOneState(t *testing.T) {
 	}
 }
 
-// The leader answers however little age a client accepts, while its lease holds. Its registry is
-// some milliseconds behind its log under load.
+// While its lease holds, the leader satisfies any max_stale, even though its registry trails its
+// log by a few milliseconds under load.
 func TestMaxStaleOfTheLeader(t *testing.T) {
 	for _, c := range []struct {
 		name, leader string

@@ -26,9 +26,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// authFile has one token for each permission, which is its name, one of a team with topics of its
-// own, and one that is any for a pattern that all topics match. A certificate for admin may do
-// everything.
+// authFile contains one token per permission, named after it, one token for a team that is limited
+// to its own topics, and the token "any", whose pattern matches all topics. The certificate for
+// admin has every permission.
 func authFile(t *testing.T) *auth.File {
 	t.Helper()
 	var text strings.Builder
@@ -68,14 +68,15 @@ func withCertificate(name string, verified bool) func(*http.Request) {
 	}
 }
 
-// Each route with each kind of caller.
-func TestEveryRouteObeysItsKind(t *testing.T) {
+// Every route is tried with every kind of caller.
+func TestEveryRouteRequiresItsPermission(t *testing.T) {
 	f := newFakeReplica(t)
 	f.status = func(context.Context) api.Status { return api.Status{} }
 	s := New(Config{Replica: f, Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
 	for _, route := range Routes() {
-		if route.Path == "/debug/pprof/profile" { // takes a second at least
+		// A CPU profile takes at least a second.
+		if route.Path == "/debug/pprof/profile" {
 			continue
 		}
 		for name, c := range map[string]struct {
@@ -134,7 +135,8 @@ func TestRefusedRequestsAreCounted(t *testing.T) {
 	}
 }
 
-// An nsqd that is redirected or refused makes its topic without channels.
+// An nsqd that is redirected or rejected creates its topic without channels, so the status reports
+// it.
 func TestNsqdsWithoutChannelsAreNoticed(t *testing.T) {
 	rules := authFile(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -184,7 +186,7 @@ func TestRefusalSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// A client with patterns sees its own topics alone, in every answer.
+// A client with topic patterns sees only its own topics in every response.
 func TestOnlyVisibleTopics(t *testing.T) {
 	f := newFakeReplica(t)
 	for _, name := range []string{"team-a", "other"} {
@@ -221,7 +223,7 @@ func TestOnlyVisibleTopics(t *testing.T) {
 	}
 }
 
-// The topic may be empty. The answer has the same form for a client with patterns.
+// An empty topic name is valid, and a client with topic patterns gets a response of the same form.
 func TestChannelsOfAnEmptyTopic(t *testing.T) {
 	s := New(Config{Replica: newFakeReplica(t), Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
@@ -233,9 +235,9 @@ func TestChannelsOfAnEmptyTopic(t *testing.T) {
 	}
 }
 
-// A list without the topics that a client may not read has no ETag. Else the client would keep it
-// after it may read all.
-func TestTagsOfWhatIsLeftOut(t *testing.T) {
+// A filtered listing has no ETag. Otherwise the client would keep its cached copy after it is
+// allowed to read all topics.
+func TestFilteredListingsHaveNoETag(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("team-a"))
 	f.apply(t, fsm.CreateTopic("other"))
@@ -259,7 +261,7 @@ func TestTagsOfWhatIsLeftOut(t *testing.T) {
 	}
 }
 
-// askWithToken returns the answer to a GET request with a token. tag is for If-None-Match.
+// askWithToken sends a GET request with a token, and with tag as If-None-Match.
 func askWithToken(s *Server, token, path, tag string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodGet, path, nil)
 	withToken(token)(r)
@@ -339,7 +341,7 @@ func TestAuditAndSecrets(t *testing.T) {
 	}
 }
 
-// A key may be escaped, and a value may be malformed. The log hides the token all the same.
+// The log redacts the token even if the parameter name is escaped or its value is malformed.
 func TestLogHidesEveryToken(t *testing.T) {
 	for _, query := range []string{"access_token=secret", "access%5Ftoken=secret",
 		"%61ccess_token=secret&topic=t", "access_token=secret%zz", "a=b;access_token=secret",
@@ -356,7 +358,8 @@ func TestLogHidesEveryToken(t *testing.T) {
 	}
 }
 
-// nsqd dials port 0 after a 403 without https_port, and it has neither a token nor a certificate.
+// nsqd dials port 0 after a 403 without https_port. It sends no credentials, so only clients with
+// credentials may get a 403.
 func TestForbiddenIsForClientsWithCredentials(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "auth.toml")
 	if err := os.WriteFile(path, []byte("[[entry]]\nname = \"anonymous\"\nmay = [\"read\"]\ntopics = [\"public\"]"),

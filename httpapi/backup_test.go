@@ -18,18 +18,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// fakeBackups returns a text as the snapshot, and accepts any body.
+// fakeBackups serves a fixed string as the snapshot, and accepts any body for a restore.
 type fakeBackups struct {
 	Operations
 
 	// Set before serving.
 	text                  string
 	backupErr, restoreErr error
-	breaks                error         // of write, after the text
-	lasts                 time.Duration // how long a restore takes once it has the body
+	breaks                error         // returned after writing text
+	lasts                 time.Duration // how long a restore takes after reading the body
 
 	got     chan string // the body of each restore
-	foreign bool        // of the last restore
+	foreign bool        // the argument of the last restore
 }
 
 func newFakeBackups() *fakeBackups { return &fakeBackups{got: make(chan string, 10)} }
@@ -94,7 +94,7 @@ func startBackups(t *testing.T, f *fakeBackups, alter func(*Config)) *running {
 	return start(t, cfg)
 }
 
-// getSnapshot requests a snapshot as any client does, and returns what it gets.
+// getSnapshot downloads a snapshot with an ordinary HTTP client.
 func getSnapshot(t *testing.T, s *running) (*http.Response, string, error) {
 	t.Helper()
 	transport := &http.Transport{DisableKeepAlives: true}
@@ -134,7 +134,7 @@ func TestSnapshot(t *testing.T) {
 }
 
 // A client must be able to tell an incomplete snapshot from a complete one.
-func TestSnapshotThatBreaks(t *testing.T) {
+func TestTruncatedSnapshotIsDetectable(t *testing.T) {
 	for _, size := range []int{0, 100, 100_000} {
 		f := newFakeBackups()
 		f.text, f.breaks = strings.Repeat("x", size), errors.New("broken")
@@ -161,7 +161,7 @@ func TestSnapshotIsRefused(t *testing.T) {
 	}
 }
 
-// Each chunk has the whole WriteTimeout, and no more.
+// WriteTimeout applies to each chunk, not to the whole snapshot.
 func TestSnapshotOfASlowClient(t *testing.T) {
 	f := newFakeBackups()
 	f.text = big + big
@@ -178,13 +178,14 @@ func TestSnapshotOfASlowClient(t *testing.T) {
 		if err != nil {
 			break
 		}
-		busyFor(ample / 8) // twice as long in all as one piece may take
+		// In total this takes twice the timeout of one chunk.
+		busyFor(ample / 8)
 	}
 	if got < len(f.text) {
 		t.Errorf("%d of %d bytes came", got, len(f.text))
 	}
 	stuck := dial(t, s.addr)
-	stuck.keepLittle()
+	stuck.shrinkReadBuffer()
 	stuck.send("GET /cluster/snapshot HTTP/1.1\r\nHost: h\r\n\r\n")
 	eventually.True(t, patience, "the server hangs up", func() error {
 		if n := s.open(); n != 0 {
@@ -211,7 +212,7 @@ func TestRestore(t *testing.T) {
 			t.Errorf("%q: %d bytes, foreign %v", query, len(got), f.foreign)
 		}
 	}
-	// The bodies of all other requests stay small.
+	// The larger body limit does not apply to other routes.
 	for _, line := range []string{"POST /topic/create?topic=t", "GET /cluster/snapshot"} {
 		if got := exchange(t, s.addr, line, chunked("12345")); !strings.HasPrefix(got, "HTTP/1.1 400 ") {
 			t.Errorf("%s: got %q", line, got)
@@ -257,7 +258,7 @@ func TestRestoreIsRefused(t *testing.T) {
 	}
 }
 
-func TestRestoreOfTooMuch(t *testing.T) {
+func TestOversizedRestore(t *testing.T) {
 	f := newFakeBackups()
 	s := startBackups(t, f, func(c *Config) { c.MaxSnapshotBytes = 1000 })
 	if got := exchange(t, s.addr, "POST /cluster/restore",
@@ -272,7 +273,7 @@ func TestRestoreOfTooMuch(t *testing.T) {
 	}
 }
 
-// Each chunk of a body has the whole BodyTimeout, and no more.
+// BodyTimeout applies to each chunk, not to the whole body.
 func TestRestoreOfASlowClient(t *testing.T) {
 	f := newFakeBackups()
 	s := startBackups(t, f, func(c *Config) { c.BodyTimeout = ample })
@@ -282,7 +283,8 @@ func TestRestoreOfASlowClient(t *testing.T) {
 		pieces*chunkBytes))
 	for range pieces {
 		c.send(strings.Repeat("x", chunkBytes))
-		busyFor(ample / 8) // twice as long as one piece may take
+		// In total this takes twice the timeout of one chunk.
+		busyFor(ample / 8)
 	}
 	if got := ownLines.ReplaceAllString(c.receive(), ""); got != okJSON(restored) {
 		t.Errorf("got %q", got)
@@ -294,7 +296,8 @@ func TestRestoreOfASlowClient(t *testing.T) {
 		defer close(stopped)
 		tick := time.NewTicker(5 * time.Millisecond)
 		defer tick.Stop()
-		for range tick.C { // a byte now and then must not extend the time
+		// A trickle of bytes must not extend the deadline.
+		for range tick.C {
 			if _, err := io.WriteString(slow, "x"); err != nil {
 				return
 			}
@@ -308,8 +311,8 @@ func TestRestoreOfASlowClient(t *testing.T) {
 	await(t, stopped, "the writer")
 }
 
-// The deadlines of the body and of the answer must not cancel a restore that takes longer.
-func TestRestoreThatTakesItsTime(t *testing.T) {
+// The read and write deadlines must not cancel a restore that outlasts them.
+func TestRestoreOutlastsDeadlines(t *testing.T) {
 	f := newFakeBackups()
 	f.lasts = ample + short
 	s := startBackups(t, f, func(c *Config) { c.BodyTimeout, c.WriteTimeout = ample, ample })
@@ -330,10 +333,10 @@ func (d *deadlines) SetReadDeadline(time.Time) error {
 	return nil
 }
 
-// endsAtOnce returns io.EOF together with its last bytes.
-type endsAtOnce struct{ bytes.Reader }
+// eagerEOFReader returns io.EOF together with its last bytes.
+type eagerEOFReader struct{ bytes.Reader }
 
-func (r *endsAtOnce) Read(b []byte) (int, error) {
+func (r *eagerEOFReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	if r.Len() == 0 {
 		err = io.EOF
@@ -341,11 +344,11 @@ func (r *endsAtOnce) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Each chunk but the first sets a deadline. The end of the body sets none, even if it comes with the last bytes, as it
-// does with a Content-Length.
+// Every chunk after the first sets a deadline. The end of the body does not, even if io.EOF arrives
+// together with the last bytes, as it does with a Content-Length.
 func TestPieceReader(t *testing.T) {
 	text := bytes.Repeat([]byte("x"), 3*chunkBytes)
-	for want, body := range map[int]io.Reader{3: bytes.NewReader(text), 2: &endsAtOnce{*bytes.NewReader(text)}} {
+	for want, body := range map[int]io.Reader{3: bytes.NewReader(text), 2: &eagerEOFReader{*bytes.NewReader(text)}} {
 		d := &deadlines{}
 		c := &limitedBody{
 			ReadCloser: io.NopCloser(body),

@@ -17,7 +17,7 @@ import (
 // meteredListener counts what the server reads from each client.
 type meteredListener struct {
 	net.Listener
-	read sync.Map // from the client's address to *atomic.Int64
+	read sync.Map // client address -> *atomic.Int64
 }
 
 func (l *meteredListener) Accept() (net.Conn, error) {
@@ -26,11 +26,12 @@ func (l *meteredListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	n := new(atomic.Int64)
-	l.read.Store(c.RemoteAddr().String(), n) // in place of that of an earlier client with the same port
+	// This replaces the counter of any earlier client that used the same port.
+	l.read.Store(c.RemoteAddr().String(), n)
 	return &meteredConn{c, n}, nil
 }
 
-// from returns how much was read from a client that has got an answer.
+// from returns the number of bytes read from a client that has received its response.
 func (l *meteredListener) from(client net.Addr) int64 {
 	n, _ := l.read.Load(client.String())
 	return n.(*atomic.Int64).Load()
@@ -52,7 +53,7 @@ func (c *meteredConn) Read(b []byte) (int, error) {
 func TestEveryRouteIsBounded(t *testing.T) {
 	const (
 		maxHeader, maxBody = 4 << 10, 64 << 10
-		// net/http reads 256 KiB of a body that no handler has read, before and after its answer.
+		// net/http drains up to 256 KiB of an unread body, both before and after the response.
 		maxRead = maxHeader + maxBody + 2*256<<10 + 16<<10
 	)
 	f := newFakeReplica(t)
@@ -93,7 +94,9 @@ func TestEveryRouteIsBounded(t *testing.T) {
 				t.Errorf("%s: of a large body %d bytes are read", request, n)
 			}
 		}
-		var all sync.WaitGroup // net/http waits for half a second before it closes such a connection
+		// Check the routes concurrently, because net/http waits half a second before it closes such
+		// a connection.
+		var all sync.WaitGroup
 		for _, route := range append(Routes(), Route{Method: http.MethodGet, Path: "/none"},
 			Route{Method: http.MethodPut, Path: "/topics"}) {
 			query := "?topic=t&channel=c&node=n:1&address=a&name=n"

@@ -46,7 +46,7 @@ func TestManyChangesInOneRequest(t *testing.T) {
 	}
 }
 
-// One invalid change means that none is made.
+// One invalid change rejects the whole request.
 func TestRefusedChanges(t *testing.T) {
 	f := newFakeReplica(t)
 	s := start(t, Config{Replica: f})
@@ -74,7 +74,7 @@ func TestRefusedChanges(t *testing.T) {
 	}
 }
 
-// A client changes only its own topics.
+// A client may change only its own topics.
 func TestChangesOfOthersTopics(t *testing.T) {
 	f := newFakeReplica(t)
 	s := New(Config{Replica: f, Auth: authFile(t)})
@@ -103,7 +103,7 @@ func TestTopicsWithTheirChannels(t *testing.T) {
 	get(t, s, "/topics?channels=false").expect(t, "without them", http.StatusOK, `{"topics":["a","b"]}`)
 	answered := later(t, s, "/topics?channels=true&index=4&wait=10m")
 	waits(t, f, answered, 1)
-	f.apply(t, fsm.CreateChannel("b", "z")) // the list of topics stays as it is
+	f.apply(t, fsm.CreateChannel("b", "z")) // leaves the list of topics unchanged
 	await(t, answered, "the change").expect(t, "after a change", http.StatusOK,
 		`{"topics":["a","b"],"channels":{"a":["x","y"],"b":["z"]}}`)
 }

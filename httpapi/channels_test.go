@@ -9,7 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// An nsqd that creates a topic gets the channels that a majority knows, if that can be had in half a second.
+// An nsqd that creates a topic gets a linearizable list of channels, provided that a majority
+// confirms it within half a second.
 func TestChannelsWaitForAMajority(t *testing.T) {
 	f := newFakeReplica(t)
 	asked, least, most := time.Now(), time.Duration(0), time.Duration(0)

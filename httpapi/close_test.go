@@ -29,11 +29,11 @@ func (s *running) close(t *testing.T, bound time.Duration) error {
 	return err
 }
 
-// open reports how many connections the server has.
+// open returns the number of open connections.
 func (s *running) open() int { return s.conns.all.Len() }
 
-// openAll opens one connection of each kind that sends or reads too little, and waits until the server has accepted
-// them. With inWork it also opens two whose request is in progress.
+// openAll opens one stalled connection of each kind, and waits until the server has accepted them.
+// If inWork is set, it also opens two with a request in progress.
 func openAll(t *testing.T, s *running, inWork bool) {
 	t.Helper()
 	dial(t, s.addr)                                     // silent
@@ -57,20 +57,20 @@ func openAll(t *testing.T, s *running, inWork bool) {
 	})
 }
 
-func TestCloseAtOnceWithoutRequests(t *testing.T) {
+func TestCloseIsImmediateWithoutRequests(t *testing.T) {
 	s := start(t, Config{Replica: newFakeReplica(t)})
 	openAll(t, s, false)
 	begin := time.Now()
 	if err := s.close(t, patience); err != nil {
 		t.Error(err)
 	}
-	// net/http by itself takes five seconds.
+	// net/http alone would take five seconds.
 	if took := time.Since(begin); took > 3*time.Second {
 		t.Errorf("took %v", took)
 	}
 }
 
-func TestCloseCutsWhatIsLeft(t *testing.T) {
+func TestCloseAbortsUnfinishedRequests(t *testing.T) {
 	replica := newFakeReplica(t)
 	replica.status = bigStatus
 	log, logged := newLog(slog.LevelWarn)
@@ -133,7 +133,7 @@ func TestCloseCancelsHandlers(t *testing.T) {
 	s := start(t, Config{Replica: replica, Logger: log})
 	dial(t, s.addr).send("POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
 	await(t, entered, "the change")
-	// net/http does not notice that a connection is gone while there is a body to read.
+	// net/http does not notice a closed connection while there is an unread body.
 	dial(t, s.addr).send("GET /topics HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n")
 	await(t, entered, "the read")
 	if err := s.close(t, short); err != nil {

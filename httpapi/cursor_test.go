@@ -11,7 +11,7 @@ func TestCursor(t *testing.T) {
 	for text, want := range map[string]cursor{
 		"01234567-220":                         cursorAt(thisCluster, 220),
 		"01234567-18446744073709551615":        cursorAt(thisCluster, 1<<64-1),
-		"-0":                                   cursorAt("", 0), // before there is a cluster
+		"-0":                                   cursorAt("", 0), // no cluster exists yet
 		"0123456789abcdef0123456789abcdef-220": {thisCluster, 220},
 		"220":                                  {"", 220},
 	} {

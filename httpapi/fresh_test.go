@@ -17,7 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// got is an answer as a client sees it.
+// got is a response as the client sees it.
 type got struct {
 	code   int
 	header http.Header
@@ -52,7 +52,7 @@ func (g got) expect(t *testing.T, what string, code int, body string) {
 	}
 }
 
-func TestReadsSayHowFreshTheyAre(t *testing.T) {
+func TestFreshnessHeaders(t *testing.T) {
 	f := newFakeReplica(t) // index 1
 	f.apply(t, fsm.CreateTopic("t"))
 	f.apply(t, fsm.CreateChannel("t", "c"))
@@ -89,7 +89,7 @@ func TestReadsSayHowFreshTheyAre(t *testing.T) {
 	}
 }
 
-func TestDemandsThatMakeNoSense(t *testing.T) {
+func TestInvalidReadParameters(t *testing.T) {
 	s := start(t, Config{Replica: newFakeReplica(t)})
 	for query, word := range map[string]string{
 		"consistency=":               "INVALID_ARG_CONSISTENCY",
@@ -107,7 +107,7 @@ func TestDemandsThatMakeNoSense(t *testing.T) {
 			get(t, s, path+query).expect(t, path+query, 400, `{"message":"`+word+`"}`)
 		}
 	}
-	// no query at all, as for nsqlookupd
+	// An unparsable query counts as an empty one, as in nsqlookupd.
 	for _, target := range []string{"/topics?consistency=quorum&%zz", "/nodes?wait=%zz"} {
 		if g := get(t, s, target); g.code != 200 {
 			t.Errorf("%s: %d", target, g.code)
@@ -145,8 +145,8 @@ func TestConsistency(t *testing.T) {
 		{consistency.Linearizable, "/topics", true, "[linearizable]", 503, ""},
 		{consistency.Linearizable, "/topics?consistency=local", true, "[]", 200, "local"},
 		{0, "/channels?topic=t", false, "[linearizable]", 200, "linearizable"},
-		{0, "/channels?topic=t", true, "[linearizable]", 503, ""},         // it would be empty
-		{0, "/channels?topic=full", true, "[linearizable]", 200, "local"}, // and marked so
+		{0, "/channels?topic=t", true, "[linearizable]", 503, ""},         // the local list is empty
+		{0, "/channels?topic=full", true, "[linearizable]", 200, "local"}, // marked as unconfirmed
 		{0, "/channels?topic=none", true, "[linearizable]", 503, ""},
 		{0, "/channels?topic=t&consistency=local", true, "[]", 200, "local"},
 		{0, "/channels?topic=t&consistency=linearizable", true, "[linearizable]", 503, ""},
@@ -176,7 +176,8 @@ func TestMaxStale(t *testing.T) {
 	} {
 		f.contact = contact
 		s := start(t, Config{Replica: f})
-		for i, query := range []string{"max_stale=30m", "max_stale=1m"} { // some time goes by before the answer
+		// Leave a margin for the time that the request takes.
+		for i, query := range []string{"max_stale=30m", "max_stale=1m"} {
 			for _, more := range []string{"", "&index=1&wait=1ms", "&consistency=leader"} {
 				g := get(t, s, "/topics?"+query+more)
 				if g.code != codes[i] && !(contact == 0 && g.code == 200) ||
@@ -206,7 +207,7 @@ func TestIsTooStale(t *testing.T) {
 	}
 }
 
-// The age of an answer does not count what the replica has applied after the state was taken.
+// The age of a response ignores entries that the replica applied after the state was read.
 func TestAgeIsThatOfTheState(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t"))
@@ -223,7 +224,7 @@ func TestAgeIsThatOfTheState(t *testing.T) {
 	}
 }
 
-// A waiting read is answered at the consistency level that it was asked for.
+// A long poll responds at the requested consistency level.
 func TestBlockingQueryKeepsItsConsistency(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateChannel("t", "c"))
@@ -285,7 +286,7 @@ func TestConditionalRequests(t *testing.T) {
 	}
 }
 
-// later sends a request that has to wait, and returns a channel for its answer.
+// later starts a long poll and returns a channel that receives its response.
 func later(t *testing.T, s *running, target string) <-chan got {
 	t.Helper()
 	answered := make(chan got, 1)
@@ -293,7 +294,8 @@ func later(t *testing.T, s *running, target string) <-chan got {
 	return answered
 }
 
-// waits fails the test if there is an answer already, once the server waits for a change.
+// waits blocks until the server is waiting for a change, and fails the test if it has already
+// responded.
 func waits(t *testing.T, f *fakeReplica, answered <-chan got, waiters int) {
 	t.Helper()
 	eventually.True(t, patience, fmt.Sprintf("%d wait", waiters), func() error {
@@ -324,7 +326,7 @@ func TestBlockingQueries(t *testing.T) {
 	s := start(t, Config{Replica: f})
 	for _, c := range []struct {
 		target      string
-		nothing, it fsm.Change // what does not wake it, and what does
+		nothing, it fsm.Change // a change that must not wake the poll, and one that must
 		want        string
 	}{
 		{"/lookup?topic=t", fsm.CreateTopic("a"), fsm.CreateChannel("t", "c"), `{"channels":["c"],"producers":[]}`},
@@ -358,7 +360,8 @@ func TestBlockingQueryEnds(t *testing.T) {
 	f.apply(t, fsm.CreateTopic("t"))
 	s := start(t, Config{Replica: f, WriteTimeout: 300 * time.Millisecond})
 	for _, query := range []string{"index=2&wait=500ms", "index=9&wait=1ms", "index=0", "index=1", "wait=1h"} {
-		get(t, s, "/topics?"+query).expect(t, query, 200, `{"topics":["t"]}`) // later than the WriteTimeout, too
+		// The wait also outlasts WriteTimeout.
+		get(t, s, "/topics?"+query).expect(t, query, 200, `{"topics":["t"]}`)
 	}
 	answered := later(t, s, "/topics?index=2&wait=10h")
 	waits(t, f, answered, 1)
@@ -383,7 +386,7 @@ func TestBlockingQueryOfAClientThatLeaves(t *testing.T) {
 	waits(t, f, nil, 0)
 }
 
-// go-nsq may send a token with its lookups. No route checks it.
+// go-nsq may send a token with its lookups. Without an auth file, every route ignores it.
 func TestAuthorizationIsNotRefused(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t"))
@@ -392,7 +395,7 @@ func TestAuthorizationIsNotRefused(t *testing.T) {
 		`{"channels":[],"producers":[]}`)
 }
 
-func TestReadyInWords(t *testing.T) {
+func TestVerboseReadiness(t *testing.T) {
 	f := newFakeReplica(t)
 	f.contact, f.leader = 12345*time.Microsecond, "r2"
 	s := start(t, Config{Replica: f})

@@ -25,11 +25,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what should happen at once.
+// patience is the timeout for anything that should happen immediately.
 const patience = eventually.Soon
 
-// fakeReplica is a cluster of one without a log: it applies each change at once. It leads unless a test sets leader or
-// contact.
+// fakeReplica is a single-replica cluster without a log, which applies each change immediately. It
+// acts as the leader unless a test sets leader or contact.
 type fakeReplica struct {
 	Operations // nil unless a test sets it
 
@@ -38,7 +38,7 @@ type fakeReplica struct {
 	index    uint64
 	number   uint64
 	proposed []fsm.Change  // without their requesters
-	asked    fsm.Requester // of the last change that was proposed
+	asked    fsm.Requester // the requester of the last proposed change
 
 	// Set before serving.
 	readErr, changeErr, fingerprintErr error
@@ -135,7 +135,7 @@ func (f *fakeReplica) Fingerprint(_ context.Context, index uint64) (uint64, fsm.
 	return index, fp, err
 }
 
-// takeProposed returns what has been proposed since the last call.
+// takeProposed returns the changes proposed since the last call.
 func (f *fakeReplica) takeProposed() []fsm.Change {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -176,7 +176,7 @@ func newLog(level slog.Level) (*slog.Logger, *output.Text) {
 	return slog.New(slog.NewTextHandler(b, &slog.HandlerOptions{Level: level})), b
 }
 
-// running is a Server that serves on a port of its own and is closed with the test.
+// running is a Server that listens on its own port and is closed when the test ends.
 type running struct {
 	*Server
 	addr   string
@@ -197,7 +197,7 @@ func (s *running) shut() {
 	_ = s.Close(ctx)
 }
 
-// startServer is start for tests that close the server themselves.
+// startServer is like start, but the caller must close the server.
 func startServer(t testing.TB, cfg Config) *running {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -209,7 +209,7 @@ func startServer(t testing.TB, cfg Config) *running {
 	return s
 }
 
-// client is a raw connection, so that tests see each byte.
+// client is a raw connection, which lets tests check every byte.
 type client struct {
 	t testing.TB
 	net.Conn
@@ -235,8 +235,8 @@ func (c client) send(text string) {
 	}
 }
 
-// receive returns all data until the server closes the connection. A reset counts as a close, because a client may get
-// one while it is still sending.
+// receive reads until the server closes the connection. A reset counts as a close, because a client
+// may get one while it is still sending.
 func (c client) receive() string {
 	c.t.Helper()
 	b, err := io.ReadAll(c)
@@ -247,11 +247,11 @@ func (c client) receive() string {
 	return string(b)
 }
 
-// ownLines are the lines of a header that change from answer to answer, or that nsqlookupd does not send.
+// ownLines matches the headers that vary between responses or that nsqlookupd does not send.
 var ownLines = regexp.MustCompile(`(Date|Etag|Cache-Control|X-Raftlookup-[A-Za-z-]*): [^\r]*\r\n`)
 
-// exchange sends a request on a new connection, and returns the answer without ownLines. line is the first line of the
-// request without the version.
+// exchange sends a request on a new connection and returns the response without ownLines. line is
+// the request line without the HTTP version.
 func exchange(t testing.TB, addr, line, body string) string {
 	t.Helper()
 	c := dial(t, addr)
@@ -265,7 +265,7 @@ func exchange(t testing.TB, addr, line, body string) string {
 	return ownLines.ReplaceAllString(c.receive(), "")
 }
 
-// bodyOf returns the body of an answer that is not chunked.
+// bodyOf returns the body of a response that is not chunked.
 func bodyOf(t testing.TB, response string) string {
 	t.Helper()
 	_, body, ok := strings.Cut(response, "\r\n\r\n")
@@ -275,7 +275,7 @@ func bodyOf(t testing.TB, response string) string {
 	return body
 }
 
-// await returns the next value from c. The test fails if none comes.
+// await returns the next value from c, and fails the test if none arrives in time.
 func await[T any](t testing.TB, c <-chan T, what string) T {
 	t.Helper()
 	select {
@@ -287,7 +287,7 @@ func await[T any](t testing.TB, c <-chan T, what string) T {
 	}
 }
 
-// unchunk returns the body of an answer, chunked or not.
+// unchunk returns the body of a response, whether or not it is chunked.
 func unchunk(t testing.TB, response string) string {
 	t.Helper()
 	resp, err := http.ReadResponse(bufio.NewReader(strings.NewReader(response)), nil)
@@ -302,7 +302,7 @@ func unchunk(t testing.TB, response string) string {
 	return string(b)
 }
 
-// busyFor blocks for d, in handlers whose duration is the subject of a test.
+// busyFor blocks for d. It is for tests in which elapsed time is the subject.
 func busyFor(d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -55,13 +55,14 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// With an index the answer comes with the next record that the filter chooses.
+// With an index, the request waits for the next record that matches the filter.
 func TestHistoryWaits(t *testing.T) {
 	replica := newFakeReplica(t)
 	s := start(t, Config{Replica: replica})
 	answer := make(chan api.History, 1)
 	go func() { answer <- historyOf(t, s, "?topic=b&index=1&wait=1m") }()
-	for replica.registry.Watchers() == 0 { // it waits
+	// Wait until the request is blocked.
+	for replica.registry.Watchers() == 0 {
 		busyFor(time.Millisecond)
 	}
 	replica.apply(t, fsm.CreateTopic("a"))

@@ -11,8 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// consumers has what clients of nsqlookupd do with an answer that is not 200. keeps reports whether
-// the client keeps its connections, and goes on asking. Each rule is that of the client's source.
+// consumers models how nsqlookupd's client libraries handle a status other than 200. keeps reports
+// whether the client keeps its connections and continues to poll. Each rule follows the client's
+// source code.
 var consumers = []struct {
 	name  string
 	keeps func(status int, body string) bool
@@ -37,7 +38,7 @@ var consumers = []struct {
 	}},
 }
 
-// refusing returns servers that refuse reads, by the status of their answers.
+// refusing returns servers that reject reads, keyed by the status that they respond with.
 func refusing(t *testing.T) map[int]*running {
 	t.Helper()
 	servers := make(map[int]*running)
@@ -54,7 +55,7 @@ func refusing(t *testing.T) map[int]*running {
 	return servers
 }
 
-// An error that nsqlookupd never gives is no empty list to any client.
+// No client may mistake an error that nsqlookupd never returns for an empty list.
 func TestConsumersSurviveRefusals(t *testing.T) {
 	for status, s := range refusing(t) {
 		for _, path := range []string{"/lookup?ts=1&topic=t", "/nodes?ts=1", "/topics", "/channels?topic=t"} {
@@ -71,8 +72,8 @@ func TestConsumersSurviveRefusals(t *testing.T) {
 	}
 }
 
-// Clients that understand the errors of a replica get them as JSON.
-func TestErrorsForThoseWhoUnderstand(t *testing.T) {
+// Clients that are known to handle errors get them as JSON.
+func TestJSONErrorsForCapableClients(t *testing.T) {
 	words := map[int]string{503: "NOT_READY", 500: "INTERNAL_ERROR", 401: "UNAUTHORIZED", 308: "TLS_REQUIRED"}
 	for status, s := range refusing(t) {
 		for name, c := range map[string]struct{ path, accept string }{
@@ -85,7 +86,8 @@ func TestErrorsForThoseWhoUnderstand(t *testing.T) {
 		} {
 			var body string
 			if c.path == "" {
-				if status == 503 || status == 500 { // only reads fail there
+				// These servers fail only reads.
+				if status == 503 || status == 500 {
 					continue
 				}
 				body = unchunk(t, exchange(t, s.addr, "POST /topic/create?topic=t", ""))

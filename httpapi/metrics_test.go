@@ -33,7 +33,7 @@ func withNsqds(t *testing.T, topics ...string) *fakeReplica {
 	return replica
 }
 
-// ask returns the answer to a GET with a token, "" for none.
+// ask sends a GET request with a token, or without one if the token is empty.
 func ask(s *Server, path, token string) (code int, body string) {
 	r := httptest.NewRequest(http.MethodGet, path, nil)
 	if token != "" {
@@ -58,7 +58,8 @@ func TestPrometheusDiscoversNsqds(t *testing.T) {
 	}
 	replica.notReady = "has not caught up"
 	s.cfg.Replica = replica
-	if code, _ := ask(s, "/sd/nsqd", ""); code != http.StatusServiceUnavailable { // else Prometheus would drop all
+	// An empty list would make Prometheus drop all its targets.
+	if code, _ := ask(s, "/sd/nsqd", ""); code != http.StatusServiceUnavailable {
 		t.Errorf("while it is not ready: %d", code)
 	}
 }
@@ -75,7 +76,7 @@ func TestMetricsOfTopics(t *testing.T) {
 	}
 }
 
-// A client that may read some topics sees neither others nor their nsqds.
+// A client that is limited to some topics sees neither the other topics nor their nsqds.
 func TestMetricsShowOnlyVisibleTopics(t *testing.T) {
 	s := New(Config{Replica: withNsqds(t, "team-a", "secret"), Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
@@ -93,7 +94,7 @@ func TestMetricsShowOnlyVisibleTopics(t *testing.T) {
 	}
 }
 
-// Requests that wait count while they wait, and their duration does not spoil that of the others.
+// Long polls are counted while they wait, and are left out of the latency histogram.
 func TestWaitingRequestsAreCounted(t *testing.T) {
 	replica := withNsqds(t, "greetings")
 	s := start(t, Config{Replica: replica})
@@ -117,14 +118,14 @@ func TestWaitingRequestsAreCounted(t *testing.T) {
 		`raftlookupd_http_requests_total{code="200",method="GET",path="/topics"} 0`)
 	_, _ = poll.Close(), stream.Close()
 	shows("raftlookupd_waiting_reads 0", "raftlookupd_watch_streams 0")
-	// The end of the connection has ended the wait with an answer.
+	// Closing the connection ended the wait, which counts as a response.
 	exchange(t, s.addr, "GET /topics?index=1&wait=1ms", "")
 	shows(`raftlookupd_http_requests_total{code="200",method="GET",path="/topics"} 2`,
 		`raftlookupd_http_request_duration_seconds_count{path="/topics"} 0`,
 		`raftlookupd_http_request_duration_seconds_count{path="/watch"} 0`)
 }
 
-// Each read counts with its level and its result, and a failed attempt with its own.
+// Each read is counted by level and result. A failed attempt is counted separately.
 func TestReadsAreCounted(t *testing.T) {
 	for _, c := range []struct{ path, want string }{
 		{"/topics", `{level="local",result="ok"} 1`},

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Load balancers and monitors ask with OPTIONS (HAProxy) or HEAD, and look at the status alone.
+// Load balancers and monitors send OPTIONS (HAProxy) or HEAD, and check only the status.
 func TestHealthHasOneStatusForAllMethods(t *testing.T) {
 	well, ill := newFakeReplica(t), newFakeReplica(t)
 	ill.notReady = "is stopping"

@@ -28,7 +28,8 @@ zone = "b"
 "10.2.0.1:4151" = "nsq.example.com:14151"
 `
 
-// placedServer returns a server with the networks file, and two nsqds, 10.1.0.1 and 10.2.0.1, which have the topic t.
+// placedServer returns a server with a networks file and two nsqds, 10.1.0.1 and 10.2.0.1, that
+// have the topic t.
 func placedServer(t *testing.T) (*Server, *fakeReplica) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "networks.toml")
@@ -55,7 +56,8 @@ func placedServer(t *testing.T) (*Server, *fakeReplica) {
 	return s, replica
 }
 
-// askFrom returns the answer to a request of a client. line is the method and the path; tag is for If-None-Match.
+// askFrom sends a request from the given client address. line is the method and path, and tag is
+// sent as If-None-Match.
 func askFrom(s *Server, client, line, tag string) *httptest.ResponseRecorder {
 	method, path, _ := strings.Cut(line, " ")
 	r := httptest.NewRequest(method, path, nil)
@@ -68,7 +70,7 @@ func askFrom(s *Server, client, line, tag string) *httptest.ResponseRecorder {
 	return w
 }
 
-// hostsIn returns the hosts of an answer in their order, with commas.
+// hostsIn returns the hosts in a response, in order and separated by commas.
 func hostsIn(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	var answer struct {
@@ -84,7 +86,8 @@ func hostsIn(t *testing.T, w *httptest.ResponseRecorder) string {
 	return strings.Join(hosts, ",")
 }
 
-// Each client sees nsqds as its network needs it, and no two answers with other bytes share an ETag.
+// Each client sees the nsqd addresses for its network, and responses with different bodies never
+// share an ETag.
 func TestClientsSeeTheirNetwork(t *testing.T) {
 	s, _ := placedServer(t)
 	const elsewhere, inB, outside = "192.0.2.1", "10.2.7.7", "203.0.113.9"
@@ -99,11 +102,11 @@ func TestClientsSeeTheirNetwork(t *testing.T) {
 		{inB, "/publishers?topic=t&nearest=1", "10.2.0.1"},
 		{outside, "/publishers?topic=t", "10.1.0.1,nsq.example.com"},
 		{elsewhere, "/lookup?zone=%62&topic=t&nearest=2", "10.2.0.1,10.1.0.1"},
-		{elsewhere, "/lookup?topic=t&index=1&zone=b&nearest=1", "10.2.0.1"}, // a long poll that is answered at once
+		{elsewhere, "/lookup?topic=t&index=1&zone=b&nearest=1", "10.2.0.1"}, // a long poll that returns immediately
 		{inB, "/lookup?topic=t", "10.2.0.1,10.1.0.1"},
 		{inB, "/lookup?topic=t&nearest=1", "10.2.0.1"},
 		{inB, "/lookup?topic=t&zone=a&nearest=1", "10.1.0.1"},
-		{inB, "/nodes?nearest=1", "10.1.0.1,10.2.0.1"}, // nsqadmin needs all
+		{inB, "/nodes?nearest=1", "10.1.0.1,10.2.0.1"}, // nsqadmin needs every nsqd
 		{outside, "/lookup?topic=t", "10.1.0.1,nsq.example.com"},
 		{outside, "/nodes", "10.1.0.1,nsq.example.com"},
 	} {
@@ -141,7 +144,7 @@ func TestClientsSeeTheirNetwork(t *testing.T) {
 	}
 }
 
-// A read that has waited for a change is answered as one that has not.
+// A long poll gets the same address translation as an ordinary read.
 func TestWaitingClientsSeeTheirNetwork(t *testing.T) {
 	s, replica := placedServer(t)
 	path := fmt.Sprintf("GET /lookup?topic=t&wait=1m&index=%d", replica.registry.State().Index())
@@ -164,7 +167,8 @@ func TestWaitingClientsSeeTheirNetwork(t *testing.T) {
 	}
 }
 
-// nsqadmin sends the address that it was shown. A tombstone is for the nsqd that was meant, whichever address that is.
+// nsqadmin sends back the address that it was shown, so a tombstone must accept a translated
+// address.
 func TestTombstoneByATranslatedAddress(t *testing.T) {
 	for node, client := range map[string]string{"nsq.example.com:14151": "203.0.113.9", "10.2.0.1:4151": "192.0.2.1"} {
 		for _, sender := range []string{client, "203.0.113.9"} {
@@ -188,7 +192,7 @@ func TestTombstoneByATranslatedAddress(t *testing.T) {
 	}
 }
 
-// A networks file costs nothing for clients that it does not concern, and little for the others.
+// A networks file adds no allocations for clients outside its networks, and few for clients inside.
 func TestNetworksAllocateLittle(t *testing.T) {
 	s, _ := placedServer(t)
 	w := nullWriter{http.Header{}}
@@ -200,8 +204,9 @@ func TestNetworksAllocateLittle(t *testing.T) {
 	}
 }
 
-// What is made for a network is kept for all its clients, however often one asks that may read only some topics.
-func TestPatternsLeaveKeptAnswers(t *testing.T) {
+// Requests from a client with topic patterns must not evict the response that is cached for its
+// network.
+func TestPatternsDoNotEvictCachedResponses(t *testing.T) {
 	s, replica := placedServer(t)
 	for i := range 50 {
 		large := fsm.ProducerInfo{

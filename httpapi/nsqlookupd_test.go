@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The forms of nsqlookupd's answers (nsqio/nsq, internal/http_api/api_response.go), to the byte.
+// These are nsqlookupd's responses, byte for byte (nsqio/nsq, internal/http_api/api_response.go).
 
 func jsonAnswer(status, body string) string {
 	return fmt.Sprintf("HTTP/1.1 %s\r\nContent-Type: application/json; charset=utf-8\r\n"+
@@ -68,7 +68,8 @@ var (
 	name65 = strings.Repeat("n", 65)
 )
 
-// conversation is a list of requests to an empty registry. Each answer depends on the requests before it.
+// conversation is a sequence of requests to an empty registry. Each response depends on the earlier
+// requests.
 var conversation = []struct{ request, body, want string }{
 	{"GET /ping", "", plainAnswer("OK")},
 	{"GET /ping?%", "", plainAnswer("OK")},
@@ -283,7 +284,7 @@ func TestProducers(t *testing.T) {
 	}
 }
 
-// nsqlookupdRoutes are nsqlookupd's (nsqio/nsq, nsqlookupd/http.go).
+// nsqlookupdRoutes lists the routes of nsqlookupd (nsqio/nsq, nsqlookupd/http.go).
 var nsqlookupdRoutes = map[string][]string{
 	"GET": {"/ping", "/info", "/debug", "/lookup", "/topics", "/channels", "/nodes", "/debug/pprof",
 		"/debug/pprof/cmdline", "/debug/pprof/symbol", "/debug/pprof/profile", "/debug/pprof/heap",
@@ -292,7 +293,7 @@ var nsqlookupdRoutes = map[string][]string{
 		"/debug/pprof/symbol"},
 }
 
-// The routes that nsqlookupd does not have must not change where any other path leads.
+// The routes that raftlookupd adds must not change how any other path is routed.
 func TestRoutingIsNsqlookupds(t *testing.T) {
 	theirs := httprouter.New()
 	theirs.NotFound = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) })

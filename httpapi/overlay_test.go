@@ -10,7 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// overlaid is a replica whose local reads have the changes of more, which its log lacks.
+// overlaid is a replica whose local reads include the uncommitted changes in more.
 type overlaid struct {
 	*fakeReplica
 	more *fakeReplica
@@ -26,8 +26,9 @@ func (o *overlaid) ReadFresh(ctx context.Context, level consistency.Level, topic
 
 func (o *overlaid) Ready() (bool, string) { return true, "answers with more" }
 
-// An answer with more than the log has a header that says so, no ETag, and no index but those of the log.
-func TestAnswersWithMoreThanTheLog(t *testing.T) {
+// A response that includes uncommitted changes is marked by a header, has no ETag, and reports only
+// committed indexes.
+func TestOverlayResponses(t *testing.T) {
 	o := &overlaid{newFakeReplica(t), newFakeReplica(t)}
 	for _, f := range []*fakeReplica{o.fakeReplica, o.more} {
 		f.apply(t, fsm.CreateTopic("t"))
@@ -41,7 +42,7 @@ func TestAnswersWithMoreThanTheLog(t *testing.T) {
 	}
 	for target, want := range map[string]string{
 		"/lookup?topic=t":                  `{"channels":["c"],"producers":[]}`,
-		"/lookup?topic=t&index=1":          `{"channels":["c"],"producers":[]}`, // it has changed after that
+		"/lookup?topic=t&index=1":          `{"channels":["c"],"producers":[]}`, // changed after index 1
 		"/lookup?topic=t&index=2&wait=1ms": `{"channels":["c"],"producers":[]}`,
 		"/lookup?topic=new":                `{"channels":[],"producers":[]}`,
 		"/topics":                          `{"topics":["new","t"]}`,
@@ -59,11 +60,13 @@ func TestAnswersWithMoreThanTheLog(t *testing.T) {
 	}
 }
 
-// A stream sends only what is in the log. Its client may resume at another replica, which does not know the rest.
-func TestWatchWithMoreThanTheLog(t *testing.T) {
+// A stream sends only committed changes, because its client may resume at a replica that lacks the
+// uncommitted ones.
+func TestWatchIgnoresOverlay(t *testing.T) {
 	o := &overlaid{newFakeReplica(t), newFakeReplica(t)}
 	var want []string
-	for n := range watchPage + 1 { // for the last one the registry is read again
+	// The last topic is on a second page, for which the registry is read again.
+	for n := range watchPage + 1 {
 		name := fmt.Sprintf("t%04d", n)
 		for _, f := range []*fakeReplica{o.fakeReplica, o.more} {
 			f.apply(t, fsm.CreateTopic(name))

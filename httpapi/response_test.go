@@ -31,7 +31,7 @@ func TestErrorsOfTheReplica(t *testing.T) {
 			false},
 		{fmt.Errorf("apply: %w", fsm.ErrChannelNotFound), notFound("CHANNEL_NOT_FOUND"), false},
 		{fmt.Errorf("ring: %w", fsm.ErrIndexTooOld), jsonAnswer("410 Gone", `{"message":"INDEX_TOO_OLD"}`), false},
-		// the replica stops
+		// the replica is stopping
 		{fmt.Errorf("ask the leader: %w", context.Canceled), unavailable("REQUEST_CANCELED"), false},
 		{errors.New("disk on fire"), jsonAnswer("500 Internal Server Error", `{"message":"INTERNAL_ERROR"}`), true},
 	} {
@@ -40,7 +40,7 @@ func TestErrorsOfTheReplica(t *testing.T) {
 		log, logged := newLog(slog.LevelError)
 		s := start(t, Config{Replica: replica, Logger: log})
 		for _, line := range []string{
-			// without wait, as text
+			// Without the wait parameter, the error is plain text.
 			"GET /lookup?topic=t&wait=0s", "GET /channels?topic=t&wait=0s", "GET /topics?wait=0s", "GET /nodes?wait=0s",
 			"GET /debug", "GET /cluster/fingerprint",
 			"POST /topic/create?topic=t", "POST /topic/delete?topic=t", "POST /topic/tombstone?topic=t&node=n:1",
@@ -54,7 +54,7 @@ func TestErrorsOfTheReplica(t *testing.T) {
 				t.Errorf("%v, %s: logged %v, want %v", test.err, line, logs, test.logs)
 			}
 		}
-		// What is wrong with the request is said first.
+		// An invalid request is reported before any error from the replica.
 		if got := exchange(t, s.addr, "GET /lookup", ""); got != badRequest("MISSING_ARG_TOPIC") {
 			t.Errorf("%v: got %q", test.err, got)
 		}
@@ -161,7 +161,7 @@ func TestNetHTTPsWarningsAreLogged(t *testing.T) {
 	}
 }
 
-// nullWriter discards the answer.
+// nullWriter discards the response.
 type nullWriter struct{ header http.Header }
 
 func (w nullWriter) Header() http.Header         { return w.header }
@@ -184,7 +184,7 @@ func readServer(t testing.TB) *Server {
 	return New(Config{Replica: replica, Logger: log})
 }
 
-// A read allocates the values of its headers and its ETag, but nothing for the body.
+// A read allocates its header values and its ETag, but nothing for the body.
 func TestReadsAllocateLittle(t *testing.T) {
 	s := readServer(t)
 	w := nullWriter{http.Header{}}

@@ -16,7 +16,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// short is for timeouts that must expire, ample for those that must not, even on a busy machine.
+// short is for timeouts that must expire. ample is for timeouts that must not, even on a busy
+// machine.
 const (
 	short = 50 * time.Millisecond
 	ample = 500 * time.Millisecond
@@ -38,7 +39,8 @@ func TestSlowHeaderIsClosed(t *testing.T) {
 		defer close(stopped)
 		tick := time.NewTicker(time.Millisecond)
 		defer tick.Stop()
-		for range tick.C { // a byte each millisecond must not extend the time
+		// A trickle of bytes must not extend the deadline.
+		for range tick.C {
 			if _, err := io.WriteString(c, "X"); err != nil {
 				return
 			}
@@ -91,7 +93,7 @@ func TestBodyWithoutEnd(t *testing.T) {
 		{"GET /lookup?topic=t", tooSlow},
 		{"GET /cluster/fingerprint", tooSlow},
 		{"POST /topic/create?topic=t", tooSlow},
-		{"GET /ping", plainAnswer("OK")}, // does not read it, but net/http does
+		{"GET /ping", plainAnswer("OK")}, // the handler ignores the body, but net/http reads it
 		{"GET /none", notFound("NOT_FOUND")},
 	} {
 		c := dial(t, s.addr)
@@ -119,7 +121,8 @@ func TestHugeBody(t *testing.T) {
 	}
 }
 
-// The deadline of a body must end with the body, because net/http would take it for a client that has left.
+// The read deadline must be cleared at the end of the body, or net/http would treat its expiry as a
+// disconnect.
 func TestBodyDeadlineEndsWithTheBody(t *testing.T) {
 	replica := newFakeReplica(t)
 	replica.onChange = func(ctx context.Context) error {
@@ -136,13 +139,13 @@ func TestBodyDeadlineEndsWithTheBody(t *testing.T) {
 	}
 }
 
-// big is more than the buffers of a loopback connection hold if those of the client are small.
+// big exceeds the buffers of a loopback connection whose client has a small receive buffer.
 var big = strings.Repeat("x", 8<<20)
 
 func bigStatus(context.Context) api.Status { return api.Status{Name: big} }
 
-// keepLittle makes the client's receive buffer small, so that the server's send buffer fills up sooner.
-func (c client) keepLittle() {
+// shrinkReadBuffer shrinks the client's receive buffer, so that the server's send buffer fills up sooner.
+func (c client) shrinkReadBuffer() {
 	c.t.Helper()
 	tcp, ok := c.Conn.(*net.TCPConn)
 	if !ok {
@@ -153,10 +156,10 @@ func (c client) keepLittle() {
 	}
 }
 
-// startReading requests the status and reads only the first bytes of the answer.
+// startReading requests the status and reads only the first bytes of the response.
 func startReading(c client) {
 	c.t.Helper()
-	c.keepLittle()
+	c.shrinkReadBuffer()
 	c.send("GET /cluster/status HTTP/1.1\r\nHost: h\r\n\r\n")
 	if _, err := io.ReadFull(c, make([]byte, 10)); err != nil {
 		c.t.Fatal(err)
@@ -176,8 +179,8 @@ func TestClientThatStopsReading(t *testing.T) {
 	})
 }
 
-// The deadline of an encoded answer ends the connection above. That of net/http ends this one: its requests fit into
-// the buffers, and their answers do not.
+// This exercises net/http's own write deadline, not the one that encode renews: the pipelined
+// requests fit into the socket buffers, but their responses do not.
 func TestClientThatNeverReads(t *testing.T) {
 	replica := newFakeReplica(t)
 	for i := range 2000 {
@@ -185,7 +188,7 @@ func TestClientThatNeverReads(t *testing.T) {
 	}
 	s := start(t, Config{Replica: replica, WriteTimeout: ample})
 	c := dial(t, s.addr)
-	c.keepLittle()
+	c.shrinkReadBuffer()
 	c.send(strings.Repeat("GET /topics HTTP/1.1\r\nHost: h\r\n\r\n", 1000))
 	eventually.True(t, patience, "the server hangs up", func() error {
 		if n := s.open(); n != 0 {
@@ -240,7 +243,7 @@ func TestWriteTimeoutStartsWhenTheAnswerIsRendered(t *testing.T) {
 	}
 }
 
-func TestHopelessChangesAreNotProposed(t *testing.T) {
+func TestInvalidChangesAreNotProposed(t *testing.T) {
 	replica := newFakeReplica(t)
 	s := start(t, Config{Replica: replica})
 	node := strings.Repeat("n", maxNodeLength)

@@ -18,7 +18,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 )
 
-// A client that may read only some topics gets only the findings that name no others, and the summary of these.
+// A client that is limited to some topics gets only the findings that name no other topic, and a
+// summary of those findings.
 func TestFindingsForATeam(t *testing.T) {
 	f := newFakeReplica(t)
 	f.status = func(context.Context) api.Status {
@@ -45,7 +46,7 @@ func TestFindingsForATeam(t *testing.T) {
 	}
 }
 
-// A status shows what the leader has committed, if there is one.
+// If there is a leader, the status reflects everything that it has committed.
 func TestStatusCatchesUp(t *testing.T) {
 	for leader, want := range map[string]string{"": "", "r2": "leader"} {
 		f, asked := newFakeReplica(t), ""
@@ -62,15 +63,15 @@ func TestStatusCatchesUp(t *testing.T) {
 	}
 }
 
-// hiding has tombstones that end in another order than they were set.
+// hiding has tombstones that expire in a different order than they were set.
 type hiding struct{ *fakeReplica }
 
 func (hiding) Tombstone(id uint64) (since, until time.Time) {
 	return time.Time{}, time.Now().Add(time.Hour - time.Duration(id)*time.Minute)
 }
 
-// The page shows the tombstones that end next, on topics that the client may read, and the file
-// that trusts the certificate.
+// The overview lists the next tombstones to expire on topics that the client may read, and the CA
+// file.
 func TestHiddenInTheOverview(t *testing.T) {
 	f := newFakeReplica(t)
 	f.status = func(context.Context) api.Status { return api.Status{} }
@@ -98,9 +99,9 @@ func TestHiddenInTheOverview(t *testing.T) {
 	}
 }
 
-// A read that waits takes one of the places for that, and gives it back, also if its connection
-// stays with net/http, as one of HTTP/2 does.
-func TestWaitingReadsGiveTheirPlaceBack(t *testing.T) {
+// A long poll takes a watch slot and releases it, even if its connection cannot be hijacked, as
+// with HTTP/2.
+func TestLongPollsReleaseTheirSlot(t *testing.T) {
 	f := newFakeReplica(t)
 	watches := gate.NewWatches(1, slog.New(slog.DiscardHandler), nil)
 	s := New(Config{Replica: f, Watches: watches})
@@ -127,7 +128,7 @@ func TestWaitingReadsGiveTheirPlaceBack(t *testing.T) {
 	}
 }
 
-// A stream whose replica has a shorter log now, as after a recovery, sends everything again.
+// A stream resends everything if the replica's log has become shorter, as after a recovery.
 func TestWatchOfALostLog(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("a"))

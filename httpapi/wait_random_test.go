@@ -34,7 +34,7 @@ func (l *sharedLog) commit(changes ...fsm.Change) {
 	}
 }
 
-// after returns the entries after the first n.
+// after returns all entries but the first n.
 func (l *sharedLog) after(n uint64) []logEntry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -47,9 +47,11 @@ type laggard struct {
 	log *sharedLog
 }
 
-// FreshAsOf returns when the first entry was committed that this replica has not applied, or the current time.
+// FreshAsOf returns the commit time of the oldest unapplied entry, or the current time if there is
+// none.
 func (f *laggard) FreshAsOf() time.Time {
-	now := time.Now() // before the log, which may grow meanwhile
+	// Read the clock first, because the log may grow in the meantime.
+	now := time.Now()
 	if missing := f.log.after(f.registry.State().Index()); len(missing) > 0 {
 		return missing[0].at.Add(-1)
 	}
@@ -60,7 +62,7 @@ func (f *laggard) Position() (applied uint64, cluster, leader string, lastContac
 	return f.registry.State().Index(), thisCluster, "r1", 0
 }
 
-// follow applies up to 16 entries at once, after pauses of up to 3 ms.
+// follow applies batches of up to 16 entries, with pauses of up to 3 ms between them.
 func (f *laggard) follow(ctx context.Context, t *testing.T, random *rand.Rand) {
 	for ctx.Err() == nil {
 		busyFor(time.Duration(random.IntN(3000)) * time.Microsecond)
@@ -79,8 +81,8 @@ func (f *laggard) follow(ctx context.Context, t *testing.T, random *rand.Rand) {
 	}
 }
 
-// TestBlockingQueriesAtRotatingReplicas changes channels while clients go from replica to replica with the index that
-// they have. No client may get an older answer, or the same one before its wait is over, or miss a change.
+// Clients carry their index from replica to replica while channels change. No client may miss a
+// change, get an older response, or get the same response before its wait is over.
 func TestBlockingQueriesAtRotatingReplicas(t *testing.T) {
 	const replicas, clients, questions = 3, 6, 150
 	ctx, cancel := context.WithCancel(t.Context())
@@ -116,7 +118,7 @@ func TestBlockingQueriesAtRotatingReplicas(t *testing.T) {
 	asking.Wait()
 }
 
-// askAfter requests what has changed after index, and returns the index of the answer.
+// askAfter waits for a change after index, and returns the index of the response.
 func askAfter(ctx context.Context, s *running, index uint64) (uint64, error) {
 	const wait = patience / 2
 	began := time.Now()

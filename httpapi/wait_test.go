@@ -33,13 +33,15 @@ func TestDecideWait(t *testing.T) {
 	}
 }
 
-// A change that was undone before this replica showed it wakes a client that has seen it at another one.
-func TestBlockingQueryAfterThereAndBack(t *testing.T) {
+// A client that saw a change at another replica is woken even if the change was undone before this
+// replica exposed it.
+func TestBlockingQueryAfterRevertedChange(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t")) // index 2
 	f.contact = time.Hour
 	s := start(t, Config{Replica: f})
-	answered := later(t, s, "/lookup?topic=t&index=3&wait=10m") // 3 has been seen at another replica
+	// The client saw index 3 at another replica.
+	answered := later(t, s, "/lookup?topic=t&index=3&wait=10m")
 	waits(t, f, answered, 1)
 	f.stage(t, fsm.CreateChannel("t", "c"), fsm.DeleteChannel("t", "c"))
 	g := await(t, answered, "the answer")
@@ -49,7 +51,7 @@ func TestBlockingQueryAfterThereAndBack(t *testing.T) {
 	}
 }
 
-// A replica never answers with a state that is older than what the client has.
+// A replica never responds with a state older than the client's.
 func TestBlockingQueryAtAReplicaThatIsBehind(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t"))
@@ -62,7 +64,7 @@ func TestBlockingQueryAtAReplicaThatIsBehind(t *testing.T) {
 	get(t, s, "/topics?index=2&wait=0s").expect(t, "what the client has", 200, `{"topics":["t"]}`)
 }
 
-// An index of a lost log is told from one that this replica has not reached yet.
+// An index from a lost log is distinguished from one that this replica has not reached yet.
 func TestBlockingQueryFromAnotherHistory(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t"))
@@ -78,7 +80,7 @@ func TestBlockingQueryFromAnotherHistory(t *testing.T) {
 	await(t, answered, "the change").expect(t, "topics", 200, `{"topics":["t","u","v"]}`)
 }
 
-// A client that continues from the index of an answer waits, also in an empty cluster.
+// A client that passes back the index of a response blocks, even in an empty cluster.
 func TestNoAnswerHasIndexZero(t *testing.T) {
 	f := newFakeReplica(t)
 	s := start(t, Config{Replica: f})
@@ -101,7 +103,8 @@ type cutOff struct {
 
 func (f cutOff) FreshAsOf() time.Time { return f.since }
 
-// The consistency and max_stale of a read hold for its answer. The wait ends when they no longer do.
+// consistency and max_stale apply to the final response, so the wait ends when they can no longer
+// be met.
 func TestBlockingQueryEndsWhenItsReplicaIsCutOff(t *testing.T) {
 	f := newFakeReplica(t)
 	s := start(t, Config{Replica: cutOff{f, time.Now()}})
@@ -111,7 +114,7 @@ func TestBlockingQueryEndsWhenItsReplicaIsCutOff(t *testing.T) {
 
 const waitingRequest = "GET /topics?index=1&wait=10m HTTP/1.1\r\nHost: h\r\n\r\n"
 
-// The server notices that a client has left, also if the client has sent more than its request.
+// The server notices a disconnect even if the client has sent data after its request.
 func TestClientThatSendsMoreAndLeaves(t *testing.T) {
 	for name, ahead := range map[string][2]string{
 		"with the request": {waitingRequest + "G", ""}, "afterwards": {waitingRequest, "G"},
@@ -144,7 +147,7 @@ func TestClientThatSendsTooMuch(t *testing.T) {
 	waits(t, f, nil, 0)
 }
 
-// A client that closes only its side of the connection gets its answer at once.
+// A client that half-closes its connection gets its response immediately.
 func TestClientThatHalfCloses(t *testing.T) {
 	f := newFakeReplica(t)
 	s := start(t, Config{Replica: f})
@@ -159,12 +162,13 @@ func TestClientThatHalfCloses(t *testing.T) {
 	}
 }
 
-// A client may close its side of the connection right after its request. It gets its answer, also for a linearizable
+// A client that half-closes right after its request still gets a response, even for a linearizable
 // read.
 func TestClientThatHalfClosesAtOnce(t *testing.T) {
 	f := newFakeReplica(t)
 	f.onFresh = func(ctx context.Context, _ consistency.Level) error {
-		select { // a context that ends with the client's side ends soon
+		// If the half-close canceled the context, it would do so within this time.
+		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(300 * time.Millisecond):
@@ -184,7 +188,7 @@ func TestClientThatHalfClosesAtOnce(t *testing.T) {
 	}
 }
 
-// stage applies changes, an entry for each.
+// stage applies each change as a separate entry.
 func (f *fakeReplica) stage(t testing.TB, changes ...fsm.Change) {
 	t.Helper()
 	f.mu.Lock()
@@ -199,8 +203,8 @@ func (f *fakeReplica) stage(t testing.TB, changes ...fsm.Change) {
 	}
 }
 
-// A read that waits is checked again before its state may be older than the client accepts.
-func TestWhenToLookAgain(t *testing.T) {
+// A long poll is checked again before its state can become older than the client accepts.
+func TestRecheckTime(t *testing.T) {
 	now := time.Now()
 	for name, c := range map[string]struct {
 		v         view

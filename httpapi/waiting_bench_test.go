@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// BenchmarkWaiting has many clients wait for a change of a topic, each on its own connection. It reports the memory per
-// client, and how long after the change the last client has its answer.
+// BenchmarkWaiting has many clients wait for a topic to change, each on its own connection. It
+// reports the memory per client, and the time from the change to the last response.
 func BenchmarkWaiting(b *testing.B) {
 	const clients = 5000
 	for range b.N {

@@ -15,8 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// BenchmarkWatchOthers has 1,000 streams of 1,000 topics each, while another topic changes 50 times a second. It
-// reports what a change costs the process, and what a stream keeps.
+// BenchmarkWatchOthers runs 1,000 streams of 1,000 topics each, while an unrelated topic changes 50
+// times a second. It reports the CPU time per change and the memory per stream.
 func BenchmarkWatchOthers(b *testing.B) {
 	const streams, topics, every = 1000, 1000, 20 * time.Millisecond
 	f := newFakeReplica(b)
@@ -52,7 +52,7 @@ func BenchmarkWatchOthers(b *testing.B) {
 	b.ReportMetric(float64(kept)/streams, "B/stream")
 }
 
-// processorTime returns what this process has used so far.
+// processorTime returns the CPU time that this process has used.
 func processorTime(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// watched is an event as a client gets it.
+// watched is an event as the client receives it.
 type watched struct {
 	id   uint64
 	kind string
@@ -30,7 +30,7 @@ type watchClient struct {
 // seen returns the id of an event in the fake's cluster.
 func seen(index uint64) string { return cursorAt("0123456789abcdef", index).String() }
 
-// openWatch opens a stream. lastID is "" for none.
+// openWatch opens a stream. It sends lastID as Last-Event-ID unless it is empty.
 func openWatch(t testing.TB, s *running, query, lastID string) *watchClient {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -89,7 +89,7 @@ func (c *watchClient) next() (watched, error) {
 	}
 }
 
-// nextOrBeat returns the next event. A heartbeat has the kind beat.
+// nextOrBeat returns the next event or heartbeat. A heartbeat has the kind "beat".
 func (c *watchClient) nextOrBeat() (e watched, err error) {
 	for {
 		line, err := c.line()

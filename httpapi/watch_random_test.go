@@ -17,10 +17,10 @@ import (
 
 // reader is the copy of the registry that a client builds from its events.
 type reader struct {
-	topics map[string]string // a topic's lookup
-	index  map[string]uint64 // of a topic's last event in this connection
+	topics map[string]string // the /lookup body of each topic
+	index  map[string]uint64 // index of each topic's last event on this connection
 	events int
-	pages  bool // the registry came in pages, so that a later page may repeat an event
+	pages  bool // the registry is sent in pages, so an event may repeat
 }
 
 func (r *reader) take(t testing.TB, e watched) {
@@ -53,7 +53,7 @@ func (r *reader) take(t testing.TB, e watched) {
 	r.events++
 }
 
-// check compares what a client has with the registry.
+// check compares the client's copy with the registry.
 func (r *reader) check(t testing.TB, s *fsm.State, names []string) {
 	t.Helper()
 	for _, name := range names {
@@ -64,17 +64,17 @@ func (r *reader) check(t testing.TB, s *fsm.State, names []string) {
 	}
 }
 
-// A client that loses its connection at any point, and resumes, ends with exactly the registry.
+// A client that disconnects at any point and resumes ends up with an exact copy of the registry.
 func TestWatchLosesNothing(t *testing.T) {
 	few := []string{"a", "b", "c", "d", "e", "f#ephemeral"}
-	var many []string // of which a first content has three pages
+	var many []string // enough topics for three pages
 	for i := range 5 * watchPage / 2 {
 		many = append(many, fmt.Sprint("t", i))
 	}
 	for _, c := range []struct {
 		query          string
 		all, watched   []string
-		events, change int // events before the connection is lost, at most; changes in all
+		events, change int // maximum events per connection; total changes
 	}{
 		{"", few, few, 10, 3000},
 		{"?topic=b", few, few[1:2], 10, 3000},
@@ -98,7 +98,7 @@ func TestWatchLosesNothing(t *testing.T) {
 	}
 }
 
-// readInPieces reads some events and connects again, until it has everything.
+// readInPieces alternates between reading a few events and reconnecting, until it has caught up.
 func readInPieces(t *testing.T, s *running, r *reader, query string, most int, random *rand.Rand, done <-chan uint64) {
 	t.Helper()
 	lastID, final := "", uint64(0)
@@ -115,7 +115,7 @@ func readInPieces(t *testing.T, s *running, r *reader, query string, most int, r
 			default:
 			}
 			if e.kind == beat && final > 0 {
-				break // there may be no more events of these topics
+				break // these topics may have no more events
 			} else if e.kind == beat {
 				continue
 			}
@@ -141,7 +141,8 @@ func changeAtRandom(t *testing.T, f *fakeReplica, random *rand.Rand, names []str
 		Version:          "1.3.0",
 	}
 	session := f.apply(t, fsm.OpenSession(info))
-	few := len(names) < watchPage // with many names, no change may cause a resync, because that would hide lost events
+	// With many topics, avoid changes that cause a resync, because it would hide lost events.
+	few := len(names) < watchPage
 	for range changes {
 		name, channel := names[random.IntN(len(names))], "c"+strconv.Itoa(random.IntN(3))
 		switch random.IntN(60) {
@@ -176,7 +177,7 @@ func TestWatchChangesBetweenPages(t *testing.T) {
 	}
 	var reads atomic.Int64
 	f.onRead = func(context.Context) error {
-		const secondPage = 2 // after the request's own
+		const secondPage = 2 // counted after the request's own read
 		if reads.Add(1) == secondPage {
 			f.apply(t, fsm.CreateChannel("t0000", "c"))
 			f.apply(t, fsm.CreateChannel("t1000", "c"))

@@ -26,7 +26,7 @@ func TestResumptionAfter(t *testing.T) {
 		{cursorAt(thisCluster, 8), 7, true, resumeFromStart},
 		{cursorAt(otherCluster, 7), 7, false, resumeFromStart},
 		{cursorAt(otherCluster, 8), 7, false, resumeFromStart},
-		{cursor{"", 7}, 8, false, resumeFromCursor}, // a number means the cluster that is asked
+		{cursor{"", 7}, 8, false, resumeFromCursor}, // a plain number refers to this cluster
 		{cursor{"", 8}, 7, true, resumeFromStart},
 	} {
 		if got := resumptionAfter(c.last, thisCluster, c.index, c.confirmed); got != c.want {
@@ -35,7 +35,8 @@ func TestResumptionAfter(t *testing.T) {
 	}
 }
 
-// TestWatchAfterARecovery resumes with an index of another cluster, or of a lost log: the client gets everything.
+// A client that resumes with an index from another cluster or from a lost log gets everything
+// again.
 func TestWatchAfterARecovery(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("a"))
@@ -50,7 +51,7 @@ func TestWatchAfterARecovery(t *testing.T) {
 	}
 }
 
-// A client that sends only topics and a number gets numbers as ids, and resumes with them at any replica.
+// A client that sends only topics and a numeric id gets numeric ids, and can resume at any replica.
 func TestWatchWithPlainNumbers(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("a"))
@@ -81,8 +82,9 @@ func (c *watchClient) nextKind(t *testing.T) string {
 	return e.kind
 }
 
-// TestWatchAheadOfTheReplica resumes with an index that this replica has not reached. The replica gets time to catch
-// up. If it cannot, the client is sent to another one. If it lacks nothing, the client's index is of a lost log.
+// A client resumes with an index that this replica has not reached. The replica gets time to catch
+// up, and sends the client elsewhere if it cannot. If it is already up to date, the index must be
+// from a lost log.
 func TestWatchAheadOfTheReplica(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("a"))
@@ -104,7 +106,7 @@ func TestWatchAheadOfTheReplica(t *testing.T) {
 	c.expect(`3 topic {"topic":"c","index":4,`+nobody, `4 ready {"index":4}`)
 	c.close()
 
-	catchUp = func(ctx context.Context) error { // it is cut off
+	catchUp = func(ctx context.Context) error { // the replica is partitioned
 		<-ctx.Done()
 		return errors.New("no leader")
 	}

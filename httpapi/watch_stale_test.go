@@ -15,7 +15,8 @@ func TestStaleness(t *testing.T) {
 	const limit, old = 2 * time.Second, 3 * time.Second
 	for name, c := range map[string]struct {
 		asked bool
-		ages  []time.Duration // at each look; the stream ends at the last one, or never when that is 0
+		// ages holds the age at each check. The stream ends at the last one, unless that is 0.
+		ages []time.Duration
 	}{
 		"fresh":                         {false, []time.Duration{1, limit, 0}},
 		"lost":                          {false, []time.Duration{1, old, old}},
@@ -46,7 +47,7 @@ type ageing struct {
 
 func (f *ageing) FreshAsOf() time.Time { return time.Now().Add(-time.Duration(f.age.Load())) }
 
-// TestWatchOfAStaleReplica: a stream ends when its replica becomes stale. One that begins at a stale replica goes on,
+// A stream ends when its replica becomes stale. A stream that starts at a stale replica continues,
 // unless the client has set max_stale.
 func TestWatchOfAStaleReplica(t *testing.T) {
 	f := newFakeReplica(t)
@@ -78,7 +79,7 @@ func TestWatchOfAStaleReplica(t *testing.T) {
 	openWatch(t, s, "?topic=a", "").expect(gone, begin)
 }
 
-// TestWatchHeartbeat: a client may choose the time between heartbeats, and a header tells it the time that it gets.
+// A client may choose the heartbeat interval, and a header reports the interval in effect.
 func TestWatchHeartbeat(t *testing.T) {
 	s := start(t, Config{Replica: newFakeReplica(t)})
 	for query, want := range map[string]string{

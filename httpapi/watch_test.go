@@ -22,7 +22,7 @@ func quick(f *fakeReplica) Config {
 
 const nobody = `"channels":[],"producers":[]}`
 
-// Of the events that are sent together, only the last has the new index as its id.
+// In a batch of events, only the last carries the new index as its id.
 func TestWatchOrder(t *testing.T) {
 	f := newFakeReplica(t) // index 1
 	f.apply(t, fsm.CreateTopic("b"))
@@ -54,8 +54,8 @@ func TestWatchOrder(t *testing.T) {
 	}
 }
 
-// A client gets events of its own topics only, and one per change.
-func TestWatchTellsNothingElse(t *testing.T) {
+// A client gets one event per change, and only for the topics that it watches.
+func TestWatchSendsOnlyWatchedTopics(t *testing.T) {
 	f := newFakeReplica(t)
 	s := start(t, quick(f))
 	one, two := openWatch(t, s, "?topic=a", ""), openWatch(t, s, "?topic=a&topic=b", "")
@@ -72,8 +72,9 @@ func TestWatchTellsNothingElse(t *testing.T) {
 	two.expect(want)
 }
 
-// A channel may outlive its ephemeral topic. Its end is no event, because the topic was deleted before.
-func TestWatchTellsOnceThatATopicIsGone(t *testing.T) {
+// A channel may outlive its ephemeral topic. Its removal causes no event, because the topic is
+// already gone.
+func TestWatchSendsGoneOnce(t *testing.T) {
 	f := newFakeReplica(t)
 	session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
 		RemoteAddress:    "h:1",
@@ -120,7 +121,8 @@ func TestWatchResumes(t *testing.T) {
 		`6 ready {"index":6}`)
 }
 
-// restoreItself restores the registry from its own snapshot. It is the same then, but does not know what has changed.
+// restoreItself restores the registry from its own snapshot, which keeps the content but drops the
+// record of changes.
 func restoreItself(t testing.TB, f *fakeReplica) {
 	t.Helper()
 	f.mu.Lock()
@@ -134,7 +136,7 @@ func restoreItself(t testing.TB, f *fakeReplica) {
 	}
 }
 
-// A client that stops reading is disconnected in the middle of an event, and the stream has no regular end.
+// A client that stops reading is disconnected in the middle of an event, without a final chunk.
 func TestWatcherThatStopsReading(t *testing.T) {
 	f := newFakeReplica(t)
 	for i := range 2000 {
@@ -165,7 +167,7 @@ func TestWatcherThatStopsReading(t *testing.T) {
 	t.Logf("%d bytes of %d changes, then %v", len(got), n, err)
 }
 
-// Each event has the whole WriteTimeout.
+// WriteTimeout applies to each event, not to the whole stream.
 func TestWatchOutlivesTheWriteTimeout(t *testing.T) {
 	f := newFakeReplica(t)
 	cfg := quick(f)
@@ -174,7 +176,7 @@ func TestWatchOutlivesTheWriteTimeout(t *testing.T) {
 	c := openWatch(t, s, "", "")
 	c.expect(`1 ready {"index":1}`)
 	busyFor(2 * short)
-	const n = 20 // more than a buffer holds, from one entry
+	const n = 20 // enough to overflow the buffer
 	f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
 		RemoteAddress:    "h:1",
 		Hostname:         strings.Repeat("h", 8<<10),
@@ -194,7 +196,7 @@ func TestWatchOutlivesTheWriteTimeout(t *testing.T) {
 	}
 }
 
-// Close ends the streams, because nothing else would.
+// Close must end the streams, because they never finish by themselves.
 func TestCloseEndsWatches(t *testing.T) {
 	f := newFakeReplica(t)
 	s := start(t, quick(f))
@@ -245,13 +247,13 @@ func TestWatchFails(t *testing.T) {
 	get(t, start(t, quick(f)), "/watch").expect(t, "cannot be read", 503, `{"message":"OVERLOADED"}`)
 }
 
-func TestWatchesThatMakeNoSense(t *testing.T) {
+func TestInvalidWatchParameters(t *testing.T) {
 	s := start(t, quick(newFakeReplica(t)))
 	many := strings.Builder{}
 	for i := range maxWatched {
 		fmt.Fprintf(&many, "topic=%d&", i)
 	}
-	openWatch(t, s, "?"+many.String()+"topic=1", "") // the same twice counts once
+	openWatch(t, s, "?"+many.String()+"topic=1", "") // a duplicate counts once
 	get(t, s, "/watch?"+many.String()+"topic=x").expect(t, "one topic too many", 400, `{"message":"TOO_MANY_TOPICS",`+
 		`"reason":"the stream exceeds the limit of 1000 topics; watch all topics, or use several streams"}`)
 	for query, want := range map[string]string{
@@ -267,7 +269,7 @@ func TestWatchesThatMakeNoSense(t *testing.T) {
 	}
 }
 
-// subscribing shows a test the subscriptions of streams.
+// subscribing exposes the subscriptions of streams to the test.
 type subscribing struct {
 	*fakeReplica
 	made chan *fsm.Watcher
@@ -279,8 +281,8 @@ func (s subscribing) Watch(keys ...fsm.WatchKey) *fsm.Watcher {
 	return made
 }
 
-// The subscription of a stream ends with the stream.
-func TestWatchThatEndsIsForgotten(t *testing.T) {
+// A stream cancels its subscription when it ends.
+func TestWatchUnsubscribesWhenItEnds(t *testing.T) {
 	f := newFakeReplica(t)
 	replica := subscribing{f, make(chan *fsm.Watcher, 1)}
 	s := startServer(t, Config{Replica: replica})
