@@ -13,19 +13,23 @@ import (
 func adminEntries() []entry {
 	return []entry{
 		onPost(Admin, "/cluster/join",
-			"Makes this replica join the cluster of the gossip `address` (host[:port]); /cluster/status shows the progress. 409 if it has data of its own.", withQuery((*Server).join)),
+			"Makes this replica join the cluster at the gossip `address`, unless it holds data of its own.",
+			withQuery((*Server).join)),
 		onPost(Admin, "/cluster/leave",
-			"Removes this replica from its cluster; it has no data then. 409 if the others would have no majority; `force` removes the dead ones first.", withQuery((*Server).leave)),
+			"Removes this replica from its cluster and erases its data. `force` removes dead replicas first.",
+			withQuery((*Server).leave)),
 		onPost(Admin, "/cluster/remove",
-			"Removes the dead replica `name`, or `id`, from the cluster. 409 if it is alive, or if the others would have no majority; `force` removes the other dead ones first.", withQuery((*Server).remove)),
+			"Removes the dead replica with the given `name` or `id`. `force` has no effect.",
+			withQuery((*Server).remove)),
 		onPost(Admin, "/cluster/transfer",
-			"Moves leadership to the replica `name`, or to the one with the longest log.",
+			"Transfers leadership to the replica `name`, or to the voter with the longest log.",
 			withQuery((*Server).transfer)),
 		onGet(Read, "/cluster/keyring",
-			"The fingerprints of the keys that the replicas share, and which replicas lack them.",
+			"Lists the fingerprints of the shared keys, and the replicas that lack them.",
 			withQuery((*Server).keyring)),
 		onPost(Admin, "/cluster/keyring",
-			"Changes these keys, as `action` says: rotate replaces all; install makes one more for gossip; use and remove are about the one of gossip with the fingerprint `key`.", withQuery((*Server).keyring)),
+			"Rotates all keys, or installs, uses or removes the gossip `key`, depending on `action`.",
+			withQuery((*Server).keyring)),
 	}
 }
 
@@ -77,7 +81,9 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
 	var removed []api.RemovedReplica
 	for _, old := range before {
-		stays := slices.ContainsFunc(now.Members, func(m api.Member) bool { return m.ID == old.ID && m.Role != api.RoleNone })
+		stays := slices.ContainsFunc(now.Members, func(m api.Member) bool {
+			return m.ID == old.ID && m.Role != api.RoleNone
+		})
 		if old.Role != api.RoleNone && old.ID != now.ID && !stays {
 			removed = append(removed, api.RemovedReplica{Name: old.Name, ID: old.ID})
 		}

@@ -328,8 +328,10 @@ func TestAuditAndSecrets(t *testing.T) {
 	s.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/topics?access_token=topsecret", nil))
 	text := logged.String()
 	for _, want := range []string{
-		`msg=audit caller="token \"write\"" address=192.0.2.1:1234 request="POST /topic/create?access_token=hidden&topic=t" result=200 applied_index=2`,
-		`caller="token \"team\"" address=192.0.2.1:1234 request="POST /topic/create?access_token=hidden&topic=t" result=403`,
+		`msg=audit caller="token \"write\"" address=192.0.2.1:1234 ` +
+			`request="POST /topic/create?access_token=hidden&topic=t" result=200 applied_index=2`,
+		`caller="token \"team\"" address=192.0.2.1:1234 ` +
+			`request="POST /topic/create?access_token=hidden&topic=t" result=403`,
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the log lacks %s:\n%s", want, text)
@@ -386,7 +388,8 @@ func TestLimitNamesItsReason(t *testing.T) {
 	defer func() { _ = s.Close(t.Context()) }()
 	w := httptest.NewRecorder()
 	s.handler.ServeHTTP(w, httptest.NewRequest("POST", "/topic/create?topic=t", nil))
-	if want := `{"message":"LIMIT_REACHED","reason":"there are 7 topics already"}`; w.Code != http.StatusTooManyRequests || w.Body.String() != want {
+	const want = `{"message":"LIMIT_REACHED","reason":"there are 7 topics already"}`
+	if w.Code != http.StatusTooManyRequests || w.Body.String() != want {
 		t.Errorf("%d %s, want %s", w.Code, w.Body, want)
 	}
 }

@@ -38,10 +38,11 @@ type Backups interface {
 
 func backupEntries() []entry {
 	return []entry{
-		onGet(Admin, snapshotPath, "The registry as a file, for /cluster/restore.", withQuery((*Server).snapshot)),
+		onGet(Admin, snapshotPath, "Downloads a snapshot of the registry.", withQuery((*Server).snapshot)),
 		onPost(Admin, restorePath,
-			"Replaces the topics and channels by those of the file in the body, except what connected nsqds have. "+
-				"400 BAD_SNAPSHOT if the file is damaged; 409 FOREIGN_SNAPSHOT if it is of another cluster, without `force`.", (*Server).restore),
+			"Restores the topics and channels from the snapshot in the body, and keeps those that nsqds hold. "+
+				"`force` accepts a snapshot of another cluster.",
+			(*Server).restore),
 		onPost(Admin, previewPath,
 			"Reports what /cluster/restore would do with the file in the body, and changes nothing.",
 			(*Server).restore),

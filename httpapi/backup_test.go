@@ -163,6 +163,7 @@ func TestSnapshotIsRefused(t *testing.T) {
 
 // WriteTimeout applies to each chunk, not to the whole snapshot.
 func TestSnapshotOfASlowClient(t *testing.T) {
+	t.Parallel()
 	f := newFakeBackups()
 	f.text = big + big
 	s := startBackups(t, f, func(c *Config) { c.WriteTimeout = ample })
@@ -197,10 +198,11 @@ func TestSnapshotOfASlowClient(t *testing.T) {
 
 func chunked(text string) string { return fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(text), text) }
 
-const restored = `{"message":"RESTORED","topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,` +
-	`"topics_kept":5,"channels_kept":6,"index":7}`
+const restored = `{"message":"RESTORED","topics_created":1,"channels_created":2,` +
+	`"topics_removed":3,"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":7}`
 
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	f := newFakeBackups()
 	s := startBackups(t, f, func(c *Config) { c.MaxBodyBytes = 4 })
 	large := strings.Repeat("x", 2<<20)
@@ -259,6 +261,7 @@ func TestRestoreIsRefused(t *testing.T) {
 }
 
 func TestOversizedRestore(t *testing.T) {
+	t.Parallel()
 	f := newFakeBackups()
 	s := startBackups(t, f, func(c *Config) { c.MaxSnapshotBytes = 1000 })
 	if got := exchange(t, s.addr, "POST /cluster/restore",
@@ -268,13 +271,15 @@ func TestOversizedRestore(t *testing.T) {
 	got := exchange(t, s.addr, "POST /cluster/restore", chunked(strings.Repeat("x", 1001)))
 	if !strings.HasPrefix(got, "HTTP/1.1 413 ") ||
 		!strings.Contains(got,
-			`{"message":"TOO_LARGE","reason":"nothing was restored: the request body exceeds the limit of 1000 bytes"}`) {
+			`{"message":"TOO_LARGE",`+
+				`"reason":"nothing was restored: the request body exceeds the limit of 1000 bytes"}`) {
 		t.Errorf("above the limit: got %q", got)
 	}
 }
 
 // BodyTimeout applies to each chunk, not to the whole body.
 func TestRestoreOfASlowClient(t *testing.T) {
+	t.Parallel()
 	f := newFakeBackups()
 	s := startBackups(t, f, func(c *Config) { c.BodyTimeout = ample })
 	c := dial(t, s.addr)
@@ -313,6 +318,7 @@ func TestRestoreOfASlowClient(t *testing.T) {
 
 // The read and write deadlines must not cancel a restore that outlasts them.
 func TestRestoreOutlastsDeadlines(t *testing.T) {
+	t.Parallel()
 	f := newFakeBackups()
 	f.lasts = ample + short
 	s := startBackups(t, f, func(c *Config) { c.BodyTimeout, c.WriteTimeout = ample, ample })

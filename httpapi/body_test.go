@@ -121,6 +121,7 @@ func TestDeclaredSizeIsRejectedImmediately(t *testing.T) {
 }
 
 func TestLingeringDoesNotDelayClose(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Config{Replica: newFakeReplica(t), ReadHeaderTimeout: ample, LingerTimeout: time.Hour})
 	c := dial(t, s.addr)
 	c.send("GET /pi")

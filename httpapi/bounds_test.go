@@ -58,6 +58,8 @@ func TestEveryRouteIsBounded(t *testing.T) {
 	)
 	f := newFakeReplica(t)
 	f.status = func(context.Context) api.Status { return api.Status{} }
+	// The start of an 8 MiB chunk, long enough for a route without a limit to exceed maxRead.
+	largeBody := "Transfer-Encoding: chunked\r\n\r\n800000\r\n" + big[:maxRead+64<<10]
 	for _, required := range []bool{false, true} {
 		below, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -88,7 +90,7 @@ func TestEveryRouteIsBounded(t *testing.T) {
 			c.send(request + "Content-Length: 10\r\n\r\nx")
 			c.receive() // fails if the server waits for the rest
 			c = dial(t, s.addr)
-			_, _ = io.WriteString(c, request+"Transfer-Encoding: chunked\r\n\r\n800000\r\n"+big)
+			_, _ = io.WriteString(c, request+largeBody)
 			c.receive()
 			if n := l.from(c.LocalAddr()); n > maxRead {
 				t.Errorf("%s: of a large body %d bytes are read", request, n)

@@ -82,7 +82,7 @@ func TestCloseAbortsUnfinishedRequests(t *testing.T) {
 	if n := s.open(); n != 0 {
 		t.Errorf("%d connections are open", n)
 	}
-	if !strings.Contains(logged.String(), "cutting") {
+	if !strings.Contains(logged.String(), "aborting unfinished requests") {
 		t.Errorf("log: %q", logged)
 	}
 }

@@ -356,6 +356,7 @@ func TestBlockingQueries(t *testing.T) {
 }
 
 func TestBlockingQueryEnds(t *testing.T) {
+	t.Parallel()
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t"))
 	s := start(t, Config{Replica: f, WriteTimeout: 300 * time.Millisecond})
@@ -405,6 +406,7 @@ func TestVerboseReadiness(t *testing.T) {
 	f.contact, f.leader = -1, ""
 	s = start(t, Config{Replica: f})
 	get(t, s, "/readyz?verbose").expect(t, "not ready", 503,
-		"ready: no: is asleep\nwaiting for: others\ncluster: 0123456789abcdef\nleader: none is known\ncaught up with the leader: never\napplied index: 1\n")
+		"ready: no: is asleep\nwaiting for: others\ncluster: 0123456789abcdef\nleader: none is known\n"+
+			"caught up with the leader: never\napplied index: 1\n")
 	get(t, s, "/readyz").expect(t, "not ready", 503, `{"message":"is asleep"}`)
 }

@@ -29,7 +29,8 @@ func TestHistory(t *testing.T) {
 		replica.apply(t, fsm.DeleteTopic(topic))
 	}
 	for query, want := range map[string]string{
-		"":                                  "[replica_started  topic_created a topic_deleted a topic_created b topic_deleted b]",
+		"": "[replica_started  topic_created a topic_deleted a " +
+			"topic_created b topic_deleted b]",
 		"?limit=1":                          "[topic_deleted b]",
 		"?topic=a":                          "[topic_created a topic_deleted a]",
 		"?topic=a&kind=topic_deleted":       "[topic_deleted a]",

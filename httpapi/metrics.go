@@ -38,7 +38,8 @@ func (s *Server) showTopicMetrics(w http.ResponseWriter, r *http.Request) respon
 	channels := []byte(
 		"# HELP raftlookupd_topic_channels Channels of a topic.\n# TYPE raftlookupd_topic_channels gauge\n")
 	producers := []byte(
-		"# HELP raftlookupd_topic_producers Producers that a lookup of the topic shows.\n# TYPE raftlookupd_topic_producers gauge\n")
+		"# HELP raftlookupd_topic_producers Producers that a lookup of the topic shows.\n" +
+			"# TYPE raftlookupd_topic_producers gauge\n")
 	state.Sizes(func(topic string, ofChannels, ofProducers int) bool {
 		if visible == nil || visible(topic) {
 			channels = fmt.Appendf(channels, "raftlookupd_topic_channels{topic=%q} %d\n", topic, ofChannels)

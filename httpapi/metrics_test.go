@@ -52,7 +52,8 @@ func TestPrometheusDiscoversNsqds(t *testing.T) {
 		t.Errorf("without nsqds: %d %s", code, body)
 	}
 	s.cfg.Replica = withNsqds(t, "greetings")
-	const want = `[{"targets":["web1:4151"],"labels":{"__meta_nsqd_hostname":"h","__meta_nsqd_region":"","__meta_nsqd_version":"1.3.0","__meta_nsqd_zone":"a"}}]`
+	const want = `[{"targets":["web1:4151"],"labels":{"__meta_nsqd_hostname":"h","__meta_nsqd_region":"",` +
+		`"__meta_nsqd_version":"1.3.0","__meta_nsqd_zone":"a"}}]`
 	if code, body := ask(s, "/sd/nsqd", ""); code != http.StatusOK || body != want {
 		t.Errorf("got  %d %s\nwant %s", code, body, want)
 	}

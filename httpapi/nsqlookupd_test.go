@@ -242,8 +242,10 @@ func TestProducers(t *testing.T) {
 	replica.apply(t, fsm.Register(b, "t", ""))
 	s := start(t, Config{Replica: replica})
 
-	const infoA = `{"remote_address":"10.0.0.1:5000","hostname":"h\u003ca\u003e","broadcast_address":"a","tcp_port":4150,"http_port":4151,"version":"1.3.0"`
-	const infoB = `{"remote_address":"10.0.0.2:5000","hostname":"hb","broadcast_address":"b","tcp_port":4150,"http_port":4151,"version":"1.4.0","topology_zone":"z","topology_region":"r"`
+	const infoA = `{"remote_address":"10.0.0.1:5000","hostname":"h\u003ca\u003e","broadcast_address":"a",` +
+		`"tcp_port":4150,"http_port":4151,"version":"1.3.0"`
+	const infoB = `{"remote_address":"10.0.0.2:5000","hostname":"hb","broadcast_address":"b",` +
+		`"tcp_port":4150,"http_port":4151,"version":"1.4.0","topology_zone":"z","topology_region":"r"`
 	expect := func(path, want string) {
 		t.Helper()
 		if got := exchange(t, s.addr, "GET "+path, ""); got != okJSON(want) {
@@ -268,10 +270,14 @@ func TestProducers(t *testing.T) {
 		switch n {
 		case a:
 			return fmt.Sprintf(
-				`{"broadcast_address":"a","hostname":"h\u003ca\u003e","http_port":4151,"id":"10.0.0.1:5000","last_update":%d,"tcp_port":4150,%s,"version":"1.3.0"}`, 1700000000000000000+n, tombstoned)
+				`{"broadcast_address":"a","hostname":"h\u003ca\u003e","http_port":4151,"id":"10.0.0.1:5000",`+
+					`"last_update":%d,"tcp_port":4150,%s,"version":"1.3.0"}`,
+				1700000000000000000+n, tombstoned)
 		default:
 			return fmt.Sprintf(
-				`{"broadcast_address":"b","hostname":"hb","http_port":4151,"id":"10.0.0.2:5000","last_update":%d,"tcp_port":4150,%s,"topology_region":"r","topology_zone":"z","version":"1.4.0"}`, 1700000000000000000+n, tombstoned)
+				`{"broadcast_address":"b","hostname":"hb","http_port":4151,"id":"10.0.0.2:5000",`+
+					`"last_update":%d,"tcp_port":4150,%s,"topology_region":"r","topology_zone":"z","version":"1.4.0"}`,
+				1700000000000000000+n, tombstoned)
 		}
 	}
 	const alive = `"tombstoned":false,"tombstoned_at":-6795364578871345152`

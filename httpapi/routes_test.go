@@ -88,6 +88,7 @@ func TestProfiles(t *testing.T) {
 
 // A profile may run for longer than the WriteTimeout.
 func TestLongProfiles(t *testing.T) {
+	t.Parallel()
 	s := start(t, Config{Replica: newFakeReplica(t), WriteTimeout: 900 * time.Millisecond})
 	const gzip = "\x1f\x8b"
 	expectProfile(t, s, "/debug/pprof/profile?seconds=1", gzip)

@@ -65,6 +65,7 @@ func TestIdleConnectionIsClosed(t *testing.T) {
 }
 
 func TestHugeQueryIsRefused(t *testing.T) {
+	t.Parallel()
 	s := start(t, Config{Replica: newFakeReplica(t)})
 	get := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic="+strings.Repeat("a", n), "") }
 	if got := get(95 << 10); got != notFound("TOPIC_NOT_FOUND") {
@@ -105,6 +106,7 @@ func TestBodyWithoutEnd(t *testing.T) {
 }
 
 func TestHugeBody(t *testing.T) {
+	t.Parallel()
 	replica := newFakeReplica(t)
 	s := start(t, Config{Replica: replica, MaxBodyBytes: 4})
 	const request = "POST /topic/create?topic=t"
@@ -124,6 +126,7 @@ func TestHugeBody(t *testing.T) {
 // The read deadline must be cleared at the end of the body, or net/http would treat its expiry as a
 // disconnect.
 func TestBodyDeadlineEndsWithTheBody(t *testing.T) {
+	t.Parallel()
 	replica := newFakeReplica(t)
 	replica.onChange = func(ctx context.Context) error {
 		select {
@@ -167,6 +170,7 @@ func startReading(c client) {
 }
 
 func TestClientThatStopsReading(t *testing.T) {
+	t.Parallel()
 	replica := newFakeReplica(t)
 	replica.status = bigStatus
 	s := start(t, Config{Replica: replica, WriteTimeout: ample})
@@ -182,6 +186,7 @@ func TestClientThatStopsReading(t *testing.T) {
 // This exercises net/http's own write deadline, not the one that encode renews: the pipelined
 // requests fit into the socket buffers, but their responses do not.
 func TestClientThatNeverReads(t *testing.T) {
+	t.Parallel()
 	replica := newFakeReplica(t)
 	for i := range 2000 {
 		replica.apply(t, fsm.CreateTopic(fmt.Sprintf("topic-of-no-short-name-%d", i)))
@@ -199,6 +204,7 @@ func TestClientThatNeverReads(t *testing.T) {
 }
 
 func TestWriteTimeoutStartsWhenTheChangeIsDone(t *testing.T) {
+	t.Parallel()
 	replica := newFakeReplica(t)
 	replica.onChange = func(context.Context) error {
 		busyFor(ample + short)
@@ -231,6 +237,7 @@ func TestPanicEndsOneRequestOnly(t *testing.T) {
 }
 
 func TestWriteTimeoutStartsWhenTheAnswerIsRendered(t *testing.T) {
+	t.Parallel()
 	replica := newFakeReplica(t)
 	replica.status = func(context.Context) api.Status {
 		busyFor(ample + short)

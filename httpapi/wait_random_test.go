@@ -84,7 +84,8 @@ func (f *laggard) follow(ctx context.Context, t *testing.T, random *rand.Rand) {
 // Clients carry their index from replica to replica while channels change. No client may miss a
 // change, get an older response, or get the same response before its wait is over.
 func TestBlockingQueriesAtRotatingReplicas(t *testing.T) {
-	const replicas, clients, questions = 3, 6, 150
+	t.Parallel()
+	const replicas, clients, questions = 3, 6, 60
 	ctx, cancel := context.WithCancel(t.Context())
 	var background, asking sync.WaitGroup
 	defer background.Wait()

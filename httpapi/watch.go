@@ -61,8 +61,8 @@ var (
 
 func watchEntries() []entry {
 	return []entry{onGet(Read, watchPath,
-		"The topics `topic` (up to 1,000; all without one), and then each change of them, as server-sent events: "+
-			"topic, gone, ready once everything was sent, resync before everything is sent again. The header Last-Event-ID resumes.", (*Server).watch)}
+		"Streams the state and the changes of each `topic`, or of all topics, as server-sent events.",
+		(*Server).watch)}
 }
 
 func (s *Server) watch(w http.ResponseWriter, r *http.Request) response {

@@ -138,6 +138,7 @@ func restoreItself(t testing.TB, f *fakeReplica) {
 
 // A client that stops reading is disconnected in the middle of an event, without a final chunk.
 func TestWatcherThatStopsReading(t *testing.T) {
+	t.Parallel()
 	f := newFakeReplica(t)
 	for i := range 2000 {
 		f.apply(t, fsm.CreateChannel("t", fmt.Sprintf("a-channel-of-no-short-name-%d", i)))
