@@ -40,7 +40,7 @@ func TestErrorsOfTheReplica(t *testing.T) {
 		log, logged := newLog(slog.LevelError)
 		s := start(t, Config{Replica: replica, Logger: log})
 		for _, line := range []string{
-			// Without the wait parameter, the error is plain text.
+			// The listings pass wait, because they would otherwise return the error as plain text.
 			"GET /lookup?topic=t&wait=0s", "GET /channels?topic=t&wait=0s", "GET /topics?wait=0s", "GET /nodes?wait=0s",
 			"GET /debug", "GET /cluster/fingerprint",
 			"POST /topic/create?topic=t", "POST /topic/delete?topic=t", "POST /topic/tombstone?topic=t&node=n:1",
