@@ -103,7 +103,7 @@ func TestFailedHandshakesAreSummedOverReplicas(t *testing.T) {
 	f.Status.Members[1].ClientTLS.Failed = failed
 	wantFindings(t, f)
 	f.Status.Members[2].ClientTLS.Failed = failed
-	wantFindings(t, f, "warning tls_handshakes_failing r1,r2,r3|from 10.0.0.9, because they do not trust|SSL_CERT_FILE")
+	wantFindings(t, f, "warning tls_handshakes_failing r1,r2,r3|10.0.0.9 fail because they do not trust|SSL_CERT_FILE")
 }
 
 func TestRedirectedNsqds(t *testing.T) {

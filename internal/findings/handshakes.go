@@ -58,12 +58,13 @@ func (c *checker) checkHandshakes() {
 			Severity: api.Warning,
 			Kind:     TLSHandshakes,
 			Where:    distinct(replicas[cause]),
-			What:     "client TLS handshakes keep failing: from " + joinNames(distinct(addresses[cause])),
-			Why:      "these clients cannot look up topics or register",
-			Do:       "the log has details: `journalctl -u raftlookupd | grep 'a connection'`",
+			What: "client TLS handshakes keep failing: connections from " +
+				joinNames(distinct(addresses[cause])) + " fail",
+			Why: "these clients cannot look up topics or register",
+			Do:  "the log has details: `journalctl -u raftlookupd | grep 'a connection'`",
 		}
 		if explained, ok := handshakeCauses[cause]; ok {
-			f.What += ", because " + explained.what
+			f.What += " because " + explained.what
 			f.Do = explained.do + "; " + f.Do
 		}
 		c.add(f)

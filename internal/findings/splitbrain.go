@@ -52,7 +52,7 @@ func (c *checker) checkSplitBrain() {
 			Severity: api.Problem,
 			Kind:     NoCluster,
 			Where:    []string{self.Name},
-			What: fmt.Sprintf("%s was left behind: %s %s now in another cluster",
+			What: fmt.Sprintf("%s is still in the old cluster: %s %s now in another cluster",
 				Replica, joinNames(names), isOrAre(len(names))),
 			Why: c.impact(),
 			Do: "if that cluster was recovered after losing its majority, this replica must rejoin it; " +

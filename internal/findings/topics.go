@@ -95,8 +95,9 @@ func unheldFinding(channels []UnheldChannel, state string) api.Finding {
 		Kind:     ChannelUnheld,
 		Topics:   distinct(topics),
 		What:     fmt.Sprintf("%s %s: %s", Count(len(channels), "channel"), state, list),
-		Why:      "every new nsqd of the topic creates such a channel, which fills its disk unless a consumer reads it",
-		Do:       "if no consumer needs " + plural(len(channels), "it", "them") + ": " + strings.Join(commands, "; "),
+		Why: "an nsqd that starts serving a topic creates all of its registered channels, " +
+			"and a channel without consumers fills the disk",
+		Do: "if no consumer needs " + plural(len(channels), "it", "them") + ": " + strings.Join(commands, "; "),
 	}
 }
 

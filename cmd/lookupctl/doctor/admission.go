@@ -51,7 +51,8 @@ func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) [
 	}
 	switch kind, answered := m.pingByTCP(ctx, address); {
 	case answered && kind == encrypted && m.ClusterTLS.GossipKeys == "":
-		f.What = fmt.Sprintf("gossip is encrypted, but this replica has no key: at %s (-join %s)", address, seed)
+		f.What = fmt.Sprintf("gossip is encrypted, but this replica has no key: %s (-join %s) expects one",
+			address, seed)
 	case answered && kind == encrypted:
 		f.What = fmt.Sprintf("the gossip key is wrong, or UDP is blocked: %s (-join %s) ignores the key in %s",
 			address, seed, m.ClusterTLS.GossipKeys)

@@ -43,9 +43,10 @@ func (c *Cluster) checkDeployment() []Finding {
 			Severity: api.Note,
 			Kind:     kindOverlayOff,
 			Where:    without,
-			What:     "every nsqd lists all replicas, but overlay is off: see " + joinNames(without),
-			Why:      "without a quorum, lookups miss new topics and nsqds, which independent nsqlookupds would list",
-			Do:       "restart the replicas one at a time with: `-without-quorum=overlay`",
+			What: "every nsqd lists all replicas, but overlay is off: " +
+				"-without-quorum=serve is set on " + joinNames(without),
+			Why: "without a quorum, lookups miss new topics and nsqds, which independent nsqlookupds would list",
+			Do:  "restart the replicas one at a time with: `-without-quorum=overlay`",
 		})
 	}
 	if with := namesWith(voters, api.WithoutQuorumOverlay); len(partial) > 0 && len(with) > 0 {
@@ -68,7 +69,8 @@ func (c *Cluster) checkDeployment() []Finding {
 			Why: "an nsqd that knows only one replica disappears from lookups when that replica fails, " +
 				"and cannot fetch a new topic's channels",
 			Do: "give every nsqd all replicas: `lookupctl enroll --all`; " +
-				"behind a load balancer or Service, start all replicas with that name: `-broadcast-address NAME`",
+				"if nsqds connect through a load balancer or Service, give its DNS name to every replica: " +
+				"`-broadcast-address NAME`",
 		})
 	}
 	return notes
