@@ -110,7 +110,7 @@ func (c *bareCluster) commit(entry []byte) error { return c.leader.Apply(entry, 
 
 // flood commits count copies of entry, pipelined, and returns when all nodes have applied them.
 func (c *bareCluster) flood(entry []byte, count int) error {
-	// Three replicas keep four entries in flight each.
+	// This matches raftlookupd, where each of three replicas keeps four entries in flight.
 	const inFlight = 12
 	waiting := make(chan raft.ApplyFuture, inFlight)
 	done := make(chan error, 1)
@@ -160,14 +160,15 @@ func (m *bareMachine) Apply(*raft.Log) any {
 func (m *bareMachine) Snapshot() (raft.FSMSnapshot, error) { return nil, raft.ErrNothingNewToSnapshot }
 func (m *bareMachine) Restore(r io.ReadCloser) error       { return r.Close() }
 
-// bareChange is the size in bytes of one of a storm's changes in raftlookupd's log, and bareBatch
-// is the maximum number of changes in an entry.
+// bareChange is the size in bytes of one registration in raftlookupd's log, and bareBatch is the
+// maximum number of changes in an entry.
 const (
 	bareChange = 40
 	bareBatch  = 256
 )
 
-// bareStorm commits as much data through bare Raft as a storm would.
+// bareStorm commits as much data through bare Raft as a registration storm makes raftlookupd
+// commit.
 func (b *bench) bareStorm(to *figure) error {
 	c, err := startBare(b.dir)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// pattern is one of the two orders in which nsqd registers topics that have one channel each
-// (nsqio/nsq, nsqd/lookup.go). When they are created it registers the topic and then the channel.
+// pattern is one of the two ways in which nsqd registers topics that have one channel each
+// (nsqio/nsq, nsqd/lookup.go). For a new topic, nsqd registers the topic and then the channel.
 // After a reconnect it registers only the channel.
 type pattern struct {
 	name string

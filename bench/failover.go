@@ -157,7 +157,7 @@ func (h *transferTrial) run(ctx context.Context, at *lookupd, name string) error
 	})
 }
 
-// watch polls at until it reports a new leader, and records the time.
+// watch polls the given replica until it reports a new leader, and records the time.
 func (h *transferTrial) watch(ctx context.Context, at *lookupd) {
 	for await.Sleep(ctx, time.Millisecond) {
 		is, err := at.status(ctx)

@@ -92,7 +92,8 @@ func (f fleet) slowest() (slowest time.Duration, pending int) {
 	return slowest, pending
 }
 
-// registered returns the number of completed commands. It must not run concurrently with one.
+// registered returns the number of completed commands. It must not be called while a command is in
+// progress.
 func (f fleet) registered() int {
 	var all int
 	for _, n := range f {

@@ -54,8 +54,8 @@ func connectToAll(ctx context.Context, start starter, nsqds int) (*stage, error)
 	return st, nil
 }
 
-// registerWithAll runs a workload on all connections of a stage from connectToAll concurrently,
-// and waits until every server has applied every registration.
+// registerWithAll runs a workload concurrently on all connections that connectToAll has opened, and
+// waits until every server has applied every registration.
 func (s *stage) registerWithAll(ctx context.Context, w workload) error {
 	nsqds := len(s.fleet) / len(s.servers)
 	if err := s.fleet.each(func(i int, n *nsqd) error { return w.register(i%nsqds, n) }); err != nil {

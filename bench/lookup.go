@@ -19,8 +19,9 @@ type lookupCase struct {
 	example string
 	// unit is perSecond to count requests, or bytesPerSecond to count body bytes.
 	unit unit
-	// aims holds the targets relative to nsqlookupd and to the constant response. An empty floor
-	// omits the row for the constant response.
+	// aims holds the performance targets: stock is relative to nsqlookupd, and floor is relative to
+	// a server that sends a constant response. If floor is empty, that second comparison is
+	// omitted.
 	aims  struct{ stock, floor string }
 	flags []string // passed to both programs
 }

@@ -99,8 +99,9 @@ func unfinished(dir string) bool {
 	})
 }
 
-// gaps finds the longest intervals between consecutive commits, which must be sorted. The snapshot
-// is detected by polling, so commits just outside it count as during it.
+// gaps finds the longest intervals between consecutive commits, which must be sorted. Polling gives
+// only approximate times for the snapshot, so commits just before or after it count as overlapping
+// it.
 func gaps(commits []time.Time, snapshot span) pauses {
 	const margin = 10 * time.Millisecond
 	p := pauses{writing: snapshot.to.Sub(snapshot.from)}

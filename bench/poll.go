@@ -15,8 +15,8 @@ const (
 	waitTimeout = time.Minute
 )
 
-// until polls check until it returns nil. It gives up with check's last error after the timeout
-// within, or as soon as a server has exited.
+// until polls check until it returns nil. It gives up with check's last error when the timeout
+// expires, or as soon as a server has exited.
 func until(ctx context.Context, every, within time.Duration, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

@@ -39,7 +39,8 @@ func parseCPU(stat string) (time.Duration, error) {
 // resident is the resident memory of a process, in bytes.
 type resident struct {
 	all float64 // VmRSS
-	// file is the part of all that consists of mapped files: the binary and a replica's Raft log.
+	// file is the resident memory that is backed by mapped files: the binary and a replica's Raft
+	// log.
 	file float64
 }
 

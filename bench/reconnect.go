@@ -82,7 +82,7 @@ func (b *bench) oneReconnect(ctx context.Context, start starter, to *reconnectRe
 		s.servers = all[1:]
 	}
 	if err == nil {
-		// A real nsqd would retry until a server accepts it, so wait for that.
+		// A real nsqd would retry until a server accepts it, so wait until the servers are ready.
 		err = s.waitConverged(ctx)
 	}
 	if err != nil {

@@ -23,8 +23,8 @@ type stage struct {
 	topics int // topics registered so far
 }
 
-// stage starts a system and connects nsqds to it. Each registers warm topics as a warm-up, and
-// these stay registered.
+// stage starts a system and connects nsqds to it. As a warm-up, each nsqd registers the number of
+// topics given by warm. Those topics stay registered.
 func (b *bench) stage(ctx context.Context, start starter, nsqds, warm int) (*stage, error) {
 	s, err := start(ctx)
 	if err != nil {
@@ -60,7 +60,8 @@ func (s *stage) fill(ctx context.Context, label string, topics int) error {
 	return s.await(ctx, s.topics, stormTimeout)
 }
 
-// storm is a measured fill. answered is the time until the last nsqd received its last OK.
+// storm calls fill and measures its cost. answered is the time until the last nsqd received its
+// last OK.
 func (s *stage) storm(ctx context.Context, label string, topics int) (c cost, answered time.Duration, err error) {
 	s.fleet.resetCounters()
 	m, err := startMeter(s.processes()...)

@@ -21,8 +21,8 @@ import (
 // requestTimeout bounds an HTTP request. It is longer than any operation on the cluster may take.
 const requestTimeout = time.Minute
 
-// Client uses the HTTP API of one replica. It opens a connection for each request, so that a request never suffers from
-// a fault that was over before it began.
+// Client uses the HTTP API of one replica. It opens a new connection for each request, so that a
+// connection broken by an earlier fault cannot fail a later request.
 type Client struct {
 	// TLS makes the client use HTTPS, and Token is sent as a bearer token. Set them before the first request.
 	TLS   *tls.Config
@@ -32,7 +32,8 @@ type Client struct {
 	replica *Replica
 }
 
-// NewClient returns a client that runs on the given machine until that loses power.
+// NewClient returns a client that runs on the given machine. It stops working when the machine
+// loses power.
 func (w *World) NewClient(from *simnet.Machine, to *Replica) *Client {
 	return &Client{from: from.NewProcess(), replica: to}
 }

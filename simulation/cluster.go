@@ -73,8 +73,8 @@ func (c Cluster) AwaitLeader() (leader *Replica) {
 	return leader
 }
 
-// Healthy returns nil if every replica is ready, the leader lists exactly these replicas as healthy members, all but
-// the readers vote, and their registries agree.
+// Healthy returns nil if every replica is ready, the leader lists exactly these replicas as healthy
+// members, every replica that is not a reader is a voter, and their registries agree.
 func (c Cluster) Healthy() error {
 	for _, r := range c {
 		if !r.Running() {

@@ -28,7 +28,7 @@ type Nsqd struct {
 	process *simnet.Process
 	stop    context.CancelFunc
 	stopped chan struct{}
-	// wake has a value while commands may be queued.
+	// wake signals the lookup loop that commands may be queued.
 	wake chan struct{}
 
 	mu sync.Mutex
@@ -116,7 +116,7 @@ func (n *Nsqd) Registrations() []string {
 	return slices.Sorted(maps.Keys(n.registered))
 }
 
-// enqueue hands a command to run. The caller holds n.mu.
+// enqueue queues a command for the lookup loop. The caller must hold n.mu.
 func (n *Nsqd) enqueue(command string) {
 	n.queue = append(n.queue, command)
 	select {
@@ -160,7 +160,8 @@ func (n *Nsqd) run(ctx context.Context, lookupds []string) {
 	}
 }
 
-// send sends commands to one lookupd, after connecting if s is nil. It returns the session, or nil if that has failed.
+// send sends commands to one lookupd, connecting first if s is nil. It returns the session, or nil
+// after an error.
 func (n *Nsqd) send(ctx context.Context, s *Session, address string, commands ...string) *Session {
 	if s == nil {
 		var err error

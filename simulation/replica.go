@@ -20,8 +20,9 @@ import (
 // ErrKilled is the exit status of a daemon after Kill or PowerCut.
 var ErrKilled = errors.New("killed")
 
-// Replica is an installation of raftlookupd on a machine: a command line, a data path, and at most one running daemon.
-// Start, Stop, Kill and PowerCut must not be called concurrently for one replica. Its other methods may be.
+// Replica is an installation of raftlookupd on a machine: a command line, a data path, and at most
+// one running daemon. Start, Stop, Kill and PowerCut must not be called concurrently for one
+// replica. The other methods are safe for concurrent use.
 type Replica struct {
 	// Client sends requests from the operator's machine.
 	*Client
@@ -35,7 +36,7 @@ type Replica struct {
 	mu       sync.Mutex
 	dataPath string
 	log      strings.Builder
-	// config is that of the most recent start.
+	// config is the configuration of the most recently started daemon.
 	config config.Config
 	// processes holds every start of the daemon. Only the last one may be alive.
 	processes []*process
@@ -51,7 +52,8 @@ type process struct {
 	// alive is canceled when the process has exited or was killed. Its goroutines may run for longer.
 	alive context.Context
 	die   context.CancelFunc
-	// dying is claimed by whoever ends the process first, who then sets err before alive is canceled.
+	// dying is set by the first goroutine to end the process. That goroutine then sets err and
+	// cancels alive.
 	dying bool
 	err   error
 }
@@ -132,9 +134,9 @@ func (r *Replica) Err() error {
 	return nil
 }
 
-// Start powers the machine on if necessary and starts a daemon, with extra flags for this start only. It returns as
-// soon as the daemon has to wait for something, and so usually before the daemon is ready. The error is that of an
-// invalid command line. If the daemon fails later, Err reports why.
+// Start powers the machine on if necessary and starts a daemon, with extra flags for this start
+// only. It returns as soon as the daemon blocks, which is usually before the daemon is ready. It
+// returns an error if the command line is invalid. If the daemon fails later, Err reports why.
 func (r *Replica) Start(extra ...string) error {
 	w := r.world
 	if r.Running() {
@@ -215,8 +217,8 @@ func (r *Replica) PowerCut() {
 
 // end records that a process has exited or is being killed, and disconnects it.
 //
-// Goroutines cannot be killed. Unless the daemon has stopped cleanly, the replica therefore moves on to a copy of the
-// data path, and leaves the old files to the daemon's goroutines while they stop.
+// Goroutines cannot be killed, so those of a daemon that did not stop cleanly may keep writing to
+// its files. In that case the replica switches to a copy of the data path.
 func (r *Replica) end(p *process, err error, disconnect func()) {
 	r.mu.Lock()
 	first := !p.dying

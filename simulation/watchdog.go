@@ -19,13 +19,14 @@ const (
 	// blocked before the watchdog gives up. One check is not enough, because the bubble may be
 	// waiting for a global lock that another test holds.
 	blockedChecks = 3
-	// busyChecks is the number of checks without a beat after which the watchdog assumes an endless loop.
+	// busyChecks is how many consecutive checks may find that virtual time has not advanced before
+	// the watchdog assumes an endless loop.
 	busyChecks = 60
 )
 
-// watchdog notices from outside a bubble that its clock has stopped. Virtual time advances only when every goroutine is
-// durably blocked, which excludes waiting for a sync.Mutex or for real I/O, so a lock that is held across a sleep hangs
-// the bubble.
+// watchdog runs outside a synctest bubble and detects that the bubble's clock has stopped. Virtual
+// time advances only when every goroutine is durably blocked. Waiting for a sync.Mutex or for real
+// I/O does not count, so a lock that is held across a sleep hangs the bubble.
 type watchdog struct {
 	beats atomic.Uint64
 	// bubble is how stack traces label the bubble's goroutines.

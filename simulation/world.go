@@ -22,7 +22,8 @@ const (
 	// their expiry cannot satisfy a condition by accident.
 	Patience = 20 * time.Second
 
-	// drainTime lets the goroutines finish that outlive a daemon, such as memberlist's probes and DNS queries.
+	// drainTime is how long to wait for goroutines that outlive a daemon, such as memberlist's
+	// probes and DNS queries.
 	drainTime = 30 * time.Second
 )
 
@@ -45,7 +46,8 @@ type World struct {
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	// tasks holds the goroutines of Go, and daemons those of every daemon process, dead or alive.
+	// tasks tracks the goroutines started by World.Go. daemons tracks the goroutines of all daemon
+	// processes, including killed ones.
 	tasks   await.Group
 	daemons await.Group
 	// settling serializes Settle, because synctest.Wait must not be called concurrently.

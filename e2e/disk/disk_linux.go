@@ -26,7 +26,8 @@ type Disk struct {
 	mu     sync.Mutex // held while the shell runs a command
 	frozen int        // Freeze calls without a matching Thaw
 
-	// using keeps Fill and LosePower apart, because the latter unmounts the disk. Lock it after mu.
+	// using prevents Fill from running concurrently with LosePower, which unmounts the disk. Lock
+	// it after mu.
 	using sync.Mutex
 }
 
@@ -97,7 +98,7 @@ func (d *Disk) run(command string) error {
 	return fmt.Errorf("%s: the shell has exited: %s", command, strings.Join(said, "; "))
 }
 
-// Freeze makes every write hang until each Freeze has had its Thaw.
+// Freeze makes every write hang until Thaw has been called once for each call of Freeze.
 func (d *Disk) Freeze() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -167,7 +168,7 @@ func (d *Disk) LosePower() error {
 	)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	// Thaw first, because that is impossible after the shutdown.
+	// Thaw first, because a file system cannot be thawed after it has been shut down.
 	if d.frozen > 0 {
 		d.frozen = 0
 		if err := d.run(thaw); err != nil {

@@ -37,8 +37,8 @@ type Fleet struct {
 	named    bool // set by UseNames
 	programs Programs
 	client   *http.Client
-	// patient has a longer timeout, for nsqds, which may query several replicas before they
-	// respond.
+	// patient is the HTTP client for nsqds. It has a longer timeout, because an nsqd may query
+	// several replicas before it responds.
 	patient *http.Client
 }
 

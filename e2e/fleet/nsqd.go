@@ -65,8 +65,8 @@ func (f *Fleet) NewNsqd(ctx context.Context, name string, addresses ...string) (
 		return nil, err
 	}
 	_, err = Until(ctx, formTimeout, func() error {
-		// Until it has their peer info, nsqd cannot query its lookupds for a new topic's channels
-		// (nsqio/nsq, nsqd/nsqd.go, GetTopic).
+		// nsqd cannot query its lookupds for a new topic's channels until it has received their
+		// IDENTIFY responses (nsqio/nsq, nsqd/nsqd.go, GetTopic).
 		if strings.Count(n.Process.Tail(100), "peer info") < len(addresses) {
 			return fmt.Errorf("%s has not reached all its replicas", name)
 		}

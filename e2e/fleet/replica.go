@@ -129,8 +129,8 @@ func (r *Replica) url() string {
 // TCP returns the address that nsqds connect to.
 func (r *Replica) TCP() string { return r.IP + ":" + replicaTCP }
 
-// Dial connects to the replica's TCP port. If the replica requires TLS it uses that, as a sidecar
-// proxy next to an nsqd would.
+// Dial connects to the replica's TCP port. It uses TLS if the replica requires it, as an nsqd's
+// sidecar proxy would.
 func (r *Replica) Dial(ctx context.Context) (net.Conn, error) {
 	conn, err := r.fleet.Lab.Dial(ctx, "tcp", r.TCP())
 	if err != nil || !r.secured.Load() {

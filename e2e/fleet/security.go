@@ -245,8 +245,8 @@ func (s *Security) equipped() []*Replica {
 	return all
 }
 
-// InForce checks that every running replica uses the current credentials. The others will read them
-// when they start.
+// InForce checks that every running replica uses the current credentials. Stopped replicas will
+// read the credentials when they start.
 func (s *Security) InForce(ctx context.Context) error {
 	credentials := s.Credentials()
 	for _, r := range s.equipped() {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Interval is the polling interval of Until, and the shortest one of a Watcher.
+// Interval is the polling interval of Until, and the minimum polling interval of a Watcher.
 const Interval = 20 * time.Millisecond
 
 // Hold waits for d. It returns ctx's error if ctx is done first.
@@ -21,8 +21,8 @@ func Hold(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Until polls check until it returns nil, and returns how long that took. After the timeout within,
-// it also returns check's last error.
+// Until polls check until it returns nil, and returns how long that took. If the timeout expires
+// first, Until also returns check's last error.
 func Until(ctx context.Context, within time.Duration, check func() error) (time.Duration, error) {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, within)

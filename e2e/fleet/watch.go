@@ -11,12 +11,13 @@ import (
 	"time"
 )
 
-// quietInterval is how often a Watcher requests /nodes, and /lookup while nothing changes.
+// quietInterval is how often a Watcher requests /nodes. It also applies to /lookup while the topic
+// does not change.
 const quietInterval = 100 * time.Millisecond
 
-// Watcher polls every replica for /lookup of the common topic, and for /nodes, which
-// lists each nsqd's own topic too. It records every period in which an expected nsqd is missing.
-// Only 200 and 404 responses count, because after any other a consumer tries the next replica.
+// Watcher polls /nodes and the common topic's /lookup on every replica, and records every period in
+// which an expected nsqd is missing. Only 200 and 404 responses count, because a consumer tries the
+// next replica after any other status.
 type Watcher struct {
 	fleet *Fleet
 	start time.Time
@@ -125,8 +126,8 @@ func (w *Watcher) follow(ctx context.Context, r *Replica) {
 	}
 }
 
-// look sends one request and records the response. It returns the index of a 200 response, or ""
-// if there is none, as with nsqlookupd.
+// look sends one request and records the response. It returns the index header of a 200 response,
+// or "" if there is no index, as with nsqlookupd.
 func (w *Watcher) look(ctx context.Context, r *Replica, listing, path string) (index string) {
 	asked := time.Now()
 	a, err := r.Get(ctx, path)

@@ -54,7 +54,7 @@ func NewConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *Arrivals)
 	// With fewer than 2,500 messages in flight per nsqd, go-nsq sometimes takes 5 s to give a new
 	// nsqd its share (consumer.go, updateRDY).
 	config.MaxInFlight = 10_000
-	// This is the minimum. By default nsqd buffers messages for 250 ms.
+	// Use the shortest buffer timeout that nsqd allows. By default it buffers messages for 250 ms.
 	config.OutputBufferTimeout = 25 * time.Millisecond
 	c, err := nsq.NewConsumer(topic, channel, config)
 	if err != nil {
@@ -175,7 +175,8 @@ func StartConsumer(t *testing.T, l *Lookupd, topic, channel string) *Inbox {
 	t.Helper()
 	config := nsq.NewConfig()
 	config.LookupdPollInterval = 100 * time.Millisecond
-	// If this were less than the number of nsqds, go-nsq would read from each in turn for 5 s.
+	// If MaxInFlight were less than the number of nsqds, go-nsq would read from each nsqd in turn
+	// for 5 s.
 	config.MaxInFlight = 10
 	c, err := nsq.NewConsumer(topic, channel, config)
 	if err != nil {

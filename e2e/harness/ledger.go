@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// Ledger tracks which names must exist at the end of a test and which may, given the requests that
-// clients made and the responses that they got. A name is "topic" or "topic channel". Names that
-// nsqds register remain when the nsqds leave. A Ledger is safe for concurrent use.
+// Ledger tracks the clients' requests and responses to determine which names must exist at the end
+// of a test, and which names may exist. A name is "topic" or "topic channel". Names that nsqds
+// register remain when the nsqds leave. A Ledger is safe for concurrent use.
 type Ledger struct {
 	mu        sync.Mutex
 	must, may map[string]bool

@@ -26,14 +26,15 @@ func Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// pauseAfter waits before the next check, the last one having begun at the given time. The pause
-// grows with the cost of the check, so that tests that are only waiting leave the CPU to the others.
+// pauseAfter waits between two checks. began is when the previous check started. The pause grows
+// with the duration of that check, so that waiting tests leave the CPU to other tests.
 func pauseAfter(began time.Time) {
 	Sleep(context.Background(), min(max(5*time.Since(began), pollInterval), maxPollInterval))
 }
 
-// Poll calls check until it returns nil. After the timeout within, it returns check's last error.
-// That check began after the timeout, so a test that was not scheduled for a while still succeeds.
+// Poll calls check until it returns nil, or returns check's last error after the timeout. The final
+// check always starts after the deadline, so a test does not fail merely because it was not
+// scheduled for a while.
 func Poll(within time.Duration, check func() error) error {
 	for deadline := time.Now().Add(within); ; {
 		began := time.Now()

@@ -21,7 +21,8 @@ var Programs struct {
 	Dir string
 
 	// isNsqlookupd is set by E2E_BIN=nsqlookupd, which runs the real nsqlookupd in place of
-	// raftlookupd. That checks the tests themselves: no comparison may then find a difference.
+	// raftlookupd. This validates the tests themselves, because comparing nsqlookupd with itself
+	// must find no differences.
 	isNsqlookupd bool
 }
 

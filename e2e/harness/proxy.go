@@ -38,8 +38,8 @@ func StartProxy(t *testing.T, addresses ...string) string {
 	return listener.Addr().String()
 }
 
-// Pipe connects to address and copies data between it and from, until either side closes or ctx is
-// canceled.
+// Pipe connects to address and relays data between the new connection and the given one, until
+// either side closes or ctx is canceled.
 func Pipe(ctx context.Context, from net.Conn, address string) {
 	defer from.Close()
 	to, err := net.Dial("tcp", address)

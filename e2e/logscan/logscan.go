@@ -52,8 +52,8 @@ func IsFailure(line string) bool { return failure.MatchString(line) }
 func Find(log string) (found []string) {
 	secrets.Lock()
 	defer secrets.Unlock()
-	// Find the secrets that occur at all first. Usually there are none, which saves checking each
-	// line.
+	// First find which secrets occur anywhere in the log. Usually none do, which saves checking
+	// each line.
 	var present []string
 	for _, secret := range secrets.all {
 		if strings.Contains(log, secret) {

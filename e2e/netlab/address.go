@@ -6,7 +6,7 @@ import (
 )
 
 // peers is the prefix of a second network on the bridge, in which Move assigns addresses. Node.IP
-// never changes, so clients can use it wherever the node moves.
+// is not in that network and never changes, so clients can still reach a node after a Move.
 const peers = "10.98"
 
 // Network is the CIDR block that contains every lab address.

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Distance delays every packet to and from the node by oneWay, so a round trip between two such
-// nodes takes four times that. Call it before starting programs on the node.
+// Distance delays every packet to and from the node by oneWay. A round trip between two delayed
+// nodes therefore takes four times oneWay. Call Distance before starting programs on the node.
 func (l *Lab) Distance(n *Node, oneWay time.Duration) error {
 	port := "port" + strings.TrimPrefix(n.IP, subnet)
 	// Deleting one end of a veth pair deletes the other too.

@@ -100,7 +100,7 @@ func (l *Lab) Add(name string) (*Node, error) {
 func (l *Lab) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// The prefix does not identify the lab's namespaces, because another lab's name may extend it.
+	// Match exact names, because another lab's namespaces may start with this lab's prefix.
 	own := map[string]bool{l.hub: true}
 	for _, n := range l.nodes {
 		n.close()

@@ -113,7 +113,8 @@ func (s *NameServer) answer(message []byte, fault NameFault) []byte {
 	return out
 }
 
-// addressOf returns the named node's peer address, or what the fault replaces it with.
+// addressOf returns the address that the server reports for the named node: its peer address,
+// unless the fault changes the response.
 func (s *NameServer) addressOf(name string, fault NameFault) (ip netip.Addr, known bool) {
 	s.lab.mu.Lock()
 	defer s.lab.mu.Unlock()

@@ -48,7 +48,7 @@ func (p *Process) Signal(sig syscall.Signal) error {
 }
 
 // Pause suspends the process until Resume. Its connections stay open but are not read. Pauses nest:
-// the process continues once every Pause has had its Resume.
+// the process continues once Resume has been called for every Pause.
 func (p *Process) Pause() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,7 +17,8 @@ func within(namespace string, f func()) error {
 		return err
 	}
 	defer there.Close()
-	// All threads outside within share one namespace, so it does not matter which one opens this.
+	// Any thread can open the original namespace, because a thread leaves it only while running
+	// this function.
 	here, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err

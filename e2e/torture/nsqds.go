@@ -29,8 +29,9 @@ func (r *run) addConsumers(ctx context.Context) ([]*fleet.Consumer, error) {
 	return all, nil
 }
 
-// addNsqds starts the real nsqds. Of the stationary ones, half connect to one replica and half to
-// all, and one more connects through a balancer. Two further nsqds keep changing their address.
+// addNsqds starts the real nsqds. Half of the regular nsqds connect to one replica, and the other
+// half to all replicas. One additional nsqd connects through a balancer, and two more keep changing
+// their address.
 func (r *run) addNsqds(ctx context.Context, balancer *fleet.Balancer) error {
 	r.watcher = r.scene.Watch(ctx)
 	for i := range nsqds {

@@ -43,8 +43,9 @@ const (
 	recoverTimeout = 60 * time.Second
 	// majorityTimeout is how long a majority that a fault has not touched may take to commit.
 	majorityTimeout = 20 * time.Second
-	// After quietAfter of faults, the cluster is left alone for quiet. That is long enough for dead
-	// nsqds to expire (i7) and for live ones to reconnect (i6). Shorter runs have no quiet period.
+	// Each time faults have been injected for quietAfter, the run pauses them for the duration
+	// quiet. The pause is long enough for dead nsqds to expire (invariant i7) and for live ones to
+	// reconnect (i6). Shorter runs have no quiet period.
 	quiet      = 75 * time.Second
 	quietAfter = 150 * time.Second
 	// minRate is the minimum number of completed operations per second. A run with fewer proves
@@ -70,8 +71,8 @@ type run struct {
 // extraKind is a kind of fault that is injected in addition to a group's regular faults.
 type extraKind struct {
 	kind string
-	// chance is private to this kind, so that a seed draws the same regular faults with or without
-	// it.
+	// chance is this kind's own random source, so that a seed draws the same regular faults whether
+	// or not this kind is enabled.
 	chance *rand.Rand
 	every  int // injected with every nth group
 }
@@ -157,7 +158,7 @@ func Run(ctx context.Context, c Config) (err error) {
 	return broken
 }
 
-// useNames makes the replicas use DNS names if f21 is going to break DNS.
+// useNames makes the replicas use DNS names if the run includes DNS faults (f21).
 func (c *Config) useNames(f *fleet.Fleet) (*netlab.NameServer, error) {
 	if !slices.Contains(c.Faults, fault.Names) {
 		return nil, nil

@@ -23,8 +23,9 @@ const (
 	truncateTimeout = 2 * time.Minute
 )
 
-// stayAway plays the absence scenario. It appends the entries while all replicas are down, because
-// committing them would take many minutes on a busy machine.
+// stayAway runs the scenario in which a replica misses longAbsence entries. It appends the entries
+// directly to the logs while all replicas are down, because committing them would take many minutes
+// on a busy machine.
 func stayAway(r *run, ctx context.Context) error {
 	victim := r.scene.Replicas[2]
 	others := r.scene.Others(victim)

@@ -79,7 +79,8 @@ func encode(value any) Response {
 	return Response{Body: body, Tag: fmt.Sprintf("-%x", hash.Sum64())}
 }
 
-// maxCacheBytes bounds the cached responses plus the registry's bodies that their keys keep alive.
+// maxCacheBytes bounds the total size of the cached responses and of the original bodies that the
+// cache keys point to.
 const maxCacheBytes = 32 << 20
 
 // cache stores rewritten responses, because many clients share the same view.
@@ -89,15 +90,16 @@ type cache struct {
 	bytes     int
 }
 
-// cacheKey identifies a response by the view and by the address of the registry's own body. The
-// registry renders a new body after every change, and this pointer keeps the old body's memory from
-// being reused, so an entry can never go stale.
+// cacheKey identifies a response by the client's view and a pointer to the original body from the
+// registry. An entry never goes stale: the registry renders a new body after every change, and the
+// pointer prevents the old body's address from being reused.
 type cacheKey struct {
 	view view
 	body *byte
 }
 
-// get returns the registry's body as seen through v. On a cache miss it marshals what build returns.
+// get returns the body rewritten for the view v. On a cache miss it calls build and marshals the
+// result.
 func (c *cache) get(v view, body []byte, build func() any) Response {
 	if v == (view{}) || len(body) == 0 {
 		return Response{Body: body}
@@ -113,7 +115,8 @@ func (c *cache) get(v view, body []byte, build func() any) Response {
 	return r
 }
 
-// put adds a response that was derived from a body of sourceBytes. It empties a full cache first.
+// put caches a response. sourceBytes is the size of the original body. If the cache is full, put
+// empties it first.
 func (c *cache) put(key cacheKey, r Response, sourceBytes int) {
 	const overhead = 256
 	// Copy the strings so that the key does not keep the whole request in memory.

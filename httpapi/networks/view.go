@@ -130,7 +130,8 @@ func (n *Network) translate(d *fsm.ProducerInfo) {
 }
 
 // arrange sorts nsqds by distance, omits the distant ones if the view asks for that, and translates
-// their addresses. It modifies all. nsqd returns the ProducerInfo inside an element.
+// their addresses. It modifies the slice in place. The nsqd function returns the ProducerInfo
+// inside an element.
 func arrange[T any](v view, all []T, nsqd func(*T) *fsm.ProducerInfo) []T {
 	if v.from != (place{}) {
 		var at [distances][]T

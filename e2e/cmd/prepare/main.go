@@ -33,7 +33,8 @@ func prepare(dir string) error {
 	if err != nil {
 		return err
 	}
-	// With the variable set, fleet.Build would copy the old programs instead of building new ones.
+	// Unset the variable, or fleet.Build would copy the prebuilt programs instead of building new
+	// ones.
 	if err := errors.Join(os.MkdirAll(dir, 0o755), os.Unsetenv(fleet.Built)); err != nil {
 		return err
 	}

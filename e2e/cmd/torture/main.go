@@ -92,8 +92,8 @@ func (o *options) secured() bool {
 	return o.seed%3 == 0 && o.scenario == "" && o.program == "" && o.older == ""
 }
 
-// named reports whether the replicas address each other by DNS name in a run with all kinds of
-// fault. Otherwise they use IP addresses.
+// named reports whether the replicas address each other by DNS name rather than by IP address, in a
+// run that includes all kinds of fault.
 func (o *options) named() bool { return o.seed%4 < 2 && o.scenario == "" && o.older == "" }
 
 func run(ctx context.Context, args []string) int {

@@ -21,8 +21,8 @@ const (
 	listedWithin = 16 * time.Second
 )
 
-// absences finds live nsqds that a replica did not list. The only excuse is faults that kept the
-// nsqd without a session for longer than the grace period.
+// absences finds live nsqds that a replica did not list. An absence is allowed only if faults kept
+// the nsqd without a session for longer than the grace period.
 func absences(run *history.Run) []Violation {
 	replicas := map[string]bool{}
 	for _, s := range run.Statuses {
@@ -78,9 +78,9 @@ func withinGrace(run *history.Run, a history.Absence, served func([]history.Faul
 	})
 }
 
-// steady reports whether the nsqd had an uninterrupted session until its absence. It replaces
-// withinGrace for an nsqd that shares its broadcast address, because a REGISTER by the other nsqd
-// replaces its orphans.
+// steady reports whether the nsqd had an uninterrupted session until its absence. It is used
+// instead of withinGrace when two nsqds share a broadcast address, because a REGISTER by one
+// replaces the orphaned registrations of the other.
 func steady(run *history.Run, a history.Absence, replicas map[string]bool) bool {
 	return slices.ContainsFunc(a.Knows, func(replica string) bool {
 		a.Knows = []string{replica}

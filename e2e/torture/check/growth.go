@@ -13,8 +13,8 @@ import (
 const longLife = 30 * time.Minute
 
 // quantities are the resources that are checked for growth. A short-lived process may grow by the
-// loose allowance. In a long-lived one, the last third of its life may exceed the second by the
-// strict allowance or by a tenth, whichever is more.
+// loose allowance. For a long-lived process, the median over the last third of its life may exceed
+// the median over the middle third by the strict allowance or by 10%, whichever is more.
 var quantities = []struct {
 	name          string
 	value         func(history.Usage) int64
@@ -48,7 +48,8 @@ func growths(run *history.Run) []Violation {
 	return found
 }
 
-// growth describes the resources that one process used too much more of at the end, or returns "".
+// growth describes the resources whose use by one process grew more than allowed, or returns "" if
+// there are none.
 func growth(usages []history.Usage) string {
 	first, last := usages[0], usages[len(usages)-1]
 	third := (last.At - first.At) / 3

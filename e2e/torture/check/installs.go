@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// installs finds replicas that received too many snapshots. Each fault explains two: one after the
-// absence, and another if the leader changes meanwhile.
+// installs finds replicas that received too many snapshots. Two are allowed per fault: one to catch
+// up afterwards, and another in case the leader changes during the transfer.
 func installs(run *history.Run) []Violation {
 	const perFault = 2
 	var found []Violation

@@ -17,8 +17,8 @@ const (
 	// leaderBound is how stale a read at level leader may be, because a deposed leader may not know
 	// yet that it has been replaced (docs/reads.md, -raft-timeout).
 	leaderBound = 300 * time.Millisecond
-	// ageError is how far X-Raftlookup-Last-Contact may understate a response's age. It is one
-	// leader lease, for a leader that is isolated just as it hands over.
+	// ageError is how far X-Raftlookup-Last-Contact may understate a response's age. It equals one
+	// leader lease, which covers a leader that is partitioned just as it transfers leadership.
 	ageError = 300 * time.Millisecond
 	// decisionTime bounds the search for a linearization of one topic's operations.
 	decisionTime = 20 * time.Second

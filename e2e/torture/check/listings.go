@@ -6,8 +6,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// ghosts finds nsqds that stayed listed for too long after they stopped. A fault may restart the
-// clock, because a replica that starts or reconnects does not know how long the nsqd has been
+// ghosts finds nsqds that stayed listed for too long after they stopped. A fault may extend the
+// deadline, because a replica that starts or reconnects does not know how long the nsqd has been
 // silent.
 func ghosts(run *history.Run) []Violation {
 	var found []Violation

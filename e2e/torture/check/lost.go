@@ -50,7 +50,7 @@ func channels(run *history.Run) []Violation {
 	return found
 }
 
-// changesByTopic returns the changes that did, or may have, taken effect.
+// changesByTopic returns the changes that took effect or may have taken effect, grouped by topic.
 func changesByTopic(run *history.Run) map[string][]history.Operation {
 	changes := map[string][]history.Operation{}
 	for _, o := range run.Operations {
@@ -61,8 +61,8 @@ func changesByTopic(run *history.Run) map[string][]history.Operation {
 	return changes
 }
 
-// unseen returns an acknowledged change from some that read does not reflect, although none of
-// changes can have undone it.
+// unseen looks in the list some for a change that was acknowledged before the read began but is
+// missing from its result. It skips a change that an operation in changes may have undone.
 func unseen(read history.Operation, some, changes []history.Operation) (c history.Operation, missing bool) {
 	i := slices.IndexFunc(some, func(c history.Operation) bool {
 		return c.Status == http.StatusOK && c.End < read.Start && !shows(read, c) &&

@@ -103,8 +103,8 @@ func recoveries(run *history.Run) []Violation {
 	return found
 }
 
-// repairs finds f10 and f19 operations that did not complete in time although no other fault was
-// active.
+// repairs finds membership changes (f10), restores and imports (f19) that did not complete in time
+// although no other fault was active.
 func repairs(run *history.Run) []Violation {
 	const bound = 20 * time.Second
 	var found []Violation

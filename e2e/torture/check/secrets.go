@@ -19,8 +19,8 @@ func secrets(run *history.Run) []Violation {
 	return found
 }
 
-// authFailures finds requests that failed because of a token or a certificate. No fault excuses
-// that.
+// authFailures finds requests that failed because of a token or a certificate. Such a failure is a
+// violation even during a fault.
 func authFailures(run *history.Run) []Violation {
 	var found []Violation
 	for _, o := range run.Operations {

@@ -41,7 +41,7 @@ func standstills(run *history.Run) []Violation {
 		while func([]history.Fault) bool
 	}{
 		{5 * time.Second, func(near []history.Fault) bool { return onlyGentle(near) && fast(near) > len(replicas)/2 }},
-		// This covers a restart of all replicas.
+		// This limit leaves time for a restart of all replicas.
 		{8 * time.Second, func(near []history.Fault) bool {
 			return onlyGentle(near) && !slices.ContainsFunc(near, isSlow)
 		}},

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// recovering is how long a fault may still affect replicas after it has ended. i11 enforces this
-// bound.
+// recovering is how long a fault may still affect replicas after it has ended. Invariant i11
+// enforces this bound.
 const recovering = 5 * time.Second
 
 // longestWhile returns the longest continuous period between from and to in which holds is true.

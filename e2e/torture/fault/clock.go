@@ -13,7 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// jumpTimeout bounds the retries for a moment at which a busy process's clock can be patched.
+// jumpTimeout bounds the attempts to patch a process's clock, which can fail while the process is
+// busy.
 const jumpTimeout = 10 * time.Second
 
 // jump steps a replica's wall clock forward or back until the fault ends. Alternatively, it
@@ -36,9 +37,9 @@ func jump(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// skewClocks offsets each replica's wall clock by up to 12 hours until the fault ends. That must
-// have no visible effect, so it excuses no violation. In secured runs all clocks are set ahead,
-// because the certificates are valid only from an hour before the run.
+// skewClocks offsets each replica's wall clock by up to 12 hours until the fault ends. Clock skew
+// must have no visible effect, so all invariants still apply. In secured runs all clocks are set
+// ahead, because the certificates are valid only from an hour before the run.
 func skewClocks(s *Scene, r *rand.Rand) Fault {
 	const most = 12 * time.Hour
 	f := Fault{What: "the clocks are off by", Replicas: []string{"clocks"}}

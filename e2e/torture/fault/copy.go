@@ -13,9 +13,10 @@ import (
 
 const copyTimeout = 60 * time.Second
 
-// OlderCopy replaces victim's data with a copy from before change was made. Meanwhile knowing, the
-// only other replica that has the change, is down. behind was down during the change, so victim and
-// behind must not form a quorum.
+// OlderCopy restarts victim from an outdated copy of its data. It takes the copy, kills the replica
+// called behind, and calls change. It then kills knowing, the only other replica that has the
+// change, and restores the copy. Neither victim nor behind has the change now, so they must not
+// form a quorum.
 func OlderCopy(s *Scene, victim, knowing, behind *fleet.Replica, change func() error) Fault {
 	return Fault{
 		What:     "older copy of the data of " + victim.Name(),

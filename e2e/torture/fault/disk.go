@@ -17,7 +17,7 @@ import (
 const detectTime = 10 * time.Second
 
 // wipe kills a replica and deletes its data. If another replica has lost its data and is not yet a
-// voter again, it is an ordinary kill instead.
+// voter again, wipe only kills the replica.
 func wipe(s *Scene, r *rand.Rand) Fault {
 	if !s.wiped.CompareAndSwap(false, true) {
 		return kill(s, r)
@@ -85,8 +85,8 @@ func corrupt(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// flip flips one bit at each place in a file, where 0 is the start and 1 the end. If another fault
-// has filled the disk, it skips places that lie in holes of the file.
+// flip flips one bit at each of the given positions in a file. A position is a fraction of the
+// file's size. If another fault has filled the disk, flip skips positions in holes of the file.
 func flip(path string, places []float64) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

@@ -29,8 +29,8 @@ var prefixes = map[int][]string{
 	fleet.GossipPort: {"\x00", "\x04", "\x06", "\x07", "\x09", ""},                  // memberlist message types
 }
 
-// intrude sends garbage to all ports of a replica. It excuses no violation, because clients and
-// other replicas must not be affected.
+// intrude sends garbage to all ports of a replica. Clients and other replicas must not be affected,
+// so all invariants still apply.
 func intrude(s *Scene, r *rand.Rand) Fault {
 	victim, seed := one(s, r), r.Uint64()
 	return Fault{

@@ -25,8 +25,8 @@ func importTopics(s *Scene, r *rand.Rand) Fault {
 				}
 			}
 			err := s.atAny(ctx, first, func(r *fleet.Replica) error {
-				// Start it empty each time, so that it has only the topics that this import
-				// records.
+				// Start the nsqlookupd afresh each time, so that it has only the topics that this
+				// import records.
 				if err := s.stock.Start(); err != nil {
 					return err
 				}

@@ -32,8 +32,8 @@ func BlockLog(s *Scene, victim *fleet.Replica) Fault {
 				go func() { read <- addToLog(victim, from) }()
 				ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 				defer cancel()
-				// Stop it gracefully first, because a panic message may still be waiting to be
-				// read.
+				// Stop the replica gracefully first, because a panic message may still be waiting
+				// to be read.
 				victim.Process.Stop(ctx)
 				victim.Process.Kill()
 				return errors.Join(to.Close(), <-read, from.Close(), logElsewhere(s, victim, nil))

@@ -14,7 +14,7 @@ import (
 const changeTimeout = 60 * time.Second
 
 // changeMembers changes the membership with lookupctl, as an operator would. If a replica has lost
-// its data and is not yet a voter again, it is an ordinary kill instead.
+// its data and is not yet a voter again, changeMembers only kills a replica.
 func changeMembers(s *Scene, r *rand.Rand) Fault {
 	draw := []func(*Scene, *rand.Rand) Fault{wipe, enlarge, replace}[r.IntN(3)]
 	if s.Wiped() {
@@ -101,8 +101,8 @@ func (s *Scene) killAndRemove() error {
 	return s.remove(context.Background(), s.spare)
 }
 
-// remove removes a dead replica from the cluster. It keeps killing it, because the end of another
-// fault may restart it.
+// remove removes a dead replica from the cluster. It kills the replica before each attempt, because
+// another fault may have restarted it.
 func (s *Scene) remove(ctx context.Context, dead *fleet.Replica) error {
 	tries, others := 0, s.Others(dead)
 	_, err := fleet.Until(ctx, s.Longest+changeTimeout, func() error {

@@ -51,8 +51,8 @@ func start(s *Scene, replicas []*fleet.Replica) error {
 }
 
 // exitsOnItsOwn reports whether a replica that has just been started exits because of its data.
-// Another fault may pause it, so it counts as running only once detectTime has passed and it
-// responds.
+// Another fault may pause the replica, so it counts as running only if it responds after detectTime
+// has passed.
 func (s *Scene) exitsOnItsOwn(ctx context.Context, r *fleet.Replica) bool {
 	begin, ended := time.Now(), false
 	_, _ = fleet.Until(ctx, s.Longest+detectTime, func() error {

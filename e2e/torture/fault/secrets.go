@@ -12,13 +12,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// requestsEnd is longer than any request that may still carry the previous token.
+// requestsEnd is how long to wait for requests that still carry the previous token to finish.
 const requestsEnd = 7 * time.Second
 
 // replaceSecrets rotates the CA, the token or the shared keys as docs/rotation.md describes, or
-// corrupts one of a replica's security files, while other faults are active. None of these excuses
-// a violation, because clients must not be affected. It may instead let a certificate expire, which
-// does.
+// corrupts one of a replica's security files, while other faults are active. Clients must not be
+// affected by any of these, so all invariants still apply. Alternatively, it lets a replica's
+// certificate expire, which is allowed to disrupt that replica.
 func replaceSecrets(s *Scene, r *rand.Rand) Fault {
 	o := rotator{s, r.IntN(2) == 0}
 	first := r.IntN(len(s.Replicas))

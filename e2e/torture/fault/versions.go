@@ -71,7 +71,8 @@ func (s *Scene) expectTooOld(ctx context.Context, victim *fleet.Replica, older s
 	}
 	defer victim.Process.Kill()
 	if !s.exitsOnItsOwn(ctx, victim) {
-		// Without a leader it never reads its log, but it is not ready either.
+		// Without a leader, the old release never reads its log and so does not exit. It must not
+		// be ready, though.
 		if a, err := victim.Get(ctx, "/readyz"); err == nil && a.Status != http.StatusOK {
 			return nil
 		}

@@ -178,8 +178,8 @@ type Recovery struct {
 	Start  Moment        `json:"start"`
 	Took   time.Duration `json:"took"`
 	Broken string        `json:"broken,omitempty"` // the faults that were still active
-	// Votes means that Took is instead the time until all replicas were voters again after one had
-	// lost its data.
+	// Votes is set if Took measures the time until all replicas were voters again after one had
+	// lost its data, rather than the time until a commit.
 	Votes bool   `json:"votes,omitempty"`
 	Error string `json:"error,omitempty"` // why it did not recover in time
 }

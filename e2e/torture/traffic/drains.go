@@ -19,7 +19,7 @@ const (
 )
 
 // drain keeps draining simulated nsqds, and records any later /publishers response that lists one
-// of them. It picks visitors, because their names are never reused.
+// of them. It picks the short-lived nsqds that visit creates, because their names are never reused.
 func (t *Traffic) drain(ctx context.Context, r *rand.Rand) {
 	drained := map[string]history.Moment{}
 	for ctx.Err() == nil {

@@ -10,13 +10,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 )
 
-// importedChannels is less than channelsOfTopic, so an import may both repeat and lack existing
-// channels.
+// importedChannels is less than channelsOfTopic, so that a topic can have both channels that an
+// import includes and channels that it omits.
 const importedChannels = 2
 
-// Import creates the current topics on the nsqlookupd from, and imports them with lookupctl. It
-// records the import as one create per name. A name that the import skipped existed when the import
-// checked, which is equivalent.
+// Import creates the current topics on the given nsqlookupd, and imports them with lookupctl. It
+// records the import as one create per name. That includes names that the import skipped because
+// they already existed, since creating an existing name has no effect.
 func (t *Traffic) Import(ctx context.Context, replica, from *fleet.Replica) error {
 	o := history.Operation{Client: "importer", Replica: replica.Name(), Status: http.StatusOK}
 	var made []history.Operation

@@ -15,8 +15,9 @@ import (
 )
 
 // Restore restores a file written by `lookupctl snapshot save`. It records the restore as
-// individual creates and deletes, because that is how a restore is applied. A name that needed no
-// change was already in that state when the restore checked, which is equivalent.
+// individual creates and deletes, because that is how a restore is applied. That includes names
+// that the restore skipped because they needed no change, since the operation would have had no
+// effect.
 func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file string) error {
 	saved, err := contents(file)
 	if err != nil {

@@ -94,8 +94,8 @@ func (t *Traffic) saw(e history.Event) {
 }
 
 // mark creates a final topic through each replica, and waits until every /watch client has received
-// the last of them. Replicas apply changes in order, so any that were canceled in flight precede
-// these markers.
+// the last of them. Replicas apply changes in order, so a change whose request was canceled in
+// flight is applied before these topics.
 func (t *Traffic) mark(ctx context.Context) error {
 	var topic string
 	for _, replica := range t.fleet.Replicas {

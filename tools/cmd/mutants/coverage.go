@@ -65,8 +65,8 @@ func (p program) command(ctx context.Context, limit time.Duration, pattern strin
 	c := exec.CommandContext(ctx, p.path,
 		append([]string{"-test.timeout", limit.String(), "-test.run", pattern}, args...)...)
 	c.Dir = p.pkg
-	// A killed test leaves its temporary files behind, so keep them where they are removed with the
-	// binary.
+	// A killed test leaves its temporary files behind, so put them in the binary's directory, which
+	// is removed afterwards.
 	c.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(p.path))
 	return c
 }

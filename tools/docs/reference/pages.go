@@ -96,7 +96,8 @@ type emergency struct{ Wrong, First string }
 
 var linked = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
 
-// emergencies returns the rows of that table that name a command to run first.
+// emergencies returns the rows of the first table in docs/README.md that name a command to run
+// first.
 func emergencies(path string) ([]emergency, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
