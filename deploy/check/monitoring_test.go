@@ -38,7 +38,7 @@ func TestGrafanaKnowsTheDashboard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	//lint:ignore SA1019 the dashboard has the first schema, which all versions of Grafana read
+	//nolint:staticcheck // The dashboard uses the first schema, which every version of Grafana reads.
 	var d dashboard.Dashboard
 	if err := d.UnmarshalJSONStrict(text); err != nil {
 		for line := range strings.Lines(err.Error()) {
