@@ -60,8 +60,8 @@ func withPort(host, port string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// canAnnounce reports whether gossip can advertise a host, and returns the IP address if the host
-// is a name. given is true if the host was configured specifically for gossip.
+// canAnnounce reports whether gossip can advertise host. If host is a DNS name, it also returns the
+// IP address to advertise. given is true if the operator configured host specifically for gossip.
 func canAnnounce(host string, given bool, lookUp func(context.Context, string) []netip.Addr) (ip string, ok bool) {
 	if host == "" || hostaddr.IsLiteral(host) || given && hostaddr.IsLoopback(host) {
 		return "", host != ""

@@ -12,14 +12,15 @@ import (
 )
 
 const (
-	// announceTimeout bounds the announcement to one replica. It exceeds the duration of a probe,
-	// because that replica may first check whether an earlier start of this one is still running.
+	// announceTimeout bounds the announcement to one replica. It is longer than a probe, because
+	// the receiver may first probe whether an earlier process of this replica is still running.
 	announceTimeout = 700 * time.Millisecond
 	// announceRetry is how often a failed announcement is retried.
 	announceRetry = 2 * time.Second
 )
 
-// announcer opens a connection to each other replica just for the sake of the handshake.
+// announcer tells the other replicas that this replica has started, by opening a connection to each
+// of them and performing only the handshake.
 //
 // Replicas remember each other's starts. They can therefore detect a data path that was copied or
 // replaced by an older one, and reject it in the handshake. See peers.Table.Meet.

@@ -42,7 +42,8 @@ func writeBackup(w io.Writer, h snapfile.Header, state *fsm.State) error {
 	if err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
-	// Do not close the file after an error. Without its trailer, it is rejected as incomplete.
+	// Do not close the file after an error. Closing would write the trailer, and only a missing
+	// trailer makes readers reject the file as incomplete.
 	if _, err := state.WriteTo(file); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
@@ -61,8 +62,8 @@ func readBackup(body io.Reader) (snapfile.Header, []topicContents, error) {
 	}
 	registry := fsm.New()
 	if err := registry.Restore(file); err != nil {
-		// The registry cannot tell a damaged file from a newer version's, but the file's checksums
-		// can.
+		// A decoding error may mean that the file is damaged or that a newer version wrote it. Read
+		// the rest of the file so that its checksums show which.
 		if _, damage := io.Copy(io.Discard, file); damage != nil {
 			err = damage
 		}

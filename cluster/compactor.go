@@ -38,8 +38,9 @@ func (c *compactor) run(ctx context.Context) error {
 	}
 }
 
-// lazySnapshot requests the snapshot from inside its Error method, so that await.Future can time it
-// out. The request itself blocks until the library has finished the previous snapshot.
+// lazySnapshot is a raft.Future that does not request the snapshot until Error is called. The
+// request blocks until Raft has finished the previous snapshot, and deferring it lets await.Future
+// time out that wait too.
 type lazySnapshot func() raft.SnapshotFuture
 
 // Error implements raft.Future.

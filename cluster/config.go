@@ -36,8 +36,8 @@ type Config struct {
 	BootstrapExpect int
 	// Reader makes the replica hold a copy of the registry without voting.
 	Reader bool
-	// Left is the previous replica's result of Replica.HasLeft. If it is true, the replica does not
-	// look for a cluster until Join is called.
+	// Left must be set to what Replica.HasLeft returned before this replica was closed and
+	// reopened. If it is true, the replica does not look for a cluster until Join is called.
 	Left bool
 
 	Limits Limits
@@ -49,18 +49,21 @@ type Config struct {
 	Conditions *findings.Conditions
 	// Errors watches Logger for errors that repeat, which also become findings. It may be nil.
 	Errors *findings.ErrorLog
-	// ReadsNeedLeader tells the status that lookups use a consistency level above local by default.
+	// ReadsNeedLeader is true if the default consistency level of lookups is above local, so that
+	// they fail without a leader. It is used for status reporting.
 	ReadsNeedLeader bool
-	// Paused reports whether this process was suspended at some time since then. nil means that it never was.
+	// Paused reports whether this process was suspended at any point since the given time. If
+	// Paused is nil, the process is assumed never to have been suspended.
 	Paused func(since time.Time) bool
 
-	// format makes the replica advertise an older log entry format. Only tests set it, because no
-	// machine can make this program behave like an earlier release.
+	// format makes the replica advertise an older log entry format. Only tests set it, to imitate
+	// an earlier release.
 	format func() uint64
 }
 
-// Limits bounds what clients can add to the registry, and controls how far responses may run ahead
-// of commits. For the counts of topics, channels and registrations, 0 means unlimited.
+// Limits bounds what clients can add to the registry, and controls how many changes may be
+// acknowledged before they are committed. For the counts of topics, channels and registrations, 0
+// means unlimited.
 type Limits struct {
 	// RegisterWindow is how many changes of one session may be acknowledged before they are
 	// applied. With 0, each change waits for its commit.

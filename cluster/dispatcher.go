@@ -43,8 +43,8 @@ func (d *dispatcher) applied(o *fsm.Outcome) {
 	}
 	d.deletions.observe(o, d.data.ID, time.Now())
 	d.limiter.Observe()
-	// Update the journal after the events, because it wakes goroutines that expect to see their
-	// effects.
+	// Update the journal only after delivering the events, because the journal wakes goroutines
+	// that expect the events to have taken effect.
 	if o.Err == nil && o.Replica != "" && d.journal.Owns(o.Replica, o.Incarnation) {
 		d.journal.Observe(o.Last, o.Result)
 	}
@@ -94,7 +94,8 @@ func (d *dispatcher) started() {
 
 // restored delivers the effects of a snapshot that has replaced the registry.
 func (d *dispatcher) restored() {
-	// After an error, the entries are removed before the next append or at the next start.
+	// The error can be ignored, because the obsolete entries are then removed before the next
+	// append or at the next start.
 	if err := d.stores.DropObsolete(); err != nil {
 		d.log.Warn("cannot delete log entries that a snapshot made obsolete", "error", err)
 	}

@@ -57,7 +57,8 @@ func (w *fullDiskWatch) run(ctx context.Context) error {
 }
 
 // checkFreeSpace marks the disk as full if it has less free space than the log needs and a test
-// write fails. The write is necessary because the log's file may contain free pages.
+// write fails. Low free space alone is not conclusive, because the log may be able to reuse free
+// pages within its file.
 //
 // It does nothing before this replica has a cluster, so that a full disk does not prevent the
 // bootstrap.

@@ -84,8 +84,8 @@ func (i *identity) Hello() peers.Hello {
 		Reader:    &me.Reader,
 		GossipKey: i.keys.Gossip().Used(),
 	}
-	// Raft may already have acknowledged new entries. Reporting a shorter log would look like an
-	// outdated copy.
+	// Report the current end of the log, because Raft may have acknowledged new entries since the
+	// start. A shorter log would make the data path look like an outdated copy.
 	if last, err := i.log.LastIndex(); err == nil {
 		h.Last = max(h.Last, last)
 	}

@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// lateRaft is the one late binding in a replica. raft.NewRaft takes the transport, the stores and the
-// FSM as arguments, yet those components and the FSM's observers need to query Raft. They get a
-// lateRaft, which Open fills as soon as Raft has started. Until then it behaves like a Raft without
-// servers, a leader or a log.
+// lateRaft breaks the dependency cycle between Raft and its components. raft.NewRaft takes the
+// transport, the stores and the FSM as arguments, yet those components and the FSM's observers need
+// to query Raft. They get a lateRaft, which Open fills as soon as Raft has started. Until then it
+// behaves like a Raft without servers, a leader or a log.
 type lateRaft struct{ atomic.Pointer[raft.Raft] }
 
 func (l *lateRaft) CurrentTerm() uint64 {

@@ -34,7 +34,7 @@ type lifecycle struct {
 	// background runs short-lived goroutines, which exit once the cluster port is closed.
 	background await.Group
 
-	// failure has room for the one error that Failed delivers.
+	// failure buffers the first fatal error until it is received from Replica.Failed.
 	failure  chan error
 	failOnce sync.Once
 	failing  atomic.Bool
@@ -164,7 +164,8 @@ func runWithin(limit time.Duration, f func() error) error {
 // if the cluster has removed or rejected this replica.
 func (r *Replica) shutdown() error {
 	r.journal.Close()
-	// A failed leader skips them too, because it would only delay the next election.
+	// A leader that has hit a fatal error also skips the flush and the transfer, because they would
+	// only delay the next election.
 	failedLeader := r.lifecycle.failing.Load() && r.leadership.Term().Own
 	if !r.servers.Removed() && !r.port.IsClosed() && !failedLeader {
 		r.journal.Flush(r.log)

@@ -73,9 +73,10 @@ func (l *localStats) appliedIndex() uint64 {
 	return appliedIndex(l.raft.AppliedIndex(), l.applied.Load(), l.log.GetLog)
 }
 
-// appliedIndex returns queued, the index up to which Raft has dispatched entries, if all entries
-// after applied are internal to Raft and never reach the FSM. Otherwise it returns applied, the
-// last index that the FSM has seen.
+// appliedIndex computes the applied index to report. queued is the last index that Raft has
+// dispatched, and applied is the last index that the FSM has seen. Raft's internal entries never
+// reach the FSM, so the result is queued if only such entries follow applied, and applied
+// otherwise.
 func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Log) error) uint64 {
 	for i := queued; i > applied; i-- {
 		var entry raft.Log
@@ -125,8 +126,8 @@ func (r *Replica) lookupsFail() bool {
 	return r.journal.Applied.Load() == 0
 }
 
-// busyStart is how long after its start a replica reports no round-trip times, because they would
-// measure the busy process instead of the links.
+// busyStart is how long a replica omits round-trip times from its stats after it starts. The
+// process is busy during that time, so they would reflect its load rather than the network.
 const busyStart = 10 * time.Second
 
 // roundedUp returns d in milliseconds, rounded up.

@@ -10,7 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
 
-// Migration returns Config.Clients.Migration, which the next Open in this process must get too.
+// Migration returns Config.Clients.Migration. If this process reopens the replica, it must pass the
+// same value to Open.
 func (r *Replica) Migration() *predecessor.Migration { return r.cfg.Clients.Migration }
 
 // runMigration runs the migration from nsqlookupds until ctx is canceled. It requests a restart if
@@ -22,8 +23,9 @@ func (r *Replica) runMigration(ctx context.Context) error {
 	return nil
 }
 
-// PrepareRestart changes the data path as the migration has decided. Call it after Close and before
-// the next Open. If the process exits first, its next start reaches the same decision again.
+// PrepareRestart makes the changes to the data path that the migration requires for a restart. Call
+// it after Close and before the next Open. If the process exits before the call, the migration
+// requests the same changes at the next start.
 func (r *Replica) PrepareRestart() error {
 	switch r.Migration().TakeVerdict() {
 	case predecessor.Recover:
@@ -66,7 +68,8 @@ func (c migratingCluster) LostVoters() (voters []predecessor.Voter) {
 
 func (c migratingCluster) Create(ctx context.Context, topic, channel string) error {
 	if ready, _ := c.r.Ready(); !ready || !c.r.leadership.Term().HasLeader() {
-		return api.ErrNoLeader // A change would stay in the journal, once for each retry.
+		// Fail without proposing, because each retry would leave another change in the journal.
+		return api.ErrNoLeader
 	}
 	if topicExists, channelExists, _ := c.r.registry.State().Size(topic, channel); topicExists &&
 		(channel == "" || channelExists) {

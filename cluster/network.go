@@ -27,7 +27,7 @@ type Network struct {
 	GossipKeyFile string
 }
 
-// Without lists what a standalone replica runs without.
+// Without describes the facilities that a standalone replica lacks.
 type Without struct {
 	// Ports explains why other replicas cannot connect to this one. It is empty if they can.
 	Ports string
@@ -39,8 +39,8 @@ type Without struct {
 type ClientPorts struct {
 	Host      string
 	TCP, HTTP int // TCP and HTTP are port numbers.
-	// Describe, if set, adds what only the client ports know to this replica's report. It must not
-	// block.
+	// Describe, if set, adds information about the client ports to this replica's report. It must
+	// not block.
 	Describe func(*findings.Report)
 	// Migration tracks the nsqlookupds that this cluster replaces. It may be nil.
 	Migration *predecessor.Migration

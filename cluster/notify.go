@@ -52,8 +52,8 @@ func (n *commitNotifier) run(ctx context.Context) error {
 	for applied := uint64(0); n.applied.Wait(ctx, applied+1) == nil; {
 		applied = n.applied.Load()
 		if term := n.leadership.Term(); !term.Own {
-			// A follower knows that the leader has every committed entry on disk, or it could not
-			// have been elected.
+			// A follower can infer that the leader has stored every committed entry, because Raft
+			// elects only such a leader.
 			if term.HasLeader() {
 				n.peers.SetAcked(term.Leader, applied)
 			}
@@ -107,8 +107,8 @@ func (n *commitNotifier) serve(ctx context.Context, id raft.ServerID, wake <-cha
 	}
 }
 
-// notifyFollower sends one notification. It retries for a few milliseconds if the follower lacks
-// the entry, because the notification may have overtaken it.
+// notifyFollower sends one notification. If the follower does not have the committed entry yet, it
+// retries for a few milliseconds, because the notification may have arrived before the entry.
 func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) error {
 	for wait := 2 * time.Millisecond; wait <= 16*time.Millisecond; wait *= 2 {
 		if known, err := n.send(id); known || err != nil {

@@ -52,8 +52,8 @@ func Open(cfg Config) (*Replica, error) {
 	return r, nil
 }
 
-// assemble builds each component of a replica from the ones before it. It registers whatever must be
-// closed with life. The only reference to a later component is lateRaft.
+// assemble builds the components of a replica in dependency order, and registers their cleanup
+// functions with life. Components that need Raft before it has started get a lateRaft.
 func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	log := cfg.Logger
 
@@ -102,7 +102,8 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	}
 	self.left.Store(cfg.Left || (data.Identity().HasLeft() && len(cfg.Gossip.Join) == 0))
 
-	// From here on, the port responds to handshakes. Everything else waits for Replica.serve.
+	// From here on, the cluster port responds to handshakes. It handles no other traffic until
+	// Replica.serve is called.
 	clusterPort := port.New(port.Config{
 		Host:     cfg.Host,
 		Listener: cfg.Listener,
@@ -114,7 +115,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	})
 	client := rpc.NewClient(clusterPort, table)
 	life.atRelease(func() error {
-		if life.started { // A failed start must leave the file as it was.
+		if life.started { // A failed start must not overwrite the saved peer table.
 			_ = table.Save()
 		}
 		clusterPort.Close()

@@ -45,9 +45,9 @@ func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic 
 	return s, nil
 }
 
-// FreshAsOf returns the latest time by which everything committed has been applied here. A state
-// read after the call is at least that fresh. It returns the zero time if this replica has not
-// caught up since it started. It does not block.
+// FreshAsOf returns the latest time t such that this replica has applied every entry committed
+// before t. A state read after the call is at least that fresh. It returns the zero time if this
+// replica has not caught up since it started. It does not block.
 func (r *Replica) FreshAsOf() time.Time { return r.reads.FreshAsOf() }
 
 // indexWait is how long Fingerprint waits for an index.

@@ -106,8 +106,8 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 		return false, findings.NoLeader, fmt.Sprintf("has not caught up with the leader for %s",
 			f.age.Truncate(min(time.Second, f.isolation)))
 	case f.joining:
-		// Orchestrators stop the next machine as soon as this one is ready, so it must vote by
-		// then.
+		// A rolling update stops the next replica as soon as this one is ready, so this one must
+		// not report ready until it is a voter.
 		return false, findings.NotReady, api.AwaitsPromotion
 	}
 	return true, "", ""

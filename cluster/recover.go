@@ -141,7 +141,7 @@ func (r *replay) apply(entry *raft.Log) (err error) {
 // writeNewCluster writes the new cluster's ID, and then its configuration. After a crash in
 // between, Recover can run again, and the replicas of the old cluster already reject this one.
 func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
-	// Keep the former peers of an earlier run of Recover.
+	// If Recover has run on this data path before, keep the former peers that it recorded.
 	former := slices.Clone(d.Identity().Former)
 	// A damaged file yields an empty table.
 	table, _ := peers.LoadTable(d, d.Identity().Cluster, peers.TableConfig{})

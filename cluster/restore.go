@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// restoreWindow bounds how many changes of a restore are in the journal at the same time. They
-	// take less than 1 MiB of its 64 MiB.
+	// restoreWindow bounds how many changes of a restore are in the journal at the same time. That
+	// many changes use less than 1 MiB of the journal's 64 MiB.
 	restoreWindow = 4096
 	// restoreWait is how long a restore waits for its next change to be applied.
 	restoreWait = 10 * time.Second
@@ -56,8 +56,8 @@ func (r *Replica) RestoreBackup(
 	if err != nil {
 		return api.RestoreReport{}, err
 	}
-	// This change does nothing, because no topic has an empty name. Once it is applied here, so is
-	// everything that was committed before, and whatever an interrupted restore left in the journal.
+	// Use a no-op change as a barrier (no topic has an empty name). Once it is applied here, so are
+	// all earlier commits and any changes that an interrupted restore left in the journal.
 	if err := r.Change(ctx, fsm.Prune("")); err != nil {
 		return api.RestoreReport{}, err
 	}

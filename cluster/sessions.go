@@ -92,8 +92,9 @@ type nsqdFacts struct {
 	leaderKnown bool
 }
 
-// refusal returns nil if the replica accepts nsqds. A connection to the leader counts immediately,
-// because WatchIsolation may take several hundred milliseconds to notice it.
+// refusal returns why the replica rejects nsqds, or nil if it accepts them. A live connection to
+// the leader overrides isolated, because WatchIsolation may take several hundred milliseconds to
+// notice the connection.
 func (f nsqdFacts) refusal() error {
 	switch {
 	case f.diskFull:

@@ -42,8 +42,9 @@ func beginStart(data *storage.DataPath, stores *storage.Stores) (s start, err er
 	return s, err
 }
 
-// openJournal returns the journal of this start. Its first change opens the replica in the registry.
-// Once that change is applied, so is everything that was committed before this start.
+// openJournal creates the journal for this run of the replica. The journal's first change records
+// the new incarnation in the registry. Once that change is applied, so is everything that was
+// committed before the replica started.
 func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal, error) {
 	j := journal.New(data.ID, s.incarnation)
 	j.NoteCommit(2 * s.took) // A commit is two writes in sequence: the leader's, then a follower's.

@@ -18,7 +18,7 @@ import (
 // the probes. If Registry.Pending is 0, the result reflects every change that was submitted to this
 // replica before the call.
 func (r *Replica) Status(ctx context.Context) api.Status {
-	pending := r.journal.Length() // Read this before the registry, which can only be newer.
+	pending := r.journal.Length() // Read this first, so that the registry is at least as recent.
 	ready, reason := r.Ready()
 	if pending > 0 && r.data.Cluster() == "" {
 		pending-- // Do not count the replica's own first change, which no client requested.
@@ -106,9 +106,9 @@ func (r *Replica) memberStatus(survey map[string]peers.Seen) []api.Member {
 	return all
 }
 
-// isOver reports whether to omit a replica from the status, because it has been removed, or because
-// it died without ever joining. added is true if it was a member once. Gossip may list a removed
-// replica as alive for a few more seconds.
+// isOver reports whether to omit a replica from the status, because it has been removed or died
+// without ever joining. added is true if the replica has ever been a member. Gossip may list a
+// removed replica as alive for a few more seconds.
 func isOver(m api.Member, seen peers.Liveness, added bool) bool {
 	return m.Role == api.RoleNone && seen.State != peers.Alive &&
 		(added || seen.State == peers.Dead && m.Health == seen.Health)

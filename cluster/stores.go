@@ -42,7 +42,8 @@ func (s *raftStores) repair(log *slog.Logger) error {
 	if err := closeGap(s.data, s.Stores, log); err != nil {
 		return err
 	}
-	// Overlap this write with the other writes of a start, because some disks are slow.
+	// Prepare the vote file concurrently with the other startup writes, because some disks are
+	// slow.
 	s.votes.Go(s.Stable.Prepare)
 	if last, err := s.Log.LastIndex(); err != nil || last == 0 || s.data.Identity().Phase != storage.Forming {
 		return err

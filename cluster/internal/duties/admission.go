@@ -60,7 +60,8 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 	if why := l.newcomers.waits(time.Now()); why != "" {
 		return Admission{Delayed: why}
 	}
-	// Accepting the keys is how a replica consents to joining. Nothing may change before that.
+	// A replica consents to joining by accepting the cluster's keys, so the configuration must not
+	// change until it has accepted them.
 	added, err := l.keys.Admit(ctx, m.ID)
 	defer added()
 	if err != nil {
@@ -120,9 +121,9 @@ func (l *Leader) isLeaving(m gossip.Member) bool {
 	return ok
 }
 
-// stillLeaves reports whether gossip still shows a member as it was before it left. removed is the
-// incarnation in which it left. A different incarnation means that the replica has restarted and
-// may be added again.
+// stillLeaves reports whether gossip still lists a removed member with the incarnation that it had
+// when it left, which is passed as removed. A different incarnation means that the replica has
+// restarted and may be added again.
 func stillLeaves(m gossip.Member, removed uint64) bool { return !m.Left && m.Incarnation == removed }
 
 // refusal returns the reason why a member can never be added as it is, or "" if there is none.

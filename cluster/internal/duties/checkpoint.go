@@ -12,8 +12,9 @@ import (
 // fingerprints for more entries than this, so it can always compare a checkpoint.
 const checkpointInterval = 1024
 
-// idleCheckpoint is the longest that the log may go without an entry. The checkpoint forces a write
-// on every replica, which reveals a disk that has become slow, or has recovered, before it matters.
+// idleCheckpoint is how long the log may be idle before the leader commits a checkpoint. The
+// checkpoint forces a disk write on every replica, so even an idle cluster notices when a disk
+// becomes slow or recovers.
 const idleCheckpoint = 30 * time.Second
 
 // checkpoints commits the registry's fingerprint every checkpointInterval entries, and after

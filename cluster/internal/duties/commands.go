@@ -35,7 +35,8 @@ func checkFormat(entry []byte, inForce uint64) error {
 
 // Propose implements journal.Proposer for the entries of this and other replicas. It blocks for EnqueueWait at most.
 func (l *Leader) Propose(entry []byte) func(context.Context) error {
-	// Raft would reject the entry too, but only once its main loop gets to it.
+	// Fail fast on a follower. Raft would reject the entry too, but only once its main loop is
+	// free.
 	if !l.leadership.Term().Own {
 		l.transfers.observe(raft.ErrNotLeader)
 		return func(context.Context) error { return raft.ErrNotLeader }

@@ -14,11 +14,13 @@ import (
 const (
 	// cleanupPeriod is how often to check for dead servers when Config.DeadAfter is 0.
 	cleanupPeriod = 500 * time.Millisecond
-	// shrinkAfter is how long an odd number of voters keeps two dead ones. It outlasts a restart,
-	// because the smaller cluster tolerates fewer failures until both are back.
+	// shrinkAfter is how long two dead voters stay in an oversized cluster before they are removed;
+	// see deadVoterLimit. It is longer than a restart takes, because the smaller cluster tolerates
+	// fewer failures until both have rejoined.
 	shrinkAfter = 30 * time.Second
-	// nonvoterDeadAfter is how long a dead reader, or a replica that died before its promotion, stays
-	// a member. It does not affect the quorum, but it holds back key rotations and format upgrades.
+	// nonvoterDeadAfter is how long a dead non-voter (a reader, or a replica that died before its
+	// promotion) stays a member. A dead non-voter does not affect the quorum, but it blocks key
+	// rotations and format upgrades.
 	nonvoterDeadAfter = time.Hour
 	// minVoters is the smallest cluster that tolerates a failure.
 	minVoters = 3
@@ -181,7 +183,7 @@ func (l *Leader) makeRoomFor(ctx context.Context, id string, answering map[strin
 		if answering[voter] {
 			continue
 		}
-		// Ask again, so that one late response does not cost a voter its place.
+		// Probe the voter again, so that a single late response does not get it removed.
 		if seen := l.detector.Probe(ctx, voter); seen.Stats.ID == "" && (oldest == "" || seen.Since.Before(since)) {
 			oldest = voter
 			since = seen.Since

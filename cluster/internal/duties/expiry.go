@@ -23,11 +23,12 @@ type orphanTick struct {
 	// isolated is true if no leader has been known for the isolation timeout. This replica has then
 	// disconnected its nsqds, so they get a full grace period again to come back.
 	isolated bool
-	// isLeader is true if this replica led in a single term throughout the interval. Groups in log
-	// format 0 age only then, because that format cannot distinguish new orphans from old ones.
+	// isLeader is true if this replica was the leader, in a single term, throughout the interval.
+	// Orphan groups in log format 0 age only while it is true, because that format cannot
+	// distinguish new orphans from old ones.
 	isLeader bool
-	// returned holds the IDs of the lost replicas that came back. Their groups in format 0 start
-	// aging from zero.
+	// returned holds the IDs of the lost replicas that came back. The ages of their orphan groups
+	// in log format 0 are reset to zero.
 	returned map[string]bool
 }
 

@@ -16,8 +16,8 @@ const (
 	// topics, so it is much less frequent than the check for orphans.
 	scansPerGrace = 20
 
-	// drainRetention is how long a drain outlives its nsqd. It covers maintenance, and is no shorter than
-	// the time for which an undrained nsqd would be reported as gone.
+	// drainRetention is how long a drain is kept after its nsqd has disconnected. It is long enough
+	// for maintenance, and at least as long as an undrained nsqd would be reported as offline.
 	drainRetention = 24 * time.Hour
 )
 
@@ -28,9 +28,9 @@ var expiryRequester = fsm.Requester{Caller: "expiry"}
 // and the drains of nsqds that are long gone. Every replica measures the ages, so that a new leader
 // continues where the previous one stopped. It runs until the context is canceled.
 //
-// The changes go through the leader's own journal, as kinds that earlier releases know. The
-// registry rejects a Prune of a name that is held when the entry is applied, so a concurrent
-// registration is never lost.
+// The changes go through the leader's own journal, and use only kinds of change that earlier
+// releases can apply. The registry rejects a Prune of a name that is held when the entry is
+// applied, so a concurrent registration is never lost.
 func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 	var vacancies vacancyAges
 	period := max(l.cfg.ReplicaGrace/scansPerGrace, time.Millisecond)
@@ -106,10 +106,10 @@ func (a *vacancyAges) due(grace time.Duration) []fsm.Change {
 	return changes
 }
 
-// abandonedDrains returns the changes that end the drains of nsqds that are not connected and have
-// no record in the history from the last drainRetention. Unlike a timer, the history survives the restart
-// and replacement of replicas. It is also bounded, which bounds the drains of a fleet that replaces
-// its nsqds quickly.
+// abandonedDrains returns the changes that end the drains of disconnected nsqds for which the
+// history has no record newer than drainRetention. It uses the history because, unlike a timer, the
+// history survives when replicas are restarted or replaced. The history's size limit also bounds
+// the number of drains in a fleet that replaces its nsqds quickly.
 func abandonedDrains(state *fsm.State, now time.Time) []fsm.Change {
 	if len(state.Drained()) == 0 {
 		return nil

@@ -32,8 +32,8 @@ type Dialer interface {
 // Isolation reports whether this replica has been without a leader for the isolation timeout.
 type Isolation interface{ IsIsolated() bool }
 
-// Membership explains, for an operator, that this replica formed a cluster of its own although it was
-// told to join another. It returns "" if that is not the case.
+// Membership detects that this replica formed a cluster of its own although it was told to join
+// another. JoinsOtherCluster returns a message for the operator in that case, and "" otherwise.
 type Membership interface{ JoinsOtherCluster() string }
 
 // Config holds the settings and dependencies of a Leader.
@@ -61,7 +61,8 @@ type Config struct {
 	Registry   *fsm.Registry
 	// Applied is the index of the last entry that the registry has applied.
 	Applied *await.Progress
-	// Seen must be kept up to date with the log by the caller.
+	// Seen records what the leader's duties need from the log. The caller must update it as entries
+	// are applied.
 	Seen *Seen
 
 	Directory *servers.Directory
@@ -124,7 +125,8 @@ type Leader struct {
 	Leaving sync.Map
 }
 
-// Seen holds what every replica records from the log in case it becomes the leader.
+// Seen holds the information that every replica records from applied entries, so that it can take
+// over the leader's duties at any time.
 type Seen struct {
 	Tombstones *tombstones
 	Returned   returned

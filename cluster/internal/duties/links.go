@@ -22,28 +22,29 @@ const (
 	// probeInterval is how often a link without symptoms is probed, so that a fault is found before a large
 	// change needs the link.
 	probeInterval = time.Minute
-	// probeRetry is the pause after a probe that passed although replication has timed out. The link may
-	// be narrow, and probes would compete with the entries.
+	// probeRetry is the interval between probes of a link on which replication times out although
+	// the probes succeed. Such a link may have little bandwidth, and more frequent probes would
+	// compete with log entries.
 	probeRetry = 5 * time.Second
 	// probeTimeout is how long a probe may take. It grows with -raft-timeout.
 	probeTimeout = 2 * time.Second
-	// lostProbesReported is how many consecutive probes must be lost for a finding, unless
-	// replication is failing too.
+	// lostProbesReported is how many consecutive probes must be lost before the link is reported as
+	// a finding. The threshold does not apply if replication is failing too.
 	lostProbesReported = 3
 )
 
-// linkState is what the leader knows about large packets to and from one replica.
+// linkState tracks whether large packets get through between the leader and one replica.
 type linkState struct {
 	probed  time.Time
 	probing bool
-	// suspect asks for a probe: see suspectLinks.
+	// suspect is true if the link must be probed at the next check. See suspectLinks.
 	suspect bool
 	// lost counts the consecutive probes that timed out although heartbeats succeeded.
 	lost int
 }
 
-// due reports whether to probe the link. failing means that replication over it has timed out, and
-// busy that a large transfer is using it.
+// due reports whether to probe the link now. failing is true if replication over the link has timed
+// out, and busy is true if a large transfer is using the link.
 func (s *linkState) due(now time.Time, failing, busy bool) bool {
 	age := now.Sub(s.probed)
 	switch {
@@ -85,7 +86,7 @@ func (w *progressWatch) answersHeartbeats(term uint64, id string) bool {
 	return time.Since(last) < w.peers.ScaleTimeout(raftnet.Timeout)
 }
 
-// keepLinks makes links hold exactly the given replicas.
+// keepLinks adds and removes entries of w.links so that it tracks exactly the given replicas.
 func (w *progressWatch) keepLinks(ids []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -156,16 +157,17 @@ func (w *progressWatch) dropsLargePackets(id string) bool {
 	return w.links[id] != nil && w.links[id].lost > 0
 }
 
-// suspectLinks makes the leader probe all links soon. A symptom on one link may be a fault at the
-// leader, which an idle replica would not reveal. The caller holds the lock.
+// suspectLinks makes the leader probe all links soon. Trouble on one link may be caused by the
+// leader's own network, in which case the idle links are broken too but show no symptoms. The
+// caller holds the lock.
 func (w *progressWatch) suspectLinks() {
 	for _, link := range w.links {
 		link.suspect = true
 	}
 }
 
-// noteReconnect records that a replica has connected to forward batches. It does that in each new term,
-// and again whenever a batch has timed out.
+// noteReconnect schedules a probe of all links when a follower opens a connection to forward
+// batches. A follower does so in each new term, and again whenever a batch has timed out.
 func (w *progressWatch) noteReconnect() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

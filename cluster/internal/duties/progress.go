@@ -16,11 +16,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// progressWatch judges a leader by whether data gets through. Raft judges it by heartbeats, which are
-// small enough to pass where entries do not, for example through an MTU black hole.
+// progressWatch checks that the leader can actually replicate log entries. Raft checks only
+// heartbeats, which are small enough to pass where entries do not, for example through an MTU black
+// hole.
 //
-// watchCommits (stall.go) replaces a leader whose entries do not commit. watchLinks (links.go) finds
-// the replicas with which the leader cannot exchange large packets.
+// watchCommits (stall.go) replaces a leader whose entries do not commit. watchLinks (links.go)
+// finds the replicas with which the leader cannot exchange large packets.
 type progressWatch struct {
 	id         string
 	raft       *raft.Raft

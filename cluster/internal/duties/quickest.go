@@ -14,9 +14,10 @@ const minSpeedup = 3
 // never is the estimated duration of a commit that cannot succeed.
 const never time.Duration = math.MaxInt64
 
-// commits estimates how long a commit would take if the replica that sent a were the leader.
-// followers has one element for each other voter, and answers supplies their disk latencies.
-// commits returns never if the replica reaches too few followers for a quorum.
+// commits estimates how long a commit would take if the replica that sent this reachAnswer were the
+// leader. followers has one element for each other voter, and answers supplies their disk
+// latencies. The result is the constant never if the replica reaches too few followers for a
+// quorum.
 //
 // The leader writes an entry before it sends it, and the entry is committed once enough followers
 // have written it too.
@@ -38,10 +39,10 @@ func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer)
 	return time.Duration(a.WriteMS+acks[need-1]) * time.Millisecond
 }
 
-// quickest returns the voter that should replace a slow leader. That voter must commit minSpeedup
-// times faster without counting on the leader, whose log may be longer and whose disk may hang. It
-// must also be within healthyLag entries of last, the leader's last index. mine describes the
-// leader, and others lists all other voters.
+// quickest returns the voter that should replace a slow leader. The voter must be able to commit
+// minSpeedup times faster even without the current leader's acknowledgments, because that leader's
+// log may be longer and its disk may hang. The voter must also be within healthyLag entries of
+// last, the leader's last index. mine describes the leader, and others lists all other voters.
 func quickest(mine reachAnswer, others []string, answers map[string]reachAnswer, last uint64) (best string, ok bool) {
 	now := mine.commits(others, answers)
 	least := now / minSpeedup

@@ -67,9 +67,9 @@ func (l *Leader) ownReach(reached []string) reachAnswer {
 	return a
 }
 
-// askReach asks the replicas with the given ids, all at the same time, which of the voters they reach.
-// The result holds those that responded. If probe is positive, a voter counts as reached only if it
-// passes a probe of that many bytes.
+// askReach concurrently asks the replicas with the given IDs which of the voters they can reach. It
+// returns the responses that it received, by replica ID. If probe is positive, a voter counts as
+// reached only if a probe of that many bytes gets through to it.
 func askReach(ctx context.Context, client *rpc.Client, ids, voters []string, probe int) map[string]reachAnswer {
 	query := url.Values{"ids": {strings.Join(voters, ",")}}
 	if probe > 0 {

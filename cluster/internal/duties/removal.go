@@ -43,8 +43,8 @@ func (l *Leader) formerMember(name string) string {
 	return ""
 }
 
-// checkTarget returns a permanent error unless the ID is known (in) and belongs to the requested
-// name, if one was given. actual is the name that the ID really has.
+// checkTarget returns a permanent error if the ID is unknown (in is false), or if a name was given
+// and differs from actual, the name of the replica with that ID.
 func checkTarget(name, id string, in bool, actual string) error {
 	switch {
 	case !in:
@@ -60,8 +60,9 @@ func checkTarget(name, id string, in bool, actual string) error {
 // RemoveReplica carries out a remove request on the leader. It decides on all removals before it
 // makes the first, so a rejected request changes nothing.
 //
-// A repeated request writes the configuration again. The replica may be missing from the latest one
-// only because of an entry that is not committed yet, and success must mean that it is gone for good.
+// It commits a configuration change even if the replica is already missing from the latest
+// configuration. That configuration may not be committed yet, and success must mean that the
+// removal is permanent.
 func (l *Leader) RemoveReplica(ctx context.Context, r Request) error {
 	prepare := func() error {
 		first, err := l.planRemoval(ctx, r)

@@ -29,7 +29,8 @@ type Request struct {
 	From string `json:"from"`
 	// Leaving is true if the replica has requested its own removal.
 	Leaving bool `json:"leaving"`
-	// Force lets a leaving replica have dead voters removed first, if it could not leave otherwise.
+	// Force allows the leader to remove dead voters first, if the replica could not leave
+	// otherwise.
 	Force bool `json:"force"`
 	// Action is the keyring operation. See Leader.Keyring.
 	Action string `json:"action"`

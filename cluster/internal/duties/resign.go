@@ -10,9 +10,9 @@ import (
 // resignTimeout bounds how long GiveUpSurplusVote delays a shutdown.
 const resignTimeout = 2 * time.Second
 
-// GiveUpSurplusVote asks the leader to remove this replica before it shuts down, if it is one of an
-// even number of voters. The leader would remove it within a second anyway, but a second machine
-// that stops during that second would cost the quorum.
+// GiveUpSurplusVote asks the leader to remove this replica before it shuts down, if it is a voter
+// and the number of voters is even. The leader would remove the stopped replica within a second
+// anyway, but the cluster could lose quorum if another voter stopped in the meantime.
 func (l *Leader) GiveUpSurplusVote() {
 	if !l.isSurplusVoter(l.data.ID) || l.leadership.Term().Own {
 		return

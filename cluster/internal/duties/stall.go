@@ -18,13 +18,15 @@ import (
 const (
 	// stallCheck is how often the leader looks at its commit index.
 	stallCheck = 250 * time.Millisecond
-	// stallRound is the time between two searches for a successor. The first round of a stall only
-	// measures, and two more must agree, so a leader steps aside after three.
+	// stallRound is the interval between searches for a successor during a stall. The first round
+	// only takes measurements, and the next two must pick the same successor, so a leader steps
+	// aside after three rounds at the earliest.
 	stallRound = time.Second
-	// stallReported is how long a stall lasts before it is a finding.
+	// stallReported is how long a stall must last before it is reported as a finding.
 	stallReported = 10 * time.Second
-	// abstention is how long a leader that has stepped aside starts no election. Its log is the longest,
-	// so it would win if the successor's first attempt failed.
+	// abstention is how long a leader that has stepped aside refrains from starting an election. It
+	// has the longest log, so it would otherwise be reelected if the successor's first attempt
+	// failed.
 	abstention = 5 * time.Second
 )
 
@@ -35,8 +37,8 @@ type stallClock struct {
 	lasted    time.Duration
 }
 
-// advance takes the leader's commit index and last index, a step after the previous call, and returns
-// how long the stall has lasted.
+// advance returns how long the stall has lasted. committed and last are the leader's commit index
+// and last index, and step is the time since the previous call.
 func (c *stallClock) advance(committed, last uint64, step time.Duration) time.Duration {
 	if c.pending && committed == c.committed {
 		c.lasted += step
@@ -53,7 +55,8 @@ type stall struct {
 	rounds int
 	// choice is the successor that the previous round found, or "".
 	choice string
-	// delivered holds raftnet.Transport.Delivered for each voter at the time measured.
+	// delivered holds the value of raftnet.Transport.Delivered for each voter at the last
+	// measurement.
 	delivered map[string]int64
 	measured  time.Time
 }
@@ -123,8 +126,9 @@ func (w *progressWatch) measureRate(s *stall) int {
 // findSuccessor returns the voter that should replace this stalled leader, or "". It also reports
 // whether a voter's disk is full.
 //
-// A successor has reachTimeout to deliver what this leader delivers in a second. Leadership therefore
-// stays put when all links are equally narrow or broken, or when all replicas are overloaded.
+// To qualify, a voter must transfer within reachTimeout as many bytes as this leader delivers in a
+// second. Leadership therefore does not move when all links are equally slow or broken, or when all
+// replicas are overloaded.
 func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
 	if rate > rpc.MaxProbe {
 		return "", false
@@ -134,7 +138,9 @@ func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time
 	for _, a := range answers {
 		diskFull = diskFull || a.DiskFull
 	}
-	if rate > rpc.MinProbe { // Release 0.3.0 cannot show that it is faster than a leader that is moving.
+	// While this leader still delivers some data, consider only voters that have run the probe.
+	// Release 0.3.0 does not run it, and so cannot prove that it is faster.
+	if rate > rpc.MinProbe {
 		maps.DeleteFunc(answers, func(_ string, a reachAnswer) bool { return !a.Probed })
 	}
 	if able := ableToLead(others, answers, lasted/minSpeedup); len(able) > 0 {
@@ -143,11 +149,12 @@ func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time
 	return "", diskFull
 }
 
-// ableToLead returns the voters that could win an election and commit within the limit, both without
-// the leader, whose log is too long to vote for them. others holds all voters but the leader.
+// ableToLead returns the voters that could win an election and commit within the limit without the
+// help of the current leader, which would not vote for them because its log is longer. others holds
+// all voters except the leader.
 //
-// The voter with the shortest log comes first. One that kept up with the leader while the majority
-// did not is likely to be on the leader's side of the fault.
+// The result is sorted by log, shortest first. A voter that kept up with the leader while the
+// majority did not is probably on the leader's side of the network fault.
 func ableToLead(others []string, answers map[string]reachAnswer, limit time.Duration) []string {
 	var able []string
 	for _, id := range slices.Sorted(slices.Values(others)) {
@@ -155,7 +162,8 @@ func ableToLead(others []string, answers map[string]reachAnswer, limit time.Dura
 		if !answered || candidate.DiskFull {
 			continue
 		}
-		// There is one slot for each voter but the candidate. An empty one never responds.
+		// supporters has one element for each voter other than the candidate. An empty ID stands
+		// for a voter that does not respond.
 		supporters := make([]string, len(others))
 		for i, other := range others {
 			if a, ok := answers[other]; ok && other != id && !a.DiskFull && a.compareLog(candidate) <= 0 {
@@ -187,8 +195,8 @@ func (w *progressWatch) successorOnRequest(ctx context.Context, wanted string) (
 	return "", false
 }
 
-// stepAside hands leadership to a voter that lacks this leader's newest entries. None of those is
-// committed, and the journals that they came from send them again.
+// stepAside hands leadership to a voter that lacks this leader's newest entries. No change is lost,
+// because those entries are uncommitted and the journals that proposed them will resend them.
 func (w *progressWatch) stepAside(ctx context.Context, to string) error {
 	scale := w.peers.ScaleTimeout
 	w.transport.Abstain(scale(abstention))
@@ -201,8 +209,8 @@ func (w *progressWatch) stepAside(ctx context.Context, to string) error {
 	return nil
 }
 
-// steppedAsideReported is how long steppedAsideCondition lasts. By then the new leader reports a link
-// that is still broken.
+// steppedAsideReported is how long steppedAsideCondition is reported. If a link is still broken
+// after that time, the new leader will be reporting it.
 const steppedAsideReported = 30 * time.Second
 
 var steppedAsideCondition = findings.Condition{

@@ -48,12 +48,13 @@ func (w *transferWatch) noteFailure(id string) {
 	w.failedAt = time.Now()
 }
 
-// retry returns how long to avoid a replica after a transfer to it has failed. By then the
-// replication goroutine has either handled the failed transfer or is backing off.
+// retry returns how long to wait before transferring leadership to a replica again after a failed
+// transfer. After that time, Raft's replication goroutine has either handled the failed transfer or
+// is backing off.
 func (w *transferWatch) retry() time.Duration { return w.call + raftnet.MaxRetryDelay }
 
-// failedRecently reports whether the last failed transfer was to the given replica and is more
-// recent than retry.
+// failedRecently reports whether the last failed transfer was to the given replica and happened
+// less than w.retry() ago.
 func (w *transferWatch) failedRecently(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -92,8 +92,8 @@ type answer struct {
 	Slow bool `json:"slow"`
 }
 
-// before reports whether the voter that sent a is a better successor than the one that sent b. The
-// more up-to-date log always wins, because the other candidate would not get that voter's vote.
+// before reports whether a describes a better successor than b. The voter with the more up-to-date
+// log always wins, because it would not vote for the other one.
 func (a answer) before(b answer) bool {
 	if a.LastTerm != b.LastTerm || a.LastIndex != b.LastIndex {
 		return a.LastTerm > b.LastTerm || a.LastTerm == b.LastTerm && a.LastIndex > b.LastIndex

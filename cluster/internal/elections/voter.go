@@ -24,7 +24,7 @@ type Config struct {
 	Log     *slog.Logger
 }
 
-// voter is this replica's part in replacing a leader. Succession and Access share it.
+// voter holds the state and methods that Succession and Access share to replace a leader.
 type voter struct {
 	id         string
 	servers    *servers.Configuration

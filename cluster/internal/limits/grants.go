@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// GrantsPath is where a follower asks the leader to hold new names against the limits.
+	// GrantsPath is the RPC with which a follower asks the leader to check new names against the
+	// limits and reserve them.
 	GrantsPath = "/grants"
-	// maxGrantNames is the most names in one call, and maxGrantBytes the size of such a call.
+	// maxGrantNames bounds the number of names in one request, and maxGrantBytes bounds its size.
 	maxGrantNames = 256
 	maxGrantBytes = 64 << 10
 	// grantTimeout bounds a call. Together with changeWait it stays below nsqadmin's 5 s.
@@ -70,9 +71,10 @@ type pendingGrant struct {
 	abandoned <-chan struct{}
 }
 
-// ask returns the limit that the leader finds exceeded by a name. If the leader does not respond
-// before ctx is done, or predates GrantsPath, it returns withinLimits: an nsqd must be able to
-// register during an election, so the local check has to suffice then.
+// ask asks the leader to reserve a name, and returns the limit that the name would exceed. It
+// returns withinLimits if the leader does not respond before ctx is done, or is too old to serve
+// GrantsPath. An nsqd must be able to register during an election, so the local check has to
+// suffice then.
 func (g *grantClient) ask(ctx context.Context, name registryName) limitFlag {
 	p := &pendingGrant{
 		name:      name,
@@ -99,8 +101,8 @@ func (g *grantClient) ask(ctx context.Context, name registryName) limitFlag {
 	}
 }
 
-// next removes the names for one call from the queue. If there are none, the next ask starts a new
-// goroutine.
+// next dequeues the names for one RPC. If the queue is empty, it clears g.calling so that the next
+// call of ask starts a new goroutine.
 func (g *grantClient) next() []*pendingGrant {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -50,8 +50,8 @@ type ledger struct {
 	// grants counts the reservations that are grants.
 	grants int
 
-	// The following fields hold the reserved names that the registry lacks. They are computed for
-	// one state and one journal position, and again when either has moved.
+	// The following fields hold the reserved names that are not in the registry yet. They are
+	// recomputed whenever the registry's state or the journal's position changes.
 	newTopics   map[string]bool
 	newChannels map[string]map[string]bool
 	index       uint64

@@ -20,15 +20,16 @@ const (
 	// absentGrace is how long bootstrapping waits for a -join address at which no replica runs. A
 	// member of an existing cluster may be restarting there.
 	absentGrace = 10 * time.Second
-	// silentGrace is the same for an address that does not respond at all.
+	// silentGrace is how long bootstrapping waits for a -join address that does not respond at all.
 	silentGrace = 30 * time.Second
-	// smallestHiddenCluster is the least number of silent addresses that block founding for good.
+	// smallestHiddenCluster is the minimum number of unresponsive -join addresses that prevents
+	// bootstrapping indefinitely, because a whole cluster could be running at them.
 	smallestHiddenCluster = 3
 )
 
-// MayJoin returns an error unless this blank replica should join the given cluster. If its join addresses
-// lead to several, it chooses the one at most addresses, and disregards those that have no leader.
-// MayJoin may block for a call to each other cluster.
+// MayJoin returns an error unless this blank replica should join the given cluster. If the join
+// addresses lead to several clusters, the given one must be found at more addresses than any other
+// cluster that may have a leader. MayJoin may block for one RPC to each other cluster.
 func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
 	survey := m.seeds.Survey()
 	reached := survey.Clusters()
@@ -58,8 +59,8 @@ func (m *Membership) mayHaveLeader(ctx context.Context, cluster string) bool {
 	return err != nil || a.Leader != ""
 }
 
-// reachedMembers returns the members that gossip reports, without those of clusters that are known to be
-// at none of the join addresses.
+// reachedMembers returns the members that gossip reports. It omits the members of any cluster that
+// is known not to run at one of the join addresses.
 func (m *Membership) reachedMembers() []gossip.Member {
 	survey := m.seeds.Survey()
 	reached := survey.Clusters()
@@ -77,7 +78,8 @@ func (m *Membership) Objection() string {
 	return unconfirmedAddresses(survey, m.meta().Expect, time.Now())
 }
 
-// clusterMayExist returns why a replica that runs at a join address may belong to a cluster, or "".
+// clusterMayExist checks whether a replica at one of the join addresses may already belong to a
+// cluster. It returns the reason if so, and "" otherwise.
 func clusterMayExist(survey gossip.Survey) string {
 	if !survey.Current {
 		return "the -join addresses are being checked"
@@ -95,10 +97,12 @@ func clusterMayExist(survey gossip.Survey) string {
 	return ""
 }
 
-// unconfirmedAddresses returns why join addresses without a running replica prevent founding, or "".
+// unconfirmedAddresses returns the reason why this replica must not bootstrap yet because no
+// replica responds at some join addresses, or "" if it may proceed.
 //
-// Nothing can prove that such an address is unused, and -join may name machines that do not exist yet.
-// So each one delays founding for a while, and only enough silent ones to hide a whole cluster block it.
+// Nothing can prove that such an address is unused, but -join may also name machines that do not
+// exist yet. Each such address therefore delays the bootstrap only for a grace period, unless
+// enough of them are unreachable to hide a whole cluster.
 func unconfirmedAddresses(survey gossip.Survey, expect int, now time.Time) string {
 	var missing, silent []string
 	var answered bool
@@ -129,5 +133,6 @@ func unconfirmedAddresses(survey gossip.Survey, expect int, now time.Time) strin
 	return ""
 }
 
-// listAddresses joins addresses. One name may stand for several IP addresses in a row.
+// listAddresses formats addresses as a list. It drops consecutive duplicates, which occur when a
+// name resolves to several IP addresses.
 func listAddresses(addresses []string) string { return strings.Join(slices.Compact(addresses), ", ") }

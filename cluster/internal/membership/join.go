@@ -51,7 +51,7 @@ func (m *Membership) joinFromNone(ctx context.Context, address string) error {
 		return err
 	}
 	err = m.data.Enter(storage.Joining, func(me *storage.Identity) {
-		me.Cluster = "" // It has an ID if it was about to bootstrap.
+		me.Cluster = "" // Drop the ID left by an unfinished bootstrap.
 		if !slices.Contains(me.Given, address) {
 			me.Given = append(slices.Clone(me.Given), address)
 		}
@@ -82,7 +82,8 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	}
 	m.left.Store(true) // From here on, accept no nsqds and no new replicas.
 	m.gossip.Update()
-	if err := m.canRestartBlank(); err != nil { // One may have arrived in the meantime.
+	// Check again, because an nsqd or a replica may have arrived in the meantime.
+	if err := m.canRestartBlank(); err != nil {
 		m.left.Store(false)
 		m.gossip.Update()
 		return err

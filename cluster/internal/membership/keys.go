@@ -21,8 +21,8 @@ const fetchTimeout = 3 * time.Second
 
 // FetchKeys requests the cluster's keys from the replicas at the given gossip addresses. It uses
 // their cluster ports, because encrypted gossip does not work without the keys. It reports whether
-// it got newer keys. If not, why names the certificate or key that is missing or wrong and says
-// what to do, or is empty. FetchKeys blocks for fetchTimeout at most.
+// it got newer keys. If it did not, why may hold a message for the operator about a missing or
+// wrong certificate or key. FetchKeys blocks for fetchTimeout at most.
 func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found bool, why string) {
 	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
@@ -65,8 +65,9 @@ func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []str
 
 // askKeys requests the keys of the replica at a cluster port.
 //
-// The port is only a guess, and may belong to another cluster with the same CA. For a blank replica the
-// keys are therefore usable only if they decrypt gossip at more than reached of the given addresses.
+// The port is only a guess, and may belong to another cluster with the same CA. A blank replica
+// therefore counts the addresses at which the keys decrypt gossip, and treats the keys as usable
+// only if that count exceeds the argument reached.
 func (m *Membership) askKeys(
 	ctx context.Context,
 	port string,
@@ -80,8 +81,8 @@ func (m *Membership) askKeys(
 	return k, other, m.data.Cluster() != "" || m.countOpened(ctx, k, addresses) > reached
 }
 
-// countOpened returns the number of gossip addresses at which k's cluster responds when k's gossip
-// keys are used.
+// countOpened tries the gossip keys in k at each address, and returns the number of addresses at
+// which the cluster that k belongs to responds.
 func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []string) int {
 	var opened atomic.Int32
 	var wg sync.WaitGroup

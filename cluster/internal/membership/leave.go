@@ -38,7 +38,8 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	}
 	m.gossip.Update()
 	m.journal.Flush(m.log)
-	// A replica that was removed a moment ago loses its leader only now.
+	// Check knownToBeOut again after an error. If this replica was removed just before the call, it
+	// may have lost its leader only during the request.
 	if err := m.removeSelf(ctx, leader, force); err != nil && !m.knownToBeOut() {
 		m.left.Store(false)
 		m.gossip.Update()

@@ -11,9 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// diagnoseLockout returns which certificate or key keeps this replica from joining another, and
-// what to do, or "". address is the other replica's cluster port, and other is its Hello if it sent
-// one.
+// diagnoseLockout returns a message for the operator if a certificate or key prevents this replica
+// from joining another, and "" otherwise. address is the other replica's cluster port, and other is
+// its Hello if it sent one.
 func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello) string {
 	if other.Name == "" || other.TLS != certs.NoTLS {
 		if o := m.tls.Diagnose(ctx, m.host, address); o.What != "" {

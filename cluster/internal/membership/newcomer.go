@@ -47,8 +47,8 @@ type admissionPoller struct {
 	last  waitReason
 }
 
-// ask returns the cluster's explanation, which may be up to admissionPollInterval old. seen is the
-// reason to give if the cluster has none.
+// ask returns the cluster's explanation of why it has not added this replica, which may be cached
+// for up to admissionPollInterval. seen is the fallback if the cluster gives no explanation.
 func (n *admissionPoller) ask(ctx context.Context, m *Membership, seen string) waitReason {
 	if time.Since(n.asked) < admissionPollInterval {
 		return n.last

@@ -7,8 +7,8 @@ import (
 
 // Predecessors reports the nsqlookupds that a cluster replaces in place. See predecessor.Migration.
 type Predecessors interface {
-	// Nsqlookupds returns how many machines of -join run nsqlookupd, and whether one runs in place of
-	// each other expected replica. Its first call may block for seconds.
+	// Nsqlookupds returns how many of the -join machines run nsqlookupd. all is true if every other
+	// expected replica's machine still runs it. The first call may block for seconds.
 	Nsqlookupds(ctx context.Context) (n int, all bool)
 	// Replicas returns the number of other hosts in -join on whose HTTP port a raftlookupd
 	// responds.
@@ -27,8 +27,9 @@ func (m *Membership) isFirst(ctx context.Context) bool {
 	return all
 }
 
-// explainMigration returns why, which says what this blank replica is waiting for, corrected for the
-// nsqlookupds that run where replicas are expected.
+// explainMigration returns what this blank replica is waiting for during a migration, when
+// nsqlookupds still run where replicas are expected. If there is no migration, it returns why, the
+// ordinary reason.
 func (m *Membership) explainMigration(ctx context.Context, why string) string {
 	me := m.meta()
 	if m.predecessors == nil || me.Expect < 2 || me.Reader || me.Left || m.SeesOtherCluster() {

@@ -34,7 +34,8 @@ type situation struct {
 	cluster string
 	// removed is true if the replica is not in its cluster's configuration.
 	removed bool
-	// catchingUp is true if that is only because the entry that added it has not arrived yet.
+	// catchingUp is true if the replica is missing from the configuration only because it has not
+	// received the entry that added it yet.
 	catchingUp bool
 	hasLeader  bool
 	// otherKeys is true if the other members use different keys.

@@ -137,8 +137,8 @@ func timedAnswer(
 	return a
 }
 
-// target converts the response to a target. It counts from before the request, because more entries
-// may have been committed while the response was in transit.
+// target converts the response to a freshTarget. The target's time is based on when the request was
+// sent, because more entries may have been committed while the response was in transit.
 func (a leaderAnswer) target() freshTarget { return freshTarget{a.index, a.asked.Add(-a.age)} }
 
 // isNextTarget reports whether this response should become the target that the replica catches up
@@ -195,9 +195,9 @@ func (m majorityContact) holds(term uint64, now time.Time) bool {
 	return m.term == term && now.Sub(m.checkedAt) < majorityMaxAge
 }
 
-// FreshAsOf returns the latest time by which everything committed has been applied here. A state
-// read from the registry after the call is at least that fresh. It returns the zero time if this
-// replica has not caught up since it started. It does not block.
+// FreshAsOf returns the latest time t such that this replica has applied every entry committed
+// before t. A state read from the registry after the call is at least that fresh. It returns the
+// zero time if this replica has not caught up since it started. It does not block.
 func (r *Reads) FreshAsOf() time.Time { return r.freshAsOf(time.Now()) }
 
 func (r *Reads) freshAsOf(now time.Time) time.Time {

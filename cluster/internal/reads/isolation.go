@@ -16,8 +16,8 @@ func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, 
 	period := await.Period(r.isolationTimeout)
 	await.Tick(ctx, period, func(step time.Duration) {
 		if r.ConnectedToLeader() {
-			// Start below zero, because the next tick may have begun just before the leader is
-			// lost.
+			// Reset the counter to a negative value, because the next tick adds its whole interval
+			// even if the leader was lost only at the end of it.
 			r.Leaderless.Store(int64(-2 * period))
 			if r.Isolated.Swap(false) {
 				r.log.Info("reconnected to a leader: accepting nsqds")
@@ -59,9 +59,9 @@ func (r *Reads) ConnectedToLeader() bool {
 // disconnected.
 const maxUnanswered = 5 * time.Second
 
-// isConnected reports whether a replica counts as connected to the leader. known is true if it
-// knows a leader, and itself if it is that leader. answered is the age of its last request that the
-// leader responded to, or negative if there was none.
+// isConnected reports whether a replica counts as connected to the leader. known is true if the
+// replica knows a leader, and itself is true if it is the leader. answered is how long ago it sent
+// the latest request that got a response from the leader, or negative if none did.
 //
 // Receiving heartbeats is not enough, because changes travel in the other direction.
 func isConnected(known, itself bool, answered, isolation time.Duration) bool {

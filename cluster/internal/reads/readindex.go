@@ -120,7 +120,8 @@ func (r *Reads) readIndex(ctx context.Context, level consistency.Level) (uint64,
 	if r.leadership.Term() != term {
 		return 0, errNotLeading
 	}
-	// This wait ends, because every entry that an established leader commits reaches the FSM.
+	// The applied index will reach the commit index, because the FSM sees every entry that an
+	// established leader commits.
 	if r.applied.Wait(ctx, committed) != nil {
 		return 0, api.ErrNotReached
 	}
@@ -229,7 +230,8 @@ func (r *Reads) RegisterHandlers(mux *http.ServeMux) {
 			http.Error(w, errNotLeading.Error(), http.StatusServiceUnavailable)
 			return
 		}
-		// Read the contact before the index, so that the index covers everything committed by then.
+		// Read the time of the last majority contact before the index, so that the index covers
+		// everything committed by that time.
 		majority := r.lastMajority(time.Now())
 		ctx, cancel := context.WithTimeout(req.Context(), r.peers.ScaleTimeout(slowAnswer))
 		defer cancel()

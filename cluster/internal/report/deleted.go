@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// deletionSettles is how long a client that deletes a topic gets to delete it on the nsqds too.
+	// deletionSettles is how long to wait before reporting a deleted topic that nsqds still have.
+	// It gives the client time to delete the topic on the nsqds too.
 	deletionSettles = 3 * time.Second
 	// deletionsSeen is how many of the latest deletions are checked against the nsqds.
 	deletionsSeen = 100
@@ -33,7 +34,8 @@ type deletedTopics struct {
 	index uint64
 }
 
-// look updates found, unless nothing can have changed.
+// look recomputes d.found. It skips the work if the state is unchanged and nothing was found last
+// time.
 func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now time.Time) {
 	if d.index == state.Index() && len(d.found) == 0 {
 		return
@@ -44,7 +46,7 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 	deletions := slices.Collect(maps.Values(newest(state.History(history.Filter{
 		Kind:  history.TopicDeleted,
 		Limit: deletionsSeen,
-		// Ephemeral topics expire all the time, and would hide an accident.
+		// Skip ephemeral topics, whose frequent expiry would crowd out an accidental deletion.
 		Visible: func(topic string) bool { return !fsm.IsEphemeral(topic) },
 	}))))
 	slices.SortFunc(deletions, func(a, b history.Record) int {

@@ -34,7 +34,8 @@ func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bo
 	for topic, last := range newest(state.History(history.Filter{Kind: history.TopicIdle})) {
 		if idle[topic] {
 			lastHolder[last.Producer] = append(lastHolder[last.Producer], topic)
-			note(last) // Churn may already have pushed its departure out of the history.
+			// The nsqd's own disconnect record may already have been evicted from the history.
+			note(last)
 		}
 	}
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired} {
@@ -90,15 +91,17 @@ type tenure struct {
 	// fading is the index of the first sign that the nsqd is going away, or 0 if it has connected
 	// since.
 	fading uint64
-	// returned is the index at which an nsqd connected after the address was unlisted.
+	// returned is the index at which an nsqd connected from this address after the address had been
+	// removed from lookups.
 	returned uint64
-	// vacated is the index at which the absence before that return began.
+	// vacated is the index at which the address began to fade before the reconnection at returned.
 	vacated  uint64
 	unlisted bool
 }
 
-// succeeds reports whether t's nsqd took over from old's, which is fading. It did if it arrived
-// since then, or returned to an address that was vacant for as long as old ran.
+// succeeds reports whether the nsqd of t replaced the nsqd of old, which is going away. That is the
+// case if t first connected after old began to fade, or if t reconnected after that point and had
+// been absent the whole time that old was running.
 func (t tenure) succeeds(old tenure) bool {
 	return t.arrived > old.fading || (t.returned > old.fading && t.vacated < max(old.arrived, old.returned))
 }
@@ -146,9 +149,9 @@ func tenures(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer
 	return all
 }
 
-// movedNsqds returns the nsqds that came back at another address, as the pods of a StatefulSet do:
-// since they began to fade, an nsqd with the same hostname and TCP port has arrived. nsqds that
-// ran side by side with the same hostname and port do not replace each other.
+// movedNsqds returns the nsqds that came back at another address, as the pods of a StatefulSet do.
+// An nsqd has moved if another one with the same hostname and TCP port connected after it began to
+// go away. nsqds that ran at the same time do not count as replacing each other.
 func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
 	type identity struct {
 		hostname string

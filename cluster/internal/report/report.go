@@ -35,7 +35,7 @@ type ReporterConfig struct {
 	Temporary bool
 	// Needs lists the hosts, with or without a port, that this replica must be able to resolve.
 	Needs []string
-	// Describe, if set, adds what only the client ports know to a report.
+	// Describe, if set, adds information about the client ports to a report.
 	Describe func(*findings.Report)
 
 	Data      *storage.DataPath

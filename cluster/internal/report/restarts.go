@@ -27,7 +27,7 @@ type restart struct {
 }
 
 // restartLoop reports whether the restarts, oldest first, form a loop that has not ended. A loop
-// ends once the replica has stayed up for twice as long as it did on average.
+// ends once the replica has stayed up for twice the average interval between its restarts.
 func restartLoop(restarts []restart, now time.Time) (findings.RestartLoop, bool) {
 	if len(restarts) < loopRestarts {
 		return findings.RestartLoop{}, false

@@ -22,13 +22,13 @@ type whereabouts int
 const (
 	notFound whereabouts = iota
 	inOtherCluster
-	// replaced means that other replicas listen at all of its addresses.
+	// replaced means that different replicas now listen at all of the probed replica's addresses.
 	replaced
 )
 
-// findStrays probes the replicas that this one was recovered from, and the servers that do not
-// respond, and returns the ones that run in another cluster. It forgets a former peer once its
-// addresses belong to other replicas.
+// findStrays returns the known replicas that now run in another cluster. It probes the unresponsive
+// servers, and the former peers from before this replica was recovered. It forgets a former peer
+// once its addresses belong to other replicas.
 func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 	if p.data.Cluster() == "" {
 		return nil

@@ -144,9 +144,9 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	return found
 }
 
-// Run calls look periodically, which must call Judge. That keeps the metrics current and dates each
-// finding. Run logs the findings that concern this replica, or all findings on the leader. It
-// returns nil when ctx is canceled.
+// Run periodically calls look, which must call Judge. This keeps the metrics current and records
+// when each finding first appeared. Run logs the findings that concern this replica, or all
+// findings on the leader. It returns nil when ctx is canceled.
 func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog.Logger) error {
 	concerns := func(f api.Finding) bool { return w.leadership.Term().Own || slices.Contains(f.Where, w.name) }
 	await.Tick(ctx, period, func(time.Duration) {
