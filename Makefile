@@ -51,9 +51,9 @@ lint: $(GOLANGCI) ## lint and type-check all modules, and check the links and ge
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	go test -C tools -count=1 ./...
 
-# The suites mostly wait, so several run at a time. go test starts them in the order given, so the
+# The suites mostly wait, so two run at a time; more overload two cores. They start in order, so the
 # longest come first.
-E2EPACKAGES ?= 4
+E2EPACKAGES ?= 2
 E2ESUITES   ?= ./faults ./failover ./features ./diagnosis ./upgrade ./parity ./manual ./...
 e2e: ## test the real binaries with real NSQ programs; some tests need root and `make test-tools`
 	go run -C e2e ./cmd/prepare $(CURDIR)/bin/e2e
