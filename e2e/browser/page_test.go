@@ -180,7 +180,7 @@ func TestPageShowsTombstones(t *testing.T) {
 	r := healthy(t)
 	r.hidden = []object{{"topic": "orders", "nsqd": "queue1:4150", "left_ms": 31_500}}
 	p := Open(t, r.URL, 1280, 900)
-	p.Shows("#registry", "Nsqds that a tombstone hides from a topic: 1", "orders", "queue1:4150", "31 s")
+	p.Shows("#registry", "Active tombstones: 1", "orders", "queue1:4150", "31 s")
 	r.change(func() { r.hidden = nil })
 	p.Hides("#registry", "queue1:4150")
 }
@@ -224,7 +224,7 @@ func TestNamesAreEscaped(t *testing.T) {
 	p.Click("#topics button.open")
 	p.Shows("#topics .detail", "<img src=x")
 	if got := p.Eval(`[document.querySelectorAll("img, main script, a[href]").length, window.hit]`); got != "0," {
-		t.Errorf("elements that a name has made, and what they did: %s", got)
+		t.Errorf("injected elements and their effect: %s", got)
 	}
 	if got := p.Console(); len(got) > 0 {
 		t.Errorf("console: %q", got)
@@ -250,7 +250,7 @@ func TestSignIn(t *testing.T) {
 	if got := p.Eval(
 		`[localStorage.length, sessionStorage.length, document.cookie, location.href.includes("secret"),
 		document.documentElement.outerHTML.includes("rl_secret")]`); got != "0,0,,false,false" {
-		t.Errorf("the token is kept: %s", got)
+		t.Errorf("the token was stored: %s", got)
 	}
 }
 
@@ -260,7 +260,7 @@ func TestOldDataIsMarked(t *testing.T) {
 	p.Shows("#summary", "All is well")
 	r.CloseClientConnections()
 	r.Close()
-	p.Shows("#summary", "lookup1 does not answer", "s old", "Open the page of lookup2 and lookup3")
+	p.Shows("#summary", "lookup1 is not responding", "s old", "Follow the links below to lookup2 and lookup3")
 	p.Shows("#live", "old")
 	p.Shows("#topics", "clicks") // the stale list is still shown
 }

@@ -54,10 +54,10 @@ func TestStatusPage(t *testing.T) {
 		t.Errorf("the page has the level %s", got)
 	}
 	late := browser.Open(t, "http://"+r.HTTP+"/", 1280, 900)
-	late.Hides("#summary", "Asking")
+	late.Hides("#summary", "Loading")
 	if first := late.Text("#summary"); !strings.Contains(first, "No quorum: read-only") {
 		t.Errorf("a page that is opened later first shows %q", first)
 	}
 	r.Stop(t, syscall.SIGKILL)
-	p.Shows("#summary", "r1 does not answer")
+	p.Shows("#summary", "r1 is not responding")
 }

@@ -1,9 +1,9 @@
-// Package statuspage serves the page that a browser gets at GET / of a replica. It is for operators who were paged.
+// Package statuspage serves the status page, which a browser gets at GET / of any replica.
 //
-// The page is one HTML document with its style and its script inside, so that it needs one request
-// and no other machine. It asks /cluster/overview each second, and /lookup for a topic that is
-// open. It changes nothing, and judges nothing: package findings says in the replica what is wrong.
+// The page is one HTML document with its style and script inline, so it needs one request and no
+// other machine. It polls /cluster/overview every second, and /lookup for an expanded topic. It is
+// read-only, and only displays the assessment that package findings makes on the replica.
 //
-// What comes from the network, such as the names of topics and hosts, is only ever set as text. The page's
-// Content-Security-Policy allows only its own script and style, by their hashes.
+// Data from the network, such as the names of topics and hosts, is only ever inserted as text. The
+// Content-Security-Policy allows only the page's own script and style, by their hashes.
 package statuspage

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
-	_ "embed" // the parts of the page
+	_ "embed" // for go:embed
 	"encoding/base64"
 	"net/http"
 	"strconv"
@@ -28,8 +28,8 @@ type page struct {
 	tag               string // ETag; weak, because the plain and the gzip encoding share it (RFC 9110, 8.8.1)
 }
 
-// Handler returns a handler that answers a browser's GET / with the page, and passes every other request on to next. A
-// browser is a client that accepts text/html.
+// Handler serves the page in response to a browser's GET /, and passes every other request to next.
+// A browser is a client that accepts text/html.
 func Handler(next http.Handler) http.Handler {
 	p := built()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -48,8 +48,8 @@ var built = sync.OnceValue(build)
 func build() page {
 	html := strings.NewReplacer("{{style}}", style, "{{script}}", script).Replace(document)
 	var b bytes.Buffer
-	z, _ := gzip.NewWriterLevel(&b, gzip.BestCompression) // the level is valid
-	_, _ = z.Write([]byte(html))                          // a buffer takes everything
+	z, _ := gzip.NewWriterLevel(&b, gzip.BestCompression) // The level is valid.
+	_, _ = z.Write([]byte(html))                          // Writes to a buffer cannot fail.
 	_ = z.Close()
 	return page{
 		plain:      []byte(html),
@@ -61,7 +61,7 @@ func build() page {
 	}
 }
 
-// hash returns the source expression that allows a text in a Content-Security-Policy.
+// hash returns the source expression that allows inline content in a Content-Security-Policy.
 func hash(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
@@ -71,7 +71,7 @@ func (p *page) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", p.policy)
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Cache-Control", "no-cache") // asks each time whether it has changed
+	h.Set("Cache-Control", "no-cache") // The browser revalidates on every load.
 	h.Set("Etag", p.tag)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Vary", "Accept, Accept-Encoding")
@@ -86,7 +86,7 @@ func (p *page) serve(w http.ResponseWriter, r *http.Request) {
 		body = p.compressed
 	}
 	h.Set("Content-Length", strconv.Itoa(len(body)))
-	_, _ = w.Write(body) // an error means that the client has left; net/http drops the body after HEAD
+	_, _ = w.Write(body) // An error means that the client has left. net/http omits the body for HEAD.
 }
 
 // matches evaluates If-None-Match with the weak comparison (RFC 9110, 13.1.2).

@@ -32,7 +32,7 @@ func body(t *testing.T, r io.Reader) string {
 	return string(b)
 }
 
-// Programs get what they got before there was a page.
+// API clients get nsqlookupd's 404.
 func TestOnlyBrowsersGetThePage(t *testing.T) {
 	for _, c := range []struct {
 		method, path, accept string
@@ -63,7 +63,7 @@ func TestPageIsOneSmallDocument(t *testing.T) {
 	}
 	if found := regexp.MustCompile(
 		`(?i)(src|href)="(?:https?:)?//|@import|url\(|innerHTML|insertAdjacentHTML|document\.write|\son\w+=|style="|eval\(`).FindString(html); found != "" {
-		t.Errorf("the page has %q: it loads nothing, and sets what it gets as text", found)
+		t.Errorf("the page contains %q, but must load nothing and insert data only as text", found)
 	}
 	policy := answer.Header.Get("Content-Security-Policy")
 	if strings.Contains(policy, "unsafe") || !strings.HasPrefix(policy, "default-src 'none'; ") {
@@ -85,11 +85,11 @@ func TestPageIsCompressedAndCached(t *testing.T) {
 		t.Fatal(err)
 	}
 	if body(t, z) != plain {
-		t.Error("the compressed page is another one")
+		t.Error("the compressed page differs from the plain one")
 	}
 	if got := ask(t, "GET", "/", "Accept", browser, "If-None-Match",
 		answer.Header.Get("Etag")).StatusCode; got != http.StatusNotModified {
-		t.Errorf("a page that the browser has is answered %d", got)
+		t.Errorf("revalidating a cached page returned status %d", got)
 	}
 }
 

@@ -1,5 +1,5 @@
-// The replica judges the cluster: this page only shows what it finds, and asks it each second. It judges by itself whether the replica
-// answers, and whether that wants a token.
+// The page polls the replica every second and displays its assessment of the cluster. The page itself only
+// determines whether the replica responds, and whether it requires a token.
 
 const number = (n) => n.toLocaleString("en-US");
 const count = (n, word) => `${number(n)} ${word}${n === 1 ? "" : "s"}`;
@@ -13,18 +13,18 @@ function duration(ms) {
 }
 
 const $ = (id) => document.getElementById(id);
-const pageRows = 20; // of each list in /cluster/overview
+const pageRows = 20; // the length of each list in /cluster/overview
 const asked = { topics: "", idle: false, topicsFrom: 0, nsqds: "", nsqdsFrom: 0 };
 const open = { topic: null, body: null, index: -1 }; // the topic whose channels and nsqds are shown
-let token = ""; // kept only here, so that it is gone with the page
-let data = null; // the newest answer
+let token = ""; // It is stored nowhere else, so it disappears with the page.
+let data = null; // the newest response
 let answeredAt = 0;
 let failures = 0;
 let refusal = "";
 let timer = 0;
 let request = new AbortController();
 
-// h makes an element. Strings become text, never HTML.
+// h creates an element. Strings become text, never HTML.
 function h(tag, attributes, ...children) {
   const e = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes ?? {})) {
@@ -34,7 +34,7 @@ function h(tag, attributes, ...children) {
   return e;
 }
 
-// morph changes live until it equals next. What stays keeps its focus and its selection.
+// morph changes live until it equals next. Nodes that remain keep their focus and selection.
 function morph(live, next) {
   if (live.nodeName !== next.nodeName || live.dataset?.key !== next.dataset?.key) return live.replaceWith(next);
   if (live.nodeType === Node.TEXT_NODE) {
@@ -66,7 +66,7 @@ const quiet = (text) => h("span", { class: "quiet" }, text);
 const mark = (level, text) => h("span", { class: `mark ${level}` }, text);
 const name = (text) => h("bdi", null, text);
 
-// showSummary shows a summary of the replica, or one of the same form. Its severity gives the color: "" for none.
+// showSummary displays the banner. The severity sets its color, and is "" if the cluster is healthy.
 function showSummary({ severity, title, text }) {
   const level = severity || "well";
   if (document.body.dataset.level !== level) {
@@ -79,7 +79,7 @@ function showSummary({ severity, title, text }) {
   show("summary", h("h1", null, title), h("p", null, text));
 }
 
-// sentence makes a sentence of a text of the replica, which is written as a part of one. Names stay as they are.
+// sentence turns a clause from the replica into a sentence. A leading name keeps its case.
 function sentence(text, end) {
   const isName = ["nsqd", "nsqds", ...data.status.members.map((m) => m.name)].some((n) => text.startsWith(n) && !/^\w/.test(text.slice(n.length)));
   return (isName ? text : text.charAt(0).toUpperCase() + text.slice(1)) + end;
@@ -89,7 +89,8 @@ const sentences = (text, end) => text.split("; ").map((part, i, all) => sentence
 
 const quoted = (word) => (/^[\w.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 
-// reaching returns a command of lookupctl with what it needs to reach this replica, and the machine where that works if it needs a file.
+// reaching adds the options that lookupctl needs to reach this replica. If they name a file, it also returns
+// the machine that has the file.
 function reaching(command) {
   const [, args] = command.match(/^lookupctl (?!tls )(.*)/s) ?? [];
   if (!args) return [command];
@@ -99,7 +100,7 @@ function reaching(command) {
   return isSecure && data.cacert ? [`lookupctl ${address}--cacert ${quoted(data.cacert)} ${args}`, `on ${data.status.name}`] : [`lookupctl ${address}${args}`];
 }
 
-// step returns a part of what to do: a text, and the command that stands between backticks behind it. Either may be missing.
+// step renders one step of a fix: a text and the command that follows it. Either may be missing.
 function step([, text = "", command]) {
   const [run, place] = command ? reaching(command) : [];
   const label = [text.replace(/^; |:?\s*$/g, ""), place].filter(Boolean).join(", ");
@@ -109,13 +110,13 @@ function step([, text = "", command]) {
 
 function showFindings(findings) {
   const needsToken = data.auth && findings.some((f) => f.do.includes("`lookupctl "));
-  show("findings", needsToken ? h("p", { class: "quiet" }, "lookupctl needs your token here. Put it into a file, and first type: ", h("code", null, "export LOOKUPCTL_TOKEN_FILE=FILE")) : null,
+  show("findings", needsToken ? h("p", { class: "quiet" }, "lookupctl needs your token. Save it in a file, and first run: ", h("code", null, "export LOOKUPCTL_TOKEN_FILE=FILE")) : null,
     findings.map((f) => h("article", { class: f.severity }, h("h3", null, sentence(f.what, "").split(/(?=: )/).map((part, i) => (i ? h("span", null, part) : part))),
       h("p", null, `${sentences(f.why, ".")} This was first seen at ${moment(new Date(f.since))}.`),
       [...f.do.matchAll(/([^`]+)?(?:`([^`]*)`)?/g)].filter(([all]) => all).map(step))));
 }
 
-// linked returns a link to the page of another replica, if its address is one.
+// linked returns a link to another replica's page, provided that its address is well formed.
 function linked(m, status) {
   if (m.id === status.id) return [name(m.name), quiet(" this page")];
   const isAddress = /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(m.addresses.http);
@@ -123,7 +124,7 @@ function linked(m, status) {
 }
 
 function memberRow(m, status) {
-  const found = status.findings.find((f) => f.severity !== "note" && f.where.includes(m.name)); // the worst
+  const found = status.findings.find((f) => f.severity !== "note" && f.where.includes(m.name)); // Findings are sorted by severity.
   const isHealthy = m.health === "healthy";
   const until = Date.parse(m.cluster_tls.not_after);
   const tls = !m.cluster_tls.mode || m.cluster_tls.mode === "off" ? "no TLS" : `TLS${until > 0 ? ` until ${day(new Date(until))}` : ""}`;
@@ -143,9 +144,9 @@ function showRegistry(s) {
   const hidden = data.hidden ?? { found: 0, rows: [] };
   show("counts", h("div", { class: "figures" }, figure(r.topics, "topic"), figure(r.channels, "channel"), figure(r.producers, "nsqd")),
     h("p", { class: "quiet" }, `Fingerprint ${r.fingerprint.slice(0, 8)} at log entry ${number(r.index)}`),
-    r.orphans ? h("p", { class: "quiet" }, `${count(r.orphans, "nsqd connection")} ${r.orphans === 1 ? "was" : "were"} interrupted. Lookups still list the nsqds while they connect elsewhere.`) : null,
-    hidden.found ? [h("p", { class: "quiet" }, `Nsqds that a tombstone hides from a topic: ${number(hidden.found)}`),
-      table("hidden", ["Topic", "Hidden nsqd", "Listed again in"], hidden.rows.map((t) => [name(t.topic), h("code", null, t.nsqd), duration(t.left_ms)]))] : null);
+    r.orphans ? h("p", { class: "quiet" }, `${count(r.orphans, "nsqd connection")} ${r.orphans === 1 ? "was" : "were"} interrupted. The nsqds stay in lookups while they reconnect.`) : null,
+    hidden.found ? [h("p", { class: "quiet" }, `Active tombstones: ${number(hidden.found)}`),
+      table("hidden", ["Topic", "Hidden nsqd", "Expires in"], hidden.rows.map((t) => [name(t.topic), h("code", null, t.nsqd), duration(t.left_ms)]))] : null);
 }
 
 function pager(id, found, from, what) {
@@ -181,19 +182,19 @@ function topicDetail() {
 function showTopics(topics) {
   pager("topics", topics.found, asked.topicsFrom, "topics");
   show("topics", topics.rows.length ? table("topics", ["Topic", "Channels", "nsqds"], topics.rows.flatMap(topicRows))
-    : h("p", { class: "empty" }, asked.topics || asked.idle ? "No topic matches." : "There is no topic yet."));
+    : h("p", { class: "empty" }, asked.topics || asked.idle ? "No topic matches." : "There are no topics yet."));
 }
 
 function nsqdRow(n) {
   const isClaimed = (data.status.registry.conflicts ?? []).some((c) => c.producer === `${n.broadcast_address}:${n.tcp_port}`);
   const replicas = [...new Set(n.sessions.filter((s) => !s.orphan).map((s) => s.replica))].sort();
   const place = [n.topology_region, n.topology_zone].filter(Boolean).join(" / ");
-  const heard = n.silent_ms < 0 ? "–" : n.silent_ms < 20000 ? "just now" : `${duration(n.silent_ms)} ago`; // it sends a PING every 15 s
+  const heard = n.silent_ms < 0 ? "–" : n.silent_ms < 20000 ? "just now" : `${duration(n.silent_ms)} ago`; // An nsqd sends a PING every 15 s.
   return [
-    [h("code", null, `${n.broadcast_address}:${n.tcp_port}`), isClaimed ? [" ", mark("warning", "several machines")] : null,
+    [h("code", null, `${n.broadcast_address}:${n.tcp_port}`), isClaimed ? [" ", mark("warning", "address conflict")] : null,
       n.drained != null ? [" ", mark("warning", "drained"), quiet(n.drained ? ` ${n.drained}` : "")] : null],
     [name(n.hostname || "–"), place ? quiet(` ${place}`) : null],
-    n.active ? heard : mark("warning", "silent, not listed"),
+    n.active ? heard : mark("warning", "inactive, not in lookups"),
     replicas.length ? replicas.map((r) => h("span", { class: "chip" }, r)) : mark("warning", "interrupted"),
     quiet(n.version || "–"),
   ];
@@ -201,13 +202,13 @@ function nsqdRow(n) {
 
 function showNsqds(nsqds) {
   pager("nsqds", nsqds.found, asked.nsqdsFrom, "nsqds");
-  show("nsqds", nsqds.rows.length ? table("nsqds", ["Address", "Host", "Heard", "Connected to", "Version"], nsqds.rows.map(nsqdRow))
-    : h("p", { class: "empty" }, asked.nsqds ? "No nsqd matches." : "No nsqd is connected. Start nsqds with this replica’s address in their option lookupd-tcp-address."));
+  show("nsqds", nsqds.rows.length ? table("nsqds", ["Address", "Host", "Last heard", "Connected to", "Version"], nsqds.rows.map(nsqdRow))
+    : h("p", { class: "empty" }, asked.nsqds ? "No nsqd matches." : "No nsqd is connected. Add this replica to the -lookupd-tcp-address of each nsqd."));
 }
 
 function showChanges(changes) {
   const newest = [...changes].reverse();
-  show("changes", newest.length ? table("changes", ["When", "What", "Of", "Through"], newest.map((r) => [
+  show("changes", newest.length ? table("changes", ["Time", "Event", "Subject", "Source"], newest.map((r) => [
     h("time", { datetime: r.time, title: r.time }, moment(new Date(r.time))), String(r.kind).replaceAll("_", " "),
     h("code", null, [r.topic, r.channel].filter(Boolean).join(" ") || r.producer || "–"),
     quiet([r.topic && r.producer, r.replica, r.address, r.caller].filter(Boolean).join(", ") || "–"),
@@ -219,11 +220,11 @@ const day = (time) => time.toLocaleDateString("en-GB", { day: "numeric", month: 
 // moment returns a time of day, with the date unless that is today.
 const moment = (time) => (time.toDateString() === new Date().toDateString() ? "" : `${day(time)}, `) + time.toLocaleTimeString("en-GB");
 
-// oldData returns a summary instead of the last answer's when the replica has stopped answering.
+// oldData returns the banner for a replica that has stopped responding.
 function oldData(age) {
   const others = data.status.members.filter((m) => m.id !== data.status.id && m.alive).map((m) => m.name);
-  return { severity: "old", title: `${data.status.name} does not answer`,
-    text: `What is below is ${duration(age)} old.${others.length ? ` Open the page of ${listed(others)} instead: their names are links.` : ""}` };
+  return { severity: "old", title: `${data.status.name} is not responding`,
+    text: `The data below is ${duration(age)} old.${others.length ? ` Follow the links below to ${listed(others)}.` : ""}` };
 }
 
 function render() {
@@ -235,12 +236,12 @@ function render() {
   $("live").textContent = refusal || !data ? "" : isOld ? `${duration(age)} old` : "live";
   if (refusal) {
     $("refusal").textContent = refusal;
-    showSummary({ severity: "locked", title: "Sign in", text: "This replica shows its status to those who may read. The token stays in this page, and is gone when you close it." });
+    showSummary({ severity: "locked", title: "Sign in", text: "This replica requires a token with read permission. The page forgets it when you close or reload it." });
   } else if (!data) {
-    if (failures > 0) showSummary({ severity: "old", title: "This replica does not answer", text: "The page goes on asking." });
+    if (failures > 0) showSummary({ severity: "old", title: "This replica is not responding", text: "The page keeps trying." });
   } else {
     const s = data.status;
-    $("seen").textContent = `as ${s.name} sees it`;
+    $("seen").textContent = `as seen by ${s.name}`;
     showSummary(isOld ? oldData(age) : s.summary);
     showFindings(s.findings);
     show("members", table("members", ["Replica", "Role", "Health", "Data", "Address", "Version"], s.members.map((m) => memberRow(m, s))));
@@ -259,7 +260,7 @@ async function get(path, signal) {
   return body;
 }
 
-// renewOpen asks for the channels and the nsqds of the open topic, if they may have changed.
+// renewOpen reloads the channels and nsqds of the open topic, if they may have changed.
 async function renewOpen(signal) {
   const { index } = data.status.registry;
   if (open.topic === null || open.index === index) return;
@@ -297,9 +298,9 @@ async function ask() {
 
 async function copy(button) {
   const code = button.previousElementSibling;
-  getSelection().selectAllChildren(code); // stays selected, should both ways fail
+  getSelection().selectAllChildren(code); // If copying fails, the user can still copy the selection.
   try {
-    await navigator.clipboard.writeText(code.textContent); // only with HTTPS or on this machine
+    await navigator.clipboard.writeText(code.textContent); // This requires HTTPS or localhost.
   } catch {
     document.execCommand("copy");
   }
