@@ -183,7 +183,7 @@ func TestUpgradeLeavesOneBehind(t *testing.T) {
 	// r3's data path predates the cluster's keys.
 	r3.Launch(t)
 	harness.Eventually(t, harness.Timeout, func() error {
-		if !strings.Contains(r3.Stderr.String(), "move its data path away") {
+		if !strings.Contains(r3.Stderr.String(), "restart it with an empty data path") {
 			return errors.New("r3 does not say what to do")
 		}
 		return nil
