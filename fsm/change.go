@@ -44,7 +44,7 @@ const MaxFormat = 2
 
 // Format returns the format that introduced the kind. A replica stops when it meets a kind that it
 // does not know, so a kind may be proposed only after the registry has reached that format (see
-// Head.Format). RaiseFormat is the only exception.
+// Head.Format). The only exception is RaiseFormat, which is how the registry reaches a format.
 func (k Kind) Format() uint64 {
 	switch {
 	case k >= KindDrain:
@@ -153,7 +153,7 @@ func PruneChannel(topic, channel string) Change {
 	return Change{Kind: KindPrune, Topic: topic, Channel: channel}
 }
 
-// resyncMarker is the channel of the Prune that Resync returns.
+// resyncMarker is the channel name that marks a Prune change as a Resync.
 const resyncMarker = "resync"
 
 // Resync emits a ResyncRequested event on every replica, which then registers again whatever its

@@ -9,12 +9,13 @@ import (
 // retire records that an nsqd which has left the registry was stopped on purpose, and reports
 // whether the history knows such an nsqd. name is its broadcast address with its HTTP or TCP port.
 //
-// Only the history changes. So the fingerprint stays the same as on replicas that reject this
-// change, nothing needs cleaning up, and a later nsqd at that address is not drained.
+// retire changes only the history. The fingerprint therefore still matches that of replicas that
+// reject this change, nothing needs cleaning up, and a later nsqd at the same address is not
+// drained.
 func (r *Registry) retire(name string) bool {
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
 		records := r.notes.log.Find(history.Filter{Kind: kind, After: r.notes.from})
-		for _, record := range r.notes.entry { // The log gets these only after the entry.
+		for _, record := range r.notes.entry { // These records are not in the history log yet.
 			if record.Kind == kind {
 				records = append(records, record)
 			}

@@ -19,7 +19,8 @@ func findDrained(in []Drained, k ProducerKey) (int, bool) {
 	return slices.BinarySearchFunc(in, k, func(d Drained, k ProducerKey) int { return d.Producer.compare(k) })
 }
 
-// drain applies Drain and Undrain. An nsqd that is already drained does not have to be connected.
+// drain applies Drain and Undrain to the matching nsqds that are connected or already drained. If
+// there are none, a Drain falls back to retire.
 func (r *Registry) drain(c *Change) error {
 	var found []ProducerKey
 	for _, d := range r.drained {
@@ -69,7 +70,8 @@ func (r *Registry) setDrained(k ProducerKey, c *Change) {
 		r.add(r.hash.drained(d))
 	}
 	r.drained = slices.Concat(r.drained[:i], after, r.drained[i+len(before):])
-	// Clients that wait for a change of Publishers watch the nodes.
+	// Mark the nodes as modified, because clients that wait for a change of Publishers watch the
+	// nodes.
 	r.listed.nodes = r.index
 	r.note(kind, "", "").Producer = history.Producer(k)
 }
@@ -82,8 +84,8 @@ type Publisher struct {
 
 // Publishers returns the nsqds that accept new messages for a topic, sorted by producer. The topic
 // does not have to exist, and an empty name means any topic. The result is the set of nsqds in
-// Nodes, minus the drained ones and the ones with a tombstone on the topic. It changes only when
-// the Modified index of the nodes does.
+// Nodes, minus the drained ones and the ones with a tombstone on the topic. Whenever it changes,
+// the Modified index of the nodes advances.
 func (s *State) Publishers(topic string) []Publisher {
 	having := make(map[ProducerKey]bool)
 	t, exists := s.topics.Get(topic)

@@ -71,7 +71,7 @@ func (h *hasher) channel(topic, name string) Fingerprint {
 
 func (h *hasher) session(s *session) Fingerprint {
 	version := byte(snapshotVersion)
-	// since is always 0 in format 0, where the hash must match release 0.1.0.
+	// The since field is always 0 in format 0, where the hash must match release 0.1.0.
 	if s.since > 0 {
 		version = historyVersion
 	}

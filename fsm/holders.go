@@ -27,7 +27,8 @@ func (m sessionMask) slots(yield func(int) bool) {
 // slots are local to a registry, and affect neither fingerprints nor snapshots.
 type cohort struct {
 	producer ProducerKey
-	// serial is that of the cohort's first session. It orders the cohorts of one producer.
+	// serial is the serial number of the cohort's first session. It orders the cohorts of one
+	// producer.
 	serial uint64
 
 	// The remaining fields are mutable and guarded by Registry.mu. A State must not read them.
@@ -86,7 +87,7 @@ type holderList struct {
 
 // epoch tells copy-on-write code which values it may modify in place.
 type epoch struct {
-	// index is that of the entry being applied.
+	// index is the index of the entry being applied.
 	index uint64
 	// published is the index of the latest State. Values created after it are not shared with
 	// readers.
@@ -106,7 +107,8 @@ func (s *holderSet) all() []holder {
 
 func (s *holderSet) empty() bool { return len(s.all()) == 0 }
 
-// find returns the position that the cohort has or would have, and its sessions in the set.
+// find returns the position of the cohort's holder, or the position at which to insert it, and the
+// cohort's sessions that are in the set.
 func (s *holderSet) find(c *cohort) (int, sessionMask) {
 	all := s.all()
 	i, found := slices.BinarySearchFunc(all, c, func(h holder, c *cohort) int { return h.cohort.compare(c) })

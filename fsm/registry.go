@@ -82,8 +82,9 @@ func New() *Registry {
 	return r
 }
 
-// maxEager bounds Registry.eager. Each read makes one more entry build its State eagerly, so
-// frequent readers never wait for the lock, while an occasional one causes little copying.
+// maxEager bounds Registry.eager. Each read adds one to the number of upcoming entries that build a
+// State as soon as they are applied. Frequent readers therefore never wait for the lock, and an
+// occasional reader causes little copying.
 const maxEager = 64
 
 // Head returns a summary of the registry after the last applied entry. It does not block.

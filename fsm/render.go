@@ -192,7 +192,7 @@ type node struct {
 
 func (s *State) nodes() []node {
 	nodes := make([]node, 0, s.counts.Producers)
-	// Size the buffers for the case that no two producers share a topic.
+	// Preallocate the buffers on the assumption that no two producers share a topic.
 	share := s.topics.Len() / max(1, s.counts.Producers)
 	s.walkNodes(
 		func(primary *session) {

@@ -183,7 +183,8 @@ func (b *builder) topic(d *decoder) error {
 	if name, _, ok := b.r.topics.tree.Max(); ok && name >= t.name {
 		return fmt.Errorf("%w: topics out of order", errMalformed)
 	}
-	// Otherwise the entry at that index would modify a value that a State contains.
+	// Reject an index in the future. Copy-on-write would treat the topic as unpublished, and a
+	// later entry would modify it while a State contains it.
 	if t.modified > b.r.index {
 		return fmt.Errorf("%w: topic modified at index %d, after the snapshot", errMalformed, t.modified)
 	}

@@ -30,9 +30,9 @@ type State struct {
 	committed *State
 }
 
-// Over returns a view with the contents of s, which includes uncommitted changes, and the indexes
-// of committed, the replicated state from which s was derived. Index, Fingerprint, History and
-// Modified all come from committed, because clients keep those values and present them to other
+// Over returns a view that combines two states. The contents come from s, which includes
+// uncommitted changes. Index, Fingerprint, History and Modified come from committed, the replicated
+// state that s was derived from, because clients keep those values and present them to other
 // replicas. Neither state is modified.
 func (s *State) Over(committed *State) *State {
 	head, both := *s.Head, *s

@@ -11,8 +11,9 @@ type Name struct {
 // Stamps are neither hashed nor stored in snapshots, so they are 0 after a Restore.
 type stamp uint32
 
-// Vacancy is one uninterrupted period in which no session holds an ephemeral topic or channel.
-// A name that was held again between two states of a Registry has a different Vacancy in each.
+// Vacancy is one uninterrupted period in which no session holds an ephemeral topic or channel. If a
+// session holds and releases the name between two States, the two States report different Vacancy
+// values for it.
 type Vacancy struct {
 	Name
 	since stamp
@@ -36,9 +37,10 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 }
 
 // UnheldChannels calls yield for every durable channel that no nsqd holds although some nsqd holds
-// its topic, sorted by name. Such a channel was deleted at the nsqds, or declared after they had
-// created the topic. Every nsqd that creates the topic from now on also creates the channel.
-// Orphans and inactive sessions count as holders. UnheldChannels reads all topics.
+// its topic, sorted by name. Such a channel was either deleted on the nsqds, or created in the
+// registry after the nsqds had created the topic. Every nsqd that creates the topic from now on
+// also creates the channel. Orphans and inactive sessions count as holders. UnheldChannels reads
+// all topics.
 func (s *State) UnheldChannels(yield func(Name) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		if t.holders.empty() {

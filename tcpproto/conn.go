@@ -140,7 +140,8 @@ func (c *conn) line() ([]byte, error) {
 	return long, err
 }
 
-// sendError sends a non-fatal error to the client. It returns a fatal error, which end sends.
+// sendError sends a non-fatal error to the client. A fatal error is returned instead, and conn.end
+// sends it later.
 func (c *conn) sendError(perr *protocolError) error {
 	if perr.fatal {
 		return perr

@@ -13,14 +13,15 @@ import (
 // nsqd closes its connection if a response takes more than one second. It then reconnects and
 // registers everything again at its next command or PING, up to 15 s later (nsqio/nsq,
 // nsqd/lookup_peer.go). A closed connection therefore does not always mean that the nsqd has
-// stopped. This replica assumes that it has only if it can rule out its own slowness as the cause.
+// stopped. This replica treats the nsqd as stopped only if it can rule out its own slowness as the
+// cause.
 const (
 	// lateResponse is the response time beyond which nsqd may have given up. Added to the longest
 	// undetected pause (600 ms, see internal/platform/pause), it stays below nsqd's one-second
 	// timeout.
 	lateResponse = 350 * time.Millisecond
-	// dialTime is how long before accept an nsqd may have connected and still be waiting for a
-	// response. The kernel accepts connections and data even while this process is paused.
+	// dialTime is how long a connection may have waited to be accepted without the nsqd giving up.
+	// The kernel accepts connections and data even while this process is paused.
 	dialTime = 2 * time.Second
 	// ackWait is how long a closing connection waits for the peer's TCP to acknowledge the last
 	// response. A peer that closed before the response arrived sends a reset instead.
@@ -105,8 +106,8 @@ func newResponseLog(accepted time.Time) responseLog {
 	return responseLog{confirmed: before, written: before}
 }
 
-// wrote records a response that was written at now for a command that was read at read. The
-// response is late if the difference is at least late.
+// wrote records a response. read is when its command was read, and now is when the response was
+// written. The response counts as late if the time between the two is at least the duration late.
 func (l *responseLog) wrote(read, now time.Time, late time.Duration, pending bool) {
 	l.confirmed = l.written
 	l.written = now

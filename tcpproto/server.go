@@ -115,8 +115,8 @@ func Refusal() []byte {
 	return frame(codeUnavailable + " not accepting connections from this address right now")
 }
 
-// WrongPort returns the response for an nsqd that has connected to the wrong port. right is the
-// host:port that it should use. nsqd logs the message.
+// WrongPort returns the response for an nsqd that has connected to the wrong port. The argument
+// right is the host:port that the nsqd should use instead. nsqd logs the message.
 func WrongPort(right string) []byte {
 	return frame(codeBadProtocol + " nsqds must connect to " + right)
 }

@@ -62,9 +62,9 @@ const (
 	maxNonServers = 32
 	// maxLives bounds the live nodes of one server. A restarting server has two for a few seconds.
 	maxLives = 4
-	// maxRecent bounds the nodes, of one server or of all non-servers, that are alive or died
-	// within recentWindow. memberlist keeps dead nodes for about that long, and sends them to other
-	// replicas.
+	// maxRecent bounds the nodes that are alive or died within recentWindow. The limit applies to
+	// each server separately, and to all non-servers together. memberlist keeps dead nodes for
+	// about that long, and sends them to other replicas.
 	maxRecent    = 64
 	recentWindow = time.Minute
 )

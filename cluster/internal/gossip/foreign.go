@@ -15,8 +15,8 @@ const (
 	maxForeign = 256
 )
 
-// checkCluster returns an error for a node of a cluster that this replica neither belongs to nor has
-// reached at its own join addresses.
+// checkCluster rejects a node that belongs to another cluster. A replica without a cluster accepts
+// the clusters that it has found at its own join addresses.
 func (g *Gossip) checkCluster(node string, m Meta) error {
 	own := g.callbacks.Describe().Cluster
 	if m.IsOf(own) || (own == "" && g.Survey().Clusters()[m.Cluster] > 0) {
@@ -24,8 +24,8 @@ func (g *Gossip) checkCluster(node string, m Meta) error {
 	}
 	rejection := fmt.Errorf("it belongs to another cluster, %.8s…", m.Cluster)
 	listed := g.members.node(node)
-	// A running replica never moves from one cluster to another, so this announcement is forged, or it
-	// is of a later start that must not displace the server.
+	// A running replica never moves from one cluster to another. So this announcement is either
+	// forged or comes from a restarted process, which must not displace the listed server.
 	if (own != "" && listed.Cluster == own) || g.members.isServer(m.ID) {
 		return rejection
 	}
@@ -38,8 +38,8 @@ func (g *Gossip) checkCluster(node string, m Meta) error {
 	return rejection
 }
 
-// shuns reports whether nothing may be sent to a node, because it belongs to another cluster.
-// memberlist cannot be told to drop a node, but it declares one dead that it cannot reach.
+// shuns reports whether a node belongs to another cluster, in which case nothing may be sent to it.
+// memberlist has no API to remove a node, but it declares a node dead once it cannot reach it.
 func (g *Gossip) shuns(node string) bool {
 	cluster := g.members.node(node).Cluster
 	if cluster == "" {

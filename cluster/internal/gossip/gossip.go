@@ -78,7 +78,7 @@ type Gossip struct {
 	// remembered are the addresses of the cluster's members before this start.
 	remembered []string
 
-	// contacts is the result of the last survey, which began at the time surveyed.
+	// contacts is the result of the last survey, and surveyed is when that survey began.
 	contacts []Contact
 	surveyed time.Time
 	// outdated is when a known replica last joined a cluster, which invalidates earlier surveys.

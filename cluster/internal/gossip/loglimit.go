@@ -10,9 +10,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// logLimiter rate-limits memberlist's log. It passes one line per minute for each remote host,
-// which covers port scans, for each kind of ignored claim about a node, and for each kind of failed
-// send. Other lines are not limited.
+// logLimiter rate-limits memberlist's log to one line per minute in each of these groups: each
+// remote host (which covers port scans), each kind of ignored claim about a node, and each kind of
+// failed send. Other lines are not limited.
 type logLimiter struct {
 	to    io.Writer
 	lines logging.Repeats
@@ -56,8 +56,8 @@ func (l *logLimiter) Write(line []byte) (int, error) {
 			return len(line), nil
 		}
 	}
-	// An announcement sent just before signatures became required arrives unsigned in every new cluster.
-	// Only a recurrence is worth a warning.
+	// Every new cluster sees one unsigned announcement, which was sent just before signatures
+	// became required. Warn only if it happens again.
 	if bytes.Contains(line, []byte(errUnsigned.Error())) && !l.sawUnsigned.Swap(true) {
 		line = bytes.Replace(line, []byte("[WARN]"), []byte("[INFO]"), 1)
 	}

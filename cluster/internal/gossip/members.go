@@ -38,8 +38,8 @@ type Member struct {
 	Gone time.Time
 }
 
-// IsOf reports whether the replica belongs to the given cluster or to none. Even a known ID may
-// belong to another cluster, because `raftlookupd recover` creates a new one.
+// IsOf reports whether the replica belongs to the given cluster or to none. Even a replica with a
+// known ID may belong to another cluster, because `raftlookupd recover` creates a new cluster.
 func (m Meta) IsOf(cluster string) bool { return m.Cluster == "" || m.Cluster == cluster }
 
 // deadKept is how long dead servers stay listed.

@@ -16,8 +16,8 @@ const maxMeta = 512
 // maxMeta bytes.
 type Meta struct {
 	ID string `json:"i"`
-	// Incarnation increases with each start. Of two nodes with the same ID, the higher one is
-	// current.
+	// Incarnation increases with each start. If two nodes have the same ID, the one with the higher
+	// incarnation is current.
 	Incarnation uint64 `json:"b"`
 	Name        string `json:"n"`
 	// Cluster is the ID of the replica's cluster, or "" if it has none.

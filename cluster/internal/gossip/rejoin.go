@@ -21,8 +21,8 @@ const (
 	// joinInterval is the pause when all is well. Joining continues even then, because after a
 	// partition each side may see all the servers that it knows about.
 	joinInterval = 10 * time.Second
-	// startupGrace is how long unresponsive join addresses are not worth a warning, because replicas that
-	// are started together come up a moment apart.
+	// startupGrace is how long after startup unresponsive join addresses cause no warning, because
+	// replicas that are started together come up a moment apart.
 	startupGrace = 5 * time.Second
 )
 
@@ -60,9 +60,9 @@ func (s joinState) next() (time.Duration, joinState) {
 	return wait, s
 }
 
-// KeyFetcher looks for newer keys when gossip fails at the given addresses, and reports whether it found
-// any. If not, why names the certificate or key that is missing or wrong, or is empty. A KeyFetcher may
-// block for seconds.
+// KeyFetcher looks for newer keys when gossip fails at the given addresses, and reports whether it
+// found any. If it found none, the result why may explain which certificate or key is missing or
+// wrong. A KeyFetcher may block for seconds.
 type KeyFetcher func(ctx context.Context, addresses []string) (found bool, why string)
 
 // KeepJoining joins the other replicas every 10 s until the context is canceled, and then returns nil.
@@ -183,8 +183,8 @@ func (g *Gossip) JoinSoon() {
 // that does not resolve. It returns "" once a replica responds, and does not block.
 func (g *Gossip) JoinProblem() string { return *g.problem.Load() }
 
-// lacksKey is the explanation of last resort, when all that is known is that the other replicas
-// encrypt.
+// lacksKey is the fallback explanation for a failed join, used when the only known fact is that the
+// other replicas encrypt their gossip.
 const lacksKey = "gossip at the -join addresses is encrypted with a key that this replica does not have: " +
 	"start it with the same -gossip-key-file as " +
 	"the other replicas, or with -cluster-tls and a certificate from their CA"
@@ -225,9 +225,9 @@ func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Con
 }
 
 // refreshKeys looks for newer keys at the addresses whose gossip this replica cannot decrypt, and
-// reports whether it found any. It is needed because replicas that were removed before a key
-// rotation still find each other. A failure is not reported, because such an address may just as
-// well belong to another cluster.
+// reports whether it found any. Replicas that were removed before a key rotation can still gossip
+// with each other, so they would not otherwise notice that their keys are outdated. A failure is
+// not reported, because such an address may belong to another cluster.
 func refreshKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact) (newer bool) {
 	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && fetch != nil {
 		newer, _ = fetch(ctx, addressesOf(encrypted))

@@ -92,9 +92,9 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 		}
 	})
 
-	// Another cluster at a remembered address is normal, because addresses are reused. It is worth
-	// reporting at a -join address, or under the ID of one of our servers, as after `raftlookupd
-	// recover`.
+	// Finding another cluster at a remembered address is normal, because addresses are reused.
+	// Report it only at a -join address, or if its replica has the ID of one of this cluster's
+	// servers, as happens after `raftlookupd recover`.
 	var sightings []Member
 	for _, c := range contacts {
 		for _, m := range c.responder() {
@@ -107,7 +107,8 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 	g.members.setSightings(sightings)
 
 	if len(g.members.servers()) > 1 && len(g.unseen()) == 0 {
-		// From here on Callbacks.Known has newer addresses.
+		// The remembered addresses are not needed after this, because Callbacks.Known supplies
+		// newer ones.
 		g.mu.Lock()
 		g.given = nil
 		g.remembered = nil

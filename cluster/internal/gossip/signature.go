@@ -41,10 +41,10 @@ func signed(node string, address netip.AddrPort, meta []byte) []string {
 // errUnsigned rejects a node that claims to be a member without a valid signature.
 var errUnsigned = errors.New("it claims to be a member but has no valid signature")
 
-// verify requires a valid signature from a node that claims to belong to this cluster, or that
-// claims to be one of its servers without a cluster. It accepts every node until all servers have
-// the keys. A server may claim to be in another cluster now, as after `raftlookupd recover`; the
-// handshake on the cluster port decides whether that is true.
+// verify requires a valid signature from a node that claims to belong to this cluster, and from one
+// that has a server's ID but claims to have no cluster. Until all servers have the keys, it accepts
+// every node. A server that claims to have moved to another cluster, as after `raftlookupd
+// recover`, needs no signature; the handshake on the cluster port checks that claim.
 func (g *Gossip) verify(node string, address netip.AddrPort, m Meta, raw []byte) error {
 	// An announcement that is already listed may still be circulating with a signature from before
 	// a key change.

@@ -128,8 +128,9 @@ func (s Survey) MostReached() int {
 	return most
 }
 
-// NeedsKeys reports whether the addresses with an unknown gossip key are at least as many as those of
-// any cluster that was reached. The cluster to join may then be one that this replica cannot read yet.
+// NeedsKeys reports whether the addresses whose gossip this replica cannot decrypt are at least as
+// numerous as the addresses of any one cluster that it has reached. If so, the right cluster to
+// join may be behind the encrypted addresses.
 func (s Survey) NeedsKeys() bool {
 	encrypted := encryptedOf(s.decisive())
 	return len(encrypted) > 0 && len(encrypted) >= s.MostReached()
@@ -187,7 +188,8 @@ func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, f
 	}
 	wg.Wait()
 
-	// A dual-stack name often leads to replicas that listen on one address family only.
+	// A dual-stack name often leads to replicas that listen on only one address family. If only one
+	// family responds, drop the results of the other.
 	responds := make(map[bool]bool)
 	for _, c := range contacts {
 		responds[c.ip.Addr().Is4()] = responds[c.ip.Addr().Is4()] || c.responds()
@@ -225,8 +227,9 @@ func (h unknownHost) Error() string {
 	return string(h) + " has no IP address, or DNS is not responding"
 }
 
-// peekAt finds out what is at one IP address. A load balancer routes each connection to a different
-// replica, so if one without a cluster responds there, peekAt tries again.
+// peekAt finds out what is at one IP address. If a replica without a cluster responds, peekAt may
+// try again, because the address could be a load balancer that routes the next connection to a
+// cluster member.
 func (g *Gossip) peekAt(ctx context.Context, address string, ip netip.AddrPort, ring keys.Ring) Contact {
 	c := g.peekOnce(ctx, address, ip, ring)
 	for i := 0; i < balancerPeeks && c.mayHideCluster() && time.Since(c.Since) < seedTimeout; i++ {
@@ -289,8 +292,9 @@ func (g *Gossip) listensAt(ip netip.AddrPort) bool {
 	return hostaddr.IsOwn(g.host, ip.Addr())
 }
 
-// isLoopbackAlias reports whether an address is this replica's port on the loopback interface, while it
-// listens on another one. Many systems resolve their own hostname to 127.0.1.1.
+// isLoopbackAlias reports whether an address is a loopback address with this replica's gossip port,
+// although gossip listens on a different interface. Many systems resolve their own hostname to
+// 127.0.1.1.
 func (g *Gossip) isLoopbackAlias(ip netip.AddrPort) bool {
 	return int(ip.Port()) == g.Port && ip.Addr().IsLoopback() && !g.bound.IsLoopback()
 }

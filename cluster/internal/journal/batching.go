@@ -25,8 +25,8 @@ func (j *Journal) NoteCommit(took time.Duration) {
 	j.batching.commits = max(min(took, MaxCommitWait), j.batching.commits*7/8)
 }
 
-// CommitWait returns the timeout for a commit. With fast disks that is least. With slow disks it
-// allows for three commits, because a change may queue behind two other batches.
+// CommitWait returns the timeout for a commit, which is never shorter than the argument least. With
+// slow disks it allows for three commits, because a change may queue behind two other batches.
 func (j *Journal) CommitWait(least time.Duration) time.Duration {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -136,12 +136,12 @@ type batch struct {
 	entry       []byte
 }
 
-// next builds the next batch of unsent changes. It returns false if fewer than least changes are
-// waiting.
+// next builds the next batch of unsent changes. It returns false if the number of waiting changes
+// is below the argument least.
 //
-// The batch contains no kind newer than known.Format. In a format without Detach, a Detach is held
-// back until the format has been confirmed after the Detach was queued, because a replica that was
-// paused or partitioned may have missed a format upgrade.
+// The batch contains no kind newer than known.Format. If that format lacks Detach, a Detach is held
+// back until the format has been confirmed at a time after the Detach was queued. A replica that
+// was paused or partitioned may otherwise have missed a format upgrade.
 func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -186,7 +186,8 @@ func (j *Journal) IsLost() bool {
 }
 
 // SetLost records whether the registry considers this replica lost. A lost replica sends a batch
-// even if it has no changes, and retries until one is applied, because that proves it is alive.
+// even if it has no changes, and retries until one is applied, because an applied batch proves to
+// the cluster that the replica is alive.
 func (j *Journal) SetLost(lost bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -64,7 +64,7 @@ func (s *Session) releaseInfo() {
 }
 
 // awaitLarge blocks until a large IDENTIFY has been applied locally or the commit timeout expires.
-// This keeps a client from sending them faster than the log can commit them.
+// This keeps a client from sending large IDENTIFYs faster than Raft can commit them.
 func (s *Session) awaitLarge(number uint64) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.sessions.cfg.CommitTimeout)
 	defer cancel()

@@ -18,7 +18,7 @@ type LateClose struct {
 	Paused func(since time.Time) bool // reports whether the process was paused after since
 }
 
-// late reports whether a CloseSession that was queued at the given time is late.
+// late reports whether a CloseSession that was queued at the given time must be sent as a Detach.
 func (l LateClose) late(at time.Time) bool { return time.Since(at) > l.After || l.Paused(at) }
 
 // sessionEnds records when session ends were queued. It is guarded by Journal.mu.
@@ -59,8 +59,9 @@ type FormatAt struct {
 	At     time.Time
 }
 
-// outdated reports whether queue[n] is a Detach for which known is too old to tell whether the log
-// accepts that kind.
+// outdated reports whether queue[n] is a Detach that must be held back. That is the case if the
+// known format lacks Detach but was last confirmed before the change was queued, so that it may
+// have been raised since.
 func (j *Journal) outdated(n int, known FormatAt) bool {
 	if known.Format >= fsm.KindDetach.Format() || fsm.Kind(j.queue[n].change[0]) != fsm.KindDetach {
 		return false

@@ -2,18 +2,20 @@ package journal
 
 import "github.com/raftlookupd/raftlookupd/fsm"
 
-// Resync registers again any name that a connected nsqd holds but that state does not list for it.
-// This happens when a topic or channel is deleted only in the registry, because an nsqd registers
-// each name once per connection. Resync does not wait for the changes to be committed.
+// Resync re-registers the topics and channels that a connected nsqd has registered but that state
+// does not list for it. They go missing when a name is deleted only in the registry, because an
+// nsqd registers each name once per connection. Resync does not wait for the changes to be
+// committed.
 //
-// A durable name that does not exist in state stays deleted. The exceptions are the channels of a
-// topic that the nsqd rejoins: they were deleted with the topic, and may be newer than any backup.
+// A durable name that does not exist in state stays deleted. The exception is that when a topic is
+// re-registered for an nsqd, all of the nsqd's channels in it are too: they were deleted along with
+// the topic, and may be newer than any backup.
 func (ss *Sessions) Resync(state *fsm.State) {
 	incarnation := ss.journal.Incarnation()
 	known := state.SessionsOf(ss.journal.id, incarnation)
 	for _, s := range ss.All() {
 		if !known[s.Number()] {
-			continue // All of its registrations are still to come.
+			continue // The session's registrations have not been applied yet.
 		}
 		if err := s.resync(state, incarnation); err != nil {
 			s.evict() // The nsqd registers everything when it reconnects.

@@ -120,7 +120,7 @@ func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 }
 
 // reopen registers the session and all its topics again under a new number. It does nothing unless
-// the session's current number is dropped. It does not block.
+// the session's current number equals the argument dropped. It does not block.
 func (s *Session) reopen(dropped uint64) {
 	s.mu.Lock()
 	err := s.reopenLocked(dropped)
@@ -236,8 +236,8 @@ func (s *Session) Ping() {
 	}
 }
 
-// appendAcked queues a change that reads must wait for although no client does. The caller must
-// hold s.mu.
+// appendAcked queues a change and marks it as acknowledged, so that reads wait for it even though
+// no client is waiting for a response. The caller must hold s.mu.
 func (s *Session) appendAcked(c fsm.Change) error {
 	number, err := s.appendLocked(&c, false)
 	if err == nil {

@@ -104,8 +104,8 @@ func (ss *Sessions) remove(number uint64) {
 	delete(ss.byNumber, number)
 }
 
-// Reopen registers the session with this number again after the registry has dropped it while its
-// connection was still open. It does not block.
+// Reopen registers a session again after the registry has dropped it while its connection was still
+// open. number identifies the session. Reopen does not block.
 func (ss *Sessions) Reopen(number uint64) {
 	if s := ss.Get(number); s != nil {
 		s.reopen(number)

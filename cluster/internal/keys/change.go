@@ -72,7 +72,8 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 		if c.now.Rotating() {
 			return c.now, nil
 		}
-		// Gossip keys without TLS mean that TLS has been turned off again.
+		// The cluster can have gossip keys but no TLS only if TLS was turned off after the keys
+		// were distributed.
 		if !c.encrypted && len(c.now.Gossip.Keys) > 0 {
 			return c.now, api.Errorf(api.ErrRefused, "%s", ErrPlain)
 		}

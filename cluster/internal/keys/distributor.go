@@ -26,8 +26,9 @@ type Distributor struct {
 	tls           certs.Use
 	log           *slog.Logger
 	confirmations confirmations
-	// stepping is held while the keys change, and from sending the keys to a newcomer until it has
-	// been added. Otherwise the cluster could take two steps in between, and lock the newcomer out.
+	// stepping is held while the keys change. It is also held from the time a newcomer is sent the
+	// keys until it has been added to the cluster. Otherwise a rotation could advance by two steps
+	// in between, and lock the newcomer out.
 	stepping await.Mutex
 }
 
@@ -54,9 +55,9 @@ func NewDistributor(s *Store, c Cluster, r Replicas, tls certs.Use, log *slog.Lo
 	return d
 }
 
-// Distribute sends the cluster's keys to every server, and takes the next step once all have
-// confirmed the previous one. It creates the first keys if there are none. It runs until ctx is
-// canceled.
+// Distribute sends the cluster's keys to every server, and advances the keys by one step whenever
+// all servers have confirmed the current step. It creates the first keys if there are none. It runs
+// until ctx is canceled.
 func (d *Distributor) Distribute(ctx context.Context) {
 	d.confirmations.reset()
 	repeats := logging.Repeats{Every: logging.RepeatEvery}
@@ -74,7 +75,8 @@ func (d *Distributor) Distribute(ctx context.Context) {
 }
 
 // round sends the current keys to the servers that lack them, and advances the keys if all servers
-// have them. again reports whether it did, so that another round should follow immediately.
+// have them. again is true if the keys advanced, in which case another round should follow
+// immediately.
 func (d *Distributor) round(ctx context.Context, repeats *logging.Repeats) (again bool, err error) {
 	cluster := d.cluster.ClusterID()
 	if cluster == "" {
@@ -153,7 +155,7 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	return err
 }
 
-// replace stores to, unless the stored keys have moved on from from.
+// replace stores the keys in to, provided that the stored keys still equal from.
 func (d *Distributor) replace(from, to Keys) error {
 	return d.store.Update(func(now Keys) (Keys, error) {
 		if now.Cluster == from.Cluster && !now.Equal(from) {

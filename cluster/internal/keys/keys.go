@@ -28,8 +28,8 @@ func (k Keys) Next() (next Keys, more bool) {
 	return k.Changed(next)
 }
 
-// Changed numbers next as the step after k. If next has the same content as k, Changed returns k
-// and false.
+// Changed returns next with the step number that follows k's. If next has the same content as k,
+// Changed returns k and false.
 func (k Keys) Changed(next Keys) (_ Keys, more bool) {
 	next.Step = k.Step
 	if next.Equal(k) {

@@ -82,8 +82,8 @@ func (s *Store) now() Keys {
 }
 
 // Update replaces the keys with the result of change, and blocks until they are durable. After an
-// error the keys are unchanged. Calls of change are serialized, and each gets the current keys,
-// whichever cluster those belong to.
+// error the keys are unchanged. Calls to change are serialized. Each receives the stored keys,
+// which may belong to any cluster.
 func (s *Store) Update(change func(Keys) (Keys, error)) error {
 	changed, err := s.update(change)
 	if changed {

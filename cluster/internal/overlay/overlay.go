@@ -17,7 +17,7 @@ import (
 
 const (
 	// After is how long a replica must be without a leader before its reads include pending
-	// changes. A normal election is shorter.
+	// changes. A normal election takes less time than this.
 	After = 2 * time.Second
 	// period is the interval between checks for a leader.
 	period = 100 * time.Millisecond
@@ -122,9 +122,9 @@ func (o *Overlay) renew() {
 	o.state()
 }
 
-// end turns the Overlay off once every change that reads may have shown is committed. That takes
-// two rounds, because the cluster may have dropped this replica's sessions, and they are reopened
-// while the first round is applied.
+// end turns the Overlay off once every change that reads may have shown is committed. It waits for
+// the journal's backlog to be applied twice. The cluster may have dropped this replica's sessions,
+// and the changes that reopen them are queued only while the first backlog is being applied.
 func (o *Overlay) end() {
 	o.mu.Lock()
 	defer o.mu.Unlock()

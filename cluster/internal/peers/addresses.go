@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// LastIPs returns the IP:port addresses to which the host names in others last resolved.
+// LastIPs returns the cached IP:port addresses for the given host:port addresses.
 func (t *Table) LastIPs(others []string) (all []string) {
 	for _, address := range others {
 		if host, port := hostaddr.SplitName(address); host != "" {
@@ -17,7 +17,8 @@ func (t *Table) LastIPs(others []string) (all []string) {
 	return all
 }
 
-// NoteIP records that a replica responded at address (host:port), which resolved to at.
+// NoteIP records that a replica responded at address (host:port), and caches at as the IP address
+// of that host.
 func (t *Table) NoteIP(address string, at net.Addr) {
 	host, _ := hostaddr.SplitName(address)
 	if to, err := netip.ParseAddrPort(at.String()); host != "" && err == nil {

@@ -102,8 +102,9 @@ func (t *Table) setPing(id string, answers bool) {
 	}
 }
 
-// results returns the callResults of a replica. If this process was suspended, the period without
-// responses restarts from zero, because none could have been received meanwhile.
+// results returns the callResults of a replica. If this process was suspended while calls were
+// failing, it restarts the measurement of the replica's silence, because no response could have
+// been received during the suspension.
 func (t *Table) results(id string) callResults {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -130,7 +131,7 @@ type roundTrips struct {
 	newest, before time.Duration
 }
 
-// and returns r updated with another measurement.
+// The and method returns a copy of r that includes another measurement.
 func (r roundTrips) and(now time.Time, took time.Duration) roundTrips {
 	if r.newest == 0 || now.Sub(r.begun) >= roundTripSpan {
 		return roundTrips{begun: now, newest: took, before: r.newest}

@@ -12,7 +12,7 @@ import (
 const deadAfterSilence = 10 * time.Second
 
 // gossipRejoinGrace is how long a replica that responds to calls may be missing from gossip before
-// its health shows that.
+// its absence is reported.
 const gossipRejoinGrace = 5 * time.Second
 
 // callResults summarizes this replica's calls to another replica.
@@ -34,8 +34,8 @@ type callResults struct {
 	trips      roundTrips
 }
 
-// answered returns r updated for a response. Heartbeat failures remain, because only a successful
-// heartbeat clears them.
+// answered returns a copy of r that records a response. It keeps the heartbeat failures, because
+// only a successful heartbeat clears them.
 func (r callResults) answered(now time.Time) callResults {
 	return callResults{heard: now, heartbeats: r.heartbeats, trips: r.trips}
 }
@@ -49,7 +49,7 @@ type Failure struct {
 	Why string
 }
 
-// failed returns r updated for a failed call.
+// failed returns a copy of r that records a failed call.
 func (r callResults) failed(now time.Time, f Failure) callResults {
 	if r.since.IsZero() {
 		r.since = now
@@ -63,8 +63,8 @@ func (r callResults) failed(now time.Time, f Failure) callResults {
 // may just be late.
 const refusedFor = time.Second
 
-// refused returns why calls have been failing for refusedFor although the replica may still be
-// running. It returns "" if that is not the case.
+// refused returns the reason why calls are failing, if they have been failing for at least
+// refusedFor and the replica may still be running. Otherwise it returns "".
 func (r callResults) refused(now time.Time) string {
 	if r.since.IsZero() || r.absent || now.Sub(r.since) < refusedFor {
 		return ""
@@ -167,11 +167,12 @@ type failureStreak struct{ first, last time.Time }
 // HeartbeatTimeout bounds each Raft heartbeat.
 const HeartbeatTimeout = time.Second
 
-// stillFailing is how long after its last failure a streak is still ongoing. The next heartbeat can
-// take that long to fail.
+// stillFailing is how long a failureStreak counts as ongoing after its last failure. The next
+// heartbeat can take that long to fail.
 const stillFailing = 2 * HeartbeatTimeout
 
-// and returns f extended by another failed heartbeat. still is stillFailing after scaling.
+// The and method returns a copy of f that includes another failed heartbeat. The argument still is
+// stillFailing, scaled by Table.ScaleTimeout.
 func (f failureStreak) and(now time.Time, still time.Duration) failureStreak {
 	if now.Sub(f.last) > still { // This is also true for the very first failure.
 		f.first = now

@@ -5,8 +5,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
-// Replica holds the details of a replica that handshakes, gossip, peers.json and the status have in
-// common.
+// Replica holds the details of a replica that are common to handshakes, gossip, peers.json and the
+// status.
 type Replica struct {
 	ID      string `json:"id,omitempty"`
 	Name    string `json:"name,omitempty"`

@@ -13,17 +13,20 @@ import (
 type Verdict int
 
 const (
-	// SameStart is the known start, or a start that cannot be compared with it.
+	// SameStart means that the Hello comes from the start on record, or cannot be compared with it.
 	SameStart Verdict = iota
-	// LaterStart descends from the known start, which has stopped responding.
+	// LaterStart means that the replica has restarted: the Hello's history includes the start on
+	// record, and that process has stopped responding.
 	LaterStart
-	// OlderStart precedes the known start.
+	// OlderStart means that the Hello comes from an earlier start than the one on record.
 	OlderStart
-	// CopiedStart does not descend from the known start, so there are two copies of the data path.
+	// CopiedStart means that the Hello's history does not include the start on record, so there are
+	// two copies of the data path.
 	CopiedStart
-	// ShortLog has a log that ends before the last entry that this ID has acknowledged.
+	// ShortLog means that the replica's log ends before the last entry that it has acknowledged.
 	ShortLog
-	// StillRuns descends from the known start, but that start is still responding.
+	// StillRuns means that the Hello's history includes the start on record, but that process is
+	// still responding.
 	StillRuns
 )
 
@@ -32,7 +35,8 @@ type Meeting struct {
 	// Refusal explains why the replica is rejected and what to do. It is empty if the replica is
 	// accepted.
 	Refusal string
-	// IsNew is true unless the same start was also the last one to be rejected.
+	// IsNew is false if the previous rejection was for the same start of the replica, and true
+	// otherwise.
 	IsNew bool
 	// Changed is true if the table must be saved before the connection is used.
 	Changed bool
@@ -41,9 +45,9 @@ type Meeting struct {
 }
 
 // Meet accepts or rejects a replica based on its Hello, and records the result. It accepts a newer
-// start only if the known start has stopped responding. Of two copies of a data path, the one that
-// is already running therefore stays and the other exits. answers checks whether the known start
-// still responds, and may block.
+// start only if the process of the start on record has stopped responding. So if a data path was
+// copied, the process that is already running stays and the other exits. The callback answers
+// checks whether the recorded process still responds, and may block.
 func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hello) bool) Meeting {
 	known, done := t.beginJudging(id, said.NewestStart())
 	m := Meeting{Done: done}
@@ -70,9 +74,10 @@ func (t *Table) Judge(id string, said Hello) (Record, Verdict) {
 	return known, judge(known, said, false)
 }
 
-// judge compares a replica's Hello with its record. It accepts only the known start and its
-// descendants. It checks the last index only when a start is new, because later acknowledgments may
-// overtake a Hello. runs is true if the known start still responds.
+// judge compares a replica's Hello with its record. It accepts only the start on record, or a later
+// start whose history includes it. It checks the last log index only for a new start, because a
+// running replica may have acknowledged more entries since it sent its Hello. runs is true if the
+// process of the recorded start still responds.
 func judge(known Record, said Hello, runs bool) Verdict {
 	now := said.NewestStart()
 	if now != known.Start && slices.ContainsFunc(known.Refused, said.Includes) {
@@ -140,10 +145,10 @@ func (j Verdict) Explain(known Record, said Hello) string {
 	return ""
 }
 
-// beginJudging returns a replica's record, and serializes the handshakes of its new starts until
-// done is called. A new start is therefore judged once, however many connections it opens. The
-// known start never waits, because a disk that hangs while the table is saved would make the
-// replica look silent.
+// beginJudging returns a replica's record. If now is a new start, it also blocks the replica's
+// other handshakes for new starts until done is called, so that each start is judged once, however
+// many connections it opens. Handshakes for the start on record never wait. Otherwise a disk that
+// hangs while the table is saved would make that replica look unresponsive.
 func (t *Table) beginJudging(id string, now storage.Start) (known Record, done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -169,8 +174,8 @@ func (t *Table) beginJudging(id string, now storage.Start) (known Record, done f
 	}
 }
 
-// maxRefused bounds Record.Refused. A restarted copy descends from its own last start, so the
-// newest entries are enough.
+// maxRefused bounds the length of Record.Refused. Keeping the newest entries is enough, because the
+// history of a restarted copy includes its most recently rejected start.
 const maxRefused = 8
 
 // refuse records that a start belongs to a copy, and reports whether that is new. Without this

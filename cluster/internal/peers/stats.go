@@ -28,8 +28,8 @@ type Stats struct {
 	// Unready explains why the replica is not ready. It is empty if the replica is ready.
 	Unready string `json:"unready"`
 
-	// Objection explains why a blank replica will not help to found a cluster now. It is empty if
-	// the replica consents.
+	// Objection explains why a replica without a cluster will not take part in bootstrapping one
+	// now. It is empty if the replica is willing.
 	Objection string `json:"objection,omitempty"`
 
 	RaftTimeoutMS int64 `json:"raft_timeout_ms"`
@@ -44,7 +44,8 @@ type Stats struct {
 	Report findings.Report `json:"report"`
 	// AgeMS is the age of these Stats. It is set only in the values of About.
 	AgeMS int64 `json:"age_ms,omitempty"`
-	// About holds the replica's recent Stats of the replicas that the caller asked about, by ID.
+	// About holds the Stats that this replica has recently received from the other replicas that
+	// the caller asked about, by ID.
 	About map[string]Stats `json:"about,omitempty"`
 }
 

@@ -78,7 +78,8 @@ type Record struct {
 	calls callResults
 	// heard is the table's clock when the replica was last seen.
 	heard uint64
-	// gossiped is unverified, and may be wrong.
+	// gossiped is what gossip reports about the replica's current start. It is unverified, and may
+	// be wrong.
 	gossiped gossipedHello
 	// lastRefused is the start that was rejected most recently, for any reason.
 	lastRefused storage.Start
@@ -138,9 +139,9 @@ func newTable(cfg TableConfig, h host.Host, cached map[string][]netip.Addr) *Tab
 // quickTimeout is the largest -raft-timeout for which ScaleTimeout leaves timeouts unchanged.
 const quickTimeout = 500 * time.Millisecond
 
-// ScaleTimeout adapts a timeout that suits fast machines and links to this cluster. A slower
-// cluster needs a longer -raft-timeout, and all timeouts for other replicas grow by the same
-// factor, so nested timeouts keep their order.
+// ScaleTimeout scales a timeout that was chosen for fast machines and links. A slower cluster needs
+// a longer -raft-timeout, and every timeout for talking to other replicas grows by the same factor,
+// so an inner timeout still expires before an outer one.
 func (t *Table) ScaleTimeout(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * max(1, float64(t.RaftTimeout)/float64(quickTimeout)))
 }
@@ -283,8 +284,8 @@ func (t *Table) NextAnswer(id string) <-chan struct{} {
 	return c
 }
 
-// LearnGossip updates a record from gossip. It leaves Start alone, which only a handshake can
-// prove. It must not wait for the disk, because memberlist calls it while holding its own lock.
+// LearnGossip updates a record from gossip. It does not change Start, which only a handshake can
+// verify. It must not wait for the disk, because memberlist calls it while holding its own lock.
 func (t *Table) LearnGossip(m gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -20,8 +20,8 @@ func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 	if err != nil {
 		return req, err
 	}
-	// Only Raft's configuration shows whether a dialer that claims to be a newcomer is really a
-	// server.
+	// A dialer that claims to be a newcomer may really be a server, which must authenticate.
+	// Telling the two apart requires Raft's configuration, so such a handshake waits for Serve.
 	claimsNewcomer := req.from.Cluster == "" && req.kind == KindCall && p.requiresAuth("")
 	if (req.kind == KindRaft || req.kind == KindJournal || claimsNewcomer) && !p.awaitServing() {
 		return req, net.ErrClosed
@@ -103,9 +103,9 @@ func (p *Port) admit(req request) error {
 		return wrongTarget("replica %.8s… %s %.8s…, but this one belongs to %.8s…",
 			from.ID, OtherClusterText, from.Cluster, me.Cluster)
 	case from.Cluster == "" && req.kind != KindCall:
-		// This applies even if this replica has no cluster either. Raft reuses its connections, and
-		// this replica would never learn the cluster's ID over one that was opened before the
-		// cluster formed.
+		// Reject the dialer even if this replica has no cluster either. Raft reuses its
+		// connections, so one that was opened before the cluster formed would never tell this
+		// replica the cluster's ID.
 		return fmt.Errorf("replica %.8s… belongs to no cluster", from.ID)
 	case me.Cluster == "" && from.Cluster != "" && req.kind == KindRaft:
 		if invited := p.served().Invited; invited != nil {
@@ -115,9 +115,9 @@ func (p *Port) admit(req request) error {
 	return nil
 }
 
-// noteMisdirected records the address of a cluster member that expected to find a different replica
-// here, provided that it used TLS and this replica has no cluster. This replica may have lost its
-// data, and can then ask that member for the keys that it needs to read gossip.
+// noteMisdirected records the address of a cluster member that dialed this address expecting a
+// different replica. It does so only if the connection uses TLS and this replica has no cluster. If
+// this replica has lost its data, it can then ask that member for the keys that decrypt gossip.
 func (p *Port) noteMisdirected(c *trackedConn, req request) {
 	if p.local.Self().Cluster != "" || req.from.Cluster == "" || req.hello.Address == "" || !IsEncrypted(c) {
 		return

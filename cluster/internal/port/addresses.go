@@ -17,7 +17,8 @@ import (
 const (
 	// dialStagger is the head start that each address of a replica gets over the next.
 	dialStagger = 100 * time.Millisecond
-	// probeTimeout bounds the check whether a replica's previous start is still running.
+	// probeTimeout bounds the probe that checks whether a replica's previous process is still
+	// running.
 	probeTimeout = 500 * time.Millisecond
 )
 

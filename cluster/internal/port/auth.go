@@ -88,10 +88,10 @@ const (
 // trustOf decides how far to trust the other side of a connection. signed reports whether that
 // side's signature was valid.
 //
-// Once every server has the cluster's keys, everything that members do requires authentication.
-// There are two exceptions, both limited to calls. A newcomer has no keys or outdated ones, and
-// receives the current keys in an unauthenticated call. And over TLS a certificate suffices, so
-// that a server that missed a key rotation can catch up.
+// Once every server has the cluster's keys, members must authenticate every connection. There are
+// two exceptions, both limited to RPC connections. First, a newcomer has no valid keys, so it
+// receives them in an unauthenticated call. Second, a TLS certificate is accepted in place of a
+// signature, so that a server that missed a key rotation can fetch the new keys.
 func (p *Port) trustOf(other Peer, kind byte, encrypted, signed bool) trust {
 	exempt := kind == KindCall && (encrypted || p.local.Self().Cluster == "")
 	switch {
@@ -129,5 +129,6 @@ func (p *Port) DropUnauthenticated() {
 // has authenticated, or if the cluster does not require authentication yet.
 func (p *Port) Trusts(r Remote) bool { return r.Authenticated || !p.requiresAuth("") }
 
-// KeysDiffer reports whether the member that was dialed last had different keys than this replica.
+// KeysDiffer reports whether the keys of the most recently dialed member differed from this
+// replica's keys.
 func (p *Port) KeysDiffer() bool { return p.keysDiffer.Load() }

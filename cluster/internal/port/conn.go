@@ -58,8 +58,8 @@ func (c *trackedConn) setPeer(id string, start storage.Start, authenticated bool
 	c.authenticated = authenticated
 }
 
-// dropOtherStarts closes the connections to every start of a replica except the given one, so that
-// a superseded process cannot continue to vote or acknowledge entries.
+// dropOtherStarts closes the connections to all processes of a replica except the one identified by
+// now, so that a superseded process cannot continue to vote or acknowledge entries.
 func (p *Port) dropOtherStarts(id string, now storage.Start) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

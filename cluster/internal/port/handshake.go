@@ -140,8 +140,8 @@ func (p *Port) checkReply(theirs reply, cluster string, from trust) error {
 // rejectedPrefix starts the text of an error that the other side sent in a handshake.
 const rejectedPrefix = "refused: "
 
-// rejectionReply returns the reply that rejects the other side with err. It sets History only
-// within one cluster.
+// rejectionReply returns the reply that rejects the other side with err. It sets History, which
+// makes the other side exit, only if both replicas belong to the same cluster.
 func rejectionReply(err error, me, other Peer) reply {
 	var h *historyError
 	var another *wrongTargetError

@@ -13,7 +13,8 @@ func (p *Port) checkHistory(c *trackedConn, id string, hello peers.Hello, level 
 	m := p.peers.Meet(id, hello, p.stillRunning)
 	defer m.Done()
 	if m.Refusal == "" {
-		// Identify c before the slow Save, so that a newer start that connects meanwhile closes it.
+		// Record the peer's identity before Save, which is slow. If a newer process of the same
+		// replica connects in the meantime, its handshake can then find and close c.
 		c.setPeer(id, hello.NewestStart(), level == authenticated)
 		if m.Changed {
 			p.dropOtherStarts(id, hello.NewestStart())
@@ -32,8 +33,8 @@ func (p *Port) checkHistory(c *trackedConn, id string, hello peers.Hello, level 
 	return nil
 }
 
-// stillRunning reports whether the known start of a replica still responds, either at one of its
-// known addresses or at the address of the new start.
+// stillRunning reports whether the previously accepted process of a replica still responds, either
+// at one of its known addresses or at the address in the new process's Hello.
 func (p *Port) stillRunning(known peers.Record, hello peers.Hello) bool {
 	addresses := known.Where()
 	addresses = append(p.peers.LastIPs(addresses), addresses...)

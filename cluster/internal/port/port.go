@@ -26,9 +26,9 @@ const (
 	KindJournal byte = 'J'
 	// KindCall carries HTTP; see rpc.Client.
 	KindCall byte = 'C'
-	// kindProbe only asks which start of which replica is listening. The accepter does not check
-	// the dialer's history, because two replicas that probe each other during that check would
-	// deadlock.
+	// kindProbe only asks for the identity and start history of the listening replica. The accepter
+	// does not check the dialer's history, because that check sends probes itself, and two replicas
+	// that probed each other would deadlock.
 	kindProbe byte = 'P'
 
 	// HandshakeTimeout bounds connecting plus the handshake, on both sides. Like the port's other
@@ -88,8 +88,8 @@ type Handlers struct {
 	Journal Handler
 	Call    Handler
 
-	// IsServer reports whether a replica is in Raft's configuration. Without it, the Port assumes
-	// that any replica may be, and so must authenticate.
+	// IsServer reports whether a replica is in Raft's configuration. If it is nil, the Port treats
+	// every replica as a possible server, which must authenticate.
 	IsServer func(id string) bool
 	// Invited is called when a cluster opens a Raft connection to this replica while it belongs to no
 	// cluster. It joins that cluster, or returns why it does not. It may wait for the disk.

@@ -13,8 +13,8 @@ const (
 	// maxResponse bounds the size of a Raft response in bytes, because the library would read any
 	// amount. Real responses have a few hundred bytes.
 	maxResponse = 64 << 10
-	// bulkBytes is the size from which a request gets a deadline on progress. Heartbeats and votes are
-	// smaller, and keep their fixed deadline.
+	// bulkBytes is the minimum size of a bulk request, whose deadline is extended while its data is
+	// moving. Heartbeats and votes are smaller, and keep their fixed deadline.
 	bulkBytes = 512
 	// maxBackoff bounds link.backoff.
 	maxBackoff = 6
@@ -25,7 +25,8 @@ const (
 
 var errResponseTooLong = errors.New("response is too large")
 
-// link is the state of bulk requests to one replica. The library sends one at a time.
+// link holds the state of the bulk requests to one replica. The library sends these requests one at
+// a time.
 type link struct {
 	// backoff is how many times the timeout is doubled. It grows with each request that times out,
 	// because some progress is invisible to the sender: a proxy may have buffered the request, or the
@@ -113,8 +114,8 @@ func (c *raftConn) extend(p flow.Progress) {
 	_ = c.Conn.SetDeadline(p.MovedAt.Add(c.timeout << backoff))
 }
 
-// answered records the response to a bulk request. The backoff shrinks if half of it would have
-// been ample.
+// answered records the response to a bulk request. It reduces the backoff if the response arrived
+// within a quarter of the current timeout.
 func (c *raftConn) answered() {
 	c.count(c.size)
 	backoff := c.link.backoff.Load()

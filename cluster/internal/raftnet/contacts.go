@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// contacts records, for each replica, the send time of the newest request that it responded to in
-// the request's own term. A voter that responds in a term cannot have voted in a later one by the
-// time the request was sent, so these times tell a leader until when it was certainly the leader.
+// contacts records, for each replica, when this leader sent the newest request that the replica
+// acknowledged in the same term. The replica cannot have voted in a later term before that time, so
+// the times of a quorum prove that no other leader had been elected by then.
 type contacts struct {
 	mu     sync.Mutex
 	newest map[string]contact
@@ -51,8 +51,8 @@ func (c *contacts) in(term uint64, ids []string) []time.Time {
 	return times
 }
 
-// LastContacts returns, for each of the replicas, when the newest request was sent that it responded to
-// in the given term, or the zero time if there is none.
+// LastContacts returns, for each of the replicas, the send time of the newest request that it
+// responded to in the given term, or the zero time if there is none.
 func (t *Transport) LastContacts(term uint64, ids []string) []time.Time {
 	return t.contacts.in(term, ids)
 }

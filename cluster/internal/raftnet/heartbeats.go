@@ -25,12 +25,12 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 }
 
 // whileWriting responds to a heartbeat on behalf of Raft's main loop while that loop is writing
-// entries. Otherwise a leader would lose its lease whenever a write took its followers longer than
-// -raft-timeout.
+// entries. Otherwise a leader would lose its lease whenever its followers needed longer than
+// -raft-timeout for a write.
 //
 // This is safe because it changes no state and responds only in the current term, which the main
-// loop cannot leave before its write completes. ok is false unless one and the same write was in
-// progress throughout.
+// loop cannot leave before its write completes. ok is true only if the same write was in progress
+// for the whole call.
 func (t *Transport) whileWriting(beat *raft.AppendEntriesRequest) (answer raft.RPCResponse, ok bool) {
 	server, write := t.raft(), t.disk.Writing()
 	if server == nil || write == nil || server.State() != raft.Follower || server.CurrentTerm() != beat.Term {

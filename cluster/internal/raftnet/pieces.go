@@ -14,8 +14,8 @@ const (
 	// their number, which allows 256 entries of 512 KiB each, and the receiver holds a whole
 	// request in memory.
 	pieceBytes = 1 << 20
-	// shortenAfter is how long a failed attempt must have lasted for the next one to carry fewer
-	// entries. A follower of release 0.3.0 drops a request that has not arrived whole after 5 s.
+	// shortenAfter is the duration after which a failed AppendEntries is retried with fewer
+	// entries. A follower of release 0.3.0 drops any request that takes more than 5 s to arrive.
 	shortenAfter = 4 * time.Second
 )
 
@@ -30,7 +30,8 @@ func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req 
 		// The library will read the log again and fall back to a snapshot.
 		return errCompacted
 	}
-	// A leadership transfer would have to wait for all the pieces.
+	// Mark the follower as busy, because a leadership transfer to it would have to wait for all the
+	// pieces.
 	if entriesThatFit(req.Entries) < len(req.Entries) {
 		defer t.retrier.markBusy(string(id))()
 	}

@@ -33,7 +33,7 @@ const (
 // newest snapshot is therefore passed on. The library would otherwise install a delayed one last,
 // and roll the registry back.
 type incoming struct {
-	// dir holds the files. If it is empty, the temporary directory does.
+	// dir is the directory for the spool files. If it is empty, the temporary directory is used.
 	dir string
 
 	stall time.Duration
@@ -60,8 +60,8 @@ func newIncoming(dir string) incoming {
 	}
 }
 
-// begin assigns a number to a snapshot that is starting to arrive. That snapshot becomes the
-// newest, unless one from a later term has begun.
+// begin assigns a sequence number to a snapshot that is starting to arrive. The snapshot supersedes
+// all earlier ones, unless one of them came from a leader with a higher term.
 func (i *incoming) begin(term uint64) uint64 {
 	i.mu.Lock()
 	defer i.mu.Unlock()

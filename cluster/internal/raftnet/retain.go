@@ -12,7 +12,7 @@ type catchUps struct {
 	byID map[raft.ServerID]catchUp
 }
 
-// catchUp is the position of a follower in the log of the leader of a term.
+// catchUp records how far a follower has caught up with the leader's log, and in which term.
 type catchUp struct {
 	term  uint64
 	index uint64
@@ -28,7 +28,8 @@ func (c *catchUps) begin(id raft.ServerID, req *raft.InstallSnapshotRequest) {
 	c.byID[id] = catchUp{term: req.Term, index: req.LastLogIndex}
 }
 
-// advance records that a follower has accepted a request, whose commit index has not been capped.
+// advance records that a follower has accepted req. req must carry the leader's real commit index,
+// not the one that capCommitIndex has lowered.
 func (c *catchUps) advance(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,8 +44,8 @@ func (c *catchUps) advance(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	}
 }
 
-// deletable returns the index up to which the entries from first to last are not needed. It forgets
-// the followers for which valid returns false.
+// deletable returns the highest index between first and last up to which no follower that is
+// catching up needs the entries. It forgets the followers for which valid returns false.
 func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint64) bool) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,9 +60,10 @@ func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint6
 	return last
 }
 
-// Retaining returns a log for Raft that keeps the entries behind a snapshot until its receiver has
-// caught up. On a narrow link the library would compact them while the snapshot is on its way, and
-// then send the next snapshot, forever. The limits of storage.CountedLog still bound the log.
+// Retaining wraps log so that the entries that follow a snapshot are kept until the follower that
+// receives the snapshot has caught up. On a slow link, the library would otherwise compact them
+// during the transfer and have to send another snapshot, forever. The limits of storage.CountedLog
+// still bound the log.
 func (t *Transport) Retaining(log raft.LogStore) raft.LogStore {
 	return &retainingLog{LogStore: log, transport: t}
 }

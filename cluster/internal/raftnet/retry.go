@@ -181,8 +181,8 @@ func (t *Transport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, r
 			shorten(req)
 		}
 		wait := retryDelay(err)
-		// The follower's disk may stay full for hours, and every heartbeat is a sign of life, so
-		// ignore those.
+		// The follower's disk may stay full for hours while it keeps responding to heartbeats, so
+		// do not let those responses cut the pause short.
 		if errors.Is(err, errNotStored) {
 			alive = nil
 			wait = min(time.Duration(retries.attempts)*wait, rejectedRetryDelay)

@@ -77,8 +77,9 @@ func (t *Transport) mayTruncate(req *raft.AppendEntriesRequest) bool {
 	return server != nil && len(req.Entries) > 0 && req.PrevLogEntry < server.LastIndex()
 }
 
-// commitsOutsideTerm reports whether a request commits entries without leaving an entry of the
-// leader's term in the log, from which a restart would recover the term. See storage/DESIGN.md.
+// commitsOutsideTerm reports whether a request commits entries although its last entry is from an
+// earlier term than the leader's. A restart could then not recover the leader's term from the log,
+// so the term must be saved separately. See storage/DESIGN.md.
 func commitsOutsideTerm(req *raft.AppendEntriesRequest) bool {
 	lastTerm := req.PrevLogTerm
 	if n := len(req.Entries); n > 0 {
@@ -188,8 +189,8 @@ func (t *Transport) Elect() error {
 	}, nil).Error
 }
 
-// waitsForSpace returns a channel that is ready while Raft's main loop is waiting for disk space,
-// and so takes no requests.
+// waitsForSpace returns a channel that is ready while Raft's main loop is blocked on a full disk
+// and cannot accept requests.
 func (t *Transport) waitsForSpace() <-chan struct{} {
 	if t.disk == nil || t.disk.Space == nil {
 		return nil

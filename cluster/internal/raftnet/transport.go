@@ -46,8 +46,8 @@ type Dialer interface {
 	Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 }
 
-// Config holds the dependencies of a Transport. A replica sets all of them . Tests may
-// omit all but Peers, which turns off the features that depend on them.
+// Config holds the dependencies of a Transport. A replica sets every field. Tests may omit any
+// field except Peers, which turns off the features that depend on that field.
 type Config struct {
 	// ID is this replica's ID, which is also its Raft address.
 	ID     string

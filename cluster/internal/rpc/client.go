@@ -39,12 +39,14 @@ const (
 type Client struct {
 	port  *port.Port
 	peers *peers.Table
-	// bounded times out after requestTimeout, and unbounded never does. They share their connections.
+	// bounded is an HTTP client that times out after requestTimeout, and unbounded is one without a
+	// timeout. They share a connection pool.
 	bounded   *http.Client
 	unbounded *http.Client
 	wg        await.Group
 
-	// batchLost is when a forwarded batch last failed to arrive, or nil if one has had a result since.
+	// batchLost is when a forwarded batch last failed to reach the leader. It is reset to nil when
+	// the result of a later batch arrives.
 	batchLost atomic.Pointer[time.Time]
 }
 

@@ -48,16 +48,16 @@ const (
 	// batchStall is how long the leader waits for the next byte of a batch. The sender gives up
 	// sooner, after forwardTimeout.
 	batchStall = 5 * time.Second
-	// lostBatchAge is how long LosesBatches remembers a lost batch. By then the next attempt has
-	// also timed out.
+	// lostBatchAge is how long LosesBatches remembers a lost batch. It is long enough for the next
+	// attempt to time out too.
 	lostBatchAge = outcomeTimeout + 2*forwardTimeout
 )
 
 var (
 	errNotCommitted = errors.New("batch was not committed by the leader")
 	// ErrRefused means that the leader rejected a batch because it could not decode it, because the
-	// batch belongs to a replica other than its sender, or because the sender cannot have the
-	// batch's incarnation.
+	// batch belongs to a replica other than its sender, or because its incarnation is implausible
+	// for that sender.
 	ErrRefused = errors.New("the leader rejected the batch; it may be an older version")
 )
 

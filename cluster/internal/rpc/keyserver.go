@@ -13,8 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 )
 
-// reservationTime is how long a newcomer that has received one cluster's keys rejects those of
-// other clusters. Otherwise two clusters that discover it simultaneously could both add it.
+// reservationTime is how long a newcomer rejects the keys of other clusters after it has received
+// those of one cluster. Otherwise two clusters that discover the newcomer simultaneously could both
+// add it.
 const reservationTime = 10 * time.Second
 
 // keyServer serves KeysPath.
@@ -62,7 +63,8 @@ func (s *keyServer) receive(w http.ResponseWriter, req *http.Request) {
 	caller := callerOf(req.Context())
 	newer := false
 	err = s.keys.Update(func(now keys.Keys) (keys.Keys, error) {
-		// A newcomer may hold outdated keys from an earlier attempt to join, so go by its cluster.
+		// Check this replica's cluster ID instead of its stored keys, because a newcomer may still
+		// hold keys from an earlier attempt to join.
 		own := s.self().Cluster
 		from := keySender{
 			Remote:       caller,
@@ -105,7 +107,7 @@ func (s *keyServer) serve(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// answer writes a cluster's keys to the response. Gossip keys are only ever sent over TLS.
+// respond writes a cluster's keys to the response. Gossip keys are only ever sent over TLS.
 func (s *keyServer) respond(w http.ResponseWriter, to port.Remote, cluster string) {
 	k := s.keys.Get(cluster)
 	if len(k.Gossip.Keys) > 0 && !to.Encrypted {

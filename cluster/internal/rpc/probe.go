@@ -18,9 +18,9 @@ const (
 	MaxProbe = 192 << 10
 )
 
-// Probe checks that a replica can be sent size bytes, and can send full-size packets back. Unlike
-// other calls it does not affect whether the replica counts as alive. It blocks until the response
-// has arrived or the context is canceled.
+// Probe checks that the link to a replica can carry a request of size bytes, and full-size packets
+// in the response. Unlike other calls, it does not affect whether the replica counts as alive. It
+// blocks until the response has arrived or the context is canceled.
 func (c *Client) Probe(ctx context.Context, id string, size int) error {
 	body := bytes.NewReader(make([]byte, size))
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+id+ProbePath, body)

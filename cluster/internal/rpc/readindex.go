@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// ReadIndexPath is where the leader serves the index that a replica must have applied before it
-	// serves a read.
+	// ReadIndexPath is where the leader serves the read index, which another replica must have
+	// applied before it serves a read.
 	ReadIndexPath = "/read-index"
 	// AgeHeader reports how long ago a quorum last confirmed the leader, in microseconds.
 	AgeHeader = "X-Raftlookup-Age-Us"

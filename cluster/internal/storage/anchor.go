@@ -34,8 +34,8 @@ func HasAnchor(entries []*raft.Log) bool {
 
 // GetLog implements raft.LogStore. For the last entry of the newest snapshot it returns an anchor,
 // which has a term but no content. A leader normally cannot send an anchor, because it first reads
-// the preceding entry, which is missing. A compaction between the two reads can defeat that, so the
-// transport also checks HasAnchor.
+// the preceding entry, which is missing. If the log is compacted between those two reads, the
+// leader does get an anchor, so the transport also checks HasAnchor.
 func (l *AnchoredLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if !errors.Is(err, raft.ErrLogNotFound) {

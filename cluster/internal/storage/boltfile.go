@@ -99,8 +99,8 @@ func readMeta(file io.ReaderAt, size int64) (boltMeta, error) {
 	return boltMeta{}, errors.New("no valid meta page")
 }
 
-// checkFallback returns an error if flipping one bit turns invalid into a meta page that is newer
-// than valid.
+// checkFallback returns an error if flipping a single bit would turn the invalid meta page into one
+// that is intact and newer than the valid page.
 func checkFallback(valid boltMeta, invalid []byte) error {
 	for bit := range 8 * metaSize {
 		invalid[bit/8] ^= 1 << (bit % 8)

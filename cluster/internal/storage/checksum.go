@@ -49,8 +49,9 @@ func hexChecksum(data []byte) string { return fmt.Sprintf("%08x", crc32.Checksum
 // checksummedLog stores a checksum in the Extensions of each entry, and hides it from Raft. Without
 // it a damaged term or configuration would be replicated to healthy replicas.
 //
-// An earlier release that leads after a rollback sends the checksums along. They are valid on any
-// replica, because they cover only the fields that Raft keeps identical.
+// After a rollback, a leader that runs an earlier release replicates the checksums along with the
+// entries. The checksums are valid on any replica, because they cover only the fields that Raft
+// keeps identical.
 type checksummedLog struct{ raft.LogStore }
 
 // entryChecksum covers the fields that nothing else protects. It omits the index, which is checked

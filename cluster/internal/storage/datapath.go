@@ -29,11 +29,12 @@ const (
 	IncomingPattern = "incoming-*.tmp"
 )
 
-// moveAway is the advice that ends an error about corrupt data.
+// moveAway is the advice that is appended to an error about corrupt data.
 const moveAway = "move the data path away and restart; a cluster member recovers its data from the other " +
 	"replicas, and a standalone replica starts empty until its nsqds register again"
 
-// CheckDisk is the advice that ends an error about data that is inaccessible but may be intact.
+// CheckDisk is the advice that is appended to an error about data that is inaccessible but may be
+// intact.
 const CheckDisk = "check the disk and the file permissions, or choose another -data-path"
 
 // DataPath is a replica's data directory, locked against other processes. It is safe for concurrent

@@ -26,7 +26,8 @@ func (d *DataPath) ReadJSON(file string, value any) (hasChecksum bool, err error
 	return hasChecksum, d.unusable(file, err)
 }
 
-// readJSON decodes the file even if its checksum does not match, so that callers can see its format.
+// readJSON reads a JSON file into value. It decodes the file even if the checksum does not match,
+// so that callers can check its format version.
 func readJSON(path string, value any) (hasChecksum bool, err error) {
 	raw, err := readSmallFile(path)
 	if err != nil {

@@ -37,8 +37,8 @@ func LaterIncarnation(incarnation, step uint64) (uint64, error) {
 	return incarnation + step, nil
 }
 
-// CanFollow reports whether incarnation is plausible for a replica whose last incarnation in the
-// registry is known, which is 0 if there is none.
+// CanFollow reports whether incarnation is a plausible successor of known. known is the replica's
+// last incarnation in the registry, or 0 if there is none.
 func CanFollow(known, incarnation uint64) bool {
 	return incarnation <= maxIncarnation && (incarnation <= known || incarnation-known <= maxIncarnationStep)
 }

@@ -22,7 +22,8 @@ const (
 
 // LogLimits bound the size of the log, in bytes.
 type LogLimits struct {
-	// Snapshot is how many bytes may follow the newest snapshot before the next one is due.
+	// Snapshot is how many bytes of entries may accumulate after the newest snapshot before another
+	// snapshot is due.
 	Snapshot int
 	// Trailing is how many bytes of entries are kept although a snapshot covers them.
 	Trailing int
@@ -56,7 +57,7 @@ func newCountedLog(below raft.LogStore, sizes EntrySizes) *CountedLog {
 	}
 }
 
-// EntrySize returns the size with which an entry is accounted for.
+// EntrySize returns the number of bytes that an entry counts for in LogLimits.
 func EntrySize(l *raft.Log) int { return len(l.Data) + len(l.Extensions) + entryOverhead }
 
 // Sizes returns the sizes of the entries. The result must not be used while the log is being

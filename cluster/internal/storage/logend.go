@@ -8,12 +8,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// logEndKey is where a clean shutdown records the last index of the log. bbolt leaves old versions
-// of pages in the file, so a damaged page number can lead to a valid tree that lacks the newest
-// entries.
+// logEndKey is where a clean shutdown records the last index of the log, so that the next start can
+// detect missing entries. bbolt leaves old versions of pages in the file, so a damaged page number
+// can lead to a valid tree that lacks the newest entries.
 //
-// The value is the ID of the transaction that wrote it, followed by the index. It is valid only
-// while that transaction is the newest, so it never has to be deleted, even by an earlier release.
+// The value is the ID of the transaction that wrote it, followed by the index. Any later
+// transaction makes the value obsolete, so it never has to be deleted, even by an earlier release.
 var logEndKey = []byte("LogEnd")
 
 // recordLogEnd writes logEndKey. Nothing else may write to LogFile meanwhile.

@@ -80,9 +80,9 @@ func (s LogState) newestTerm() uint64 {
 	return newest
 }
 
-// Obsolete returns the index up to which the newest snapshot makes the log useless, or 0. s must
-// have passed check. Entries after the snapshot are kept if they are consistent with it (Raft
-// paper, figure 13), because this replica may have acknowledged them.
+// Obsolete returns the last index of the entries that the newest snapshot has made obsolete, or 0.
+// s must have passed check. Entries after the snapshot are kept if they are consistent with it
+// (Raft paper, figure 13), because this replica may have acknowledged them.
 func (s LogState) Obsolete() uint64 {
 	if len(s.Spans) == 0 || s.Snapshot.Index == 0 {
 		return 0

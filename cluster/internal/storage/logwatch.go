@@ -121,7 +121,7 @@ func (w *DiskWatch) DiskFull() error {
 	return w.Space.Full()
 }
 
-// makeRoom is the advice that ends an error about a failed write.
+// makeRoom is the advice that is appended to an error about a failed write.
 const makeRoom = "free up space or replace the disk, then restart"
 
 // count records the error of a write, and returns the number of failures within failureSpan. It returns 0 for nil.
@@ -207,9 +207,9 @@ const (
 	loneWrites = 3
 )
 
-// WriteTime estimates how long a log write takes, and is 0 before the first write. It is the
-// shorter of the last two writes, or a third of the longest recent or ongoing write if that is
-// more. It does not block.
+// WriteTime estimates how long a log write takes, and is 0 before the first write. The estimate is
+// the larger of two values: the duration of the faster of the last two writes, and a third of the
+// duration of the slowest recent or ongoing write. It does not block.
 func (w *DiskWatch) WriteTime() time.Duration {
 	if w == nil {
 		return 0
@@ -274,8 +274,8 @@ func (w *WatchedStable) GetUint64(key []byte) (uint64, error) {
 	return w.StableStore.GetUint64(key)
 }
 
-// bootstrapTerm is the term that only bootstrapping stores. Unlike other callers, bootstrapping
-// handles an error from the store.
+// bootstrapTerm is the first term, which the library stores only while bootstrapping. That is also
+// the only time that the library handles an error from storing a term.
 const bootstrapTerm = 1
 
 // SetUint64 implements raft.StableStore.

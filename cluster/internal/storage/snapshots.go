@@ -61,8 +61,8 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return list[:1], nil
 }
 
-// Open implements raft.SnapshotStore. The library verifies only the state, but a leader also sends
-// the configuration in the metadata to its followers.
+// Open implements raft.SnapshotStore. It verifies the checksum of the metadata, which the library
+// does not, because a leader sends the configuration in that metadata to its followers.
 func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	// If the metadata is unreadable, the library's Open reports the error.
 	if files, err := readSnapshotMeta(filepath.Join(s.dir, id)); err == nil {

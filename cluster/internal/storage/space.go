@@ -42,7 +42,8 @@ func IsDiskFull(err error) bool {
 type Space struct {
 	// Filled is signaled each time the disk becomes full.
 	Filled chan struct{}
-	// Blocked is ready to receive from for as long as Raft's main loop is waiting for space.
+	// Blocked is a channel on which receives succeed for as long as Raft's main loop is waiting for
+	// space.
 	Blocked chan struct{}
 
 	mu     sync.Mutex
@@ -109,7 +110,7 @@ func (s *Space) Close() {
 }
 
 // await blocks until there is space, and returns false if the replica is shutting down. Only Raft's
-// main loop calls it, so to the other replicas this one looks paused meanwhile.
+// main loop calls it, so this replica looks paused to the other replicas while it waits.
 func (s *Space) await() bool {
 	if s == nil {
 		return false

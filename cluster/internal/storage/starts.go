@@ -15,9 +15,9 @@ const (
 	MaxStarts = 32
 )
 
-// Start identifies one start of a replica. The nonce distinguishes it from the start of a copy of
-// the data path, which has the same number. Replicas of release 0.1.0 do not count their starts and
-// report the zero Start.
+// Start identifies one run of a replica's process. A copy of the data path would start with the
+// same number, so the nonce tells the two apart. Replicas of release 0.1.0 do not count their
+// starts and report the zero Start.
 type Start struct {
 	Number uint64 `json:"start"` // 1 for the first start
 	Nonce  uint32 `json:"nonce"`

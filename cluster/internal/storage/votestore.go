@@ -76,7 +76,7 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 	switch v.now = older; {
 	// The last vote, if any, was cast by an earlier release.
 	case err != nil || older.votedIn > b.votedIn:
-	// The lost vote was in some term below the ceiling.
+	// VotesFile is damaged, so assume that the lost vote was in the last term below the ceiling.
 	case damaged != nil:
 		v.now.votedIn = max(older.ceiling, 1) - 1
 		v.now.candidate = ""

@@ -13,8 +13,8 @@ import (
 type Limiter struct {
 	// Max is the limit per replica. It must exceed the number that a healthy replica keeps open.
 	Max int
-	// Known reports whether a replica is a member of the cluster. All other replicas share a single
-	// limit. If Known is nil, so does everyone.
+	// Known reports whether a replica is a member of the cluster. Non-members share a single limit.
+	// If Known is nil, all connections share that limit.
 	Known func(id string) bool
 
 	mu sync.Mutex
@@ -139,8 +139,8 @@ func (c *LimitedConn) Release() bool {
 	return counted
 }
 
-// AcquireLarge waits for permission to read a large request, which only one connection per replica
-// has at a time. It returns false after the timeout.
+// AcquireLarge waits for permission to read a large request. Only one connection per replica holds
+// that permission at a time. AcquireLarge returns false if the timeout expires first.
 func (c *LimitedConn) AcquireLarge(timeout time.Duration) bool {
 	t := time.NewTimer(timeout)
 	defer t.Stop()

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// MinRate is the lowest average rate at which a message may arrive, in bytes per second. It only
-// stops a peer from holding memory forever by dripping bytes: heartbeats alone need more.
+// MinRate is the lowest average rate at which a message may arrive, in bytes per second. Its only
+// purpose is to stop a peer from holding memory forever by trickling bytes. A link this slow could
+// not even carry the heartbeats.
 const MinRate = 1 << 10
 
 // PacedReader reads messages from a connection with a deadline on progress instead of on the whole

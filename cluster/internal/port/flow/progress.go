@@ -105,8 +105,8 @@ func (c *ProgressConn) Watch(report func(Progress)) (stop func()) {
 	}
 }
 
-// DiscardUnsent makes Close drop the data that the kernel still holds. It would otherwise compete
-// with the next attempt for the same link.
+// DiscardUnsent makes Close drop the data that the kernel has not sent yet. That data would
+// otherwise compete with the retried request for bandwidth.
 func (c *ProgressConn) DiscardUnsent() {
 	if tcp, ok := Socket(c.Conn).(host.TCPConn); ok {
 		_ = tcp.SetLinger(0)

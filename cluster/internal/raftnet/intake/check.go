@@ -17,8 +17,8 @@ const (
 	// behind. Without the bound, a single message could exhaust the terms and make elections
 	// impossible.
 	maxTermJump = 100_000_000
-	// maxFirstTerm is the largest term that a replica with an empty log accepts. It leaves room for
-	// more jumps than can ever happen.
+	// maxFirstTerm is the largest term that a replica with an empty log accepts. It is low enough
+	// that later increases of up to maxTermJump cannot overflow the term in practice.
 	maxFirstTerm = 1 << 62
 	// MaxSnapshot bounds the size of a snapshot, in bytes. A registry with a million registrations
 	// needs about 2% of that.
@@ -104,8 +104,9 @@ func checkLeader(term uint64, id string, s State) error {
 	return nil
 }
 
-// checkCandidate returns an error unless a candidate in the given term can have a last entry of
-// term last. A candidate that claimed an impossibly recent entry would win every election.
+// checkCandidate returns an error if last is implausible as the term of the last log entry of a
+// candidate in the given term. A candidate that claimed an impossibly recent entry would win every
+// election.
 func checkCandidate(term, last uint64, s State) error {
 	if last >= term {
 		return fmt.Errorf("a candidate in term %d has an entry of term %d", term, last)

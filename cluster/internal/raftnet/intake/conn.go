@@ -112,7 +112,8 @@ func (c *Conn) Next() (request any, err error) {
 	return request, nil
 }
 
-// Close closes the connection, and lets the replica's other connections read a large request again.
+// Close closes the connection. It also releases the permission to read a large request, so that
+// another connection from the same replica can take it.
 func (c *Conn) Close() error {
 	c.ReleaseLarge()
 	return c.LimitedConn.Close()
