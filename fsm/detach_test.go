@@ -196,8 +196,8 @@ func TestDelayedExpireOrphans(t *testing.T) {
 	wantProducers(t, l.r, "t", "h")
 }
 
-// Only the first restart restarts the grace period, so a crash-looping replica cannot keep dead
-// nsqds listed.
+// When a lost replica restarts, only its first restart resets the grace period, so a crash-looping
+// replica cannot keep dead nsqds listed.
 func TestLostThenRestarted(t *testing.T) {
 	l := tapeInFormat1(t)
 	a := l.journal("a")

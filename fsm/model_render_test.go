@@ -270,8 +270,8 @@ func (m *model) ask() answers {
 	return a
 }
 
-// content returns a string that differs between two registries exactly when their fingerprints
-// must. said is the result of ask.
+// content returns a string that differs between two registries exactly when their fingerprints must
+// differ. The argument said is the result of ask.
 func (m *model) content(said answers) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, m.serial, said)

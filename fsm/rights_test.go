@@ -36,8 +36,8 @@ func holdings(s *State) held {
 	return h
 }
 
-// right is a single-change entry with the states before and after it. Its methods specify,
-// independently of the registry's code, which changes may end a session or a registration.
+// The type right holds a single-change entry and the states before and after it. Its methods
+// specify, independently of the registry's code, which changes may end a session or a registration.
 type right struct {
 	Header
 	Change

@@ -163,8 +163,8 @@ func TestWatchRestoreWakesAll(t *testing.T) {
 	}
 }
 
-// Either the state that is read after Watch contains a change, or the change wakes the watcher,
-// which then finds it in the latest state.
+// No change is missed: either the state that is read after Watch already contains it, or it wakes
+// the watcher, which then finds it in the latest state.
 func TestWatchThenRead(t *testing.T) {
 	r := New()
 	const last = 2000

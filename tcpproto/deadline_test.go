@@ -14,7 +14,8 @@ import (
 
 // The tests in this file run on synctest's clock with the default deadlines.
 
-// endsAfter checks that the connection closes, without further data, exactly want after since.
+// endsAfter checks that the connection closes without further data, and that exactly the duration
+// want has then elapsed from the time since.
 func endsAfter(t *testing.T, nc net.Conn, since time.Time, want time.Duration) {
 	t.Helper()
 	b, err := io.ReadAll(nc)

@@ -20,8 +20,9 @@ const (
 	// undetected pause (600 ms, see internal/platform/pause), it stays below nsqd's one-second
 	// timeout.
 	lateResponse = 350 * time.Millisecond
-	// dialTime is how long a connection may have waited to be accepted without the nsqd giving up.
-	// The kernel accepts connections and data even while this process is paused.
+	// dialTime is how long a live nsqd's connection may have waited before it was accepted. A
+	// process pause within that time counts as a pause during the connection, because the kernel
+	// accepts connections and data even while this process is paused.
 	dialTime = 2 * time.Second
 	// ackWait is how long a closing connection waits for the peer's TCP to acknowledge the last
 	// response. A peer that closed before the response arrived sends a reset instead.

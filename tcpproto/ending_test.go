@@ -143,8 +143,8 @@ func (p *pauses) since(t time.Time) bool {
 	return !p.ended.IsZero() && !p.ended.Before(t)
 }
 
-// A pause remains a reason to detach until another command proves that a response after the pause
-// arrived in time.
+// After a process pause, a disconnect detaches the session until the client sends another command,
+// which proves that a response written after the pause arrived in time.
 func TestPaused(t *testing.T) {
 	for name, tc := range map[string]struct {
 		steps string // P ends a process pause; p is a PING and its response

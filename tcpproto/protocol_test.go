@@ -219,7 +219,8 @@ func TestMagic(t *testing.T) {
 }
 
 func TestLineLimit(t *testing.T) {
-	// A line of n bytes with its newline that REGISTER accepts, since extra params are ignored.
+	// line returns a valid REGISTER of n bytes, including the newline. It is padded with extra
+	// parameters, which are ignored.
 	line := func(n int) string {
 		const head = "REGISTER t c "
 		return head + strings.Repeat("x", n-len(head)-1) + "\n"

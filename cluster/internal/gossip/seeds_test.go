@@ -72,7 +72,8 @@ func TestMemberJoinsOnlyItsOwnCluster(t *testing.T) {
 	})
 }
 
-// Release 0.3.0 joins remembered addresses without looking first.
+// A replica of release 0.3.0 joins its remembered addresses without checking which cluster is
+// there.
 func TestNewcomerIgnoresAClusterThatContactsIt(t *testing.T) {
 	simulate(t, func(t *testing.T, h host.Host) {
 		prod, _ := startMember(t, h, "prod", "prod")

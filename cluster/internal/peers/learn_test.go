@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// greet passes a Hello to Meet, with a known start that does not respond. It reports whether the
-// table must be saved.
+// greet passes a Hello to Meet, and pretends that the replica's previous process does not respond.
+// It reports whether the table must be saved.
 func greet(t *testing.T, b *Table, id string, said Hello) (changed bool) {
 	t.Helper()
 	m := b.Meet(id, said, func(Record, Hello) bool { return false })
@@ -140,8 +140,8 @@ func TestHasNewStart(t *testing.T) {
 	}
 }
 
-// A handshake states whether the replica is a reader. One from a release that omits the field
-// changes nothing.
+// A handshake states whether the replica is a reader. A handshake from a release that omits the
+// field leaves the record unchanged.
 func TestTableLearnsOfReaders(t *testing.T) {
 	b := NewTable()
 	for i, reader := range []*bool{new(true), nil, new(false), nil} {

@@ -42,8 +42,9 @@ func TestMisdirectedHandshakesAreRejected(t *testing.T) {
 	}
 }
 
-// A member's call completes its handshake before Serve. Raft has to wait, and so does a newcomer's call,
-// because only Raft knows whether the newcomer is really a server.
+// An RPC connection from a member completes its handshake before Serve. A Raft connection has to
+// wait for Serve, and so does an RPC connection from a newcomer, because only Raft's configuration
+// shows whether the newcomer is really a server.
 func TestHandshakesBeforeServe(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind    byte
@@ -112,7 +113,8 @@ func TestNewcomerRemembersMisdirectedMembers(t *testing.T) {
 	}
 }
 
-// An incomplete or unsupported handshake is closed in time. Only release 0.1.0 is told why.
+// A connection with an incomplete or unsupported handshake is closed within the timeout. Only a
+// dialer of release 0.1.0 is sent a reason.
 func TestBadHandshakesAreClosed(t *testing.T) {
 	const legacy = "J\x01\x01c\x01a\x01x"
 	for name, sent := range map[string]string{

@@ -17,7 +17,8 @@ type fakeDialer struct {
 	other map[string]net.Conn
 }
 
-// dial behaves as the address says. "late" connects only once the race is over.
+// dial simulates the behavior that the address names. For example, "late" connects only once the
+// race is over.
 func (r *fakeDialer) dial(ctx context.Context, address string) (net.Conn, error) {
 	switch address {
 	case "fails":

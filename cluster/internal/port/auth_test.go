@@ -83,8 +83,8 @@ func TestUnauthenticatedConnectionsCloseOnceKeysAreRequired(t *testing.T) {
 	})
 }
 
-// Once keys are required, what a newcomer claims about itself is not recorded. It could otherwise lock a
-// real replica out by claiming its ID with a high start number.
+// Once keys are required, a newcomer's Hello is not recorded in the peer table. An impostor could
+// otherwise lock a real replica out by claiming its ID with a high start number.
 func TestStrangersLeaveNoRecord(t *testing.T) {
 	for _, required := range []bool{false, true} {
 		simulate(t, func(t *testing.T, n *testNetwork) {

@@ -78,7 +78,7 @@ type replica struct {
 	tls     *certs.Peers
 	// noServers makes the replica treat no peer as a Raft server. By default, every peer is one.
 	noServers bool
-	// starting leaves the call of Serve to the test.
+	// starting means that the test calls Serve itself.
 	starting bool
 	// configure may change the port's configuration.
 	configure func(*Config)

@@ -111,8 +111,8 @@ func checkStart(p *testPort, starts storage.Starts, address string) error {
 	return p.checkHistory(&trackedConn{port: p.Port}, "b", hello, trusted)
 }
 
-// A copy stays rejected however often it restarts, even once its list of starts has stopped overlapping
-// with the original's.
+// A replica on a copied data path stays rejected however often it restarts, even once its start
+// history has stopped overlapping with the original's.
 func TestCopyStaysRejected(t *testing.T) {
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		p := n.start(replica{id: "a", cluster: "c"})
@@ -137,7 +137,8 @@ func TestCopyStaysRejected(t *testing.T) {
 	})
 }
 
-// The previous start is probed once, however many connections the new start opens concurrently.
+// A restarted replica's previous process is probed only once, however many connections the new
+// process opens concurrently.
 func TestPreviousStartIsProbedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		p := n.start(replica{id: "a", cluster: "c"})

@@ -39,7 +39,8 @@ func call(t *testing.T, from, to *testPort) (secure bool, err error) {
 	return secure, nil
 }
 
-// certificateCase is a certificate, and part of the message with which a replica rejects it, if it does.
+// certificateCase holds a certificate and, if a replica must reject it, part of the expected error
+// message.
 type certificateCase struct {
 	pair certs.Pair
 	want string
@@ -281,7 +282,8 @@ func TestAbortedTLSHandshake(t *testing.T) {
 	}
 }
 
-// A paused peer leaves no room in the socket's buffers for the alert that ends a TLS connection.
+// Close must not block when a paused peer has let the socket's buffers fill up, so that TLS cannot
+// send its closing alert.
 func TestCloseDoesNotWaitForAPausedPeer(t *testing.T) {
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		ca := certstest.New(t, "ours")

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A connection is busy from when it is opened, and from each request, until a response arrives.
+// A connection is busy from the time it is opened or sends a request until a response arrives.
 func TestConnectionIsBusyUntilItsResponse(t *testing.T) {
 	s := &stream{}
 	near, far := net.Pipe()

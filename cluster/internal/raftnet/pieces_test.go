@@ -151,8 +151,8 @@ func TestAnchorIsNotSent(t *testing.T) {
 	})
 }
 
-// uncappedRequests returns requests of a leader that has committed entry 300, each with the greatest
-// commit index that its receiver may use.
+// uncappedRequests returns requests from a leader that has committed entry 300. Each is keyed by
+// the highest commit index that its receiver may use.
 func uncappedRequests() map[uint64]*raft.AppendEntriesRequest {
 	request := func(entries ...*raft.Log) *raft.AppendEntriesRequest {
 		return &raft.AppendEntriesRequest{

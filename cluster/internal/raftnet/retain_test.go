@@ -69,7 +69,7 @@ func TestEntriesBehindASnapshotAreRetained(t *testing.T) {
 		compact(55, 30)
 		sendEntry(60) // The follower has caught up.
 		compact(70, 71)
-		sendSnapshot(node.CurrentTerm(), 20) // The entries behind this one are gone already.
+		sendSnapshot(node.CurrentTerm(), 20) // The entries that follow this snapshot are already gone.
 		compact(75, 76)
 		sendSnapshot(node.CurrentTerm()-1, 80) // This replica does not lead in that term.
 		compact(90, 91)

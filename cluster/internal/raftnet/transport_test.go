@@ -14,7 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A follower has acknowledged the entries that it has accepted and that are committed.
+// The index recorded as acknowledged by a follower is that of the last entry that it has accepted
+// and that is also committed.
 func TestAcknowledgedIndexIsRecorded(t *testing.T) {
 	entries := []*raft.Log{{Index: 8}, {Index: 9}}
 	for name, c := range map[string]struct {
@@ -80,7 +81,8 @@ func TestResponseIsASignOfLife(t *testing.T) {
 	})
 }
 
-// Raft would adopt any term from a response, and no election could succeed after the largest one.
+// A response with an implausible term must be rejected. Raft would adopt any term, and no election
+// could succeed after the maximum term.
 func TestResponseWithAnImplausibleTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const last = math.MaxUint64

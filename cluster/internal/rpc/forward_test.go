@@ -37,7 +37,8 @@ func TestResultsRoundTrip(t *testing.T) {
 	}
 }
 
-// After a missing result, later results could not be matched to their batches.
+// Giving up on a batch must close the connection, because later results could not be matched to
+// their batches.
 func TestAbandonedBatchClosesTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, far := pipeForwarder(t)
@@ -59,7 +60,8 @@ func TestAbandonedBatchClosesTheConnection(t *testing.T) {
 	})
 }
 
-// After a partial write, the leader would read the next batch as the rest of this one.
+// A partial write must close the connection, because the leader would read the next batch as the
+// rest of this one.
 func TestPartialWriteClosesTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, far := pipeForwarder(t)

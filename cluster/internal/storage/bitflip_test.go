@@ -243,7 +243,8 @@ func TestPagesOfABusyLogAreAccepted(t *testing.T) {
 	}
 }
 
-// A damaged configuration or term would spread to the other replicas.
+// Damage to the configuration or the term must be detected, because it would spread to the other
+// replicas.
 func TestFlippedBitsInTheConfigurationAndTheTerm(t *testing.T) {
 	t.Parallel()
 	dir := storagetest.New(t)

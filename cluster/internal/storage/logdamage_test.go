@@ -80,8 +80,8 @@ func TestTruncatedLog(t *testing.T) {
 	}
 }
 
-// The file may be longer than the pages in use, but it is truncated if it lacks even one byte of
-// them, including a free last page.
+// The file may be longer than the pages in use. It counts as truncated if even one byte of those
+// pages is missing, including a byte of a free last page.
 func TestLogShorterThanItsMetaPage(t *testing.T) {
 	dir := storagetest.New(t)
 	db, err := bbolt.Open(filepath.Join(dir, storage.LogFile), 0o600, &bbolt.Options{ReadOnly: true})

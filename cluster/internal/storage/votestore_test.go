@@ -85,7 +85,7 @@ func (c countedStable) SetUint64(key []byte, n uint64) error {
 	return c.StableStore.SetUint64(key, n)
 }
 
-// A replica is never in an older term than its entries and its snapshot.
+// A replica's current term is never lower than the terms of its log entries and its snapshot.
 func TestTermOfTheLog(t *testing.T) {
 	for name, c := range map[string]struct {
 		write func(s *Stores) error
@@ -385,7 +385,8 @@ func TestSavedTermIsWrittenOnceAndKept(t *testing.T) {
 	})
 }
 
-// The copy of the vote that a clean shutdown leaves in LogFile has no checksum.
+// A clean shutdown leaves a copy of the vote in LogFile. That copy has no checksum, so the vote in
+// VotesFile takes precedence.
 func TestDamagedCopyOfTheVoteIsIgnored(t *testing.T) {
 	dir := t.TempDir()
 	voting(t, dir, func(s *Stores) {
@@ -404,7 +405,8 @@ func TestDamagedCopyOfTheVoteIsIgnored(t *testing.T) {
 	})
 }
 
-// The votes file left behind by an earlier release may be in a later term than the next cluster.
+// When an earlier release leaves a cluster, it does not delete VotesFile. The vote in that file may
+// have a higher term than the next cluster, and must not be adopted.
 func TestVoteInAClusterThatWasLeftIsNotAdopted(t *testing.T) {
 	dir := t.TempDir()
 	voting(t, dir, func(s *Stores) { vote(t, s.Stable, 50, "r1") })
