@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// raise puts the newest format of log entries in force.
+// raise switches the registry to the newest log entry format.
 func (f *fakeReplica) raise(t *testing.T) {
 	t.Helper()
 	f.mu.Lock()
@@ -45,8 +45,10 @@ func TestPublishers(t *testing.T) {
 	f := withTwoNsqds(t)
 	s := start(t, Config{Replica: f})
 	const (
-		one = `{"remote_address":"","hostname":"","broadcast_address":"one","tcp_port":4150,"http_port":4151,"version":"","has_topic":false}`
-		two = `{"remote_address":"","hostname":"","broadcast_address":"two","tcp_port":4150,"http_port":4151,"version":"","topology_zone":"z","has_topic":%v}`
+		one = `{"remote_address":"","hostname":"","broadcast_address":"one",` +
+			`"tcp_port":4150,"http_port":4151,"version":"","has_topic":false}`
+		two = `{"remote_address":"","hostname":"","broadcast_address":"two",` +
+			`"tcp_port":4150,"http_port":4151,"version":"","topology_zone":"z","has_topic":%v}`
 	)
 	expect := func(query, want string) {
 		t.Helper()
@@ -71,7 +73,7 @@ func TestPublishers(t *testing.T) {
 	expect("", `{"message":"NOT_READY"}`)
 }
 
-// A client that waits is answered when an nsqd is drained.
+// Draining an nsqd wakes a long poll of /publishers.
 func TestPublishersWait(t *testing.T) {
 	f := withTwoNsqds(t)
 	s := start(t, Config{Replica: f})
@@ -129,7 +131,7 @@ func TestDrainRequests(t *testing.T) {
 	}
 }
 
-// Operators see what is drained; nsqlookupd's answers do not change.
+// A drain is visible to operators, and does not change the responses of the nsqlookupd routes.
 func TestDrainedIsShown(t *testing.T) {
 	f := withTwoNsqds(t)
 	s := start(t, Config{Replica: f})
@@ -153,7 +155,7 @@ func TestDrainedIsShown(t *testing.T) {
 	}
 }
 
-// A client that may change only some topics drains no nsqd, because others use that too.
+// A client that is limited to some topics cannot drain an nsqd, because other topics use it too.
 func TestDrainNeedsAllTopics(t *testing.T) {
 	f := withTwoNsqds(t)
 	f.apply(t, fsm.Register(2, "team-a", ""))

@@ -44,7 +44,7 @@ type Route struct {
 	Method string
 	Path   string
 	Kind   Kind
-	Doc    string // what it answers, for the documentation
+	Doc    string // a summary of the route
 }
 
 // handlerFunc returns the response to a request. It uses w only to set deadlines, unless it returns
@@ -93,7 +93,8 @@ func readEntries() []entry {
 	return []entry{
 		onGet(Read, "/ping", "OK, as plain text, while the process runs.", (*Server).ping),
 		onGet(Read, "/info",
-			"The version of the compatible nsqlookupd, that of raftlookupd, and this replica's name, id and process id.", (*Server).showInfo),
+			"The nsqlookupd and raftlookupd versions, and this replica's name, id and process id.",
+			(*Server).showInfo),
 		onGet(Read, "/lookup", "The channels and the producers of `topic`; 404 TOPIC_NOT_FOUND if it does not exist. "+
 			"The nsqds of `zone` and `region` come first; `nearest` leaves out the others if so many remain."+asReads,
 			withTopic((*Server).lookup)),
@@ -104,7 +105,7 @@ func readEntries() []entry {
 		onGet(Read, "/nodes", "All producers, with their topics and whether each is tombstoned."+asReads,
 			(*Server).nodes),
 		onGet(Read, "/publishers",
-			"The nsqds that take new messages, those that have `topic` first; drained ones are left out."+asReads,
+			"The nsqds that accept new messages, starting with those that have `topic`."+asReads,
 			withQuery((*Server).publishers)),
 	}
 }
@@ -115,15 +116,18 @@ func changeEntries() []entry {
 		onPost(Write, "/topic/delete", "Deletes `topic`, its channels and all registrations of them.",
 			withTopic((*Server).deleteTopic)),
 		onPost(Write, "/topic/tombstone",
-			"Hides the producer `node` (broadcast_address:http_port) of `topic` from lookups of that topic for a while.", withTopic((*Server).tombstone)),
+			"Temporarily hides the producer `node` (broadcast_address:http_port) from lookups of `topic`.",
+			withTopic((*Server).tombstone)),
 		onPost(Write, "/producer/drain",
-			"Leaves the nsqd `node` (broadcast_address:http_port) out of /publishers, for the `reason`, until the same request with `undo`.", withQuery((*Server).drain)),
+			"Excludes the nsqd `node` from /publishers and records the `reason`. `undo` ends the drain.",
+			withQuery((*Server).drain)),
 		onPost(Write, "/channel/create", "Creates `channel` of `topic`, and the topic.",
 			withChannel(fsm.CreateChannel)),
 		onPost(Write, "/channel/delete", "Deletes `channel` of `topic`; 404 CHANNEL_NOT_FOUND if it does not exist.",
 			withChannel(fsm.DeleteChannel)),
 		onPost(Write, applyPath,
-			"Creates and deletes the topics and channels in the body, which has a JSON object for each, with action, topic and channel.", (*Server).apply),
+			"Creates and deletes topics and channels in bulk. The body holds one JSON object per change.",
+			(*Server).apply),
 	}
 }
 
@@ -131,7 +135,7 @@ func clusterEntries() []entry {
 	return []entry{
 		onGet(Read, "/livez", "OK while the process runs.", (*Server).live),
 		onGet(Read, "/readyz",
-			"OK if this replica should get requests, else 503 with the reason; with `verbose` all that this depends on, as text. "+
+			"OK if this replica should receive requests, or 503 with the reason. `verbose` adds details. "+
 				"With `tolerate`, the cluster must also survive the loss of that many voters.", (*Server).ready),
 		onGet(Read, "/cluster/status", "This replica, its registry and the members of the cluster.", (*Server).status),
 		onGet(Read, "/metrics", "Metrics of this replica, as text for Prometheus.", (*Server).showMetrics),
@@ -139,14 +143,17 @@ func clusterEntries() []entry {
 			(*Server).showTopicMetrics),
 		onGet(Read, "/sd/nsqd", "All nsqds, for the HTTP service discovery of Prometheus.", (*Server).discoverNsqds),
 		onGet(Read, "/cluster/history",
-			"The newest changes: what was created and deleted, which nsqds came and went, and through whom. Takes `topic`, `producer`, `kind`, `limit`, `index` and `wait`.", withQuery((*Server).history)),
+			"The most recent changes and who made them. "+
+				"Takes `topic`, `producer`, `kind`, `limit`, `index` and `wait`.",
+			withQuery((*Server).history)),
 		onGet(Read, "/cluster/fingerprint",
-			"The registry's fingerprint at the recent applied `index`, or at the newest one; 410 if the index is too old.", withQuery((*Server).fingerprint)),
+			"The fingerprint of the registry at a recent `index`, by default the last one applied.",
+			withQuery((*Server).fingerprint)),
 		onGet(Read, "/cluster/nsqds", "To which replicas each nsqd is connected.", (*Server).nsqds),
 		{
 			Route: Route{http.MethodGet, overviewPath, Read,
-				"What the status page shows: the answer of /cluster/status, a page of the topics that `topics` and `idle` choose " +
-					"from `topics_from` on, and of the nsqds that `nsqds` chooses from `nsqds_from` on."},
+				"The data for the status page: the cluster status, and a page each of topics and nsqds. " +
+					"Takes `topics`, `idle`, `topics_from`, `nsqds` and `nsqds_from`."},
 			respond: (*Server).overview,
 			quiet:   true,
 		},

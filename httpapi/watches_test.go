@@ -16,7 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// Streams and waiting reads share one limit, and each makes room when it ends, however that happens.
+// Streams and long polls share one limit, and each releases its slot however it ends.
 func TestLimitOfWatches(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t"))
@@ -59,8 +59,8 @@ func TestLimitOfWatches(t *testing.T) {
 	}
 }
 
-// BenchmarkWatchMemory reports what a waiting read and a stream keep in memory, plain and with TLS.
-// The default of -max-watches follows from it.
+// BenchmarkWatchMemory reports the memory used by a long poll and by a stream, with and without
+// TLS. The default of -max-watches is derived from it.
 func BenchmarkWatchMemory(b *testing.B) {
 	for _, c := range []struct{ name, path string }{{"read", "/lookup?topic=t&index=2&wait=10m"},
 		{"stream", "/watch?topic=t&heartbeat=1m"}} {
@@ -74,8 +74,8 @@ func BenchmarkWatchMemory(b *testing.B) {
 	}
 }
 
-// watchMemory returns the memory that a server keeps for each of many requests that stay open. With
-// TLS it includes that of the clients.
+// watchMemory returns the server's memory per open request. With TLS, the figure includes the
+// client's memory.
 func watchMemory(b *testing.B, path string, secure bool) float64 {
 	const clients = 2000
 	f := newFakeReplica(b)
