@@ -56,7 +56,8 @@ func TestFindAddress(t *testing.T) {
 	}
 }
 
-// A replica that others cannot reach reports a finding. It refuses to join a cluster, and to start if it has peers.
+// A replica that others cannot reach reports a finding and refuses to join a cluster. If it already
+// has peers, it refuses to start.
 func TestReplicaWithoutClusterPortsServesAlone(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)

@@ -19,7 +19,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
 
-// If the copy was made after the most recent start, only its log shows that it is older.
+// A copy of the data path that was made after the most recent start is rejected too, although only
+// its log shows that it is outdated.
 func TestOlderCopyFromTheSameStartIsRejected(t *testing.T) {
 	for _, role := range []string{"follower", "leader"} {
 		runInBubble(t, role, func(t *testing.T) {
@@ -53,8 +54,9 @@ func TestOlderCopyFromTheSameStartIsRejected(t *testing.T) {
 	}
 }
 
-// The only running peer was down when the change was acknowledged, but it has seen the later start. It neither votes
-// for the copy nor accepts its vote.
+// A peer that was down when a change was acknowledged still rejects an outdated copy of a data
+// path, because it has seen a later start of that replica. The peer neither votes for the copy nor
+// accepts its vote.
 func TestPeerThatSawALaterStartRejectsTheCopy(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
@@ -78,7 +80,8 @@ func TestPeerThatSawALaterStartRejectsTheCopy(t *testing.T) {
 	})
 }
 
-// The original keeps running.
+// A replica started from a copy of a running replica's data path shuts down, and the original keeps
+// running.
 func TestCopyOfARunningReplicaShutsDown(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
@@ -228,7 +231,8 @@ func TestNewStartClosesConnectionsOfTheOldOne(t *testing.T) {
 	})
 }
 
-// Otherwise a crash could make this replica forget a start that it has accepted.
+// A peer's start is written to disk before it is accepted, so that a crash cannot make this replica
+// forget it.
 func TestPeerStartIsPersistedBeforeItIsAccepted(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))

@@ -264,8 +264,8 @@ func TestBootstrapWaitsForSpace(t *testing.T) {
 	})
 }
 
-// A bootstrap that cannot write its entry leaves its term behind, so the library would refuse another attempt until the
-// replica has restarted.
+// A bootstrap that fails to write its entry has already stored its term. hashicorp/raft then
+// rejects another attempt until the replica has restarted, so the replica shuts down.
 func TestFailedBootstrapShutsTheReplicaDown(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)

@@ -183,7 +183,7 @@ func (i *image) recover(t *testing.T, branches ...*branch) {
 	}
 }
 
-// found reads the image as a start does.
+// found returns the state of the image's log, as a starting replica would read it.
 func (i *image) found(t *testing.T) storage.LogState {
 	t.Helper()
 	s, closeStores := storesOf(t, i.dir)
@@ -194,7 +194,7 @@ func (i *image) found(t *testing.T) storage.LogState {
 	return s.Found
 }
 
-// keeps checks that the acknowledged entries are there after the obsolete ones are removed.
+// keeps checks that the acknowledged entries survive the removal of obsolete entries.
 func (i *image) keeps(t *testing.T, s storage.LogState) {
 	t.Helper()
 	for _, p := range s.Spans {

@@ -345,7 +345,8 @@ func (n *crashNode) append(h *branch, term, first, last, commit uint64) raft.App
 	return answer
 }
 
-// overrule forgets acknowledged entries of a deposed leader that a newer one has replaced, because they may be deleted.
+// overrule stops expecting the acknowledged entries that a newer leader has replaced, because the
+// replica may delete them.
 func (n *crashNode) overrule(h *branch) {
 	if n.camera == nil {
 		return

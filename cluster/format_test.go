@@ -98,7 +98,8 @@ func TestReplicaThatLacksTheFormatIsRejected(t *testing.T) {
 	})
 }
 
-// A reader counts too, because it would stop at an entry in a format that it does not support.
+// An old reader prevents a format upgrade just as a voter does, because it would stop at an entry
+// in a format that it does not support.
 func TestOldReaderHoldsTheFormatBack(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var voterIsOld, readerIsOld atomic.Bool

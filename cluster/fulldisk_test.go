@@ -109,7 +109,8 @@ func TestFullDiskAtOneOfThreeReplicas(t *testing.T) {
 	})
 }
 
-// This holds even if the replica has written nothing since its disk filled up.
+// Leadership is not transferred to a replica with a full disk, even if that replica has written
+// nothing since the disk filled up.
 func TestNoTransferToAReplicaWithAFullDisk(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)

@@ -322,7 +322,7 @@ func TestNewReplicaWithOldKeys(t *testing.T) {
 	})
 }
 
-// The failure is logged only once.
+// A failure to store the keys is retried, and is logged only once.
 func TestStoringKeysIsRetried(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		said := new(output.Text)
@@ -349,8 +349,8 @@ func TestStoringKeysIsRetried(t *testing.T) {
 	})
 }
 
-// A replica that was removed while it was down and has missed a rotation reports that, so that the operator does not
-// assume that the others are dead.
+// A replica that was removed while it was down, and has missed a key rotation, reports that its
+// keys are outdated. Otherwise the operator might assume that the other replicas are dead.
 func TestRemovedReplicaWithOldKeys(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 4, keepDeadVoters)

@@ -147,7 +147,7 @@ func TestBetterConnectedVoter(t *testing.T) {
 	})
 }
 
-// No other voter reaches a dead voter either, so there is no better leader.
+// A dead voter does not move leadership, because no other voter can reach it either.
 func TestDeadVoterDoesNotMoveLeadership(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
@@ -274,7 +274,8 @@ func TestLeaderThatCannotCommitStepsAside(t *testing.T) {
 	})
 }
 
-// The library's transfer would wait until the voter has the pending entry.
+// A leader that cannot commit can still transfer leadership. The transfer in hashicorp/raft would
+// wait until the target has the pending entry.
 func TestTransferFromALeaderThatCannotCommit(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, stalled := newStalledCluster(t)
@@ -294,8 +295,8 @@ func TestTransferFromALeaderThatCannotCommit(t *testing.T) {
 	})
 }
 
-// The leader keeps committing. The library's own transfer would wait for the follower to catch up, and commit nothing
-// meanwhile.
+// A transfer to a follower that receives no entries fails, and the leader keeps committing. The
+// transfer in hashicorp/raft would wait for the follower to catch up, and commit nothing meanwhile.
 func TestTransferToAStarvedFollowerFails(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
@@ -319,7 +320,8 @@ func TestTransferToAStarvedFollowerFails(t *testing.T) {
 	})
 }
 
-// The transport retries a request to an unreachable follower until that is removed or the leader closes.
+// The transport retries a request to an unreachable follower until the follower is removed or the
+// leader is closed.
 func TestRetriesEndOnRemovalAndOnClose(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)

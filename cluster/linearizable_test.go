@@ -80,7 +80,8 @@ func (h *recorder) play(ctx context.Context, client int, level consistency.Level
 	random := rand.New(rand.NewPCG(7, uint64(client)))
 	for await.Sleep(ctx, time.Duration(random.IntN(40_000))*time.Microsecond) {
 		in := topicInput{topic: fmt.Sprintf("topic-%d", random.IntN(3))}
-		// A change at a replica that is cut off may take effect at any time, and would explain any read.
+		// Send no changes to a replica that is cut off. They could take effect at any time, so the
+		// checker would accept any read.
 		changing, reading := h.replicas[1+random.IntN(2)].Load(), h.replicas[random.IntN(3)].Load()
 		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 		call := h.now()
@@ -168,7 +169,8 @@ func (h *recorder) reads() int {
 	return n
 }
 
-// readMissing reads a topic at a replica that is cut off and lacks it. A linearizable read must fail there.
+// readMissing reads a topic at a replica that is cut off and does not have the topic. A
+// linearizable read must fail there.
 func (h *recorder) readMissing(ctx context.Context, old, leader *Replica, n int, level consistency.Level) {
 	const client = 8 // Clients 0 to 7 are busy.
 	in := topicInput{topic: fmt.Sprintf("unseen-%d", n), kind: fsm.KindCreateTopic}

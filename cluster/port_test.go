@@ -27,7 +27,8 @@ func overwriteFirst(from string) *raft.AppendEntriesRequest {
 	}
 }
 
-// The handshake fails, so the message is never read. The same sender is obeyed if it belongs to this cluster.
+// A Raft message from another cluster is never read, because the handshake fails. The same message
+// is accepted if the sender belongs to this cluster.
 func TestRaftMessagesFromAnotherClusterAreRejected(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))

@@ -58,7 +58,8 @@ func TestFSMReturnsRejections(t *testing.T) {
 	}
 }
 
-// Applying further entries would make the state differ from that of the other replicas.
+// The FSM stops at an invalid entry, because applying later entries would make its state diverge
+// from the other replicas.
 func TestFSMStopsAtAnInvalidEntry(t *testing.T) {
 	for name, data := range map[string][]byte{
 		"newer change": fsm.EncodeCommands(fsm.Change{Kind: 99}),

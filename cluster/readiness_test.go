@@ -190,7 +190,8 @@ func TestHeartbeatsAloneDoNotKeepAFollowerFresh(t *testing.T) {
 		if !strings.Contains(listings(f.registry.State()), `"topic"`) {
 			t.Error("it is ready without the topic")
 		}
-		// Its first freshness may date from a request that it sent before the commit returned.
+		// Wait, because the follower's freshness may at first be based on a request that it sent
+		// before the commit returned.
 		eventually.True(t, eventually.Soon, "the follower is fresh", func() error {
 			if asOf := f.reads.FreshAsOf(); !asOf.After(committed) {
 				return fmt.Errorf("as of %s before the topic", committed.Sub(asOf))
@@ -223,7 +224,8 @@ func (h *committedTopics) Write(ctx context.Context, r *Replica) {
 	}
 }
 
-// check returns an error if the replica's state lacks a topic that was committed by the time as of which it is fresh.
+// check returns an error if the replica's state lacks a topic that was committed before the time
+// that FreshAsOf reports.
 func (h *committedTopics) check(r *Replica) error {
 	h.mu.Lock()
 	known := h.all[max(0, len(h.all)-200):]

@@ -122,7 +122,8 @@ func TestRecoverPreservesOwnerModeAndLinks(t *testing.T) {
 	})
 }
 
-// A replica that leaves its cluster deletes its data, but keeps the links to where it was.
+// A replica that leaves its cluster deletes its data, but keeps the symbolic links that pointed to
+// the data.
 func TestResetPreservesLinks(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir, elsewhere := storagetest.New(t), t.TempDir()

@@ -17,7 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// That data may be the last copy.
+// Recover keeps the data of a replica that has left its cluster, because it may be the last copy.
 func TestRecoverKeepsTheDataOfAReplicaThatLeft(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
@@ -55,7 +55,8 @@ func TestRecoverForgetsTheOldCluster(t *testing.T) {
 	})
 }
 
-// This holds even if the replica crashed before its identity file recorded that the log has entries.
+// Recover reports the newest configuration in the log, even if the replica crashed before its
+// identity file recorded that the log has entries.
 func TestRecoverReportsTheNewestConfiguration(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := storagetest.New(t)

@@ -45,7 +45,7 @@ func TestRestart(t *testing.T) {
 	})
 }
 
-// The time for which the replica was stopped does not count.
+// The time during which the replica was stopped does not count toward the grace period.
 func TestGracePeriodBeginsAtTheRestart(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)

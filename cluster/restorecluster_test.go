@@ -61,7 +61,8 @@ func TestRestoreBringsConnectedNsqdsBack(t *testing.T) {
 	})
 }
 
-// A replica that receives the restore within a Raft snapshot never applies the request to resync.
+// A replica that catches up on a restore through a Raft snapshot never applies the resync entry,
+// but must still register its nsqds again.
 func TestNsqdsComeBackAfterARestoreWithinASnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
@@ -76,8 +77,8 @@ func TestNsqdsComeBackAfterARestoreWithinASnapshot(t *testing.T) {
 	})
 }
 
-// A preview changes nothing and predicts the restore, which names what it removes, ignores the
-// limits, and reports them.
+// A preview changes nothing and predicts the result of the restore. The restore lists what it
+// removes, and reports exceeded limits instead of enforcing them.
 func TestPreviewPredictsTheRestore(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		source := registryOf(t, fsm.CreateChannel("a", "c1"), fsm.CreateChannel("a", "c2"),
@@ -174,8 +175,8 @@ func TestRestoreIsRepeatedAfterItsReplicaWasLost(t *testing.T) {
 // restoredTopics is a number of topics whose restore takes many entries of the log.
 const restoredTopics = 5000
 
-// newSlowCluster returns three replicas. After slow, each write of their logs takes long, so that a
-// restore is not done before it is disturbed. release ends that.
+// newSlowCluster returns a cluster of three replicas. Calling slow delays every log write, so that
+// the test can interrupt a restore before it finishes. Calling release removes the delay.
 func newSlowCluster(t *testing.T) (c *testCluster, slow, release func()) {
 	t.Helper()
 	c = newTestCluster(t, 3, nil)

@@ -277,7 +277,8 @@ func TestRemovedReplicaCountsAsLeaving(t *testing.T) {
 	})
 }
 
-// The journal needs to know about pauses, because it turns a CloseSession that has waited through one into a detach.
+// The journal must be told when the process was paused, because it turns a CloseSession that was
+// queued during a pause into a detach.
 func TestJournalIsToldOfPauses(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		mark := time.Now()

@@ -273,8 +273,8 @@ func copyMeta(from, to string) error {
 	return os.WriteFile(filepath.Join(to, "meta.json"), raw, 0o644)
 }
 
-// The log begins after the newest snapshot. If that is damaged after it was verified, starting from the older one would
-// skip entries.
+// Raft must not fall back to an older snapshot if the newest one is damaged after it was verified.
+// The log begins after the newest snapshot, so entries would be skipped.
 func TestRaftDoesNotFallBackToAnOlderSnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir, folders := twoSnapshots(t)

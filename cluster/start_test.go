@@ -257,7 +257,8 @@ func TestStartRemovesAPartialIncomingSnapshot(t *testing.T) {
 	})
 }
 
-// Without that record, the next start could mistake a lost log for a new one.
+// A replica stops if it cannot record that its log has entries, because the next start could
+// otherwise mistake a lost log for a new one.
 func TestReplicaStopsIfItCannotRecordItsFirstEntry(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))

@@ -86,9 +86,10 @@ func (c *faultyCluster) commits(r *Replica) {
 	c.acks.topics = append(c.acks.topics, topic)
 }
 
-// survive breaks the disk of one replica while all three accept changes. Its writes return outcome, after hanging until
-// the others have moved on if hangs is true. The replica must shut down with an error that contains all of says. After
-// its restart, no replica may lack an acknowledged change.
+// survive breaks the disk of one replica while all three accept changes. Writes to that disk return
+// outcome; if hangs is true, they first hang until the other replicas have moved on. The replica
+// must shut down with an error that contains every string in says. After its restart, no replica
+// may lack an acknowledged change.
 func (c *faultyCluster) survive(sick int, hangs bool, outcome error, says ...string) {
 	c.t.Helper()
 	r := c.replicas[sick]
@@ -213,8 +214,8 @@ func TestTransientLogFailureOnlyDelaysChanges(t *testing.T) {
 	})
 }
 
-// The others elect a new leader long before the watchdog would shut the old one down. The old leader follows once its
-// disk works again.
+// If the leader's disk hangs, the others elect a new leader long before the watchdog would shut the
+// old one down. The old leader becomes a follower once its disk works again.
 func TestLeaderWithAHungDiskStopsItsHeartbeats(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)

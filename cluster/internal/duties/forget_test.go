@@ -62,7 +62,8 @@ func TestVacantNamesAreDueAfterTheGrace(t *testing.T) {
 	after(time.Hour) // The time before a vacancy is first seen does not count.
 	after(grace - time.Second)
 
-	// An nsqd holds the channel briefly between two scans, which restarts its grace only.
+	// An nsqd holds the channel briefly between two scans, which restarts the grace period of only
+	// that channel.
 	s = r.connect("b", 4150)
 	r.send(fsm.Register(s, "t", "x#ephemeral"), fsm.CloseSession(s))
 	after(time.Second, fsm.Prune("e#ephemeral"))

@@ -31,7 +31,8 @@ func TestProbeIsDue(t *testing.T) {
 	}
 }
 
-// The link to an idle replica shows no symptoms of its own.
+// A symptom on one link makes the leader probe all links, because a broken link to an idle replica
+// shows no symptoms of its own.
 func TestSymptomOnOneLinkProbesAll(t *testing.T) {
 	w := loneLeader(t).progress
 	for name, symptom := range map[string]func(){

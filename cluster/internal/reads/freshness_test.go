@@ -120,8 +120,8 @@ func TestMajorityContactHolds(t *testing.T) {
 	}
 }
 
-// A leader under load is fresh as of the last time at which its commit index was one that it has
-// since applied.
+// A leader under load is fresh as of the latest time at which it recorded a commit index that it
+// has since applied.
 func TestAppliedAsOf(t *testing.T) {
 	start := time.Now()
 	var c Freshness

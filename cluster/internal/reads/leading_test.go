@@ -289,8 +289,8 @@ func TestReadIndexOfALostTerm(t *testing.T) {
 	}
 }
 
-// A leader is fresh as of now if it has applied everything that it committed. While it may not
-// serve reads, only the freshness that it had as a follower counts.
+// A leader is fresh as of now if it has applied everything that it committed. While it is not
+// allowed to serve reads, it falls back to the freshness that it had as a follower.
 func TestFreshnessOfALeader(t *testing.T) {
 	r, _ := newLeader(t)
 	r.journal = journal.New("me", 1)
