@@ -20,13 +20,15 @@ const (
 type view struct {
 	// producers holds the addresses, as host:port, in the response that has just arrived.
 	producers []string
-	// listedEarlier holds the addresses in the last responses of the other polled servers. They are
-	// not missing, but connecting to them could recreate a topic that was deleted since.
+	// listedEarlier holds the addresses from the most recent responses of the other polled servers.
+	// These producers do not count as missing. They are not dialed either, because that could
+	// recreate a topic that has since been deleted.
 	listedEarlier []string
-	// complete reports that a producer in neither list is missing. Otherwise its state is unknown.
+	// complete reports that a producer absent from both lists is known to be unlisted. If it is
+	// false, the state of such a producer is unknown.
 	complete bool
-	// since is the earliest time at which a newly missing producer may have been unlisted: the
-	// previous poll. It is zero for a stream, which reports changes as they happen.
+	// since is the time of the previous poll, which is the earliest that a newly missing producer
+	// can have been unlisted. It is zero for a stream, which reports changes as they happen.
 	since time.Time
 }
 
@@ -62,8 +64,8 @@ type connector struct {
 
 	// expiry fires when the next missing producer is due to be disconnected.
 	expiry *time.Timer
-	// pausedAt is when views stopped being complete, or zero while they are. Linger does not
-	// elapse in between.
+	// pausedAt is when the views became incomplete, or zero if the latest view is complete. The
+	// Linger countdown is paused while it is set.
 	pausedAt time.Time
 	// resumedAt is when views last became complete.
 	resumedAt time.Time
@@ -125,7 +127,8 @@ func (c *connector) update(v view, now time.Time) {
 	if !v.complete {
 		return
 	}
-	// However long PollInterval is, a producer gets half of Linger to be listed again.
+	// Count Linger from the previous poll, but leave a producer at least half of Linger to
+	// reappear, even if PollInterval is long.
 	unlisted := latest(cmp.Or(v.since, now), now.Add(-c.d.cfg.Linger/2))
 	unlisted = latest(unlisted, c.resumedAt)
 	for address, p := range c.producers {
@@ -135,8 +138,8 @@ func (c *connector) update(v view, now time.Time) {
 	}
 }
 
-// setPaused stops or resumes Linger. Restarting it instead would let an ordinary failover push the
-// disconnect past go-nsq's own reconnect.
+// setPaused pauses or resumes the Linger countdown. The countdown is not restarted, because an
+// ordinary failover could then delay the disconnect until go-nsq has reconnected on its own.
 func (c *connector) setPaused(paused bool, now time.Time) {
 	switch wasPaused := !c.pausedAt.IsZero(); {
 	case paused && !wasPaused:
@@ -215,7 +218,7 @@ func (c *connector) connected(o outcome, now time.Time) {
 	p := c.producers[o.address]
 	p.connecting = false
 	if p.missing() {
-		defer c.expire(now) // It may have become due during the attempt.
+		defer c.expire(now) // The producer's Linger may have elapsed during the attempt.
 	}
 	already := c.d.cfg.AlreadyConnected
 	if o.err == nil || (already != nil && errors.Is(o.err, already)) {

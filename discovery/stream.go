@@ -34,9 +34,9 @@ func (t *stream) close() {
 	_ = t.body.Close()
 }
 
-// open returns a stream that has delivered the topic's state. Canceling searching aborts the
-// request until then; afterwards, only ctx does. open never resumes an earlier stream, because a
-// single event carries the topic's whole state.
+// open opens a stream and waits for it to deliver the topic's state. Until then, canceling the
+// searching context aborts the request; afterwards, only canceling ctx does. open never resumes an
+// earlier stream, because a single event carries the topic's whole state.
 func (s *source) open(ctx, searching context.Context, srv *server) (*stream, error) {
 	ctx, end := context.WithCancelCause(ctx)
 	leave := context.AfterFunc(searching, func() { end(context.Cause(searching)) })
@@ -91,7 +91,8 @@ func (s *source) begin(t *stream) error {
 	return nil
 }
 
-// next reads an event and updates now. It reports whether the event was about the topic.
+// next reads an event and updates the stream's current view. It reports whether the event was about
+// the topic.
 func (t *stream) next() (news bool, err error) {
 	e, err := t.events.next()
 	switch {

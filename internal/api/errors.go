@@ -61,11 +61,11 @@ var (
 	ErrLeft = unavailable("ISOLATED", "this replica is rejecting nsqds because it is leaving or has left its cluster")
 )
 
-// ErrLimit is the kind, for Errorf, of a change that would exceed one of the limits on clients.
+// ErrLimit is passed to Errorf to reject a change that would exceed one of the limits on clients.
 var ErrLimit = &Error{Code: http.StatusTooManyRequests, Message: "LIMIT_REACHED"}
 
-// These are the kinds, for Errorf, of rejected operations on the cluster. The HTTP API prefixes the
-// message of ErrRefused with the operation, as in JOIN_REFUSED.
+// These errors are passed to Errorf to reject an operation on the cluster. The HTTP API prefixes
+// the message of ErrRefused with the operation, as in JOIN_REFUSED.
 var (
 	ErrRefused       = &Error{Code: http.StatusConflict, Message: "REFUSED"}
 	ErrNoSuchReplica = &Error{Code: http.StatusNotFound, Message: "NO_SUCH_REPLICA"}

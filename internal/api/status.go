@@ -146,8 +146,8 @@ type RegistryStatus struct {
 	// Overlay reports that reads include the pending changes, because there is no quorum to commit
 	// them.
 	Overlay bool `json:"overlay"`
-	// EntryFormat is the format in which log entries are being written. LogLevel holds the same
-	// value under the only name that release 0.2.0 knows.
+	// EntryFormat is the format in which log entries are being written. LogLevel duplicates it for
+	// release 0.2.0, which knows the field only by that name.
 	EntryFormat uint64 `json:"entry_format,omitzero"`
 	LogLevel    uint64 `json:"log_level"`
 	// WithoutChannels counts the nsqds that failed to fetch the channels of their latest new topic

@@ -190,8 +190,8 @@ func (e *Entry) prepare() (problems []string) {
 	return problems
 }
 
-// patterns is like items, for topic patterns. It keeps an element that can match nothing unchanged,
-// because splitting "{a,b,c}-*" would grant topic b, and dropping "" could leave an empty list,
+// patterns is like items, but for topic patterns. An element that cannot match any topic is kept
+// unchanged: splitting "{a,b,c}-*" would grant topic b, and dropping "" could leave an empty list,
 // which grants all topics.
 func patterns(topics []string) []string {
 	var all []string

@@ -97,7 +97,8 @@ func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 }
 
 // HasExpired reports whether a handshake with a server failed because a certificate is expired or
-// not yet valid. theirs refers to the server's certificate, and ours to this replica's.
+// not yet valid. The result theirs is true if it is the server's certificate, and ours if it is
+// this replica's.
 func HasExpired(err error) (theirs, ours bool) {
 	var invalid x509.CertificateInvalidError
 	alert := alertOf(err)

@@ -87,8 +87,9 @@ func (p *Peers) Client() *tls.Config {
 		MinVersion: tls.VersionTLS13,
 		RootCAs:    now.ClientCAs,
 		ServerName: p.role,
-		// With the Certificates field, crypto/tls would withhold a certificate that the server does
-		// not trust, and the server could not report what is wrong with it.
+		// Use a callback instead of the Certificates field. With the field, crypto/tls withholds a
+		// certificate that the server does not trust, so the server could not report what is wrong
+		// with it.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return &now.Certificates[0], nil
 		},

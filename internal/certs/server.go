@@ -123,8 +123,8 @@ type loaded struct {
 	sum   [sha256.Size]byte // checksum of the files
 }
 
-// load reads and parses the files. It returns nil on error, and if their checksum still equals
-// former.
+// load reads and parses the files. It returns nil on error, or if the files are unchanged since the
+// checksum former was taken.
 func (f Files) load(former [sha256.Size]byte) (*loaded, error) {
 	c, sum, err := f.read()
 	if err != nil || sum == former {

@@ -82,7 +82,8 @@ type Log struct {
 
 // Replica holds the settings that differ between the replicas of a cluster.
 type Replica struct {
-	// Name yields to the name stored in the data path, unless it was set explicitly.
+	// Name is the replica's name. A name stored in the data path takes precedence, unless Name was
+	// set explicitly.
 	Name     string
 	DataPath string
 	Reader   bool

@@ -18,8 +18,9 @@ func (p *parser) paraphrasedBy(name string) []option {
 	return p.protectionsLike(name)
 }
 
-// renamedBy returns the settings whose words the name has, apart from synonyms, order and filler:
-// auth_path, allowed_nsqds, connection_limit. The first two or more words of a setting count too.
+// renamedBy returns the settings that consist of the same words as name, ignoring synonyms, word
+// order and filler words. Examples of such names are auth_path, allowed_nsqds and connection_limit.
+// A name also matches if it consists of the first two or more words of a setting.
 func (p *parser) renamedBy(name string) []option {
 	words := canonicalWords(name)
 	var matches []option
@@ -38,9 +39,9 @@ func (p *parser) renamedBy(name string) []option {
 	return matches
 }
 
-// protectionsLike returns the protections that share the most words with a name that is about
-// authentication, TLS, gossip or allowed networks. Names with a foreign prefix, such as db_ssl_mode,
-// and the settings of NSQ's other programs match nothing.
+// protectionsLike returns the security settings that share the most words with name, provided that
+// name is about authentication, TLS, gossip or allowed networks. Names with a foreign prefix, such
+// as db_ssl_mode, and the settings of NSQ's other programs match nothing.
 func (p *parser) protectionsLike(name string) []option {
 	words := canonicalWords(name)
 	at := slices.IndexFunc(words, func(word string) bool { return slices.Contains(protectionWords, word) })
@@ -54,7 +55,8 @@ func (p *parser) protectionsLike(name string) []option {
 		if !o.protects() || !slices.Contains(own, words[at]) {
 			continue
 		}
-		// A setting that starts like the name wins a tie: auth-file, not tls-client-auth-policy.
+		// Break ties in favor of a setting that starts with the name's security word, such as
+		// auth-file over tls-client-auth-policy.
 		score := 2 * (len(own) - len(without(own, words)))
 		if own[0] == words[at] {
 			score++
@@ -78,8 +80,9 @@ func (o option) protects() bool {
 var (
 	protectionWords = []string{"auth", "tls", "allow", "gossip", "cert", "ca", "key"}
 
-	// foreignTerms are what other servers call our protections. Their words are too common to count alone:
-	// a wrapper script may well have a variable for a user or an access log.
+	// foreignTerms are other servers' names for our security settings. They are matched as whole
+	// terms because their individual words are too common: a wrapper script may well have a
+	// variable for a user or an access log.
 	foreignTerms = map[string]string{
 		"tokens-file":   "auth-file",
 		"users-file":    "auth-file",
@@ -93,14 +96,15 @@ var (
 	// fillerWords add nothing to the name of a setting.
 	fillerWords = []string{program, "file", "address", "list", "mode", "enable", "use", "network", "to", "from"}
 
-	// qualifierWords may precede a protection word in a name that is still about this program.
+	// qualifierWords are the words that may precede a security term without suggesting that the
+	// name belongs to another program.
 	qualifierWords = []string{
 		"http", "tcp", "client", "server", "cluster", "raft", "peer", "nsqd",
 		"require", "verify", "security", "root", "private", "ip",
 	}
 
-	// ofOtherNSQProgram matches the settings of nsqd and nsqadmin that look like our protections. Some
-	// installations keep one file for all of NSQ's programs.
+	// ofOtherNSQProgram matches the settings of nsqd and nsqadmin that resemble our security
+	// settings. Some installations keep one file for all of NSQ's programs.
 	ofOtherNSQProgram = regexp.MustCompile(`(?i)^(auth.http|http.client.tls|allow.config|acl.http)[-_]`)
 
 	synonyms = invert(map[string][]string{
@@ -118,7 +122,7 @@ var (
 		"tls":        {"ssl", "mtls", "encrypt", "encryption"},
 	})
 
-	// wordBoundary matches where a name continues with a new word that no separator announces.
+	// wordBoundary matches a boundary between two words that have no separator, as in camel case.
 	wordBoundary = regexp.MustCompile(`([a-z])([A-Z])|(?i:\b(auth|tls|ssl|ca|cert|key)(file|path|cert|key))`)
 	separators   = regexp.MustCompile(`[^a-z0-9]+`)
 )

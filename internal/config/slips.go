@@ -14,12 +14,14 @@ type slip struct {
 	// flag.
 	value      string
 	candidates []option
-	// spell formats a candidate in the same style as at: as a flag, a variable or a key.
+	// spell formats a suggested setting in the style that the operator used: as a flag, a variable
+	// or a file key.
 	spell func(option) string
 }
 
-// rejectSlips fails for each slip whose setting is missing. If the setting was given as well, the
-// name belongs to something else, such as a variable that a wrapper script passes on as a flag.
+// rejectSlips reports an error for each probable misspelling (slip) of a setting that was not
+// given. If the correctly spelled setting was given too, the unknown name is assumed to serve
+// another purpose, such as a variable that a wrapper script passes on as a flag.
 func (p *parser) rejectSlips() {
 	for _, s := range p.slips {
 		if slices.ContainsFunc(p.options, func(o option) bool { return p.usesPathOf(o, s) }) {
@@ -32,8 +34,9 @@ func (p *parser) rejectSlips() {
 	}
 }
 
-// usesPathOf reports whether a setting has the words of a variable's name, and uses its file or a file
-// in its directory, as -tls-key does with KEY_FILE or TLS_DIR.
+// usesPathOf reports whether an unknown variable merely supplies the path for the setting o, as
+// KEY_FILE or TLS_DIR may for -tls-key. The variable's name must consist of words from the
+// setting's name, and its value must be the setting's file or a directory that contains it.
 func (p *parser) usesPathOf(o option, s slip) bool {
 	unmatched := without(canonicalWords(s.at.name), fillerWords, canonicalWords(o.name))
 	if !o.isPath() || s.value == "" || len(unmatched) > 0 {
@@ -44,8 +47,9 @@ func (p *parser) usesPathOf(o option, s slip) bool {
 	return shown == quote(s.value) || strings.HasPrefix(shown, inside)
 }
 
-// supersedes reports whether a setting was given in place of a slip. A protection that was left at its
-// default, like auth_file = "" from a template, counts only if the slip asks for the default too.
+// supersedes reports whether the setting o was given explicitly, so that the misspelled name s can
+// be ignored. If o is a security setting that was given its default value, such as auth_file = ""
+// from a template, s is ignored only if it has that value too.
 func (p *parser) supersedes(o option, s slip) bool {
 	if !p.given.Given(o.name) {
 		return false
@@ -75,9 +79,9 @@ func (p *parser) checkPrefix(key, value string) {
 	})
 }
 
-// checkStrayWords rejects words on the command line that were meant to set one of our own settings.
-// Others are ignored, as nsqlookupd does. A slip here is reported even if the setting is given
-// elsewhere, because the command line would have overridden it.
+// checkStrayWords rejects positional arguments that were meant to set one of raftlookupd's own
+// settings. It ignores other positional arguments, as nsqlookupd does. The mistake is reported even
+// if the setting is given elsewhere, because the command line would have overridden it.
 func (p *parser) checkStrayWords(words []string) {
 	for _, word := range words {
 		for _, field := range strings.Fields(word) {
@@ -132,7 +136,8 @@ func firstFile(paths ...string) string {
 	return ""
 }
 
-// hasOwnSettings reports whether path is a configuration file with a setting that is ours alone.
+// hasOwnSettings reports whether path is a configuration file that contains a setting specific to
+// raftlookupd.
 func (p *parser) hasOwnSettings(path string) bool {
 	f, err := readFile(path)
 	return err == nil && slices.ContainsFunc(p.options, func(o option) bool {

@@ -19,7 +19,7 @@ func (p *parser) cleanValue(o option, text string, at place) (string, error) {
 	}
 	if o.isPath() {
 		if _, err := os.Lstat(text); err == nil {
-			return text, nil // An existing path is never second-guessed.
+			return text, nil // An existing path is used as it is.
 		}
 	}
 	inner := strings.TrimSpace(text)

@@ -18,7 +18,8 @@ func (c *checker) checkMemberKeys() {
 			ownKey = m.Key
 		}
 	}
-	// A replica sends its full report, which always has a clock, only to peers that it trusts.
+	// A replica sends its full report only to peers that it trusts. A full report always includes
+	// the clock, so a report without one indicates distrust.
 	distrustsUs := func(m api.Member) bool {
 		r, responded := c.Reports[m.ID]
 		return responded && r.ClockMS == 0 && m.Key != ownKey && m.Key != ""

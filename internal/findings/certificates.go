@@ -17,8 +17,9 @@ const (
 	renewFraction = 8
 )
 
-// The uses of a certificate, as the details of a Certificate finding name them. lookupctl doctor
-// searches for these phrases, also in the findings of other releases, so they must not change.
+// These phrases state what a certificate is used for in the details of a Certificate finding. They
+// must not change, because lookupctl doctor searches for them, including in findings from other
+// releases.
 const (
 	ForClients  = "for clients"
 	ForReplicas = "for other replicas"

@@ -141,7 +141,7 @@ func (c *checker) checkConditions() {
 		explained := c.explained[m.ID]
 		for _, condition := range c.Reports[m.ID].Conditions {
 			if explained && (condition.Kind == RestartBlocked || condition.Kind == RepeatedErrors) {
-				continue // An expired certificate or a full disk also causes these.
+				continue // These findings are also symptoms of an expired certificate or a full disk.
 			}
 			c.explained[m.ID] = c.explained[m.ID] || condition.RootCause
 			c.add(api.Finding{

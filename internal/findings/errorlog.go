@@ -39,7 +39,7 @@ var digits = regexp.MustCompile(`[0-9]+`)
 type ErrorLog struct {
 	mu     sync.Mutex
 	series map[string]*errorSeries
-	// starts is the last argument of ObserveStarts.
+	// starts holds the incarnations that were last passed to ObserveStarts.
 	starts map[string]uint64
 }
 

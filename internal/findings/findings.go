@@ -108,7 +108,7 @@ func (c *checker) checkCluster() {
 	c.checkUnknownReplicas()
 }
 
-// add records a finding. Replica in its What stands for the replicas in its Where.
+// add records a finding. It replaces the Replica placeholder in What with the names in Where.
 func (c *checker) add(f api.Finding) {
 	f.What = nameReplicas(f.What, f.Where)
 	// A nil list would be null in JSON. Topics is cut to the topics that the text names.

@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// HangingWrite is the write latency at which a disk counts as hanging. A replica reports it after
-	// two writes this slow, or after one that is three times as slow. Votes and a new leader's first
-	// entry must be written to disk, so such a replica needs seconds to win an election, if it can.
+	// HangingWrite is the write latency at which a disk counts as hanging. A replica reports a
+	// hanging disk after two writes this slow, or after one that is three times as slow. Votes and
+	// a new leader's first entry must be written to disk, so such a replica needs seconds to win an
+	// election, if it can win at all.
 	HangingWrite = time.Second
 	// FarBehind is the lag, in log entries, at which a voter cannot stand in for another one.
 	FarBehind = 1000

@@ -81,7 +81,7 @@ func (c *checker) checkOfflineNsqds() {
 			drainCommands = append(drainCommands, "`lookupctl drain "+Quote(nsqd.Name)+"`")
 		}
 	}
-	// A long list is cut short, so the nsqds that took a topic with them come first.
+	// A long list is truncated, so put first the nsqds that were the last to hold some topic.
 	offline := slices.Concat(lastHolders, others)
 	n := len(offline)
 	if n == 0 {

@@ -53,8 +53,8 @@ type Report struct {
 	Conditions []Condition   `json:"conditions,omitempty"`
 }
 
-// These reasons in Report.Refused are not kinds of findings, because finding their cause takes the
-// reports of several replicas.
+// These values of Report.Refused describe symptoms rather than kinds of findings. Diagnosing their
+// cause requires the reports of several replicas.
 const (
 	// Silent means that the peer does not respond, and nothing shows whether it is still running.
 	Silent = "silent"

@@ -48,7 +48,8 @@ func Summarize(s *api.Status) api.Summary {
 	case sum.Severity == api.Warning:
 		sum.Title = "Operational, with " + Count(len(WithoutNotes(s.Findings)), "warning")
 	case v.Voters > 2 && v.MayFail == 0:
-		// Only a replica within its startup grace is unable to lead without causing a finding.
+		// No failure can be tolerated, yet there is no problem or warning. That happens only while
+		// a replica is within its startup grace period.
 		sum.Title = "A replica is starting"
 	}
 	return sum

@@ -76,7 +76,8 @@ func (c *checker) checkUnheldChannels() {
 	}
 }
 
-// unheldFinding returns a note about channels. state completes a sentence about them.
+// unheldFinding returns a note about channels that no nsqd holds. The state argument is the phrase
+// that follows "N channels" in the headline.
 func unheldFinding(channels []UnheldChannel, state string) api.Finding {
 	var topics, names, commands []string
 	for i, c := range channels[:min(len(channels), maxTopics)] {

@@ -55,7 +55,8 @@ func VotingOf(f Facts) api.Voting {
 // reachability returns, for each voter, a bit set of the voters that it can reach, including itself.
 func reachability(f Facts, voters []api.Member) []uint {
 	blocked := func(a, b api.Member) bool {
-		// Silence is not counted as a partition, because a replica that hangs soon becomes unhealthy.
+		// A peer that merely does not respond is not counted as partitioned. If it hangs, it will
+		// soon be reported as unhealthy instead.
 		reason := f.Reports[a.ID].Refused[b.ID]
 		return reason != "" && reason != Silent
 	}
@@ -80,7 +81,7 @@ func hasQuorum(reach []uint, alive uint, quorum int) bool {
 	return false
 }
 
-// tolerates reports whether a quorum remains whichever k of the voters fail.
+// tolerates reports whether a quorum remains after the failure of any k voters.
 func tolerates(reach []uint, k, quorum int) bool {
 	for alive := range uint(1) << len(reach) {
 		if bits.OnesCount(alive) == len(reach)-k && !hasQuorum(reach, alive, quorum) {

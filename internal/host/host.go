@@ -46,8 +46,9 @@ func (h Host) SyncData(f *os.File) error {
 	return platform.SyncData(f)
 }
 
-// BeforeSync stands in for the sync of a library that syncs its own files, as bbolt does. Call it just before the
-// library commits, and skip the commit if it returns an error. On the real machine it does nothing.
+// BeforeSync runs the sync hook on behalf of a library that syncs its own files, such as bbolt.
+// Call it just before the library commits, and skip the commit if it returns an error. On the real
+// machine it does nothing.
 func (h Host) BeforeSync(path string) error {
 	if h.SyncHook == nil {
 		return nil

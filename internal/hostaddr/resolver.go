@@ -49,8 +49,9 @@ type ResolveError struct{ error }
 // Unwrap returns the underlying error.
 func (e ResolveError) Unwrap() error { return e.error }
 
-// NewResolver returns a Resolver whose cache starts with the result of All in an earlier process. It calls changed
-// whenever the cache changes. changed must not block, and may be nil.
+// NewResolver returns a Resolver whose cache is seeded with what All returned in an earlier
+// process. The changed callback is called whenever the cache changes. It must not block, and may be
+// nil.
 func NewResolver(h host.Host, earlier map[string][]netip.Addr, changed func()) *Resolver {
 	r := &Resolver{
 		host:    h,

@@ -63,8 +63,8 @@ func isRoutine(msg string, args []any) bool {
 	case "no known peers, aborting election", "appendEntries rejected, sending older logs":
 		return true
 	case "rejecting pre-vote request since we have a leader":
-		// A restarted replica asks before it hears from the leader. One that has lost its leader logs
-		// its own warning.
+		// A restarted replica requests pre-votes until it hears from the leader, which is harmless.
+		// A replica that has really lost its leader logs its own warning.
 		return true
 	case "heartbeat timeout reached, starting election":
 		// An election is worth a warning only if the replica had a leader and lost it.

@@ -22,15 +22,16 @@ import (
 const (
 	// parallelReads bounds the requests to one nsqlookupd, which also serves its clients.
 	parallelReads = 8
-	// parallelWrites is the number of changes that wait for their commit at the same time.
+	// parallelWrites is the maximum number of changes that may await their commit at the same time.
 	parallelWrites = 256
 	readTimeout    = 20 * time.Second
 	retryInterval  = time.Second
-	// stallLimit is how long a copy may make no progress before that is a finding.
+	// stallLimit is how long a copy may make no progress before it is reported as a finding.
 	stallLimit = 15 * time.Second
 	// progressInterval is the time between two log lines about a long copy.
 	progressInterval = 10 * time.Second
-	// failureLifetime is how long the finding about a copy that has ended incomplete stays.
+	// failureLifetime is how long the finding about an incomplete copy stays active after the copy
+	// has ended.
 	failureLifetime = 24 * time.Hour
 )
 
@@ -66,8 +67,8 @@ type topic struct {
 	channels []string
 }
 
-// run copies until it is done or ctx is canceled. reading is derived from ctx, and is canceled with
-// errReplaced when the source is gone for good.
+// run copies until it is done or ctx is canceled. The reading context is derived from ctx, and is
+// canceled with errReplaced once the source nsqlookupd is permanently gone.
 func (c *copier) run(ctx, reading context.Context) {
 	c.log.Info("copying the topics and channels of an nsqlookupd", "from", c.source)
 	c.advance(0)
@@ -131,14 +132,16 @@ func (c *copier) copy(ctx, reading context.Context) error {
 	return err
 }
 
-// isEphemeral reports whether a name is left out because its nsqds register it themselves.
+// isEphemeral reports whether a topic or channel is ephemeral. These are not copied, because their
+// nsqds register them again.
 func isEphemeral(name string) bool { return strings.HasSuffix(name, "#ephemeral") }
 
 func (c *copier) fetch(ctx context.Context, path string, into any) error {
 	return c.retry(ctx, func() error { return c.read(ctx, path, into) })
 }
 
-// write creates a topic and its channels. A limit does not stop the rest of the copy.
+// write creates a topic and its channels. If the cluster rejects one because of a limit, the rest
+// of the copy continues.
 func (c *copier) write(ctx context.Context, t topic) {
 	copied := 1
 	for _, channel := range append([]string{""}, t.channels...) {
@@ -185,12 +188,15 @@ func (c *copier) summary() string {
 	return fmt.Sprintf("%d of %d topics", c.copied, c.total)
 }
 
-// reportStall raises a finding while the copy makes no progress, and clears it when it does again.
+// reportStall raises a finding while the copy makes no progress, and clears the finding when
+// progress resumes.
 func (c *copier) reportStall() {
 	c.mu.Lock()
 	failure, stalled := c.failure, time.Since(c.progress) >= stallLimit
 	c.mu.Unlock()
-	if !stalled || failure == nil || c.cluster.ID() == "" { // A replica without a cluster reports that.
+	// A replica that has not joined a cluster cannot copy anything, and has its own finding for
+	// that.
+	if !stalled || failure == nil || c.cluster.ID() == "" {
 		c.conditions.Clear(findings.CopyFailed, c.source.String())
 		return
 	}

@@ -37,7 +37,7 @@ type Voter struct {
 	HTTP string
 }
 
-// Verdict is what must happen to a data path before its replica starts again.
+// Verdict says what to do with the data path before the replica is reopened.
 type Verdict int
 
 const (
@@ -156,7 +156,8 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 			return false
 		}
 		rolledBack := m.record(machines)
-		// The second probe leaves time to hear from a voter that has moved to other ports.
+		// Recover only if two consecutive probes find this replica stranded. The delay gives a
+		// voter that has merely moved to other ports time to make contact.
 		stranded := m.isStranded(machines, cluster.LostVoters())
 		switch {
 		case superseded:
@@ -169,7 +170,8 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 		wasStranded = stranded
 
 		for _, at := range machines {
-			// An nsqlookupd that appears later beside a working cluster may have reused an IP address.
+			// Start a copy only in the first round or after a rollback. An nsqlookupd that appears
+			// later may be an unrelated one that has reused an IP address.
 			if at.runs == nsqlookupd && sources[at.host] == nil && (round == 0 || rolledBack) && !stranded {
 				reading, stop := context.WithCancelCause(ctx)
 				sources[at.host] = stop
@@ -243,16 +245,17 @@ func (m *Migration) isPending(host string) bool {
 	return m.pending[host].IsValid()
 }
 
-// isStranded reports whether this replica must continue without the lost voters. Only the first replica
-// may. Another one, such as a reader outside -join, would become a second cluster beside the next attempt.
+// isStranded reports whether this replica must continue without the lost voters. Only the first
+// replica of the migration may do so. Any other, such as a reader that is not listed in -join,
+// would form a second cluster alongside the one that the next migration attempt creates.
 func (m *Migration) isStranded(machines []machine, lost []Voter) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.first && m.replacedAll(machines, lost)
 }
 
-// replacedAll reports whether there are voters, and an nsqlookupd holds the HTTP port of each. That
-// proves that none of them is running.
+// replacedAll reports whether the list of voters is not empty and an nsqlookupd now listens on each
+// voter's HTTP port, which proves that none of those voters is running.
 func (m *Migration) replacedAll(nsqlookupds []machine, voters []Voter) bool {
 	for _, voter := range voters {
 		host, port, err := net.SplitHostPort(voter.HTTP)

@@ -24,7 +24,8 @@ type Machine struct {
 	off    bool
 	booted time.Time
 	dns    DNSState
-	// boots counts the power cuts. A process lives only as long as it has the current value.
+	// boots counts the power cuts. A process is dead once this count differs from the one that it
+	// started with.
 	boots int
 
 	// lastPort is the most recent ephemeral port.
@@ -93,7 +94,8 @@ func (m *Machine) SetAddrs(addrs ...string) {
 	}
 }
 
-// PowerOff kills every process of the machine without a word to their peers. The machine is silent until PowerOn.
+// PowerOff kills every process of the machine without sending a FIN or a reset to their peers. The
+// machine is silent until PowerOn.
 func (m *Machine) PowerOff() {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
@@ -106,7 +108,8 @@ func (m *Machine) PowerOff() {
 	clear(m.datagrams)
 }
 
-// PowerOn boots a machine that is off. From then on it resets the connections that its peers still believe in.
+// PowerOn boots a machine that is off. From then on, it responds with a reset to packets of
+// connections that predate the power cut.
 func (m *Machine) PowerOn() {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()

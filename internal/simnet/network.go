@@ -151,7 +151,7 @@ func (n *Network) ResetConnections(a, b *Machine) {
 	}
 }
 
-// packet is what the network needs to know to carry an IP packet, or a train of them that travels together.
+// packet describes one IP packet, or a burst of packets that is delivered as a unit.
 type packet struct {
 	from, to netip.AddrPort
 	// payload is the number of bytes above the TCP or UDP header.
@@ -202,7 +202,7 @@ func (n *Network) transmit(l *link, p packet) (sent, arrival time.Time) {
 	return sent, arrival
 }
 
-// loses draws whether a link drops a packet at random.
+// loses decides at random whether a link drops a packet.
 func (n *Network) loses(l *link) bool { return l.Loss > 0 && n.random.Float64() < l.Loss }
 
 // send carries a packet that is not retransmitted, and calls arrive with the receiving machine unless the packet is

@@ -113,7 +113,7 @@ func (c *conn) pump() {
 // window returns how many more bytes the peer has room for.
 func (c *conn) window() int {
 	if c.peer.err != nil {
-		return maxTrain // The sender must learn of the failure from a reset.
+		return maxTrain // Keep sending, so that the failed peer responds with a reset.
 	}
 	return bufferSize - c.peer.unread.Len() - (c.next - c.peer.received)
 }
@@ -227,7 +227,7 @@ func (c *conn) probe() {
 	switch idleAt := c.heardAt.Add(c.keepAlive.Idle); {
 	case !expired(idleAt):
 		next = idleAt
-	case c.stalled: // Retransmissions decide about a connection with data in flight.
+	case c.stalled: // With data in flight, the retransmission limit applies instead.
 	case c.probes >= c.keepAlive.Count:
 		c.fail(errTimedOut)
 		return
@@ -262,5 +262,5 @@ func (c *conn) fail(err error) {
 	c.network.cancel(c.keepAliveTimer)
 	delete(c.process.machine.conns, c)
 	c.changed.Broadcast()
-	c.peer.pump() // A peer that waits for the window to open probes it, and so finds out.
+	c.peer.pump() // Model the peer's window probe, which reveals the failure.
 }

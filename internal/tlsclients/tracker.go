@@ -25,12 +25,13 @@ const (
 	// of a consumer.
 	failureRetention = 5 * time.Minute
 
-	// maxFailing bounds the failing clients that are counted, and maxReportedFailing those in a
-	// report. The first is larger so that repeats are noticed when many clients fail in turn.
+	// maxFailing limits how many failing clients are tracked, and maxReportedFailing how many
+	// appear in a report. More are tracked than reported, so that repeated failures are noticed
+	// even when many clients fail in turn.
 	maxFailing         = 1024
 	maxReportedFailing = 5
 
-	// maxText bounds the strings that a client chooses.
+	// maxText limits the length of client-supplied strings.
 	maxText = 48
 )
 
@@ -79,17 +80,19 @@ func (t *Tracker) RecordPlain(r *http.Request) {
 	t.plain = slices.Insert(t.plain[:min(len(t.plain), MaxPlain-1)], 0, client)
 }
 
-// isExempt reports whether a plain request says nothing about who still has to move to HTTPS.
+// isExempt reports whether a plain HTTP request should go unrecorded, because its sender does not
+// need to be reconfigured for HTTPS.
 func isExempt(r *http.Request) bool {
 	if r.UserAgent() == "raftlookupd-migration" {
 		return true // A starting replica probes its -join machines for nsqlookupds.
 	}
 	switch r.URL.Path {
 	case "/channels":
-		// nsqd cannot be given an https address. It always starts in plain and follows the redirect.
+		// nsqd cannot be given an https address. It always starts with plain HTTP and follows the
+		// redirect.
 		return strings.HasPrefix(r.UserAgent(), "Go-http-client/")
 	case "/cluster/status", "/cluster/nsqds":
-		// These are the operator's own tls status and can-restart.
+		// These requests come from "lookupctl tls status" and "lookupctl can-restart".
 		return strings.HasPrefix(r.UserAgent(), "lookupctl/")
 	}
 	return false
@@ -104,7 +107,7 @@ func (t *Tracker) RecordFailure(client net.Addr, cause string) {
 	now := time.Now()
 	f, known := t.failing[key]
 	if !known && len(t.failing) >= maxFailing {
-		return // Recent makes room as entries expire.
+		return // The table is full until Recent removes expired entries.
 	}
 	if now.Sub(f.last) > failureRetention {
 		f.count = 0

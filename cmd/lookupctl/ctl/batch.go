@@ -16,8 +16,8 @@ import (
 
 const (
 	applyPath = "/topics/apply"
-	// applyBatchBytes is the size at which a request body is closed. Small batches are cheap to
-	// repeat, and stay below the 1 MiB that nginx accepts by default.
+	// applyBatchBytes is the request body size at which a new batch is started. Small batches are
+	// cheap to retry, and stay below the 1 MiB that nginx accepts by default.
 	applyBatchBytes = 1_000_000
 )
 
@@ -26,7 +26,7 @@ const (
 func (p *program) applyInBatches(ctx context.Context, changes []topology.Change) (made int, err error) {
 	var deletions, creations []topology.Change
 	for _, change := range changes {
-		change.Nsqds = nil // The replica does not need them.
+		change.Nsqds = nil // The replica does not need the list of nsqds.
 		if change.Action == topology.Delete {
 			deletions = append(deletions, change)
 		} else {

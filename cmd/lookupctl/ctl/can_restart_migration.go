@@ -95,7 +95,7 @@ func (p *program) checkNsqdsOf(ctx context.Context, s *api.Status, old *client) 
 }
 
 // countMissing describes what the nsqlookupd has and the cluster lacks, such as "3 topics". It
-// compares channels only if no topic is missing, and returns "" if nothing is.
+// compares channels only if no topic is missing. It returns "" if the cluster lacks nothing.
 func (p *program) countMissing(ctx context.Context, old *client) (string, error) {
 	var list struct{ Topics []string }
 	if err := old.get(ctx, "/topics", nil, &list); err != nil {

@@ -36,7 +36,7 @@ type client struct {
 	current atomic.Int64  // index in addrs of the replica that last responded
 	posted  *atomic.Bool  // set once a write has been sent
 	clock   func() time.Time
-	names   *displayNames // learns every nsqd in a response
+	names   *displayNames // records the name of every nsqd seen in a response
 }
 
 // newClient returns a client for the given base URLs that authenticates with creds.
@@ -90,13 +90,13 @@ func (c *client) withAddrs(timeout time.Duration, bases ...string) *client {
 	}
 }
 
-// get sends a GET request with do.
+// get is shorthand for calling do with the GET method.
 func (c *client) get(ctx context.Context, path string, query url.Values, into any) error {
 	return c.do(ctx, http.MethodGet, path, query, into)
 }
 
-// do sends a request, failing over as described at tryEach, and decodes the JSON response into into
-// unless that is nil.
+// do sends a request, failing over as described at tryEach. Unless into is nil, it receives the
+// decoded JSON response.
 func (c *client) do(ctx context.Context, method, path string, query url.Values, into any) error {
 	return c.tryEach(ctx, method, path, func(base string) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %s", c.timeout))
@@ -105,9 +105,9 @@ func (c *client) do(ctx context.Context, method, path string, query url.Values, 
 	})
 }
 
-// tryEach calls ask with each replica's base URL until one call succeeds. It moves on if a replica
-// does not respond or is unavailable. A POST under /cluster/ is not idempotent, so tryEach moves on
-// from it only if the replica has certainly not started the operation.
+// tryEach calls ask with each replica's base URL until one call succeeds. It fails over if a
+// replica does not respond or is unavailable. A POST under /cluster/ is not idempotent, so it fails
+// over only if the replica has certainly not started the operation.
 func (c *client) tryEach(ctx context.Context, method, path string, ask func(base string) error) error {
 	mayContinue := canRetry
 	if method == http.MethodPost {
@@ -150,8 +150,8 @@ func (c *client) tryEach(ctx context.Context, method, path string, ask func(base
 	return refused
 }
 
-// exchange sends one request to one replica, reads the whole response and decodes it into into.
-// Both prepare and into may be nil.
+// exchange sends one request to one replica, and reads and decodes the whole response. Both prepare
+// and the destination, into, may be nil.
 func (c *client) exchange(
 	ctx context.Context,
 	method, base, path string,

@@ -23,7 +23,7 @@ type responseError struct {
 	status     int
 	code       string // the response's message, such as NO_LEADER
 	reason     string // the response's explanation for operators, if any
-	dropped    bool   // the replica has no pending change that it could still commit
+	dropped    bool   // the replica discarded the change, so it cannot commit later
 }
 
 func (r *responseError) Error() string {

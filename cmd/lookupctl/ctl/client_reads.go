@@ -42,7 +42,8 @@ func (c *client) status(ctx context.Context) (*api.Status, error) {
 	// Release 0.2.0 does not report findings, so derive them here.
 	if s.Summary.Title == "" {
 		if s.Leader == "" {
-			// The real duration is unknown, so assume that this is more than an election.
+			// The status does not say how long the cluster has been leaderless, so assume that it
+			// is longer than an election takes.
 			s.LeaderlessMS = time.Minute.Milliseconds()
 		}
 		f := findings.Facts{Status: *s, Now: c.clock()}

@@ -15,7 +15,8 @@ import (
 
 // A snapshot can be arbitrarily large, so transfers have an idle timeout instead of a deadline.
 
-// withIdleTimeout returns a context that is canceled once moved has not been called for idle.
+// withIdleTimeout returns a context that is canceled when the idle duration passes without a call
+// to moved, which reports progress.
 func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context, moved func(), stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(idle, func() { cancel(fmt.Errorf("no progress for %s", idle)) })

@@ -58,8 +58,8 @@ func (c contents) sorted() []entry {
 	})
 }
 
-// compareKind counts the entries of one kind in found, and returns those that are missing from
-// here. For producers, only tombstoned registrations count.
+// compareKind counts the entries of one kind in the source (found), and returns the ones that are
+// missing from this cluster (here). For producers, only tombstoned registrations count.
 func compareKind(kind string, found, here contents) (counts ImportCounts, missing []entry) {
 	counts.Skipped = make(map[string]int)
 	for _, e := range found.sorted() {

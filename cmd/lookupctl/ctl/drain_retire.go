@@ -13,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// retire acknowledges that an nsqd which is neither connected nor drained was stopped on purpose.
-// It returns notFound if the history has no nsqd of that name.
+// retire tells the cluster that an nsqd was stopped on purpose. It applies to an nsqd that is
+// neither connected nor drained, and returns notFound if the history has no nsqd of that name.
 func (p *program) retire(ctx context.Context, name string, wait bool, notFound error) error {
 	candidates := matchDeparted(p.client.departed(ctx), name)
 	switch {

@@ -16,7 +16,8 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 		look = plain
 	}
 	headline, details := f.What, ""
-	if pg.width > 0 { // In a pipe, keep them on one line for grep.
+	// When the output is piped, keep the headline and the details on one line for grep.
+	if pg.width > 0 {
 		headline, details = findings.Headline(f.What)
 	}
 	pg.fact(strings.ToUpper(string(f.Severity)), look, "%s", headline)

@@ -20,8 +20,8 @@ func normalizeFlags(root *cobra.Command, args []string) []string {
 	return addDashes(cmd, args)
 }
 
-// addDashes returns a copy of args in which the long flags of cmd have two dashes. The copy is never
-// nil, which cobra would replace with os.Args.
+// addDashes returns a copy of args in which the long flags of cmd have two dashes. The copy is
+// never nil, because cobra treats nil as a request to use os.Args.
 func addDashes(cmd *cobra.Command, args []string) []string {
 	cmd.InitDefaultHelpFlag() // This also merges the inherited flags into cmd.Flags.
 	flags := cmd.Flags()
@@ -31,8 +31,9 @@ func addDashes(cmd *cobra.Command, args []string) []string {
 			continue
 		}
 		name, _, _ := strings.Cut(args[i][1:], "=")
-		// A word that does not start with a shorthand can only be a long flag. Rewriting a misspelled
-		// one makes the error name the whole word instead of its first letter.
+		// An argument whose first letter is not a shorthand can only be a long flag. Add the dash
+		// even if the flag is unknown, so that the error quotes its whole name instead of its first
+		// letter.
 		if len(name) > 1 && name[0] != '-' && (flags.Lookup(name) != nil || flags.ShorthandLookup(name[:1]) == nil) {
 			args[i] = "-" + args[i]
 		}

@@ -52,7 +52,8 @@ func compactDuration(d time.Duration) string {
 	return d.String()
 }
 
-// abbreviate joins up to most names and counts the rest.
+// abbreviate joins a list of names. If there are too many, it lists the first ones and counts the
+// rest.
 func abbreviate(names []string, most int) string {
 	text := strings.Join(names[:min(len(names), most)], ", ")
 	if more := len(names) - most; more > 0 {

@@ -100,8 +100,9 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 	})
 }
 
-// read adds the contents of one server to to. If only is not nil, it skips the channels of topics
-// that are not in only. where names the server in progress messages.
+// read fetches the contents of one server and merges them into the given set. If the only argument
+// is not nil, channels are fetched just for the topics that it contains. The where argument names
+// the server in progress messages.
 func (p *program) read(ctx context.Context, c *client, consistency, where string, only, to contents) error {
 	topics, err := p.channelsOf(ctx, c, consistency, where, func(topic string) bool {
 		_, wanted := only[entry{topic: topic}]

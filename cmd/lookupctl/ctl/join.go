@@ -82,7 +82,7 @@ type joinRun struct {
 
 	said       map[string]bool // lines already printed on stderr
 	progressAt time.Time       // when the last "catching up" line was printed
-	accepted   time.Time       // when the replica was last seen not being rejected
+	accepted   time.Time       // last time that the cluster was not rejecting the replica
 }
 
 // reasonRefused is the value of reason in /cluster/status while the cluster rejects the replica's

@@ -108,7 +108,8 @@ func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 	before, said := "", ""
 	for k.Replacing || len(k.Waiting) > 0 {
 		waits := waitingFor(k)
-		// Every step waits briefly, so report only a wait that lasts for two polls.
+		// Every step of a rotation waits briefly for some replica, so report a wait only if it
+		// lasts for two polls.
 		if waits == before && waits != said && waits != "" {
 			p.note("waiting for %s", waits)
 			said = waits

@@ -44,7 +44,7 @@ func (p *program) leave(ctx context.Context, force bool) error {
 		p.note("removed dead replica %s", removed)
 	}
 	p.note("%s is leaving", before.Name)
-	// The replica restarts without a cluster, so wait for that.
+	// Wait until the replica has restarted without a cluster.
 	_, err = p.pollUntil(ctx, "left", before, func(s *api.Status) (string, error) {
 		if s.Role == api.RoleNone || s.ID != before.ID {
 			return "", nil

@@ -45,8 +45,9 @@ func (p *program) changeMembership(
 	return before, answer, err
 }
 
-// pollUntil polls the replica's status until lacks returns "" or an error. lacks describes what is
-// still outstanding. done is the past participle for the timeout error, such as "joined".
+// pollUntil polls the replica's status until the lacks callback, which describes what is still
+// outstanding, returns "" or an error. The timeout error names the awaited state with done, such as
+// "joined".
 func (p *program) pollUntil(
 	ctx context.Context,
 	done string,

@@ -104,7 +104,7 @@ func nodeNames(nodes []Node) []string {
 	return slices.Compact(names)
 }
 
-// matchNodes returns the nodes that name can refer to. name is a URL, host:port or host. An exact
+// matchNodes returns the nodes that match a name, which may be a URL, host:port or host. An exact
 // match wins. Otherwise the host may be an nsqd's broadcast address, hostname or remote IP, and the
 // port may be its HTTP or TCP port.
 func matchNodes(nodes []Node, name string) []string {

@@ -199,7 +199,7 @@ func describeProducer(p Producer) string {
 	return fmt.Sprintf("TCP port %d, host name %s, version %s", p.TCPPort, p.Hostname, p.Version)
 }
 
-// describe formats a fact for people.
+// describe returns a human-readable description of a fact.
 func (s *shadowRun) describe(fact shadow.Fact) string {
 	fact.Nsqd = s.names.of(fact.Nsqd)
 	return fact.String()

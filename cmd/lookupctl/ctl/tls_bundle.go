@@ -89,7 +89,8 @@ func writeBundle(dir, name, cluster string, now time.Time) error {
 
 func bundlePath(dir, name string) string { return filepath.Join(dir, name+".tar") }
 
-// packBundle returns a tar archive whose entries root owns and the service's group can read.
+// packBundle returns a tar archive whose entries are owned by root and readable by the service's
+// group.
 func packBundle(files []bundleFile, now time.Time) ([]byte, error) {
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
@@ -122,9 +123,9 @@ func packBundle(files []bundleFile, now time.Time) ([]byte, error) {
 	return archive.Bytes(), nil
 }
 
-// clusterOf returns the -cluster-tls-name that a certificate was made for, or false if it is not a
-// replica's. tls init puts the role name directly after localhost, which tells it apart from a
-// machine that happens to be called replica.example.com.
+// clusterOf returns the -cluster-tls-name that a certificate was issued for, or false if it is not
+// a replica certificate. "tls init" lists the DNS name replica.CLUSTER directly after localhost.
+// That position distinguishes it from an ordinary hostname such as replica.example.com.
 func clusterOf(leaf certs.Leaf) (string, bool) {
 	for _, host := range leaf.Hosts[slices.Index(leaf.Hosts, "localhost")+1:] {
 		if cluster, ok := strings.CutPrefix(host, certs.RoleOf("")); ok {

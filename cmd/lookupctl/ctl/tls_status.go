@@ -17,8 +17,8 @@ import (
 const (
 	defaultPlainWindow = 10 * time.Minute
 
-	// consumerPollTime is how long a replica must have been running before the absence of plain
-	// clients means anything. Consumers poll once a minute by default, plus up to 30% of jitter.
+	// consumerPollTime is how long a replica must run before it can be assumed to have seen all of
+	// its plain HTTP clients. Consumers poll once a minute by default, plus up to 30% of jitter.
 	consumerPollTime = 80 * time.Second
 )
 
@@ -106,8 +106,9 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 	return status
 }
 
-// clusterTLSProblem returns what a replica needs before -cluster-tls=require, or "". withoutTLS is
-// the number of replicas that have no certificate, and so explain a plain connection each.
+// clusterTLSProblem returns what must be fixed on a replica before setting -cluster-tls=require, or
+// "". withoutTLS is the number of replicas without a certificate. One plaintext connection to each
+// of them is expected.
 func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 	switch {
 	case m.ClusterTLS.Mode == api.TLSOff:
@@ -126,7 +127,8 @@ func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 	return ""
 }
 
-// httpsProblem returns why a replica cannot vouch for its clients, or "".
+// httpsProblem returns why a replica's list of plain HTTP clients may be incomplete, or "" if the
+// list can be trusted.
 func httpsProblem(c api.ClientTLS, window time.Duration) string {
 	missing := min(window, consumerPollTime) - millis(c.ObservedMS)
 	switch {

@@ -75,7 +75,8 @@ var commonGuesses = map[string][]string{
 	"tls init":                     {"cert", "certs", "tls create"},
 }
 
-// intendedCommand returns the command that typed is a common guess for, or "".
+// intendedCommand looks up what the user typed in commonGuesses. It returns the command that was
+// probably meant, or "".
 func intendedCommand(typed string) string {
 	for command, guesses := range commonGuesses {
 		if slices.Contains(guesses, typed) {

@@ -23,8 +23,9 @@ import (
 
 const (
 	watchPath = "/watch"
-	// watchHeartbeat is sent because a request with a heartbeat gets event IDs that include the
-	// cluster ID. After a failover to a different cluster, the replica then sends a full resync.
+	// watchHeartbeat is the heartbeat parameter of /watch requests. Setting it makes the replica
+	// include the cluster ID in event IDs, so that a failover to a different cluster triggers a
+	// full resync.
 	watchHeartbeat = "10s"
 )
 
@@ -148,7 +149,7 @@ var (
 	removed = map[string]string{"topic": "topic_deleted", "channel": "channel_deleted", "producer": "producer_removed"}
 )
 
-// printChanges prints the events that turn from into to.
+// printChanges prints one event for each difference between the old and the new contents.
 func (w *watchRun) printChanges(from, to contents) error {
 	var errs []error
 	add := func(event string, e entry, text string) {
@@ -177,7 +178,7 @@ func (w *watchRun) printChanges(from, to contents) error {
 	return errors.Join(errs...)
 }
 
-// describe formats an entry for people.
+// describe returns a human-readable description of an entry.
 func (w *watchRun) describe(e entry) string {
 	e.node = w.names.of(e.node)
 	return e.String()

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// The steps of Cluster.Examine. A finding that does not come from a replica has its step as its kind,
-// so these strings are part of the JSON output.
+// These are the steps of Cluster.Examine. Findings that lookupctl makes itself use the step as
+// their kind, so these strings are part of the JSON output.
 const (
 	stepReplicas = "the cluster, as its replicas see it"
 	stepReach    = "how this machine reaches them"
@@ -49,7 +49,8 @@ func checkOf(f Finding) string {
 	case findings.Address:
 		return checkAddresses
 	case findings.Certificate:
-		// One kind covers both uses of certificates, and a replica sends only the text.
+		// Client and cluster certificates share one kind of finding, so only the text tells them
+		// apart.
 		if strings.Contains(f.What, findings.ForClients) && !strings.Contains(f.What, findings.ForReplicas) {
 			return checkHTTP
 		}

@@ -21,7 +21,8 @@ const maxConcurrentLookups = 16
 type Cluster struct {
 	Status api.Status
 	Nsqds  []api.Nsqd
-	// Reconnecting reports that nsqds lost a replica so recently that they may not be back yet.
+	// Reconnecting reports that nsqds recently lost their connection to a replica, and may not have
+	// reconnected yet.
 	Reconnecting bool
 	Now          time.Time
 	// Answer probes a member over HTTP from this machine. It may block until ctx is canceled.

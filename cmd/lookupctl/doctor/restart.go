@@ -23,8 +23,7 @@ type Restart struct {
 
 // CanRestart checks whether the named replica can be stopped. The remaining voters must form a
 // quorum that could elect a leader in time, and every nsqd must be connected to another replica.
-// With single, which is for nsqds that know only one shared address, a connection to any replica is
-// enough.
+// Set single if the nsqds know only one shared address; a connection to any replica is then enough.
 func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Restart, error) {
 	r := Restart{Name: name, Leads: s.Leader == name, Reasons: []string{}}
 	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Role != api.RoleNone })
@@ -103,8 +102,9 @@ func StillJoining(s *api.Status) (reasons []string) {
 	return reasons
 }
 
-// Unsettled returns why the cluster is not ready for the next nsqlookupd to be replaced. A voter that
-// is down does not count, because it may be the very machine that was rolled back.
+// Unsettled returns why the cluster is not ready for the next nsqlookupd to be replaced. It ignores
+// voters that are down, because the machine to be replaced may be a voter that was rolled back to
+// nsqlookupd.
 func Unsettled(s *api.Status) []string {
 	switch {
 	case s.WaitingFor != "":

@@ -72,7 +72,8 @@ func advertiseAddress(given, bound, broadcast string) string {
 	return cmp.Or(given, broadcast)
 }
 
-// isSet reports whether the user has set an option, even if to its default value, which is preset.
+// isSet reports whether the user has set an option, even if only to its default. The preset
+// argument is that default.
 func (d *Daemon) isSet(name, value, preset string) bool { return value != preset || d.cfg.Given(name) }
 
 // explicitAddress returns an option's address if the user has set it, and "" otherwise. An

@@ -189,7 +189,7 @@ func (d *Daemon) runOnce(ctx context.Context, hostname string) (err error) {
 		// use.
 		case err == nil || errors.Is(err, errRestart):
 			err = closing
-		// Return the original error, which matters more to the user.
+		// Only log the Close error, because the original error matters more to the user.
 		default:
 			d.log.Warn("replica did not shut down cleanly", "error", closing)
 		}

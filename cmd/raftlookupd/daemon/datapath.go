@@ -16,8 +16,8 @@ const (
 	// process may be this replica's previous one, which closes its ports before it releases the
 	// data path.
 	handoverWait = 3 * time.Second
-	// signalWait is how long a start waits for a process that is not shutting down yet, because a
-	// script may have only just sent it a signal.
+	// signalWait is how long startup waits for the data path if the process that holds it is not
+	// shutting down. A script may have signaled that process only a moment ago.
 	signalWait    = 200 * time.Millisecond
 	handoverCheck = 20 * time.Millisecond
 )
@@ -65,8 +65,8 @@ func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) 
 	return func() { _ = os.RemoveAll(d.cfg.DataPath) }, nil
 }
 
-// handoverPatience returns how long a start waits for an unavailable directory before it uses a
-// temporary one.
+// handoverPatience returns how long startup waits for an unavailable directory before it falls back
+// to a temporary one.
 func handoverPatience(place datapath.Place) time.Duration {
 	switch {
 	case place.Claimed:

@@ -63,7 +63,7 @@ func clientAuth(c config.Security) tls.ClientAuthType {
 	case c.ClientAuth == "require" && c.CA == "":
 		return tls.RequireAnyClientCert
 	case c.ClientAuth == "require":
-		return tls.RequireAndVerifyClientCert // If there is a CA, an unverified certificate is rejected.
+		return tls.RequireAndVerifyClientCert // With a CA configured, client certificates must be verified.
 	case c.CA != "":
 		return tls.VerifyClientCertIfGiven
 	case c.ClientAuth == "request":

@@ -10,7 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/reload"
 )
 
-// maxFileWarnings bounds the log lines for a generated file that repeats one mistake.
+// maxFileWarnings limits how many warnings about files are logged, because a generated file may
+// repeat one mistake many times.
 const maxFileWarnings = 20
 
 // FileWarnings returns the warnings that a start would log about the files named in cfg. It returns

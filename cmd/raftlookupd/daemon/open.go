@@ -69,11 +69,12 @@ func (d *Daemon) open(ctx context.Context) error {
 // daemon serves them anyway, so that its status can report the problem.
 const standaloneLimit = 5 * time.Second
 
-// delayClients makes a standalone replica accept its first connection only when it is ready.
-// Whatever starts an nsqlookupd expects it to serve as soon as /ping responds.
+// delayClients keeps a standalone replica from accepting connections until it is ready. Scripts
+// written for nsqlookupd expect the server to work as soon as /ping responds.
 func (d *Daemon) delayClients(ctx context.Context) {
 	replica := d.replica
-	// This is a sync.Once with a lock that may be held across a wait.
+	// These variables act as a sync.Once. They use await.Mutex because the first caller holds the
+	// lock while it waits for the replica.
 	var (
 		waiting await.Mutex
 		done    bool

@@ -41,7 +41,8 @@ type restartCheck struct {
 }
 
 func (d *Daemon) restartChecks() []restartCheck {
-	// The checks outlive a restart within the process, so they must not read fields that it changes.
+	// Copy the fields, because the replica may be reopened, which overwrites them, while a check is
+	// still running.
 	cfg, replica := d.cfg, d.replica
 	return []restartCheck{
 		{
@@ -68,7 +69,8 @@ func (d *Daemon) checkSettings(cfg config.Config) error {
 		}
 	}
 	if err := New(cfg, slog.New(slog.DiscardHandler)).loadFiles(); err != nil {
-		// Every reader of the status sees the error, and a syntax error may quote a token.
+		// Hide the details of an auth file error. It may quote a token, and it would be visible to
+		// anyone who can read the status.
 		if file := cfg.Security.AuthFile; file != "" {
 			if _, authErr := auth.Open(file); authErr != nil {
 				return fmt.Errorf("the auth file %s is invalid or unreadable", file)

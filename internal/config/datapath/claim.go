@@ -8,9 +8,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// claimFile is locked by a process that has chosen its directory, until that process begins to stop.
-// The replica's own lock is held longer. Together they tell a second lookupd in the same directory,
-// which must not wait, from a restart, which waits for the previous process to release its data.
+// claimFile is locked from when a process chooses its directory until it begins to shut down,
+// whereas the replica's own lock is held until the data is closed. The two locks let a new process
+// distinguish two cases. If both are held, another lookupd is running in this directory. If only
+// the replica's lock is held, the previous process is shutting down and is worth waiting for.
 const claimFile = "serving"
 
 // Claim marks a directory as chosen by this process until release is called. It returns false if

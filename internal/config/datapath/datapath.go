@@ -44,7 +44,8 @@ type Places struct {
 }
 
 // Choose returns the data directory. alone means that the replica will run without peers. Only such
-// a replica may fall back to a temporary directory, which temporary then requests.
+// a replica may fall back to a temporary directory; the temporary result tells the caller to create
+// one.
 //
 // An existing directory under the working directory holds the data of an earlier run, so it takes
 // precedence. No directory is created directly under /, where service managers start programs.
@@ -98,7 +99,8 @@ func look(path string) Place {
 	if f, err := os.CreateTemp(parent, ".raftlookupd-*"); err == nil {
 		p.Writable = errors.Join(f.Close(), os.Remove(f.Name())) == nil
 	}
-	// Testing a lock takes it for a moment, so the lock of a replica that may be starting is left alone.
+	// Testing a lock briefly acquires it, which could make a starting replica fail. Test the
+	// replica's lock only if no process has claimed the directory.
 	p.Claimed = isLocked(filepath.Join(path, claimFile))
 	p.InUse = p.Claimed || isLocked(filepath.Join(path, lock))
 	return p

@@ -167,7 +167,8 @@ func blocks(text string) (all []block, damage []string) {
 	}
 	for i, part := range parts[1:] {
 		kind, _, _ := strings.Cut(part, "\n")
-		// If the newline is missing, the key itself follows and must not end up in an error.
+		// If the BEGIN line lacks its newline, key material follows on the same line. Cut it off so
+		// that it cannot appear in an error.
 		kind, _, _ = strings.Cut(kind, "-")
 		b := block{name: fmt.Sprintf("block %d (%s, line %d)", i+1, strings.TrimSpace(kind), line)}
 		if b.Block, _ = pem.Decode([]byte(begin + part)); b.Block == nil {

@@ -110,8 +110,8 @@ type Conn struct {
 	net.Conn
 	gate *Gate
 
-	// due is the rejection that the first byte triggers, or nil. Only the reading goroutine uses
-	// it.
+	// due is a deferred rejection, carried out when the client sends its first byte, or nil. Only
+	// the reading goroutine uses it.
 	due *refusal
 
 	// The fields below are guarded by the gate's mu. client is the address that this connection is

@@ -32,7 +32,8 @@ func RefuseOnce(leader, follower *Node) {
 	})
 	leader.Write()
 	follower.Log.Hit(leader.t, 1)
-	// A pipeline holds at most two requests. The other entries wake the replicator again.
+	// A pipeline holds at most two requests, so the remaining entries make the replication
+	// goroutine send again.
 	for range 4 {
 		leader.Write()
 	}
@@ -64,7 +65,8 @@ type DuringAWrite struct {
 	Beat raft.AppendEntriesResponse
 }
 
-// HeartbeatDuringAWrite runs that scenario on a follower that uses the given transport.
+// HeartbeatDuringAWrite delivers a heartbeat of term 2 to a follower while it is stuck writing an
+// entry of term 1. The follower uses the given transport.
 func HeartbeatDuringAWrite(n *Network, wire Wiring) (saw DuringAWrite) {
 	t := n.t
 	t.Helper()

@@ -158,8 +158,8 @@ func required(id, needs, source, expected string, steps ...step) check {
 	return check{Result{ID: id, Needs: needs, Source: source, Expected: expected, Outcome: NotRun}, steps}
 }
 
-// known returns a check that some servers are known to fail. difference names them and describes
-// their behavior.
+// known returns a check that some servers are known to fail. The difference argument names those
+// servers and describes their behavior.
 func known(id, needs, source, expected, difference string, steps ...step) check {
 	c := required(id, needs, source, expected, steps...)
 	c.Difference = difference
@@ -196,7 +196,7 @@ func (u *unexpected) Error() string {
 	return fmt.Sprintf("%s: %s, want %s", u.at, u.seen, u.want)
 }
 
-// compare returns an error unless the response to the request at matches want.
+// compare returns an error unless a response matches want. The at argument describes the request.
 func compare(at, want, seen string) error {
 	if want == seen {
 		return nil

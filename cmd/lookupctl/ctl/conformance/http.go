@@ -147,7 +147,8 @@ type producer struct {
 	Tombstones       []bool   `json:"tombstones"`
 }
 
-// shows expects the values that pick extracts from a listing to equal want, in any order.
+// shows expects a listing to contain exactly the values in want, in any order. The pick function
+// extracts the values from the listing.
 func shows(target string, pick func(*run, listing) []string, want ...string) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, target, func(at string, a answer) error {
@@ -225,7 +226,7 @@ func debugRows(want ...string) step {
 	}
 }
 
-// own filters all down to the check's own fake nsqds.
+// own returns the producers that are the check's own fake nsqds.
 func (r *run) own(all []producer) []producer {
 	return slices.DeleteFunc(all, func(p producer) bool { return !strings.HasSuffix(p.BroadcastAddress, r.host("")) })
 }

@@ -163,8 +163,8 @@ type Options struct {
 	SkipNsqds bool
 }
 
-// Plan returns the changes that turn present into declared, sorted by topic and channel. Neither
-// argument may contain ephemeral topics or channels.
+// Plan returns the changes that make the present topics match the declared ones, sorted by topic
+// and channel. Neither argument may contain ephemeral topics or channels.
 func Plan(declared, present Topics, holders Holders, o Options) []Change {
 	changes := []Change{}
 	superfluous := func(topic, channel string) {
