@@ -43,14 +43,14 @@ func TestCheck(t *testing.T) {
 				t.Errorf("%d lack channels, want %d; and %d warnings:\n%s", got, lacking, warnings, log.String())
 			}
 		}
-		c.Redirected("[::ffff:10.0.0.1]:1") // never follows
+		c.Redirected("[::ffff:10.0.0.1]:1") // never follows the redirect
 		c.Redirected("10.0.0.2:1")
-		c.Served("10.0.0.2:2") // follows
+		c.Served("10.0.0.2:2") // follows the redirect
 		c.Redirected("10.0.0.3:1")
-		c.Refused("10.0.0.3:2")    // follows, and is denied
-		c.Redirected("10.0.0.9:1") // no nsqd
+		c.Refused("10.0.0.3:2")    // follows the redirect, and is denied
+		c.Redirected("10.0.0.9:1") // is not an nsqd
 		expect(2, 2)
-		c.Redirected("10.0.0.1:3") // once more: counted, and not logged again
+		c.Redirected("10.0.0.1:3") // A repeated failure is counted, but not logged again.
 		expect(2, 2)
 		c.Served("10.0.0.1:4") // The nsqd was restarted with the CA.
 		mu.Lock()

@@ -127,9 +127,9 @@ func TestLackingChannelsAreCreated(t *testing.T) {
 		f.registers("unknown", "")
 		f.expect(settleTime - time.Millisecond)
 		f.expect(settleTime/5, "n1:4151 orders audit", "n1:4151 orders billing")
-		f.registers("orders", "audit", "billing") // as the nsqd does now
+		f.registers("orders", "audit", "billing") // The nsqd registers the newly created channels.
 		f.expect(time.Minute)
-		if _, err := f.Unregister("orders", "audit"); err != nil { // it was deleted there
+		if _, err := f.Unregister("orders", "audit"); err != nil { // The channel was deleted on the nsqd.
 			t.Error(err)
 		}
 		f.registers("orders", "billing")
@@ -137,7 +137,7 @@ func TestLackingChannelsAreCreated(t *testing.T) {
 		if _, err := f.Unregister("orders", ""); err != nil {
 			t.Error(err)
 		}
-		f.registers("orders", "", "audit") // a new topic of that name
+		f.registers("orders", "", "audit") // The topic is created again.
 		f.expect(2*settleTime, "n1:4151 orders billing")
 	})
 }

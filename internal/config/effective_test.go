@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestEffective expects that what is printed means the same as what it was made from.
+// TestEffective checks that parsing the printed settings yields the original configuration.
 func TestEffective(t *testing.T) {
 	path := file(t, "join = [\"a\", \"b\"]\nreplica_grace = 90000")
 	c, err := Parse([]string{"-config", path, "-log-prefix=a\"\\\x1b\t\u007fé ", "-tls-cert=c",

@@ -43,7 +43,7 @@ func TestInvalidTOML(t *testing.T) {
 	}
 }
 
-// TestFilesOfOtherEditors has files as editors of Windows save them.
+// TestFilesOfOtherEditors reads files in the formats that Windows editors save.
 func TestFilesOfOtherEditors(t *testing.T) {
 	for _, text := range []string{"\xef\xbb\xbflog_level = \"warn\"\r\n",
 		"\xff\xfel\x00o\x00g\x00_\x00l\x00e\x00v\x00e\x00l\x00=\x00'\x00w\x00a\x00r\x00n\x00'\x00"} {
@@ -54,7 +54,8 @@ func TestFilesOfOtherEditors(t *testing.T) {
 	}
 }
 
-// TestNestedKeysTakeNoMemory reads files that package toml alone would need hundreds of megabytes for.
+// TestNestedKeysTakeNoMemory reads deeply nested files, which would take hundreds of megabytes if
+// they were passed directly to package toml.
 func TestNestedKeysTakeNoMemory(t *testing.T) {
 	for name, text := range map[string]string{
 		"key":   strings.Repeat("a.", 10_000) + "a = 1",

@@ -56,7 +56,7 @@ func TestParseHealth(t *testing.T) {
 	}
 }
 
-// The files of TLS come from the sources that the daemon has them from.
+// The health check reads its TLS settings from the same sources as the daemon.
 func TestHealthOverTLS(t *testing.T) {
 	path := file(t, "tls_root_ca_file = \"ca-in-file\"\ntls_cert = \"cert-in-file\"\ntls_key = \"key\"")
 	got, err := ParseHealth([]string{"-config", path, "-tls-root-ca-file=ca", "-token-file=t", "https://h:1/info"},

@@ -9,7 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// help returns the output for a command line that asks for help, despite errors in other settings.
+// help returns the output of a command line that asks for help. Errors in other settings must not
+// prevent it.
 func help(t *testing.T, args ...string) string {
 	t.Helper()
 	var out strings.Builder

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestParaphrasedNamesAreRejected gives each name as a key and as a variable.
+// TestParaphrasedNamesAreRejected tries each name as a file key and as an environment variable.
 func TestParaphrasedNamesAreRejected(t *testing.T) {
 	for name, want := range map[string]string{
 		"auth_path":           "auth_file",

@@ -44,8 +44,8 @@ func TestMisspelledNames(t *testing.T) {
 	}
 }
 
-// TestForeignKeys has keys as nsqlookupd's files have them beside its own. It names them in one
-// warning, and ignores them.
+// Configuration files written for nsqlookupd may contain unknown keys. Parse ignores them and lists
+// them in one warning.
 func TestForeignKeys(t *testing.T) {
 	c, err := Parse([]string{"-config", file(t, `log-level = "warn"
 https_address = "x"

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestValuesAreCleanedOrRejected gives values as shells, service managers and containers leave them.
+// TestValuesAreCleanedOrRejected passes values with the stray quotes, whitespace and unexpanded
+// syntax that shells, service managers and containers leave behind.
 func TestValuesAreCleanedOrRejected(t *testing.T) {
 	t.Setenv("HOME", "/home/me")
 	t.Chdir(t.TempDir())
@@ -65,7 +66,8 @@ func TestValuesAreCleanedOrRejected(t *testing.T) {
 	}
 }
 
-// saidOf gives an option a value by its flag or its variable. It returns the error, or the value in effect.
+// saidOf sets an option through its flag or its environment variable. It returns the error, or the
+// value in effect.
 func saidOf(t *testing.T, name, at, value string) string {
 	t.Helper()
 	var args, env []string
@@ -102,7 +104,8 @@ func TestQuotesOfEnvFiles(t *testing.T) {
 	}
 }
 
-// A data path that was made under an odd name keeps its data.
+// An existing data path is used unchanged even if its name looks like a quoting mistake, so that
+// its data is not lost.
 func TestExistingPathsAreUsedAsIs(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, path := range []string{"~/lookup", `"/data"`, "blank ", "$HOME"} {

@@ -33,7 +33,7 @@ func TestNumbersWithoutAUnit(t *testing.T) {
 	}
 }
 
-// An nsqd sends a PING every 15 seconds. Only what is given is doubted.
+// An nsqd sends a PING every 15 seconds, so a timeout shorter than two PINGs causes a warning.
 func TestShortInactiveTimeout(t *testing.T) {
 	for given, want := range map[string]int{"29s": 1, "30s": 0} {
 		c, err := Parse([]string{"-inactive-producer-timeout", given}, nil, io.Discard)

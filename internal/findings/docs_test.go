@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The page for operators explains each kind.
+// The monitoring page of the manual explains each kind of finding.
 func TestMonitoringPageHasTheKinds(t *testing.T) {
 	page, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
@@ -26,7 +26,7 @@ func TestMonitoringPageHasTheKinds(t *testing.T) {
 	}
 }
 
-// Copies of the alert rules of 0.2.0 link to these anchors.
+// Alert rules copied from release 0.2.0 still link to these anchors.
 func TestOldRunbookURLsLeadToTheRunbooks(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations.md")
 	if err != nil {

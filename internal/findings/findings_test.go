@@ -113,7 +113,8 @@ func (f *Facts) leaderless(since time.Duration) {
 var causes = map[string]struct {
 	change func(*Facts)
 	want   []string
-	// summary holds a substring of the title and, after "|", one of the text.
+	// summary holds a substring of the expected title and a substring of the expected text,
+	// separated by "|".
 	summary string
 }{
 	"healthy": {

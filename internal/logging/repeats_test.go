@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// maxKeys keys get a line each, and all others share one line.
+// The first maxKeys keys are rate-limited separately, and all further keys share one limit.
 func TestRepeatsAreBounded(t *testing.T) {
 	r := Repeats{Every: time.Minute}
 	now, lines := time.Now(), 0

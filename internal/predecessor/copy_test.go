@@ -119,7 +119,8 @@ func TestCopyOutlastsASlowSourceAndAnOutage(t *testing.T) {
 	})
 }
 
-// What was read is copied even if the cluster gets a leader only after its source is gone.
+// Topics that have already been read are copied even if the cluster elects a leader only after the
+// nsqlookupd is gone.
 func TestCopyWaitsForALeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c copyTest

@@ -286,7 +286,8 @@ func TestKill(t *testing.T) {
 		_, err = p.process.DialContext(t.Context(), "tcp", "a:80")
 		check(t, err, syscall.ENETDOWN)
 
-		// The dead process must not take its successor's port along when it cleans up.
+		// When the dead process closes its listener, it must not release the port that its
+		// successor now holds.
 		_, err = p.b.Host().Listen("tcp", ":80")
 		check(t, err, nil)
 		check(t, errors.Join(p.listener.Close(), p.server.Close()), nil)

@@ -82,7 +82,8 @@ func TestApply(t *testing.T) {
 	}
 }
 
-// With a replica that supports bulk requests, apply needs one to read the topics and one to write.
+// If the replica supports bulk requests, apply needs one request to read the topics and one to
+// write them.
 func TestApplyInOneRequest(t *testing.T) {
 	a, file := declaring(t), writeFile(t, declaredTopics)
 	a.set("GET /topics?channels=true&consistency=linearizable",

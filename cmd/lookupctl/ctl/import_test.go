@@ -95,7 +95,7 @@ func TestImport(t *testing.T) {
 	}
 }
 
-// With a replica that supports bulk requests, import sends one for all topics and one for all
+// If the replica supports bulk requests, import sends one request for all topics and one for all
 // channels.
 func TestImportInOneRequest(t *testing.T) {
 	a := cluster(t)

@@ -47,7 +47,7 @@ func TestLoadBalancerChecksAreNotRejected(t *testing.T) {
 	}
 }
 
-// sent sends text to the TCP port, half-closes the connection, and returns the response.
+// sent writes text to the TCP port, half-closes the connection, and returns the response.
 func (r *running) sent(text string) string {
 	r.t.Helper()
 	nc, err := net.Dial("tcp", r.Addresses().TCP)

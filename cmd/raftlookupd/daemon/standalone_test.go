@@ -26,7 +26,8 @@ func TestStandaloneServesItsFirstRequest(t *testing.T) {
 	})
 }
 
-// A start waits long for the default directory only if the process that holds it is shutting down.
+// Startup waits the full handover time for the default directory only if the process that holds it
+// is shutting down.
 func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv(datapath.Variable, "")
