@@ -7,7 +7,7 @@ export CGO_ENABLED ?= 0
 export GOWORK      := off
 
 COMPOSE := $(shell docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose)
-SCRIPTS := $(filter-out build install,$(basename $(notdir $(wildcard scripts/*.sh))))
+SCRIPTS := $(filter-out build e2e install,$(basename $(notdir $(wildcard scripts/*.sh))))
 
 .PHONY: build run cluster image up down test lint e2e torture bench docs install dist clean help $(SCRIPTS)
 
@@ -51,13 +51,8 @@ lint: $(GOLANGCI) ## lint and type-check all modules, and check the links and ge
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	go test -C tools -count=1 ./...
 
-# The suites mostly wait, so two run at a time; more overload two cores. They start in order, so the
-# longest come first.
-E2EPACKAGES ?= 2
-E2ESUITES   ?= ./faults ./failover ./features ./diagnosis ./upgrade ./parity ./manual ./...
 e2e: ## test the real binaries with real NSQ programs; some tests need root and `make test-tools`
-	go run -C e2e ./cmd/prepare $(CURDIR)/bin/e2e
-	E2E_PROGRAMS=$(CURDIR)/bin/e2e go test -C e2e -count=1 -p $(E2EPACKAGES) -timeout 30m $(E2ESUITES)
+	@scripts/e2e.sh
 
 torture: ## inject faults into a real cluster for five minutes; needs root (TORTUREFLAGS='-seed 3')
 	go run -C e2e ./cmd/torture -minutes 5 $(TORTUREFLAGS)

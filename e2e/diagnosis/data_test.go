@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/raftlog"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // sharedKey matches the keys in keys.json.
@@ -25,6 +28,10 @@ var checksum = regexp.MustCompile(`,\s*"checksum":\s*"[^"]*"`)
 // changeKeys replaces the third replica's shared keys with different ones.
 func (s *scene) changeKeys() error {
 	r := s.Replicas[2]
+	// A new leader sends the keys to every replica that has not confirmed them, which would repair r.
+	if _, err := fleet.Until(s.ctx, stepTimeout, s.keysConfirmed); err != nil {
+		return err
+	}
 	file := filepath.Join(r.DataPath(), "keys.json")
 	_, err := r.Process.Stop(s.ctx)
 	text, failed := os.ReadFile(file)
@@ -32,6 +39,19 @@ func (s *scene) changeKeys() error {
 	other := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte("k"), 32))
 	return errors.Join(err, failed, os.WriteFile(file, sharedKey.ReplaceAll(text, []byte(`"`+other+`"`)), 0o600),
 		r.Start())
+}
+
+// keysConfirmed returns an error until every replica has confirmed the shared keys to the leader.
+func (s *scene) keysConfirmed() error {
+	response, err := s.Replicas[0].Get(s.ctx, "/cluster/keyring")
+	if err != nil {
+		return err
+	}
+	var keyring api.Keyring
+	if json.Unmarshal(response.Body, &keyring) != nil || len(keyring.Keys) == 0 || len(keyring.Waiting) > 0 {
+		return fmt.Errorf("the keys are not confirmed: %s", response.Body)
+	}
+	return nil
 }
 
 // changeLog alters an entry in the third replica's log, as a memory error before checksumming

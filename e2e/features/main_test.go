@@ -7,4 +7,4 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/harness"
 )
 
-func TestMain(m *testing.M) { os.Exit(harness.Main(m, 5)) }
+func TestMain(m *testing.M) { os.Exit(harness.Main(m, 4)) }

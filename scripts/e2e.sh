@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Runs the end-to-end tests. E2ESUITES selects suites, as in E2ESUITES=./compat, and E2EPACKAGES runs
+# that many at a time.
+source "$(dirname "$0")/common.bash"
+
+export E2E_PROGRAMS=$PWD/bin/e2e
+cd e2e
+go run ./cmd/prepare "$E2E_PROGRAMS"
+
+run() { go test -count=1 -vet=off -timeout 30m "$@"; }
+
+if [[ -n ${E2ESUITES:-}${E2EPACKAGES:-} ]]; then
+	read -ra suites <<<"${E2ESUITES:-./...}"
+	run -p "${E2EPACKAGES:-1}" "${suites[@]}"
+	exit
+fi
+
+# The suites mostly wait, so they run in two lanes. Those that start ten clusters at a time share one
+# lane, because two of them together overload two cores.
+wide=(faults diagnosis parity environments slow manual)
+mapfile -t others < <(go list ./... | grep -vE "/e2e/($(IFS='|' && echo "${wide[*]}"))$")
+
+status=0
+run -p 1 "${wide[@]/#/./}" &
+run -p 1 "${others[@]}" || status=$?
+wait $! || status=$?
+exit "$status"
