@@ -34,8 +34,10 @@ up: image ## run three replicas in containers
 down: ## stop the containers and delete their data
 	$(COMPOSE) -f docker-compose.yml -f deploy/secure/docker-compose.yml --profile nsq down -v
 
+# Some packages mostly wait, so two run per processor.
 test: ## run the unit and simulation tests; RACE=1 adds the race detector, which needs a C compiler
-	$(if $(RACE),CGO_ENABLED=1 )go test $(if $(RACE),-race )-vet=off -shuffle=on -timeout 20m $(TESTFLAGS) ./...
+	$(if $(RACE),CGO_ENABLED=1 )go test $(if $(RACE),-race )-p $$((2 * $$(getconf _NPROCESSORS_ONLN))) \
+		-vet=off -shuffle=on -timeout 20m $(TESTFLAGS) ./...
 
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI         := bin/golangci-lint-$(GOLANGCI_VERSION)/golangci-lint

@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -60,8 +61,23 @@ func TestBlockingQueryAtAReplicaThatIsBehind(t *testing.T) {
 	behind := `{"message":"INDEX_NOT_REACHED"}`
 	get(t, s, "/topics?index=3&wait=0s").expect(t, "without a wait", 503, behind)
 	get(t, s, "/topics?index=3&wait=300ms").expect(t, "after the wait", 503, behind)
-	get(t, s, "/topics?index=3&wait=10m").expect(t, "long before the end of the wait", 503, behind)
 	get(t, s, "/topics?index=2&wait=0s").expect(t, "what the client has", 200, `{"topics":["t"]}`)
+}
+
+// A replica that stays behind gives up long before the end of the client's wait.
+func TestBlockingQueryGivesUpWhenBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		f.contact = time.Hour
+		began := time.Now()
+		code, body := ask(New(Config{Replica: f}), "/topics?index=3&wait=10m", "")
+		if code != 503 || body != `{"message":"INDEX_NOT_REACHED"}` {
+			t.Errorf("got %d %s", code, body)
+		}
+		if waited := time.Since(began); waited < behindWait || waited > behindWait+behindPeriod {
+			t.Errorf("gave up after %s, want %s", waited, behindWait)
+		}
+	})
 }
 
 // An index from a lost log is distinguished from one that this replica has not reached yet.
