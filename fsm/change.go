@@ -125,8 +125,8 @@ func DeleteChannel(topic, channel string) Change {
 	return Change{Kind: KindDeleteChannel, Topic: topic, Channel: channel}
 }
 
-// Tombstone hides the producers whose broadcast_address:http_port is node from lookups of the topic.
-// AllTopics is allowed.
+// Tombstone hides a node's producers from lookups of a topic. node is broadcast_address:http_port,
+// and topic may be AllTopics.
 func Tombstone(topic, node string) Change {
 	return Change{Kind: KindTombstone, Topic: topic, Name: node}
 }

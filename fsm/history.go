@@ -28,8 +28,8 @@ type Requester struct {
 	Caller  string // matching entry in the auth file, if any
 }
 
-// AskedBy returns a copy of the change with its requester set. Encoding a requester requires the
-// format of KindAskedBy.
+// AskedBy returns a copy of the change with its requester set. The requester can only be encoded
+// once the cluster uses a log format that includes KindAskedBy.
 func (c Change) AskedBy(by Requester) Change {
 	c.By = Requester{Address: by.Address[:min(len(by.Address), maxID)], Caller: by.Caller[:min(len(by.Caller), maxID)]}
 	return c

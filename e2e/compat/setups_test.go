@@ -79,7 +79,7 @@ func acceptedSetups() []setup {
 			name:  "quotes from an env file",
 			args:  flags(),
 			env:   []string{`RAFTLOOKUPD_TOMBSTONE_LIFETIME="30s"`},
-			warns: "RAFTLOOKUPD_TOMBSTONE_LIFETIME: the quotes",
+			warns: "RAFTLOOKUPD_TOMBSTONE_LIFETIME: ignoring the quotes",
 		},
 		{
 			name: "variables of a Docker link",

@@ -163,9 +163,9 @@ func inflate(dec *codec.Decoder, limit int64) (*bufio.Reader, error) {
 	return bufio.NewReader(&bounded{lzw.NewReader(bytes.NewReader(c.Buf), lzw.LSB, litWidth), limit}), nil
 }
 
-// readStream checks the start of a TCP stream, and returns a reader for what memberlist may see of
-// it. A member list is read in full and filtered. An encrypted message is passed through, because
-// only a holder of the key can produce one that memberlist will open.
+// readStream checks the start of a TCP stream, and returns a filtered reader to pass to
+// memberlist. A member list is read in full and filtered. An encrypted message is passed through,
+// because only a holder of the key can produce one that memberlist will open.
 func readStream(conn io.Reader, now time.Time) (io.Reader, error) {
 	in := bufio.NewReader(&bounded{conn, maxStream})
 	var out bytes.Buffer

@@ -115,9 +115,9 @@ func (p *Port) admit(req request) error {
 	return nil
 }
 
-// noteMisdirected records the address of a cluster member that dialed this address expecting a
-// different replica. It does so only if the connection uses TLS and this replica has no cluster. If
-// this replica has lost its data, it can then ask that member for the keys that decrypt gossip.
+// noteMisdirected remembers a cluster member that connected while expecting a different replica, so
+// that a replica that has lost its data can ask that member for the gossip keys. It applies only to
+// TLS connections, and only while the local replica has no cluster.
 func (p *Port) noteMisdirected(c *trackedConn, req request) {
 	if p.local.Self().Cluster != "" || req.from.Cluster == "" || req.hello.Address == "" || !IsEncrypted(c) {
 		return

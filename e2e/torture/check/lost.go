@@ -61,10 +61,10 @@ func changesByTopic(run *history.Run) map[string][]history.Operation {
 	return changes
 }
 
-// unseen looks in the list some for a change that was acknowledged before the read began but is
+// unseen returns the first candidate that was acknowledged before the read began but is
 // missing from its result. It skips a change that an operation in changes may have undone.
-func unseen(read history.Operation, some, changes []history.Operation) (c history.Operation, missing bool) {
-	i := slices.IndexFunc(some, func(c history.Operation) bool {
+func unseen(read history.Operation, candidates, changes []history.Operation) (c history.Operation, missing bool) {
+	i := slices.IndexFunc(candidates, func(c history.Operation) bool {
 		return c.Status == http.StatusOK && c.End < read.Start && !shows(read, c) &&
 			!slices.ContainsFunc(changes, func(other history.Operation) bool {
 				return undoes(other, c) && mayFollow(other, c, read)
@@ -73,7 +73,7 @@ func unseen(read history.Operation, some, changes []history.Operation) (c histor
 	if i < 0 {
 		return c, false
 	}
-	return some[i], true
+	return candidates[i], true
 }
 
 // shows reports whether read reflects the change c. /channels may list more channels than exist,
