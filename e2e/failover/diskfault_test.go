@@ -202,7 +202,7 @@ func (b *brokenDisk) breakDisks(
 		if b.says == noSpace {
 			b.repairWhenFull(t, v, repair[i])
 		} else {
-			expectDiskExit(t, v, v.Process, repair[i], b.says, "start again")
+			expectDiskExit(t, v, v.Process, repair[i], b.says, "then restart")
 		}
 	}
 	b.checkNothingLost(t, ws, victims...)

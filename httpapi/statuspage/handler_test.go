@@ -61,8 +61,9 @@ func TestPageIsOneSmallDocument(t *testing.T) {
 	if strings.Contains(html, "{{") {
 		t.Error("a part of the page is missing")
 	}
-	if found := regexp.MustCompile(
-		`(?i)(src|href)="(?:https?:)?//|@import|url\(|innerHTML|insertAdjacentHTML|document\.write|\son\w+=|style="|eval\(`).FindString(html); found != "" {
+	forbidden := regexp.MustCompile(`(?i)(src|href)="(?:https?:)?//|@import|url\(|` +
+		`innerHTML|insertAdjacentHTML|document\.write|\son\w+=|style="|eval\(`)
+	if found := forbidden.FindString(html); found != "" {
 		t.Errorf("the page contains %q, but must load nothing and insert data only as text", found)
 	}
 	policy := answer.Header.Get("Content-Security-Policy")
