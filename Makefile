@@ -37,7 +37,7 @@ down: ## stop the containers and delete their data
 # Some packages mostly wait, so two run per processor.
 test: ## run the unit and simulation tests; RACE=1 adds the race detector, which needs a C compiler
 	$(if $(RACE),CGO_ENABLED=1 )go test $(if $(RACE),-race )-p $$((2 * $$(getconf _NPROCESSORS_ONLN))) \
-		-vet=off -shuffle=on -timeout 20m $(TESTFLAGS) ./...
+		-vet=off -shuffle=on -timeout 20m $(TESTFLAGS) $(or $(PKG),./...)
 
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI         := bin/golangci-lint-$(GOLANGCI_VERSION)/golangci-lint

@@ -47,7 +47,8 @@ func runSuite(m *testing.M) error {
 		return fmt.Errorf("the tests exited with code %d", code)
 	}
 	stop()
-	return goleak.Find()
+	// After losing an nsqd, a go-nsq consumer sleeps for a poll interval, even if it is stopped.
+	return goleak.Find(goleak.IgnoreAnyFunction("github.com/nsqio/go-nsq.(*Consumer).onConnClose.func1"))
 }
 
 // cleanUpOnSignal removes this process's network namespaces and dir if the suite is interrupted, and
