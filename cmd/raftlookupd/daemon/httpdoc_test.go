@@ -133,7 +133,7 @@ func TestHTTPPageHasTheReasonsOfReadyz(t *testing.T) {
 	_, body, _ := strings.Cut(sources(t, "cluster"), ") isReady() (ok bool, fault, reason string) {")
 	body, _, _ = strings.Cut(body, "\n}\n")
 	reasons := found(`"([^"]+)"`, strings.NewReplacer("%s", "…", `""`, "").Replace(body))
-	same(t, "reason", found(`^\| ((?:has|is|its|cannot) [^|]+) \|`, readHTTPPage(t).section("### GET /readyz")),
+	same(t, "reason", found(`^\| ((?:has|is|was|its|cannot) [^|]+) \|`, readHTTPPage(t).section("### GET /readyz")),
 		reasons)
 }
 
