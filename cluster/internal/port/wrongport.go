@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -69,7 +70,13 @@ func (p *Port) httpAt(ctx context.Context, address string) (gossip string, ok bo
 	if err != nil {
 		return "", false
 	}
-	transport := &http.Transport{DialContext: p.host.DialContext, DisableKeepAlives: true}
+	transport := &http.Transport{
+		// net/http lets a dial outlive its request, so bind the dial to this call's context.
+		DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
+			return p.host.DialContext(ctx, network, address)
+		},
+		DisableKeepAlives: true,
+	}
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
 		return "", false
