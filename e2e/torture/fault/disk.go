@@ -33,8 +33,15 @@ func wipe(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
+// startAnew restarts a replica without data. It also updates the replica's -join addresses, as an
+// operator must: an empty replica joins only a cluster that it finds there, and the other replicas
+// may have moved.
 func startAnew(s *Scene, r *fleet.Replica) error {
-	return errors.Join(s.atRest(r, empty), start(s, []*fleet.Replica{r}))
+	err := s.atRest(r, func(dataPath string) error {
+		r.Readdress()
+		return empty(dataPath)
+	})
+	return errors.Join(err, start(s, []*fleet.Replica{r}))
 }
 
 // atRest calls change on a replica's data path, making sure that the replica is not running.
