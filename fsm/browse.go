@@ -22,15 +22,17 @@ func (q Search) has(row int) bool { return row >= q.Skip && row < q.Skip+q.Limit
 
 // TopicRow summarizes one topic.
 type TopicRow struct {
-	Topic     string `json:"topic"`
-	Channels  int    `json:"channels"`
-	Producers int    `json:"producers"` // producers that /lookup lists
-	Hidden    int    `json:"hidden"`    // producers with a tombstone
+	Topic    string `json:"topic"`
+	Channels int    `json:"channels"`
+	// Producers is the number of producers that /lookup lists.
+	Producers int `json:"producers"`
+	// Hidden is the number of producers that a tombstone hides.
+	Hidden int `json:"hidden"`
 }
 
 // FindTopics returns a page of topics in name order, and the total number of matches. If idle is
-// set, only topics that no nsqd holds match. A search scans all names, which takes up to 16 ms for
-// 100,000 topics.
+// set, only topics that no nsqd has registered match. A search scans all names, which takes up to
+// 16 ms for 100,000 topics.
 func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
 	rows = []TopicRow{}
 	q.Text = strings.ToLower(q.Text)
@@ -63,18 +65,23 @@ func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
 // ProducerRow is an nsqd with its sessions.
 type ProducerRow struct {
 	ProducerInfo
-	Active   bool         `json:"active"`  // at least one session is active
-	Drained  *string      `json:"drained"` // the reason for draining, or nil
+	// Active is set if at least one session is active.
+	Active bool `json:"active"`
+	// Drained is the reason why the nsqd was drained, or nil if it is not drained.
+	Drained  *string      `json:"drained"`
 	Sessions []SessionRow `json:"sessions"`
 }
 
 // SessionRow is a session of an nsqd.
 type SessionRow struct {
 	SessionKey `json:"-"`
-	Replica    string `json:"replica"` // name of the replica that accepted the session
-	From       string `json:"from"`    // remote host:port
-	Hostname   string `json:"-"`       // as sent in IDENTIFY
-	Orphan     bool   `json:"orphan"`
+	// Replica is the name of the replica that accepted the session.
+	Replica string `json:"replica"`
+	// From is the remote host:port.
+	From string `json:"from"`
+	// Hostname is the hostname that the nsqd sent in IDENTIFY.
+	Hostname string `json:"-"`
+	Orphan   bool   `json:"orphan"`
 }
 
 // FindProducers returns a page of nsqds in address order, and the total number of matches. It

@@ -3,8 +3,9 @@ package fsm
 // Kind identifies what a change does. The numbers are stored in logs and must never be reused.
 type Kind uint8
 
-// ClearTombstone, LoseReplica, ExpireReplica, Checkpoint, ExpireOrphans and RaiseFormat are leader
-// commands. All other kinds come from a replica's journal, which numbers them.
+// ClearTombstone, LoseReplica, ExpireReplica, Checkpoint, ExpireOrphans and RaiseFormat are
+// commands that the leader proposes directly. All other kinds come from a replica's journal, which
+// numbers them.
 const (
 	KindOpenReplica Kind = 1 + iota
 	KindOpenSession
@@ -58,22 +59,35 @@ func (k Kind) Format() uint64 {
 // Change is one requested change to the registry. Use the constructors below, which leave unused
 // fields zero.
 type Change struct {
-	Kind        Kind
-	Active      bool         // SetActive
-	Session     uint64       // number of the OpenSession change
-	Topic       string       // may be AllTopics for some kinds
-	Channel     string       // optional
-	Name        string       // OpenReplica: replica name; Tombstone, Drain, Undrain: address:http_port
-	Reason      string       // Drain
-	Info        ProducerInfo // OpenSession
-	Replica     string       // LoseReplica, ExpireReplica, ExpireOrphans: replica ID
-	Incarnation uint64       // LoseReplica, ExpireReplica, ExpireOrphans
-	Producer    ProducerKey  // ClearTombstone
+	Kind Kind
+	// Active is used by SetActive.
+	Active bool
+	// Session identifies the session by the number of its OpenSession change.
+	Session uint64
+	// Topic may be AllTopics for some kinds.
+	Topic   string
+	Channel string
+	// Name is the replica's name for OpenReplica, and the nsqd's address:http_port for Tombstone,
+	// Drain and Undrain.
+	Name string
+	// Reason is used by Drain.
+	Reason string
+	// Info is used by OpenSession.
+	Info ProducerInfo
+	// Replica and Incarnation identify the target of LoseReplica, ExpireReplica and ExpireOrphans.
+	// Replica is an ID, not a name.
+	Replica     string
+	Incarnation uint64
+	// Producer is used by ClearTombstone.
+	Producer ProducerKey
 	// ID is a tombstone ID for ClearTombstone, a log index for Checkpoint and ExpireOrphans, and a
 	// format for RaiseFormat.
-	ID          uint64
-	Fingerprint Fingerprint // Checkpoint: the registry's fingerprint at that index
-	By          Requester   // optional; journal changes only
+	ID uint64
+	// Fingerprint is used by Checkpoint. It is the leader's fingerprint at the index in ID.
+	Fingerprint Fingerprint
+	// By is the client that requested the change. It is optional, and only changes from a journal
+	// can have it.
+	By Requester
 }
 
 // OpenReplica starts a new incarnation of the replica that sends the batch, and orphans the
@@ -131,8 +145,9 @@ func Tombstone(topic, node string) Change {
 	return Change{Kind: KindTombstone, Topic: topic, Name: node}
 }
 
-// Drain removes the nsqds whose broadcast_address:http_port is node from Publishers until Undrain.
-// Lookups still list them. If the nsqd is already drained, an empty reason keeps the existing one.
+// Drain excludes the nsqds at node (broadcast_address:http_port) from State.Publishers until
+// Undrain. Lookups still list them. If an nsqd is already drained, an empty reason keeps the
+// existing reason.
 func Drain(node, reason string) Change { return Change{Kind: KindDrain, Name: node, Reason: reason} }
 
 // Undrain reverses Drain.
@@ -156,9 +171,9 @@ func PruneChannel(topic, channel string) Change {
 // resyncMarker is the channel name that marks a Prune change as a Resync.
 const resyncMarker = "resync"
 
-// Resync emits a ResyncRequested event on every replica, which then registers again whatever its
-// nsqds hold. It does not change the registry. It is encoded as a Prune in a topic that cannot
-// exist, so it needs no new format and older releases ignore it.
+// Resync emits a ResyncRequested event on every replica, which makes the replica register its
+// nsqds' topics and channels again. It does not change the registry. It is encoded as a Prune in a
+// topic that cannot exist, so it needs no new format and older releases ignore it.
 func Resync() Change { return PruneChannel("", resyncMarker) }
 
 // LoseReplica records that a replica is unreachable. Its sessions become orphans.
@@ -171,7 +186,7 @@ func ExpireReplica(id string, incarnation uint64) Change {
 	return Change{Kind: KindExpireReplica, Replica: id, Incarnation: incarnation}
 }
 
-// ExpireOrphans drops the orphans in exactly one group.
+// ExpireOrphans drops the orphaned sessions in the group g and no others.
 func ExpireOrphans(g OrphanGroup) Change {
 	return Change{Kind: KindExpireOrphans, Replica: g.Replica, Incarnation: g.Incarnation, ID: g.Since}
 }

@@ -2,14 +2,15 @@ package fsm
 
 import "slices"
 
-// Conflict is a producer address that nsqds on several machines claim. Listings merge these nsqds
-// into one.
+// Conflict is a producer address that is announced by nsqds on several machines. Listings merge
+// these nsqds into one.
 type Conflict struct {
 	Producer ProducerKey
-	Claims   []Claim // one for each machine, oldest first
+	// Claims holds one session for each machine, oldest first.
+	Claims []Claim
 }
 
-// Claim is a session of an nsqd that claims to be the producer.
+// Claim is one of the sessions that announce the producer address of a Conflict.
 type Claim struct {
 	Session SessionKey
 	Info    ProducerInfo
@@ -32,7 +33,7 @@ func (s *State) Conflicts() []Conflict {
 	return found
 }
 
-// claims returns the oldest live, settled and active session from each machine.
+// claims returns each machine's oldest session that is active, fully registered and not an orphan.
 func (p *producer) claims() []Claim {
 	var claims []Claim
 	for _, s := range p.sessions {

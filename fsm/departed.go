@@ -6,16 +6,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// retire records that an nsqd which has left the registry was stopped on purpose, and reports
-// whether the history knows such an nsqd. name is its broadcast address with its HTTP or TCP port.
+// retire records that an nsqd which is no longer in the registry was stopped on purpose. It reports
+// whether the history contains such an nsqd. name is the nsqd's broadcast address with its HTTP or
+// TCP port.
 //
-// retire changes only the history. The fingerprint therefore still matches that of replicas that
-// reject this change, nothing needs cleaning up, and a later nsqd at the same address is not
-// drained.
+// retire changes only the history, which the fingerprint does not cover. A replica that rejects
+// this change therefore keeps the same fingerprint, and a new nsqd at the same address does not
+// start out drained.
 func (r *Registry) retire(name string) bool {
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
 		records := r.notes.log.Find(history.Filter{Kind: kind, After: r.notes.from})
-		for _, record := range r.notes.entry { // These records are not in the history log yet.
+		// Include the current entry's records, which are not in the history log yet.
+		for _, record := range r.notes.entry {
 			if record.Kind == kind {
 				records = append(records, record)
 			}

@@ -11,8 +11,10 @@ import (
 // have emptied its queues.
 type Drained struct {
 	Producer ProducerKey
-	Node     string // broadcast_address:http_port at the time of draining
-	Reason   string // optional note from the operator
+	// Node is the nsqd's broadcast_address:http_port at the time it was drained.
+	Node string
+	// Reason is an optional note from the operator.
+	Reason string
 }
 
 func findDrained(in []Drained, k ProducerKey) (int, bool) {
@@ -49,7 +51,8 @@ func (r *Registry) drain(c *Change) error {
 // setDrained drains or undrains one nsqd, depending on the kind of c.
 func (r *Registry) setDrained(k ProducerKey, c *Change) {
 	i, was := findDrained(r.drained, k)
-	var before, after []Drained // zero or one element each
+	// before and after each hold at most one element.
+	var before, after []Drained
 	if was {
 		before = r.drained[i : i+1]
 	}
@@ -70,8 +73,8 @@ func (r *Registry) setDrained(k ProducerKey, c *Change) {
 		r.add(r.hash.drained(d))
 	}
 	r.drained = slices.Concat(r.drained[:i], after, r.drained[i+len(before):])
-	// Mark the nodes as modified, because clients that wait for a change of Publishers watch the
-	// nodes.
+	// Mark the node list as modified, because clients watch it to learn about changes of
+	// Publishers.
 	r.listed.nodes = r.index
 	r.note(kind, "", "").Producer = history.Producer(k)
 }
@@ -79,7 +82,9 @@ func (r *Registry) setDrained(k ProducerKey, c *Change) {
 // Publisher is an nsqd that accepts new messages.
 type Publisher struct {
 	ProducerInfo
-	HasTopic bool `json:"has_topic"` // always false if no topic was given
+	// HasTopic reports whether the nsqd has registered the topic. It is false if no topic was
+	// given.
+	HasTopic bool `json:"has_topic"`
 }
 
 // Publishers returns the nsqds that accept new messages for a topic, sorted by producer. The topic

@@ -26,9 +26,12 @@ const (
 
 // Limits on an entry. Proposers enforce them, and an entry that exceeds one is malformed.
 const (
-	MaxBatch = 4096     // changes per entry
-	maxText  = 64 << 10 // bytes in a string from an nsqd or an HTTP client
-	maxID    = 255      // bytes in a replica's ID or name
+	// MaxBatch is the maximum number of changes in an entry.
+	MaxBatch = 4096
+	// maxText is the maximum length in bytes of a string from an nsqd or an HTTP client.
+	maxText = 64 << 10
+	// maxID is the maximum length in bytes of a replica's ID or name.
+	maxID = 255
 	// MaxReason is the maximum length of a Drain reason, in bytes.
 	MaxReason = 1024
 	// MaxEntryBytes is the maximum size of an entry. Any single change fits.
@@ -50,9 +53,11 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Header identifies the journal that an entry comes from and the entry's position in it.
 type Header struct {
-	Replica     string // replica ID
+	// Replica is the replica ID.
+	Replica     string
 	Incarnation uint64
-	First       uint64 // number of the first change
+	// First is the number of the first change.
+	First uint64
 }
 
 // AppendEntry appends an entry to b. changes holds count changes, encoded by AppendChange.
@@ -113,8 +118,10 @@ type entry struct {
 	header  Header
 	command bool
 	changes []Change
-	format  uint64 // format that the registry must have reached before this entry
-	highest uint64 // newest format of any change, including RaiseFormat
+	// format is the format that the registry must have reached before it can apply this entry.
+	format uint64
+	// highest is the newest format of any change in the entry, including RaiseFormat.
+	highest uint64
 }
 
 // decode fills e from data, reusing e's memory. If all is false, it only validates the changes.

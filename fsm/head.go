@@ -12,26 +12,28 @@ type Head struct {
 	format      uint64
 	fingerprint Fingerprint
 	counts      Counts
-	// replicas is sorted by ID and shared between heads, so Last may be stale in any record that is
-	// not Lost.
+	// replicas is sorted by ID. Heads share this slice, so the Last field may be stale for replicas
+	// that are not lost. See live.
 	replicas []Replica
 	// live holds the up-to-date records of the replicas that are not lost, sorted by ID.
-	live    []Replica
-	drained []Drained // sorted by producer
+	live []Replica
+	// drained is sorted by producer.
+	drained []Drained
 }
 
 // Counts holds the number of elements of each type in the registry.
 type Counts struct {
-	Topics     int
-	Channels   int
-	Producers  int
-	Sessions   int // excluding orphans
+	Topics    int
+	Channels  int
+	Producers int
+	// Sessions does not count orphans.
+	Sessions   int
 	Orphans    int
 	Tombstones int
 }
 
-// roster lets heads share the records of lost replicas, which accumulate as replicas are replaced.
-// It is reset whenever a replica is added, lost or found.
+// roster lets consecutive Heads share the records of lost replicas, which accumulate as replicas
+// are replaced. It is reset whenever a replica is added, becomes lost or comes back.
 type roster struct {
 	// all is an immutable copy of the registry's records, or nil after a reset.
 	all []Replica

@@ -13,19 +13,26 @@ import (
 
 // notes holds the history, plus the context for the records of the entry being applied.
 type notes struct {
-	log     history.Log
-	from    uint64   // snapshots contain only records after this index; see raiseFormat
-	millis  int64    // Unix time at which the leader wrote the entry
-	replica *Replica // sender of the current change; nil for leader commands
-	change  *Change  // the current change; nil for leader commands
-	entry   []history.Record
-	idle    int // number of noteIdle calls in this entry
+	log history.Log
+	// from is the index after which history records are included in snapshots. See raiseFormat.
+	from uint64
+	// millis is the Unix time at which the leader wrote the entry.
+	millis int64
+	// replica is the sender of the current change, or nil for a leader command.
+	replica *Replica
+	// change is the current change, or nil for a leader command.
+	change *Change
+	entry  []history.Record
+	// idle is the number of noteIdle calls in this entry.
+	idle int
 }
 
 // Requester identifies the HTTP client that requested a change. It is used only in the history.
 type Requester struct {
-	Address string // IP address of the client
-	Caller  string // matching entry in the auth file, if any
+	// Address is the IP address of the client.
+	Address string
+	// Caller is the matching entry in the auth file, if any.
+	Caller string
 }
 
 // AskedBy returns a copy of the change with its requester set. The requester can only be encoded
@@ -94,8 +101,8 @@ func (r *Registry) noteSession(kind history.Kind, s *session) {
 	record.Unlisted = p == nil || !p.active()
 }
 
-// noteIdle records that the last session holding a topic has ended. It stops after history.Kept
-// records per entry, because the history could not retain more.
+// noteIdle records in the history that a topic has lost its last session. It stops after
+// history.Kept records per entry, because the history could not retain more.
 func (r *Registry) noteIdle(topic string, s *session) {
 	if r.notes.idle++; r.notes.idle > history.Kept {
 		return
@@ -129,14 +136,15 @@ func (r *Registry) flushNotes() {
 // records may have been evicted since the state was built. The filter may name a producer by its
 // TCP or its HTTP port.
 func (s *State) History(f history.Filter) []history.Record {
-	f.UpTo = max(1, s.index) // 0 would mean no limit.
+	// UpTo must be at least 1, because 0 means no limit.
+	f.UpTo = max(1, s.index)
 	f.Producer = s.producerNamed(f.Producer)
 	return s.history.Find(f)
 }
 
 // producerNamed translates an nsqd's broadcast_address:http_port to broadcast_address:tcp_port, which
-// is how the history identifies it. It returns name unchanged if it has no port, already is a TCP
-// address in the history, or does not belong to any nsqd that is connected or has departed.
+// is how the history identifies it. It returns name unchanged if name has no port, is already a TCP
+// address in the history, or matches no current or former nsqd.
 func (s *State) producerNamed(name string) string {
 	var named history.Producer
 	if named.UnmarshalText([]byte(name)) != nil || named.Port == 0 ||

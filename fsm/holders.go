@@ -66,23 +66,27 @@ func (c *cohort) join(s *identity) bool {
 
 // holder records which sessions of a cohort have registered a topic or channel.
 type holder struct {
-	cohort   *cohort
-	sessions sessionMask // never empty
+	cohort *cohort
+	// sessions is never empty.
+	sessions sessionMask
 }
 
 // holderSet is the set of sessions that have registered one topic or channel. The zero value is
 // empty. Copying a holderSet is cheap, because a longer list is shared until it is modified.
 type holderSet struct {
-	// single is the only holder if shared is nil. Many names belong to just one producer.
+	// single stores the holder inline while shared is nil, because many names are registered by
+	// only one producer.
 	single [1]holder
 	shared *holderList
 }
 
-// holderList is the storage of a holderSet that has had several holders. It is immutable once a
+// holderList stores the holders of a holderSet that has had more than one. It is immutable once a
 // State contains it.
 type holderList struct {
-	created uint64   // index of the entry that allocated the list
-	holders []holder // sorted by cohort
+	// created is the index of the entry that allocated the list.
+	created uint64
+	// holders is sorted by cohort.
+	holders []holder
 }
 
 // epoch tells copy-on-write code which values it may modify in place.
@@ -133,7 +137,8 @@ func (s *holderSet) hasProducer(k ProducerKey) bool {
 }
 
 // set replaces the sessions of the holder at position i, as returned by find. It inserts or removes
-// the holder as needed. The set must belong to a topic that the current entry owns.
+// the holder as needed. The set must belong to a topic that Registry.own has returned for the
+// current entry.
 func (s *holderSet) set(i int, h holder, e epoch) {
 	all := s.all()
 	present := i < len(all) && all[i].cohort == h.cohort

@@ -11,7 +11,8 @@ import (
 // and order match nsqlookupd (nsqio/nsq, nsqlookupd/registration_db.go). The topology fields come
 // from its master branch and are omitted if the nsqd did not send them.
 type ProducerInfo struct {
-	RemoteAddress    string `json:"remote_address"` // host:port from which the nsqd has connected
+	// RemoteAddress is the host:port from which the nsqd connected.
+	RemoteAddress    string `json:"remote_address"`
 	Hostname         string `json:"hostname"`
 	BroadcastAddress string `json:"broadcast_address"`
 	TCPPort          int    `json:"tcp_port"`
@@ -36,9 +37,9 @@ func (i ProducerInfo) ip() string {
 	return i.RemoteAddress[:max(0, strings.LastIndexByte(i.RemoteAddress, ':'))]
 }
 
-// render returns the info as JSON.
 func (i ProducerInfo) render() []byte {
-	b, _ := json.Marshal(i) // Strings and ints always marshal.
+	// Marshaling strings and integers cannot fail.
+	b, _ := json.Marshal(i)
 	return b
 }
 

@@ -8,12 +8,14 @@ import (
 // identity holds the immutable fields of a session. Identities sort by producer and then by age,
 // oldest first, which is the order of listings.
 type identity struct {
-	key      SessionKey
-	serial   uint64 // unique in the registry; increases with each new session
+	key SessionKey
+	// serial is unique in the registry, and increases with each new session.
+	serial   uint64
 	producer ProducerKey
 	info     ProducerInfo
-	rendered []byte // info as JSON
-	// cohort and slot determine the session's bit in holders.
+	// rendered is info encoded as JSON.
+	rendered []byte
+	// cohort and slot determine which bit represents the session in a holder.
 	cohort *cohort
 	slot   int
 }
@@ -30,19 +32,25 @@ func (s *identity) compare(o *identity) int {
 // session is an immutable version of one nsqd connection.
 type session struct {
 	*identity
-	active  bool // the nsqd has sent a command or PING recently
-	settled bool // the nsqd has finished registering its topics and channels
-	orphan  bool // the replica was lost or restarted, or the session is detached
+	// active is set if the nsqd has sent a command or PING recently.
+	active bool
+	// settled is set if the nsqd has finished registering its topics and channels.
+	settled bool
+	// orphan is set if the session's replica was lost or restarted, or if the session is detached.
+	orphan bool
 	// detached means that the connection has ended, possibly through the fault of a replica. A
 	// detached session is an orphan that can never become live again.
 	detached bool
-	since    uint64 // index of the entry that orphaned the session; 0 if live or in format 0
+	// since is the index of the entry that orphaned the session. It is 0 for a live session, and
+	// always in entry format 0.
+	since uint64
 }
 
 // producer is an immutable version of one nsqd and its sessions.
 type producer struct {
-	key      ProducerKey
-	sessions []*session // oldest first; never empty
+	key ProducerKey
+	// sessions is sorted oldest first, and is never empty.
+	sessions []*session
 }
 
 // activeIn reports whether the holders include an active session of the producer.
@@ -121,8 +129,8 @@ func (p *producer) live() bool {
 	return slices.ContainsFunc(p.sessions, func(s *session) bool { return !s.orphan })
 }
 
-// superseded reports whether the producer has a live, settled and active session, which makes its
-// orphans redundant.
+// superseded reports whether the producer has a session that is live, active and fully registered,
+// which makes its orphaned sessions redundant.
 func (p *producer) superseded() bool {
 	return slices.ContainsFunc(p.sessions, func(s *session) bool {
 		return !s.orphan && s.settled && s.active

@@ -17,12 +17,18 @@ import (
 // Entries never modify a value that a State contains; they modify a copy. States are built on
 // demand, so nothing is copied while nobody reads.
 type Registry struct {
-	head         atomic.Pointer[Head]  // describes the last applied entry
-	latest       atomic.Pointer[State] // the most recently built State
-	eager        atomic.Int32          // upcoming entries that build a State eagerly
-	fingerprints ring[Fingerprint]     // the fingerprint after each recent entry
-	modified     ring[string]          // names of recently modified topics
-	watchers     watchers
+	// head describes the last applied entry.
+	head atomic.Pointer[Head]
+	// latest is the most recently built State.
+	latest atomic.Pointer[State]
+	// eager is the number of upcoming entries after which a State is built immediately. See
+	// maxEager.
+	eager atomic.Int32
+	// fingerprints holds the fingerprint after each recent entry.
+	fingerprints ring[Fingerprint]
+	// modified holds the names of recently modified topics.
+	modified ring[string]
+	watchers watchers
 
 	// mu guards the fields below. It is held while an entry is applied or a State is built.
 	mu sync.Mutex
@@ -30,8 +36,9 @@ type Registry struct {
 	elements
 
 	// The remaining fields are scratch space for the entry being applied.
-	entry   entry    // reused between entries
-	touched []string // topics created, modified or deleted
+	entry entry
+	// touched holds the topics that the entry has created, modified or deleted.
+	touched []string
 	notes   notes
 	outcome *Outcome
 	hash    hasher
@@ -40,19 +47,25 @@ type Registry struct {
 
 // elements is the replicated content of a registry. Restore replaces it as a whole.
 type elements struct {
-	format    uint64 // current entry format
-	serial    uint64 // last serial given to a session or a tombstone
+	// format is the current entry format.
+	format uint64
+	// serial is the last serial given to a session or a tombstone.
+	serial    uint64
 	sum       Fingerprint
 	counts    Counts
 	topics    topicSet
 	producers *btree.BTreeG[*producer]
 	sessions  map[SessionKey]*liveSession
-	replicas  []Replica // sorted by ID
-	roster    roster
-	drained   []Drained // sorted by producer; replaced, never modified, because States share it
-	listed    struct {
-		topics uint64 // index of the last entry that changed /topics, or 0
-		nodes  uint64 // index of the last entry that changed /nodes or /publishers, or 0
+	// replicas is sorted by ID.
+	replicas []Replica
+	roster   roster
+	// drained is sorted by producer. States share the slice, so it is replaced instead of modified.
+	drained []Drained
+	listed  struct {
+		// topics is the index of the last entry that changed /topics, or 0.
+		topics uint64
+		// nodes is the index of the last entry that changed /nodes or /publishers, or 0.
+		nodes uint64
 	}
 }
 
@@ -126,13 +139,14 @@ func (r *Registry) renewState(h *Head) *State {
 
 // Outcome holds the results of an entry.
 type Outcome struct {
-	Replica     string // ID of the replica that sent the batch; empty for leader commands
+	// Replica is the ID of the replica that sent the batch. It is empty for leader commands.
+	Replica     string
 	Incarnation uint64
 	// Err is set if the whole entry was rejected. It is ErrNotOpen, a GapError, an
 	// IncarnationError, or the reason why the entry is malformed.
 	Err error
-	// First and Last are the numbers of the first and last change that had not been applied before.
-	// If there was no such change, Last is less than First.
+	// First and Last are the numbers of the first and last new change in the batch. If all its
+	// changes had been applied before, Last is less than First.
 	First, Last uint64
 	// Results holds the result of each new change. It is nil if all of them succeeded.
 	Results []error
@@ -165,7 +179,7 @@ func (o *Outcome) Result(number uint64) error {
 var (
 	ErrChannelNotFound = errors.New("channel not found")
 	ErrSessionUnknown  = errors.New("session unknown")
-	// ErrHeld means that Prune kept a topic or channel because a session holds it.
+	// ErrHeld means that Prune kept a topic or channel because a session still has it registered.
 	ErrHeld = errors.New("topic or channel is held by a session")
 	// ErrNodeUnknown means that no nsqd with that name is connected or drained.
 	ErrNodeUnknown = errors.New("no such nsqd")

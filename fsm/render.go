@@ -185,9 +185,11 @@ func (s *State) Nodes() []byte {
 
 // node collects the rendered parts of one producer in /nodes.
 type node struct {
-	primary    *session
-	tombstones []byte // comma-separated booleans, one per topic
-	topics     []byte // comma-separated names
+	primary *session
+	// tombstones holds one boolean for each topic, separated by commas.
+	tombstones []byte
+	// topics holds the topic names, separated by commas.
+	topics []byte
 }
 
 func (s *State) nodes() []node {
@@ -215,7 +217,8 @@ func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, t
 		active sessionMask
 	}
 	cohorts := make(map[*cohort]placement, s.counts.Producers)
-	var last []*topic // the topic that was added to each node most recently
+	// last holds, for each node, the topic that was most recently added to it.
+	var last []*topic
 	s.producers.Scan(func(p *producer) bool {
 		if !p.active() {
 			return true

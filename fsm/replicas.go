@@ -12,8 +12,9 @@ import (
 type Replica struct {
 	ID, Name    string
 	Incarnation uint64
-	Last        uint64 // number of the last change applied in this incarnation
-	Lost        bool
+	// Last is the number of the last change applied in this incarnation.
+	Last uint64
+	Lost bool
 }
 
 // ErrNotOpen rejects a batch from an unknown incarnation that does not start with OpenReplica as
@@ -21,14 +22,14 @@ type Replica struct {
 var ErrNotOpen = errors.New("incarnation has not begun: OpenReplica must come first")
 
 // GapError rejects a batch because earlier changes are missing.
-type GapError struct{ Expected uint64 } // number of the first missing change
+type GapError struct{ Expected uint64 }
 
 func (e *GapError) Error() string {
 	return fmt.Sprintf("changes are missing: expected number %d", e.Expected)
 }
 
 // IncarnationError rejects a batch from an incarnation that a newer one has replaced.
-type IncarnationError struct{ Known uint64 } // the newest incarnation
+type IncarnationError struct{ Known uint64 }
 
 func (e *IncarnationError) Error() string {
 	return fmt.Sprintf("incarnation is not greater than %d, which is known already", e.Known)
@@ -101,8 +102,8 @@ func (r *Registry) record(number uint64, err error) {
 // sessions are not affected.
 //
 // In format 1 and later, the grace period of these sessions starts at this entry even if the
-// replica was already lost, because an nsqd that knows no other replica could not reconnect any
-// earlier.
+// replica was already lost, because an nsqd that is configured with only this replica could not
+// have reconnected while it was down.
 func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	i, known := r.findReplica(id)
 	if known {
@@ -191,7 +192,8 @@ func (r *Registry) raiseFormat(format uint64) {
 	if format <= r.format {
 		return
 	}
-	// Format 0 snapshots contain no history, so a restarted replica would lack earlier records.
+	// Snapshots in format 0 contain no history, so a restarted replica would lack the earlier
+	// records. Leave those records out of later snapshots too.
 	if r.format == 0 {
 		r.notes.from = r.index
 	}

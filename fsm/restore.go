@@ -152,7 +152,9 @@ func (b *builder) session(d *decoder) error {
 	if n := len(b.sessions); n > 0 && b.sessions[n-1].serial >= s.serial {
 		return fmt.Errorf("%w: sessions out of order", errMalformed)
 	}
-	if b.r.index == 0 { // Copy-on-write could not tell this session's holders from published ones.
+	// Reject a session at index 0, because copy-on-write could not distinguish its holders from
+	// those that a State shares.
+	if b.r.index == 0 {
 		return fmt.Errorf("%w: session in a snapshot at index 0", errMalformed)
 	}
 	if s.serial > b.r.serial {
@@ -302,7 +304,8 @@ func (f *frameReader) next() (*decoder, error) {
 	if size <= 0 || n > maxFrame {
 		return nil, fmt.Errorf("%w: frame of more than %d bytes", errMalformed, maxFrame)
 	}
-	_, _ = f.r.Discard(size) // Cannot fail after Peek.
+	// Discard cannot fail after Peek.
+	_, _ = f.r.Discard(size)
 	f.buf.Reset()
 	if _, err := io.CopyN(&f.buf, f.r, int64(n)); err != nil {
 		return nil, truncated(err)

@@ -9,8 +9,9 @@ import (
 const (
 	// fingerprintsKept is the number of recent fingerprints that a registry remembers.
 	fingerprintsKept = 4096
-	// modifiedKept is the number of modified topic names that a registry remembers. A registration
-	// storm fills the ring in about a second, and watchers read it every few milliseconds.
+	// modifiedKept is the number of modified topic names that a registry remembers. Even a
+	// registration storm takes about a second to fill the ring, whereas watchers read it every few
+	// milliseconds.
 	modifiedKept = 1 << 16
 )
 
@@ -19,10 +20,12 @@ var ErrIndexTooOld = errors.New("index is too old")
 
 // ring holds the most recent size values, each tagged with the index of its entry.
 type ring[T any] struct {
-	size   int
-	mu     sync.RWMutex
-	values []indexed[T] // in index order; wraps around once full
-	next   int          // position of the next value in a full ring
+	size int
+	mu   sync.RWMutex
+	// values is in index order, and wraps around once the ring is full.
+	values []indexed[T]
+	// next is the position of the next value in a full ring.
+	next int
 }
 
 type indexed[T any] struct {

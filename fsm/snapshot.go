@@ -19,8 +19,9 @@ const (
 	// snapshotVersion is written in entry format 0. It is the only version that release 0.1.0
 	// reads.
 	snapshotVersion = 1
-	// historyVersion is written in format 1. It adds the format and the number of history frames to
-	// the header (early snapshots omit the latter), and since and detached to each session.
+	// historyVersion is written in entry format 1. Its header adds the entry format and the number
+	// of history frames, although early snapshots omit that number. Each session gains the fields
+	// since and detached.
 	historyVersion = 2
 	// drainVersion is written in format 2. It adds the number of drained nsqds to the header.
 	drainVersion = 3
@@ -30,12 +31,15 @@ const (
 type snapshotHeader struct {
 	index, serial              uint64
 	fingerprint                Fingerprint
-	topicsModified             uint64 // see listing
+	topicsModified             uint64
 	nodesModified              uint64
 	replicas, sessions, topics uint64
-	format                     uint64 // since version 2
-	histories                  uint64 // since version 2
-	drained                    uint64 // since version 3
+	// format is stored in snapshot version 2 and later.
+	format uint64
+	// histories is stored in snapshot version 2 and later.
+	histories uint64
+	// drained is stored in snapshot version 3 and later.
+	drained uint64
 }
 
 // version returns the version of a snapshot with this header.
@@ -195,8 +199,9 @@ func (d *decoder) drained() Drained {
 // topicEncoder encodes the topics of one State. A snapshot lists every session of a topic separately,
 // with the channels that it holds.
 type topicEncoder struct {
-	index    cohortIndex
-	position map[*identity]uint64 // each session's position in the snapshot
+	index cohortIndex
+	// position holds each session's position in the snapshot.
+	position map[*identity]uint64
 
 	// Scratch space, reused between topics.
 	sessions []*session
@@ -246,10 +251,10 @@ func appendPositions(b []byte, masks []sessionMask, bit sessionMask) []byte {
 	return b
 }
 
-// frameWriter writes frames.
 type frameWriter struct {
 	*bufio.Writer
-	buf     []byte // scratch space for the next frame
+	// buf is scratch space for the next frame.
+	buf     []byte
 	written int64
 }
 

@@ -20,7 +20,7 @@ type State struct {
 	producers *btree.BTreeG[*producer]
 	allTopics *listing
 	allNodes  *listing
-	// modified and history are shared with the registry, which evicts their oldest items.
+	// modified and history are shared with the registry, which keeps evicting their oldest items.
 	modified *ring[string]
 	history  *history.Log
 	// historyFrom is the index after which history records are written to snapshots.
@@ -58,7 +58,8 @@ func (s *State) Committed() *State {
 // listing caches the body of /topics or /nodes, which is rendered on first use. Consecutive states
 // share a listing until its contents change.
 type listing struct {
-	modified uint64 // index of the last entry that changed the body
+	// modified is the index of the last entry that changed the body.
+	modified uint64
 	body     atomic.Pointer[[]byte]
 }
 
@@ -132,8 +133,8 @@ func (s *State) producer(k ProducerKey) *producer {
 	return p
 }
 
-// SessionsOf returns the numbers of the sessions that one incarnation of a replica can still
-// change, which excludes detached sessions.
+// SessionsOf returns the numbers of the sessions that belong to one incarnation of a replica. It
+// omits detached sessions, which the replica can no longer change.
 func (s *State) SessionsOf(id string, incarnation uint64) map[uint64]bool {
 	numbers := make(map[uint64]bool)
 	s.producers.Scan(func(p *producer) bool {
@@ -150,9 +151,11 @@ func (s *State) SessionsOf(id string, incarnation uint64) map[uint64]bool {
 // OrphanGroup identifies the sessions of one replica incarnation that were orphaned by the same
 // entry.
 type OrphanGroup struct {
-	Replica     string // replica ID
+	// Replica is the replica ID.
+	Replica     string
 	Incarnation uint64
-	Since       uint64 // index of the entry that orphaned the sessions; 0 in format 0
+	// Since is the index of the entry that orphaned the sessions. It is 0 in entry format 0.
+	Since uint64
 }
 
 func (g OrphanGroup) compare(o OrphanGroup) int {
@@ -221,12 +224,16 @@ func (s *State) Sizes(yield func(topic string, channels, producers int) bool) {
 
 // Held is one row of /debug: a session, or one registration of a session.
 type Held struct {
-	Category       string // "client", "topic" or "channel"
-	Topic, Channel string // empty where the category does not use them
+	// Category is "client", "topic" or "channel".
+	Category string
+	// Topic and Channel are empty if the category does not use them.
+	Topic, Channel string
 	Session        SessionKey
 	Info           ProducerInfo
-	Tombstone      uint64 // ID of the producer's tombstone, or 0; topic rows only
-	Orphan         bool   // client rows only
+	// Tombstone is the ID of the producer's tombstone, or 0. Only topic rows set it.
+	Tombstone uint64
+	// Orphan is set only in client rows.
+	Orphan bool
 }
 
 // Held calls yield for every session and then for every registration. Registrations are sorted by

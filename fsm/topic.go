@@ -10,17 +10,22 @@ import (
 // cache rendered responses in it. The fields that full scans read come first, so that they share a
 // cache line.
 type topic struct {
-	holders    holderSet
-	tombstones []tombstone // sorted by producer; each of these producers holds the topic
+	holders holderSet
+	// tombstones is sorted by producer. Only a producer that has registered the topic can have one.
+	tombstones []tombstone
 	name       string
 	// registered reports whether the topic exists. Channels can outlive their topic, because
 	// nsqlookupd removes an ephemeral topic with its last producer but keeps the channels.
 	registered bool
-	released   stamp         // see Vacancy
-	modified   uint64        // index of the last entry that modified the topic
-	channels   []channel     // sorted by name
-	oneChannel [1]channel    // inline storage; most topics have one channel
-	cache      responseCache // rendered on first use
+	released   stamp
+	// modified is the index of the last entry that modified the topic.
+	modified uint64
+	// channels is sorted by name.
+	channels []channel
+	// oneChannel is inline storage for channels, because most topics have a single channel.
+	oneChannel [1]channel
+	// cache is rendered on first use.
+	cache responseCache
 }
 
 // newTopic returns an empty topic, created by the entry at index.
@@ -39,7 +44,7 @@ type responseCache struct {
 type channel struct {
 	name     string
 	holders  holderSet
-	released stamp // see Vacancy
+	released stamp
 }
 
 type tombstone struct {

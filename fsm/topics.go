@@ -86,7 +86,7 @@ func (r *Registry) dropTopic(t *topic) {
 func (r *Registry) forget(t *topic) {
 	if !t.registered && len(t.channels) == 0 {
 		r.topics.remove(t.name)
-		// Format 0 must match release 0.1.0, which does not advance this index.
+		// Advance the index only after format 0, which must match release 0.1.0.
 		if r.format > 0 {
 			r.listed.topics = r.index // State.Modified reports this index for missing topics.
 		}

@@ -13,10 +13,14 @@ const maxUnsorted = 8192
 // sorted copy-on-write tree. Updates to the tree are deferred until a State needs it, because
 // inserting them in sorted batches is several times faster.
 type topicSet struct {
-	byName   map[string]*topic
-	tree     *btree.Map[string, *topic] // stale for the names in unsorted
-	unsorted []string                   // may contain duplicates
-	copied   *btree.Map[string, *topic] // the copy that States share; nil after a change
+	byName map[string]*topic
+	// tree is stale for the names in unsorted.
+	tree *btree.Map[string, *topic]
+	// unsorted holds the names that have changed since the tree was updated. It may contain
+	// duplicates.
+	unsorted []string
+	// copied is the copy of the tree that States share. It is nil after a change.
+	copied *btree.Map[string, *topic]
 }
 
 func newTopicSet() topicSet {

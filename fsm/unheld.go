@@ -7,8 +7,9 @@ type Name struct {
 }
 
 // stamp identifies the log entry that created a topic or channel, or last removed one of its
-// holders. It is the low half of the entry's index, which fits into the padding of both structs.
-// Stamps are neither hashed nor stored in snapshots, so they are 0 after a Restore.
+// holders. It is the low 32 bits of the entry's index, so that it fits into the padding of the
+// topic and channel structs. Stamps are neither hashed nor stored in snapshots, so they are 0 after
+// a Restore.
 type stamp uint32
 
 // Vacancy is one uninterrupted period in which no session holds an ephemeral topic or channel. If a
@@ -36,11 +37,11 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 	})
 }
 
-// UnheldChannels calls yield for every durable channel that no nsqd holds although some nsqd holds
-// its topic, sorted by name. Such a channel was either deleted on the nsqds, or created in the
-// registry after the nsqds had created the topic. Every nsqd that creates the topic from now on
-// also creates the channel. Orphans and inactive sessions count as holders. UnheldChannels reads
-// all topics.
+// UnheldChannels calls yield, in name order, for every non-ephemeral channel that no nsqd has
+// registered even though its topic is registered. Such a channel was either deleted on the nsqds,
+// or created in the registry after the nsqds had created the topic. Any nsqd that creates the topic
+// from now on also creates the channel. Registrations of orphaned and inactive sessions count.
+// UnheldChannels scans all topics.
 func (s *State) UnheldChannels(yield func(Name) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		if t.holders.empty() {

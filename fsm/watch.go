@@ -9,10 +9,14 @@ import (
 
 // WatchKey identifies a resource in the registry. Exactly one field must be set.
 type WatchKey struct {
-	Topic  string // one topic's channels and producers, or any topic's for AllTopics
-	Topics bool   // the list of topics
-	Nodes  bool   // the response to /nodes
-	All    bool   // every applied entry
+	// Topic selects the channels and producers of one topic, or of every topic if it is AllTopics.
+	Topic string
+	// Topics selects the list of topics.
+	Topics bool
+	// Nodes selects the response to /nodes.
+	Nodes bool
+	// All selects every applied entry.
+	All bool
 }
 
 // Watcher is notified when one of its keys changes. Other changes do not wake it.
@@ -22,7 +26,8 @@ type Watcher struct {
 
 	registry *Registry
 	keys     []WatchKey
-	changed  map[string]struct{} // topics changed since the last Take; nil means all
+	// changed holds the topics that have changed since the last Take. nil means all topics.
+	changed map[string]struct{}
 }
 
 // watchers indexes Watchers by key. Entries wake them while holding the registry's lock, which lets
@@ -150,6 +155,6 @@ func (r *Registry) replace(s *State) {
 func (w *Watcher) wake() {
 	select {
 	case w.C <- struct{}{}:
-	default: // already woken
+	default:
 	}
 }

@@ -49,7 +49,8 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 	if c.session == nil {
 		return nil, fatal(codeInvalid, "client must IDENTIFY", nil)
 	}
-	if len(params) == 0 { // exec has trimmed trailing spaces.
+	// exec has already trimmed trailing spaces.
+	if len(params) == 0 {
 		return nil, fatal(codeInvalid, command+" insufficient number of params", nil)
 	}
 	topic, channel, perr := names(command, params)

@@ -40,18 +40,20 @@ var (
 	identifyLimit = "a client must identify within " + identifyTimeout.String() + " of connecting"
 )
 
-// conn is one client connection. Apart from evicted and nc.Close, only the connection's own
-// goroutine may use it.
+// conn is one client connection. Only the connection's own goroutine may use it, except that any
+// goroutine may access evicted or call nc.Close.
 type conn struct {
-	srv       *Server
-	nc        net.Conn
-	remote    string
-	accepted  time.Time
-	in        *bufio.Reader
-	session   Session // nil until IDENTIFY has succeeded
+	srv      *Server
+	nc       net.Conn
+	remote   string
+	accepted time.Time
+	in       *bufio.Reader
+	// session is nil until IDENTIFY has succeeded.
+	session   Session
 	responses responseLog
 	evicted   atomic.Bool
-	command   command // the most recent command
+	// command is the most recent command.
+	command command
 }
 
 func newConn(s *Server, nc net.Conn) *conn {
@@ -178,7 +180,8 @@ func (c *conn) endSession(err error) string {
 	}
 	why := c.causeOfEnd(err)
 	switch {
-	case c.srv.running.Err() != nil: // Check this after causeOfEnd, which may block.
+	// Check for shutdown only after causeOfEnd, which may block.
+	case c.srv.running.Err() != nil:
 		return "left open"
 	case why != causeNone:
 		c.session.Detach()

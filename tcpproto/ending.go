@@ -16,12 +16,12 @@ import (
 // stopped. This replica treats the nsqd as stopped only if it can rule out its own slowness as the
 // cause.
 const (
-	// lateResponse is the response time beyond which nsqd may have given up. Added to the longest
-	// undetected pause (600 ms, see internal/platform/pause), it stays below nsqd's one-second
-	// timeout.
+	// lateResponse is the response time after which an nsqd may have timed out. Even together with
+	// the longest process pause that goes undetected (600 ms, see internal/platform/pause), it is
+	// below nsqd's one-second timeout.
 	lateResponse = 350 * time.Millisecond
-	// dialTime is how long a live nsqd's connection may have waited before it was accepted. A
-	// process pause within that time counts as a pause during the connection, because the kernel
+	// dialTime is how long a connection may have waited in the kernel before it was accepted. A
+	// process pause in that period counts as a pause during the connection, because the kernel
 	// accepts connections and data even while this process is paused.
 	dialTime = 2 * time.Second
 	// ackWait is how long a closing connection waits for the peer's TCP to acknowledge the last
@@ -49,13 +49,20 @@ const (
 
 // endFacts holds what is known about the end of a connection.
 type endFacts struct {
-	evicted     bool
-	unavailable bool // the last response was E_UNAVAILABLE
-	invalid     bool // the last response was another fatal error, so the client violated the protocol
-	eof         bool // the client closed the connection cleanly
-	last        responseKind
-	paused      bool // the process was paused after the last response that is known to have arrived
-	unread      bool // the last response was not acknowledged, or a reset followed it
+	evicted bool
+	// unavailable is set if the last response was E_UNAVAILABLE.
+	unavailable bool
+	// invalid is set if the last response was another fatal error, so the client violated the
+	// protocol.
+	invalid bool
+	// eof is set if the client closed the connection cleanly.
+	eof  bool
+	last responseKind
+	// paused is set if the process was paused after the last response that is known to have
+	// arrived.
+	paused bool
+	// unread is set if the last response was not acknowledged, or a reset followed it.
+	unread bool
 }
 
 // detachCause returns the reason to detach a session, or causeNone if it must be closed.
@@ -108,7 +115,7 @@ func newResponseLog(accepted time.Time) responseLog {
 }
 
 // wrote records a response. read is when its command was read, and now is when the response was
-// written. The response counts as late if the time between the two is at least the duration late.
+// written. The response is late if it took at least as long as the parameter late.
 func (l *responseLog) wrote(read, now time.Time, late time.Duration, pending bool) {
 	l.confirmed = l.written
 	l.written = now
@@ -122,8 +129,8 @@ func (l *responseLog) wrote(read, now time.Time, late time.Duration, pending boo
 	}
 }
 
-// causeOfEnd returns the reason to detach the session after the connection ended with err, or
-// causeNone. It may block for up to ackWait.
+// causeOfEnd returns the reason to detach the session of a connection that failed with err, or
+// causeNone if the session must be closed. It may block for up to ackWait.
 func (c *conn) causeOfEnd(err error) cause {
 	f := endFacts{evicted: c.evicted.Load(), eof: err == io.EOF, last: c.responses.last}
 	var perr *protocolError
@@ -195,8 +202,12 @@ func socketOf(nc net.Conn) net.Conn {
 type peerState uint8
 
 const (
-	peerAcked   peerState = iota // everything is acknowledged, and there was no reset
-	peerPending                  // some data is not acknowledged yet
-	peerReset                    // the peer has reset the connection
-	peerUnknown                  // the kernel cannot report the state
+	// peerAcked means that everything is acknowledged, and there was no reset.
+	peerAcked peerState = iota
+	// peerPending means that some data is not acknowledged yet.
+	peerPending
+	// peerReset means that the peer has reset the connection.
+	peerReset
+	// peerUnknown means that the kernel cannot report the state.
+	peerUnknown
 )

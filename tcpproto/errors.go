@@ -24,11 +24,14 @@ const (
 
 // protocolError is an error that is sent to the client.
 type protocolError struct {
-	code  string
-	text  string // may be empty
-	fatal bool   // the connection closes after this error
-	cause error  // for the log only; may be nil
-	http  bool   // the client speaks HTTP
+	code string
+	text string
+	// fatal is set if the connection closes after this error.
+	fatal bool
+	// cause is only logged, never sent to the client. It may be nil.
+	cause error
+	// http is set if the client speaks HTTP.
+	http bool
 }
 
 // framed returns the error in its wire format.

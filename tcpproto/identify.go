@@ -25,7 +25,8 @@ type Greeting struct {
 	Hostname         string `json:"hostname"`
 	HTTPPort         int    `json:"http_port"`
 	TCPPort          int    `json:"tcp_port"`
-	Version          string `json:"version"` // the nsqlookupd version that we are compatible with
+	// Version is the nsqlookupd version that raftlookupd is compatible with.
+	Version string `json:"version"`
 }
 
 // httpAddress returns this replica's HTTP address.
@@ -35,7 +36,8 @@ func (g Greeting) httpAddress() string {
 
 func (g Greeting) frame() []byte {
 	b, err := json.Marshal(g)
-	if err != nil { // Strings and ints always marshal.
+	// Marshaling strings and integers cannot fail.
+	if err != nil {
 		b = []byte("OK")
 	}
 	return frame(string(b))

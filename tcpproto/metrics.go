@@ -32,10 +32,13 @@ var commandNames = [...]string{
 type result uint8
 
 const (
-	resultOK      result = iota
-	resultPending        // E_PENDING
-	resultRefused        // any other non-fatal error
-	resultFailed         // a fatal error
+	resultOK result = iota
+	// resultPending is an E_PENDING response.
+	resultPending
+	// resultRefused is any other non-fatal error.
+	resultRefused
+	// resultFailed is a fatal error.
+	resultFailed
 )
 
 var resultNames = [...]string{
@@ -62,7 +65,7 @@ func resultOf(err *protocolError) result {
 type serverMetrics struct {
 	commands  [len(commandNames)][len(resultNames)]prometheus.Counter
 	durations [len(commandNames)]prometheus.Observer
-	errors    *prometheus.CounterVec // by code
+	errors    *prometheus.CounterVec
 }
 
 func newMetrics(to prometheus.Registerer, connections func() int) *serverMetrics {

@@ -19,11 +19,16 @@ import (
 )
 
 const (
-	magicTimeout    = 5 * time.Second        // from accept to the protocol magic
-	identifyTimeout = 15 * time.Second       // from accept to the end of IDENTIFY
-	writeTimeout    = 5 * time.Second        // for writing one response
-	lingerTimeout   = 500 * time.Millisecond // for the client to read a fatal error and disconnect
-	closeTimeout    = 5 * time.Second        // how long Server.Close waits for busy sessions
+	// magicTimeout bounds the time from accept until the protocol magic has arrived.
+	magicTimeout = 5 * time.Second
+	// identifyTimeout bounds the time from accept until IDENTIFY is complete.
+	identifyTimeout = 15 * time.Second
+	// writeTimeout bounds the time to write one response.
+	writeTimeout = 5 * time.Second
+	// lingerTimeout is how long a client has to read a fatal error and disconnect.
+	lingerTimeout = 500 * time.Millisecond
+	// closeTimeout is how long Server.Close waits for busy sessions.
+	closeTimeout = 5 * time.Second
 
 	firstAcceptDelay = 5 * time.Millisecond
 	maxAcceptDelay   = time.Second
@@ -69,8 +74,10 @@ type Config struct {
 	Paused func(since time.Time) bool
 
 	Greeting Greeting
-	Logger   *slog.Logger          // nil disables logging
-	Metrics  prometheus.Registerer // nil disables metrics
+	// Logger may be nil, which disables logging.
+	Logger *slog.Logger
+	// Metrics may be nil, which disables metrics.
+	Metrics prometheus.Registerer
 
 	// Tests override these timeouts. Zero selects the constant with the same name.
 	writeTimeout, lingerTimeout, lateResponse time.Duration
@@ -91,10 +98,12 @@ func (c Config) withDefaults() Config {
 
 // Server serves the protocol to any number of nsqds. Create one with New.
 type Server struct {
-	cfg      Config
-	log      *slog.Logger
-	ok       []byte // framed response, shared read-only by all connections
-	greeting []byte // framed response, shared read-only by all connections
+	cfg Config
+	log *slog.Logger
+	// ok and greeting are framed responses that all connections share, so they must not be
+	// modified.
+	ok       []byte
+	greeting []byte
 	metrics  *serverMetrics
 	// refusals rate-limits log lines about exceeded limits and misdirected HTTP requests, per
 	// client IP.
@@ -103,7 +112,8 @@ type Server struct {
 	// unreachable rate-limits warnings about unreachable broadcast addresses, per nsqd.
 	unreachable logging.Repeats
 
-	running context.Context // canceled when Close is called
+	// running is canceled when Close is called.
+	running context.Context
 	stop    context.CancelFunc
 
 	listeners connset.Set[net.Listener]
@@ -115,8 +125,8 @@ func Refusal() []byte {
 	return frame(codeUnavailable + " not accepting connections from this address right now")
 }
 
-// WrongPort returns the response for an nsqd that has connected to the wrong port. The argument
-// right is the host:port that the nsqd should use instead. nsqd logs the message.
+// WrongPort returns the error response for an nsqd that has connected to the wrong port, which the
+// nsqd logs. right is the host:port that it should use instead.
 func WrongPort(right string) []byte {
 	return frame(codeBadProtocol + " nsqds must connect to " + right)
 }

@@ -2,8 +2,8 @@ package journal
 
 import "slices"
 
-// MaxUnapplied is the number of changes that may be unapplied locally when a REGISTER or UNREGISTER
-// is acknowledged.
+// MaxUnapplied bounds a replica's backlog. A REGISTER or UNREGISTER is acknowledged only when it is
+// at most this many changes ahead of the last change that was applied locally.
 //
 // Reads wait for every acknowledged change, so this limit bounds read latency while still allowing
 // full batches in flight. Every change in the journal counts, including those from restores and
@@ -11,14 +11,16 @@ import "slices"
 // their commit.
 const MaxUnapplied = 2 * MaxInFlight * MaxBatchChanges
 
-// ackWindow holds the commands that are waiting for the backlog to shrink. A waiter that times out
-// stays in the list until its number is reached.
-type ackWindow struct{ waiters []ackWaiter } // sorted by number
+// ackWindow holds the commands whose acknowledgement is waiting for the backlog to shrink, sorted
+// by change number. A command that times out stays in the list until it could have been
+// acknowledged.
+type ackWindow struct{ waiters []ackWaiter }
 
-// ackWaiter is one waiting command.
 type ackWaiter struct {
-	number  uint64        // number of the command's change
-	reached chan struct{} // closed when number is within MaxUnapplied of the last applied change
+	// number is the number of the command's change.
+	number uint64
+	// reached is closed when number is within MaxUnapplied of the last applied change.
+	reached chan struct{}
 }
 
 // ackable returns nil if the change with this number may be acknowledged now. Otherwise it returns

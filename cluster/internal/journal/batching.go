@@ -11,22 +11,27 @@ const MaxCommitWait = 10 * time.Second
 
 // batching holds the state that decides when a partial batch is sent. It is guarded by Journal.mu.
 type batching struct {
-	last     time.Time     // when the last batch was sent
-	urgent   uint64        // highest number that a client or a read is waiting for
-	announce bool          // send a batch even if it is empty
-	commits  time.Duration // decaying maximum of recent commit latencies
+	// last is when the last batch was sent.
+	last time.Time
+	// urgent is the highest number that a client or a read is waiting for.
+	urgent uint64
+	// announce forces the next batch to be sent even if it is empty.
+	announce bool
+	// commits is the highest recent commit latency. It decays with each new measurement.
+	commits time.Duration
 }
 
-// NoteCommit records a commit latency. took may also be an initial estimate, or the time that the
-// Sender waited before giving up.
+// NoteCommit records a commit latency for CommitWait. took may also be an initial estimate, or how
+// long the Sender waited for a commit before it gave up.
 func (j *Journal) NoteCommit(took time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.batching.commits = max(min(took, MaxCommitWait), j.batching.commits*7/8)
 }
 
-// CommitWait returns the timeout for a commit, which is never shorter than the argument least. With
-// slow disks it allows for three commits, because a change may queue behind two other batches.
+// CommitWait returns how long to wait for a commit, which is never less than least. On slow disks
+// it allows three times the recent commit latency, because a change may queue behind two other
+// batches.
 func (j *Journal) CommitWait(least time.Duration) time.Duration {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -49,7 +54,8 @@ func (j *Journal) hurry(number uint64) {
 	}
 }
 
-// minBatch returns the minimum size of the next batch. busy reports whether batches are in flight.
+// minBatch returns how many changes must be waiting before the next batch is sent. busy reports
+// whether batches are in flight.
 func (j *Journal) minBatch(busy bool) int {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -8,15 +8,26 @@ import (
 
 // EndFacts describes the state of this replica at the moment an nsqd closes its connection.
 type EndFacts struct {
-	Leads    bool          // this replica is the leader
-	Leader   bool          // a leader is known
-	Contact  time.Duration // time since the last contact with the leader
-	Recent   time.Duration // maximum Contact for a healthy follower; see RecentContact
-	Isolated bool          // this replica cannot reach a quorum
-	Leaving  bool          // this replica is leaving, has left, or was removed
-	Lost     bool          // the registry considers it lost and has orphaned its sessions
-	Unready  bool          // it was recently unready, so a load balancer may have closed the connection
-	Paused   bool          // the process was recently paused, so the other facts may be stale
+	// Leads is set if this replica is the leader.
+	Leads bool
+	// Leader is set if a leader is known.
+	Leader bool
+	// Contact is the time since the last contact with the leader.
+	Contact time.Duration
+	// Recent is the longest Contact at which a follower counts as healthy. See RecentContact.
+	Recent time.Duration
+	// Isolated is set if this replica cannot reach a quorum.
+	Isolated bool
+	// Leaving is set if this replica is leaving, has left, or was removed.
+	Leaving bool
+	// Lost is set if the cluster has declared this replica unreachable and has orphaned its
+	// sessions.
+	Lost bool
+	// Unready is set if this replica recently failed its readiness check, so a load balancer may
+	// have closed the connection.
+	Unready bool
+	// Paused is set if the process was recently paused, so the other fields may be stale.
+	Paused bool
 }
 
 // EndOf decides how to end a session whose nsqd has closed the connection. It returns CloseSession
@@ -31,7 +42,7 @@ func EndOf(f EndFacts) fsm.Kind {
 	return fsm.KindCloseSession
 }
 
-// RecentContact returns the value for EndFacts.Recent. It is two Raft timeouts, after which a
-// follower starts an election, but at least a second, because heartbeats run late on a busy
-// machine.
+// RecentContact returns the value for EndFacts.Recent. It is twice the Raft timeout, by which time
+// a follower has started an election. The minimum is one second, because heartbeats run late on a
+// busy machine.
 func RecentContact(raftTimeout time.Duration) time.Duration { return max(2*raftTimeout, time.Second) }

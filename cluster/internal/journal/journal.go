@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// MaxBatchChanges and MaxBatchBytes bound the changes of one entry of the log.
+	// MaxBatchChanges and MaxBatchBytes bound the number and the total size of the changes in one
+	// log entry.
 	MaxBatchChanges = 256
 	MaxBatchBytes   = 128 << 10
 	// MaxChangeBytes bounds one encoded change. fsm rejects entries with longer strings, and a
@@ -31,33 +32,44 @@ const (
 // the queue when the local registry has applied it. A Journal is safe for concurrent use, and only
 // Wait and Flush block.
 type Journal struct {
-	Applied   await.Progress // number of the last change applied locally
-	Acked     atomic.Uint64  // highest number that was acknowledged to a client
-	LateClose LateClose      // must be set before the first change
+	// Applied is the number of the last change applied locally.
+	Applied await.Progress
+	// Acked is the highest number that was acknowledged to a client.
+	Acked atomic.Uint64
+	// LateClose must be set before the first change is added.
+	LateClose LateClose
 
 	mu          sync.Mutex
 	id          string
 	incarnation uint64
-	queue       []queued // changes that have not been applied yet
-	first       uint64   // number of queue[0]
-	sent        uint64   // number of the last change handed to Raft
-	batching    batching
-	bytes       int // total size of the queued changes
-	shares      shares
-	spare       []byte // unused remainder of the current encoding buffer
-	closed      bool
-	lost        bool          // see SetLost
-	unsent      chan struct{} // signals that there may be changes to send
-	window      ackWindow
-	ends        sessionEnds
+	// queue holds the changes that have not been applied yet.
+	queue []queued
+	// first is the number of queue[0].
+	first uint64
+	// sent is the number of the last change handed to Raft.
+	sent     uint64
+	batching batching
+	// bytes is the total size of the queued changes.
+	bytes  int
+	shares shares
+	// spare is the unused remainder of the current encoding buffer.
+	spare  []byte
+	closed bool
+	lost   bool
+	// unsent signals that there may be changes to send.
+	unsent chan struct{}
+	window ackWindow
+	ends   sessionEnds
 }
 
 // queued is one change in the journal.
 type queued struct {
-	change     []byte
-	owner      Completer // may be nil
-	topic      scope
-	fromClient bool // counts against a client's share
+	change []byte
+	// owner receives the change's result. It may be nil.
+	owner Completer
+	topic scope
+	// fromClient is set if the change counts against a client's share of the journal.
+	fromClient bool
 }
 
 // Completer is the owner of a change and receives its result.
@@ -108,8 +120,8 @@ func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, 
 	j.bytes += len(encoded)
 	number := j.first + uint64(len(j.queue)) - 1
 	j.ends.queued(number, c.Kind)
-	// Wake the Sender for the first unsent change and for each full batch. In between it is waiting
-	// for more changes anyway.
+	// Wake the Sender only for the first unsent change and for each full batch. Between those
+	// points the Sender is waiting for more changes anyway.
 	if unsent := number - max(j.sent, j.first-1); unsent == 1 || unsent%MaxBatchChanges == 0 {
 		j.wake()
 	}
@@ -136,12 +148,12 @@ type batch struct {
 	entry       []byte
 }
 
-// next builds the next batch of unsent changes. It returns false if the number of waiting changes
-// is below the argument least.
+// next builds the next batch of unsent changes. It returns false if fewer than least changes are
+// waiting.
 //
-// The batch contains no kind newer than known.Format. If that format lacks Detach, a Detach is held
-// back until the format has been confirmed at a time after the Detach was queued. A replica that
-// was paused or partitioned may otherwise have missed a format upgrade.
+// The batch contains only kinds of change that known.Format supports. If that format predates
+// Detach, a Detach is held back until known is more recent than the Detach itself, because a
+// replica that was paused or partitioned may have missed a format upgrade.
 func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -171,23 +183,24 @@ func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 		start := len(changes)
 		changes = append(changes, fsm.InFormat(q.change, known.Format)...)
 		if kind := &changes[start]; fsm.Kind(*kind) == fsm.KindDetach && known.Format < fsm.KindDetach.Format() {
-			*kind = byte(fsm.KindCloseSession) // Release 0.1.0 always closes sessions.
+			// Fall back to CloseSession, because release 0.1.0 does not know Detach.
+			*kind = byte(fsm.KindCloseSession)
 		}
 	}
 	entry := h.AppendEntry(make([]byte, 0, size+maxHeaderBytes), n-start, changes)
 	return batch{first: from, last: j.sent, entry: entry}, true
 }
 
-// IsLost reports whether the registry considers this replica lost.
+// IsLost reports whether the cluster has declared this replica unreachable. See SetLost.
 func (j *Journal) IsLost() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.lost
 }
 
-// SetLost records whether the registry considers this replica lost. A lost replica sends a batch
-// even if it has no changes, and retries until one is applied, because an applied batch proves to
-// the cluster that the replica is alive.
+// SetLost records whether the registry has marked this replica as lost, meaning unreachable. A lost
+// replica sends a batch even if it has no changes, and retries until one is applied, because an
+// applied batch proves to the cluster that the replica is alive.
 func (j *Journal) SetLost(lost bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -269,8 +282,8 @@ func (j *Journal) Observe(last uint64, result func(number uint64) error) {
 	clear(done)
 }
 
-// Ack records that the changes up to number were acknowledged to clients, which makes reads wait
-// for them.
+// Ack records that the changes up to number were acknowledged to clients, so that reads wait until
+// those changes are applied.
 func (j *Journal) Ack(number uint64) {
 	for {
 		old := j.Acked.Load()
@@ -288,7 +301,7 @@ func (j *Journal) Wait(ctx context.Context, number uint64) error {
 	return j.Applied.Wait(ctx, number)
 }
 
-// FlushWait is the timeout of Flush. It is long enough for an election.
+// FlushWait is the timeout of Flush. It is long enough for a leader election to complete.
 const FlushWait = 2 * time.Second
 
 // Flush waits up to FlushWait for all acknowledged changes to be applied.

@@ -20,8 +20,9 @@ const (
 // up to 64 KiB each, but every replica keeps that data in memory and in its snapshots for as long
 // as the session is listed.
 type infoBudget struct {
-	mu   sync.Mutex
-	used int // bytes
+	mu sync.Mutex
+	// used is the number of bytes that are reserved.
+	used int
 }
 
 // take reserves space for info and returns the number of bytes reserved, which is 0 unless the info
@@ -40,16 +41,15 @@ func (b *infoBudget) take(info fsm.ProducerInfo) (int, bool) {
 	return size, true
 }
 
-// release returns bytes to the budget.
 func (b *infoBudget) release(size int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.used -= size
 }
 
-// releaseInfo returns a session's bytes to the budget once its end has been applied. If the end may
-// have been sent as a Detach, the release is delayed by the grace period, during which the registry
-// keeps the session. The caller must hold s.mu.
+// releaseInfo returns a session's bytes to the infoBudget once the change that ends the session has
+// been applied. If that change may have been a Detach, the bytes are released only after the grace
+// period, during which the registry still stores the session. The caller must hold s.mu.
 func (s *Session) releaseInfo() {
 	size := s.large
 	if !s.closed || s.unapplied > 0 || size == 0 {

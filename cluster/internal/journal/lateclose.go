@@ -11,11 +11,13 @@ import (
 const CloseAge = time.Second
 
 // LateClose decides when a queued CloseSession is sent as a Detach instead. During a long delay the
-// cluster may have declared this replica lost and orphaned its sessions, and those must stay listed
-// until their nsqds reconnect.
+// cluster may have declared this replica lost and orphaned its sessions, which must then stay
+// listed until their nsqds reconnect.
 type LateClose struct {
-	After  time.Duration              // maximum time that a CloseSession may wait in the journal
-	Paused func(since time.Time) bool // reports whether the process was paused after since
+	// After is the maximum time that a CloseSession may wait in the journal.
+	After time.Duration
+	// Paused reports whether the process was paused after since.
+	Paused func(since time.Time) bool
 }
 
 // late reports whether a CloseSession that was queued at the given time must be sent as a Detach.
@@ -23,11 +25,12 @@ func (l LateClose) late(at time.Time) bool { return time.Since(at) > l.After || 
 
 // sessionEnds records when session ends were queued. It is guarded by Journal.mu.
 type sessionEnds struct {
-	closes   []queuedClose        // sorted by number
-	detaches map[uint64]time.Time // keyed by change number
+	// closes holds the queued CloseSession changes, sorted by change number.
+	closes []queuedClose
+	// detaches maps the number of each queued Detach to the time when it was queued.
+	detaches map[uint64]time.Time
 }
 
-// queuedClose is a CloseSession in the journal.
 type queuedClose struct {
 	number uint64
 	at     time.Time
@@ -53,15 +56,16 @@ func (e *sessionEnds) applied(last uint64) {
 	}
 }
 
-// FormatAt is the entry format as it was known at a given time. It may have been raised since.
+// FormatAt is the cluster's log entry format, as last confirmed at a given time. The format may
+// have been upgraded since.
 type FormatAt struct {
 	Format uint64
 	At     time.Time
 }
 
 // outdated reports whether queue[n] is a Detach that must be held back. That is the case if the
-// known format lacks Detach but was last confirmed before the change was queued, so that it may
-// have been raised since.
+// known format does not support Detach and was last confirmed before the Detach was queued, because
+// the cluster may have upgraded the format since.
 func (j *Journal) outdated(n int, known FormatAt) bool {
 	if known.Format >= fsm.KindDetach.Format() || fsm.Kind(j.queue[n].change[0]) != fsm.KindDetach {
 		return false

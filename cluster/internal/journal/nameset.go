@@ -9,9 +9,9 @@ import (
 // nameSet is the set of topics and channels that one session has registered. The zero value is
 // empty.
 //
-// A replica holds one set per connected nsqd, and with a map of slices these sets would be among
-// the largest items on its heap. So this is a hash table whose buckets pack names into bytes, which
-// the garbage collector does not have to scan.
+// A replica holds one set for each connected nsqd. As maps of slices, these sets would be among the
+// largest items on the heap. A nameSet is therefore a hash table whose buckets pack the names into
+// byte slices, which the garbage collector does not have to scan.
 type nameSet struct {
 	// buckets is indexed by the hash of a topic's name. Its length is zero or a power of two.
 	buckets  []bucket
@@ -26,7 +26,8 @@ const topicsPerBucket = 16
 // the length byte marks a topic. The records of a topic's channels directly follow the topic's.
 type bucket []byte
 
-// topicFlag is above every length, because fsm.MaxNameLength is 64.
+// topicFlag marks a topic in a record's length byte. No length sets this bit, because
+// fsm.MaxNameLength is 64.
 const topicFlag = 0x80
 
 // record returns the record at an offset, and the offset of the next one.
@@ -132,7 +133,8 @@ func (s *nameSet) grow() {
 			end, _ := b.findChannel(at, "")
 			to := &s.buckets[maphash.Bytes(hashSeed, topic)&uint64(len(s.buckets)-1)]
 			if *to == nil {
-				// Each half of a split bucket grows back to about the old size before the next split.
+				// Reserve the old bucket's size, because each half grows back to about that size
+				// before the next split.
 				*to = make(bucket, 0, len(b))
 			}
 			*to = append(*to, b[at:end]...)

@@ -6,8 +6,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// scope identifies the topics in which a change can list or unlist an nsqd. It is anyTopic,
-// noTopic, or the hash of a topic name.
+// scope identifies the topics whose lookup results a change can affect. It is anyTopic, noTopic, or
+// the hash of a topic name.
 type scope uint32
 
 const (

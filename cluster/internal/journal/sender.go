@@ -37,20 +37,24 @@ type Proposer interface {
 // changes. The registry skips the numbers it has seen, so each change is applied exactly once and
 // in order.
 type Sender struct {
-	journal       *Journal
-	to            Proposer
-	format        func() FormatAt
-	fenced        func(*fsm.IncarnationError) error
-	outcomes      chan sentBatch  // the batches in flight, in the order they were sent
-	inFlight      atomic.Int32    // number of batches in flight
-	failed        chan struct{}   // signals that a batch has failed
-	leaderChanged <-chan struct{} // closed if the leader changed after the last batch; owned by Send
+	journal *Journal
+	to      Proposer
+	format  func() FormatAt
+	fenced  func(*fsm.IncarnationError) error
+	// outcomes holds the batches in flight, in the order they were sent.
+	outcomes chan sentBatch
+	// inFlight is the number of batches in flight.
+	inFlight atomic.Int32
+	// failed signals that a batch has failed.
+	failed chan struct{}
+	// leaderChanged is closed if the leader has changed since the last batch. Only Send uses it.
+	leaderChanged <-chan struct{}
 }
 
 // sentBatch is a batch in flight.
 type sentBatch struct {
 	at   time.Time
-	wait func(context.Context) error // see Proposer
+	wait func(context.Context) error
 }
 
 // NewSender returns a Sender from j to a Proposer. format returns the current entry format. fenced

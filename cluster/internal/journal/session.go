@@ -14,21 +14,30 @@ import (
 type Session struct {
 	sessions *Sessions
 	info     fsm.ProducerInfo
-	evict    func() // closes the connection, which makes the nsqd reconnect
+	// evict closes the connection, which makes the nsqd reconnect.
+	evict func()
 
-	mu        sync.Mutex
-	number    uint64        // see Number
-	names     nameSet       // what the nsqd has registered on this connection
-	unapplied int           // number of this session's unapplied changes
-	shrunk    chan struct{} // closed when unapplied falls within the window; nil without waiters
-	lastPing  time.Time     // time of IDENTIFY until the first PING
-	silence   time.Duration // time since lastPing, accumulated in ticks
-	active    bool          // the value last sent to the registry
-	settled   bool          // the nsqd has sent a PING, so it has finished registering
-	closed    bool
-	detached  bool
-	closedAt  time.Time
-	large     int // bytes reserved in the infoBudget
+	mu     sync.Mutex
+	number uint64
+	// names holds what the nsqd has registered on this connection.
+	names nameSet
+	// unapplied is the number of this session's unapplied changes.
+	unapplied int
+	// shrunk is closed when unapplied falls to RegisterWindow. It is nil if nothing is waiting.
+	shrunk chan struct{}
+	// lastPing is the time of the last PING, or of IDENTIFY if there has been no PING.
+	lastPing time.Time
+	// silence is the time since lastPing, accumulated in ticks.
+	silence time.Duration
+	// active is the value of the last SetActive change that was sent to the registry.
+	active bool
+	// settled is set if the nsqd has sent a PING, so it has finished registering.
+	settled  bool
+	closed   bool
+	detached bool
+	closedAt time.Time
+	// large is the number of bytes that this session has reserved in the infoBudget.
+	large int
 }
 
 // Register adds a topic and, unless channel is empty, a channel to the session. It may block for up
@@ -70,8 +79,9 @@ func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	return false, nil
 }
 
-// append queues a change and updates s.names in one critical section. That way reopen includes
-// every earlier change, and every later change carries the new session number.
+// append queues a change and updates s.names in one critical section. If reopen runs concurrently,
+// the change is therefore either included in what reopen registers, or queued under the new session
+// number.
 func (s *Session) append(c *fsm.Change) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,8 +129,9 @@ func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 	return s.sessions.cfg.Admit(*c, after)
 }
 
-// reopen registers the session and all its topics again under a new number. It does nothing unless
-// the session's current number equals the argument dropped. It does not block.
+// reopen registers the session and all its topics again under a new session number. dropped is the
+// number of the session that the registry has dropped, and reopen does nothing if the session no
+// longer has that number. It does not block.
 func (s *Session) reopen(dropped uint64) {
 	s.mu.Lock()
 	err := s.reopenLocked(dropped)
@@ -166,8 +177,8 @@ func (s *Session) reopenLocked(dropped uint64) error {
 
 // awaitWindow blocks until the change with this number may be acknowledged, which requires at most
 // RegisterWindow unapplied changes in the session and MaxUnapplied in the replica. It returns false
-// if the commit timeout, measured from began, expires first. Neither limit applies while reads
-// include pending changes.
+// if the commit timeout, measured from began, expires first. Neither limit applies while
+// Config.ReadsPending returns true.
 func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 	room, below := s.sessions.journal.ackable(number), s.overWindow()
 	if (room == nil && below == nil) || (s.sessions.cfg.ReadsPending != nil && s.sessions.cfg.ReadsPending()) {
@@ -189,8 +200,8 @@ func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 	return true
 }
 
-// overWindow returns nil if the session is within its window. Otherwise it returns a channel that
-// is closed when the caller should check again.
+// overWindow returns nil if the session has at most RegisterWindow unapplied changes. Otherwise it
+// returns a channel that is closed when the caller should check again.
 func (s *Session) overWindow() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,8 +226,8 @@ func (s *Session) Complete(uint64, error) {
 	s.mu.Unlock()
 }
 
-// Ping records a PING. The first PING settles the session, because an nsqd sends it only after
-// registering all its topics. Ping does not block.
+// Ping records a PING. The first PING marks the session as settled (fully registered), because an
+// nsqd sends it only after registering all its topics. Ping does not block.
 func (s *Session) Ping() {
 	s.mu.Lock()
 	s.resetSilence()
@@ -246,9 +257,9 @@ func (s *Session) appendAcked(c fsm.Change) error {
 	return err
 }
 
-// resetSilence restarts the inactivity timer. It starts two ticks below zero, because the current
-// tick may have begun before the PING and an nsqd must never be marked inactive early. The caller
-// must hold s.mu or have the only reference to the session.
+// resetSilence restarts the inactivity timer. The timer starts two ticks below zero, because the
+// current tick may have begun before the PING and an nsqd must never be marked inactive early. The
+// caller must hold s.mu or have the only reference to the session.
 func (s *Session) resetSilence() {
 	s.lastPing = time.Now()
 	s.silence = -2 * await.Period(s.sessions.cfg.InactiveTimeout)
@@ -290,7 +301,8 @@ func (s *Session) End(how fsm.Kind) {
 	s.detached = how == fsm.KindDetach
 	s.closedAt = time.Now()
 	s.sessions.remove(s.number)
-	_ = s.appendAcked(fsm.Change{Kind: how}) // This fails only during shutdown.
+	// Queueing the change fails only during shutdown.
+	_ = s.appendAcked(fsm.Change{Kind: how})
 }
 
 // Number returns the session's number in the registry, which is the number of its OpenSession

@@ -26,8 +26,8 @@ type Sessions struct {
 
 // Config holds the limits of sessions.
 type Config struct {
-	// RegisterWindow is the number of unapplied changes per session that may be acknowledged. With
-	// 0, every command waits for its commit.
+	// RegisterWindow is how many of a session's changes may be acknowledged before they are
+	// applied. If it is 0, every command waits for its commit.
 	RegisterWindow int
 	// CommitTimeout bounds how long a REGISTER or UNREGISTER blocks.
 	CommitTimeout time.Duration

@@ -18,7 +18,8 @@ func clientOf(owner Completer) *Session {
 	return s
 }
 
-// allows reports whether a client may queue more bytes when the journal already holds queued bytes.
+// allows reports whether a client's share has room for a change of size more. queued is the total
+// size of the journal. Both are in bytes.
 func (s shares) allows(client *Session, more, queued int) bool {
 	return s[client]+more <= (maxQueuedBytes-queued)/clientShare
 }

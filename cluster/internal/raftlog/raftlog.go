@@ -15,7 +15,8 @@ import (
 // Plain returns an unfiltered logger for Raft's stores and autopilot.
 func Plain(log *slog.Logger) hclog.Logger { return logging.HCLog(log, "raft") }
 
-// New returns a logger for Raft and its transport that applies both filters.
+// New returns a logger for Raft and its transport that replaces replica IDs with names and
+// rate-limits repeated failures.
 func New(log *slog.Logger, own *storage.DataPath, others *peers.Table) hclog.Logger {
 	return newRepeatLogger(namingLogger{Plain(log), func() []string { return namePairs(own, others) }})
 }

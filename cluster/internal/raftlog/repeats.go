@@ -28,9 +28,9 @@ func newRepeatLogger(l hclog.Logger) *repeatLogger {
 	return &repeatLogger{Logger: l, now: time.Now, repeats: logging.Repeats{Every: repeatPeriod}}
 }
 
-// previousMissing is the library's message on a follower that lacks the entry before the ones it
-// receives. That is normal: a commit notification may overtake its entry, and a returning follower
-// lacks many entries.
+// previousMissing is the library's message on a follower whose log lacks the previous entry of an
+// AppendEntries request. That is normal: a commit notification may overtake its entry, and a
+// returning follower lacks many entries.
 const previousMissing = "failed to get previous log"
 
 // Warn implements hclog.Logger.
@@ -62,7 +62,8 @@ func (l *repeatLogger) Error(msg string, args ...any) {
 func (l *repeatLogger) pass(msg string, args []any) ([]any, bool) {
 	for _, arg := range args {
 		if err, is := arg.(error); is && errors.Is(err, storage.ErrDiskFull) {
-			return args, false // The replica logs a full disk itself.
+			// Drop the line, because the replica already reports a full disk elsewhere.
+			return args, false
 		}
 	}
 	key, isFailure := failureKey(msg, args)

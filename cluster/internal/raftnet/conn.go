@@ -19,7 +19,7 @@ const (
 	// maxBackoff bounds link.backoff.
 	maxBackoff = 6
 	// maxUnackedBackoff bounds the backoff that applies while TCP is retransmitting. A new connection
-	// recovers from an outage sooner than one whose retransmission timer has grown.
+	// recovers from an outage sooner than an old connection whose retransmission timeout has grown.
 	maxUnackedBackoff = 3
 )
 
@@ -53,7 +53,7 @@ type raftConn struct {
 	// The remaining fields describe the current call, and belong to the goroutine that makes it.
 	timeout time.Duration
 	size    int
-	// counted is the part of size that link.delivered includes.
+	// counted is how many bytes of the current request have already been added to link.delivered.
 	counted int
 }
 

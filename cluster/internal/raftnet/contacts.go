@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// contacts records, for each replica, when this leader sent the newest request that the replica
-// acknowledged in the same term. The replica cannot have voted in a later term before that time, so
-// the times of a quorum prove that no other leader had been elected by then.
+// contacts records, for each replica, the send time of this leader's newest request that the
+// replica acknowledged in the same term. A replica cannot have voted in a later term before that
+// time. Once a quorum has been contacted, no other leader can therefore have been elected before
+// the earliest of their times.
 type contacts struct {
 	mu     sync.Mutex
 	newest map[string]contact
 }
 
-// contact is a request that got a response.
+// contact identifies a request that got a response.
 type contact struct {
 	term uint64
 	sent time.Time
@@ -32,7 +33,9 @@ func (c *contacts) answered(id string, term uint64, sent time.Time) {
 	if c.newest == nil {
 		c.newest = make(map[string]contact)
 	}
-	if was == (contact{}) { // A new replica often replaces one that will never respond again.
+	// This replica is new, and often replaces one that is gone for good, so drop the contacts that
+	// are over an hour old.
+	if was == (contact{}) {
 		maps.DeleteFunc(c.newest, func(_ string, old contact) bool { return sent.Sub(old.sent) > time.Hour })
 	}
 	c.newest[id] = contact{term, sent}

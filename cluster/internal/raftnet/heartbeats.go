@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// busyPoll is how often a heartbeat that is waiting for Raft's main loop checks whether that loop
-// is writing entries.
+// busyPoll is the interval at which a queued heartbeat checks whether Raft's main loop is busy
+// writing entries.
 const busyPoll = 10 * time.Millisecond
 
 // SetHeartbeatHandler implements raft.Transport. It ignores the handler, so that heartbeats go

@@ -58,7 +58,7 @@ func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req 
 	}
 }
 
-// shorten drops all but the first quarter of a request's entries, rounded up.
+// shorten keeps only the first quarter of a request's entries, rounded up.
 func shorten(req *raft.AppendEntriesRequest) {
 	req.Entries = req.Entries[:(len(req.Entries)+3)/4]
 	capCommitIndex(req)

@@ -26,8 +26,8 @@ const (
 //
 // hashicorp/raft reads a snapshot from the connection in its main loop, without a deadline
 // (installSnapshot in raft.go). Meanwhile the follower neither responds to heartbeats nor votes,
-// and if the leader is paused, that lasts as long as the pause. With spooling, the main loop reads
-// a local file, and never sees a snapshot that arrives too slowly or cannot be restored.
+// for as long as the leader is slow or paused. With spooling, the main loop reads a local file, and
+// never sees a snapshot that arrives too slowly or cannot be restored.
 //
 // A leader that gets no response sends the snapshot again, followed by newer entries. Only the
 // newest snapshot is therefore passed on. The library would otherwise install a delayed one last,

@@ -44,8 +44,9 @@ func (c *catchUps) advance(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	}
 }
 
-// deletable returns the highest index between first and last up to which no follower that is
-// catching up needs the entries. It forgets the followers for which valid returns false.
+// deletable returns the highest index, at most last, up to which the log can be compacted without
+// deleting entries that a follower still needs to catch up. first is the start of the range to
+// compact. Followers for which valid returns false are no longer tracked.
 func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint64) bool) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -53,7 +54,8 @@ func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint6
 		switch {
 		case !valid(id, position.term):
 			delete(c.byID, id)
-		case position.index+1 >= first: // Otherwise it needs another snapshot anyway.
+		// A follower that is further behind than this needs another snapshot anyway.
+		case position.index+1 >= first:
 			last = min(last, position.index-1)
 		}
 	}
@@ -62,7 +64,7 @@ func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint6
 
 // Retaining wraps log so that the entries that follow a snapshot are kept until the follower that
 // receives the snapshot has caught up. On a slow link, the library would otherwise compact them
-// during the transfer and have to send another snapshot, forever. The limits of storage.CountedLog
+// during the transfer and would never stop sending snapshots. The limits of storage.CountedLog
 // still bound the log.
 func (t *Transport) Retaining(log raft.LogStore) raft.LogStore {
 	return &retainingLog{LogStore: log, transport: t}

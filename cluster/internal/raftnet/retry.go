@@ -19,8 +19,8 @@ const (
 	MaxRetryDelay = 200 * time.Millisecond
 	// retrySpacing is the minimum time between two attempts, regardless of signs of life.
 	retrySpacing = 20 * time.Millisecond
-	// rejectedRetryDelay is the pause after a rejected handshake, and the longest pause after
-	// errNotStored.
+	// rejectedRetryDelay is the pause after the other replica has rejected a handshake. It is also
+	// the longest pause after errNotStored.
 	rejectedRetryDelay = time.Second
 	// snapshotRetryDelay and maxSnapshotRetryDelay are the first and the longest pause before a
 	// snapshot is sent again.
@@ -149,8 +149,8 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *
 	return err
 }
 
-// appendWithRetries sends a request until it gets a usable response or stillValid fails. After a
-// slow attempt it drops entries from req; see shortenAfter.
+// appendWithRetries sends a request until it gets a usable response or stillValid returns false.
+// After a slow attempt it drops entries from req; see shortenAfter.
 func (t *Transport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	retries := retryLog{t: t, id: string(id), start: time.Now()}
@@ -240,7 +240,6 @@ type retryLog struct {
 	attempts int
 }
 
-// failed counts and logs a failed attempt.
 func (c *retryLog) failed(err error) {
 	c.attempts++
 	// A single failure is normal when a replica restarts.

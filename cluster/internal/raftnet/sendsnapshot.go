@@ -46,7 +46,6 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req
 	}
 }
 
-// closeSnapshot closes c unless it is nil.
 func closeSnapshot(c io.ReadCloser) {
 	if c != nil {
 		_ = c.Close()

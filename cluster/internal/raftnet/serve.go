@@ -61,7 +61,8 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 		return t.receive(snapshot, c.ID, c.Snapshot(snapshot.Size, t.incoming.stall))
 	}
 	if entries, is := request.(*raft.AppendEntriesRequest); is {
-		capCommitIndex(entries) // Leaders up to release 0.3.0 do not cap it.
+		// Leaders that run release 0.3.0 or earlier do not cap the commit index themselves.
+		capCommitIndex(entries)
 		if commitsOutsideTerm(entries) || t.mayTruncate(entries) {
 			if err := t.disk.SaveTerm(t.votes, entries.Term); err != nil {
 				return raft.RPCResponse{Error: err}
@@ -77,9 +78,9 @@ func (t *Transport) mayTruncate(req *raft.AppendEntriesRequest) bool {
 	return server != nil && len(req.Entries) > 0 && req.PrevLogEntry < server.LastIndex()
 }
 
-// commitsOutsideTerm reports whether a request commits entries although its last entry is from an
-// earlier term than the leader's. A restart could then not recover the leader's term from the log,
-// so the term must be saved separately. See storage/DESIGN.md.
+// commitsOutsideTerm reports whether a request carries a commit index although its last entry is
+// from a term before the leader's. After a restart, this replica could not recover the leader's
+// term from its log, so it must save the term separately. See storage/DESIGN.md.
 func commitsOutsideTerm(req *raft.AppendEntriesRequest) bool {
 	lastTerm := req.PrevLogTerm
 	if n := len(req.Entries); n > 0 {
@@ -147,7 +148,7 @@ func (t *Transport) Consumer() <-chan raft.RPC { return t.requests }
 // is busy.
 func (t *Transport) deliver(request any, data io.Reader) raft.RPCResponse {
 	if _, toLead := request.(*raft.TimeoutNowRequest); toLead && t.disk.DiskFull() != nil {
-		// With a full disk, this replica could not write entries as the leader.
+		// Decline, because a replica with a full disk could not write entries as the leader.
 		return raft.RPCResponse{Error: storage.ErrDiskFull}
 	}
 	var poll <-chan time.Time

@@ -13,8 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
 )
 
-// stream is the raft.StreamLayer of the library's transport, which only sends. A server's Raft address
-// is its ID, and the Dialer finds out where it listens, so any network address may change.
+// stream is the raft.StreamLayer of the library's transport, and is used only for outbound
+// connections. A server's Raft address is its replica ID, which the Dialer resolves on each dial, so
+// replicas can change their network addresses.
 type stream struct {
 	id     string
 	dialer Dialer

@@ -52,10 +52,10 @@ type Config struct {
 	// ID is this replica's ID, which is also its Raft address.
 	ID     string
 	Dialer Dialer
-	// Peers records the result of each request.
+	// Peers is the peer table, in which the Transport records the result of each request.
 	Peers *peers.Table
-	// Raft returns the Raft instance that uses the Transport, or nil while that is being created. Until
-	// then the Transport neither retries nor validates requests.
+	// Raft returns the Raft instance that uses the Transport, or nil while the instance is still being
+	// created. Until then the Transport neither retries nor validates requests.
 	Raft func() *raft.Raft
 
 	// LogStore is read to check that inbound entries do not replace committed ones.
@@ -191,7 +191,7 @@ func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *ra
 // RequestPreVote implements raft.WithPreVote.
 func (t *Transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
-	// With a full disk, this replica could not write entries as the leader.
+	// Do not campaign with a full disk, because this replica could not write entries as the leader.
 	if t.disk.DiskFull() != nil {
 		return storage.ErrDiskFull
 	}

@@ -1,6 +1,7 @@
 package rpc
 
-// AdmissionPath is where a newcomer asks why it has not been added to the cluster yet.
+// AdmissionPath is the route at which a joining replica asks why it has not been added to the
+// cluster yet.
 const AdmissionPath = "/admission"
 
 // AdmissionAnswer is the response at AdmissionPath.
@@ -11,6 +12,7 @@ type AdmissionAnswer struct {
 	Name   string `json:"name"`
 	// Refused is the reason why the leader rejects the newcomer, if it does.
 	Refused string `json:"refused,omitempty"`
-	// Delayed is what the leader is waiting for before it adds the newcomer, if anything.
+	// Delayed describes what the leader is waiting for before it adds the joining replica, if
+	// anything.
 	Delayed string `json:"delayed,omitempty"`
 }

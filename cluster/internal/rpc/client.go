@@ -23,8 +23,8 @@ import (
 const (
 	// StatsPath serves a replica's peers.Stats.
 	StatsPath = "/standing"
-	// CallTimeout bounds how long the caller of Client.Get, and of the methods built on it, waits.
-	// It is scaled by peers.Table.ScaleTimeout.
+	// CallTimeout bounds how long Client.Get, and the methods built on it, block. It is scaled by
+	// peers.Table.ScaleTimeout.
 	CallTimeout = 500 * time.Millisecond
 	// requestTimeout bounds a request that continues after its caller has stopped waiting.
 	requestTimeout = 3 * time.Second
@@ -219,8 +219,8 @@ func (c *Client) request(id, path string) (response, error) {
 // peer table, excluding the time to connect.
 func withRoundTripTimer(ctx context.Context, b *peers.Table, id string) context.Context {
 	begun := time.Now()
-	// connected is a duration since begun. It is atomic because the hooks run on different
-	// goroutines.
+	// connected is the time since begun at which the connection became ready. It is atomic because
+	// the hooks run on different goroutines.
 	var connected atomic.Int64
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn:              func(httptrace.GotConnInfo) { connected.Store(int64(time.Since(begun))) },

@@ -22,8 +22,8 @@ import (
 //	batch:  length (4 bytes, big-endian) | entry
 //	result: code byte | number (8 bytes, big-endian)
 //
-// The number is the next change that the registry expects for resultGap, and the incarnation that the
-// registry knows for resultIncarnation.
+// For resultGap, the number is the next change number that the registry expects. For
+// resultIncarnation, it is the sender's newest incarnation in the registry.
 const (
 	resultOK byte = 0
 	// resultUnknown means that the batch may or may not be in the log.
@@ -48,8 +48,8 @@ const (
 	// batchStall is how long the leader waits for the next byte of a batch. The sender gives up
 	// sooner, after forwardTimeout.
 	batchStall = 5 * time.Second
-	// lostBatchAge is how long LosesBatches remembers a lost batch. It is long enough for the next
-	// attempt to time out too.
+	// lostBatchAge is how long LosesBatches remembers a lost batch. It leaves enough time for the
+	// next attempt to time out as well.
 	lostBatchAge = outcomeTimeout + 2*forwardTimeout
 )
 
@@ -144,9 +144,9 @@ func newForwarder(c net.Conn, lost *atomic.Pointer[time.Time]) *Forwarder {
 }
 
 // Propose sends an entry, blocking while maxForwarded batches are waiting for their results. The
-// returned function blocks until the result is known or its context is done, which closes the
-// connection. The context's deadline does not apply while batches are still moving towards the
-// leader, because sending them again would take just as long.
+// returned function blocks until the result is known or its context is done. A done context also
+// closes the connection. The context's deadline does not apply while batches are still moving
+// towards the leader, because sending them again would take just as long.
 func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
 	result := make(chan error, 1)
 	f.mu.Lock()
@@ -209,8 +209,8 @@ func (f *Forwarder) abort() {
 	f.Close()
 }
 
-// Failed returns a stand-in for the result of Propose that reports err, for a batch that was never
-// sent.
+// Failed returns a function like the result of Propose that just returns err. It is for a batch
+// that was never sent.
 func Failed(err error) func(context.Context) error {
 	return func(context.Context) error { return err }
 }
@@ -236,7 +236,7 @@ func (f *Forwarder) readResults() {
 	}
 }
 
-// Done returns a channel that is closed once the connection is.
+// Done returns a channel that is closed when the connection closes.
 func (f *Forwarder) Done() <-chan struct{} { return f.done }
 
 // Alive reports whether the connection is open.

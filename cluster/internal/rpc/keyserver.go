@@ -13,9 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 )
 
-// reservationTime is how long a newcomer rejects the keys of other clusters after it has received
-// those of one cluster. Otherwise two clusters that discover the newcomer simultaneously could both
-// add it.
+// reservationTime is how long a joining replica that has received one cluster's keys rejects the
+// keys of any other cluster. Otherwise two clusters that discover the replica simultaneously could
+// both add it.
 const reservationTime = 10 * time.Second
 
 // keyServer serves KeysPath.
@@ -129,7 +129,8 @@ type keySender struct {
 	reserved string
 	// leader is the ID of the leader that this replica follows, or "".
 	leader string
-	// requiresAuth is set if this replica has the cluster's keys and knows that every server does.
+	// requiresAuth is set if this replica has the cluster's keys and knows that all other servers
+	// have them too.
 	requiresAuth bool
 }
 

@@ -10,8 +10,9 @@ import (
 const (
 	// ProbePath is the path of ServeProbe.
 	ProbePath = "/probe"
-	// MinProbe is the size of the smallest probe and of every response, in bytes. It fills a jumbo
-	// frame, and still fits in TCP's initial window, so it takes one round trip.
+	// MinProbe is the size of the smallest probe and of every response, in bytes. That is enough to
+	// fill a jumbo frame, but still fits in TCP's initial window, so the probe takes one round
+	// trip.
 	MinProbe = 10 << 10
 	// MaxProbe is the size of the largest probe. A replica of release 0.3.0 does not know ProbePath,
 	// but its HTTP server reads a body of up to 256 KiB before it responds with 404.

@@ -12,7 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 )
 
-// serverTimeout bounds reading a request and writing its response. No handler needs as long.
+// serverTimeout bounds reading a request and writing its response. Every handler finishes well
+// within this time.
 const serverTimeout = 10 * time.Second
 
 // Server serves the HTTP calls of other replicas.
@@ -41,7 +42,8 @@ func NewServer(h http.Handler, table *peers.Table, log *slog.Logger) *Server {
 	}
 	go func() {
 		defer close(s.done)
-		_ = s.http.Serve(s.queue) // It fails only when the queue is closed.
+		// Serve returns only when the queue is closed.
+		_ = s.http.Serve(s.queue)
 	}()
 	return s
 }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// Abandon marks a closed data path so that its next start begins with an empty replica. It first
+// Abandon marks a closed data path so that the replica starts with no data next time. It first
 // copies the data to a subdirectory, which is itself a valid data path, and returns that
 // subdirectory.
 func Abandon(dir string) (kept string, err error) {

@@ -14,9 +14,9 @@ import (
 // It works around issue 697 of hashicorp/raft, which keeps no entry for the end of an installed
 // snapshot. If a follower has entries after the snapshot that a new leader lacks, the leader probes
 // the snapshot's last entry. The library knows that entry's term only while no entry follows it
-// (raft.go, appendEntries), so the follower rejects the probe, receives the snapshot again, and
-// repeats this forever. TestPlainFollowerLoopsOnSnapshots in package librarybugs reproduces the
-// bug.
+// (raft.go, appendEntries). The follower therefore rejects the probe and is sent the snapshot
+// again, in an endless loop. TestPlainFollowerLoopsOnSnapshots in package librarybugs reproduces
+// the bug.
 type AnchoredLog struct {
 	raft.LogStore
 	// Newest returns the last entry of the newest complete, durable snapshot.

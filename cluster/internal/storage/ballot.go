@@ -14,7 +14,7 @@ type ballot struct {
 	votedIn uint64
 	// candidate is the Raft address of the replica that received the last vote.
 	candidate string
-	// ceiling is the term stored in LogFile, an upper bound on the terms in VotesFile. See
+	// ceiling is the term stored in LogFile, which is an upper bound on the terms in VotesFile. See
 	// VoteStore.
 	ceiling uint64
 }

@@ -16,10 +16,15 @@ const (
 	boltMagic   = 0xED0CDAED
 	boltVersion = 2
 
-	pageHeaderSize   = 16 // id (8), kind (2), element count (2), overflow pages (4)
-	elementSize      = 16 // see boltPage.elements
-	bucketHeaderSize = 16 // root page (8), sequence (8)
-	metaSize         = 64 // see parseMeta
+	// A page header holds the ID (8 bytes), kind (2), element count (2) and number of overflow
+	// pages (4).
+	pageHeaderSize = 16
+	// elementSize is the size of an element header. See boltPage.elements.
+	elementSize = 16
+	// A bucket header holds the root page (8 bytes) and a sequence number (8).
+	bucketHeaderSize = 16
+	// metaSize is the size of the content of a meta page. See parseMeta.
+	metaSize = 64
 
 	branchPage   = 0x01
 	leafPage     = 0x02
@@ -29,7 +34,7 @@ const (
 
 	minPageSize = 1 << 10
 	maxPageSize = 1 << 24
-	// maxTreeDepth is far more than a tree of 8-byte keys can reach.
+	// maxTreeDepth bounds the recursion. A valid tree with 8-byte keys is far shallower.
 	maxTreeDepth = 32
 )
 
@@ -121,7 +126,8 @@ func checkFallback(valid boltMeta, invalid []byte) error {
 type boltFile struct {
 	file io.ReaderAt
 	meta boltMeta
-	used []bool // indexed by page ID
+	// used marks the pages that have been visited, indexed by page ID.
+	used []bool
 }
 
 // walkBoltFile verifies every page that is in use. It calls visit for each key of each bucket, in
@@ -269,7 +275,8 @@ func (f *boltFile) checkFreelist() error {
 		return fmt.Errorf("freelist: %w", err)
 	}
 	count, ids := uint64(page.count()), page[pageHeaderSize:]
-	if count == math.MaxUint16 { // The real count is in the first element.
+	// The count has overflowed the header, so the real count is in the first element.
+	if count == math.MaxUint16 {
 		count, ids = native.Uint64(ids), ids[8:]
 	}
 	if page.kind() != freelistPage || count > uint64(len(ids)/8) {

@@ -12,12 +12,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Each checksum in this file is stored where earlier releases ignore it, and is optional when read,
-// because those releases write none. DESIGN.md has the table.
+// Each checksum in this file is stored in a place that earlier releases ignore. Checksums are
+// optional when data is read, because those releases do not write them. DESIGN.md lists where each
+// one is stored.
 
 var errChecksum = errors.New("checksum mismatch")
 
-// jsonChecksum matches the last member of a compact JSON object, if that is its checksum.
+// jsonChecksum matches a "checksum" member at the end of a compact JSON object.
 var jsonChecksum = regexp.MustCompile(`,"checksum":"([^"]*)"}$`)
 
 // addJSONChecksum appends a "checksum" member to a compact, non-empty JSON object. The checksum

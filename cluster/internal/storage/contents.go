@@ -13,8 +13,9 @@ import (
 type Contents struct {
 	LogState
 
-	data     *DataPath
-	snapshot *snapshotFiles // nil if there is none
+	data *DataPath
+	// snapshot is the newest snapshot, or nil if there is none.
+	snapshot *snapshotFiles
 }
 
 // Replay calls restore with the newest snapshot, if there is one, and then apply with each later

@@ -16,14 +16,22 @@ import (
 
 // The files in a data path.
 const (
-	LockFile     = "lock"         // locked while a process uses the data path
-	IdentityFile = "replica.json" // the replica's Identity
-	StartsFile   = "lives.json"   // the numbers and nonces of recent starts
-	PeersFile    = "peers.json"   // the peer table; see package peers
-	KeysFile     = "keys.json"    // the cluster's keys; see package keys
-	LogFile      = "raft.db"      // the Raft log
-	VotesFile    = "votes"        // the current term and the last vote; see VoteStore
-	SnapshotDir  = "snapshots"    // a directory whose name hashicorp/raft chooses
+	// LockFile is locked while a process uses the data path.
+	LockFile = "lock"
+	// IdentityFile holds the replica's Identity.
+	IdentityFile = "replica.json"
+	// StartsFile holds the numbers and nonces of the replica's recent starts.
+	StartsFile = "lives.json"
+	// PeersFile holds the peer table. See package peers.
+	PeersFile = "peers.json"
+	// KeysFile holds the cluster's keys. See package keys.
+	KeysFile = "keys.json"
+	// LogFile holds the Raft log.
+	LogFile = "raft.db"
+	// VotesFile holds the current term and the last vote. See VoteStore.
+	VotesFile = "votes"
+	// SnapshotDir holds the snapshots. hashicorp/raft chooses this name.
+	SnapshotDir = "snapshots"
 	// IncomingPattern matches the files of snapshots that are still being received. RemoveLeftovers
 	// deletes any that remain after a crash.
 	IncomingPattern = "incoming-*.tmp"
@@ -50,10 +58,12 @@ type DataPath struct {
 	// Host is the machine that the directory is on. Every sync goes through it.
 	Host host.Host
 
-	mu      sync.Mutex  // guards current
-	writing await.Mutex // serializes updates of the identity
+	// mu guards current.
+	mu sync.Mutex
+	// writing serializes updates of the identity.
+	writing await.Mutex
 	current Identity
-	formed  bool // see Formed
+	formed  bool
 
 	// fsync makes a file or directory durable. It is host.Sync, except in tests.
 	fsync func(*os.File) error
@@ -113,7 +123,8 @@ func OpenUnchanged(dir string) (*DataPath, error) {
 		lock, err = os.Open(d.Path(LockFile))
 	}
 	switch {
-	case errors.Is(err, fs.ErrNotExist): // No process uses the data path.
+	// There is no lock file, so no process is using the data path.
+	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return nil, DataError(dir, "cannot be locked: %w: %s", err, CheckDisk)
 	default:

@@ -4,12 +4,16 @@ import "slices"
 
 // EntrySizes holds the size in bytes of each entry of a log without holes.
 type EntrySizes struct {
-	first uint64   // index of the first entry
-	bytes []uint32 // size of each entry, starting at first
-	Total int      // sum of all sizes
+	// first is the index of the first entry.
+	first uint64
+	// bytes holds the size of each entry, starting at the index first.
+	bytes []uint32
+	// Total is the sum of all sizes.
+	Total int
 }
 
-// Last returns the index of the last entry. Without entries it returns the index before the next one.
+// Last returns the index of the last entry. If there are no entries, it returns one less than the
+// index of the next entry.
 func (s *EntrySizes) Last() uint64 { return s.first + uint64(len(s.bytes)) - 1 }
 
 // add records the size of an entry, which replaces all entries at or after its index. An entry that

@@ -90,7 +90,8 @@ func (d *DataPath) WriteJSON(file string, value any) error {
 }
 
 // Replace writes a file atomically and durably: after a crash it has either the old or the new
-// content. The file keeps its owner and permissions, and a symbolic link keeps its target.
+// content. The file keeps its owner and permissions, and if it is a symbolic link, the link's
+// target is replaced instead.
 func (d *DataPath) Replace(file string, content []byte) error {
 	path, err := platform.FollowLinks(d.Path(file))
 	if err == nil {
@@ -114,8 +115,9 @@ func (d *DataPath) writeReplacement(path string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	// An unprivileged user cannot preserve another user's ownership, as when a container gets a new
-	// UID and shares the volume through its group. The replica must still save its state then.
+	// Ignore the error. An unprivileged user cannot preserve another user's ownership, for example
+	// when a container gets a new UID and shares the volume through its group, and the replica must
+	// still be able to save its state.
 	_ = platform.CopyOwnerAndMode(f, path)
 	return d.writeSynced(f, content)
 }

@@ -30,9 +30,10 @@ func (s *Stores) CloseGap() (upTo uint64, err error) {
 	return upTo, nil
 }
 
-// DropObsolete deletes the entries that an installed snapshot makes obsolete. It runs while Raft
-// does, after the snapshot has been restored. Entries after the snapshot are kept, because the
-// library caches their last index and truncates them itself if the leader sends conflicting ones.
+// DropObsolete deletes the entries that an installed snapshot makes obsolete. It is called while
+// Raft is running, after the snapshot has been restored. Entries after the snapshot are kept,
+// because the library caches their last index and truncates them itself if the leader sends
+// conflicting ones.
 func (s *Stores) DropObsolete() error {
 	if s.RaftLog == nil {
 		return nil
@@ -45,8 +46,8 @@ func (s *Stores) DropObsolete() error {
 	return DeleteTo(s.RaftLog, min(state.Obsolete(), state.Snapshot.Index))
 }
 
-// aroundSnapshot summarizes a log without holes for LogState.Obsolete, as a single span with the
-// term of the entry at index at.
+// aroundSnapshot summarizes a log that has no holes as a single span, for LogState.Obsolete. The
+// span gets the term of the entry that is closest to the index at.
 func aroundSnapshot(log raft.LogStore, at uint64) ([]span, error) {
 	first, err := log.FirstIndex()
 	if err != nil {

@@ -75,7 +75,8 @@ func (d *DataPath) readIdentity() (Identity, error) {
 	return is, d.unusable(IdentityFile, err)
 }
 
-// load reads the identity, or creates that of a new data path. See OpenDataPath for the arguments.
+// load reads the identity, or creates one if the data path is new. See OpenDataPath for the
+// arguments.
 func (d *DataPath) load(name string, nameGiven bool) (err error) {
 	d.current, err = d.readIdentity()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -135,7 +136,6 @@ func (d *DataPath) reset() error {
 	})
 }
 
-// assign sets and saves the identity.
 func (d *DataPath) assign(is Identity) error {
 	d.current = is
 	d.ID = is.ID
@@ -146,7 +146,7 @@ func (d *DataPath) assign(is Identity) error {
 // RandomID returns a new replica or cluster ID: 16 random bytes as 32 hexadecimal digits.
 func RandomID() string {
 	id := make([]byte, 16)
-	_, _ = rand.Read(id) // never fails
+	_, _ = rand.Read(id)
 	return hex.EncodeToString(id)
 }
 
@@ -202,5 +202,4 @@ func (d *DataPath) update(change func(*Identity) error) error {
 	return nil
 }
 
-// save writes an identity durably.
 func (d *DataPath) save(is Identity) error { return d.WriteJSON(IdentityFile, is) }

@@ -10,7 +10,8 @@ const (
 	// maxIncarnation is the largest incarnation. Reaching it takes at least a billion starts.
 	maxIncarnation = 1 << 62
 	// maxIncarnationStep bounds how far an incarnation may be ahead of the last one that the
-	// registry knows. It allows for 65,536 consecutive starts that commit nothing.
+	// registry knows. It allows for 65,536 consecutive starts during which the replica commits
+	// nothing.
 	maxIncarnationStep = 1 << 48
 )
 
@@ -25,7 +26,7 @@ var ErrIncarnation = errors.New(
 // for its own.
 func (d *DataPath) NextIncarnation() (uint64, error) {
 	var step [4]byte
-	_, _ = rand.Read(step[:]) // never fails
+	_, _ = rand.Read(step[:])
 	return LaterIncarnation(d.current.Incarnation, 1+uint64(binary.BigEndian.Uint32(step[:])))
 }
 

@@ -13,8 +13,8 @@ const (
 	// recentBytes bounds the in-memory cache of the newest entries, which serves the state machine
 	// and followers that are up to date.
 	recentBytes = 8 << 20
-	// maxRecent bounds the number of cached entries, at four times the maximum of one AppendEntries
-	// request.
+	// maxRecent bounds the number of cached entries. It is four times the most that one
+	// AppendEntries request can carry.
 	maxRecent = 1024
 	// entryOverhead approximates the bytes that an entry occupies in addition to its data.
 	entryOverhead = 64
@@ -25,7 +25,8 @@ type LogLimits struct {
 	// Snapshot is how many bytes of entries may accumulate after the newest snapshot before another
 	// snapshot is due.
 	Snapshot int
-	// Trailing is how many bytes of entries are kept although a snapshot covers them.
+	// Trailing is how many bytes of entries are kept in the log even though a snapshot already
+	// covers them.
 	Trailing int
 }
 
@@ -41,10 +42,12 @@ type CountedLog struct {
 	// Grown is signaled when the log exceeds the sum of both limits.
 	Grown chan struct{}
 
-	mu     sync.RWMutex
-	sizes  EntrySizes
-	recent []*raft.Log // cache of the newest entries, in order
-	held   int         // total size of recent
+	mu    sync.RWMutex
+	sizes EntrySizes
+	// recent caches the newest entries, in index order.
+	recent []*raft.Log
+	// held is the total size of recent.
+	held int
 }
 
 // newCountedLog wraps the log below, whose existing entries have the given sizes.

@@ -35,7 +35,8 @@ func recordedLogEnd(path string, store raft.StableStore) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	value, _ := store.Get(logEndKey) // The only error is that the key is missing.
+	// Ignore the error, because Get fails only if the key is missing.
+	value, _ := store.Get(logEndKey)
 	index, current := bytes.CutPrefix(value, encodeNumber(meta.transaction))
 	if !current || len(index) < 8 || !bytes.Equal(index, encodeNumber(binary.BigEndian.Uint64(index))) {
 		return 0, nil

@@ -95,7 +95,7 @@ func (s LogState) Obsolete() uint64 {
 }
 
 // contradicts reports whether the log conflicts with the newest snapshot, which means that a
-// deposed leader wrote it. None of such a log's entries at or after the snapshot's index were
+// deposed leader wrote the log. In that case, no entry at or after the snapshot's index was ever
 // committed.
 func (s LogState) contradicts() bool {
 	for _, p := range s.Spans {

@@ -55,9 +55,11 @@ type DiskWatch struct {
 	// took holds the durations of the last two appends or truncations, newest first.
 	took [2]atomic.Int64
 
-	mu       sync.Mutex
-	failures []time.Time // when each write in the last failureSpan failed
-	fatal    error       // the error passed to Failed
+	mu sync.Mutex
+	// failures holds the time of each failed write within the last failureSpan.
+	failures []time.Time
+	// fatal is the error passed to Failed.
+	fatal error
 }
 
 // watch runs write, monitors its duration and returns its error. what is a verb phrase for error
@@ -182,8 +184,8 @@ func (w *WatchedLog) StoreLogs(logs []*raft.Log) error {
 		w.failedAt = logs[0].Index
 	}
 	if err != nil && logs[0].Index == 1 {
-		// Bootstrapping has already stored its term, so a retry would wrongly consider the cluster
-		// bootstrapped.
+		// Bootstrapping has already stored its term, so a retry would wrongly conclude that the
+		// cluster exists. Shut down instead.
 		w.fail(fmt.Errorf("cannot write the first entry (%w): %s", err, makeRoom))
 	}
 	return err
@@ -208,8 +210,8 @@ const (
 )
 
 // WriteTime estimates how long a log write takes, and is 0 before the first write. The estimate is
-// the larger of two values: the duration of the faster of the last two writes, and a third of the
-// duration of the slowest recent or ongoing write. It does not block.
+// the duration of the faster of the last two writes, but at least a third of the duration of the
+// slowest recent or ongoing write. It does not block.
 func (w *DiskWatch) WriteTime() time.Duration {
 	if w == nil {
 		return 0
@@ -250,8 +252,8 @@ func (w *WatchedLog) DeleteRange(first, last uint64) error {
 type WatchedStable struct {
 	raft.StableStore
 	*DiskWatch
-	// Voted, if not nil, is called after each vote with the candidate and the duration of the
-	// write. It must not block.
+	// Voted, if not nil, is called after each vote with the candidate and the time that it took to
+	// store the vote. It must not block.
 	Voted func(candidate string, took time.Duration)
 }
 

@@ -26,7 +26,7 @@ const (
 	Leaving
 )
 
-// next lists the phases that may follow each phase.
+// next lists, for each phase, the phases that may follow it.
 var next = [...][]Phase{
 	New:      {Joining, Forming, Admitted},
 	Joining:  {Joining, Forming, Admitted},

@@ -15,22 +15,26 @@ import (
 // memory.
 type restartCheck struct {
 	data *DataPath
-	log  fs.FileInfo // LogFile at the time it was opened
+	// log describes LogFile as it was when it was opened.
+	log fs.FileInfo
 
-	mu       sync.Mutex
-	seen     map[string]bool // JSON files that have existed since startup
-	verified fs.FileInfo     // state file of the last snapshot that passed verification
+	mu sync.Mutex
+	// seen holds the JSON files that have existed at some point since startup.
+	seen map[string]bool
+	// verified describes the state file of the last snapshot that passed verification.
+	verified fs.FileInfo
 }
 
 func newRestartCheck(d *DataPath) *restartCheck {
-	log, _ := os.Stat(d.Path(LogFile)) // checkLog reports a failure.
+	// If Stat fails, checkLog reports that later.
+	log, _ := os.Stat(d.Path(LogFile))
 	return &restartCheck{data: d, log: log, seen: make(map[string]bool)}
 }
 
-// CheckRestart returns a one-line error if this replica could not start from its data path again.
-// It reads the small files each time, and a snapshot only when that has changed. It does not verify
-// the pages of LogFile, which change while they are read. It is safe for concurrent use, and blocks
-// as long as the disk does.
+// CheckRestart returns a one-line error if a restart from this data path would fail. It reads the
+// small files each time, but reads a snapshot only if it has changed. It does not verify the pages
+// of LogFile, which change while they are read. It is safe for concurrent use, and blocks if the
+// disk hangs.
 func (s *Stores) CheckRestart() error {
 	c := s.restart
 	if c == nil {
@@ -43,7 +47,8 @@ func (s *Stores) CheckRestart() error {
 			return describeFault(file, err)
 		}
 	}
-	for _, file := range []string{LockFile, VotesFile} { // A start creates these if they are missing.
+	// These files may be missing, because the replica creates them at startup.
+	for _, file := range []string{LockFile, VotesFile} {
 		if _, err := statWritable(c.data.Path(file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return describeFault(file, err)
 		}
@@ -122,7 +127,8 @@ func (c *restartCheck) checkSnapshot(newest Entry) error {
 	return nil
 }
 
-// statWritable describes a file if this user may open it for writing.
+// statWritable returns a file's FileInfo, or an error if this user may not open the file for
+// writing.
 func statWritable(path string) (fs.FileInfo, error) {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
@@ -132,7 +138,8 @@ func statWritable(path string) (fs.FileInfo, error) {
 	return f.Stat()
 }
 
-// describeFault describes a file error without the file's path, which not every client may see.
+// describeFault describes a file error without the file's path, because some clients must not see
+// paths.
 func describeFault(file string, err error) error {
 	var system *fs.PathError
 	switch {

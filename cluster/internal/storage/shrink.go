@@ -23,7 +23,8 @@ func (d *DataPath) shrink(entries int) error {
 		return err
 	}
 	smaller := path + tempSuffix
-	if err := os.RemoveAll(smaller); err != nil { // A crash may have left it.
+	// Remove any temporary copy that a crash has left behind.
+	if err := os.RemoveAll(smaller); err != nil {
 		return err
 	}
 	info, err := os.Stat(path)
@@ -63,7 +64,8 @@ func copyLog(from, to string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, smaller.Close()) }()
-	const maxTxSize = 1 << 20 // bytes per transaction
+	// maxTxSize bounds the bytes that are copied in one transaction.
+	const maxTxSize = 1 << 20
 	if err := bbolt.Compact(smaller, old, maxTxSize); err != nil {
 		return fmt.Errorf("copy the log: %w", err)
 	}

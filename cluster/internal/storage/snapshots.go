@@ -20,13 +20,16 @@ import (
 // compacted past the older one, the library then panics or loses acknowledged entries.
 type SnapshotStore struct {
 	raft.SnapshotStore
-	host   host.Host
-	dir    string
-	cover  func(term uint64) error // VoteStore.cover; may be nil
-	finish func(id string) error   // DataPath.finishSnapshot; may be nil
+	host host.Host
+	dir  string
+	// cover is VoteStore.cover. It may be nil.
+	cover func(term uint64) error
+	// finish is DataPath.finishSnapshot. It may be nil.
+	finish func(id string) error
 
-	mu   sync.Mutex
-	last Entry // last entry of the newest complete snapshot
+	mu sync.Mutex
+	// last is the last entry of the newest complete snapshot.
+	last Entry
 }
 
 // newSnapshotStore wraps the store below, whose newest snapshot ends at the entry newest.
@@ -102,10 +105,12 @@ func (s *SnapshotStore) Create(
 // snapshotSink writes one snapshot.
 type snapshotSink struct {
 	raft.SnapshotSink
-	store  *SnapshotStore
-	end    Entry // the last entry that the snapshot covers
+	store *SnapshotStore
+	// end is the last entry that the snapshot covers.
+	end    Entry
 	closed bool
-	err    error // result of the first Close; the library returns nil from later calls
+	// err is the result of the first Close. The library returns nil from later calls.
+	err error
 }
 
 // Close implements raft.SnapshotSink. When it returns nil the snapshot survives a power failure,

@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// SpaceNeeded is how many bytes must fit on a full disk before the replica resumes writing. It
-// exceeds the largest entry.
+// SpaceNeeded is how many bytes must be writable before a replica whose disk was full resumes
+// writing. It is larger than any entry.
 //
 // A replica with a full disk keeps running, because it can still serve lookups and because all
 // replicas may run out of space together. Until a write of this size succeeds, it is not ready,
@@ -46,10 +46,13 @@ type Space struct {
 	// space.
 	Blocked chan struct{}
 
-	mu     sync.Mutex
-	err    error         // why the disk is full; nil while there is space
-	freed  chan struct{} // closed by Clear; nil until the first Fill
-	closed bool          // makes await return immediately
+	mu sync.Mutex
+	// err is the error of the write that did not fit, or nil while there is space.
+	err error
+	// freed is closed by Clear. It is nil until the first Fill.
+	freed chan struct{}
+	// closed makes await return immediately.
+	closed bool
 }
 
 // WarnOfWrite logs a failed write to the data path. It stays silent if the cause is a disk that is

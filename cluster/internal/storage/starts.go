@@ -19,12 +19,13 @@ const (
 // same number, so the nonce tells the two apart. Replicas of release 0.1.0 do not count their
 // starts and report the zero Start.
 type Start struct {
-	Number uint64 `json:"start"` // 1 for the first start
+	// Number counts the starts, beginning at 1.
+	Number uint64 `json:"start"`
 	Nonce  uint32 `json:"nonce"`
 }
 
-// Starts is the recent start history of a data path. A copy of the data path keeps counting, but
-// its history lacks the later starts of the original.
+// Starts is the recent start history of a data path. If the data path is copied, both copies
+// continue from the same count but with different nonces.
 type Starts struct {
 	// Count is the number of the newest start.
 	Count uint64 `json:"start"`
@@ -57,7 +58,7 @@ func (s Starts) Includes(other Start) bool {
 // Next returns the history with one more start, which has a new nonce.
 func (s Starts) Next() Starts {
 	var nonce [4]byte
-	_, _ = rand.Read(nonce[:]) // never fails
+	_, _ = rand.Read(nonce[:])
 	all := append(slices.Clone(s.Nonces), binary.BigEndian.Uint32(nonce[:]))
 	return Starts{s.Count + 1, all[max(0, len(all)-MaxStarts):]}
 }

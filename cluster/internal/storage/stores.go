@@ -73,14 +73,16 @@ func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 
 // Close closes the files. Raft must not use them afterwards.
 func (s *Stores) Close() error {
-	_ = s.recordLogEnd() // The record is optional, and the disk may be full.
+	// Ignore the error, because the record is optional and the disk may be full.
+	_ = s.recordLogEnd()
 	return errors.Join(s.Stable.close(), s.Bolt.Close())
 }
 
 // openLog opens LogFile and builds the stores on top of it.
 func (s *Stores) openLog(d *DataPath) (err error) {
 	defer func() {
-		if p := recover(); p != nil { // bbolt panics when its free list is corrupt
+		// bbolt panics if its freelist is corrupt.
+		if p := recover(); p != nil {
 			err = DataError(d.Dir, "cannot open %s: %v: %s", LogFile, p, moveAway)
 		}
 	}()
@@ -97,7 +99,8 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 	if err != nil {
 		advice := moveAway
 		if errno := syscall.Errno(0); errors.As(err, &errno) {
-			advice = CheckDisk // The file may be intact.
+			// The file may be intact, so do not advise the operator to discard it.
+			advice = CheckDisk
 		}
 		return DataError(d.Dir, "cannot open %s: %w: %s", LogFile, err, advice)
 	}

@@ -19,7 +19,8 @@ type TruncationWatch struct {
 	Dir string
 	// Failed is called with the reason for shutting down. It must not block.
 	Failed func(error)
-	// Space is waited on when the disk is full. If it is nil, a full disk is fatal too.
+	// Space is used to wait for free space when the disk is full. If it is nil, a full disk is
+	// fatal too.
 	Space *Space
 	// truncated is set from a truncation until the next successful append.
 	truncated atomic.Bool
@@ -29,7 +30,8 @@ type TruncationWatch struct {
 // effect.
 func (w *TruncationWatch) DeleteRange(first, last uint64) error {
 	if end, err := w.LastIndex(); err == nil && last < end {
-		return w.LogStore.DeleteRange(first, last) // This is a compaction.
+		// This deletion is a compaction, not a truncation.
+		return w.LogStore.DeleteRange(first, last)
 	}
 	w.truncated.Store(true)
 	return w.check(w.retry(func() error { return w.LogStore.DeleteRange(first, last) }))
@@ -47,7 +49,7 @@ func (w *TruncationWatch) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// retry runs write. After a truncation, it waits out a full disk and tries again.
+// retry runs write. After a truncation, if the disk is full, it waits for space and tries again.
 func (w *TruncationWatch) retry(write func() error) error {
 	for {
 		err := write()

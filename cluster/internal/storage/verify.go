@@ -84,7 +84,8 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 	if err != nil {
 		return LogState{}, err
 	}
-	if vote.votedIn > vote.term && vote.term > 0 { // LogState.check reports a lost term.
+	// A missing term is not checked here, because LogState.check reports it.
+	if vote.votedIn > vote.term && vote.term > 0 {
 		return LogState{}, fmt.Errorf("the last vote is in term %d, but the term is %d", vote.votedIn, vote.term)
 	}
 	state.term = vote.term
@@ -140,14 +141,17 @@ func verifyPages(path string, size int64) (found pages, err error) {
 
 // The buckets of raft-boltdb.
 const (
-	confBucket = "conf" // the term and the vote
-	logsBucket = "logs" // the entries, by index
+	// confBucket holds the term and the vote.
+	confBucket = "conf"
+	// logsBucket holds the entries, keyed by index.
+	logsBucket = "logs"
 )
 
 // pages is the result of verifyPages.
 type pages struct {
 	buckets []string
-	entries []span // the index ranges of the entries, without terms
+	// entries holds the index ranges of the entries. The terms are not set.
+	entries []span
 }
 
 // add adds the key of the next entry.

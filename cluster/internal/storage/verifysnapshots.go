@@ -47,7 +47,8 @@ func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
 	for _, dir := range dirs {
 		s, err := readSnapshotMeta(filepath.Join(d.Path(SnapshotDir), dir))
 		if err != nil || strings.HasSuffix(dir, tempSuffix) {
-			continue // The library skips it too.
+			// The library also skips this snapshot.
+			continue
 		}
 		name, ok := parseSnapshotName(s.ID)
 		if !ok || name.term != s.Term || name.index != s.Index {
@@ -119,9 +120,9 @@ func (n snapshotName) compare(o snapshotName) int {
 	return cmp.Or(cmp.Compare(n.term, o.term), cmp.Compare(n.index, o.index), cmp.Compare(n.made, o.made))
 }
 
-// hiddenSnapshot returns a directory that is newer than all known snapshots, or "". The library
-// would skip it because its meta.json is unreadable. Older unreadable directories are just partly
-// deleted snapshots.
+// hiddenSnapshot returns a snapshot directory that is newer than all readable snapshots, or "" if
+// there is none. The library would silently skip that directory because its meta.json is
+// unreadable. Older unreadable directories are harmless leftovers of deleted snapshots.
 func hiddenSnapshot(dirs, known []string) string {
 	newest, all := snapshotName{}, make(map[string]bool)
 	for _, k := range known {

@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// termsAhead is how far above the current term a new ceiling is set.
+// termsAhead is how far above the current term a new ceiling is set. See VoteStore for the ceiling.
 const termsAhead = 1024
 
 // VoteStore keeps the current term and the last vote in VotesFile. A vote takes one write and one
@@ -31,20 +31,32 @@ const termsAhead = 1024
 // cannot have voted. An earlier release, which reads only LogFile, is therefore always safe to run
 // on this data path. A clean shutdown replaces the ceiling with the real term; see Retire.
 type VoteStore struct {
-	data  *DataPath
-	below raft.StableStore     // LogFile, which holds the ceiling and the votes of earlier releases
-	sync  func(*os.File) error // host.SyncData, except in tests
+	data *DataPath
+	// below is the stable store in LogFile, which holds the ceiling and the votes of earlier
+	// releases.
+	below raft.StableStore
+	// sync is host.SyncData, except in tests.
+	sync func(*os.File) error
 
-	writing  await.Mutex // serializes writes; guards file and sequence
-	file     *os.File    // nil until the first write
-	sequence uint64      // sequence number of the newest record; 0 without a valid file
+	// writing serializes writes, and guards file and sequence.
+	writing await.Mutex
+	// file is VotesFile. It is nil until the first write.
+	file *os.File
+	// sequence is the sequence number of the newest record, or 0 if there is no valid file.
+	sequence uint64
 
-	mu      sync.Mutex    // guards the fields below
-	now     ballot        // the state as Raft sees it
-	saved   uint64        // term of the newest record on disk
-	next    uint64        // term of the vote in progress, or 0
-	failed  uint64        // term of the newest vote that could not be written
-	settled chan struct{} // closed when the write of a vote completes or fails
+	// mu guards the fields below.
+	mu sync.Mutex
+	// now is the term and vote as Raft sees them, which may not be on disk yet.
+	now ballot
+	// saved is the term of the newest record on disk.
+	saved uint64
+	// next is the term of the vote in progress, or 0.
+	next uint64
+	// failed is the term of the newest vote that could not be written.
+	failed uint64
+	// settled is closed when the write of a vote completes or fails.
+	settled chan struct{}
 }
 
 // The keys that hashicorp/raft uses (raft.go).
@@ -86,9 +98,9 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 		v.saved = b.term
 		v.now.term = max(b.term, log.newestTerm())
 	case b.votedIn <= older.term:
-		// LogFile has the current term, but prefer the vote in VotesFile because it has a checksum.
-		// A vote in a later term would be left over from a former cluster, since earlier releases
-		// do not delete VotesFile when they leave one.
+		// LogFile has the current term, but take the vote from VotesFile because that copy has a
+		// checksum. Ignore a vote in a later term than LogFile's: it is left over from a former
+		// cluster, because earlier releases do not delete VotesFile when they leave a cluster.
 		v.now.votedIn = b.votedIn
 		v.now.candidate = b.candidate
 	}
@@ -200,7 +212,7 @@ func (v *VoteStore) Set(key, value []byte) error {
 }
 
 // Prepare creates VotesFile if it is missing, corrupt or older than LogFile, so that the first vote
-// is not delayed by that. It must run before Raft starts.
+// does not have to wait for the file to be created. It must run before Raft starts.
 func (v *VoteStore) Prepare() error {
 	if v.sequence > 0 {
 		return nil
@@ -208,8 +220,8 @@ func (v *VoteStore) Prepare() error {
 	return v.write(func(*ballot) {})
 }
 
-// cover raises the ceiling above a term that is about to be written to the log or to a snapshot. It
-// rarely has to write.
+// cover raises the term ceiling (see VoteStore) above a term that is about to be written to the log
+// or to a snapshot. The ceiling is usually high enough already.
 func (v *VoteStore) cover(term uint64) error {
 	v.mu.Lock()
 	covered := term < v.now.ceiling
@@ -269,7 +281,8 @@ func (v *VoteStore) write(change func(*ballot)) error {
 	defer v.writing.Unlock()
 	v.mu.Lock()
 	next := v.now
-	next.term = max(next.term, v.saved) // SaveTerm may be ahead of Raft.
+	// SaveTerm may have saved a newer term than Raft has set.
+	next.term = max(next.term, v.saved)
 	v.mu.Unlock()
 	change(&next)
 	if next.term >= next.ceiling {
@@ -284,7 +297,8 @@ func (v *VoteStore) write(change func(*ballot)) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.saved = next.term
-	next.term = v.now.term // Raft may have changed it meanwhile
+	// Raft may have changed the term during the write.
+	next.term = v.now.term
 	v.now = next
 	return nil
 }

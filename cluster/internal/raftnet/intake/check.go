@@ -104,9 +104,9 @@ func checkLeader(term uint64, id string, s State) error {
 	return nil
 }
 
-// checkCandidate returns an error if last is implausible as the term of the last log entry of a
-// candidate in the given term. A candidate that claimed an impossibly recent entry would win every
-// election.
+// checkCandidate returns an error if last, the term of a candidate's last log entry, is implausible
+// for an election in the given term. A candidate that claimed an impossibly recent entry would win
+// every election.
 func checkCandidate(term, last uint64, s State) error {
 	if last >= term {
 		return fmt.Errorf("a candidate in term %d has an entry of term %d", term, last)

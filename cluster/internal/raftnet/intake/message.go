@@ -95,7 +95,7 @@ type format struct {
 var formats = [32]format{
 	{}, {unknown: true}, {}, {}, // nil, never used, false, true
 	{length: 1, bytes: 1}, {length: 2, bytes: 1}, {length: 4, bytes: 1}, // bin
-	// ext, which has a type byte
+	// ext, which has an extra type byte
 	{length: 1, bytes: 1, more: 1}, {length: 2, bytes: 1, more: 1}, {length: 4, bytes: 1, more: 1},
 	{more: 4}, {more: 8}, // float
 	{more: 1}, {more: 2}, {more: 4}, {more: 8}, // uint
