@@ -15,8 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 	"github.com/raftlookupd/raftlookupd/e2e/torture/fault"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 	"github.com/raftlookupd/raftlookupd/e2e/torture/traffic"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // Config configures a run.

@@ -21,10 +21,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 	"github.com/raftlookupd/raftlookupd/e2e/releases"
 	"github.com/raftlookupd/raftlookupd/e2e/torture"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/check"
 	"github.com/raftlookupd/raftlookupd/e2e/torture/fault"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 	"github.com/raftlookupd/raftlookupd/e2e/torture/plot"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/check"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 func main() {

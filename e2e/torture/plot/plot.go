@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 	"github.com/raftlookupd/raftlookupd/internal/quantity"
 	"github.com/raftlookupd/raftlookupd/internal/svg"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // panel is the graph of one resource.

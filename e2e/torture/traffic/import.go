@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// importedChannels is less than channelsOfTopic, so that a topic can have both channels that an
-// import includes and channels that it omits.
+// importedChannels is less than history.ChannelsOfTopic, so that a topic can have both channels that
+// an import includes and channels that it omits.
 const importedChannels = 2
 
 // Import creates the current topics on the given nsqlookupd, and imports them with lookupctl. It

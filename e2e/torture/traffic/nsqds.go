@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // nsqdTimeout is nsqd's real timeout for a lookupd (nsqio/nsq, nsqd/lookup_peer.go). The pause

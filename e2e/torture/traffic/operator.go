@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // operatorPause is the longest pause between two commands, each of which starts a process.
@@ -29,7 +29,7 @@ func (t *Traffic) operate(ctx context.Context, r *rand.Rand) {
 				Client:  "operator",
 				Replica: replica.Name(),
 				Topic:   t.topic(r),
-				Channel: fmt.Sprint("c", r.IntN(channelsOfTopic)),
+				Channel: fmt.Sprint("c", r.IntN(history.ChannelsOfTopic)),
 			}
 			o.Action = pick(r, []history.Action{history.CreateTopic, history.DeleteTopic,
 				history.CreateChannel, history.DeleteChannel})

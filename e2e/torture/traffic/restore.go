@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // Restore restores a file written by `lookupctl snapshot save`. It records the restore as
@@ -38,7 +38,7 @@ func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file stri
 			o.Action = history.CreateTopic
 		}
 		t.out.Add(o)
-		for i := range channelsOfTopic {
+		for i := range history.ChannelsOfTopic {
 			o.Channel = fmt.Sprint("c", i)
 			o.Action = history.DeleteChannel
 			if slices.Contains(channels, o.Channel) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // stallAbove is the scheduling delay above which the machine counts as overloaded.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/check"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/check"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // convergeWithin is how long replicas may take to return the same listings after the last change.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // retireAfter is a topic's lifetime, which keeps the registry small in a long run. In a short run

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // Measure records the resource use of each replica. Call it while no fault is active.

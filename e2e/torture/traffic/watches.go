@@ -1,9 +1,8 @@
 package traffic
 
 import (
-	"bufio"
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -11,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 const (
@@ -43,45 +42,17 @@ func (t *Traffic) follow(ctx context.Context, replica *fleet.Replica, e history.
 		return
 	}
 	defer body.Close()
-	for lines := bufio.NewReader(body); ; {
-		line, err := lines.ReadString('\n')
-		if err != nil {
-			return
+	history.ReadEvents(body, func(got history.Event) {
+		got.Client = e.Client
+		got.Replica = e.Replica
+		got.Stream = e.Stream
+		got.At = t.now()
+		if got.Topic == "" || strings.HasPrefix(got.Topic, prefix) {
+			t.out.Add(got)
 		}
-		field, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")
-		switch field {
-		case "id":
-			e.ID = value
-		case "event":
-			e.Kind = value
-		case "data":
-			var data struct {
-				Topic    string
-				Index    uint64
-				Channels []string
-			}
-			if json.Unmarshal([]byte(value), &data) != nil {
-				continue
-			}
-			e.Topic = data.Topic
-			e.Index = data.Index
-			e.Channels = data.Channels
-		case "": // a blank line ends an event
-			if e.Kind == "" {
-				continue
-			}
-			e.At = t.now()
-			if e.Topic == "" || strings.HasPrefix(e.Topic, prefix) {
-				t.out.Add(e)
-			}
-			t.saw(e)
-			*last = e.ID
-			e.Kind = ""
-			e.Topic = ""
-			e.Index = 0
-			e.Channels = nil
-		}
-	}
+		t.saw(got)
+		*last = cmp.Or(got.ID, *last)
+	})
 }
 
 // saw records that a client has received a topic, which mark waits for.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 const (

@@ -3,7 +3,7 @@ package check
 import (
 	"fmt"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // logs finds, for each replica, the first committed entry in which its log differs from the first

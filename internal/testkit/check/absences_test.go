@@ -3,7 +3,7 @@ package check
 import (
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // plantedAbsences returns violations of i6. In each, one of three replicas is isolated for a while

@@ -1,6 +1,6 @@
 package check
 
-import "github.com/raftlookupd/raftlookupd/e2e/torture/history"
+import "github.com/raftlookupd/raftlookupd/internal/testkit/history"
 
 // plantedStandstills returns violations in which commits stall during gentle faults.
 func plantedStandstills() []planted {

@@ -1,5 +1,5 @@
-// Package check verifies the records of a torture run. Each invariant is a function from the
-// records to the violations that they prove.
+// Package check verifies the records of a torture run or a simulation. Each invariant is a function
+// from the records to the violations that they prove.
 //
 // The package starts nothing and sends no requests, so a result can be checked again at any time. A
 // check reports only what the records prove: a request that got no response may have had any

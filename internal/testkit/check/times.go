@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // recovering is how long a fault may still affect replicas after it has ended. Invariant i11

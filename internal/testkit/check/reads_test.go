@@ -3,7 +3,7 @@ package check
 import (
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // plantedReads returns violations of the read guarantees.

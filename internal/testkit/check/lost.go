@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // lost finds acknowledged changes that are missing from the final read of their topic.

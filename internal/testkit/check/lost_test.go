@@ -1,6 +1,6 @@
 package check
 
-import "github.com/raftlookupd/raftlookupd/e2e/torture/history"
+import "github.com/raftlookupd/raftlookupd/internal/testkit/history"
 
 // plantedLosses returns violations in which acknowledged changes are lost.
 func plantedLosses() []planted {

@@ -3,7 +3,7 @@ package check
 import (
 	"fmt"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // ghosts finds nsqds that stayed listed for too long after they stopped. A fault may extend the

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // longLife is the process lifetime from which the strict growth limits apply.

@@ -3,7 +3,7 @@ package check
 import (
 	"fmt"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // told is a topic's state as a /watch client knows it.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/torture/history"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // fingerprints finds replicas whose registries differ at the same log index.

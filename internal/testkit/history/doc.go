@@ -1,0 +1,6 @@
+// Package history defines the records of a torture run or a simulation: the clients' requests and
+// responses, the replicas' reports, and the faults. Package check verifies them.
+//
+// A result directory has one JSON Lines file per kind of record, such as operations.jsonl and
+// faults.jsonl. This package imports nothing from raftlookupd.
+package history
